@@ -12,6 +12,9 @@ export interface Span extends RevisionRange {
   readonly last_ms: number;
 }
 
+/** A backup's name has whole seconds, so it is known to precede only the times from this much later on. */
+export const BACKUP_STAMP_MS = 1000;
+
 function joinSpans(spans: readonly Span[]): Span[] {
   const joined: Span[] = [];
   const sorted = [...spans].sort((a, b) => a.first - b.first || a.first_ms - b.first_ms);
@@ -25,25 +28,30 @@ function joinSpans(spans: readonly Span[]): Span[] {
   return joined;
 }
 
-/** `lost` is the last revision lost to damage, which may lie beyond all spans. */
+/** The first revision of the members that have archived the newest revisions. Other members' files never expire. */
+export function keptFrom(spans: readonly (Span & { readonly member: string })[]): number {
+  const newest = joinSpans(spans).at(-1)?.first ?? 0;
+  const current = new Set(spans.filter(({ first }) => first >= newest).map(({ member }) => member));
+  return spans.reduce((low, { first, member }) => (current.has(member) ? Math.min(low, first) : low), newest);
+}
+
+/** `lost` is the last revision lost to damage, which may lie beyond all spans. `kept_from` is that of `keptFrom`. */
 export function coverageOf(
   spans: readonly Span[],
   backups: readonly { readonly revision: number; readonly stamp_ms: number }[],
   lost = 0,
+  kept_from = 0,
 ): { archived: Span[]; restorable: Span[]; gaps: RevisionRange[] } {
   const archived = joinSpans(spans);
   const restorable = joinSpans(
     backups.map(({ revision, stamp_ms }) => {
       const after = archived.find(({ first, last }) => first <= revision + 1 && revision < last);
-      return {
-        first: revision,
-        last: after?.last ?? revision,
-        first_ms: stamp_ms,
-        last_ms: after?.last_ms ?? stamp_ms,
-      };
+      const first_ms = stamp_ms + BACKUP_STAMP_MS;
+      return { first: revision, last: after?.last ?? revision, first_ms, last_ms: after?.last_ms ?? first_ms };
     }),
   );
-  const [begin, end] = [archived[0]?.first ?? Infinity, Math.max(archived.at(-1)?.last ?? 0, lost)];
+  const begin = Math.max(archived[0]?.first ?? Infinity, kept_from);
+  const end = Math.max(archived.at(-1)?.last ?? 0, lost);
   const gaps = restorable
     .map(({ last }, at) => ({ first: last + 1, last: (restorable[at + 1]?.first ?? end + 1) - 1 }))
     // Backups may be older than the archive. The revisions between such backups have expired, and are no gap.

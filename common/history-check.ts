@@ -50,7 +50,7 @@ async function hasNewest(read: ReadRange, { revision, newest = [] }: KnownState)
   return true;
 }
 
-function isResultOf(change: KnownChange, found: KeyValue | undefined): boolean {
+export function isResultOf(change: KnownChange, found: KeyValue | undefined): boolean {
   if (found === undefined) return change.version === 0;
   const isSameVersion = found.mod_revision === change.mod_revision && found.version === change.version;
   return isSameVersion && compareBytes(found.value, change.value) === 0;

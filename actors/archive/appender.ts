@@ -27,6 +27,9 @@ interface CurrentFile {
   size: number;
 }
 
+/** The file is not as this member left it. */
+export class FileChangedError extends Error {}
+
 export class Appender {
   #file: CurrentFile | null = null;
 
@@ -75,7 +78,7 @@ async function write(disk: ArchiveDisk, file: CurrentFile, block: Uint8Array): P
   }
   const handle = await disk.open(file.path);
   try {
-    if (handle.size !== file.size) throw new Error(`${file.path} was removed or changed by another program`);
+    if (handle.size !== file.size) throw new FileChangedError(`${file.path} was removed or changed by another program`);
     await handle.write(block, file.size);
     await handle.sync();
     file.size += block.length;

@@ -4,8 +4,9 @@ import type { Entry } from '../../common/raft-types.js';
 import type { ArchiveWindow } from '../../machines/backup/retention.js';
 import { Archive } from '../../store/archive/archive.js';
 import type { ArchiveSurvey, Stamp } from '../../store/archive/types.js';
-import { Appender, type ArchiveSetup } from './appender.js';
+import { Appender, type ArchiveSetup, FileChangedError } from './appender.js';
 import { Backlog } from './backlog.js';
+import { HistoryStart } from './history-start.js';
 import { Upkeep } from './upkeep.js';
 import type { ArchiveMoment } from '../../store/archive/moment.js';
 
@@ -35,6 +36,8 @@ export interface ArchiverInput extends ArchiveSetup {
   readonly isCorrupt: () => boolean;
   readonly isLate: (entry: Entry) => boolean;
   readonly requestFlush: () => void;
+  /** Resolves when this member has applied all that was committed at the call. */
+  readonly catchUp: () => Promise<void>;
 }
 
 type Job = 'write' | 'upkeep';
@@ -44,18 +47,20 @@ export class Archiver {
   readonly #appender: Appender;
   readonly #reader: Archive;
   readonly #upkeep: Upkeep;
-  readonly #start_revision: number;
+  /** Set until the directory is known to hold this history, or nothing. */
+  #start: HistoryStart | null;
   readonly #running = new Map<Job, Promise<void>>();
   readonly #errors = { write: '', upkeep: '' };
   /** The last revision that is written or given up; 0 until the directory has been read. */
   #archived = 0;
   #applied = 0;
-  /** A restore takes its users from a backup, so one is due when auth has been enabled. Null once it is written. */
+  /** A backup is due when auth has been enabled, so that the newest one has it too. Null once it is written. */
   #auth_enabled_ms: number | null = null;
   #behind_since_ms: number | null = null;
   #upkeep_due_ms = -Infinity;
   #stamp_reads = 0;
   #wasFailing = false;
+  #isRoundNear = false;
   #timer: unknown;
 
   constructor(private readonly input: ArchiverInput) {
@@ -64,11 +69,13 @@ export class Archiver {
     this.#appender = new Appender(input);
     this.#reader = new Archive(input.disk, [input.directory]);
     this.#upkeep = new Upkeep(input, this.#reader);
-    this.#start_revision = kv.status.revision;
+    this.#start = this.#startAt(kv.status.revision);
     kv.observer = (applied) => {
       this.#applied = applied.revision;
       if (applied.command.operation.type === 'auth.enable') this.#auth_enabled_ms = input.ports.clock.now_ms();
       this.#backlog.add(applied, input.isLate(applied.entry));
+      // After a crash, the store can supply changes of keys, but not those of users.
+      if (applied.command.operation.type.startsWith('auth.')) this.#prepareRound();
     };
     this.#round();
   }
@@ -84,6 +91,10 @@ export class Archiver {
 
   get window(): ArchiveWindow {
     return this.#upkeep.window;
+  }
+
+  get damagedBackups(): readonly string[] {
+    return this.#upkeep.survey?.damaged.map(({ path }) => path) ?? [];
   }
 
   get needsBackup(): boolean {
@@ -136,7 +147,7 @@ export class Archiver {
     const writeRest = async (): Promise<void> => {
       await kv.flush();
       // An earlier flush may still be under way.
-      while (kv.status.revision < this.#applied) await new Promise<void>((resolve) => clock.setTimeout(resolve, 10));
+      await this.#untilFlushed();
       await this.#running.get('write');
       await this.#run('write', () => this.#write());
     };
@@ -149,15 +160,37 @@ export class Archiver {
     const { clock } = this.input.ports;
     this.#logHealth();
     void this.#run('write', () => this.#write()).then(() => this.#keepUp());
+    this.#isRoundNear = false;
+    this.#timer = clock.setTimeout(() => this.#prepareRound(), 0.9 * WRITE_EVERY_MS);
+  }
+
+  #prepareRound(): void {
+    if (this.#isRoundNear) return;
+    const { clock } = this.input.ports;
+    this.#isRoundNear = true;
+    clock.clearTimeout(this.#timer);
+    // A timer, because this may be called while a command is applied.
     this.#timer = clock.setTimeout(() => {
       this.#timer = clock.setTimeout(() => this.#round(), 0.1 * WRITE_EVERY_MS);
       if (this.#applied > this.#archived) this.input.requestFlush();
-    }, 0.9 * WRITE_EVERY_MS);
+    }, 0);
+  }
+
+  async #untilFlushed(): Promise<void> {
+    const { clock, kv } = this.input.ports;
+    const applied = this.#applied;
+    while (kv.status.revision < applied) await new Promise<void>((resolve) => clock.setTimeout(resolve, 10));
+  }
+
+  #startAt(revision: number): HistoryStart {
+    const catchUp = (): Promise<void> => this.input.catchUp().then(() => this.#untilFlushed());
+    return new HistoryStart(this.input, this.#reader, catchUp, revision);
   }
 
   async #keepUp(): Promise<void> {
     const now_ms = this.input.ports.clock.now_ms();
-    if (now_ms < this.#upkeep_due_ms || this.#running.has('upkeep') || this.input.isCorrupt()) return;
+    if (this.#start !== null || now_ms < this.#upkeep_due_ms || this.#running.has('upkeep') || this.input.isCorrupt())
+      return;
     this.#upkeep_due_ms = now_ms + UPKEEP_EVERY_MS;
     await this.#run('upkeep', () => this.#upkeep.run(this.#archived));
   }
@@ -180,28 +213,44 @@ export class Archiver {
     const { kv, clock } = this.input.ports;
     const flushed = kv.status.revision;
     if (flushed > this.#archived) this.#behind_since_ms ??= clock.now_ms();
-    this.#archived ||= await this.#findEnd();
+    this.#backlog.auth.observe(Math.max(flushed, this.#applied));
+    if (this.#start !== null) {
+      this.#refuseCorrupt();
+      const end = await this.#start.find();
+      if (end === undefined) return;
+      this.#start = null;
+      // Revisions that are archived once are not archived again, even if their file is gone.
+      this.#archived = Math.max(end, this.#archived);
+      this.#backlog.auth.beginAfter(end);
+      this.#upkeep_due_ms = -Infinity;
+    }
     do {
-      if (this.input.isCorrupt()) throw new Error('the alarm CORRUPT is raised');
+      this.#refuseCorrupt();
       this.#skipGap();
       const first = this.#archived + 1;
       const revisions = first > flushed ? [] : await this.#backlog.read(first, flushed);
       const last = this.#archived + revisions.length;
-      const auth = this.#backlog.authChangesUpTo(last);
-      if (revisions.length + auth.length > 0) await this.#appender.append(first, revisions, auth);
+      const auth = this.#backlog.auth.upTo(last);
+      if (revisions.length + auth.length > 0) await this.#append(first, revisions, auth);
       this.#archived = last;
-      this.#backlog.release(last, auth.length);
+      this.#backlog.release(last);
+      this.#backlog.auth.release(auth.length);
     } while (this.#archived < flushed);
     this.#behind_since_ms = null;
   }
 
-  /** A member without files begins at the newest backup, so that a restore can go on from there. */
-  async #findEnd(): Promise<number> {
-    const { cluster, member, disk, directory } = this.input;
-    await disk.makeDirectory(directory);
-    const backup = (await this.#reader.clusters()).find((each) => each.cluster === cluster)?.backups.at(-1);
-    const own = await this.#reader.lastRevision(cluster, member);
-    return own || Math.min(backup?.revision ?? Infinity, this.#start_revision);
+  async #append(...batch: Parameters<Appender['append']>): Promise<void> {
+    try {
+      await this.#appender.append(...batch);
+    } catch (error) {
+      // [safety] A virtual machine may have been put back with this process in its memory.
+      if (error instanceof FileChangedError) this.#start = this.#startAt(this.#archived);
+      throw error;
+    }
+  }
+
+  #refuseCorrupt(): void {
+    if (this.input.isCorrupt()) throw new Error('the alarm CORRUPT is raised');
   }
 
   #skipGap(): void {

@@ -1,16 +1,15 @@
 /** The changes that are applied and not yet archived. What memory lacks is read from the store. */
 import { pairBytes } from '../../common/api/sizes.js';
-import type { CommandBody } from '../../common/operations/commands.js';
 import type { AppliedCommand, KeyChange } from '../../store/apply/applied-command.js';
-import type { ArchivedLease, ArchivedRevision, AuthChange, Stamp } from '../../store/archive/types.js';
+import type { ArchivedLease, ArchivedRevision, Stamp } from '../../store/archive/types.js';
 import { encodeRecord } from '../../store/state/revision-record.js';
 import type { NodePorts } from '../ports.js';
+import { AuthBacklog } from './auth-backlog.js';
 
 const BYTES_MAX = 32 * 1024 * 1024;
 /** What a change takes in memory besides its key and value. */
 const CHANGE_BYTES = 256;
 const STAMPS_MAX = 200_000;
-const AUTH_CHANGES_MAX = 10_000;
 /** A batch ends with the revision that reaches this size. */
 const BATCH_BYTES = 4 * 1024 * 1024;
 const SLICE_RECORDS = 2_000;
@@ -33,19 +32,21 @@ interface Waiting {
 export class Backlog {
   /** By revision, in ascending order. */
   readonly #waiting = new Map<number, Waiting>();
-  readonly #auth: AuthChange[] = [];
+  readonly auth: AuthBacklog;
   #bytes = 0;
   #encoded = 0;
 
-  constructor(private readonly ports: Pick<NodePorts, 'kv' | 'clock'>) {}
+  constructor(private readonly ports: Pick<NodePorts, 'kv' | 'clock'>) {
+    this.auth = new AuthBacklog(ports);
+    this.auth.observe(ports.kv.status.revision);
+  }
 
   add({ entry, command, revision, changes }: AppliedCommand, late: boolean): void {
     const { principal, operation } = command;
     const user = principal?.type === 'user' ? principal.name : undefined;
     const stamp = { revision, time_ms: this.#wall_ms(), late, user };
-    if (operation.type.startsWith('auth.') && this.#auth.length < AUTH_CHANGES_MAX) {
-      this.#auth.push({ ...stamp, index: entry.index, text: describeAuthChange(operation) });
-    }
+    if (operation.type.startsWith('auth.')) this.auth.add(stamp, entry.index, operation);
+    else this.auth.observe(revision);
     if (changes.length === 0 || this.#waiting.size >= STAMPS_MAX) return;
     const fits = this.#bytes < BYTES_MAX;
     const bytes = fits ? changes.reduce((sum, { kv }) => sum + CHANGE_BYTES + pairBytes(kv), 0) : 0;
@@ -57,13 +58,8 @@ export class Backlog {
     return this.#waiting.get(revision)?.stamp;
   }
 
-  authChangesUpTo(revision: number): readonly AuthChange[] {
-    return this.#auth.filter((change) => change.revision <= revision);
-  }
-
   /** Forgets what is archived. */
-  release(upTo: number, auth_changes: number): void {
-    this.#auth.splice(0, auth_changes);
+  release(upTo: number): void {
     for (const [revision, { bytes }] of this.#waiting) {
       if (revision > upTo) break;
       this.#waiting.delete(revision);
@@ -145,21 +141,4 @@ export class Backlog {
   #wall_ms(): number {
     return Math.floor(this.ports.clock.wall_ms());
   }
-}
-
-/** In the words of quoratectl. [safety] It names the fields to show, so no password hash is among them. */
-function describeAuthChange(change: CommandBody): string {
-  const action = change.type
-    .replace(/^auth\.(user|role)/, '$1 ')
-    .replace('.', ' ')
-    .replace(/grant|revoke/, '$&-')
-    .replace('changepassword', 'passwd');
-  const fields: Readonly<Record<string, unknown>> = { ...change };
-  const words = ['name', 'role', 'access', 'key', 'range_end'].flatMap((name) => {
-    const value = fields[name];
-    const word = value instanceof Uint8Array ? new TextDecoder().decode(value) : value;
-    if (typeof word !== 'string' || word === '') return [];
-    return /^[\w/.@:-]+$/.test(word) ? word : JSON.stringify(word);
-  });
-  return [action, ...words].join(' ');
 }

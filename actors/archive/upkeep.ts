@@ -5,6 +5,9 @@ import type { ArchiveSurvey, FoundFile } from '../../store/archive/types.js';
 import { nameInFile } from '../../store/member-file-name.js';
 import type { ArchiveSetup } from './appender.js';
 
+/** All files are read again and again, to find damage that comes later. This is the average rate. */
+const RECHECK_BYTES_PER_MS = 256;
+
 export class Upkeep {
   survey: ArchiveSurvey | null = null;
   /** Of this member's files. */
@@ -13,6 +16,7 @@ export class Upkeep {
   backed_up = 0;
   /** No restore would reach this revision, now or soon, without another backup. 0 if all is well. */
   #unreachable = 0;
+  #recheck_ms = -Infinity;
   readonly #clock_offset_ms: number;
 
   constructor(
@@ -35,10 +39,11 @@ export class Upkeep {
 
   /** `archived` is the last revision that this member has written or given up. */
   async run(archived: number): Promise<void> {
-    const { cluster, member, disk, bytes_max, ports } = this.setup;
+    const { member, disk, bytes_max, ports } = this.setup;
     if (!this.needsBackup) this.#unreachable = 0;
     this.backed_up = 0;
-    const { files = [], backups = [] } = (await this.reader.clusters()).find((each) => each.cluster === cluster) ?? {};
+    const survey = await this.#survey();
+    const { files, backups } = survey;
     const own: (FoundFile & { readonly bytes: number })[] = [];
     for (const file of files) {
       if (file.member === nameInFile(member)) own.push({ ...file, bytes: await disk.size(file.path) });
@@ -49,11 +54,20 @@ export class Upkeep {
       ports.logger.info('old archive file removed', { file: path });
     }
     this.bytes = bytesOf(own);
-    this.survey = await this.reader.survey(cluster);
-    const isReached = this.survey.restorable.some(({ last }) => last >= archived);
+    const { restorable } = expired === 0 ? survey : await this.#survey();
+    const isReached = restorable.some(({ last }) => last >= archived);
     // The next backup must exist before --archive-bytes removes the changes that follow the newest one.
     const sinceBackup = own.filter(({ revision }) => revision > (backups.at(-1)?.revision ?? 0));
     this.#unreachable = isReached && bytesOf(sinceBackup) < bytes_max / 2 ? 0 : archived;
+  }
+
+  async #survey(): Promise<ArchiveSurvey> {
+    const { cluster, ports } = this.setup;
+    const recheck = ports.clock.now_ms() >= this.#recheck_ms;
+    const survey = await this.reader.survey(cluster, { checksBackups: true, recheck });
+    if (recheck) this.#recheck_ms = ports.clock.now_ms() + (survey.bytes + survey.backup_bytes) / RECHECK_BYTES_PER_MS;
+    this.survey = survey;
+    return survey;
   }
 }
 

@@ -11,7 +11,7 @@ export interface ScheduleFiles {
   readonly cluster: ClusterId;
   readonly directory: BackupDirectory;
   readonly keep: number;
-  readonly archiver?: Pick<Archiver, 'needsBackup' | 'noteBackup' | 'window'> | undefined;
+  readonly archiver?: Pick<Archiver, 'needsBackup' | 'noteBackup' | 'window' | 'damagedBackups'> | undefined;
   readonly isCorrupt: () => boolean;
   /** Writes a whole, synced backup to that path, or leaves nothing there. */
   readonly write: (path: string) => Promise<Readonly<Record<'revision' | 'size_bytes' | 'taken_ms', number>>>;
@@ -51,7 +51,12 @@ export async function writeScheduled(files: ScheduleFiles): Promise<Newest> {
 /** A file that cannot be removed does not keep new ones from being written. */
 async function removeExpired(files: ScheduleFiles, written: ScheduledBackup | null): Promise<void> {
   const { cluster, directory, keep } = files;
-  for (const backup of expiredBackups(await directory.list(cluster), keep, files.archiver?.window)) {
+  const { window, damagedBackups = [] } = files.archiver ?? {};
+  const all = await directory.list(cluster);
+  const intact = all.filter(({ path }) => !damagedBackups.includes(path));
+  // [safety] A damaged backup displaces no intact one.
+  const damaged = expiredBackups(all, keep, window).filter((backup) => !intact.includes(backup));
+  for (const backup of [...damaged, ...expiredBackups(intact, keep, window)]) {
     if (backup.path === written?.path) continue;
     try {
       await directory.remove(backup);

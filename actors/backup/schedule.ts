@@ -95,6 +95,7 @@ function startArchive(
     disk: new SerialDisk(ports.archiveDisk, ports.clock),
     isCorrupt,
     isLate: (entry) => lateness.isLate(entry),
+    catchUp: () => catchUp(system),
     requestFlush: () => postIfOpen(system, 'state', { type: 'flushRequested' }),
   });
   return { archiver: inbound.archive, lateness };

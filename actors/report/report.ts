@@ -61,9 +61,10 @@ export async function reportOf(node: {
 const archiveReport = ({ error, revision, survey }: ArchiveState): MemberReport['archive'] => ({
   error,
   revision,
-  spans: survey?.archived.slice(-ARCHIVE_ITEMS_MAX) ?? [],
+  spans: survey?.archived.filter(({ last }) => last >= survey.kept_from).slice(-ARCHIVE_ITEMS_MAX) ?? [],
   backups: survey?.backups.slice(-ARCHIVE_ITEMS_MAX).map(({ revision, stamp_ms }) => ({ revision, stamp_ms })) ?? [],
   damaged: [...new Set(survey?.damaged.map(({ path }) => path))].slice(-ARCHIVE_ITEMS_MAX),
+  abandoned: survey?.abandoned.slice(-ARCHIVE_ITEMS_MAX) ?? [],
 });
 
 function inTime<T>(clock: Clock, work: Promise<T> | undefined): Promise<T | undefined> {

@@ -2,14 +2,15 @@
 import { hex16 } from '../../common/base/bytes.js';
 import { momentText } from '../../common/base/moments.js';
 import { ConfigError } from '../../server/config/config.js';
+import { precedes } from '../../store/archive/accounts.js';
 import { Archive } from '../../store/archive/archive.js';
-import type { AuthChange, FoundFile } from '../../store/archive/types.js';
 import { FileDisk } from '../../store/engine/file-disk.js';
 import type { Engine } from '../../store/engine/ports.js';
 import { openPast } from '../../store/restore/open-past.js';
 import { importPast, UNKNOWN_TTL_MS } from '../../store/restore/past-state.js';
 import type { RestoreValues } from './options.js';
 import { progressLines } from './progress.js';
+import { backupsFor, pastAccounts } from './past-accounts.js';
 import { type RestoreReport, warn } from './report.js';
 import { checkSource } from './source-checks.js';
 import { bumpedRevision, endOf, findTarget, readTime } from './target.js';
@@ -26,22 +27,31 @@ export async function readArchiveInto(
   const show = progressLines(signal);
   const archive = new Archive(new FileDisk('.'), directories);
   const { cluster } = await archive.choose(values['cluster-id']);
-  const surveyOf = (id: typeof cluster) => archive.survey(id, (...done) => show('checking the archive', ...done));
+  const surveyOf = (id: typeof cluster) =>
+    archive.survey(id, { progress: (...done) => show('checking the archive', ...done) });
   const survey = await surveyOf(cluster);
   for (const { path, at } of survey.damaged) warn(`${path} is damaged at byte ${at}`);
-  const { revision, warnings } = await findTarget(archive, survey, values, time_ms);
+  for (const path of survey.abandoned) warn(`an abandoned history of this cluster is left out: it is in ${path}`);
+  const target = await findTarget(archive, survey, values, time_ms);
+  const { revision, warnings } = target;
   // [safety] Another cluster here may come from an earlier restore, and have had the same clients.
   let end = revision;
   for (const each of await archive.clusters()) end = Math.max(end, endOf(await surveyOf(each.cluster)));
   const jump = bumpedRevision(end, values['bump-revision']) - revision;
 
   const progress = (done: number, total?: number) => show(total ? 'writing the keys' : 'changes read', done, total);
-  const past = await openPast(archive, survey, { clock: realClock, revision, progress, warn });
+  const changes = values['discard-auth']
+    ? []
+    : [...(await archive.authChanges(cluster, 0, Infinity)), ...(await archive.authCopies(cluster))];
+  const backups = backupsFor(survey, changes, target);
+  const past = await openPast(archive, { ...survey, backups }, { clock: realClock, revision, progress, warn });
   const { backup, file, unknown_ttls } = past;
   try {
-    const auth = values['discard-auth'] ? null : file.accounts();
+    const { auth, notes } = values['discard-auth']
+      ? { auth: null, notes: [] }
+      : pastAccounts(survey, changes, past, target);
     const ofBackup = await checkSource(backup.path, file, auth, values);
-    const later = values['discard-auth'] ? [] : await archive.authChanges(cluster, backup.revision, end);
+    const needsTime = changes.some((change) => change.revision === revision && !precedes(change, target));
     const stamp = (await archive.stamps(cluster, [revision])).get(revision);
     const made = stamp ? `, made ${stamp.late ? 'no later than' : 'at'} ${momentText(stamp.time_ms)}` : '';
     const imported = await importPast(past, { cluster, auth, jump }, engine, () => signal.throwIfAborted());
@@ -51,12 +61,8 @@ export async function readArchiveInto(
       auth,
       file_revision: revision,
       size_bytes: await engine.size_bytes(),
-      warnings: [
-        ...warnings,
-        ...ofBackup,
-        ...(unknown_ttls > 0 ? [guessed] : []),
-        ...listAuth(later, backup, auth?.enabled === true),
-      ],
+      warnings: [...warnings, ...ofBackup, ...(unknown_ttls > 0 ? [guessed] : []), ...notes],
+      ...(needsTime && { to_time_ms: time_ms }),
       origin: [
         ...(time_ms === undefined ? [] : [`  to time   ${momentText(time_ms)}`]),
         `  as of     revision ${revision} of cluster ${hex16(cluster)}${made}`,
@@ -79,16 +85,4 @@ function checkFlags(values: RestoreValues): void {
   }
   const flag = (['skip-hash-check', 'wal-dir'] as const).find((each) => values[each]);
   if (flag) throw new ConfigError(`--${flag} is for a file, not for a directory of backups: leave it out`);
-}
-
-/** Changes of users make no revision, so at the backup's own revision only their time tells whether it has them. */
-function listAuth(changes: readonly AuthChange[], backup: FoundFile, isEnabled: boolean): string[] {
-  const lines = changes
-    .filter(({ revision, time_ms }) => revision > backup.revision || time_ms >= backup.stamp_ms)
-    .map(
-      ({ revision, time_ms, text }) => `\n  ${momentText(time_ms)}  at revision ${revision}  ${JSON.stringify(text)}`,
-    );
-  const open = isEnabled ? '' : ', in which authentication is DISABLED: every client may read and write';
-  const advice = 'Repeat the later changes that you need, before clients connect';
-  return lines.length === 0 ? [] : [`users and roles are those of the backup${open}. ${advice}:${lines.join('')}`];
 }

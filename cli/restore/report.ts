@@ -15,6 +15,8 @@ export interface RestoreReport extends Imported {
   readonly warnings: readonly string[];
   /** The lines that say what was taken from an archive. */
   readonly origin?: readonly string[];
+  /** Set if the revision alone would give other users and roles. */
+  readonly to_time_ms?: number | undefined;
 }
 
 export const warn = (text: string): void => void process.stderr.write(`warning: ${text}\n`);
@@ -27,7 +29,19 @@ const authLines = ({ enabled, users, roles }: FileAccounts): string[] => [
 ];
 
 export function printReport(
-  { revision, file_revision, keys, leases, detached, size_bytes, digest, auth, warnings, origin }: RestoreReport,
+  {
+    revision,
+    file_revision,
+    keys,
+    leases,
+    detached,
+    size_bytes,
+    digest,
+    auth,
+    warnings,
+    origin,
+    to_time_ms,
+  }: RestoreReport,
   directory: string,
   { name, members, cluster_name }: RestoreTarget,
   values: RestoreValues,
@@ -51,7 +65,9 @@ export function printReport(
     ...(2 * size_bytes > limits.quota_bytes && { 'quota-backend-bytes': `${Math.ceil(size_bytes / 2 ** 29)}GiB` }),
   };
   const before = `${file_revision} in the ${origin ? 'archive' : 'file'}`;
-  const same = origin ? `with --to-revision ${file_revision}` : 'the same file';
+  const target =
+    to_time_ms === undefined ? `--to-revision ${file_revision}` : `--to-time ${new Date(to_time_ms).toISOString()}`;
+  const same = origin ? `with ${target}` : 'the same file';
   const lines = [
     `restored ${name} in ${directory}`,
     ...(origin ?? []),

@@ -2,12 +2,16 @@
 import { MomentError, momentText, parseMoment } from '../../common/base/moments.js';
 import { ConfigError } from '../../server/config/config.js';
 import { realClock } from '../../server/process/clock.js';
+import type { TargetMoment } from '../../store/archive/accounts.js';
 import type { Archive } from '../../store/archive/archive.js';
 import { ArchiveError, type ArchiveSurvey } from '../../store/archive/types.js';
 import type { RestoreValues } from './options.js';
 
-export interface Target {
-  readonly revision: number;
+/** A crash costs the archive up to two seconds, so a time this much after its end is as close as any. */
+const AFTER_END_MS = 3_000;
+
+export interface Target extends TargetMoment {
+  readonly isGivenRevision?: boolean;
   readonly warnings: readonly string[];
 }
 
@@ -29,24 +33,43 @@ export async function findTarget(
 ): Promise<Target> {
   const end = endOf(survey);
   if (wanted !== undefined) {
-    if (wanted <= end) return { revision: wanted, warnings: [] };
+    if (wanted <= end) return { revision: wanted, isGivenRevision: true, warnings: [] };
     throw new ArchiveError('gap', `revision ${wanted} is beyond the archive's end`, survey.restorable.at(-1)?.last);
   }
-  const found = time_ms === undefined ? undefined : await archive.revisionAt(survey.cluster, time_ms);
-  if (found?.next !== undefined) {
-    const doubt = `revision ${found.next.revision} was archived late, and is left out. It may precede that time`;
-    return { revision: found.revision, warnings: found.next.late ? [doubt] : [] };
+  if (time_ms !== undefined) return targetAt(archive, survey, time_ms);
+  refuseLostEnd(survey);
+  return { revision: end, warnings: [] };
+}
+
+/** [safety] Refuses a time by which later revisions may have been made. */
+async function targetAt(archive: Archive, survey: ArchiveSurvey, time_ms: number): Promise<Target> {
+  const { revision, next, time_ms: known_ms } = await archive.revisionAt(survey.cluster, time_ms);
+  const target = { revision, time_ms, warnings: [] };
+  if (known_ms >= time_ms || next?.late === false) return target;
+  const nearest = `The nearest known state is revision ${revision}, of ${momentText(known_ms)}`;
+  if (next !== undefined) {
+    const late = `revision ${next.revision} was archived late, at ${momentText(next.time_ms)}`;
+    const advice = 'The directory of another member may have the exact times';
+    const doubt = `${late}, so it and later ones may precede that time. ${advice}. ${nearest}`;
+    throw new ArchiveError('time', doubt, revision);
   }
-  if (found !== undefined && found.revision < end) {
-    throw new ArchiveError('gap', `the times of revisions ${found.revision + 1} to ${end} are missing`, found.revision);
+  const end = endOf(survey);
+  if (revision < end) {
+    throw new ArchiveError('gap', `the times of revisions ${revision + 1} to ${end} are missing`, revision);
   }
-  if ((survey.gaps.at(-1)?.last ?? 0) > end) {
-    throw new ArchiveError('gap', `the end of the archive is damaged: revisions after ${end} may be lost`, end);
-  }
-  return {
-    revision: end,
-    warnings: found ? [`the archive ends before that time, at ${momentText(found.time_ms)}`] : [],
-  };
+  refuseLostEnd(survey);
+  const changes = await archive.authChanges(survey.cluster, end, end);
+  const end_ms = changes.reduce((last, change) => Math.max(last, change.time_ms), known_ms);
+  if (end_ms >= time_ms) return target;
+  const ends = `the archive ends before that time, at ${momentText(end_ms)}`;
+  if (time_ms - end_ms <= AFTER_END_MS) return { ...target, warnings: [ends] };
+  throw new ArchiveError('time', `${ends}, and cannot show that nothing was written since. ${nearest}`, revision);
+}
+
+function refuseLostEnd(survey: ArchiveSurvey): void {
+  const end = endOf(survey);
+  if ((survey.gaps.at(-1)?.last ?? 0) <= end) return;
+  throw new ArchiveError('gap', `the end of the archive is damaged: revisions after ${end} may be lost`, end);
 }
 
 export function readTime(text: string | undefined): number | undefined {

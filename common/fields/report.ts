@@ -50,6 +50,8 @@ const archive = field.optionalMap('archive', {
   ),
   backups: field.list(field.map('backup', { revision: field.integer, stamp_ms: field.number })),
   damaged: field.texts,
+  /** The directories to which the files of a history that went back were moved. */
+  abandoned: field.texts,
 });
 
 export const report = message('report', {

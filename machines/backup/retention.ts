@@ -52,11 +52,14 @@ export function expiredArchiveFiles(
 ): number {
   // [safety] A backup that was written while the clock was far behind does not count as old.
   const firstRecent = backups.findIndex(({ stamp_ms }) => stamp_ms > since_ms);
-  const base = backups[(firstRecent < 0 ? backups.length : firstRecent) - 1]?.revision ?? 0;
+  const base = backups[(firstRecent < 0 ? backups.length : firstRecent) - 1] ?? { revision: 0, stamp_ms: 0 };
+  // Changes of users make no revision, so a file may have some after the backup, and no later revision.
+  const endsAfterBase = (next: Backup): boolean =>
+    next.revision > base.revision + 1 || (next.revision === base.revision + 1 && next.stamp_ms > base.stamp_ms);
   let bytes = files.reduce((sum, file) => sum + file.bytes, 0);
   for (const [position, file] of files.entries()) {
     const next = files[position + 1];
-    if (next === undefined || (next.revision > base + 1 && bytes <= bytes_max)) return position;
+    if (next === undefined || (endsAfterBase(next) && bytes <= bytes_max)) return position;
     bytes -= file.bytes;
   }
   return 0;

@@ -80,13 +80,25 @@ const damage: Rule = (view) => {
   ];
 };
 
-export const archiveRules: readonly Rule[] = [failing, gap, damage];
+const abandonment: Rule = (view) => {
+  const affected = archivesOf(view).filter(({ abandoned }) => abandoned.length > 0);
+  if (affected.length === 0) return [];
+  return [
+    warning('archive-abandoned', "the cluster's history went back, and the archive has begun anew", {
+      members: namesOf(affected),
+      evidence: [...new Set(affected.flatMap(({ abandoned }) => abandoned))].slice(-LINES_MAX),
+      remedy: ['quoratectl archive list DIRECTORY', 'move the directory away when you need none of its changes'],
+    }),
+  ];
+};
+
+export const archiveRules: readonly Rule[] = [failing, gap, damage, abandonment];
 
 export function archiveFacts(view: ClusterView): readonly string[] {
   if (archivesOf(view).length === 0) return [];
   const { restorable, gaps } = reachOf(view);
   const newest = restorable.at(-1);
-  if (newest === undefined) return ['archive: no backup is known yet, and a restore needs one'];
+  if (newest === undefined) return ['archive: no intact backup is known yet, and a restore needs one'];
   // Backups that are older than the archive are single revisions.
   const oldest = restorable.find(({ first, last }) => last > first || last + 1 === gaps[0]?.first) ?? newest;
   const missing = gaps.length > LINES_MAX ? counted(gaps.length, 'gap') : listed(gaps.map(rangeText));

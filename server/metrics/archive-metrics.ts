@@ -37,7 +37,7 @@ export const archiveMetrics: readonly Metric[] = [
   ),
   archiveGauge(
     'quorate_archive_damaged_blocks',
-    'Damaged blocks that this member has found in its directory.',
+    'Damaged blocks and backups that this member has found in its directory.',
     ({ survey }) => survey?.damaged.length,
   ),
 ];

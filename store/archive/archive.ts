@@ -3,21 +3,28 @@ import { join } from 'node:path';
 import { hex16 } from '../../common/base/bytes.js';
 import type { ClusterId } from '../../common/raft-types.js';
 import { nameInFile } from '../member-file-name.js';
-import { coverageOf } from '../../common/archive-coverage.js';
+import { coverageOf, keptFrom } from '../../common/archive-coverage.js';
+import type { KnownChange, KnownState } from '../../common/history-check.js';
+import { toLatin1 } from '../rows/bytes.js';
+import { decodeRecord } from '../state/revision-record.js';
+import { matchesHash } from './backup-hash.js';
 import { refuseGap } from './coverage.js';
 import { type ArchiveDisk, readRevisions } from './file-reader.js';
 import { FileSummary } from './file-summary.js';
 import { type Copy, mergeRevision, mergeStamps, readCopies } from './merge.js';
 import { type ArchiveMoment, decidingRange, findMoment } from './moment.js';
-import { parseArchiveName, parseBackupName } from './names.js';
+import { isAbandonedName, parseArchiveName, parseBackupName } from './names.js';
 import {
   type ArchivedRevision,
+  type ArchiveEnds,
   ArchiveError,
   type ArchiveSurvey,
   type AuthChange,
   type ClusterFiles,
+  COPY_INDEX,
   type FoundFile,
   type RevisionRange,
+  type Span,
   type Stamp,
 } from './types.js';
 
@@ -29,7 +36,17 @@ interface Walk {
   readonly onGap?: ((gap: RevisionRange) => void) | undefined;
 }
 
-type Progress = (done_files: number, total_files: number) => void;
+interface SurveyOptions {
+  readonly progress?: (done_files: number, total_files: number) => void;
+  /** Otherwise backups count by their names. */
+  readonly checksBackups?: boolean;
+  /** Reads all files again. Otherwise each block and each backup is checked only once. */
+  readonly recheck?: boolean;
+}
+
+/** How much of a member's last file is compared with the store. */
+const END_REVISIONS = 64;
+const END_KEYS = 256;
 
 const newestOf = ({ files, backups }: ClusterFiles): number =>
   [...files, ...backups].reduce((newest, { stamp_ms }) => Math.max(newest, stamp_ms), 0);
@@ -43,6 +60,7 @@ function append<K, V>(lists: Map<K, V[]>, key: K, value: V): void {
 
 export class Archive {
   readonly #summaries = new Map<string, FileSummary>();
+  readonly #backups = new Map<string, { readonly bytes: number; readonly isIntact: boolean }>();
 
   constructor(
     private readonly disk: ArchiveDisk,
@@ -53,7 +71,7 @@ export class Archive {
   async clusters(): Promise<ClusterFiles[]> {
     const files = new Map<ClusterId, FoundFile[]>();
     const backups = new Map<ClusterId, FoundFile[]>();
-    const gone = new Set(this.#summaries.keys());
+    const gone = new Set([...this.#summaries.keys(), ...this.#backups.keys()]);
     for (const directory of new Set(this.directories)) {
       for (const name of await this.disk.list(directory)) {
         const path = join(directory, name);
@@ -63,7 +81,10 @@ export class Archive {
         gone.delete(path);
       }
     }
-    for (const path of gone) this.#summaries.delete(path);
+    for (const path of gone) {
+      this.#summaries.delete(path);
+      this.#backups.delete(path);
+    }
     const sorted = (some: FoundFile[] = []) => some.sort((a, b) => a.revision - b.revision || a.stamp_ms - b.stamp_ms);
     return [...new Set([...files.keys(), ...backups.keys()])]
       .map((cluster) => ({ cluster, files: sorted(files.get(cluster)), backups: sorted(backups.get(cluster)) }))
@@ -83,27 +104,46 @@ export class Archive {
     throw new ArchiveError('cluster', `found ${what} in ${where}: give --cluster-id with ${ids.join(' or ')}`);
   }
 
-  /** Checks the checksum of each block once. Backups count by their names. */
-  async survey(cluster: ClusterId, progress?: Progress): Promise<ArchiveSurvey> {
-    const found = await this.#find(cluster);
-    const summaries = await this.#summarize(found.files, progress);
-    const spans = summaries.flatMap((summary) => summary.spans);
+  async survey(cluster: ClusterId, options: SurveyOptions = {}): Promise<ArchiveSurvey> {
+    if (options.checksBackups) await this.#checkBackups((await this.#find(cluster)).backups, options);
+    // Listed again, because a backup that its member has removed meanwhile is not damaged.
+    const { files, backups: named } = await this.#find(cluster);
+    const broken = named.filter(({ path }) => this.#backups.get(path)?.isIntact === false);
+    const backups = named.filter((backup) => !broken.includes(backup));
+    const summaries = await this.#summarize(files, options);
+    const spans = summaries.flatMap((each) => each.spans.map((span) => ({ ...span, member: each.file.member })));
+    const kept_from = keptFrom(spans);
+    const { archived, restorable, gaps } = coverageOf(spans, backups, lastLost(summaries), kept_from);
+    const blocks = summaries.flatMap(({ file, damaged }) => [...damaged.keys()].map((at) => ({ path: file.path, at })));
     return {
-      ...found,
-      ...coverageOf(spans, found.backups, lastLost(summaries)),
+      cluster,
+      files,
+      backups,
+      archived,
+      restorable: await this.#withExactBegin(cluster, restorable),
+      gaps,
+      kept_from,
       bytes: summaries.reduce((sum, { bytes }) => sum + bytes, 0),
-      damaged: summaries.flatMap(({ file, damaged }) => [...damaged].map((at) => ({ path: file.path, at }))),
+      backup_bytes: named.reduce((sum, { path }) => sum + (this.#backups.get(path)?.bytes ?? 0), 0),
+      damaged: [...blocks, ...broken.map(({ path }) => ({ path, at: 0 }))],
+      damaged_after: summaries.flatMap(({ damaged }) => [...damaged.values()]),
+      abandoned: await this.#abandoned(cluster),
     };
   }
 
-  /** The last whole revision in the member's files, or 0. */
-  async lastRevision(cluster: ClusterId, member: string): Promise<number> {
-    const { files } = await this.#find(cluster, member);
-    for (const file of [...files].reverse()) {
-      const span = (await this.#summary(file)).spans.at(-1);
-      if (span !== undefined) return span.last;
+  /** Reads each member's files from the last one back, until one has a whole revision. */
+  async ends(cluster: ClusterId): Promise<ArchiveEnds> {
+    const found = await this.#find(cluster);
+    const members = new Map<string, KnownState>();
+    let auth_step = 0;
+    for (const file of [...found.files].reverse()) {
+      if (members.has(file.member)) continue;
+      const { spans, auth } = await this.#summary(file);
+      for (const { accounts } of auth) auth_step = Math.max(auth_step, accounts?.to ?? 0);
+      const last = spans.at(-1)?.last;
+      if (last !== undefined) members.set(file.member, await this.#lastChanges(file, last));
     }
-    return 0;
+    return { ...found, members, auth_step };
   }
 
   /** Whole revisions in their order. A record is a view of its block, so copy what you keep. */
@@ -132,7 +172,8 @@ export class Archive {
     const deciding = summaries.filter((each) => (each.spans.at(-1)?.last ?? 0) >= range.first).map(({ file }) => file);
     const moment = await findMoment(readCopies(this.disk, deciding, range, false), backups, time_ms);
     const lost = { first: moment.revision + 1, last: lastLost(summaries) };
-    return moment.next === undefined && lost.first <= lost.last ? refuseGap(lost) : moment;
+    const isBeyond = moment.next === undefined && moment.time_ms < time_ms;
+    return isBeyond && lost.first <= lost.last ? refuseGap(lost) : moment;
   }
 
   /** A range that includes all revisions and gaps between two times. */
@@ -170,11 +211,21 @@ export class Archive {
     const copies = new Map<number, Copy<AuthChange>[]>();
     for (const { file, auth } of await this.#summarize((await this.#find(cluster)).files)) {
       for (const entry of auth) {
-        if (entry.revision >= first && entry.revision <= last) append(copies, entry.index, { file, entry });
+        const isWanted = entry.index !== COPY_INDEX && entry.revision >= first && entry.revision <= last;
+        if (isWanted) append(copies, entry.index, { file, entry });
       }
     }
-    const changes = [...copies.values()].map((each) => ({ ...(each[0]?.entry as AuthChange), ...mergeStamps(each) }));
+    const changes = [...copies.values()].map((each) => {
+      const fullest = each.find(({ entry }) => entry.accounts !== undefined) ?? each[0];
+      return { ...(fullest?.entry as AuthChange), ...mergeStamps(each) };
+    });
     return changes.sort((a, b) => a.index - b.index);
+  }
+
+  /** The copies of all users and roles. */
+  async authCopies(cluster: ClusterId): Promise<AuthChange[]> {
+    const summaries = await this.#summarize((await this.#find(cluster)).files);
+    return summaries.flatMap(({ auth }) => auth.filter(({ index }) => index === COPY_INDEX));
   }
 
   async #find(cluster: ClusterId, member?: string): Promise<ClusterFiles> {
@@ -183,21 +234,67 @@ export class Archive {
     return { cluster, files: files.filter(wanted), backups };
   }
 
-  async #summarize(files: readonly FoundFile[], progress?: Progress): Promise<FileSummary[]> {
+  async #checkBackups(backups: readonly FoundFile[], { recheck }: SurveyOptions): Promise<void> {
+    for (const { path } of backups) {
+      const bytes = await this.disk.size(path);
+      if (this.#backups.get(path)?.bytes === bytes && !recheck) continue;
+      this.#backups.set(path, { bytes, isIntact: await matchesHash(this.disk, path, bytes) });
+    }
+  }
+
+  /** A span begins no later than the revision after its backup, so that its first time is known exactly. */
+  async #withExactBegin(cluster: ClusterId, spans: readonly Span[]): Promise<Span[]> {
+    const seconds = spans.filter(({ first, last }) => first < last).map(({ first }) => first + 1);
+    const stamps = await this.stamps(cluster, seconds);
+    return spans.map((span) => {
+      const first_ms = Math.min(span.first_ms, stamps.get(span.first + 1)?.time_ms ?? Infinity);
+      return { ...span, first_ms };
+    });
+  }
+
+  async #abandoned(cluster: ClusterId): Promise<string[]> {
+    const paths = [];
+    for (const directory of new Set(this.directories)) {
+      const names = (await this.disk.list(directory)).filter((name) => isAbandonedName(name, cluster));
+      paths.push(...names.map((name) => join(directory, name)));
+    }
+    return paths;
+  }
+
+  async #lastChanges(file: FoundFile, revision: number): Promise<KnownState> {
+    const newest = new Map<string, KnownChange>();
+    for await (const page of readRevisions(this.disk, file, Math.max(1, revision - END_REVISIONS), true)) {
+      // The file may have grown since its end was read.
+      for (const each of page.filter((one) => one.revision <= revision)) {
+        for (const record of each.records) {
+          const change = decodeRecord(record, each.revision);
+          const key = toLatin1(change.key);
+          newest.delete(key);
+          newest.set(key, change);
+          if (newest.size > END_KEYS) newest.delete(newest.keys().next().value as string);
+        }
+      }
+    }
+    return { revision, newest: [...newest.values()] };
+  }
+
+  async #summarize(files: readonly FoundFile[], { progress, recheck }: SurveyOptions = {}): Promise<FileSummary[]> {
     const summaries = [];
     for (const file of files) {
-      summaries.push(await this.#summary(file));
+      summaries.push(await this.#summary(file, recheck));
       progress?.(summaries.length, files.length);
     }
     return summaries;
   }
 
-  async #summary(file: FoundFile): Promise<FileSummary> {
+  async #summary(file: FoundFile, recheck = false): Promise<FileSummary> {
     const bytes = await this.disk.size(file.path);
     const known = this.#summaries.get(file.path);
-    const summary = known !== undefined && known.bytes <= bytes ? known : new FileSummary(file);
-    this.#summaries.set(file.path, summary);
+    const summary = known !== undefined && known.bytes <= bytes && !recheck ? known : new FileSummary(file);
+    // During a second check, other readers keep the first summary.
+    if (!recheck) this.#summaries.set(file.path, summary);
     await summary.update(this.disk, bytes);
+    this.#summaries.set(file.path, summary);
     return summary;
   }
 }

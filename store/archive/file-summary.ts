@@ -1,5 +1,5 @@
 /** What one archive file holds, found without inflating it. An update reads only what was appended. */
-import { FRAME_HEAD, frameAt, isZero } from '../log/log-frames.js';
+import { FRAME_HEAD, frameAt } from '../log/log-frames.js';
 import { asBuffer } from '../rows/bytes.js';
 import { PartJoiner } from './blocks.js';
 import { type ArchiveDisk, readBlocks } from './file-reader.js';
@@ -20,8 +20,8 @@ export class FileSummary {
   bytes = 0;
   readonly spans: TimedSpan[] = [];
   readonly auth: AuthChange[] = [];
-  /** The offsets at which damage begins. */
-  readonly damaged = new Set<number>();
+  /** The offsets at which damage begins, each with the last revision before it. */
+  readonly damaged = new Map<number, number>();
   /** The revision that the last damage has probably cost, or 0. */
   lost = 0;
   readonly #joiner = new PartJoiner(false);
@@ -43,14 +43,15 @@ export class FileSummary {
     this.bytes = Math.max(bytes, this.#end);
     const end = this.#end;
     if (bytes - end < FRAME_HEAD) return;
-    // An unfinished write leaves a frame's head or zeros.
+    // An unfinished write leaves a frame's head. It may leave zeros too, but so does the loss of whole blocks.
     const rest = asBuffer(await disk.readPart(this.file.path, end, FRAME_HEAD));
-    if (end === this.#end && frameAt(rest, 0)?.sequence !== end && !isZero(rest, 0)) this.#noteDamage();
+    if (end === this.#end && frameAt(rest, 0)?.sequence !== end) this.#noteDamage();
   }
 
   #noteDamage(): void {
-    this.damaged.add(this.#end);
-    this.lost = (this.spans.at(-1)?.last ?? this.file.revision - 1) + 1;
+    const last = this.spans.at(-1)?.last ?? this.file.revision - 1;
+    this.damaged.set(this.#end, last);
+    this.lost = last + 1;
   }
 
   #add({ revision, time_ms }: Stamp): void {

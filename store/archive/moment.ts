@@ -1,4 +1,5 @@
 /** Finds the revision of a time. Clocks may jump, so times need not ascend with revisions. */
+import { BACKUP_STAMP_MS } from '../../common/archive-coverage.js';
 import { refuseGap } from './coverage.js';
 import type { TimedSpan } from './file-summary.js';
 import { type Copy, mergeStamps, objections, timeSource } from './merge.js';
@@ -7,6 +8,7 @@ import { ArchiveError, type FoundFile, type RevisionRange, type Stamp } from './
 /** The last revision that is known to precede a time. */
 export interface ArchiveMoment {
   readonly revision: number;
+  /** When the store was last known to have it. */
   readonly time_ms: number;
   /** Undefined at the archive's end. If it is `late`, it may have preceded the time too. */
   readonly next?: Stamp | undefined;
@@ -14,8 +16,6 @@ export interface ArchiveMoment {
 
 /** Times step back a little where one member's file ends and another's goes on. */
 const STEP_BACK_MS = 1000;
-/** A backup's name has whole seconds. */
-const BACKUP_STAMP_MS = 1000;
 
 const timeText = (time_ms: number): string => new Date(time_ms).toISOString();
 
@@ -61,15 +61,17 @@ export async function findMoment(
   // Backups tell of revisions that the archive lacks.
   let following = next?.revision ?? Infinity;
   for (const { revision, stamp_ms } of backups) {
-    if (revision <= (found?.revision ?? 0) || revision >= following) continue;
-    if (stamp_ms + BACKUP_STAMP_MS <= time_ms) found = { revision, time_ms: stamp_ms };
-    else following = revision + 1;
+    const known = found ?? { revision: 0, time_ms: 0 };
+    if (revision < known.revision || revision >= following) continue;
+    const taken_ms = stamp_ms + BACKUP_STAMP_MS;
+    if (taken_ms <= time_ms) found = { revision, time_ms: Math.max(taken_ms, known.time_ms) };
+    else if (revision > known.revision) following = revision + 1;
   }
   if (found === undefined) {
     const begin = next ? `begins with revision ${next.revision} at ${timeText(next.time_ms)}` : 'is empty';
     throw new ArchiveError('time', `no revision is known to precede ${timeText(time_ms)}: the archive ${begin}`);
   }
-  if (following < Infinity && following > found.revision + 1) {
+  if (following < Infinity && following > found.revision + 1 && found.time_ms < time_ms) {
     refuseGap({ first: found.revision + 1, last: following - 1 });
   }
   return { revision: found.revision, time_ms: found.time_ms, next };

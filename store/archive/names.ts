@@ -20,3 +20,10 @@ function parseName(name: string, wanted: string): NamedFile | undefined {
 
 export const parseArchiveName = (name: string): NamedFile | undefined => parseName(name, 'archive');
 export const parseBackupName = (name: string): NamedFile | undefined => parseName(name, 'db');
+
+/** The subdirectory for the files of an abandoned history, the newest of which was begun at `stamp_ms`. */
+export const abandonedName = (cluster: ClusterId, stamp_ms: number): string =>
+  `abandoned-${hex16(cluster)}-${new Date(stamp_ms).toISOString().replaceAll(':', '')}`;
+
+export const isAbandonedName = (name: string, cluster: ClusterId): boolean =>
+  name.startsWith(`abandoned-${hex16(cluster)}-`);

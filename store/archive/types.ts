@@ -1,5 +1,6 @@
 /** What the archive holds, and what its reader answers. The files are described in docs/reference/archive.md. */
 import type { ClusterId } from '../../common/raft-types.js';
+import type { KnownState } from '../../common/history-check.js';
 import type { RevisionRange, Span } from '../../common/archive-coverage.js';
 
 export type { RevisionRange, Span };
@@ -29,10 +30,26 @@ export interface ArchivedRevision extends Stamp {
 
 /** A change of users or roles. It makes no revision: `revision` is the store's revision at that moment. */
 export interface AuthChange extends Stamp {
-  /** The log index, which is the same on all members. */
+  /** The log index, which is the same on all members, or `COPY_INDEX`. */
   readonly index: number;
   /** Such as `user add alice`. It holds no password and no hash. */
   readonly text: string;
+  /** Version 0.2.0 did not write it. */
+  readonly accounts?: AccountRows | undefined;
+}
+
+/** Marks a copy of all users and roles, which a member writes when it has not seen how they came about. */
+export const COPY_INDEX = 0;
+
+/** Leads from one state of the users and roles to another. States are numbered by `stepOf`. */
+export interface AccountRows {
+  /** 0 for a copy, which replaces any state. */
+  readonly from: number;
+  readonly to: number;
+  /** The name and the JSON of each changed row of the auth table, with password hashes. Null: deleted. */
+  readonly rows: readonly (readonly [name: string, row: string | null])[];
+  /** Of a copy: the changes that the member has missed were made at this revision or later. */
+  readonly since?: number | undefined;
 }
 
 /** What the name of an archive file or a scheduled backup says. */
@@ -57,16 +74,33 @@ export interface ClusterFiles {
   readonly backups: readonly FoundFile[];
 }
 
+/** How the files end. */
+export interface ArchiveEnds extends ClusterFiles {
+  /** By the members' names in the files. */
+  readonly members: ReadonlyMap<string, KnownState>;
+  /** The last state of users and roles in the newest files, or 0. */
+  readonly auth_step: number;
+}
+
+/** Backups that were found damaged are in `damaged`, and not in `backups`. */
 export interface ArchiveSurvey extends ClusterFiles {
   readonly bytes: number;
+  /** Of the backups that were checked. */
+  readonly backup_bytes: number;
+  /** Earlier revisions have expired, even if files of a former member still have some. */
+  readonly kept_from: number;
+  /** The directories with the files of this cluster's abandoned histories. */
+  readonly abandoned: readonly string[];
   /** What at least one member has archived. */
   readonly archived: readonly Span[];
   /** Each span begins at a backup. */
   readonly restorable: readonly Span[];
   /** The revisions that no restore reaches, except those that have expired. */
   readonly gaps: readonly RevisionRange[];
-  /** An unfinished block at the end of a file is no damage. */
+  /** An unfinished block at the end of a file is no damage, but zeros are. A damaged backup has the offset 0. */
   readonly damaged: readonly { readonly path: string; readonly at: number }[];
+  /** The last revision before each damaged block. */
+  readonly damaged_after: readonly number[];
 }
 
 /** The archive cannot give what was asked for. */

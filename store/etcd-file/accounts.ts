@@ -19,8 +19,11 @@ export interface FileAccounts {
 /** A token has 15 digits for it. */
 const REVISION_MAX = 10 ** 14;
 
-/** Null for a file with auth off, and neither users nor roles. [safety] No refusal shows a hash. */
-export function readAccounts(database: BoltReader, enabled: boolean, refuse: Refuse): FileAccounts | null {
+export const unlessEmpty = (accounts: FileAccounts): FileAccounts | null =>
+  accounts.enabled || accounts.users.length + accounts.roles.length > 0 ? accounts : null;
+
+/** [safety] No refusal shows a hash. */
+export function readAccounts(database: BoltReader, enabled: boolean, refuse: Refuse): FileAccounts {
   const stored = database.get('auth', 'authRevision') ?? Buffer.alloc(8);
   if (stored.length !== 8 || readNumber(stored, 0) > REVISION_MAX) {
     refuse(`is damaged: its authRevision cannot be 0x${stored.toString('hex', 0, 32)}`);
@@ -35,7 +38,7 @@ export function readAccounts(database: BoltReader, enabled: boolean, refuse: Ref
     });
   const users = readAll('authUsers', 'user', (value) => readUser(value, revision));
   const roles = readAll('authRoles', 'role', readRole);
-  return enabled || users.length + roles.length > 0 ? { enabled, revision, users, roles } : null;
+  return { enabled, revision, users, roles };
 }
 
 /** Reads a message's fields in the order of their numbers. */

@@ -1,9 +1,10 @@
 /** What an etcd database holds: its history, leases, marks and users. */
 import type { Lease } from '../../common/api/leases.js';
+import type { KeyValue } from '../../common/api/store-types.js';
 import { limits } from '../../common/limits.js';
 import type { Refuse } from '../bolt/format.js';
 import type { BoltReader } from '../bolt/reader.js';
-import { type FileAccounts, readAccounts } from './accounts.js';
+import { type FileAccounts, readAccounts, unlessEmpty } from './accounts.js';
 import { HistoryCursor } from './history-cursor.js';
 import { ALARM_CORRUPT, alarmTags, compactionMarks, isRevisionKey, leaseTags, readNumber } from './layout.js';
 import { FieldReader } from './protobuf.js';
@@ -24,7 +25,12 @@ export interface EtcdContents {
   hasCorruptAlarm(): boolean;
   /** The names alone, which can be read from damaged records too. */
   users(): string[];
+  /** Null with auth off, and neither users nor roles. */
   accounts(): FileAccounts | null;
+  /** Never null: it always has the auth revision. */
+  allAccounts(): FileAccounts;
+  /** Undefined if there is none. A deletion has version 0. */
+  readonly last_change: KeyValue | undefined;
   leases(): Iterable<Lease>;
   history(): HistoryCursor;
   readonly database: BoltReader;
@@ -44,7 +50,8 @@ export function contentsOf(database: BoltReader, refuse: Refuse): EtcdContents {
   const compact_revision = Math.max(...compactionMarks.map(mark));
   const auth_enabled = database.get('auth', 'authEnabled')?.[0] === 1;
   const last = new HistoryCursor(database.bucket('key')?.lastLeaf ?? [], refuse);
-  while (last.next());
+  let last_change: KeyValue | undefined;
+  while (last.next()) last_change = last.kv;
   return {
     revision: Math.max(1, last.main, compact_revision),
     compact_revision,
@@ -54,7 +61,9 @@ export function contentsOf(database: BoltReader, refuse: Refuse): EtcdContents {
     auth_enabled,
     hasCorruptAlarm: () => [...database.entries('alarm')].some(([alarm]) => kindOfAlarm(alarm) === ALARM_CORRUPT),
     users: () => Array.from(database.entries('authUsers'), ([name]) => name.toString()),
-    accounts: () => readAccounts(database, auth_enabled, refuse),
+    accounts: () => unlessEmpty(readAccounts(database, auth_enabled, refuse)),
+    allAccounts: () => readAccounts(database, auth_enabled, refuse),
+    last_change,
     leases: () => leasesOf(database, refuse),
     history: () => new HistoryCursor(database.bucket('key')?.leaves ?? [], refuse),
     database,

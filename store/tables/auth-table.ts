@@ -21,8 +21,9 @@ import { PAGE_BYTES, type Pages, type ReplicatedTable, ROW_BYTES, type TableFlus
 import { AuthNotesTable } from './auth-notes.js';
 
 type Status = Pick<WritableAccounts, 'enabled' | 'revision'>;
+export type AuthRow = Status | User | Role;
 /** By kind and name. Null: deleted. */
-type Rows = Map<string, Status | User | Role | null>;
+type Rows = Map<string, AuthRow | null>;
 
 export class AuthTable implements ReplicatedTable, WritableAccounts {
   enabled = false;
@@ -102,12 +103,12 @@ export class AuthTable implements ReplicatedTable, WritableAccounts {
     return [engine.iterate(...prefixRange(authPrefix))];
   }
 
-  #change(name: string, row: Status | User | Role | null): void {
+  #change(name: string, row: AuthRow | null): void {
     (this.#changed ??= new Map()).set(name, row);
     this.#set(name, row);
   }
 
-  #set(name: string, row: Status | User | Role | null): void {
+  #set(name: string, row: AuthRow | null): void {
     const map: Map<string, unknown> = name.startsWith('u') ? this.users : this.roles;
     if (name === 'm') Object.assign(this, row);
     else if (row === null) map.delete(name.slice(1));
@@ -127,7 +128,7 @@ export class AuthTable implements ReplicatedTable, WritableAccounts {
 }
 
 /** [safety] Arrays, so that equal rows are equal bytes on every member. */
-function encodeRow(row: Status | User | Role): Buffer {
+export function encodeRow(row: AuthRow): Buffer {
   if ('enabled' in row) return Buffer.from(JSON.stringify([row.enabled, row.revision]));
   if ('hash' in row) return Buffer.from(JSON.stringify([row.hash, row.no_password, row.password_revision, row.roles]));
   const permissions = row.permissions.map(({ type, key, range_end }) => [type, toLatin1(key), toLatin1(range_end)]);
@@ -135,7 +136,7 @@ function encodeRow(row: Status | User | Role): Buffer {
 }
 
 /** `row` is the key without the table's prefix. */
-export function decodeRow(row: string, value: Uint8Array): Status | User | Role {
+export function decodeRow(row: string, value: Uint8Array): AuthRow {
   const [name, values] = [row.slice(1), JSON.parse(Buffer.from(value).toString()) as unknown];
   if (row === 'm') {
     const [enabled, revision] = values as [boolean, number];

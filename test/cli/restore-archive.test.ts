@@ -24,12 +24,12 @@ async function backUp(directory: string, revision: number, cluster = CLUSTER): P
   return path;
 }
 
-function archive(directory: string, first: number, last: number, member = 'n1'): string {
+function archive(directory: string, first: number, last: number, member = 'n1', late = false): string {
   const path = join(directory, archiveName(CLUSTER, member, START_MS + first * 1000, first));
   const encoder = new BlockEncoder(CLUSTER);
   for (let revision = first; revision <= last; revision++) {
     const kv = { ...tombstoneOf(Buffer.from(`k${revision}`), revision), create_revision: revision, version: 1 };
-    const stamp = { revision, time_ms: START_MS + revision * 1000, late: false };
+    const stamp = { revision, time_ms: START_MS + revision * 1000, late };
     const records = [encodeRecord({ tombstone: false, kv })];
     for (const block of encoder.encode([{ ...stamp, records, leases: [] }])) appendFileSync(path, block);
   }
@@ -85,4 +85,22 @@ test('a target is reached or refused, and never ignored', async () => {
   await backUp(directory, 5, 2n as ClusterId);
   await assertRefused(2, /--cluster-id/, directory);
   assert.match(await restore(directory, '--cluster-id=1', '--bump-revision=1'), /revision +6 \(3 /);
+});
+
+test('a time is refused if later revisions may precede it', async () => {
+  const directory = fresh();
+  await backUp(directory, 2);
+  archive(directory, 3, 4);
+  const at = (seconds: string) => `--to-time=2020-01-01T00:00:${seconds}Z`;
+  await assertRefused(4, /the archive ends before that time[^]*--to-revision 4\./, directory, at('30'));
+  archive(directory, 5, 9, 'n1', true);
+  await assertRefused(4, /revision 5 was archived late[^]*--to-revision 4\./, directory, at('04.500'));
+  assert.match(await restore(directory, at('04')), /as of +revision 4 /);
+});
+
+test('a backup is not continued with the files of another history', async () => {
+  const directory = fresh();
+  await backUp(directory, 4);
+  archive(directory, 3, 6, 'n3');
+  await assertRefused(4, /hold different changes for revision 4/, directory);
 });

@@ -15,6 +15,7 @@ import type { ArchivedRevision } from '../../../store/archive/types.js';
 import { FileDisk } from '../../../store/engine/file-disk.js';
 import { MemoryEngineFactory } from '../../../store/engine/memory-engine.js';
 import { MvccStore } from '../../../store/mvcc.js';
+import { exportBytes } from '../../store/etcd-file/files.js';
 import { ALL, clusterOf, compact, Driver, eagerClock, put, remove, txn } from '../../store/kv-steps.js';
 
 const cluster = clusterOf(0xabn);
@@ -32,7 +33,12 @@ async function setUp(t: TestContext) {
   const disk = Object.assign(new FileDisk(directory), { free_bytes: () => world.free_bytes });
   const ports = { kv, clock, logger: { info: ignore, warn: ignore, error: ignore } };
   const setup = { ports, cluster, directory, member: 'n1', keep_ms: 1e9, bytes_max: 1e9 };
-  const node = { isCorrupt: () => world.corrupt, isLate: () => false, requestFlush: ignore };
+  const node = {
+    isCorrupt: () => world.corrupt,
+    isLate: () => false,
+    requestFlush: ignore,
+    catchUp: () => Promise.resolve(),
+  };
   let archiver: Archiver;
   const start = () => (archiver = new Archiver({ ...setup, ...node, disk: new SerialDisk(disk, clock) }));
   const stop = (isClean = true) => {
@@ -116,12 +122,12 @@ test('[safety] nothing is archived during CORRUPT', async (t) => {
 test('a gap asks for a backup, and so does the loss of that backup', async (t) => {
   const { driver, directory, start, read, until } = await setUp(t);
   const backup = (revision: number) => join(directory, `2030-01-02T000000Z-00000000000000ab-n1-r${revision}.db`);
-  writeFileSync(backup(1), '');
+  writeFileSync(backup(1), await exportBytes(driver.store));
   await driver.run(put('a'), put('a'), put('a'), compact(3));
   const archiver = start();
   await until(() => archiver.needsBackup && archiver.state().revision === 4);
   assert.equal((await read()).map(({ revision }) => revision).join(), '4');
-  writeFileSync(backup(4), '');
+  writeFileSync(backup(4), await exportBytes(driver.store));
   archiver.noteBackup(4, 0);
   await until(() => archiver.state().survey?.backups.length === 2);
   assert.equal(archiver.needsBackup, false);

@@ -1,14 +1,16 @@
 /** `archive list` and `archive status`, on the sample of archive format 1. */
 import assert from 'node:assert/strict';
-import { cp, mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { cp, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { runCommandLine } from '../../../cli/quoratectl/run.js';
 import type { ClusterId } from '../../../common/raft-types.js';
+import { accountsAt } from '../../../store/archive/accounts.js';
 import { Archive } from '../../../store/archive/archive.js';
 import { FileDisk } from '../../../store/engine/file-disk.js';
+import { writeSeedFile } from '../../bench/backup/seed-file.js';
 import { scriptedTerminal } from './scripted-terminal.js';
 
 const sample = fileURLToPath(new URL('../../../../test/formats/archive-1', import.meta.url));
@@ -37,6 +39,21 @@ test('the sample keeps its changes, values and leases', async () => {
   for await (const { leases } of revisions) assert.deepEqual(leases, [{ id: 7n, ttl: 60 }]);
 });
 
+test('the sample of users keeps their content, and a list shows no hash', async () => {
+  const directory = `${sample}-users`;
+  const reader = new Archive(new FileDisk(directory), ['.']);
+  const cluster = 0xc0ffeen as ClusterId;
+  const changes = [...(await reader.authCopies(cluster)), ...(await reader.authChanges(cluster, 0, 1))];
+  const backup = { enabled: false, revision: 1, users: [], roles: [] };
+  const history = { backup_revision: 1, backup_ms: 0, backup, changes, damaged_after: [] };
+  const before = accountsAt(history, { revision: 1, time_ms: Date.parse('2026-12-28T14:00:30Z') });
+  assert.deepEqual([before?.users[0]?.hash, before?.roles[0]?.permissions[0]?.type], ['hash of alice', 'read']);
+  assert.deepEqual(accountsAt(history, { revision: 1 })?.users, []);
+  const { stdout } = await archive('list -w json', directory);
+  assert.match(stdout, /user delete alice/);
+  assert.doesNotMatch(stdout, /hash|rows/);
+});
+
 test('list filters by prefix, user, time and revision', async () => {
   const cases = {
     '--prefix /app/': [0, 3],
@@ -57,10 +74,15 @@ test('status counts revisions as restorable only from a backup on', async (t) =>
   const directory = await mkdtemp(join(tmpdir(), 'quorate-archive-'));
   t.after(() => rm(directory, { recursive: true }));
   await cp(sample, directory, { recursive: true });
-  await writeFile(join(directory, '2026-12-25T140310Z-0000000000c0ffee-n1-r3.db'), '');
+  const backup = join(directory, '2026-12-25T140310Z-0000000000c0ffee-n1-r3.db');
+  await writeSeedFile(backup, 2, 1);
   const { stdout } = await archive('status --verify', directory);
-  assert.match(stdout, /^restorable: revisions 3 to 5, 2026-12-25 14:03:10Z to 2026-12-25 14:05:00Z$/m);
+  assert.match(stdout, /^restorable: revisions 3 to 5, 2026-12-25 14:03:11Z to 2026-12-25 14:05:00Z$/m);
   assert.match((await archive('status -w json', directory)).stdout, /"restorable":\[{"first":3,"last":5,/);
+  const bytes = await readFile(backup);
+  await writeFile(backup, bytes.fill(1, 5_000, 5_001));
+  const damaged = (await archive('status --verify', directory)).stdout;
+  assert.match(damaged, /^restorable: nothing, because there is no intact backup.*\ndamaged: .*-r3\.db$/m);
 });
 
 test('wrong directories, times and cluster ids are refused', async () => {

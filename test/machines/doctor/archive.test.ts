@@ -12,12 +12,12 @@ const holed = { spans: [span(2, 10), span(21, 50)], backups: backups(1, 30) };
 function judge(first: object, second: object, wall_ms = 60_000): string[] {
   const [n1 = {}, n2 = {}] = [first, second].map((own) => ({
     wall_ms,
-    archive: { error: '', revision: 50, spans: [], backups: [], damaged: [], ...own },
+    archive: { error: '', revision: 50, spans: [], backups: [], damaged: [], abandoned: [], ...own },
   }));
   const { findings, facts } = diagnose(examined({ reports: { n1, n2 } }));
   return [...findings.map(({ what }) => what), ...facts.filter((fact) => fact.startsWith('archive'))];
 }
-const REACH = 'archive: a restore can go back to 1970-01-01 00:00:01Z, revision 1';
+const REACH = 'archive: a restore can go back to 1970-01-01 00:00:02Z, revision 1';
 
 test('a gap is not reported if another member covers it, or may still cover it', () => {
   assert.deepEqual(judge(holed, { spans: [span(8, 50)] }), [REACH]);
@@ -38,4 +38,9 @@ test('a failing member hides no gap, and damage is reported', () => {
     'no restore reaches revisions 11 to 29',
     'the archive has 1 damaged file',
   ]);
+});
+
+test('an abandoned history is reported while its directory is there', () => {
+  const [finding] = judge({ spans: [span(2, 50)], backups: backups(1), abandoned: ['/b/abandoned'] }, {});
+  assert.equal(finding, "the cluster's history went back, and the archive has begun anew");
 });

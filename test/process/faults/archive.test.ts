@@ -57,7 +57,8 @@ async function untilArchived(member: string, { revision }: Moment, signal: Abort
     for (const { cluster: id } of await archive.clusters()) {
       const { restorable } = await archive.survey(id);
       const isReached = restorable.some(({ last }) => last >= revision);
-      if (isReached && (await archive.lastRevision(id, member)) >= revision) return `--cluster-id=${hex16(id)}`;
+      if (isReached && ((await archive.ends(id)).members.get(member)?.revision ?? 0) >= revision)
+        return `--cluster-id=${hex16(id)}`;
     }
   }
 }

@@ -163,3 +163,21 @@ test('the time and user of a revision are found without reading the whole file',
   assert.ok(reads.mock.callCount() < 10);
   assert.deepEqual([...(await open().stamps(ID, [401, 400, 77, 2, 1])).keys()], [2, 77, 400]);
 });
+
+test('a file that ends in zeros is damaged', async () => {
+  const { open, write, backup } = directory();
+  backup(1);
+  const { bytes, blockEnds } = write('n1', history(2, 4));
+  bytes.fill(0, blockEnds[1]);
+  const { damaged, gaps } = await open().survey(ID);
+  assert.deepEqual([damaged.map(({ at }) => at), ends(gaps)], [[blockEnds[1]], '4-4']);
+});
+
+test("what has expired since a former member's files is no gap, but what a current member lacks is", async () => {
+  const { open, write, backup } = directory();
+  for (const revision of [1, 20, 30]) backup(revision);
+  write('n3', history(2, 5));
+  write('n1', history(19, 25));
+  write('n1', history(31, 35));
+  assert.equal(ends((await open().survey(ID)).gaps), '26-29');
+});

@@ -34,7 +34,8 @@ export async function openArchive(
   const progress = progressOf(context);
   const surveys: ArchiveSurvey[] = [];
   for (const { cluster } of clusters) {
-    surveys.push(await archive.survey(cluster, (done, total) => progress('file', done, total)));
+    const checksBackups = command === 'status';
+    surveys.push(await archive.survey(cluster, { checksBackups, progress: (...done) => progress('file', ...done) }));
   }
   return { archive, surveys, progress };
 }

@@ -29,14 +29,17 @@ const spanText = (span: Span): string =>
   `${rangeText(span)}, ${momentText(span.first_ms)}${span.first < span.last ? ` to ${momentText(span.last_ms)}` : ''}`;
 
 function linesOf(survey: ArchiveSurvey): string[] {
-  const { cluster, files, bytes, backups, archived, restorable, gaps, damaged } = survey;
+  const { cluster, files, bytes, backups, archived, restorable, gaps, damaged, abandoned } = survey;
   const origin = files.length > 0 ? `, ${formatSize(bytes)}, from ${membersOf(survey).join(', ')}` : '';
   return [
     `cluster: ${hex16(cluster)}`,
     ...restorable.map((span) => `restorable: ${spanText(span)}`),
-    ...(backups.length === 0 ? ['restorable: nothing, because there is no backup to start from'] : []),
+    ...(backups.length === 0
+      ? [`restorable: nothing, because there is no ${damaged.length > 0 ? 'intact ' : ''}backup to start from`]
+      : []),
     ...gaps.map((gap) => `gap: ${rangeText(gap)} cannot be restored`),
-    ...damaged.map(({ path, at }) => `damaged: ${path}, at byte ${at}`),
+    ...damaged.map(({ path, at }) => `damaged: ${path}${path.endsWith('.db') ? '' : `, at byte ${at}`}`),
+    ...abandoned.map((path) => `abandoned: ${path} holds a history that the cluster has left`),
     ...archived.map((span) => `archived: ${spanText(span)}`),
     `archive files: ${files.length}${origin}`,
     `backups: ${backups.length}`,
@@ -58,6 +61,7 @@ const output: Output<readonly ArchiveSurvey[]> = {
       restorable: survey.restorable.map(spanJson),
       gaps: survey.gaps.map(({ first, last }) => ({ first, last })),
       damaged: survey.damaged,
+      abandoned: survey.abandoned,
       archived: survey.archived.map(spanJson),
       files: survey.files.length,
       bytes: survey.bytes,

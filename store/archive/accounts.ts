@@ -1,0 +1,109 @@
+/** Users and roles in the archive: their changes as rows of the auth table, and their state at a restore's target. */
+import { type Accounts, FIRST_AUTH_REVISION } from '../../common/auth/accounts.js';
+import { type FileAccounts, unlessEmpty } from '../etcd-file/accounts.js';
+import { type AuthRow, decodeRow, encodeRow } from '../tables/auth-table.js';
+import { type AccountRows, ArchiveError, type AuthChange } from './types.js';
+
+/** By the names that the auth table gives them. */
+export type Rows = Map<string, AuthRow>;
+
+/** A moment of the archive. Without a time, it is the last moment of that revision. */
+export interface TargetMoment {
+  readonly revision: number;
+  readonly time_ms?: number | undefined;
+}
+
+/** Rises with every change. The auth revision alone does not: `auth enable` leaves it as it is. */
+export const stepOf = ({ enabled, revision }: Pick<Accounts, 'enabled' | 'revision'>): number =>
+  2 * revision + Number(enabled);
+
+export const FIRST_STEP = stepOf({ enabled: false, revision: FIRST_AUTH_REVISION });
+
+export function rowsOf({ enabled, revision, users, roles }: Accounts | FileAccounts): Rows {
+  const rows: Rows = new Map([['m', { enabled, revision }]]);
+  for (const user of users.values()) rows.set(`u${user.name}`, user);
+  for (const role of roles.values()) rows.set(`r${role.name}`, role);
+  return rows;
+}
+
+/** Users and roles are immutable, so a changed one is another object. */
+export function changedRows(before: Rows, after: Rows): AccountRows['rows'] {
+  const changed: [string, string | null][] = [];
+  for (const [name, row] of after) if (before.get(name) !== row) changed.push([name, encodeRow(row).toString()]);
+  for (const name of before.keys()) if (!after.has(name)) changed.push([name, null]);
+  return changed;
+}
+
+export const precedes = (change: AuthChange, { revision, time_ms = Infinity }: TargetMoment): boolean =>
+  change.revision < revision || (change.revision === revision && change.time_ms <= time_ms);
+
+/** What the archive knows of the users and roles after a backup. */
+export interface AccountsHistory {
+  readonly backup_revision: number;
+  /** The backup was taken by this time. */
+  readonly backup_ms: number;
+  readonly backup: FileAccounts;
+  /** Changes and whole copies, in any order. */
+  readonly changes: readonly AuthChange[];
+  /** The revisions after which a damaged block may have held a change. */
+  readonly damaged_after: readonly number[];
+}
+
+type Recorded = AuthChange & { readonly accounts: AccountRows };
+
+/** Null if auth is off, and there are neither users nor roles. [safety] Throws ArchiveError if they are in doubt. */
+export function accountsAt(history: AccountsHistory, target: TargetMoment): FileAccounts | null {
+  const recorded = history.changes
+    .filter((change): change is Recorded => change.accounts !== undefined)
+    // A command may change nothing, as a second `auth enable` does.
+    .filter(({ accounts }) => accounts.to > accounts.from)
+    .sort((a, b) => a.accounts.to - b.accounts.to || b.accounts.from - a.accounts.from);
+  const rows = new Map(changedRows(new Map(), rowsOf(history.backup)));
+  let step = stepOf(history.backup);
+  for (const { accounts } of recorded.filter((change) => precedes(change, target))) {
+    if (accounts.to <= step || (accounts.from !== 0 && accounts.from !== step)) continue;
+    if (accounts.from === 0) rows.clear();
+    for (const [name, row] of accounts.rows) rows.set(name, row);
+    step = accounts.to;
+  }
+  const next = recorded.find(({ accounts }) => accounts.to > step);
+  if (next !== undefined) refuseDoubt(history, next, step, target);
+  return decodeAccounts(rows);
+}
+
+/** `next` is the first change or copy that the state at `step` lacks. */
+function refuseDoubt(history: AccountsHistory, next: Recorded, step: number, target: TargetMoment): void {
+  const refuse = (problem: string, reachable?: number): never => {
+    const advice = 'Add the directory of another member, choose another target, or add --discard-auth';
+    throw new ArchiveError('gap', `the users and roles of that moment are not known: ${problem}. ${advice}`, reachable);
+  };
+  const { revision, time_ms } = target;
+  if (next.accounts.from === step) {
+    const isOpen = time_ms !== undefined && next.late && next.revision === revision;
+    if (isOpen) refuse(`a change of them at revision ${revision} was archived late`, revision);
+    return;
+  }
+  // A change is missing. Users from before it are right for its own revision, but not for every time of that revision.
+  const { backup_revision, backup_ms, damaged_after } = history;
+  const isAfterBackup = time_ms !== undefined && (time_ms > backup_ms || revision > backup_revision);
+  const last = isAfterBackup ? revision : revision - 1;
+  const since = Math.max(next.accounts.since ?? Infinity, backup_revision);
+  const first = Math.min(since, ...damaged_after.filter((each) => each >= backup_revision));
+  if (first <= last) refuse(`no intact archive file has a change of them after revision ${first}`, first);
+  // The file that had it is gone.
+  if (precedes(next, target) || next.revision <= last) {
+    refuse(`a change of them up to revision ${next.revision} is missing`);
+  }
+}
+
+/** [safety] Equal users give equal objects, whichever backup they began with: the restore's digest covers them. */
+function decodeAccounts(rows: ReadonlyMap<string, string | null>): FileAccounts | null {
+  const all = [...rows]
+    .sort(([a], [b]) => Buffer.compare(Buffer.from(a), Buffer.from(b)))
+    .flatMap(([name, row]) => (row === null ? [] : decodeRow(name, Buffer.from(row))));
+  const { enabled = false, revision = FIRST_AUTH_REVISION } = all.find((row) => 'enabled' in row) ?? {};
+  // A backup does not say when a password was set.
+  const users = all.filter((row) => 'hash' in row).map((user) => ({ ...user, password_revision: revision }));
+  const roles = all.filter((row) => 'permissions' in row);
+  return unlessEmpty({ enabled, revision, users, roles });
+}
