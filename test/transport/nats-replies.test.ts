@@ -47,6 +47,8 @@ before(async () => {
   );
   await clientApi.serve(CLUSTER);
   clientApi.lead(term(1));
+  // Its question follows the subscriptions on their connection, so the server has them afterwards.
+  await clientApi.findServing();
   client = await connect({ servers: server.url });
 });
 after(async () => {
