@@ -1,6 +1,7 @@
 /** Makes a key or a prefix what it was at an earlier revision: first a plan, then guarded writes. */
 import { badRequest, detailedError, errorOf, futureRevision, QuorateError } from '../../common/api/errors.js';
 import { prefixEnd } from '../../common/base/bytes.js';
+import { checkClient } from '../arguments/kinds.js';
 import { CALL_OPTIONS } from '../arguments/option-names.js';
 import { checkOptions, type OptionNames } from '../arguments/options.js';
 import { toBytes } from '../convert/requests.js';
@@ -27,6 +28,7 @@ export async function planUndo(
   key: Bytes,
   options: UndoPlanOptions & CallOptions,
 ): Promise<UndoPlan> {
+  checkClient('planUndo', client, key);
   checkOptions('planUndo', options, PLAN_OPTIONS);
   const { scope, to, header, steps } = await plan(client, key, options);
   // One key is one write, which is refused whole.
