@@ -49,6 +49,9 @@ jobs:
     runs-on: ubuntu-24.04
     permissions:
       contents: write
+      # For the attestation.
+      id-token: write
+      attestations: write
     steps:
       - uses: actions/checkout@v4
         with:
@@ -59,6 +62,9 @@ jobs:
           merge-multiple: true
       - run: sha256sum quorate-* > SHA256SUMS
         working-directory: release
+      - uses: actions/attest-build-provenance@v3
+        with:
+          subject-path: release/*
       - name: Publish the files with this version's part of the changelog
         env:
           GH_TOKEN: ${{ github.token }}

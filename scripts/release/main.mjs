@@ -7,7 +7,8 @@ import { parse } from 'yaml';
 import { buildArchive } from './archive.mjs';
 import { buildImage } from './image.mjs';
 import { architectures } from './runtime.mjs';
-import { hashOf, inTemporaryFolder, project, releaseFolder, report, run } from './tools.mjs';
+import { hashOf, inTemporaryFolder, project, releaseFolder, report, root, run } from './tools.mjs';
+import { requireTracked } from './tracked.mjs';
 
 const { version } = project;
 
@@ -72,7 +73,12 @@ function buildPackages({ arches }) {
   process.env.npm_config_loglevel = 'warn';
   const destination = ['--pack-destination', releaseFolder];
   const platforms = arches.map((arch) => `linux-${arch}`).join(',');
-  run('npm', ['pack', ...destination]);
+  inTemporaryFolder((folder) => {
+    const file = `quorate-${version}.tgz`;
+    run('npm', ['pack', '--pack-destination', folder]);
+    requireTracked(join(folder, file), root);
+    copyFileSync(join(folder, file), join(releaseFolder, file));
+  });
   run(process.execPath, ['deploy/client-package/pack.mjs', ...destination]);
   run(process.execPath, ['deploy/nats-package/pack.mjs', '--platform', platforms, ...destination]);
 }
@@ -85,6 +91,7 @@ function buildChart() {
   // Helm's name for the file is that of the npm package.
   inTemporaryFolder((folder) => {
     run('helm', ['package', chart, '--destination', folder]);
+    requireTracked(join(folder, `quorate-${version}.tgz`), join(root, chart));
     copyFileSync(join(folder, `quorate-${version}.tgz`), join(releaseFolder, `quorate-${version}-chart.tgz`));
   });
 }
