@@ -25,7 +25,7 @@ export type DrawId = () => MemberId;
 export const DRAW_ID = Symbol('DrawId');
 export const drawId: DrawId = () => randomBytes(8).readBigUInt64BE() as MemberId;
 
-const OUTDATED = 'OUTDATED';
+export const OUTDATED = 'OUTDATED';
 export const REMOVED = 'REMOVED';
 const ADDRESSES = 'members.json';
 

@@ -1,7 +1,8 @@
-/** What a pod does while its node runs: it asks for its place, sets up the users, tends the members, and leaves. */
+/** What a pod does while its node runs: it asks for its place, sets up the users, keeps the records, and leaves. */
 import { readFileSync } from 'node:fs';
 import type { RunningNode } from '../../actors/node.js';
 import { raftNow } from '../../actors/raft/raft.js';
+import { authOf } from '../../client/auth.js';
 import { MEMBER } from '../../common/api/principal.js';
 import { hex16 } from '../../common/base/bytes.js';
 import type { MemberId } from '../../common/raft-types.js';
@@ -11,14 +12,21 @@ import { pause, within } from '../../server/process/clock.js';
 import type { NodeSetup } from '../../server/serve/container.js';
 import type { Companion } from '../../server/serve/serve.js';
 import type { Answer } from '../../transport/ports/client-api.js';
+import { untilConnected } from './connected.js';
+import type { Entries } from './kubernetes.js';
 import { tendMembers } from './membership.js';
+import type { PodValues } from './options.js';
+import { ownerOf } from './owner.js';
+import { recordCluster, recordCredentials } from './records.js';
 import { untilDone } from './retry.js';
 import { asRoot } from './root-client.js';
-import { isSurplus, type Pod, waitingKey } from './stateful-set.js';
+import { type Credentials, PEER_KEY } from './secrets.js';
+import { CLUSTER, isInOtherNamespace, isSurplus, type Pod, waitingKey } from './stateful-set.js';
 import { type Accounts, applyAccounts } from './users.js';
-import { dropRemoved } from './volume.js';
+import { dropAsides } from './volume.js';
 
 const LOOK_EVERY_MS = 2_000;
+const REFILL_EVERY_MS = 5_000;
 const REMOVE_MS = 5_000;
 /** Services go on sending new connections to a pod for a moment after it is told to stop. */
 const UNLIST_MS = 2_000;
@@ -26,47 +34,104 @@ const UNLIST_MS = 2_000;
 const LEAVE_MS = 45_000;
 
 /** `founders`: how many pods this one is about to found the cluster with, or 0. */
-export function companionOf(pod: Pod, founders: number, usersFile: string | undefined): Companion {
+export function companionOf(pod: Pod, values: PodValues, credentials: Credentials, founders: number): Companion {
+  const usersFile = values['users-file'];
+  const hasOwnNats = values['listen-peer-urls'] !== undefined;
   let isGuarded = usersFile === undefined;
+  let isConnected = false;
   const setUpUsers = async (node: RunningNode, setup: NodeSetup, file: string): Promise<void> => {
     await node.serving;
-    await untilDone(pod.logger, 'the users are not set up yet', () =>
-      asRoot(node, setup, async (auth) => {
+    const accounts = await untilDone(pod.logger, 'the users are not set up yet', () =>
+      asRoot(node, setup, async (connection) => {
+        const auth = authOf(connection);
         // A member that restarts while the API server is down must become ready all the same.
         const { enabled } = await auth.status();
         isGuarded ||= enabled && (await pod.kubernetes.replicas().catch(() => null)) === null;
-        await applyAccounts(auth, JSON.parse(readFileSync(file, 'utf8')) as Accounts, pod.kubernetes);
+        const wanted = JSON.parse(readFileSync(file, 'utf8')) as Accounts;
+        await applyAccounts(auth, wanted, pod.kubernetes);
+        return wanted;
       }),
     );
     isGuarded = true;
+    if (accounts.passwordDirectory === undefined) await refillPasswords(pod);
   };
   return {
-    readiness: usersFile === undefined ? {} : { users: () => Promise.resolve(isGuarded ? null : 'not set up yet') },
-    begin: (node, setup) => {
-      void requestPlace(pod, founders);
+    readiness: {
+      ...(usersFile !== undefined && { users: () => Promise.resolve(isGuarded ? null : 'not set up yet') }),
+      ...(hasOwnNats && { members: () => Promise.resolve(isConnected ? null : 'not connected to all that run') }),
+    },
+    mayDial: (url) => !isInOtherNamespace(pod, url),
+    begin: (node, setup, ports) => {
+      void requestPlace(pod, credentials, founders);
       void tendWhileLeading(pod, node);
+      void refillRecords(pod, credentials, node);
+      if (hasOwnNats) void untilConnected(node, setup, ports).then(() => (isConnected = true));
       if (usersFile !== undefined) void setUpUsers(node, setup, usersFile);
     },
-    caughtUp: () => void dropRemoved(pod),
+    caughtUp: () => void dropAsides(pod),
     beforeStop: async (node) => void (await Promise.all([pause(UNLIST_MS), within(LEAVE_MS, leave(pod, node))])),
   };
 }
 
-/** Tells the leader that a member of this pod's name is gone, if there is one. */
-async function requestPlace({ name, directory, kubernetes, logger }: Pod, founders: number): Promise<void> {
+/** Tells the leader that a member of this pod's name is gone, if there is one. Ends once the node is in a cluster. */
+async function requestPlace(pod: Pod, credentials: Credentials, founders: number): Promise<void> {
+  const { name, directory, kubernetes, logger } = pod;
   const report = (id: string | null) =>
     untilDone(logger, 'waiting for Kubernetes', () => kubernetes.state.update(() => ({ [waitingKey(name)]: id })));
+  let change: string | undefined;
   for (;;) {
     await pause(LOOK_EVERY_MS);
     const identity = storedIdentity(directory);
     if (identity === null) continue;
-    // A restored directory joins no cluster.
-    if (identity.cluster !== null || identity.restored) return void (await report(null));
-    await report(hex16(identity.member_id));
-    if (founders > 0 && founders !== (await kubernetes.replicas().catch(() => founders))) {
-      logger.info('the number of replicas has changed before the cluster was founded: starting again');
+    if (identity.cluster !== null) return void (await report(null));
+    // It was seen a round ago, so that a first member that is only a moment late does not start again.
+    if (change !== undefined) {
+      logger.info(`${change}: starting again`);
       return void process.kill(process.pid, 'SIGTERM');
     }
+    // A restored directory joins no cluster.
+    const isRestored = identity.restored !== undefined;
+    if (!isRestored) await report(hex16(identity.member_id));
+    change = await changeSinceStart(pod, credentials, founders, isRestored).catch(() => undefined);
+  }
+}
+
+/** What keeps the node from ever getting into a cluster, as it was started. */
+async function changeSinceStart(pod: Pod, { key }: Credentials, founders: number, isRestored: boolean) {
+  const { kubernetes, replaces } = pod;
+  if (founders > 0 && founders !== (await kubernetes.replicas())) {
+    return 'the number of replicas has changed before the cluster was founded';
+  }
+  if (key !== undefined && key !== ((await kubernetes.peerKey.read())[PEER_KEY] || key)) {
+    return 'the members have another peer key';
+  }
+  if (isRestored && ![undefined, replaces].includes((await kubernetes.state.read())[CLUSTER])) {
+    return 'a cluster exists, so the restored backup is not needed';
+  }
+  return undefined;
+}
+
+/** Helm and Argo CD make a deleted object again, empty. */
+async function refillRecords(pod: Pod, credentials: Credentials, node: RunningNode): Promise<never> {
+  if (ownerOf(pod).cluster === undefined) await node.serving;
+  for (;;) {
+    await untilDone(pod.logger, 'the key and the cluster cannot be recorded in Kubernetes', async () => {
+      const isLeader = node.own.status()?.isLeader === true;
+      await recordCredentials(pod, credentials, isLeader);
+      await recordCluster(pod, isLeader);
+    });
+    await pause(REFILL_EVERY_MS);
+  }
+}
+
+/** The cluster has only the hashes of the users' passwords, so the next pod to start would draw new ones. */
+async function refillPasswords({ kubernetes, logger }: Pod): Promise<never> {
+  let passwords: Entries = {};
+  for (;;) {
+    passwords = await untilDone(logger, "the users' passwords cannot be recorded in Kubernetes", () =>
+      kubernetes.users.update((found) => (Object.keys(found).length === 0 ? passwords : {})),
+    );
+    await pause(REFILL_EVERY_MS);
   }
 }
 

@@ -6,7 +6,7 @@ import { text } from 'node:stream/consumers';
 import { ConfigError, type Given } from '../../server/config/config.js';
 import { errorText } from '../../server/process/error-text.js';
 
-export type Entries = Readonly<Record<string, string | undefined>>;
+export type Entries = Readonly<Record<string, string>>;
 /** Null deletes an entry. */
 export type Changes = Readonly<Record<string, string | null>>;
 
@@ -20,7 +20,10 @@ export interface Stored {
 /** A StatefulSet, and the objects that the chart makes for it. */
 export interface Kubernetes {
   replicas(): Promise<number>;
+  /** It ends with the installation. */
   readonly state: Stored;
+  /** The cluster and its namespace. Like the claims, it outlives the installation. */
+  readonly kept: Stored;
   readonly peerKey: Stored;
   readonly client: Stored;
   readonly users: Stored;
@@ -37,17 +40,23 @@ export type Send = (group: string, resource: string, patch?: object) => Promise<
 
 const ACCOUNT = '/var/run/secrets/kubernetes.io/serviceaccount';
 const TIMEOUT_MS = 5_000;
-const [OK, CONFLICT] = [200, 409];
+const OK = 200;
+const FORBIDDEN = 403;
+const NOT_FOUND = 404;
+const CONFLICT = 409;
+
+/** Read for each call, because the kubelet renews the token. */
+const file = (name: string): string => readFileSync(`${ACCOUNT}/${name}`, 'utf8').trim();
+
+export const ownNamespace = (): string => file('namespace');
 
 export function apiServer({
   KUBERNETES_SERVICE_HOST: host,
   KUBERNETES_SERVICE_PORT: port,
 }: Given['environment']): Send {
   if (!host) throw new ConfigError('KUBERNETES_SERVICE_HOST is not set: outside Kubernetes, run `quorate serve`');
-  // Read for each call, because the kubelet renews the token.
-  const file = (name: string): string => readFileSync(`${ACCOUNT}/${name}`, 'utf8').trim();
   return async (group, resource, patch) => {
-    const path = `/${group}/namespaces/${file('namespace')}/${resource}`;
+    const path = `/${group}/namespaces/${ownNamespace()}/${resource}`;
     const headers = { authorization: `Bearer ${file('token')}`, 'content-type': 'application/merge-patch+json' };
     const [method, signal] = [patch ? 'PATCH' : 'GET', AbortSignal.timeout(TIMEOUT_MS)];
     const response = await new Promise<IncomingMessage>((resolve, reject) => {
@@ -62,10 +71,23 @@ export function apiServer({
 export const kubernetesOf = (send: Send, set: string): Kubernetes => ({
   replicas: async () => objectIn(await send('apis/apps/v1', `statefulsets/${set}/scale`)).spec?.replicas ?? 0,
   state: stored(send, `configmaps/${set}-state`, 'utf8'),
+  kept: keptOf(send, set),
   peerKey: stored(send, `secrets/${set}-peer-key`, 'base64'),
   client: stored(send, `secrets/${set}-client`, 'base64'),
   users: stored(send, `secrets/${set}-users`, 'base64'),
 });
+
+/** The chart of 0.2.0 has no such Secret. Its ConfigMap then stands in. */
+function keptOf(send: Send, set: string): Stored {
+  const update: Stored['update'] = (change) =>
+    stored(send, `secrets/${set}-cluster`, 'base64')
+      .update(change)
+      .catch((error: unknown) => {
+        if (!(error instanceof AnswerError && [FORBIDDEN, NOT_FOUND].includes(error.status))) throw error;
+        return stored(send, `configmaps/${set}-state`, 'utf8').update(change);
+      });
+  return { update, read: () => update(() => ({})) };
+}
 
 function stored(send: Send, resource: string, encoding: BufferEncoding): Stored {
   const entriesOf = ({ data = {} }: ApiObject): Entries =>
@@ -86,7 +108,16 @@ function stored(send: Send, resource: string, encoding: BufferEncoding): Stored 
   return { update, read: () => update(() => ({})) };
 }
 
+class AnswerError extends Error {
+  constructor(
+    readonly status: number,
+    body: string,
+  ) {
+    super(`the API server answers ${status}: ${body.slice(0, 500)}`);
+  }
+}
+
 function objectIn({ status, body }: Awaited<ReturnType<Send>>): ApiObject {
-  if (status !== OK) throw new Error(`the API server answers ${status}: ${body.slice(0, 500)}`);
+  if (status !== OK) throw new AnswerError(status, body);
   return JSON.parse(body) as ApiObject;
 }

@@ -18,6 +18,8 @@ interface Leader {
  */
 export async function tendMembers({ set, kubernetes, logger }: Pod, leader: Leader): Promise<void> {
   const { cluster, configuration, remove } = leader;
+  // The kept record is first, so that uninstalling never leaves it behind the state.
+  await kubernetes.kept.update(() => ({ [CLUSTER]: hex16(cluster) }));
   const state = await kubernetes.state.update(() => ({ [CLUSTER]: hex16(cluster) }));
   const replicas = await kubernetes.replicas();
   const whyGone = ({ name }: Member): string | undefined => {

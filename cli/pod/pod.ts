@@ -1,61 +1,81 @@
 /** `quorate pod`: a node in a StatefulSet. It learns from Kubernetes how to enter its cluster, and then serves. */
-import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { ConfigError, type Given, required, resolveOptions } from '../../server/config/config.js';
-import { defaultDirectory, storedIdentity } from '../../server/options/data-directory.js';
-import { pause } from '../../server/process/clock.js';
+import { defaultDirectory } from '../../server/options/data-directory.js';
 import { exitCodes } from '../../server/process/exit-codes.js';
 import { openLogger } from '../../server/process/logger.js';
 import { composeNode } from '../../server/serve/container.js';
 import { serve } from '../../server/serve/serve.js';
-import { restore } from '../restore/restore.js';
 import { checkIn } from './check-in.js';
 import { companionOf } from './companion.js';
 import { claimFounding } from './founding.js';
-import { apiServer, kubernetesOf } from './kubernetes.js';
-import { podOptions } from './options.js';
+import { apiServer, kubernetesOf, ownNamespace } from './kubernetes.js';
+import { podOptions, type PodValues } from './options.js';
+import { clusterIn, ownerOf } from './owner.js';
+import { restoreBackup, targetFlags } from './restoring.js';
 import { untilDone } from './retry.js';
-import { type Pod, setOf } from './stateful-set.js';
-import { setRemovedAside } from './volume.js';
+import { credentialsOf } from './secrets.js';
+import { namespaceIn, type Pod, setOf } from './stateful-set.js';
 
 const WAITING = 'waiting for Kubernetes';
-const LOOK_FOR_BACKUP_MS = 1_000;
 
 export async function runPod(given: Given): Promise<number> {
   const values = resolveOptions(podOptions, given);
-  const name = required('name', values.name, podOptions.name.kind);
-  const set = setOf(name);
-  if (set === undefined) throw new ConfigError(`--name: ${name} is not a pod of a StatefulSet, such as quorate-0`);
-  const directory = resolve(values['data-dir'] ?? defaultDirectory(name));
-  const logger = openLogger(name, values['log-level'], values['log-format'], values['log-outputs']);
-  const pod: Pod = { name, set, directory, logger, kubernetes: kubernetesOf(apiServer(given.environment), set) };
+  const pod = podOf(values, given);
+  const { directory, logger } = pod;
   const keyFile = values['peer-key-file'] ?? `${directory}.key`;
   // The first process of a container ignores a signal that it has no handler for.
   const exit = (): void => process.exit(exitCodes.stopped);
   process.on('SIGTERM', exit);
 
-  setRemovedAside(pod);
-  const { names, isNew } = await untilDone(logger, WAITING, () => checkIn(pod, values, keyFile));
-  const flags = { ...given.flags, ...memberFlags(names, values['peer-domain']), 'peer-key-file': keyFile };
   const backup = values['restore-file'];
+  const { names, isNew, recorded, target } = await untilDone(logger, WAITING, async () => {
+    const place = await checkIn(pod, values, keyFile);
+    return { ...place, target: backup !== undefined && place.isNew ? await targetFlags(pod, values, backup) : {} };
+  });
+  const flags = { ...given.flags, ...memberFlags(names, values['peer-domain']), 'peer-key-file': keyFile };
   if (backup !== undefined && !isNew) logger.info('nothing is restored, because the cluster was founded before');
-  if (backup !== undefined && isNew && !storedIdentity(directory)?.restored) {
-    if (!existsSync(backup)) logger.warn('waiting for the backup to restore', { file: backup });
-    while (!existsSync(backup)) await pause(LOOK_FOR_BACKUP_MS);
-    const code = await restore({ ...given, flags }, [backup]);
+  if (backup !== undefined && isNew) {
+    const code = await restoreBackup(pod, { ...given, flags: { ...flags, ...target } }, backup);
     if (code !== exitCodes.stopped) return code;
   }
   const founds = isNew && (await untilDone(logger, WAITING, () => claimFounding(pod)));
-  if (!founds && !storedIdentity(directory)?.cluster) {
+  const cluster = clusterIn(directory);
+  if (!founds && cluster === undefined) {
     logger.warn('this pod has no data: it joins the existing cluster, and founds no second cluster', {
+      cluster: recorded,
       do: `nothing, unless most members have lost their volumes: then see "Restore a backup" in the chart's README`,
     });
   }
 
   process.off('SIGTERM', exit);
-  const entry = { join: 'true', 'initial-cluster-state': founds ? 'new' : 'existing' };
-  const companion = companionOf(pod, founds ? names.length : 0, values['users-file']);
+  const entry = {
+    join: 'true',
+    'initial-cluster-state': founds ? 'new' : 'existing',
+    ...(cluster !== undefined && cluster === ownerOf(pod).copy_of && { 'force-new-cluster': cluster }),
+  };
+  const companion = companionOf(pod, values, credentialsOf(values, keyFile), founds ? names.length : 0);
   return serve({ ...given, flags: { ...flags, ...entry } }, composeNode, companion);
+}
+
+function podOf(values: PodValues, { environment }: Given): Pod {
+  const name = required('name', values.name, podOptions.name.kind);
+  const set = setOf(name);
+  if (set === undefined) throw new ConfigError(`--name: ${name} is not a pod of a StatefulSet, such as quorate-0`);
+  if (values['moved-from'] !== undefined && values['moved-from'] === values['copied-from']) {
+    throw new ConfigError(`--moved-from and --copied-from both name ${values['moved-from']}: give one of the two`);
+  }
+  const kubernetes = kubernetesOf(apiServer(environment), set);
+  const domain = values['peer-domain'];
+  return {
+    name,
+    set,
+    namespace: (domain && namespaceIn(domain)) ?? ownNamespace(),
+    directory: resolve(values['data-dir'] ?? defaultDirectory(name)),
+    replaces: values['replace-cluster'],
+    kubernetes,
+    logger: openLogger(name, values['log-level'], values['log-format'], values['log-outputs']),
+  };
 }
 
 const memberFlags = (names: readonly string[], domain: string | undefined): Given['flags'] =>

@@ -1,9 +1,8 @@
 /** Calls the cluster as root from a node's own process, whichever member leads. */
 import { randomBytes } from 'node:crypto';
 import type { RunningNode } from '../../actors/node.js';
-import type { Auth } from '../../client/auth-types.js';
-import { authOf } from '../../client/auth.js';
 import { connectionOver } from '../../client/client.js';
+import type { Connection } from '../../client/connection/connection.js';
 import { rootToken, withToken } from '../../server/auth/as-root.js';
 import { signerOf } from '../../server/auth/secrets.js';
 import type { NodeSetup } from '../../server/serve/container.js';
@@ -11,15 +10,15 @@ import { connectLink } from '../../transport/nats/link.js';
 import { etcdApiInbox } from '../../transport/subjects.js';
 
 /** It needs the same permissions at NATS as the node's etcd API. */
-export async function asRoot(
+export async function asRoot<T>(
   node: RunningNode,
   { access, peerKey, settings: { cluster_name: clusterName } }: NodeSetup,
-  use: (auth: Auth) => Promise<void>,
-): Promise<void> {
+  use: (connection: Connection) => Promise<T>,
+): Promise<T> {
   const status = node.own.status();
   if (status === null) throw new Error('this member is not in its cluster');
   const inbox_prefix = `${etcdApiInbox(clusterName)}.${randomBytes(12).toString('hex')}`;
   const connection = await connectionOver({ clusterName }, (clock) => connectLink({ ...access, inbox_prefix }, clock));
   const token = rootToken(signerOf(peerKey)(status.cluster));
-  await use(authOf(withToken(connection, token))).finally(() => connection.close());
+  return use(withToken(connection, token)).finally(() => connection.close());
 }

@@ -8,20 +8,55 @@ import { peerKeyIn } from '../../server/options/peer-key.js';
 import { writePrivate } from '../../server/own-nats/files.js';
 import { Secrets } from '../../server/own-nats/secrets.js';
 import type { Entries, Stored } from './kubernetes.js';
+import type { PodValues } from './options.js';
+import { Hindrance } from './retry.js';
+import type { Pod } from './stateful-set.js';
 
-const PEER_KEY = 'peer.key';
+export const PEER_KEY = 'peer.key';
+export const NATS_PASSWORD = 'nats-password';
+const COPY_OF = 'copy-of';
 const draw = (): string => randomBytes(32).toString('hex');
 
-/** The copy in `file`, on the volume, serves while the API server is down, and refills an emptied Secret. */
-export async function fetchPeerKey(secret: Stored, file: string): Promise<void> {
-  const kept = existsSync(file) ? readFileSync(file, 'utf8') : undefined;
-  const { [PEER_KEY]: key = '' } = await secret.update((found) => ({ [PEER_KEY]: found[PEER_KEY] || kept || draw() }));
-  if (key !== kept) writePrivate(file, key, true);
+/** What a pod's node runs with. Each is undefined where the operator provides it. */
+export interface Credentials {
+  readonly key: string | undefined;
+  readonly natsPassword: string | undefined;
 }
 
-export async function publishNatsPassword(secret: Stored, keyFile: string, cluster: string): Promise<void> {
-  const { appPassword } = new Secrets(peerKeyIn(keyFile, cluster), keyFile, cluster);
-  await secret.update(() => ({ 'nats-password': appPassword }));
+export function credentialsOf(values: PodValues, keyFile: string): Credentials {
+  const cluster = values['cluster-name'];
+  return {
+    key: values['peer-key-file'] === undefined ? readFileSync(keyFile, 'utf8') : undefined,
+    natsPassword: values['listen-nats-urls'] && new Secrets(peerKeyIn(keyFile, cluster), keyFile, cluster).appPassword,
+  };
+}
+
+/**
+ * Brings the key into `file`, on the volume, and returns whether the Secret has that key.
+ * [safety] A member never gives up the key on its volume, and a pod that is to join never brings one of its own.
+ */
+export async function settlePeerKey(pod: Pod, file: string, role: 'member' | 'founder' | 'joiner'): Promise<boolean> {
+  const own = existsSync(file) ? readFileSync(file, 'utf8') : undefined;
+  const { [PEER_KEY]: shared } = await pod.kubernetes.peerKey.update((found) =>
+    found[PEER_KEY] || role === 'joiner' ? {} : { [PEER_KEY]: own || draw() },
+  );
+  if (!shared) {
+    throw new Hindrance(
+      `the Secret ${pod.set}-peer-key is empty. An empty pod draws no second key, and founds no second cluster`,
+      `start a member that has its volume, which refills the Secret. Else see "Restore a backup" in the chart's README`,
+    );
+  }
+  if (role === 'member' && own) return own === shared;
+  if (shared !== own) writePrivate(file, shared, true);
+  return true;
+}
+
+/** Replaces the key that came with the copy of a cluster. All pods of the copy get the same new one. */
+export async function drawKeyForCopy(secret: Stored, file: string, original: string): Promise<void> {
+  const { [PEER_KEY]: key = '' } = await secret.update((found) =>
+    found[COPY_OF] === original ? {} : { [PEER_KEY]: draw(), [COPY_OF]: original },
+  );
+  writePrivate(file, key, true);
 }
 
 export const fetchPasswords = (secret: Stored, users: readonly string[]): Promise<Entries> =>

@@ -1,11 +1,14 @@
-/** A pod's place in its StatefulSet, and the entries of the ConfigMap that outlives the set's volumes. */
+/** A pod's place in its StatefulSet, and the entries of the ConfigMap in which the pods coordinate. */
 import type { Logger } from '../../actors/ports.js';
 import type { Kubernetes } from './kubernetes.js';
 
 export interface Pod {
   readonly name: string;
   readonly set: string;
+  readonly namespace: string;
   readonly directory: string;
+  /** The id of the cluster that the operator has given up, with `--replace-cluster`. */
+  readonly replaces?: string | undefined;
   readonly kubernetes: Kubernetes;
   readonly logger: Logger;
 }
@@ -18,6 +21,15 @@ export const CLUSTER = 'cluster';
 export const waitingKey = (name: string): string => `waiting.${name}`;
 
 export const setOf = (name: string): string | undefined => /^(.+)-\d+$/.exec(name)?.[1];
+
+/** Of a domain such as `SET.NAMESPACE.svc`. */
+export const namespaceIn = (domain: string): string | undefined => /^[^.]+\.([^.]+)\.svc(\.|$)/.exec(domain)?.[1];
+
+/** [safety] A moved or copied volume still lists its members in the old namespace, where the originals may run. */
+export function isInOtherNamespace({ set, namespace }: Pod, url: string): boolean {
+  const [, name = '', domain = ''] = /\/\/([^.]+)\.([^:]+)/.exec(url) ?? [];
+  return setOf(name) === set && (namespaceIn(domain) ?? namespace) !== namespace;
+}
 
 export const podNames = (set: string, replicas: number): readonly string[] =>
   Array.from({ length: replicas }, (_, ordinal) => `${set}-${ordinal}`);

@@ -1,21 +1,58 @@
-/** Clears the volume of a removed member, which Kubernetes hands to the next pod of that name. */
-import { existsSync, renameSync, rmSync } from 'node:fs';
+/** Sets data aside that a pod must not start on. They stay until its node has caught up: they may be the last copy. */
+import { existsSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
-import { join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { REMOVED } from '../../store/identity.js';
+import { clusterIn, keepOwner } from './owner.js';
 import type { Pod } from './stateful-set.js';
 
-const asideOf = (directory: string): string => `${directory}.removed`;
+/** What was set aside is named after the data directory, with a dot and one of these reasons. */
+type Reason = 'removed' | 'copied' | 'restored' | `replaced-${string}`;
+const REASON = /^(removed|copied|restored|replaced-[0-9a-f]{16})$/;
 
-/** The data stay until the new member has caught up: they may be the last copy. */
-export function setRemovedAside({ directory, logger }: Pod): void {
-  if (!existsSync(join(directory, REMOVED))) return;
-  rmSync(asideOf(directory), { recursive: true, force: true });
-  renameSync(directory, asideOf(directory));
-  logger.info('this volume belonged to a removed member: joining as a new one', { old_data: asideOf(directory) });
+function reasonsFound({ directory }: Pod): readonly string[] {
+  const prefix = `${basename(directory)}.`;
+  const entries = existsSync(dirname(directory)) ? readdirSync(dirname(directory)) : [];
+  return entries
+    .filter((entry) => entry.startsWith(prefix))
+    .map((entry) => entry.slice(prefix.length))
+    .filter((reason) => REASON.test(reason));
 }
 
-export const dropRemoved = ({ directory, logger }: Pod): Promise<void> =>
-  rm(asideOf(directory), { recursive: true, force: true }).catch((error: unknown) =>
-    logger.warn("a removed member's data cannot be deleted", { error }),
-  );
+export function setAside(pod: Pod, reason: Reason): void {
+  const { directory, logger } = pod;
+  const aside = `${directory}.${reason}`;
+  rmSync(aside, { recursive: true, force: true });
+  renameSync(directory, aside);
+  logger.info('the data are set aside until this pod serves again', { old_data: aside });
+}
+
+/** Kubernetes hands the volume of a removed member to the next pod of that name. */
+export function setRemovedAside(pod: Pod): void {
+  if (!existsSync(join(pod.directory, REMOVED))) return;
+  pod.logger.info('this volume belonged to a removed member: joining as a new one');
+  setAside(pod, 'removed');
+  keepOwner(pod, { cluster: undefined });
+}
+
+/**
+ * Undoes a restore that was withdrawn before this pod got into a new cluster. `replaces` is the cluster that the pod's
+ * flags still replace with a backup.
+ */
+export function putReplacedBack(pod: Pod, replaces: string | undefined): void {
+  const { directory, logger } = pod;
+  const reason = reasonsFound(pod).find((each) => each.startsWith('replaced-') && each !== `replaced-${replaces}`);
+  if (reason === undefined || clusterIn(directory) !== undefined) return;
+  if (existsSync(directory)) setAside(pod, 'restored');
+  renameSync(`${directory}.${reason}`, directory);
+  keepOwner(pod, { cluster: clusterIn(directory) });
+  logger.info('the data that were set aside are back, because their cluster is no longer to be replaced');
+}
+
+export async function dropAsides(pod: Pod): Promise<void> {
+  try {
+    for (const reason of reasonsFound(pod)) await rm(`${pod.directory}.${reason}`, { recursive: true, force: true });
+  } catch (error) {
+    pod.logger.warn('the data that were set aside cannot be deleted', { error });
+  }
+}

@@ -1,5 +1,5 @@
 # Three members of Quorate, with their own NATS servers. See "Without Helm" in deploy/helm/quorate/README.md.
-# Rendered by `npm run manifests` from sources with the digest c953d024bc59.
+# Rendered by `npm run manifests` from sources with the digest 4c089310f56b.
 ---
 # Source: quorate/templates/disruption-budget.yaml
 apiVersion: policy/v1
@@ -29,6 +29,17 @@ metadata:
 apiVersion: v1
 kind: Secret
 metadata:
+  name: quorate-cluster
+  labels:
+    app.kubernetes.io/name: quorate
+    app.kubernetes.io/instance: "quorate"
+  annotations: { helm.sh/resource-policy: keep }
+---
+# Source: quorate/templates/state.yaml
+# The pods fill it.
+apiVersion: v1
+kind: Secret
+metadata:
   name: quorate-peer-key
   labels:
     app.kubernetes.io/name: quorate
@@ -48,7 +59,7 @@ metadata:
 
 ---
 # Source: quorate/templates/state.yaml
-# The pods record here that the cluster was founded. Emptying it allows empty pods to found another.
+# The pods record their cluster here, and in a Secret that outlives the installation.
 apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -76,7 +87,7 @@ rules:
     verbs: [get, patch]
   - apiGroups: ['']
     resources: [secrets]
-    resourceNames: [quorate-peer-key, quorate-client]
+    resourceNames: [quorate-cluster, quorate-peer-key, quorate-client]
     verbs: [get, patch]
 ---
 # Source: quorate/templates/rbac.yaml
@@ -107,8 +118,8 @@ spec:
   selector: { app.kubernetes.io/name: quorate }
   ports:
     - { name: metrics, port: 2381, targetPort: metrics }
-    - { name: nats, port: 4222, targetPort: nats }
-    - { name: peer, port: 2380, targetPort: peer }
+    - { name: nats, port: 4222, targetPort: nats, appProtocol: tcp }
+    - { name: peer, port: 2380, targetPort: peer, appProtocol: tcp }
 ---
 # Source: quorate/templates/services.yaml
 apiVersion: v1
@@ -119,9 +130,10 @@ metadata:
     app.kubernetes.io/name: quorate
     app.kubernetes.io/instance: "quorate"
 spec:
+  type: ClusterIP
   selector: { app.kubernetes.io/name: quorate }
   ports:
-    - { name: nats, port: 4222, targetPort: nats }
+    - { name: nats, port: 4222, targetPort: nats, appProtocol: tcp }
 
 ---
 # Source: quorate/templates/statefulset.yaml
@@ -138,6 +150,10 @@ spec:
   # No member is ready without the others.
   podManagementPolicy: Parallel
   minReadySeconds: 30
+  updateStrategy:
+    type: RollingUpdate
+    # Without a partition, a pod that is deleted during a rollout would come back with the old values.
+    rollingUpdate: { partition: 0 }
   selector:
     matchLabels: { app.kubernetes.io/name: quorate }
   template:
@@ -216,7 +232,7 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
-          # A rolling update goes on once this member votes, and reads through a quorum.
+          # A rolling update goes on once this member votes, reads through a quorum, and hears the others that run.
           readinessProbe:
             httpGet: { path: /readyz, port: metrics }
             periodSeconds: 5

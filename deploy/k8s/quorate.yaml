@@ -1,5 +1,5 @@
 # Three members of Quorate, beside your NATS servers. See "Without Helm" in deploy/helm/quorate/README.md.
-# Rendered by `npm run manifests` from sources with the digest c3dbc3db8324.
+# Rendered by `npm run manifests` from sources with the digest 00c2fabe11ee.
 ---
 # Source: quorate/templates/disruption-budget.yaml
 apiVersion: policy/v1
@@ -29,6 +29,17 @@ metadata:
 apiVersion: v1
 kind: Secret
 metadata:
+  name: quorate-cluster
+  labels:
+    app.kubernetes.io/name: quorate
+    app.kubernetes.io/instance: "quorate"
+  annotations: { helm.sh/resource-policy: keep }
+---
+# Source: quorate/templates/state.yaml
+# The pods fill it.
+apiVersion: v1
+kind: Secret
+metadata:
   name: quorate-peer-key
   labels:
     app.kubernetes.io/name: quorate
@@ -37,7 +48,7 @@ metadata:
 
 ---
 # Source: quorate/templates/state.yaml
-# The pods record here that the cluster was founded. Emptying it allows empty pods to found another.
+# The pods record their cluster here, and in a Secret that outlives the installation.
 apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -65,7 +76,7 @@ rules:
     verbs: [get, patch]
   - apiGroups: ['']
     resources: [secrets]
-    resourceNames: [quorate-peer-key]
+    resourceNames: [quorate-cluster, quorate-peer-key]
     verbs: [get, patch]
 ---
 # Source: quorate/templates/rbac.yaml
@@ -112,6 +123,10 @@ spec:
   # No member is ready without the others.
   podManagementPolicy: Parallel
   minReadySeconds: 30
+  updateStrategy:
+    type: RollingUpdate
+    # Without a partition, a pod that is deleted during a rollout would come back with the old values.
+    rollingUpdate: { partition: 0 }
   selector:
     matchLabels: { app.kubernetes.io/name: quorate }
   template:
@@ -188,7 +203,7 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
-          # A rolling update goes on once this member votes, and reads through a quorum.
+          # A rolling update goes on once this member votes, reads through a quorum, and hears the others that run.
           readinessProbe:
             httpGet: { path: /readyz, port: metrics }
             periodSeconds: 5

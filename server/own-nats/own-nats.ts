@@ -34,6 +34,7 @@ interface OwnNatsSetup {
   readonly initial: ReadonlyMap<string, readonly string[]>;
   /** Null: the members draw one. */
   readonly peerKey: Uint8Array | null;
+  readonly mayDial?: ((url: string) => boolean) | undefined;
 }
 
 export interface OwnNats extends Routing {
@@ -54,7 +55,7 @@ export async function startOwnNats(setup: OwnNatsSetup): Promise<OwnNats> {
   const aliases = await aliasesOf(peer_urls, setup.initial.get(name) ?? []);
   const urls = [...peer_urls, ...aliases].slice(0, limits.client_urls_max);
   const settings = { ...setup.settings, peer_urls: urls };
-  const routes = new Routes(files.routes, { name, urls }, setup.initial, initial_members);
+  const routes = new Routes(files.routes, { name, urls }, setup.initial, initial_members, setup.mayDial);
   // A lone founder has nobody to ask, so its server is never without a password.
   if (secrets.key === null && routes.isEmpty && initial_members.join() === name) secrets.draw();
   const access = {

@@ -36,6 +36,7 @@ export class Routes {
     private readonly self: { readonly name: string; readonly urls: readonly string[] },
     initial: UrlsByName,
     private readonly firstMembers: readonly string[],
+    private readonly mayDial: (url: string) => boolean = () => true,
   ) {
     this.#known = new Map(initial);
     const stored = readJson(file);
@@ -122,7 +123,7 @@ export class Routes {
       const key = name || hex16(id);
       byName.set(key, [...(byName.get(key) ?? []), ...peer_urls, ...(this.#known.get(key) ?? [])]);
     }
-    const isOther = (url: string): boolean => isRoutable(url) && !this.self.urls.includes(url);
+    const isOther = (url: string): boolean => isRoutable(url) && this.mayDial(url) && !this.self.urls.includes(url);
     return new Map([...byName].map(([name, urls]) => [name, [...new Set(urls.filter(isOther))]]));
   }
 }

@@ -48,7 +48,9 @@ const API_DRAIN_MS = 2_000;
 export interface Companion {
   /** Further checks of /readyz. */
   readonly readiness: Checks;
-  begin(node: RunningNode, setup: NodeSetup): void;
+  /** Whether the node's own NATS server may dial a peer URL. */
+  readonly mayDial: (url: string) => boolean;
+  begin(node: RunningNode, setup: NodeSetup, ports: NodePorts): void;
   caughtUp(): void;
   /** A node that is told to stop serves until this resolves. */
   beforeStop(node: RunningNode): Promise<void>;
@@ -89,8 +91,8 @@ export async function serve(given: Given, compose = composeNode, companion?: Com
   // The warnings above come at every start, and explain no trouble.
   logger = record.recording(logger);
   const [program, initial] = [values['nats-server-path'], values['initial-cluster'] ?? new Map<string, string[]>()];
-  const own =
-    plan && (await startOwnNats({ plan, settings: flagged, directory, logger, program, initial, peerKey: givenKey }));
+  const peering = { initial, peerKey: givenKey, mayDial: companion?.mayDial };
+  const own = plan && (await startOwnNats({ plan, settings: flagged, directory, logger, program, ...peering }));
   try {
     const rocksdb = await loadRocksdb(values['rocksdb-package']);
     const peerKey = own === null ? givenKey : await Promise.race([stopped, own.failed, own.ready]);
@@ -137,7 +139,7 @@ async function runNode(
   const node = startNode(ports, { ...settings, client_urls: values['advertise-client-urls'] ?? api?.urls ?? [] });
   own?.follow(node);
   api?.begin(node);
-  companion?.begin(node, setup);
+  companion?.begin(node, setup, ports);
   const made = monitor?.nodePages(node, ports, settings, api?.meters, companion?.readiness);
   if (made !== undefined) {
     listener.answer(made(settings.version));

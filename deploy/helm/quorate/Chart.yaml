@@ -4,5 +4,5 @@ description: A strongly consistent, replicated key-value store with etcd's API, 
 type: application
 version: 0.2.0
 appVersion: 0.2.0
-kubeVersion: '>=1.27.0-0'
+kubeVersion: '>=1.30.0-0'
 keywords: [etcd, nats, raft, key-value]

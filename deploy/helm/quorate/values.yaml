@@ -69,9 +69,27 @@ restore:
   # With a directory: the revision to restore (0 is the last), or a time such as 2026-12-25T14:05:00Z.
   toRevision: 0
   toTime: ''
-  # Needed if the directory has files of several clusters.
+  # With a directory: the cluster whose files are restored. Default: the only one, or the one that is replaced.
   clusterId: ''
+  # If clusterId is not the newest cluster in the directory: the id of the newest, as a confirmation.
+  olderThan: ''
+  # The id of the recorded cluster, which is given up. Its data are set aside until the new cluster serves.
+  replaces: ''
   bumpRevision: 1000000000
+
+# For volumes that come from another namespace: its name, in one of the two.
+volumes:
+  # The cluster goes on here. Its pods there must have stopped for good.
+  movedFrom: ''
+  # The volumes become an independent cluster, with a new id and key.
+  copiedFrom: ''
+
+service:
+  # Of the clients' Service.
+  type: ClusterIP
+  annotations: {}
+  # Of the members' Service, which is always headless.
+  headlessAnnotations: {}
 
 resources:
   requests: { cpu: 100m, memory: 512Mi }
@@ -98,6 +116,15 @@ alerts:
 dashboard:
   enabled: false
   labels: { grafana_dashboard: '1' }
+
+# The StatefulSet's. With OnDelete, you restart the pods yourself.
+updateStrategy:
+  type: RollingUpdate
+upgrade:
+  # Helm refuses an upgrade that could stop a second member, unless this is true.
+  whileMemberIsDown: false
+  # Makes every rollout wait while a member is down. It takes the right to create a ValidatingAdmissionPolicy.
+  admissionPolicy: false
 
 # The pause between two pods of a rolling update. CoreDNS may give out a pod's old address for 30 s.
 minReadySeconds: 30

@@ -7,17 +7,16 @@ import { kubernetesOf, type Send } from '../../../cli/pod/kubernetes.js';
 import type { Pod } from '../../../cli/pod/stateful-set.js';
 import { openLogger } from '../../../server/process/logger.js';
 
-interface ApiObject {
+export interface ApiObject {
   readonly metadata: { readonly resourceVersion?: string };
   readonly data?: Readonly<Record<string, string | null>>;
 }
 
-export function installed(t: TestContext) {
-  const volumes = mkdtempSync(join(tmpdir(), 'quorate-pods-'));
-  t.after(() => rmSync(volumes, { recursive: true }));
-  const api = { replicas: 3, status: 200, objects: new Map<string, ApiObject>() };
+export function pretendedApi() {
+  const api = { replicas: 3, status: 200, objects: new Map<string, ApiObject>(), forbidden: new Set<string>() };
   const send: Send = (_group, resource, patch) => {
     const answer = (body: object, status = api.status) => Promise.resolve({ status, body: JSON.stringify(body) });
+    if (api.forbidden.has(resource)) return answer({}, 403);
     if (resource.endsWith('/scale')) return answer({ spec: { replicas: api.replicas || undefined } });
     const found = api.objects.get(resource) ?? { metadata: { resourceVersion: '1' } };
     if (patch === undefined) return answer(found);
@@ -28,12 +27,18 @@ export function installed(t: TestContext) {
     api.objects.set(resource, next);
     return answer(next);
   };
-  const kubernetes = kubernetesOf(send, 'q');
+  return { api, send, kubernetes: kubernetesOf(send, 'q') };
+}
+
+export function installed(t: TestContext) {
+  const volumes = mkdtempSync(join(tmpdir(), 'quorate-pods-'));
+  t.after(() => rmSync(volumes, { recursive: true }));
+  const { api, kubernetes } = pretendedApi();
   const logger = openLogger('pods', 'error');
   /** Each call gives the pod a new, empty volume. */
   const emptyPod = (name: string): Pod => {
     const directory = join(mkdtempSync(join(volumes, 'volume-')), name);
-    return { name, set: 'q', directory, kubernetes, logger };
+    return { name, set: 'q', namespace: 'prod', directory, kubernetes, logger };
   };
   return { api, kubernetes, emptyPod };
 }

@@ -23,6 +23,10 @@ interface Claim extends Namespaced {
   readonly spec: { accessModes: string[]; storageClassName?: string; resources: { requests: object } };
 }
 
+interface Volume {
+  readonly spec: { claimRef?: { name: string; namespace: string; uid?: string } };
+}
+
 function serviceRecords({ metadata, spec: { clusterIP = 'None' } }: Service): string[] {
   return clusterIP === 'None' ? [] : [`${clusterIP} ${metadata.name}.${metadata.namespace}.svc.cluster.local`];
 }
@@ -54,11 +58,20 @@ export async function startDns(directory: string, api: Endpoint, podDelay_ms: nu
   });
 }
 
-/** Each claim gets a new directory. Like a new disk it belongs to root, has a lost+found, and obeys `fsGroup`. */
+/**
+ * Each claim gets a new directory, unless a volume is reserved for it. Like a new disk it belongs to root, has a
+ * lost+found, and obeys `fsGroup`.
+ */
 export async function provideVolumes(directory: string, api: Endpoint): Promise<void> {
   const anyNode = { matchExpressions: [{ key: 'kubernetes.io/hostname', operator: 'Exists' }] };
   await follow<Claim>(api, '/api/v1/persistentvolumeclaims', (type, { metadata: { name, namespace, uid }, spec }) => {
-    if (type !== 'ADDED') return;
+    if (type === 'ADDED') void until(`${name} has a volume`, () => provide(name, namespace, uid, spec));
+  });
+  async function provide(name: string, namespace: string, uid: string, spec: Claim['spec']): Promise<void> {
+    const { items } = await api.call<{ items: Volume[] }>('GET', '/api/v1/persistentvolumes');
+    const isReserved = ({ spec: { claimRef } }: Volume) =>
+      claimRef?.name === name && claimRef.namespace === namespace && (claimRef.uid ?? uid) === uid;
+    if (items.some(isReserved)) return;
     const path = join(directory, 'volumes', `${name}-${uid}`);
     mkdirSync(join(path, 'lost+found'), { recursive: true });
     const volume = {
@@ -72,6 +85,6 @@ export async function provideVolumes(directory: string, api: Endpoint): Promise<
         nodeAffinity: { required: { nodeSelectorTerms: [anyNode] } },
       },
     };
-    void until(`${name} has a volume`, () => api.call('POST', '/api/v1/persistentvolumes', volume));
-  });
+    await api.call('POST', '/api/v1/persistentvolumes', volume);
+  }
 }

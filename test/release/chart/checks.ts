@@ -8,6 +8,7 @@ import { Writer } from './writer.js';
 
 const chart = join(root, 'deploy', 'helm', 'quorate');
 const timeout = '--timeout=5m';
+const outdatedMark = '/data/quorate-0/OUTDATED';
 const names = (count: number) => Array.from({ length: count }, (_, ordinal) => `quorate-${ordinal}`);
 const helm = (command: string, ...args: string[]) => run('helm', command, 'quorate', ...args, timeout);
 const install = (...flags: string[]) => helm('install', chart, '--wait', ...flags);
@@ -16,6 +17,8 @@ const field = (path: string, ...objects: string[]) => kubectl('get', ...objects,
 const secrets = () => field('data', 'secrets', 'quorate-peer-key', 'quorate-client');
 const members = async () => (await writer.client.cluster.memberList()).members;
 const status = () => writer.client.maintenance.status();
+const logged = (pod: string, words: string) =>
+  until(`${pod} says why it waits`, async () => (await kubectl('logs', pod)).includes(words));
 
 /** Waits until exactly these pods exist, are ready, and vote. */
 async function settled(count: number): Promise<void> {
@@ -61,23 +64,68 @@ async function loseFirstVolume(): Promise<void> {
 
 async function loseAllVolumes(): Promise<void> {
   await loseVolumes(names(3));
-  for (const pod of names(3)) {
-    await until(`${pod} says why it waits`, async () =>
-      (await kubectl('logs', pod)).includes('founds no second cluster'),
-    );
-  }
+  for (const pod of names(3)) await logged(pod, 'founds no second cluster');
   await assert.rejects(kubectl('wait', '--for=condition=Ready', 'pod/quorate-0', '--timeout=30s'), /timed out/);
   assert.equal(await field('ready', 'pods', ...names(3)), 'false false false');
   await assert.rejects(helm('test'), /failed/i);
 }
 
-async function restore(file: string): Promise<void> {
-  await helm('uninstall', '--wait');
+/** Its pod then waits, as if its volume did not mount. */
+async function takeFirstPodDown(): Promise<void> {
+  await kubectl('exec', 'quorate-0', '--', 'touch', outdatedMark);
+  await kubectl('delete', 'pod', 'quorate-0');
+  await logged('quorate-0', 'marked as outdated');
+}
+
+async function upgradeWhileDown(): Promise<void> {
+  await upgrade('upgrade.admissionPolicy=true');
+  const others = () => field('metadata.uid', 'pods', 'quorate-1', 'quorate-2');
+  const before = await others();
+  await takeFirstPodDown();
+  await assert.rejects(upgrade('image.tag=mistyped'), /not ready: quorate-0\./);
+  await kubectl('rollout', 'restart', 'statefulset/quorate');
+  await until('the rollout waits', async () => (await kubectl('get', 'events')).includes('the rollout waits'));
+  assert.equal(await others(), before);
+  await kubectl('exec', 'quorate-0', '--', 'rm', outdatedMark);
+  await kubectl('rollout', 'status', 'statefulset/quorate', timeout);
+  await settled(3);
+}
+
+/** Binds each pod's claim to the disk that is listed for it. */
+async function rebind(disks: readonly string[]): Promise<void> {
+  await kubectl('scale', 'statefulset/quorate', '--replicas=0');
   await kubectl('delete', 'pvc', '--selector=app.kubernetes.io/name=quorate');
-  await install(`--set=backups.enabled=true,restore.file=${file}`);
+  for (const [ordinal, disk] of disks.entries()) {
+    const claimRef = { name: `data-quorate-${ordinal}`, uid: null, resourceVersion: null };
+    await kubectl('patch', 'pv', disk, `--patch=${JSON.stringify({ spec: { claimRef } })}`);
+  }
+  await kubectl('scale', 'statefulset/quorate', '--replicas=3');
+}
+
+async function mixUpDisks(): Promise<void> {
+  const disks = (await field('volumeName', 'pvc', ...names(3).map((pod) => `data-${pod}`))).split(' ');
+  await rebind([...disks.slice(1), ...disks.slice(0, 1)]);
+  for (const pod of names(3)) await logged(pod, 'its volume has the data of');
+  await rebind(disks);
   await writer.reconnect();
   await settled(3);
   await writer.verify();
+}
+
+async function restore(file: string): Promise<void> {
+  const replaces = atob(await field('data.cluster', 'secret/quorate-cluster'));
+  await helm('uninstall', '--wait');
+  await install('--set=backups.enabled=true', `--set-json=restore=${JSON.stringify({ file, replaces })}`);
+  await writer.reconnect();
+  await settled(3);
+  await writer.verify();
+}
+
+async function beginEmpty(): Promise<void> {
+  await helm('uninstall', '--wait');
+  await kubectl('delete', 'pvc', '--selector=app.kubernetes.io/name=quorate');
+  await install('--set=replicas=1');
+  assert.equal(await kubectl('exec', 'quorate-0', '--', 'quoratectl', 'get', '--prefix', 'written/'), '');
 }
 
 await install();
@@ -91,6 +139,9 @@ await writer.during('from 3 members to 5', () => scale(5));
 await writer.during('from 5 members to 3', () => scale(3));
 await writer.during('to 5 on the volumes of removed members, and back', () => scale(5).then(() => scale(3)));
 await writer.during('a lost volume', loseFirstVolume);
+await writer.during('an upgrade while the first pod is down', upgradeWhileDown);
+await mixUpDisks();
+report('disks on the wrong claims: the pods wait, and have every key once they are bound rightly');
 
 const backup = '/backups/last.db';
 await kubectl('exec', 'quorate-0', '--', 'quoratectl', 'snapshot', 'save', backup);
@@ -106,3 +157,5 @@ await helm('test');
 report('restored: each member has every key of the backup');
 await writer.during('a lost volume while restore.file is still set', loseFirstVolume);
 await writer.client.close();
+await beginEmpty();
+report('installed without any claim: the kept record does not count');

@@ -45,9 +45,17 @@ securityContext: {{- toYaml .Values.podSecurityContext | nindent 2 }}
 {{ if .Values.etcdApi.enabled }}client: 2379{{ end }}
 {{- end }}
 
+{{/* A Service's ports, from a dict of names and numbers. A NATS server speaks first, so a mesh must not wait to guess the protocol. */}}
+{{- define "quorate.servicePorts" -}}
+{{- range $port, $number := . }}
+- { name: {{ $port }}, port: {{ $number }}, targetPort: {{ $port }}{{ if has $port (list "nats" "peer") }}, appProtocol: tcp{{ end }} }
+{{- end }}
+{{- end }}
+
 {{/* The Secrets that the pods fill, as a list. */}}
 {{- define "quorate.drawnSecrets" -}}
 {{- $name := include "quorate.name" . }}
+- {{ $name }}-cluster
 {{ if not .Values.peerKey.existingSecret }}- {{ $name }}-peer-key{{ end }}
 {{ if not .Values.externalNats.servers }}- {{ $name }}-client{{ end }}
 {{ if and .Values.auth.enabled (not .Values.auth.existingSecret) }}- {{ $name }}-users{{ end }}

@@ -32,6 +32,18 @@
 {{- if and (or .restore.toRevision .restore.toTime .restore.clusterId) (not .restore.file) }}
 {{- fail "restore.toRevision, restore.toTime and restore.clusterId need restore.file=/backups" }}
 {{- end }}
+{{- if and .restore.olderThan (not .restore.clusterId) }}
+{{- fail "restore.olderThan needs restore.clusterId" }}
+{{- end }}
+{{- if and (.volumes).copiedFrom (eq (.volumes).copiedFrom ((.volumes).movedFrom | default "")) }}
+{{- fail "volumes.copiedFrom and volumes.movedFrom name the same namespace: set one of the two" }}
+{{- end }}
+{{- if and (.volumes).copiedFrom .externalNats.servers }}
+{{- fail "volumes.copiedFrom cannot be used with externalNats, where the copy would answer the original's clients: restore a backup with another clusterName instead" }}
+{{- end }}
+{{- if and (eq ((.updateStrategy).type | default "") "OnDelete") (.updateStrategy).rollingUpdate }}
+{{- fail "updateStrategy.rollingUpdate needs updateStrategy.type=RollingUpdate" }}
+{{- end }}
 {{- if and .backups.archive (not .backups.enabled) }}
 {{- fail "backups.archive needs backups.enabled=true" }}
 {{- end }}

@@ -19,12 +19,10 @@ rules:
     resources: [configmaps]
     resourceNames: [{{ $name }}-state]
     verbs: [get, patch]
-  {{- with include "quorate.drawnSecrets" . | fromYamlArray }}
   - apiGroups: ['']
     resources: [secrets]
-    resourceNames: [{{ join ", " . }}]
+    resourceNames: [{{ include "quorate.drawnSecrets" . | fromYamlArray | join ", " }}]
     verbs: [get, patch]
-  {{- end }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding

@@ -18,6 +18,15 @@ spec:
   # No member is ready without the others.
   podManagementPolicy: Parallel
   minReadySeconds: {{ .minReadySeconds }}
+  updateStrategy:
+    {{- if eq ((.updateStrategy).type | default "") "OnDelete" }}
+    type: OnDelete
+    rollingUpdate: null
+    {{- else }}
+    type: RollingUpdate
+    # Without a partition, a pod that is deleted during a rollout would come back with the old values.
+    rollingUpdate: { partition: {{ ((.updateStrategy).rollingUpdate).partition | default 0 }} }
+    {{- end }}
   selector:
     matchLabels: { {{ include "quorate.selector" $ }} }
   template:
@@ -105,6 +114,18 @@ spec:
             {{- with .restore.clusterId }}
             - --cluster-id={{ . }}
             {{- end }}
+            {{- with .restore.olderThan }}
+            - --older-than={{ . }}
+            {{- end }}
+            {{- end }}
+            {{- with .restore.replaces }}
+            - --replace-cluster={{ . }}
+            {{- end }}
+            {{- with (.volumes).movedFrom }}
+            - --moved-from={{ . }}
+            {{- end }}
+            {{- with (.volumes).copiedFrom }}
+            - --copied-from={{ . }}
             {{- end }}
             {{- range .extraArgs }}
             - {{ quote . }}
@@ -140,7 +161,7 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
-          # A rolling update goes on once this member votes, and reads through a quorum.
+          # A rolling update goes on once this member votes, reads through a quorum, and hears the others that run.
           readinessProbe:
             httpGet: { path: /readyz, port: metrics }
             periodSeconds: 5

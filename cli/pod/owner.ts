@@ -1,0 +1,69 @@
+/** The record on a volume that says whose it is. A pod checks it before it dials or writes anything. */
+import { existsSync, mkdirSync, readdirSync, readFileSync } from 'node:fs';
+import { basename, dirname, join } from 'node:path';
+import { hex16 } from '../../common/base/bytes.js';
+import { storedIdentity } from '../../server/options/data-directory.js';
+import { filesIn, readJson, writePrivate } from '../../server/own-nats/files.js';
+import { Hindrance } from './retry.js';
+import { namespaceIn, type Pod, setOf } from './stateful-set.js';
+
+export interface Owner {
+  readonly namespace: string;
+  readonly set: string;
+  readonly pod: string;
+  /** The volume's cluster, once Kubernetes has recorded it too. */
+  readonly cluster?: string | undefined;
+  /** The cluster whose data on this volume are to become an independent copy. */
+  readonly copy_of?: string | undefined;
+}
+
+const ownerFile = ({ directory }: Pod): string => `${directory}.owner`;
+
+/** The id of the cluster that a data directory is in. */
+export function clusterIn(directory: string): string | undefined {
+  const cluster = storedIdentity(directory)?.cluster;
+  return cluster ? hex16(cluster) : undefined;
+}
+
+/** A volume of 0.2.0 has no record, but its data directory tells the same. */
+export function ownerOf(pod: Pod): Owner {
+  const recorded = readJson(ownerFile(pod)) as Owner | null | undefined;
+  if (recorded?.namespace !== undefined) return recorded;
+  const namespace = lastAdvertisedNamespace(pod) ?? pod.namespace;
+  return { namespace, set: pod.set, pod: pod.name, cluster: clusterIn(pod.directory) };
+}
+
+/** Undefined if the member has never run a NATS server of its own. */
+function lastAdvertisedNamespace({ directory }: Pod): string | undefined {
+  const { config } = filesIn(directory);
+  if (!existsSync(config)) return undefined;
+  const domain = /^ *advertise: "[^.]+\.(.+):\d+"$/m.exec(readFileSync(config, 'utf8'))?.[1];
+  return domain && namespaceIn(domain);
+}
+
+/** Records that the volume is this pod's, with these changes. */
+export function keepOwner(pod: Pod, changes: Pick<Owner, 'cluster' | 'copy_of'> = {}): void {
+  const owner = JSON.stringify({ ...ownerOf(pod), namespace: pod.namespace, ...changes });
+  if (owner === JSON.stringify(readJson(ownerFile(pod)))) return;
+  mkdirSync(dirname(pod.directory), { recursive: true });
+  writePrivate(ownerFile(pod), owner, true);
+}
+
+/** [safety] Each pod has a directory of its own name, so it would take another pod's volume for an empty one. */
+export function requireNoOtherMember(pod: Pod): void {
+  const volume = dirname(pod.directory);
+  const holders = (existsSync(volume) ? readdirSync(volume) : [])
+    .filter((entry) => entry !== basename(pod.directory) && hasData(join(volume, entry)))
+    .map((entry) => entry.split('.')[0] ?? '')
+    .filter((name) => setOf(name) !== undefined);
+  const other = [ownerOf(pod).pod, ...holders].find((name) => name !== pod.name);
+  if (other === undefined) return;
+  throw new Hindrance(
+    `its volume has the data of ${other}`,
+    `keep the volume, and bind it to the claim of ${other}. See "Volumes on the wrong claims" in the chart's README`,
+  );
+}
+
+/** A damaged directory counts, but not that of a node that never got into a cluster. */
+export const hasData = (directory: string): boolean =>
+  storedIdentity(directory)?.cluster !== null && ['log', 'store'].some((part) => existsSync(join(directory, part)));

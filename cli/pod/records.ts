@@ -1,0 +1,55 @@
+/** What Kubernetes records of the cluster. Members write it from their volumes, and empty pods go by it. */
+import type { Changes, Entries, Stored } from './kubernetes.js';
+import { UNKNOWN_CLUSTER } from './options.js';
+import { clusterIn, keepOwner, ownerOf } from './owner.js';
+import { type Credentials, NATS_PASSWORD, PEER_KEY } from './secrets.js';
+import { CLUSTER, FOUNDER, type Pod } from './stateful-set.js';
+
+/** The namespace of the volumes. It is recorded before a key is drawn. */
+export const NAMESPACE = 'namespace';
+/** Helm has seen that no claims were left when it began this installation, so the kept record is void. */
+const NO_CLAIMS = 'installed-without-claims';
+
+export interface Records {
+  readonly state: Entries;
+  readonly kept: Entries;
+  /** The cluster that an empty pod must not found again. */
+  readonly cluster: string | undefined;
+}
+
+export async function readRecords(pod: Pod, usesKeySecret: boolean): Promise<Records> {
+  const { kubernetes } = pod;
+  // [safety] The key is read first, so a key that another pod draws just now is never seen without its namespace.
+  const hasKey = usesKeySecret && Boolean((await kubernetes.peerKey.read())[PEER_KEY]);
+  const state = await kubernetes.state.read();
+  if (state[NO_CLAIMS] !== undefined) return { state, kept: {}, cluster: state[CLUSTER] ?? ownerOf(pod).cluster };
+  const kept = await kubernetes.kept.read();
+  // Uninstalling the chart of 0.2.0 leaves only the key and the claims.
+  const isKeyLeftOver = hasKey && state[FOUNDER] === undefined && kept[NAMESPACE] === undefined;
+  const cluster = state[CLUSTER] ?? kept[CLUSTER] ?? ownerOf(pod).cluster;
+  return { state, kept, cluster: cluster ?? (isKeyLeftOver ? UNKNOWN_CLUSTER : undefined) };
+}
+
+/** Only a leader replaces what differs. It speaks for a majority of the volumes, and another member for one. */
+const put = (stored: Stored, key: string, value: string, isLeader: boolean): Promise<Entries> =>
+  stored.update((found): Changes => (found[key] && !isLeader ? {} : { [key]: value }));
+
+/** Records the cluster of the pod's volume, if it is in one. */
+export async function recordCluster(pod: Pod, isLeader: boolean): Promise<void> {
+  const cluster = clusterIn(pod.directory);
+  if (cluster === undefined) return;
+  await put(pod.kubernetes.kept, CLUSTER, cluster, isLeader);
+  const state = await put(pod.kubernetes.state, CLUSTER, cluster, isLeader);
+  if (state[NO_CLAIMS] !== undefined) await pod.kubernetes.state.update(() => ({ [NO_CLAIMS]: null }));
+  await recordNamespace(pod);
+  if (state[CLUSTER] === cluster) keepOwner(pod, { cluster });
+}
+
+export async function recordNamespace({ kubernetes, namespace }: Pod): Promise<void> {
+  await kubernetes.kept.update(() => ({ [NAMESPACE]: namespace }));
+}
+
+export async function recordCredentials({ kubernetes }: Pod, own: Credentials, isLeader: boolean): Promise<void> {
+  if (own.key !== undefined) await put(kubernetes.peerKey, PEER_KEY, own.key, isLeader);
+  if (own.natsPassword !== undefined) await put(kubernetes.client, NATS_PASSWORD, own.natsPassword, isLeader);
+}

@@ -1,0 +1,187 @@
+/** A pod goes by its volume: whose it is, which cluster it is in, and which key it has. */
+import assert from 'node:assert/strict';
+import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { test } from 'node:test';
+import { checkIn } from '../../../cli/pod/check-in.js';
+import { claimFounding } from '../../../cli/pod/founding.js';
+import { podOptions } from '../../../cli/pod/options.js';
+import { clusterIn, ownerOf } from '../../../cli/pod/owner.js';
+import { recordCluster, recordCredentials } from '../../../cli/pod/records.js';
+import { isInOtherNamespace, type Pod } from '../../../cli/pod/stateful-set.js';
+import { dropAsides } from '../../../cli/pod/volume.js';
+import { resolveOptions } from '../../../server/config/config.js';
+import { installed } from './api-server.js';
+
+const OLD = '00000000000000aa';
+const NEW = '00000000000000bb';
+const STATE = 'configmaps/q-state';
+const KEPT = 'secrets/q-cluster';
+const restoring = { 'restore-file': '/backups' };
+
+const start = (pod: Pod, flags = {}) =>
+  checkIn(pod, resolveOptions(podOptions, { flags, environment: {} }), `${pod.directory}.key`);
+const founds = async (pod: Pod, flags = {}): Promise<boolean> => (await start(pod, flags)).isNew && claimFounding(pod);
+const keyOf = (pod: Pod): string => readFileSync(`${pod.directory}.key`, 'utf8');
+const filesOf = (pod: Pod) => readdirSync(dirname(pod.directory), { recursive: true }).sort();
+
+/** As version 0.2.0 leaves it: with a key, and without a record of its owner. */
+function withData(pod: Pod, cluster = OLD, more = {}): Pod {
+  const identity = {
+    format: 1,
+    member_id: OLD,
+    name: pod.name,
+    cluster_name: 'quorate',
+    epoch: 1,
+    cluster_id: cluster,
+  };
+  for (const part of ['log', 'nats']) mkdirSync(join(pod.directory, part), { recursive: true });
+  writeFileSync(join(pod.directory, 'identity.json'), JSON.stringify({ ...identity, ...more }));
+  writeFileSync(join(pod.directory, 'nats/server.conf'), `cluster {\n  advertise: "${pod.name}.q.prod.svc:2380"\n}\n`);
+  writeFileSync(`${pod.directory}.key`, 'the key on the volume');
+  return pod;
+}
+
+test('a volume of 0.2.0 gets its record at the first start', async (t) => {
+  const pod = withData(installed(t).emptyPod('q-1'));
+  await start(pod);
+  const record: unknown = JSON.parse(readFileSync(`${pod.directory}.owner`, 'utf8'));
+  assert.deepEqual(record, { namespace: 'prod', set: 'q', pod: 'q-1', cluster: OLD });
+});
+
+for (const hasRecord of [true, false]) {
+  test(`a copied volume ${hasRecord ? 'with' : 'without'} a record writes nothing until it is moved`, async (t) => {
+    const original = withData(installed(t).emptyPod('q-1'));
+    if (hasRecord) await start(original);
+    const { api, kubernetes } = installed(t);
+    const copy = { ...original, namespace: 'copy', kubernetes };
+    const files = filesOf(copy);
+    for (api.status of [503, 200]) await assert.rejects(start(copy), /belongs to the namespace prod, not to copy/);
+    await assert.rejects(start(copy, { 'moved-from': 'other', 'copied-from': 'third' }), /belongs to the namespace/);
+    await assert.rejects(start(copy, { 'copied-from': 'prod' }), /on outside NATS servers/);
+    assert.deepEqual([filesOf(copy), api.objects.size], [files, 0]);
+    await start(copy, { 'moved-from': 'prod' });
+    await start(copy);
+    await assert.rejects(start(original), /belongs to the namespace copy, not to prod/);
+  });
+}
+
+test("an empty pod beside a copy of the objects does not take the original's key", async (t) => {
+  const { emptyPod } = installed(t);
+  await start(withData(emptyPod('q-1')));
+  const empty = { ...emptyPod('q-0'), namespace: 'copy' };
+  await assert.rejects(start(empty), /the recorded cluster belongs to the namespace prod/);
+  assert.equal(existsSync(`${empty.directory}.key`), false);
+});
+
+test('a pod dials no pod of its set in another namespace', (t) => {
+  const pod = installed(t).emptyPod('q-0');
+  const hosts = [
+    'q-1.q.old.svc',
+    'q-1.q.old.svc.cluster.local',
+    'q-1.q.prod.svc',
+    'other-1.other.old.svc',
+    'q-1.example',
+  ];
+  const found = hosts.filter((host) => isInOtherNamespace(pod, `https://${host}:2380`));
+  assert.deepEqual(found, hosts.slice(0, 2));
+});
+
+test("a pod on another member's volume waits, and leaves it as it is", async (t) => {
+  const { api, emptyPod } = installed(t);
+  const volume = dirname(withData(emptyPod('q-1')).directory);
+  for (const name of ['q-0', 'shop-1']) {
+    const pod = { ...emptyPod(name), directory: join(volume, name) };
+    const files = filesOf(pod);
+    await assert.rejects(start(pod), /its volume has the data of q-1/);
+    assert.deepEqual([filesOf(pod), api.objects.size], [files, 0]);
+  }
+});
+
+test('a member of another cluster than the recorded one waits, unless it was forced from that one', async (t) => {
+  const { kubernetes, emptyPod } = installed(t);
+  await start(withData(emptyPod('q-0')));
+  await assert.rejects(start(withData(emptyPod('q-1'), NEW)), new RegExp(`cluster ${NEW}, but the recorded .* ${OLD}`));
+  await start(withData(emptyPod('q-2'), NEW, { format: 2, predecessors: [OLD] }));
+  assert.equal((await kubernetes.state.read())['cluster'], OLD);
+});
+
+test('the record outlives the installation and either of its objects, but not the claims', async (t) => {
+  const { api, kubernetes, emptyPod } = installed(t);
+  const member = withData(emptyPod('q-1'));
+  for (const lost of [KEPT, STATE]) {
+    await start(member);
+    api.objects.delete(lost);
+    api.replicas = 1;
+    assert.equal(await founds(emptyPod('q-0')), false);
+    assert.equal(await founds(emptyPod('q-0'), restoring), false);
+    api.replicas = 3;
+  }
+  await kubernetes.state.update(() => ({ 'installed-without-claims': 'true' }));
+  const first = emptyPod('q-0');
+  assert.equal(await founds(first), true);
+  await recordCluster(withData(first, NEW), true);
+  assert.deepEqual(Object.keys(await kubernetes.state.read()).sort(), ['cluster', 'founder']);
+});
+
+test('the key that an uninstalled chart of 0.2.0 has left counts as a cluster', async (t) => {
+  const { kubernetes, emptyPod } = installed(t);
+  await kubernetes.peerKey.update(() => ({ 'peer.key': 'left over' }));
+  assert.equal(await founds(emptyPod('q-0')), false);
+  assert.equal(await founds({ ...emptyPod('q-0'), replaces: 'unknown' }), true);
+});
+
+test('pods found and refuse as before under the chart of 0.2.0, which lacks the kept Secret', async (t) => {
+  const { api, emptyPod } = installed(t);
+  api.forbidden.add(KEPT);
+  assert.equal(await founds(emptyPod('q-1')), true);
+  assert.equal(await founds(emptyPod('q-0')), true);
+  await start(withData(emptyPod('q-2')));
+  assert.equal(await founds(emptyPod('q-1')), false);
+});
+
+test('an empty pod draws no second key, and a member keeps its own', async (t) => {
+  const { api, kubernetes, emptyPod } = installed(t);
+  const member = withData(emptyPod('q-1'));
+  await start(member);
+  api.objects.delete('secrets/q-peer-key');
+  await assert.rejects(start(emptyPod('q-0')), /draws no second key/);
+  assert.deepEqual(await kubernetes.peerKey.read(), {});
+
+  await kubernetes.peerKey.update(() => ({ 'peer.key': 'a second key' }));
+  await start(member);
+  assert.equal(keyOf(member), 'the key on the volume');
+  const keyAfter = async (isLeader: boolean) => {
+    await recordCredentials(member, { key: keyOf(member), natsPassword: undefined }, isLeader);
+    return (await kubernetes.peerKey.read())['peer.key'];
+  };
+  assert.equal(await keyAfter(false), 'a second key');
+  assert.equal(await keyAfter(true), 'the key on the volume');
+});
+
+test('a replaced cluster is set aside, and comes back when the restore is withdrawn', async (t) => {
+  const { emptyPod } = installed(t);
+  const pod = withData(emptyPod('q-0'));
+  const replacing = { ...pod, replaces: OLD };
+  const aside = `${pod.directory}.replaced-${OLD}`;
+  assert.equal(await founds({ ...pod, replaces: NEW }, restoring), false);
+  for (let attempt = 0; attempt < 2; attempt++) assert.equal(await founds(replacing, restoring), true);
+  assert.deepEqual([clusterIn(pod.directory), clusterIn(aside)], [undefined, OLD]);
+  await assert.rejects(start(replacing), /would replace with an empty one/);
+  assert.equal(await founds(replacing, restoring), true);
+  assert.equal(await founds(pod), false);
+  assert.deepEqual([clusterIn(pod.directory), ownerOf(pod).cluster], [OLD, OLD]);
+});
+
+test('restore.replaces works once, and the old data go only with the other asides', async (t) => {
+  const { emptyPod } = installed(t);
+  const pod = withData(emptyPod('q-0'));
+  await start(pod);
+  assert.equal(await founds({ ...pod, replaces: OLD }, restoring), true);
+  await recordCluster(withData(pod, NEW), true);
+  assert.equal(await founds({ ...emptyPod('q-1'), replaces: OLD }, restoring), false);
+  await start(pod);
+  assert.deepEqual([pod.directory, `${pod.directory}.replaced-${OLD}`].map(clusterIn), [NEW, OLD]);
+  await dropAsides(pod);
+  assert.deepEqual(readdirSync(dirname(pod.directory)).sort(), ['q-0', 'q-0.founder', 'q-0.key', 'q-0.owner']);
+});
