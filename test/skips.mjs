@@ -17,6 +17,7 @@ const listed = [
   ['process/programs/as-installed.test', 'no IPv6'],
   // It takes Linux, iproute2 and the permission to make them.
   ['server/own-nats/hosts.test', 'no network namespaces'],
+  ['cli/pod/recovery.test', 'no network namespaces'],
   // An archive of the sources has no history.
   ['', 'not a clone'],
 ];
