@@ -168,18 +168,14 @@ function loads(script) {
 async function installNatsServer() {
   if (process.env.QUORATE_SETUP_NATS === 'no' || hasCurrentCopy() || which('nats-server')) return;
   if (makeCopy(which, report)) return;
-  const withGo = 'Or install Go (https://go.dev/dl), with which it is built here without root.';
+  const otherWays =
+    'Or install Go (https://go.dev/dl), with which it is built here without root.\n' +
+    'Or put nats-server 2.9 or newer on PATH: https://github.com/nats-io/nats-server/releases';
   const manager = findManager();
-  if (manager === undefined) {
-    fail(
-      'nats-server is not on PATH, and no known package manager is here.\n' +
-        'Install the NATS server, 2.9 or newer, so that `nats-server -v` works: ' +
-        `https://github.com/nats-io/nats-server/releases\n${withGo}`,
-    );
-  }
+  if (manager === undefined) fail(`nats-server is missing. Install it with your system's packages.\n${otherWays}`);
   const isInstalled = await installSystemPackages(manager, ['nats-server']);
-  if (!isInstalled) fail(`${installByHand(manager, ['nats-server'])}\n${withGo}`);
-  if (!which('nats-server')) fail(`${manager.program} installed nats-server, but it is not on PATH.\n${withGo}`);
+  if (!isInstalled) fail(`${installByHand(manager, ['nats-server'])}\n${otherWays}`);
+  if (!which('nats-server')) fail(`${manager.program} installed nats-server, but it is not on PATH.\n${otherWays}`);
 }
 
 function isBuilt(stamp) {

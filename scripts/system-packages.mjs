@@ -26,7 +26,8 @@ export async function installSystemPackages(manager, packages) {
   const env = { ...process.env, DEBIAN_FRONTEND: 'noninteractive' };
   for (const [program, ...args] of commands) {
     process.stderr.write(`quorate: running ${[program, ...args].join(' ')}\n`);
-    const { status } = spawnSync(program, args, { env, stdio: ['ignore', 2, 2] });
+    const { status, error } = spawnSync(program, args, { env, stdio: ['ignore', 2, 2] });
+    if (error !== undefined) process.stderr.write(`quorate: ${program} cannot be started: ${error.code}\n`);
     if (status !== 0) return false;
   }
   return true;
@@ -63,6 +64,10 @@ async function askForConsent(commands) {
     `quorate: a program is missing that only the system's package manager can get:\n${listed(commands)}\n` +
       'This changes the system, and a package may start a service. Run it? [y/N] ',
   );
-  for await (const line of createInterface({ input: process.stdin })) return /^y(es)?$/i.test(line.trim());
-  return false;
+  const lines = createInterface({ input: process.stdin });
+  const { value: answer = '' } = await lines[Symbol.asyncIterator]().next();
+  // An open terminal would keep this process alive.
+  lines.close();
+  process.stdin.destroy();
+  return /^y(es)?$/i.test(answer.trim());
 }

@@ -1,6 +1,7 @@
 /** scripts/setup.mjs in a project of its own, with an npm that only writes down what it is asked. */
 import assert from 'node:assert/strict';
-import { execFileSync, spawnSync } from 'node:child_process';
+import { execFileSync, spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
 import {
   chmodSync,
   cpSync,
@@ -45,6 +46,13 @@ beforeEach(() => {
   write('bin/nats-server', '#!/bin/sh\n');
   chmodSync(join(root, 'bin/nats-server'), 0o755);
   write(
+    'hide-system.cjs',
+    `const fs = require('node:fs');
+    const { accessSync } = fs;
+    fs.accessSync = (path, mode) => accessSync(path.startsWith('/usr/') ? '' : path, mode);
+    require('node:module').syncBuiltinESMExports();`,
+  );
+  write(
     'npm.cjs',
     `require('fs').appendFileSync(${JSON.stringify(join(root, 'asked'))}, process.argv.slice(2).join(' ') + '\\n')`,
   );
@@ -63,7 +71,8 @@ function write(name: string, content: string, age_s = 0): void {
 function setUp(...flags: readonly string[]) {
   const path = join(root, 'bin');
   write('asked', '');
-  const { status, stderr } = spawnSync(process.execPath, [join(root, 'scripts', 'setup.mjs'), ...flags], {
+  const args = ['--require', join(root, 'hide-system.cjs'), join(root, 'scripts', 'setup.mjs'), ...flags];
+  const { status, stderr } = spawnSync(process.execPath, args, {
     encoding: 'utf8',
     env: { PATH: path, npm_execpath: join(root, 'npm.cjs') },
   });
@@ -176,10 +185,7 @@ function setUpOn({ scripts, isRoot = false, typed }: Machine) {
   }
   write(
     'machine.cjs',
-    `const fs = require('node:fs');
-    const { accessSync } = fs;
-    fs.accessSync = (path, mode) => accessSync(path.startsWith('/usr/') ? '' : path, mode);
-    require('node:module').syncBuiltinESMExports();
+    `require('./hide-system.cjs');
     process.getuid = () => ${isRoot ? 0 : 1000};
     process.stdin.isTTY = process.stderr.isTTY = ${typed !== undefined};`,
   );
@@ -246,6 +252,14 @@ test('at a terminal, the package manager runs only after a yes', () => {
   const { status, stderr, systemChanges } = setUpOn({ scripts: fedora, typed: 'y\n' });
   assert.match(stderr, /\n {2}sudo dnf install -y nats-server\n.*\[y\/N\]/);
   assert.deepEqual([status, systemChanges], [0, ['sudo dnf install -y nats-server']]);
+});
+
+test('after the answer, the set-up ends although the terminal stays open', { timeout: 120_000 }, async (t) => {
+  setUpOn({ scripts: fedora, typed: 'no\n' });
+  const args = ['--require', './machine.cjs', 'scripts/setup.mjs'];
+  const child = spawn(process.execPath, args, { cwd: root, env: { PATH: join(root, 'bin') }, signal: t.signal });
+  child.stdin.write('y\n');
+  assert.deepEqual(await once(child, 'exit'), [0, null]);
 });
 
 test('without a terminal, only root uses the package manager', () => {
