@@ -1,6 +1,6 @@
 /**
  * Runs test files, each in a process of its own. `selection.mjs` chooses them by the words and flags that are given.
- * `--times` lists the slowest files, and unknown flags go to Node.
+ * `--times` lists the slowest files, and Node's own flags go to Node.
  * `node --test` is not used, since it sorts the files by name and gives all the same priority.
  */
 import { spawn } from 'node:child_process';
@@ -16,7 +16,9 @@ import { isSelected, suites } from './selection.mjs';
 import { skipsOf, unlistedSkips } from './skips.mjs';
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
-const wanted = process.argv.slice(2).filter((argument) => !argument.startsWith('-'));
+const words = process.argv.slice(2).filter((argument) => !argument.startsWith('-'));
+/** A word may be the path of a source, as the report prints it. */
+const wanted = words.map((word) => word.replace(/^(\.\/)?(dist\/)?test\//, '').replace(/\.ts$/, '.js'));
 const givenFlags = process.argv.slice(2).filter((argument) => argument.startsWith('-'));
 const suite = givenFlags.findLast((flag) => suites.includes(flag));
 const flags = givenFlags.filter((flag) => !suites.includes(flag) && flag !== '--times');
@@ -176,16 +178,22 @@ function printSummary(failed) {
   print(`tests: ${countOf('pass')} passed, ${failures} failed, ${skips.length} skipped`);
   print(`files: ${results.length - failed.length} of ${files.length} passed in ${seconds(performance.now())}`);
   if (isInterrupted) print('The run was interrupted.');
-  else if (failed.length > 0) print(`To repeat one file: npm test -- ${failed[0].path.replace(/\.js$/, '')}`);
-  else if (suite === undefined && wanted.length === 0) {
+  else if (failed.length > 0) print(`To repeat one file: npm test -- ${sourceOf(failed[0].path)}`);
+  else if (process.argv.length === 2) {
     print('All passed. npm run test:all adds the long tests, and those that need etcd, Go, Python or a browser.');
   }
 }
 
-if (files.length === 0) {
-  const chosen = wanted.length > 0 ? ` with ${wanted.join(' or ')} in its path` : '';
-  refuse(`no test file${chosen} in dist/test${suite === undefined ? '' : ` belongs to ${suite}`}`);
+const usage = `usage: npm test -- [${suites.join(' | ')}] [--times] [--test-concurrency=N] [flags of Node] [words]`;
+for (const flag of flags) {
+  const isNodeFlag = flag.startsWith('--test-') || process.allowedNodeEnvironmentFlags.has(flag);
+  if (!isNodeFlag) refuse(`the runner has no flag ${flag}\n${usage}`);
 }
+for (const word of wanted) {
+  const isFound = files.some((path) => path.includes(word));
+  if (!isFound) refuse(`no test file${suite === undefined ? '' : ` of ${suite}`} has ${word} in its path`);
+}
+if (files.length === 0) refuse('dist/test has no test files: run npm run build');
 if (!Number.isInteger(concurrency) || concurrency < 1) {
   refuse(`--test-concurrency is "${given}": give a whole number of files, 1 or more`);
 }

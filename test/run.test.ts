@@ -74,7 +74,15 @@ test('npm test and the rest share no file, and together they are all; a word fin
   assert.deepEqual(ran(), ['store/one', 'store/two']);
   assert.deepEqual(ran('--rest'), ['interop/etcdctl', 'simulation/variants/variants', 'unlisted/new']);
   assert.deepEqual(ran('--all'), [...names].sort());
-  assert.deepEqual(ran('etcdctl', 'one'), ['interop/etcdctl', 'store/one']);
+  assert.deepEqual(ran('etcdctl', 'test/store/one.test.ts'), ['interop/etcdctl', 'store/one']);
+});
+
+test('a mistyped flag or word runs nothing', () => {
+  for (const args of [['--al'], ['one', 'nosuch']]) {
+    const { status, stdout, stderr } = run('store/one', '', undefined, ...args);
+    assert.deepEqual([status, stdout], [1, '']);
+    assert.match(stderr, /has no flag --al\nusage: |no test file has nosuch in its path/);
+  }
 });
 
 test('a run ends with its counts, the reasons of skips, and the files that failed', () => {
@@ -91,7 +99,7 @@ test('a run ends with its counts, the reasons of skips, and the files that faile
       'failed: test/store/two.test.ts',
       'tests: 3 passed, 1 failed, 2 skipped',
       'files: 1 of 2 passed in …',
-      'To repeat one file: npm test -- store/two.test',
+      'To repeat one file: npm test -- test/store/two.test.ts',
       '',
     ],
   );
