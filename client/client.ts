@@ -7,6 +7,7 @@ import { authOf } from './auth.js';
 import { clientClock, clientRandom, keepClockOf } from './clock.js';
 import { clusterOf } from './cluster.js';
 import { type Connection, openConnection } from './connection/connection.js';
+import type { ServerOptions } from './connection/server-options.js';
 import { credentialsOf, replicaOf, subjectRootOf } from './convert/connect-options.js';
 import { toBytes } from './convert/requests.js';
 import { type Closing, disposable } from './disposable.js';
@@ -32,12 +33,14 @@ export async function clientOver(
 export function connectionOver(
   options: ConnectOptions,
   dial: (clock: Clock) => Promise<ClientLink>,
+  server: ServerOptions = {},
 ): Promise<Connection> {
   const timeout_ms = positive('timeoutMs', options.timeoutMs ?? DEFAULT_TIMEOUT_MS);
   const watch_buffer_bytes = positive('watchBufferBytes', options.watchBufferBytes ?? DEFAULT_WATCH_BUFFER_BYTES);
   const clock = options.clock ?? clientClock;
   const { link } = options;
   return openConnection({
+    ...server,
     dial: () => (link === undefined ? dial(clock) : Promise.resolve(link)),
     clock,
     random: options.random ?? clientRandom,

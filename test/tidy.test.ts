@@ -5,7 +5,7 @@ import { describe, test } from 'node:test';
 import ts from 'typescript';
 import { folderCycles, importCycles } from './tidy/cycles.js';
 import { deadExports } from './tidy/dead-exports.js';
-import { confined, contractTables, lengths, layers } from './tidy/rules.js';
+import { confined, contractTables, entryFiles, lengths, layers } from './tidy/rules.js';
 import type { Layer } from './tidy/rules.js';
 import { lineOf, listFiles, readSources, visitAll } from './tidy/sources.js';
 import type { Source } from './tidy/sources.js';
@@ -195,7 +195,7 @@ describe('words', () => {
     const statements = source.tree.statements;
     const onlyPassesOn =
       statements.length > 0 && statements.every((each) => ts.isExportDeclaration(each) && each.moduleSpecifier);
-    const isEntryPoint = ['client/index.ts', 'machines/index.ts', 'test-kit/testing/index.ts'].includes(source.path);
+    const isEntryPoint = entryFiles.includes(source.path);
     if (onlyPassesOn && !isEntryPoint) return [[1, 'only passes on what others export']];
     return /\/(utils?|helpers?|common|misc|index)\.ts$/.test(source.path) && !isEntryPoint
       ? [[1, 'a name that says nothing']]

@@ -12,7 +12,7 @@ const REPLACED_AFTER_MS = 3_000;
  * count as replaced: then all open work has failed, and new requests go to the other cluster.
  */
 export function followReplacement(state: ConnectionState): boolean {
-  if (state.staysWithCluster) return false;
+  if (state.own !== undefined) return false;
   const now = state.clock.now_ms();
   state.refused = { since_ms: state.refused?.since_ms ?? now, last_ms: now };
   return checkReplaced(state, now);

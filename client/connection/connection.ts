@@ -16,6 +16,7 @@ import { logIn } from './login.js';
 import { resendOverdue } from './receive.js';
 import { awaitsOutcome, closedError, deadlineError } from './retry-policy.js';
 import { sendWaiting } from './send.js';
+import type { ServerOptions } from './server-options.js';
 import { type ConnectionState, type Credentials, fail, newConnectionState } from './state.js';
 import { type Submission, submit } from './submit.js';
 import { clearTimers, setTimer } from './timers.js';
@@ -24,7 +25,7 @@ const SWEEP_MS = 10;
 /** After a longer wait for a sweep, the answers that have arrived are read before their calls count as overdue. */
 const STALL_MS = 100;
 
-export interface ConnectionParts {
+export interface ConnectionParts extends ServerOptions {
   /** Makes the first connection to a server; rejects when none lets us in. */
   readonly dial: () => Promise<ClientLink>;
   readonly clock: Clock;

@@ -44,9 +44,9 @@ export function lateAnswerCheck(state: ConnectionState): (now_ms: number) => voi
   let suspected_ms = -Infinity;
   return (now_ms) => {
     for (const attempt of state.attempts.values()) {
-      const waited_ms = now_ms - attempt.sent_ms - (state.slack_ms ?? 0);
+      const waited_ms = now_ms - attempt.sent_ms - (state.slack_ms?.() ?? 0);
       if (waited_ms < LATE_MS || isHeld(attempt)) continue;
-      const leaderTerm = attempt.queue.destination.type === 'leader' ? state.leaderTerm?.() : undefined;
+      const leaderTerm = attempt.queue.destination.type === 'leader' ? state.own?.leaderTerm() : undefined;
       if (leaderTerm === attempt.term && waited_ms < LATE_AT_NODE_MS) continue;
       const subject = probeSubjectOf(state, attempt);
       if (subject !== undefined) {

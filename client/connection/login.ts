@@ -47,7 +47,10 @@ async function fetchToken(state: ConnectionState, login: Login): Promise<Quorate
 const authenticate = (state: ConnectionState, login: Login): Promise<Succeeded> =>
   new Promise((succeed, fail) => {
     login.call = submit(state, {
-      request: { op: 'auth.authenticate', body: { name: login.name, password: login.password } },
+      request: {
+        op: 'auth.authenticate',
+        body: { name: login.name, password: state.currentPassword?.() ?? login.password },
+      },
       write: false,
       destination: { type: 'single', op: 'auth.authenticate', member: undefined },
       options: { timeoutMs: Math.max(LOGIN_TIMEOUT_MS_MIN, state.timeout_ms), principal: ANONYMOUS },

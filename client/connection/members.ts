@@ -4,7 +4,7 @@ const SILENT_MS = 3_000;
 
 export interface KnownMembers {
   /** Chosen before all others unless it is silent: the member that an etcd API server runs on. */
-  preferred: string | undefined;
+  readonly preferred: string | undefined;
   names: readonly string[];
   /** When to refresh `names`. */
   staleFrom_ms: number;
@@ -13,8 +13,8 @@ export interface KnownMembers {
   turn: number;
 }
 
-export const newKnownMembers = (firstTurn: number): KnownMembers => ({
-  preferred: undefined,
+export const newKnownMembers = (firstTurn: number, preferred?: string): KnownMembers => ({
+  preferred,
   names: [],
   staleFrom_ms: 0,
   refreshing: false,

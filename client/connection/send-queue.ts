@@ -46,13 +46,13 @@ export function enqueue(queue: SendQueue, call: Call): void {
 export const isSendingPieces = ({ inPieces }: SendQueue): boolean => inPieces !== undefined && !inPieces.failureNoted;
 
 /** Whether another message may be sent now, given those that are still unanswered. */
-export function maySend(queue: SendQueue, now_ms: number): boolean {
+export function maySend(queue: SendQueue, now_ms: number, atOnce = false): boolean {
   if (queue.notBefore_ms > now_ms || isSendingPieces(queue)) return false;
   if (queue.unanswered.length === 0) return true;
   const slow_ms = Math.min(SLOW_MAX_MS, Math.max(SLOW_MIN_MS, SLOW_FACTOR * queue.answered_in_ms));
   queue.unanswered = queue.unanswered.filter((each) => !each.answered && !each.over && now_ms - each.sent_ms < slow_ms);
   const [first, second] = queue.unanswered;
-  if (first === undefined) return true;
+  if (first === undefined || atOnce) return true;
   if (second !== undefined) return false;
   return queue.waiting.length >= LARGE_CALLS || first.calls.length + queue.waiting.length <= SMALL_CALLS;
 }

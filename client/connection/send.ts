@@ -44,7 +44,7 @@ export function sendWaiting(state: ConnectionState): void {
   state.full = false;
   const now = state.clock.now_ms();
   for (const queue of state.queues.values()) {
-    if (queue.waiting.length > 0 && maySend(queue, now)) flushQueue(state, queue, now);
+    if (queue.waiting.length > 0 && maySend(queue, now, state.sendsAtOnce)) flushQueue(state, queue, now);
   }
 }
 

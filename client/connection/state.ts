@@ -1,17 +1,17 @@
 /** The state of a client's connection, and the bookkeeping of its open, queued and in-flight calls. */
 import type { Clock, Random } from '../../common/base/clock.js';
-import type { Header } from '../../common/api/store-types.js';
+import type { Header, RequestId } from '../../common/api/store-types.js';
 import type { ClusterId } from '../../common/raft-types.js';
 import { QuorateError } from '../../common/api/errors.js';
 import { ANONYMOUS, type Principal } from '../../common/api/principal.js';
 import { type ClientLink, LinkError } from '../../transport/ports/link.js';
 import { formatClusterId } from '../../transport/wire/codec.js';
-import type { OwnMember } from './own-member.js';
 import type { Attempt, Call, Succeeded, SendQueue } from './call.js';
 import { type Destination, sendQueueName } from './destination.js';
 import { newKnownMembers, type KnownMembers } from './members.js';
 import { closedError } from './retry-policy.js';
 import { newSendQueue, enqueue } from './send-queue.js';
+import type { ServerOptions } from './server-options.js';
 import { TransientMap } from '../../common/base/transient-map.js';
 
 const MiB = 1024 * 1024;
@@ -42,7 +42,7 @@ export interface Login extends Credentials {
   completed: number;
 }
 
-export interface ConnectionState {
+export interface ConnectionState extends ServerOptions {
   /** `undialled` until the first connection is made. */
   link: ClientLink;
   readonly clock: Clock;
@@ -65,18 +65,8 @@ export interface ConnectionState {
   /** Attempts under way whose calls may become overdue. */
   readonly attempts: TransientMap<Attempt, Attempt>;
   readonly members: KnownMembers;
-  /** Set for the etcd API of a node. */
-  own?: OwnMember;
-  /** Set for the etcd API of a node: the term of that node's leader, while it has one. */
-  leaderTerm?: () => number | undefined;
   /** Set by `connect`: the cluster's name, and the clusters that service discovery has shown while it was silent. */
   search?: { readonly name: string; found: ReadonlySet<string> };
-  /** Set for an etcd API, whose calls come from many clients and need no order. */
-  unordered?: boolean;
-  /** Set by a replica, whose link may be slow: answers and heartbeats may take so much longer. */
-  slack_ms?: number;
-  /** Errors go to other programs, so they do not need the caller's stack. */
-  forwardsErrors?: boolean;
   publishing: boolean;
   closed: boolean;
   /** Why it is closed, if not by `close`: the link has ended. */
@@ -91,8 +81,6 @@ export interface ConnectionState {
   clusterHeader: string;
   /** When another cluster first and last refused requests that ours has not answered; null: ours answers. */
   refused: { readonly since_ms: number; readonly last_ms: number } | null;
-  /** [safety] Never follow a replacement. Set for a client inside a member, which belongs to one cluster. */
-  staysWithCluster: boolean;
   /** How often the cluster was replaced, or its history went back. Work begun before must end. */
   replacements: number;
   /** Called when watchers and leases cannot go on: the cluster was replaced, or the link has ended. */
@@ -121,7 +109,8 @@ export interface ConnectionState {
 export type ConnectionParts = Pick<
   ConnectionState,
   'clock' | 'random' | 'cluster' | 'replica' | 'timeout_ms' | 'watch_buffer_bytes' | 'wake' | 'scheduleSweep'
-> & { readonly credentials?: Credentials | undefined };
+> &
+  ServerOptions & { readonly credentials?: Credentials | undefined };
 
 const notConnected = (): Promise<never> => Promise.reject(new LinkError('disconnected', 'quorate: not connected yet'));
 
@@ -151,7 +140,7 @@ export const newConnectionState = ({ credentials, ...parts }: ConnectionParts): 
   calls: new TransientMap(),
   queues: new Map(),
   attempts: new TransientMap(),
-  members: newKnownMembers(parts.random.below(0, 1024)),
+  members: newKnownMembers(parts.random.below(0, 1024), parts.own?.name),
   publishing: false,
   closed: false,
   closedBy: undefined,
@@ -161,7 +150,6 @@ export const newConnectionState = ({ credentials, ...parts }: ConnectionParts): 
   clusterId: null,
   clusterHeader: '',
   refused: null,
-  staysWithCluster: false,
   replacements: 0,
   onCutOff: new Set(),
   highestIndex: 0,
@@ -182,10 +170,15 @@ export function pinCluster(state: ConnectionState, cluster: ClusterId): bigint {
   return (state.clusterId ??= cluster);
 }
 
+/** The id for a write that is first attempted elsewhere than over this connection. */
+export function newRequestId(state: ConnectionState, since: number): RequestId {
+  return { client: state.client, number: ++state.lastNumber, since };
+}
+
 /** Later answers must not be older than this one. `isCurrent`: it came from the leader, or by a read index. */
 export function noteAnswer(state: ConnectionState, header: Header, isCurrent: boolean): void {
   state.refused = null;
-  if (header.raft_index > state.highestIndex) state.highestIndex = header.raft_index;
+  if (header.raft_index > state.highestIndex && !state.ignoresSeenIndex) state.highestIndex = header.raft_index;
   if (header.revision > state.highestRevision) state.highestRevision = header.revision;
   if (isCurrent && header.age_ms === undefined) state.indexSeen_ms = state.clock.now_ms();
   noteTerm(state, header);

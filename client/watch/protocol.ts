@@ -9,7 +9,7 @@ import { decodeWatchMessage } from '../../transport/wire/watch-responses.js';
 import { followReplacement } from '../connection/cluster-replacement.js';
 import { isSilent, markSilent } from '../connection/members.js';
 import { isForeign } from '../connection/retry-policy.js';
-import type { WatchSession } from '../connection/own-member.js';
+import type { WatchSession } from '../connection/server-options.js';
 import { tokenToSend } from '../connection/tokens.js';
 import { handleCancel } from './refusals.js';
 import type { StreamState } from './stream-state.js';

@@ -1,7 +1,7 @@
 /** The state of a watch stream. */
 import type { WatchSessionEvent } from '../../machines/client/watch-session.machine.js';
 import type { LinkStream } from '../../transport/ports/link.js';
-import type { WatchSession } from '../connection/own-member.js';
+import type { WatchSession } from '../connection/server-options.js';
 import type { ConnectionState } from '../connection/state.js';
 import type { Subscription } from './subscription.js';
 

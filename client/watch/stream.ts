@@ -17,7 +17,7 @@ import { rootOf } from '../connection/destination.js';
 import { openStream, refusalIn } from '../connection/large-request.js';
 import { refreshMembers } from '../connection/member-discovery.js';
 import { nextMember } from '../connection/members.js';
-import type { OwnMember } from '../connection/own-member.js';
+import type { OwnMember } from '../connection/server-options.js';
 import type { ConnectionState } from '../connection/state.js';
 import { setTimer } from '../connection/timers.js';
 import { tokenToSend } from '../connection/tokens.js';
@@ -198,7 +198,7 @@ function openingTimeout({ connection, member, failures, received_ms, disconnecte
 
 function timeoutReason(stream: StreamState): string | null {
   if (stream.link === null) return null;
-  const now = stream.connection.clock.now_ms() - (stream.connection.slack_ms ?? 0);
+  const now = stream.connection.clock.now_ms() - (stream.connection.slack_ms?.() ?? 0);
   const silence_ms = stream.session === null ? openingTimeout(stream) : SILENCE_MS;
   if (now - stream.received_ms > silence_ms) return 'nothing is heard from the member';
   const [first] = stream.creating.values();

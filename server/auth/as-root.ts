@@ -1,5 +1,5 @@
 /** Lets a program that has the peer key act as root without a password. */
-import type { Connection } from '../../client/connection/connection.js';
+import type { Connection } from '../../client/internal.js';
 import { principalOf, userBy } from '../../common/api/principal.js';
 import { ROOT } from '../../common/auth/accounts.js';
 import { type Sign, writeToken } from '../../common/auth/tokens.js';

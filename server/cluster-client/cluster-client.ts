@@ -4,15 +4,22 @@ import type { Clock } from '../../common/base/clock.js';
 import type { ClusterPort, Contender } from '../../transport/etcd-api/cluster-port.js';
 import type { ClientLink } from '../../transport/ports/link.js';
 import type { OwnNode } from '../../transport/ports/own-node.js';
-import { clientOn, connectionOver } from '../../client/client.js';
-import { UNTIL_OUTCOME } from '../../client/connection/call.js';
-import type { Connection } from '../../client/connection/connection.js';
-import { requestLeaderlessStatus } from '../../client/connection/leaderless.js';
-import { routeFrom } from '../../client/connection/routing.js';
-import { kvOf } from '../../client/kv.js';
-import type { Client } from '../../client/types.js';
-import type { Watcher } from '../../client/watch-types.js';
-import { type StreamPool, streamPool, watchesOf } from '../../client/watch.js';
+import {
+  type Client,
+  clientClock,
+  clientOn,
+  type Connection,
+  connectionOver,
+  FORWARDING,
+  kvOf,
+  requestLeaderlessStatus,
+  routeFrom,
+  type StreamPool,
+  streamPool,
+  UNTIL_OUTCOME,
+  type Watcher,
+  watchesOf,
+} from '../../client/internal.js';
 import { certifiedCallers } from './certified-callers.js';
 import { contend } from './lock-by-lease.js';
 import { ownCalls } from './own-calls.js';
@@ -34,22 +41,17 @@ export async function openClusterClient(
   link: ClientLink,
   clusterName: string,
   own: { readonly name: string; readonly node: OwnNode } | null,
-  clock?: Clock,
+  clock: Clock = clientClock,
 ): Promise<ClusterClient> {
-  const connection = await connectionOver({ link, clusterName, clock }, () => Promise.resolve(link));
+  const checkPermission = permissionsOf({ link, clock });
+  const member = own && ownWatches({ clock, cluster: clusterName }, own.node, own.name, checkPermission);
+  const options = { ...FORWARDING, ...(member && { own: member }) };
+  const connection = await connectionOver({ link, clusterName, clock }, () => Promise.resolve(link), options);
   const client = clientOn(connection);
   const streams = streamPool(connection);
   const remote = clusterClientOn(connection, client, { streams });
   if (own === null) return remote;
   const { state } = connection;
-  const checkPermission = permissionsOf(state);
-  state.members.preferred = own.name;
-  state.staysWithCluster = true;
-  state.own = ownWatches(state, own.node, own.name, checkPermission);
-  state.leaderTerm = () => {
-    const status = own.node.status();
-    return status?.isReady ? status.term : undefined;
-  };
   const overNats = certifiedCallers(own.node, state.clock);
   const request = ownCalls({ ...own, connection, checkPermission, overNats });
   /** The steps of a lock are calls and watches of its caller. */
@@ -81,12 +83,10 @@ interface ClusterClientOptions {
   readonly observeWatcher?: (watcher: Watcher) => Watcher;
 }
 
-/** `client` must use `connection`, and is closed with the result. */
+/** `connection` has the options `FORWARDING`. `client` must use it, and is closed with the result. */
 export function clusterClientOn(connection: Connection, client: Client, options: ClusterClientOptions): ClusterClient {
   const { streams = streamPool(connection), observe, observeWatcher = (watcher) => watcher } = options;
   const { state } = connection;
-  state.unordered = true;
-  state.forwardsErrors = true;
   const takeStream = (create: WatchCreate) => streams.take(create, false);
   const clientOf = ({ principal, origin }: Contender): Client => {
     const request: Connection['request'] = (given, write, destination, how, read) =>

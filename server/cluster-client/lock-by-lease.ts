@@ -5,18 +5,20 @@
 import { concatBytes, fromText } from '../../common/base/bytes.js';
 import { errorOf } from '../../common/api/errors.js';
 import type { QueuedKey } from '../../transport/etcd-api/cluster-port.js';
-import { clockOf } from '../../client/clock.js';
 import {
   awaitTurn,
-  confirmTurn,
+  canceledError,
   claim,
   type Claimed,
+  type Client,
+  clockOf,
+  confirmTurn,
   type Contestant,
+  type ResponseHeader,
+  retryUntilDone,
   stillHolds,
   takeBack,
-} from '../../client/recipes/locks/lock-queue.js';
-import { canceledError, retryUntilDone } from '../../client/connection/wait.js';
-import type { Client, ResponseHeader } from '../../client/types.js';
+} from '../../client/internal.js';
 
 /**
  * Puts `name/LEASE` unless it exists, and waits until it is the oldest key below `name`. `value` is a candidate's

@@ -10,12 +10,16 @@ import { TransientMap } from '../../common/base/transient-map.js';
 import type { Answered, RequestOptions } from '../../transport/etcd-api/cluster-port.js';
 import type { Answer, Request } from '../../transport/ports/client-api.js';
 import type { OwnNode } from '../../transport/ports/own-node.js';
-import { UNTIL_OUTCOME } from '../../client/connection/call.js';
-import type { Connection } from '../../client/connection/connection.js';
-import { subjectOf } from '../../client/connection/destination.js';
-import { isOutcome } from '../../client/connection/retry-policy.js';
-import { routeFrom } from '../../client/connection/routing.js';
-import { noteAnswer, pinCluster } from '../../client/connection/state.js';
+import {
+  type Connection,
+  isOutcome,
+  newRequestId,
+  noteAnswer,
+  pinCluster,
+  routeFrom,
+  subjectOf,
+  UNTIL_OUTCOME,
+} from '../../client/internal.js';
 import type { CheckPermission } from './permissions.js';
 
 /** A read may be waiting for a leader that is gone. After this time it goes to the cluster. */
@@ -152,7 +156,7 @@ function atLeader(calls: Calls, request: Request, options: RequestOptions): Prom
   if (verdict !== null) return null;
   pinCluster(state, status.cluster);
   // [safety] A retry over NATS has the same id and the same `since`, so it is applied once.
-  const first: RequestId = { client: state.client, number: ++state.lastNumber, since: status.commit };
+  const first = newRequestId(state, status.commit);
   const { principal, origin, timeout_ms } = options;
   return new Promise((resolve) => {
     const answer = (given: Answer): void => {

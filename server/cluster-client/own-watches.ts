@@ -7,8 +7,7 @@ import { InvariantError } from '../../common/base/invariant.js';
 import type { WatchListener, WatchStream } from '../../transport/ports/client-api.js';
 import type { OwnNode } from '../../transport/ports/own-node.js';
 import { memberSubject } from '../../transport/subjects.js';
-import type { OwnMember, WatchSession } from '../../client/connection/own-member.js';
-import type { ConnectionState } from '../../client/connection/state.js';
+import type { ConnectionState, OwnMember, WatchSession } from '../../client/internal.js';
 import { atOwnNode } from './certified-callers.js';
 import type { CheckPermission } from './permissions.js';
 
@@ -16,13 +15,22 @@ import type { CheckPermission } from './permissions.js';
 const OVERHEAD_BYTES = 64;
 
 interface Watched extends Pick<OwnNode, 'watch'> {
-  status(): { readonly isReady: boolean } | null;
+  status(): { readonly isReady: boolean; readonly term?: number } | null;
 }
 
-export function ownWatches(state: ConnectionState, node: Watched, name: string, check: CheckPermission): OwnMember {
+export function ownWatches(
+  { clock, cluster }: Pick<ConnectionState, 'clock' | 'cluster'>,
+  node: Watched,
+  name: string,
+  check: CheckPermission,
+): OwnMember {
   return {
     name,
     isReady: () => node.status()?.isReady === true,
+    leaderTerm: () => {
+      const status = node.status();
+      return status?.isReady ? status.term : undefined;
+    },
     openStream: (opening, principal, to) => {
       let listener: WatchListener | undefined;
       const session: WatchSession = {
@@ -33,8 +41,8 @@ export function ownWatches(state: ConnectionState, node: Watched, name: string, 
           return true;
         },
       };
-      const stream = streamTo(state.clock, (message, bytes) => to.message(message, bytes, session), to.refused);
-      void Promise.resolve(check(memberSubject(state.cluster, name, 'watch.create'))).then((refusal) => {
+      const stream = streamTo(clock, (message, bytes) => to.message(message, bytes, session), to.refused);
+      void Promise.resolve(check(memberSubject(cluster, name, 'watch.create'))).then((refusal) => {
         if (!stream.isOpen) return;
         if (refusal !== null) to.ended(refusal);
         else if (node.status() === null) to.refused(errorOf('NoLeader'));

@@ -3,8 +3,7 @@
  * the call would not pass through NATS.
  */
 import { LinkError } from '../../transport/ports/link.js';
-import { PROBE_BODY, PROBE_HEADERS } from '../../client/connection/late-answers.js';
-import type { ConnectionState } from '../../client/connection/state.js';
+import { type ConnectionState, PROBE_BODY, PROBE_HEADERS } from '../../client/internal.js';
 
 const PROBE_TIMEOUT_MS = 500;
 /** Permissions can change at any time. A subject in use is probed again before its verdict expires. */

@@ -4,14 +4,14 @@ import type { Principal } from '../../common/api/principal.js';
 import type { Header } from '../../common/api/store-types.js';
 import type { WatchCreate } from '../../common/api/watch-types.js';
 import type { ClusterWatch, WatchListener } from '../../transport/etcd-api/cluster-port.js';
-import type { ConnectionState } from '../../client/connection/state.js';
 import {
+  CompactedWatchError,
+  type ConnectionState,
   type SharedResponse,
-  type WatchStream,
   type Subscriber,
   Subscription,
-} from '../../client/watch/subscription.js';
-import { CompactedWatchError } from '../../client/watch/watcher.js';
+  type WatchStream,
+} from '../../client/internal.js';
 
 export type WatchPhase = 'new' | 'attached' | 'detached' | 'ended';
 

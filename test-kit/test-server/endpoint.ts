@@ -1,4 +1,5 @@
 /** The etcd API on one port. It is a host of its own in the cluster's network, so a fault can hit its clients alone. */
+import { FORWARDING } from '../../client/connection/server-options.js';
 import type { Connection } from '../../client/connection/connection.js';
 import { awaitsOutcome, deadlineError } from '../../client/connection/retry-policy.js';
 import { fail } from '../../client/connection/state.js';
@@ -38,7 +39,7 @@ export async function openEndpoint(
   onError: (error: unknown) => void,
 ): Promise<Endpoint> {
   const callers = new Callers(cluster);
-  const { host, client, awaited, background, recovery } = await openTestClient(cluster, callers, { name });
+  const { host, client, awaited, background, recovery } = await openTestClient(cluster, callers, { name }, FORWARDING);
   const observers = { observe: recovery.note, observeWatcher: recovery.observeWatcher.bind(recovery) };
   const remote = atLivingMember(cluster, clusterClientOn(withRealDeadlines(awaited), client, observers));
   // A lease is kept only once its client's own renewal has passed the check of rights, or the test has asked for it.

@@ -1,6 +1,7 @@
 /** The real client on a cluster in memory, with all that its caller can wait for reported to `Callers`. */
 import { clientOn, connectionOver } from '../../client/client.js';
 import type { ClientClock } from '../../client/clock.js';
+import type { ServerOptions } from '../../client/connection/server-options.js';
 import type { Connection } from '../../client/connection/connection.js';
 import type { Client } from '../../client/types.js';
 import { watchesOf } from '../../client/watch.js';
@@ -28,6 +29,7 @@ export async function openTestClient(
   cluster: MemoryCluster,
   callers: Callers,
   options: TestClientOptions & { readonly name: string },
+  server?: ServerOptions,
 ): Promise<HostedClient> {
   const { host, link, random, clock: plain } = cluster.connect(options.name);
   const clock = withAwaitedTimers(plain, host, callers);
@@ -35,7 +37,7 @@ export async function openTestClient(
   const login = options.username === undefined ? undefined : callers.begin(host, 'auth.authenticate');
   let connection: Connection;
   try {
-    connection = await connectionOver({ ...options, clock, random }, () => Promise.resolve(link));
+    connection = await connectionOver({ ...options, clock, random }, () => Promise.resolve(link), server);
   } catch (error) {
     cluster.disconnect(host);
     throw error;

@@ -10,7 +10,8 @@ export interface Layer {
 }
 
 const all = /./;
-const serverAndBelow = ['server/', 'client/', 'actors/', 'transport/', 'store/', 'machines/', 'common/'];
+const belowClient = ['actors/', 'transport/', 'store/', 'machines/', 'common/'];
+const serverAndBelow = ['server/', 'client/', ...belowClient];
 
 export const layers: readonly Layer[] = [
   {
@@ -109,7 +110,7 @@ export const layers: readonly Layer[] = [
   },
   {
     prefix: 'server/',
-    imports: serverAndBelow,
+    imports: ['server/', 'client/internal.ts', ...belowClient],
     packages: {
       xstate: /\/replica\/core\//,
       'node:': all,
@@ -193,6 +194,14 @@ export const releasedNames: readonly { readonly files: RegExp; readonly names: r
   { files: /^test\/machines\/released-raft\.test\.ts$/, names: ['doorOpen'] },
   // The inspection feed.
   { files: /inspect/, names: ['letter', 'life'] },
+];
+
+/** The only files that may do nothing but pass on what others export. */
+export const entryFiles: readonly string[] = [
+  'client/index.ts',
+  'client/internal.ts',
+  'machines/index.ts',
+  'test-kit/testing/index.ts',
 ];
 
 /** Begun by a command of their own (package.json, deploy/bin) or by users of the package. */

@@ -1,5 +1,5 @@
 /** How old a replica's copy may be: the time since the start of the last probe that the copy has caught up with. */
-import { countingSleep } from '../../../client/clock.js';
+import { countingSleep } from '../../../client/internal.js';
 import type { Clock } from '../../../common/base/clock.js';
 import type { ReplicaStore } from '../../../store/replica/replica-store.js';
 

@@ -1,5 +1,5 @@
 /** Copies a replica's prefixes to its disk, page by page. After an outage it goes on at the page where it stopped. */
-import { PagedRead } from '../../../client/values/paged-read.js';
+import { PagedRead } from '../../../client/internal.js';
 import type { Header } from '../../../common/api/store-types.js';
 import { concatBytes, NUL } from '../../../common/base/bytes.js';
 import type { ReplicaStore } from '../../../store/replica/replica-store.js';

@@ -1,5 +1,5 @@
 /** A replica's one watcher at the cluster. It gathers whole revisions while the store writes the ones before. */
-import { type SharedResponse, type Subscriber, Subscription } from '../../../client/watch/subscription.js';
+import { type SharedResponse, type Subscriber, Subscription } from '../../../client/internal.js';
 import { defaultWatch } from '../../../common/api/default-requests.js';
 import { errorOf } from '../../../common/api/errors.js';
 import { eventsBytes } from '../../../common/api/sizes.js';
@@ -71,10 +71,10 @@ export class Feed implements Subscriber {
 
   /** Asks for progress beside a probe, which saves a second round trip. */
   requestProgressAhead(): void {
-    const { clock, slack_ms = 0 } = this.upstream.connection.state;
+    const { clock, slack_ms } = this.upstream.connection.state;
     const request = (): void => this.#subscription.requestProgress();
     request();
-    for (const delay_ms of REPEAT_AFTER_MS) if (delay_ms < slack_ms / 4) clock.setTimeout(request, delay_ms);
+    for (const delay_ms of REPEAT_AFTER_MS) if (delay_ms < (slack_ms?.() ?? 0) / 4) clock.setTimeout(request, delay_ms);
   }
 
   close(): void {

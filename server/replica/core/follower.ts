@@ -1,8 +1,7 @@
 /** Runs a replica's chart: probes the cluster, and keeps the store up to date by a copy or by the watcher. */
 import { type Actor, createActor, fromCallback } from 'xstate';
 import type { Logger } from '../../../actors/ports.js';
-import { pause } from '../../../client/connection/wait.js';
-import { isCompacted } from '../../../client/watch/watcher.js';
+import { isCompacted, pause } from '../../../client/internal.js';
 import { errorOf, isAboutRights, isError, QuorateError } from '../../../common/api/errors.js';
 import type { ReplicaState } from '../../../common/api/replica-status.js';
 import type { Header } from '../../../common/api/store-types.js';
@@ -139,7 +138,6 @@ export class Follower {
   async #checkCluster(): Promise<void> {
     const { store, clock } = this.options;
     await this.probes.measure();
-    this.upstream.connection.state.slack_ms = this.probes.slack_ms;
     if (this.isConnected || clock.now_ms() < this.#retry_ms) return;
     await this.upstream.checkRights();
     await this.#work;

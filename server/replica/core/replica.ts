@@ -1,10 +1,14 @@
 /** A running replica: it decides when its copy may answer a read, and serves watches from that copy. */
-import { clientRandom } from '../../../client/clock.js';
-import { type Connection, dialled } from '../../../client/connection/connection.js';
-import { undialled } from '../../../client/connection/state.js';
-import { onTimeoutOrAbort } from '../../../client/connection/wait.js';
-import { subjectRootOf } from '../../../client/convert/connect-options.js';
-import { type StreamPool, streamPool } from '../../../client/watch.js';
+import {
+  clientRandom,
+  type Connection,
+  dialled,
+  onTimeoutOrAbort,
+  type StreamPool,
+  streamPool,
+  subjectRootOf,
+  undialled,
+} from '../../../client/internal.js';
 import { detailedError, errorOf, isError, QuorateError } from '../../../common/api/errors.js';
 import { ANONYMOUS } from '../../../common/api/principal.js';
 import type { ReplicaStatus } from '../../../common/api/replica-status.js';
@@ -67,8 +71,22 @@ export class Replica {
       watch_buffer_bytes: limits.watch_window_bytes_max,
     };
     const credentials = login && { name: login.username, password: login.password };
-    const remote = await dialled({ ...parts, credentials, dial: () => Promise.resolve(link) });
-    const replica = new Replica(options, remote, await dialled({ ...parts, dial: () => Promise.resolve(undialled) }));
+    const remote = await dialled({
+      ...parts,
+      credentials,
+      dial: () => Promise.resolve(link),
+      unordered: true,
+      sendsAtOnce: true,
+      ignoresSeenIndex: true,
+      slack_ms: () => replica.#follower.probes.slack_ms,
+    });
+    const hub: Parameters<typeof ownWatches>[1] = {
+      status: () => ({ isReady: true }),
+      watch: (stream, opening) => replica.#watches.open(stream, opening),
+    };
+    const own = ownWatches(parts, hub, options.name, () => null);
+    const local = await dialled({ ...parts, own, dial: () => Promise.resolve(undialled) });
+    const replica: Replica = new Replica(options, remote, local);
     // While the link is up, the first reads must not be answered as if it were down.
     const isDown = (): boolean => !link.connected || [...remote.state.queues.values()].some(({ unserved }) => unserved);
     const isKnown = (): boolean => replica.#follower.state !== 'cutOff' || isDown();
@@ -82,7 +100,7 @@ export class Replica {
     remote: Connection,
     private readonly local: Connection,
   ) {
-    const { store, name } = options;
+    const { store } = options;
     this.#watches = new LocalWatches({
       ...options,
       header: (revision) => this.header(revision),
@@ -102,14 +120,6 @@ export class Replica {
       },
     });
     this.#streams = streamPool(local);
-    local.state.members.preferred = name;
-    local.state.members.staleFrom_ms = Infinity;
-    local.state.own = ownWatches(
-      local.state,
-      { status: () => ({ isReady: true }), watch: this.watching },
-      name,
-      () => null,
-    );
     this.ready = new Promise((resolve) => this.#waiters.add(() => void (store.has_copy && resolve())));
     this.#tick();
   }
@@ -221,8 +231,6 @@ export class Replica {
   watch(create: WatchCreate, listener: WatchListener): ClusterWatch {
     return new WatchAdapter(create, () => this.#streams.take(create, false), this.local.state, ANONYMOUS, listener);
   }
-
-  readonly watching: LocalWatches['open'] = (stream, opening) => this.#watches.open(stream, opening);
 
   /** Closes the link too. The store stays open. */
   async close(): Promise<void> {

@@ -1,10 +1,14 @@
 /** What a replica asks of the cluster with its own login. All of it needs only the right to read its prefixes. */
-import type { Connection } from '../../../client/connection/connection.js';
-import { routeTo } from '../../../client/connection/routing.js';
-import { rangeOf } from '../../../client/convert/requests.js';
-import { reading } from '../../../client/operation-call.js';
-import { type StreamPool, streamPool, watchesOf } from '../../../client/watch.js';
-import { CompactedWatchError } from '../../../client/watch/watcher.js';
+import {
+  CompactedWatchError,
+  type Connection,
+  rangeOf,
+  reading,
+  routeTo,
+  type StreamPool,
+  streamPool,
+  watchesOf,
+} from '../../../client/internal.js';
 import { defaultRange } from '../../../common/api/default-requests.js';
 import { isError } from '../../../common/api/errors.js';
 import { normalize } from '../../../common/api/ranges.js';
@@ -24,7 +28,6 @@ export class Upstream {
   ) {
     this.ranges = normalize((prefixes.length > 0 ? prefixes : [EMPTY]).map((key) => rangeOf(key, { prefix: true })));
     this.streams = streamPool(connection);
-    connection.state.unordered = true;
   }
 
   range(fields: Partial<RangeRequest>, signal?: AbortSignal): Promise<RangeResult & { readonly header: Header }> {
@@ -41,10 +44,6 @@ export class Upstream {
    * denied header probe with its flushed revision, which may be old.
    */
   async header(): Promise<Header> {
-    // A cluster that went back would make the read wait for the index that was seen.
-    this.connection.state.highestIndex = 0;
-    // Probes are shared already, so this one need not wait for earlier answers to fill a batch.
-    for (const queue of this.connection.state.queues.values()) queue.unanswered = [];
     return (await this.range({ key: this.ranges[0]?.key ?? NUL, count_only: true })).header;
   }
 

@@ -1,7 +1,5 @@
 /** Decides for each call at a replica, on either API, whether the copy answers it, the cluster, or nobody. */
-import { onAbort } from '../../../client/connection/abort-signals.js';
-import { routeFrom } from '../../../client/connection/routing.js';
-import { unlessAborted } from '../../../client/connection/wait.js';
+import { onAbort, routeFrom, unlessAborted } from '../../../client/internal.js';
 import { isHeaderProbe } from '../../../common/api/default-requests.js';
 import { asQuorateError, errorOf, withoutDetail } from '../../../common/api/errors.js';
 import { MEMBER } from '../../../common/api/principal.js';

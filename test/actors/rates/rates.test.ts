@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { clientOn, connectionOver } from '../../../client/client.js';
+import type { ServerOptions } from '../../../client/connection/server-options.js';
 import { defaultPut } from '../../../common/api/default-requests.js';
 import { QuorateError } from '../../../common/api/errors.js';
 import { LimitRules, type LimitValues } from '../../../common/api/limit-rules.js';
@@ -31,10 +32,10 @@ async function start(t: TestContext, given: Given) {
     return work;
   };
   let clients = 0;
-  const open = async (username?: string) => {
+  const open = async (username?: string, server?: ServerOptions) => {
     const { link, clock, random } = cluster.connect(`client${clients++}`);
     const login = username === undefined ? {} : { username, userPassword: 'secret' };
-    const connection = await run(connectionOver({ clock, random, ...login }, () => Promise.resolve(link)));
+    const connection = await run(connectionOver({ clock, random, ...login }, () => Promise.resolve(link), server));
     return { ...clientOn(connection), connection, link };
   };
   /** Makes the calls at once, and counts those that succeed. */
@@ -59,11 +60,11 @@ test('writes over the rate wait, and the rest is refused with the rule and not a
 });
 
 test('a refusal has a stack for a program, but not for a member that forwards it', async (t) => {
-  const { client, run } = await start(t, { '/a/': { 'writes-per-second': 0 } });
-  const putOverRate = async () => void (await client.kv.put('/a/1', 'v'));
-  await assert.rejects(run(putOverRate()), { stack: /putOverRate/ });
-  client.connection.state.forwardsErrors = true;
-  await assert.rejects(run(putOverRate()), { stack: /^.*too many requests.*$/, maybe_applied: false });
+  const { client, run, open } = await start(t, { '/a/': { 'writes-per-second': 0 } });
+  const putOverRate = async ({ kv }: typeof client) => void (await kv.put('/a/1', 'v'));
+  await assert.rejects(run(putOverRate(client)), { stack: /putOverRate/ });
+  const member = await open(undefined, { forwardsErrors: true });
+  await assert.rejects(run(putOverRate(member)), { stack: /^.*too many requests.*$/, maybe_applied: false });
 });
 
 test("a client's calls keep their order behind one that waits", async (t) => {
@@ -78,8 +79,8 @@ test("a client's calls keep their order behind one that waits", async (t) => {
 });
 
 test("an etcd API's connection neither waits for held calls, nor probes, nor sends them again", async (t) => {
-  const { client, cluster, run } = await start(t, { '/t/*/': { 'writes-per-second': 0 } });
-  client.connection.state.unordered = true;
+  const { open, cluster, run } = await start(t, { '/t/*/': { 'writes-per-second': 0 } });
+  const client = await open(undefined, { unordered: true });
   await run(client.kv.put('/b', 'v'));
   const [batches, probes] = [t.mock.method(client.link, 'requestMany'), t.mock.method(client.link, 'request')];
   const flood = Promise.allSettled(

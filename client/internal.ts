@@ -1,0 +1,33 @@
+/** All that `server/` uses of the client. It is no part of the packages' API. */
+export { clientOn, connectionOver } from './client.js';
+export { clientClock, clientRandom, clockOf, countingSleep } from './clock.js';
+export { onAbort } from './connection/abort-signals.js';
+export { UNTIL_OUTCOME } from './connection/call.js';
+export { type Connection, dialled } from './connection/connection.js';
+export { subjectOf } from './connection/destination.js';
+export { PROBE_BODY, PROBE_HEADERS } from './connection/late-answers.js';
+export { requestLeaderlessStatus } from './connection/leaderless.js';
+export { isOutcome } from './connection/retry-policy.js';
+export { routeFrom, routeTo } from './connection/routing.js';
+export { FORWARDING, type OwnMember, type WatchSession } from './connection/server-options.js';
+export { type ConnectionState, newRequestId, noteAnswer, pinCluster, undialled } from './connection/state.js';
+export { canceledError, onTimeoutOrAbort, pause, retryUntilDone, unlessAborted } from './connection/wait.js';
+export { subjectRootOf } from './convert/connect-options.js';
+export { rangeOf } from './convert/requests.js';
+export { kvOf } from './kv.js';
+export { reading } from './operation-call.js';
+export {
+  awaitTurn,
+  claim,
+  type Claimed,
+  confirmTurn,
+  type Contestant,
+  stillHolds,
+  takeBack,
+} from './recipes/locks/lock-queue.js';
+export type { Client, ResponseHeader } from './types.js';
+export { PagedRead } from './values/paged-read.js';
+export type { Watcher } from './watch-types.js';
+export { type StreamPool, streamPool, watchesOf } from './watch.js';
+export { type SharedResponse, type Subscriber, Subscription, type WatchStream } from './watch/subscription.js';
+export { CompactedWatchError, isCompacted } from './watch/watcher.js';
