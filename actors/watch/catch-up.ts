@@ -9,7 +9,8 @@ import type { Reading } from './messages.js';
 import { endReading, markRead, openOf, readHistory, reportTo, responseOf } from './history-reads.js';
 import type { Hub } from './hub-state.js';
 import { cancelCompacted, holdBack, queueWatcher, sendEvents } from './sending.js';
-import { enqueue, type Group, hasCapacity, isHalfFree, type Session, type WatcherRecord } from './session.js';
+import { enqueue, hasCapacity, isHalfFree } from './served-stream.js';
+import type { Group, Session, WatcherRecord } from './session.js';
 import { continueTransfers, queueTransfer } from './transfers.js';
 import { countEvents } from './watch-traffic.js';
 

@@ -8,7 +8,8 @@ import type { FlushResult } from '../../store/ports.js';
 import { failIn, postIfOpen } from '../dispatch.js';
 import { type Channel, channelOf, type Hub, isWatched } from './hub-state.js';
 import { flushOrEnd, holdBack, queueWatcher, sees, sendEvents } from './sending.js';
-import { type Bundle, hasCapacity, type Session, type Span, type WatcherRecord } from './session.js';
+import { hasCapacity } from './served-stream.js';
+import type { Bundle, Session, Span, WatcherRecord } from './session.js';
 import { beginDelivery } from './throttle.js';
 
 /* ---- new writes ------------------------------------------------------------------------------------------------ */

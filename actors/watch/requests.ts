@@ -19,7 +19,8 @@ import { postIfOpen } from '../dispatch.js';
 import { startReads, releaseLagging } from './catch-up.js';
 import { cancelWatcher, endSession, flushOrEnd, queueWatcher } from './sending.js';
 import { channelOf, type Hub } from './hub-state.js';
-import { acknowledge, type Bundle, type WatcherRecord, type Session, enqueue } from './session.js';
+import { acknowledge, assignId, refusalByStream, refusalOf, enqueue } from './served-stream.js';
+import type { Bundle, WatcherRecord, Session } from './session.js';
 import { countCreate } from './watch-traffic.js';
 
 /** Requests are handled in order, except `acknowledge` and `end`, which need no store and never wait. */
@@ -95,11 +96,8 @@ function createWatcher(hub: Hub, session: Session, create: WatchCreate, principa
     hub.rates.refusalOfWatcher(principal, normalize(create.ranges))?.message ??
     null;
   countCreate(hub, create, principal, refused !== null);
-  if (refused !== null) {
-    const rest = { created: true, canceled: true, cancel_reason: refused, asked_id: create.watch_id };
-    return enqueue(session, watchResponse([NO_WATCH_ID], status.revision, rest));
-  }
-  const id = create.watch_id === 0 ? freeId(session) : create.watch_id;
+  if (refused !== null) return enqueue(session, refusalOf(create, status.revision, { cancel_reason: refused }));
+  const id = assignId(session, create);
   enqueue(session, watchResponse([id], status.revision, { created: true }));
   const start = create.start_revision === 0 ? status.revision : create.start_revision;
   const first = create.start_revision === 0 || create.initial_state ? start + 1 : start;
@@ -144,19 +142,8 @@ function reasonAgainst(hub: Hub, session: Session, create: WatchCreate): string 
   if (hub.learner) return errors.NotSupportedForLearner.message;
   if (create.ranges.some(isEmptyRange)) return 'mvcc: watcher range is empty';
   if (create.start_revision < 0) return errors.Compacted.message;
-  if (create.watch_id !== 0 && session.watchers.has(create.watch_id)) {
-    return 'mvcc: duplicate watch ID provided on the WatchStream';
-  }
   if (create.initial_state && create.start_revision > hub.ports.kv.status.revision) return errors.FutureRev.message;
-  const most = limits.watchers_per_session_max;
-  return session.watchers.size >= most
-    ? `quorate: ${most} watchers hang on this stream already; open another one`
-    : null;
-}
-
-function freeId(session: Session): number {
-  while (session.watchers.has(session.nextId)) session.nextId++;
-  return session.nextId++;
+  return refusalByStream(session, create);
 }
 
 function bundleFor(hub: Hub, session: Session, create: WatchCreate): Bundle {

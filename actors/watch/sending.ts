@@ -1,19 +1,10 @@
 /** Sends responses to a session's watchers, holds watchers back, and ends them. */
 import type { StoreEvent } from '../../common/api/store-types.js';
-import { eventsNotEncoded } from '../../common/api/errors.js';
 import { type WatchResponse, watchResponse } from '../../common/api/watch-types.js';
 import { advance } from '../../machines/watchers.js';
 import { channelOf, headerNow, type Hub, revisionNow } from './hub-state.js';
-import {
-  type Bundle,
-  enqueue,
-  fragmented,
-  nextMessage,
-  noteSent,
-  type Session,
-  takeOutbox,
-  type WatcherRecord,
-} from './session.js';
+import { enqueue, flush } from './served-stream.js';
+import { type Bundle, fragmented, type Session, type WatcherRecord } from './session.js';
 import { denialOfOpen } from '../../machines/guard.js';
 import { countEvents } from './watch-traffic.js';
 
@@ -41,32 +32,9 @@ export const sees = ({ create: { filters } }: Bundle, { type }: StoreEvent): boo
 /** A failed send leaves a gap, so the session ends and its client resumes elsewhere. */
 export function flushOrEnd(hub: Hub, session: Session): void {
   if (session.outbox.length === 0 || session.blocked || session.ended) return;
-  const failed = new Set<number>();
-  if (!takeOutbox(session).every((responses) => send(hub, session, responses, failed))) endSession(hub, session);
+  const cancel = (watcher: WatcherRecord, cancel_reason: string) => cancelWatcher(hub, watcher, { cancel_reason });
+  if (!flush(session, headerNow(hub), cancel)) endSession(hub, session);
   flushOrEnd(hub, session);
-}
-
-/** A response that cannot be encoded cancels its watchers. [safety] They are in `failed`, and get nothing later. */
-function send(hub: Hub, session: Session, all: readonly WatchResponse[], failed: Set<number>): boolean {
-  const responses = failed.size === 0 ? all : all.flatMap((response) => without(response, failed));
-  if (responses.length === 0) return true;
-  try {
-    const bytes = session.stream.send(nextMessage(session, headerNow(hub), responses));
-    noteSent(session, bytes);
-    return bytes > 0;
-  } catch (error) {
-    if (responses.length > 1) return responses.every((response) => send(hub, session, [response], failed));
-    const [{ watch_ids, events }] = responses as [WatchResponse];
-    for (const id of watch_ids) failed.add(id);
-    const watchers = watch_ids.flatMap((id) => session.watchers.get(id) ?? []);
-    for (const watcher of watchers) cancelWatcher(hub, watcher, { cancel_reason: eventsNotEncoded(error).message });
-    return events.length > 0;
-  }
-}
-
-function without(response: WatchResponse, failed: ReadonlySet<number>): readonly WatchResponse[] {
-  const watch_ids = response.watch_ids.filter((id) => !failed.has(id));
-  return watch_ids.length === 0 ? [] : [{ ...response, watch_ids }];
 }
 
 export function cancelWatcher(hub: Hub, watcher: WatcherRecord, why: Partial<WatchResponse> = {}): void {

@@ -1,12 +1,12 @@
-/** A client's watch stream: its watchers, its outbox and its flow-control window. */
-import type { Header } from '../../common/api/store-types.js';
+/** What the watch hub keeps for a client's stream: its watchers, and the groups in which they share work. */
 import { limits } from '../../common/limits.js';
-import type { KeyRange, WatchCreate, WatchMessage, WatchRequest, WatchResponse } from '../../common/api/watch-types.js';
+import type { KeyRange, WatchCreate, WatchRequest, WatchResponse } from '../../common/api/watch-types.js';
 import type { Watcher } from '../../machines/watchers.js';
 import { eventsBytes, grouped } from '../../common/api/sizes.js';
 import type { Principal } from '../../common/api/principal.js';
 import type { LongResponse, WatchStream } from '../../transport/ports/client-api.js';
 import type { Origin } from '../../common/api/origin.js';
+import { newServedStream, type ServedStream } from './served-stream.js';
 
 /** Watchers of one session with the same ranges and options. They share responses. */
 export interface Bundle {
@@ -60,28 +60,14 @@ export interface Transfer extends Group {
   whole: LongResponse | null;
 }
 
-export interface Session {
-  readonly stream: WatchStream;
-  readonly window_bytes: number;
-  /** If the client sends no acknowledgements, the window empties at a fixed rate. */
-  readonly acknowledges: boolean;
-  readonly watchers: Map<number, WatcherRecord>;
+export interface Session extends ServedStream<WatcherRecord> {
   readonly bundles: Map<string, Bundle>;
   /** Watchers that the window holds back. */
   readonly lagging: Set<WatcherRecord>;
   /** Watchers with `progress_notify`. */
   readonly notified: Set<WatcherRecord>;
-  outbox: WatchResponse[];
-  outbox_bytes: number;
-  number: number;
-  /** Sent and not acknowledged, oldest first. */
-  inFlight: { readonly number: number; readonly bytes: number }[];
-  in_flight_bytes: number;
   /** One of its watchers is being sent a large revision. */
   transferring: boolean;
-  /** A long message is on its way in pieces, and only heartbeats may pass it. */
-  blocked: boolean;
-  nextId: number;
   beat_ms: number;
   progressRequested: boolean;
   /** Requests queued, in order, from a `create` on that waits for the state to reach its index. */
@@ -90,87 +76,16 @@ export interface Session {
 }
 
 export const newSession = (stream: WatchStream, window_bytes: number, now_ms: number): Session => ({
-  stream,
-  window_bytes: Math.min(window_bytes || Infinity, limits.watch_window_bytes_max),
-  acknowledges: window_bytes > 0,
-  watchers: new Map(),
+  ...newServedStream<WatcherRecord>(stream, window_bytes),
   bundles: new Map(),
   lagging: new Set(),
   notified: new Set(),
-  outbox: [],
-  outbox_bytes: 0,
-  number: 0,
-  inFlight: [],
-  in_flight_bytes: 0,
   transferring: false,
-  blocked: false,
-  nextId: 0,
   beat_ms: now_ms,
   progressRequested: false,
   waiting: [],
   ended: false,
 });
-
-const canSend = ({ blocked, stream }: Session): boolean => !blocked && !stream.isCongested;
-
-export const hasCapacity = (session: Session): boolean =>
-  session.in_flight_bytes + session.outbox_bytes < session.window_bytes && canSend(session);
-
-/** Half of the window is free: enough to be worth going on. */
-export const isHalfFree = (session: Session): boolean =>
-  session.in_flight_bytes * 2 <= session.window_bytes && canSend(session);
-
-export function acknowledge(session: Session, number: number): void {
-  let count = 0;
-  for (const message of session.inFlight) {
-    if (message.number > number) break;
-    session.in_flight_bytes -= message.bytes;
-    count++;
-  }
-  session.inFlight.splice(0, count);
-}
-
-/** Takes for read what a client that does not acknowledge can have read in this time. */
-export function assumeRead(session: Session, elapsed_ms: number): void {
-  if (session.acknowledges) return;
-  session.in_flight_bytes = Math.max(0, session.in_flight_bytes - (limits.watch_bytes_per_second * elapsed_ms) / 1_000);
-}
-
-/** Queues a response for the next `flushOrEnd`. */
-export function enqueue(session: Session, response: WatchResponse): void {
-  session.outbox.push(response);
-  session.outbox_bytes += eventsBytes(response.events);
-}
-
-/** Empties the outbox into the responses of each message. */
-export function takeOutbox(session: Session): readonly (readonly WatchResponse[])[] {
-  const messages = grouped(session.outbox, ({ events }) => eventsBytes(events), limits.watch_message_bytes);
-  session.outbox = [];
-  session.outbox_bytes = 0;
-  return messages;
-}
-
-export const nextMessage = (session: Session, header: Header, responses: readonly WatchResponse[]): WatchMessage => ({
-  header,
-  number: session.number + 1,
-  responses,
-  heartbeat: null,
-  ended: '',
-});
-
-/** Counts the next message as sent. */
-export function noteSent(session: Session, bytes: number): void {
-  session.number++;
-  session.in_flight_bytes += bytes;
-  if (session.acknowledges) session.inFlight.push({ number: session.number, bytes });
-}
-
-/** Sends a heartbeat or the end of the stream. Neither counts against the window. */
-export const sendControl = (
-  session: Session,
-  header: Header,
-  rest: Pick<WatchMessage, 'heartbeat' | 'ended'>,
-): boolean => session.stream.send({ header, number: session.number, responses: [], ...rest }) > 0;
 
 /** Splits a large response, if the watcher accepts fragments. */
 export function fragmented(create: WatchCreate, response: WatchResponse): readonly WatchResponse[] {

@@ -12,7 +12,8 @@ import type { Reading } from './messages.js';
 import { endReading, markRead, openOf, readHistory, reportTo, responseOf } from './history-reads.js';
 import { headerNow, type Hub } from './hub-state.js';
 import { cancelCompacted, cancelWatcher, endSession, flushOrEnd, sendEvents } from './sending.js';
-import { type Group, isHalfFree, nextMessage, noteSent, type Transfer } from './session.js';
+import { isHalfFree, nextMessage, noteSent } from './served-stream.js';
+import type { Group, Transfer } from './session.js';
 import { countEvents } from './watch-traffic.js';
 
 /** Space for the rest of a message beside its events, with the ids of all watchers that a stream can have. */

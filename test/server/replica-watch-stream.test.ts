@@ -4,13 +4,14 @@ import { test } from 'node:test';
 import { ANONYMOUS } from '../../common/api/principal.js';
 import type { Header } from '../../common/api/store-types.js';
 import type { WatchCreate, WatchEvent, WatchMessage } from '../../common/api/watch-types.js';
+import { EMPTY } from '../../common/base/bytes.js';
 import { MergedStream } from '../../server/replica/nats-watches.js';
 import type { WatchListener } from '../../transport/etcd-api/cluster-port.js';
 import type { WatchStream } from '../../transport/ports/client-api.js';
 import { manualClock } from '../client/manual-clock.js';
 
 const header = { revision: 20 } as Header;
-const event = {} as WatchEvent;
+const event = { event: { kv: { key: EMPTY, value: EMPTY } }, prev_kv: null } as WatchEvent;
 
 class Source {
   state = 'running';
@@ -59,13 +60,15 @@ test('[safety] heartbeats and progress do not pass the slowest watcher', async (
   assert.deepEqual([sent[2]?.responses[0]?.revision, sent[3]?.header.revision], [7, 7]);
 });
 
-test('[safety] a full window pauses a watcher, which is behind until its response is sent', async () => {
+test('[safety] a full window pauses a watcher, which is behind until the client acknowledges', async () => {
   const { clock, sent, merged, first, second } = twoWatchers(1);
   first.listener.events(header, 20, [event]);
   await clock.pass(1_000);
-  assert.deepEqual([first.state, sent[2]?.heartbeat?.behind], ['paused', [1]]);
+  assert.deepEqual([first.state, sent[2]?.number, sent[3]?.heartbeat?.behind], ['paused', 3, [1]]);
   merged.received({ type: 'acknowledge', number: 2 }, ANONYMOUS);
-  assert.deepEqual([first.state, sent[3]?.number], ['running', 3]);
+  assert.equal(first.state, 'paused');
+  merged.received({ type: 'acknowledge', number: 3 }, ANONYMOUS);
+  assert.equal(first.state, 'running');
   merged.gone();
   assert.deepEqual([first.state, second.state], ['cancelled', 'cancelled']);
 });

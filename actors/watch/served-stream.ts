@@ -1,0 +1,167 @@
+/** The server's end of a watch stream, at a node or a replica: watch ids, the outbox, numbering and flow control. */
+import { eventsNotEncoded } from '../../common/api/errors.js';
+import { eventsBytes, grouped } from '../../common/api/sizes.js';
+import type { Header } from '../../common/api/store-types.js';
+import {
+  NO_WATCH_ID,
+  type WatchCreate,
+  type WatchMessage,
+  type WatchResponse,
+  watchResponse,
+} from '../../common/api/watch-types.js';
+import { limits } from '../../common/limits.js';
+import type { WatchStream } from '../../transport/ports/client-api.js';
+
+export interface ServedStream<Watcher = unknown> {
+  readonly stream: WatchStream;
+  readonly window_bytes: number;
+  /** If the client sends no acknowledgements, the window empties at a fixed rate. */
+  readonly acknowledges: boolean;
+  readonly watchers: Map<number, Watcher>;
+  outbox: WatchResponse[];
+  outbox_bytes: number;
+  number: number;
+  /** Sent and not acknowledged, oldest first. */
+  inFlight: { readonly number: number; readonly bytes: number }[];
+  in_flight_bytes: number;
+  /** A long message is on its way in pieces, and only heartbeats may pass it. */
+  blocked: boolean;
+  nextId: number;
+}
+
+export const newServedStream = <Watcher>(stream: WatchStream, window_bytes: number): ServedStream<Watcher> => ({
+  stream,
+  window_bytes: Math.min(window_bytes || Infinity, limits.watch_window_bytes_max),
+  acknowledges: window_bytes > 0,
+  watchers: new Map(),
+  outbox: [],
+  outbox_bytes: 0,
+  number: 0,
+  inFlight: [],
+  in_flight_bytes: 0,
+  blocked: false,
+  nextId: 0,
+});
+
+/* ---- watchers -------------------------------------------------------------------------------------------------- */
+
+/** Why the stream cannot take this watcher, or null. */
+export function refusalByStream({ watchers }: ServedStream, { watch_id }: WatchCreate): string | null {
+  if (watch_id !== 0 && watchers.has(watch_id)) return 'mvcc: duplicate watch ID provided on the WatchStream';
+  const most = limits.watchers_per_session_max;
+  return watchers.size >= most ? `quorate: ${most} watchers hang on this stream already; open another one` : null;
+}
+
+/** The response to a watcher that is not created. */
+export const refusalOf = ({ watch_id }: WatchCreate, revision: number, why: Partial<WatchResponse>): WatchResponse =>
+  watchResponse([NO_WATCH_ID], revision, { ...why, created: true, canceled: true, asked_id: watch_id });
+
+/** The id that the client has chosen, or a free one. */
+export function assignId(served: ServedStream, { watch_id }: WatchCreate): number {
+  if (watch_id !== 0) return watch_id;
+  while (served.watchers.has(served.nextId)) served.nextId++;
+  return served.nextId++;
+}
+
+/* ---- the window and the outbox --------------------------------------------------------------------------------- */
+
+const canSend = ({ blocked, stream }: ServedStream): boolean => !blocked && !stream.isCongested;
+
+export const hasCapacity = (served: ServedStream): boolean =>
+  served.in_flight_bytes + served.outbox_bytes < served.window_bytes && canSend(served);
+
+/** Half of the window is free: enough to be worth going on. */
+export const isHalfFree = (served: ServedStream): boolean =>
+  served.in_flight_bytes * 2 <= served.window_bytes && canSend(served);
+
+export function acknowledge(served: ServedStream, number: number): void {
+  let count = 0;
+  for (const message of served.inFlight) {
+    if (message.number > number) break;
+    served.in_flight_bytes -= message.bytes;
+    count++;
+  }
+  served.inFlight.splice(0, count);
+}
+
+/** Takes for read what a client that does not acknowledge can have read in this time. */
+export function assumeRead(served: ServedStream, elapsed_ms: number): void {
+  if (served.acknowledges) return;
+  served.in_flight_bytes = Math.max(0, served.in_flight_bytes - (limits.watch_bytes_per_second * elapsed_ms) / 1_000);
+}
+
+/** Queues a response for the next `flush`. */
+export function enqueue(served: ServedStream, response: WatchResponse): void {
+  served.outbox.push(response);
+  served.outbox_bytes += eventsBytes(response.events);
+}
+
+/** Empties the outbox into the responses of each message. */
+function takeOutbox(served: ServedStream): readonly (readonly WatchResponse[])[] {
+  const messages = grouped(served.outbox, ({ events }) => eventsBytes(events), limits.watch_message_bytes);
+  served.outbox = [];
+  served.outbox_bytes = 0;
+  return messages;
+}
+
+export const nextMessage = (
+  served: ServedStream,
+  header: Header,
+  responses: readonly WatchResponse[],
+): WatchMessage => ({
+  header,
+  number: served.number + 1,
+  responses,
+  heartbeat: null,
+  ended: '',
+});
+
+/** Counts the next message as sent. */
+export function noteSent(served: ServedStream, bytes: number): void {
+  served.number++;
+  served.in_flight_bytes += bytes;
+  if (served.acknowledges) served.inFlight.push({ number: served.number, bytes });
+}
+
+/** Sends a heartbeat or the end of the stream. Neither counts against the window. */
+export const sendControl = (
+  served: ServedStream,
+  header: Header,
+  rest: Pick<WatchMessage, 'heartbeat' | 'ended'>,
+): boolean => served.stream.send({ header, number: served.number, responses: [], ...rest }) > 0;
+
+/**
+ * Sends the outbox. False: a message was lost, so the stream must end.
+ * [safety] A response that cannot be encoded is left out, with all later ones for its watchers, which `cancel` gets.
+ */
+export function flush<Watcher>(
+  served: ServedStream<Watcher>,
+  header: Header,
+  cancel: (watcher: Watcher, cancel_reason: string) => void,
+): boolean {
+  const failed = new Set<number>();
+  const send = (all: readonly WatchResponse[]): boolean => {
+    const responses = failed.size === 0 ? all : all.flatMap((response) => without(response, failed));
+    if (responses.length === 0) return true;
+    try {
+      const bytes = served.stream.send(nextMessage(served, header, responses));
+      noteSent(served, bytes);
+      return bytes > 0;
+    } catch (error) {
+      if (responses.length > 1) return responses.every((response) => send([response]));
+      const [{ watch_ids, events }] = responses as [WatchResponse];
+      for (const id of watch_ids) {
+        failed.add(id);
+        const watcher = served.watchers.get(id);
+        if (watcher !== undefined) cancel(watcher, eventsNotEncoded(error).message);
+      }
+      return events.length > 0;
+    }
+  };
+  return takeOutbox(served).every(send);
+}
+
+function without(response: WatchResponse, failed: ReadonlySet<number>): readonly WatchResponse[] {
+  const watch_ids = response.watch_ids.filter((id) => !failed.has(id));
+  return watch_ids.length === 0 ? [] : [{ ...response, watch_ids }];
+}
