@@ -1,6 +1,6 @@
 /** The configuration file of a node's own NATS server. */
 import { resolve } from 'node:path';
-import { etcdApiInbox } from '../../transport/subjects.js';
+import { etcdApiInbox, LEADER_ENDPOINTS, MEMBER_ENDPOINTS } from '../../transport/subjects.js';
 import { type ListenAddress, listenAddressOf } from '../process/listen.js';
 import { commonSettings, natsString as quoted } from '../nats-server/config.js';
 import { hostAndPort, type TlsFiles } from '../options/own-nats-options.js';
@@ -28,6 +28,11 @@ export const APP_INBOX = '_INBOX.app';
 /** `app` may not subscribe in this queue group. The server names it in its refusal. */
 export const DENIED_QUEUE = 'no-wildcards-over-inboxes-of-others';
 
+/** Covers every endpoint, such as `kv.>`, and leaves a replica its status and its probes. */
+const REQUEST_SUBJECTS = [
+  ...new Set([...LEADER_ENDPOINTS, ...MEMBER_ENDPOINTS].map((each) => each.replace(/\..*/, '.>'))),
+];
+
 const listed = (texts: readonly string[]): string => `[${texts.map(quoted).join(', ')}]`;
 
 const tlsBlock = (files: TlsFiles, limits: readonly string[]): string =>
@@ -40,8 +45,9 @@ const tlsBlock = (files: TlsFiles, limits: readonly string[]): string =>
 function users({ cluster_name: cluster, node_password, direct_password, replica_password }: ServerConfig): string {
   const feed = [`${cluster}.events.>`, `${cluster}.beat`];
   const shared = [`_quorate.${cluster}.>`, `${cluster}.>`];
-  // [safety] A subscriber here sees the logins of a replica's clients, so `app` may not.
   const replicas = [`${cluster}.replica.>`, `${cluster}.replicas`];
+  // [safety] All sites share this server and its users, and a replica asks for no login. So no request may reach one.
+  const unpublished = [...feed, ...REQUEST_SUBJECTS.map((subject) => `${cluster}.replica.*.${subject}`)];
   const answers = ['_INBOX.>', `${etcdApiInbox(cluster)}.>`];
   return `authorization {
   users: [
@@ -55,14 +61,14 @@ function users({ cluster_name: cluster, node_password, direct_password, replica_
     {
       user: "app", password: ${quoted(direct_password)}
       permissions: {
-        publish: { allow: ${listed([`${cluster}.>`, '$SRV.INFO.quorate'])}, deny: ${listed(feed)} }
+        publish: { allow: ${listed([`${cluster}.>`, '$SRV.INFO.quorate'])}, deny: ${listed(unpublished)} }
         subscribe: { allow: ${listed([`${APP_INBOX}.>`, ...feed])}, deny: ["${APP_INBOX}.> ${DENIED_QUEUE}"] }
       }
     }
     {
       user: "replica", password: ${quoted(replica_password)}
       permissions: {
-        publish: { allow: ${listed([`${cluster}.>`, '$SRV.INFO.quorate', ...answers])}, deny: ${listed(feed)} }
+        publish: { allow: ${listed([`${cluster}.>`, '$SRV.INFO.quorate', ...answers])}, deny: ${listed(unpublished)} }
         subscribe: { allow: ${listed([`${APP_INBOX}.>`, ...replicas])}, deny: ["${APP_INBOX}.> ${DENIED_QUEUE}"] }
       }
     }

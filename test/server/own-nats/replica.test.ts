@@ -1,4 +1,4 @@
-/** A node's own NATS server has a user for replicas, whose subjects other clients cannot read. */
+/** A node's own NATS server has a user for replicas, and passes no request to them. */
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -11,7 +11,7 @@ import { OwnNodes, startAll } from './nodes.js';
 
 const program = fileURLToPath(new URL('../../../../deploy/bin/quorate', import.meta.url));
 
-test('the user `replica` serves the user `app`, which cannot take its place', async (t) => {
+test('a replica is listed, but no user reaches its keys, and `app` cannot take its place', async (t) => {
   const nodes = new OwnNodes(t);
   const n1 = await nodes.add('n1');
   await startAll(n1);
@@ -24,10 +24,20 @@ test('the user `replica` serves the user `app`, which cannot take its place', as
   const replica = spawn(program, ['replica', ...flags], { env, stdio: ['ignore', 'pipe', 'inherit'] });
   try {
     await Promise.race([once(replica.stdout, 'data'), once(replica, 'exit')]);
-    const access = { servers: url, clusterName: cluster_name, user, password, inboxPrefix: inbox_prefix };
-    await using client = await connect({ ...access, replica: 'shop', timeoutMs: 60_000 });
-    await client.kv.put('a', '1');
-    assert.equal(await client.text.get('a'), '1');
+    for (const login of [
+      { user, password },
+      { user: 'replica', password: replica_password },
+    ]) {
+      const access = { servers: url, clusterName: cluster_name, ...login, inboxPrefix: inbox_prefix };
+      await using client = await connect({ ...access, replica: 'shop', timeoutMs: 60_000 });
+      await assert.rejects(client.kv.get('a', { serializable: true }), { code: 'PermissionDenied' });
+      await assert.rejects(client.kv.get('a'), { code: 'PermissionDenied' });
+      await assert.rejects(client.watch('a').created, { code: 'PermissionDenied' });
+    }
+    const lister = await connectNats({ servers: url, user, pass: password, inboxPrefix: inbox_prefix });
+    t.after(() => lister.close());
+    const listed = await lister.request(`${cluster_name}.replicas`, '', { timeout: 60_000 });
+    assert.equal(listed.json<{ name: string }>().name, 'shop');
   } finally {
     await endChild(replica, 5_000);
   }
