@@ -3,6 +3,7 @@ export { clientOn, connectionOver } from './client.js';
 export { clientClock, clientRandom, clockOf, countingSleep } from './clock.js';
 export { onAbort } from './connection/abort-signals.js';
 export { UNTIL_OUTCOME } from './connection/call.js';
+export { adoptCluster } from './connection/cluster-replacement.js';
 export { type Connection, dialled } from './connection/connection.js';
 export { subjectOf } from './connection/destination.js';
 export { PROBE_BODY, PROBE_HEADERS } from './connection/late-answers.js';
@@ -13,9 +14,7 @@ export { FORWARDING, type OwnMember, type WatchSession } from './connection/serv
 export { type ConnectionState, newRequestId, noteAnswer, pinCluster, undialled } from './connection/state.js';
 export { canceledError, onTimeoutOrAbort, pause, retryUntilDone, unlessAborted } from './connection/wait.js';
 export { subjectRootOf } from './convert/connect-options.js';
-export { rangeOf } from './convert/requests.js';
 export { kvOf } from './kv.js';
-export { reading } from './operation-call.js';
 export {
   awaitTurn,
   claim,
@@ -26,7 +25,7 @@ export {
   takeBack,
 } from './recipes/locks/lock-queue.js';
 export type { Client, ResponseHeader } from './types.js';
-export { PagedRead } from './values/paged-read.js';
+export { type Changes, type CopyEnds, type Page, PagedCopy, type PageRequest } from './values/paged-copy.js';
 export type { Watcher } from './watch-types.js';
 export { type StreamPool, streamPool, watchesOf } from './watch.js';
 export { type SharedResponse, type Subscriber, Subscription, type WatchStream } from './watch/subscription.js';

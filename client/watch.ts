@@ -1,4 +1,5 @@
 /** The client's watch API, and the pool of streams that its watchers share. */
+import type { QuorateError } from '../common/api/errors.js';
 import { rangeBytes } from '../common/api/sizes.js';
 import { EMPTY } from '../common/base/bytes.js';
 import type { WatchCreate } from '../common/api/watch-types.js';
@@ -24,15 +25,18 @@ export interface WatchApi {
 export interface StreamPool {
   /** A stream with capacity for one more watcher. Watchers of different users share streams. */
   take(create: WatchCreate, requireLeader: boolean): WatchStream;
+  endAll(error: QuorateError): void;
   close(): void;
 }
 
 export function streamPool({ state }: Connection): StreamPool {
   const streams = new Set<WatchStream>();
-  state.onCutOff.add((error) => {
+  const endAll: StreamPool['endAll'] = (error) => {
     for (const stream of streams) stream.endAll(error);
-  });
+  };
+  state.onCutOff.add(endAll);
   return {
+    endAll,
     /** Watchers that require a leader get their own streams, which end without one while the others wait. */
     take: (create, requireLeader) => {
       // Only the request that opens a stream can go in pieces, and it has the stream's first watcher.

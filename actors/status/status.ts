@@ -15,6 +15,7 @@ export function statusOf(of: {
   readonly applied: Index;
 }): StatusResult {
   const { kv, log } = of.ports;
+  const { lineage } = of.ports.identity;
   const leader = of.memberState.raftStatus?.leader ?? null;
   const vitals = of.ports.vitals.read();
   const db_size_in_use = quotaUsed(of.ports);
@@ -39,6 +40,7 @@ export function statusOf(of: {
       ...(of.ports.clientApi.meters.links.every(({ connected }) => connected) ? [] : [WITHOUT_NATS]),
     ],
     own_nats: of.settings.own_nats === true,
+    is_successor: lineage.restored === true || lineage.predecessors.length > 0,
     backup_error: of.memberState.backup?.error ?? '',
     role: of.memberState.joining ? 'learner' : of.memberState.role,
     revision: revision(Math.max(kv.status.revision, of.memberState.shown_revision)),

@@ -27,6 +27,11 @@ export function checkReplaced(state: ConnectionState, now_ms: number): boolean {
   return true;
 }
 
+/** For a server that has learned by itself which cluster serves under the name. */
+export function adoptCluster(state: ConnectionState, cluster: bigint): void {
+  if ((state.clusterId ?? cluster) !== cluster) resetConnection(state);
+}
+
 /** [safety] No request, revision, log index, lease or token of the old cluster reaches the new one. */
 function resetConnection(state: ConnectionState): void {
   state.refused = null;

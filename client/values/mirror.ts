@@ -1,14 +1,15 @@
 /** Follows a key or a prefix: a read, then a watch, and another read after a compaction or a restore. */
+import { errorOf } from '../../common/api/errors.js';
 import { pairBytes } from '../../common/api/sizes.js';
 import { clockOf } from '../clock.js';
 import { isForeign } from '../connection/retry-policy.js';
 import { READ_BEFORE } from '../watch/history-guard.js';
 import { isCompacted } from '../watch/watcher.js';
-import { retryUntilDone } from '../connection/wait.js';
+import { canceledError, pause, retryUntilDone } from '../connection/wait.js';
 import type { Bytes, Client, GetResponse, KeyValue } from '../types.js';
 import type { EventCause, Watcher, WatchResponse } from '../watch-types.js';
 import { all, type Decode, type Decoded, decodeEntry, isInvalid, keyText } from './codec.js';
-import { PagedRead } from './paged-read.js';
+import { type Changes, type Page, PagedCopy } from './paged-copy.js';
 import { getAfter } from './values.js';
 
 export interface Mirrored<T> {
@@ -58,12 +59,14 @@ interface Copy<T> {
   bytes: number;
   /** 0 if its history is abandoned. */
   clusterId: bigint;
-  /** Of the read: the number of its keys, and the one that was changed last. */
-  count: number;
+  /** The last change that it has. */
   newest?: KeyValue;
 }
 
-const emptyCopy = <T>(): Copy<T> => ({ held: new Map(), bytes: 0, clusterId: 0n, count: 0 });
+/** The pause before a member that is behind is asked for its progress again. */
+const BEHIND_MS = 5;
+
+const emptyCopy = <T>(): Copy<T> => ({ held: new Map(), bytes: 0, clusterId: 0n });
 
 /** Nothing is read ahead but the watcher's buffer, so a slow consumer costs no memory. */
 export async function* mirror<T>(client: Client, mirrored: Mirrored<T>): AsyncGenerator<Step<T>, void> {
@@ -76,7 +79,7 @@ export async function* mirror<T>(client: Client, mirrored: Mirrored<T>): AsyncGe
       const isNewHistory = found.clusterId !== copy.clusterId;
       copy = found;
       yield { revision, clusterId: copy.clusterId, isNewHistory, changes };
-      const before = { [READ_BEFORE]: { count: copy.count, newest: copy.newest } };
+      const before = { [READ_BEFORE]: { count: copy.held.size, newest: copy.newest } };
       const watcher = client.watch(key, { prefix, startRevision: revision + 1, signal, ...before });
       onWatcher?.(watcher);
       try {
@@ -99,46 +102,85 @@ export async function* mirror<T>(client: Client, mirrored: Mirrored<T>): AsyncGe
 
 const revisionOf = <T>(decoded: Decoded<T>): number => (isInvalid(decoded) ? decoded.revision : decoded.modRevision);
 
-/** Reads in pages, all at the revision of the first. Values that `known` has are not decoded again. */
+/** Values that `known` has are not decoded again. */
 async function readAll<T>(
   client: Client,
-  { key, prefix, decode, checkSize }: Mirrored<T>,
+  mirrored: Mirrored<T>,
   known: Copy<T>,
   signal: AbortSignal,
   failsFast: boolean,
 ): Promise<{ readonly found: Copy<T>; readonly revision: number }> {
+  const { key, prefix, decode, checkSize } = mirrored;
+  const clock = clockOf(client);
   let found = emptyCopy<T>();
-  const read = new PagedRead();
-  const get = (): Promise<GetResponse> =>
-    prefix
-      ? getAfter(client.kv, key, read.after, { revision: read.revision, limit: read.limit, signal })
-      : client.kv.get(key, { signal });
+  let paged = 0;
+  const insist = (get: () => Promise<GetResponse>) => (failsFast ? get() : retryUntilDone(clock, signal, get));
   const decodeNew = (kv: KeyValue) => {
     const same = known.clusterId === found.clusterId ? known.held.get(keyText(kv.key))?.decoded : undefined;
     return same !== undefined && revisionOf(same) === kv.modRevision ? same : decodeEntry(decode, kv);
   };
-  for (;;) {
-    let page: GetResponse;
-    try {
-      page = await (failsFast ? get() : retryUntilDone(clockOf(client), signal, get));
-      read.advance(page.header.clusterId, page.header.revision, page);
-    } catch (error) {
-      read.recover(error);
-      if (read.revision === 0) found = emptyCopy();
-      continue;
-    }
-    const { kvs, header, count, more } = page;
-    found.clusterId = header.clusterId;
-    for (const kv of kvs) if (kv.modRevision > (found.newest?.modRevision ?? 0)) found.newest = kv;
-    found.count += kvs.length;
-    const sizes = kvs.map(pairBytes);
-    found.bytes += sizes.reduce((sum, size) => sum + size, 0);
-    checkSize?.(found.held.size + count, found.bytes);
-    for (const [at, decoded] of (await all(kvs.map(decodeNew))).entries()) {
-      found.held.set(decoded.key, { decoded, bytes: sizes[at] ?? 0 });
-    }
-    if (!more) return { found, revision: read.revision };
-  }
+  const copy = new PagedCopy<GetResponse & Page>(clock, {
+    readPage: async ({ after, ...request }) => {
+      const page = await insist(() =>
+        prefix ? getAfter(client.kv, key, after, { ...request, signal }) : client.kv.get(key, { signal }),
+      );
+      return { ...page, clusterId: page.header.clusterId, revision: page.header.revision };
+    },
+    storePage: async ({ kvs, count, clusterId }) => {
+      found.clusterId = clusterId;
+      checkSize?.(paged + count, found.bytes + kvs.reduce((sum, kv) => sum + pairBytes(kv), 0));
+      paged += kvs.length;
+      for (const [at, decoded] of (await all(kvs.map(decodeNew))).entries()) hold(found, kvs[at] as KeyValue, decoded);
+    },
+    latest: async () => {
+      const { header } = await insist(() => client.kv.get(key, { prefix, countOnly: true, signal }));
+      return header.revision;
+    },
+    watchAfter: (revision) => changesOf(client, mirrored, found, revision, signal),
+    startOver: () => {
+      found = emptyCopy();
+      paged = 0;
+    },
+  });
+  const revision = await copy.run(signal).finally(() => copy.close());
+  return { found, revision };
+}
+
+/** The watcher of a copy that is still being read. */
+function changesOf<T>(
+  client: Client,
+  mirrored: Mirrored<T>,
+  copy: Copy<T>,
+  after: number,
+  signal: AbortSignal,
+): Changes {
+  const watcher = client.watch(mirrored.key, { prefix: true, startRevision: after + 1, signal });
+  const responses = watcher[Symbol.asyncIterator]();
+  return {
+    storeNext: async (wanted) => {
+      // If the watcher has ended, the iterator gives the reason.
+      await watcher.requestProgress().catch(() => undefined);
+      const next = await responses.next();
+      if (next.done === true) throw canceledError(signal.reason);
+      if (next.value.header.clusterId !== copy.clusterId) throw errorOf('ClusterIDMismatch');
+      const { revision, changes } = await follow(copy, next.value, mirrored);
+      if (changes.length === 0 && revision < wanted) await pause(clockOf(client), BEHIND_MS, signal);
+      return revision;
+    },
+    close: () => void watcher.cancel(),
+  };
+}
+
+/** Undefined deletes the key. Returns what the copy had for it. */
+function hold<T>(copy: Copy<T>, kv: KeyValue, decoded: Decoded<T> | undefined): Decoded<T> | undefined {
+  const key = decoded?.key ?? keyText(kv.key);
+  const before = copy.held.get(key);
+  const bytes = decoded === undefined ? 0 : pairBytes(kv);
+  if (decoded === undefined) copy.held.delete(key);
+  else copy.held.set(key, { decoded, bytes });
+  copy.bytes += bytes - (before?.bytes ?? 0);
+  if (kv.modRevision >= (copy.newest?.modRevision ?? 0)) copy.newest = kv;
+  return before?.decoded;
 }
 
 function differences<T>(old: Copy<T>, found: Copy<T>, revision: number): readonly Change<T>[] {
@@ -154,20 +196,14 @@ function differences<T>(old: Copy<T>, found: Copy<T>, revision: number): readonl
 }
 
 async function follow<T>(copy: Copy<T>, { header, events }: WatchResponse, mirrored: Mirrored<T>): Promise<Step<T>> {
-  const { held } = copy;
   const values = await all(
     events.map(({ type, kv }) => (type === 'put' ? decodeEntry(mirrored.decode, kv) : undefined)),
   );
   const changes = events.map(({ kv, cause }, at): Change<T> => {
     const now = values[at];
-    const key = now?.key ?? keyText(kv.key);
-    const before = held.get(key);
-    const bytes = now === undefined ? 0 : pairBytes(kv);
-    if (now === undefined) held.delete(key);
-    else held.set(key, { decoded: now, bytes });
-    copy.bytes += bytes - (before?.bytes ?? 0);
-    return { key, revision: kv.modRevision, before: before?.decoded, now, cause };
+    const before = hold(copy, kv, now);
+    return { key: now?.key ?? keyText(kv.key), revision: kv.modRevision, before, now, cause };
   });
-  mirrored.checkSize?.(held.size, copy.bytes);
+  mirrored.checkSize?.(copy.held.size, copy.bytes);
   return { revision: header.revision, clusterId: copy.clusterId, isNewHistory: false, changes };
 }

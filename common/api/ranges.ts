@@ -51,3 +51,14 @@ function endOf(range: KeyRange): Uint8Array {
   end.set(range.key);
   return end;
 }
+
+/** Whether all keys of `range` are in `ranges`, which are normalized. */
+export function contains(ranges: readonly KeyRange[], range: KeyRange): boolean {
+  const { from, to } = spanOf(range);
+  return ranges.map(spanOf).some((span) => span.from <= from && from < span.to && to <= span.to);
+}
+
+export function overlaps(ranges: readonly KeyRange[], range: KeyRange): boolean {
+  const { from, to } = spanOf(range);
+  return ranges.map(spanOf).some((span) => span.from < to && from < span.to);
+}

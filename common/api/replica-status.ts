@@ -4,6 +4,14 @@
 export const REPLICA_STATES = ['cutOff', 'copying', 'following', 'halted'] as const;
 export type ReplicaState = (typeof REPLICA_STATES)[number];
 
+export interface CopyProgress {
+  readonly keys: number;
+  /** An estimate, because the keys change meanwhile. */
+  readonly keys_total: number;
+  /** Since the copy began, with outages. */
+  readonly elapsed_ms: number;
+}
+
 export interface ReplicaStatus {
   readonly name: string;
   readonly state: ReplicaState;
@@ -14,7 +22,7 @@ export interface ReplicaStatus {
   /** In hex. Empty before the first copy. */
   readonly cluster_id: string;
   readonly has_copy: boolean;
-  /** It has a copy, which is not older than any answer that it has passed on, or will catch up in a moment. */
+  /** It answers serializable reads. A replica of 0.2.0 may refuse them although it has a copy. */
   readonly serves_reads: boolean;
   readonly revision: number;
   /** The copy has every write that was acknowledged so long ago. Null: unknown. */
@@ -24,4 +32,6 @@ export interface ReplicaStatus {
   readonly keys: number;
   readonly db_size: number;
   readonly watchers: number;
+  /** Null unless a copy is being made. A replica of 0.2.0 leaves it out. */
+  readonly new_copy?: CopyProgress | null;
 }

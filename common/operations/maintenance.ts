@@ -46,6 +46,8 @@ const status = message('status', {
   backup_error: field.text,
   /** Not in etcd: it runs a NATS server of its own, so its peer URLs are dialled. */
   own_nats: field.flag,
+  /** Not in etcd: its cluster began with a restore or `--force-new-cluster`. False from 0.2.0 and earlier. */
+  is_successor: field.flag,
   /** Not in etcd: the Raft role, and the revision of the store. */
   role: field.text,
   revision: field.integer,

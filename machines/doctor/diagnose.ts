@@ -9,7 +9,7 @@ import { longLockWaits } from './lock-rules.js';
 import { busiestClient } from './load-rules.js';
 import { hasOneServer, memberRules } from './member-rules.js';
 import { loggedLines } from './node-rules.js';
-import { replicaFacts, replicaRules } from './replica-rules.js';
+import { isAtSite, replicaFacts, replicaRules, siteFacts, siteVerdict } from './replica-rules.js';
 import { largestPrefixes, resourceRules } from './resource-rules.js';
 import { bytes, counted, duration, listed, printable } from './words.js';
 
@@ -26,7 +26,8 @@ const rules = [
 export function diagnose(examination: Examination): Diagnosis {
   const view = viewOf(examination);
   const hasAnswers = view.answers.length > 0;
-  const all = [...(hasAnswers ? rules : [unreached]), ...replicaRules].flatMap((rule) => rule(view));
+  const withoutAnswers = isAtSite(view) ? [] : [unreached];
+  const all = [...(hasAnswers ? rules : withoutAnswers), ...replicaRules].flatMap((rule) => rule(view));
   const findings = all.map(printableFinding).sort((a, b) => rankOf(b) - rankOf(a));
   const health = findings[0]?.severity ?? 'healthy';
   const facts = factsOf(view, findings).map(printable);
@@ -62,6 +63,7 @@ function verdictOf(view: ClusterView, findings: readonly Finding[]): string {
   const { cluster_name, members, leader, own } = view;
   const [first] = findings;
   const more = findings.length > 1 ? ` (and ${findings.length - 1} more)` : '';
+  if (isAtSite(view)) return first === undefined ? siteVerdict(view) : `${first.what}${more}`;
   if (first?.severity === 'down') return `${cluster_name} ${outageOf(view, first)}: ${first.what}${more}`;
   if (first !== undefined) return `${cluster_name} serves, but ${first.what}${more}`;
   const leads = leader === undefined ? '' : `, ${leader.status.name} leads`;
@@ -73,7 +75,7 @@ function verdictOf(view: ClusterView, findings: readonly Finding[]): string {
 function factsOf(view: ClusterView, findings: readonly Finding[]): readonly string[] {
   const { leader, own, reports, nats, is_limited } = view;
   const status = (leader ?? own[0])?.status;
-  if (status === undefined) return [];
+  if (status === undefined) return isAtSite(view) ? siteFacts(view) : [];
   const quota = status.db_size_quota > 0 ? ` of ${bytes(status.db_size_quota)}` : '';
   const ages = reports.map(({ report }) => report.backup_age_ms).filter((age_ms) => age_ms >= 0);
   const setUp = [

@@ -9,8 +9,13 @@ const REASON_LENGTH_MAX = 600;
 
 export const stateText = (state: ReplicaState): string => (state === 'cutOff' ? 'cut off' : state);
 
-export const ageText = ({ has_copy, age_ms }: ReplicaStatus): string =>
-  !has_copy ? 'no copy yet' : age_ms === null ? 'age unknown' : `heard ${duration(age_ms)} ago`;
+export function ageText({ has_copy, age_ms, new_copy }: ReplicaStatus): string {
+  const age = age_ms === null ? 'age unknown' : `heard ${duration(age_ms)} ago`;
+  const text = has_copy ? age : 'no copy yet';
+  if (!new_copy) return text;
+  const { keys, keys_total, elapsed_ms } = new_copy;
+  return `${text}, ${keys} of ${counted(keys_total, 'key')} copied in ${duration(elapsed_ms)}`;
+}
 
 export const reasonText = ({ reason }: ReplicaStatus): string => reason.slice(0, REASON_LENGTH_MAX);
 
@@ -42,8 +47,8 @@ const halted: Rule = ({ replicas = [] }) => {
   const found = replicas.filter(({ state }) => state === 'halted');
   if (found.length === 0) return [];
   const remedy = [
-    'check that the cluster has the right data: it may have been restored, or founded again by mistake',
-    "if the cluster is right: the replica's log has the command that discards its copy",
+    'check that the cluster has the right data: it was founded empty, or its data directories were put back',
+    'restore the right backup, or a new snapshot if the cluster is right: replicas follow a restored cluster',
   ];
   return [warning('replica-halted', `${subjectOf(found)} halted`, { evidence: evidenceOf(found), remedy })];
 };
@@ -55,17 +60,39 @@ const cutOff: Rule = ({ replicas = [] }) => {
   return [warning('replica-cut-off', `${subjectOf(found)} cut off`, { evidence: evidenceOf(found), remedy })];
 };
 
+const isLongCopying = ({ state, new_copy }: ReplicaStatus): boolean =>
+  state === 'copying' && (new_copy?.elapsed_ms ?? 0) >= BEHIND_MS;
+
+const copying: Rule = ({ replicas = [] }) => {
+  const found = replicas.filter(isLongCopying);
+  if (found.length === 0) return [];
+  const remedy = ["wait while the count grows; if it does not, see the replica's log, and the limits of its prefixes"];
+  return [warning('replica-copying', `${subjectOf(found)} still copying`, { evidence: evidenceOf(found), remedy })];
+};
+
 const behind: Rule = ({ replicas = [] }) => {
-  const found = replicas.filter(
-    ({ state, has_copy, age_ms }) =>
-      (state === 'following' || state === 'copying') && has_copy && (age_ms ?? Infinity) >= BEHIND_MS,
-  );
+  const isBehind = ({ state, has_copy, age_ms }: ReplicaStatus): boolean =>
+    (state === 'following' || state === 'copying') && has_copy && (age_ms ?? Infinity) >= BEHIND_MS;
+  const found = replicas.filter((each) => isBehind(each) && !isLongCopying(each));
   if (found.length === 0) return [];
   const remedy = ['wait while it catches up; if the age grows, give it a faster link or disk, or fewer prefixes'];
   return [warning('replica-behind', `${subjectOf(found)} behind`, { evidence: evidenceOf(found), remedy })];
 };
 
-export const replicaRules: readonly Rule[] = [halted, cutOff, behind];
+export const replicaRules: readonly Rule[] = [halted, cutOff, copying, behind];
+
+/** The caller may ask replicas, but no member. That is how a replica's site is set up. */
+export const isAtSite = ({ replicas = [], answers, denied, has_read }: ClusterView): boolean =>
+  replicas.length > 0 && answers.length === 0 && !has_read && denied.length > 0;
+
+/** For a site without findings. */
+export const siteVerdict = ({ replicas = [], cluster_name }: ClusterView): string =>
+  `${subjectOf(replicas)} connected to ${cluster_name}`;
+
+export const siteFacts = ({ replicas = [] }: ClusterView): readonly string[] => [
+  ...evidenceOf(replicas),
+  'the members were not examined: this NATS user may ask only replicas',
+];
 
 export function replicaFacts({ replicas = [] }: ClusterView): readonly string[] {
   const rank = ({ age_ms }: ReplicaStatus): number => age_ms ?? Infinity;

@@ -17,6 +17,8 @@ export type ReplicaEvent =
   | { readonly type: 'outdated' }
   /** The cluster is silent or refuses the replica, or the disk fails. */
   | { readonly type: 'lost'; readonly reason: string }
+  /** A cluster that was restored or forced anew has taken the place of the replica's own. */
+  | { readonly type: 'replaced'; readonly reason: string }
   | { readonly type: 'otherCluster' | 'wentBack'; readonly reason: string };
 
 const notProvided = fromCallback(() => {
@@ -27,6 +29,7 @@ const halt = {
   otherCluster: { target: 'halted', actions: 'noteReason' },
   wentBack: { target: 'halted', actions: ['noteReason', 'noteDiverged'] },
 } as const;
+const replaced = { target: 'cutOff', actions: ['noteReason', 'noteReplaced'] } as const;
 const lost = { target: 'cutOff', actions: 'noteReason' } as const;
 
 export const replicaMachine = setup({
@@ -35,6 +38,7 @@ export const replicaMachine = setup({
   actions: {
     noteReason: assign({ reason: ({ event }) => ('reason' in event ? event.reason : '') }),
     noteDiverged: assign({ hasDiverged: true }),
+    noteReplaced: assign({ hasDiverged: false }),
     noteOutdated: assign({ needsCopy: true }),
     noteCopied: assign({ needsCopy: false }),
   },
@@ -54,24 +58,24 @@ export const replicaMachine = setup({
   states: {
     cutOff: {
       description: 'The replica cannot follow the cluster. It serves its copy, and passes no request on.',
-      on: { reached: [{ guard: 'needsCopy', target: 'copying' }, { target: 'following' }], lost, ...halt },
+      on: { reached: [{ guard: 'needsCopy', target: 'copying' }, { target: 'following' }], lost, replaced, ...halt },
     },
     copying: {
-      description: 'The replica reads its prefixes at one revision. An earlier copy serves meanwhile.',
+      description: 'The replica reads its prefixes page by page. An earlier copy serves meanwhile.',
       entry: 'noteReason',
       invoke: { src: 'copy' },
-      on: { copied: { target: 'following', actions: 'noteCopied' }, lost, ...halt },
+      on: { copied: { target: 'following', actions: 'noteCopied' }, lost, replaced, ...halt },
     },
     following: {
       description: 'One watcher brings each change of the prefixes.',
       entry: 'noteReason',
       invoke: { src: 'follow' },
-      on: { outdated: { target: 'copying', actions: 'noteOutdated' }, lost, ...halt },
+      on: { outdated: { target: 'copying', actions: 'noteOutdated' }, lost, replaced, ...halt },
     },
     halted: {
-      description: 'Another cluster answers, or the revision went back. The replica serves as if it were cut off.',
+      description: 'A cluster was founded empty, or the history went back. The replica serves as if cut off.',
       // [safety] A revision that went back will pass the copy's again, with another history.
-      on: { reached: { guard: 'sameHistory', target: 'cutOff' }, wentBack: halt.wentBack },
+      on: { reached: { guard: 'sameHistory', target: 'cutOff' }, wentBack: halt.wentBack, replaced },
     },
   },
 });

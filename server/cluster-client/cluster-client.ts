@@ -3,8 +3,8 @@ import type { WatchCreate } from '../../common/api/watch-types.js';
 import type { Clock } from '../../common/base/clock.js';
 import type { ClusterPort, Contender } from '../../transport/etcd-api/cluster-port.js';
 import type { ClientLink } from '../../transport/ports/link.js';
-import type { OwnNode } from '../../transport/ports/own-node.js';
 import {
+  adoptCluster,
   type Client,
   clientClock,
   clientOn,
@@ -20,6 +20,7 @@ import {
   type Watcher,
   watchesOf,
 } from '../../client/internal.js';
+import type { OwnNode } from '../../transport/ports/own-node.js';
 import { certifiedCallers } from './certified-callers.js';
 import { contend } from './lock-by-lease.js';
 import { ownCalls } from './own-calls.js';
@@ -30,6 +31,8 @@ import { WatchAdapter, type WatchObserver } from './watch-adapter.js';
 export interface ClusterClient extends ClusterPort {
   /** Calls back whenever the cluster is replaced by a new one of the same name. */
   onReplaced(listener: () => void): void;
+  /** Uses this cluster from now on, without waiting for the one before to stay silent. */
+  adopt(cluster: bigint): void;
   close(): Promise<void>;
 }
 
@@ -107,6 +110,7 @@ export function clusterClientOn(connection: Connection, client: Client, options:
       ),
     watch: (create, principal, listener) => new WatchAdapter(create, takeStream, state, principal, listener, observe),
     contend: (name, lease, value, by) => contend(clientOf(by), name, lease, value, by.signal),
+    adopt: (cluster) => adoptCluster(state, cluster),
     onReplaced: (listener) => void state.onCutOff.add(() => state.closed || listener()),
     close: () => {
       streams.close();

@@ -35,9 +35,22 @@ export function checkedLogin(values: ReplicaValues, directory: string) {
   const username = required('user', user, replicaOptions.user.kind);
   const file = required('password-file', given, replicaOptions['password-file'].kind);
   if (!isAllowed) throw refusal('--user copies keys that auth protects', '--allow-anonymous-reads');
-  const password = readPassword(file);
+  const password = passwordReader(file);
   writeMark(directory);
   return { username, password };
+}
+
+/** Each login reads the file again. While the file gives no password, the last one is used. */
+function passwordReader(file: string): () => string {
+  let password = readPassword(file);
+  return () => {
+    try {
+      password = readPassword(file);
+    } catch {
+      // The file may be in the middle of its replacement.
+    }
+    return password;
+  };
 }
 
 function readPassword(file: string): string {

@@ -28,6 +28,7 @@ import { Replica } from './core/replica.js';
 import { serveOverNats } from './nats-api.js';
 import { replicaOptions, type ReplicaValues } from './options.js';
 import { replicaPages } from './pages.js';
+import { withoutRetriedLeaseReads } from './router/own-answers.js';
 import { Router } from './router/router.js';
 
 /** How long a start waits for a silent NATS server before the copy is served without it. */
@@ -81,6 +82,7 @@ async function serveUntilStopped(setup: Setup): Promise<void> {
   const lock = new SocketLock(directory);
   const store = keep(await ReplicaStore.open({ ...storage, lock, clock, cluster_name, prefixes }));
   if (store.lost !== null) logger.warn(`the replica needs a new copy: ${store.lost}`);
+  const isNew = store.cluster === null;
   const login = checkedLogin(values, directory);
   const dial = () => connectLink(access, clock, `${cluster_name} replica ${name}`);
   const link = await openLink(dial, store.has_copy, logger);
@@ -90,14 +92,13 @@ async function serveUntilStopped(setup: Setup): Promise<void> {
   const replica = keep(
     await Replica.start({ name, store, link, cluster_name, prefixes, login, stale_reads_ms, afresh, clock, logger }),
   );
-  const router = new Router(replica, store, cluster, prefixes);
+  const router = new Router(replica, cluster);
   await openPorts(setup, replica, router);
   const request_bytes_max = values['max-request-bytes'];
   const warn: Logger['warn'] = (...line) => logger.warn(...line);
-  keep(
-    await serveOverNats({ cluster_name, name, connection: access, clock, request_bytes_max, router, replica, warn }),
-  );
-  void replica.ready.then(() => {
+  const api = { cluster_name, name, connection: access, clock, request_bytes_max, router, replica, isNew, warn };
+  keep(await serveOverNats(api));
+  void replica.ready().then(() => {
     process.stdout.write(`ready: replica ${name} of ${cluster_name}, revision ${store.revision}\n`);
     return notifyReady(logger);
   });
@@ -124,7 +125,7 @@ async function openPorts({ values, logger, keep }: Setup, replica: Replica, rout
   if (listeners === null) return;
   warnOfUnprotectedAccess(listeners, logger);
   // Clients that take their endpoints from the member list must stay at the replica.
-  const named = nameGateway(router, { urls: advertisedUrls(values), given: true });
+  const named = nameGateway(withoutRetriedLeaseReads(router), { urls: advertisedUrls(values), given: true });
   const request_bytes_max = values['max-request-bytes'];
   const settings = { listeners, http, own: null, request_bytes_max, otherwise: () => pages, logger };
   grpc = keep(await serveEtcdApi(named, settings)).meters;

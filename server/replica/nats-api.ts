@@ -11,10 +11,11 @@ import type { ClusterPort } from '../../transport/etcd-api/cluster-port.js';
 import { NatsReplicaApi, type ReplicaApiOptions } from '../../transport/nats/replica-api.js';
 import type { Answer, ClientApiHandlers, PendingRequest } from '../../transport/ports/client-api.js';
 import { encodeReplicaStatus } from '../../transport/wire/replica-status.js';
+import { ConfigError } from '../config/config.js';
 import { errorText } from '../process/error-text.js';
 import { MergedStream, type WatchSource } from './nats-watches.js';
 
-interface NatsApiParts extends Omit<ReplicaApiOptions, 'handlers' | 'cluster' | 'status'> {
+interface NatsApiParts extends Omit<ReplicaApiOptions, 'handlers' | 'cluster' | 'status' | 'nameTaken'> {
   readonly router: Pick<ClusterPort, 'request' | 'watch'>;
   readonly replica: {
     readonly isConnected: boolean;
@@ -22,10 +23,15 @@ interface NatsApiParts extends Omit<ReplicaApiOptions, 'handlers' | 'cluster' | 
     header(): Header;
     status(): ReplicaStatus;
   };
+  /** It had no copy when it started. */
+  readonly isNew: boolean;
   readonly warn: (message: string) => void;
 }
 
-/** It also resolves if NATS cannot be reached, and then connects later. */
+/**
+ * It also resolves if NATS cannot be reached, and then connects later. Throws a ConfigError if a new replica finds its
+ * name in use. One that has a copy goes on serving etcd's clients.
+ */
 export async function serveOverNats(parts: NatsApiParts): Promise<{ close(): Promise<void> }> {
   const { router, replica, clock, warn } = parts;
   const warnings = createLogThrottle(clock, (text) => warn(text));
@@ -51,13 +57,23 @@ export async function serveOverNats(parts: NatsApiParts): Promise<{ close(): Pro
     refused: (kind, reason) => warnings.note(kind, `NATS clients may not reach this replica: ${reason}`),
     failed: (error) => warnings.note('failed', `a request over NATS failed: ${errorText(error)}`),
   };
+  const taken = `another replica is named ${JSON.stringify(parts.name)}: give this one a --name of its own`;
+  let isTaken = false as boolean;
   const api = new NatsReplicaApi({
     ...parts,
     handlers,
     cluster: () => replica.header().cluster_id || null,
     status: () => encodeReplicaStatus(replica.status()),
+    nameTaken: () => {
+      isTaken = true;
+      warnings.note('name', `NATS clients do not reach this replica, because ${taken}`);
+    },
   });
   await api.open();
+  if (isTaken && parts.isNew) {
+    await api.close();
+    throw new ConfigError(taken);
+  }
   return {
     close: () => {
       for (const stream of source.streams) stream.end('the replica stops');

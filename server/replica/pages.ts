@@ -33,6 +33,11 @@ export const replicaMetrics: readonly Metric<ReplicaView>[] = [
   ),
   gauge('quorate_replica_revision', 'The revision of the copy.', ({ revision }) => revision),
   gauge('quorate_replica_keys', 'Keys in the copy.', ({ keys }) => keys),
+  gauge(
+    'quorate_replica_copying_seconds',
+    'How long the unfinished copy has taken, or 0.',
+    ({ new_copy }) => (new_copy?.elapsed_ms ?? 0) / 1_000,
+  ),
   gauge('quorate_replica_db_size_bytes', 'The size of the copy.', ({ db_size }) => db_size),
   gauge('quorate_replica_watchers', 'Watchers that the copy serves.', ({ watchers }) => watchers),
   counters(
@@ -54,11 +59,12 @@ export function replicaPages(look: () => ReplicaView): HttpListener {
   };
 }
 
-/** A replica is ready while it answers reads, and healthy only while it is also connected. */
+/** A replica is ready while it answers reads and is not halted, and healthy only while it is also connected. */
 function replicaHealth(look: () => ReplicaStatus): Health {
   const read = (serializable: boolean) => () => Promise.resolve(obstacleToReads(look(), serializable));
+  const halted = () => Promise.resolve(look().state === 'halted' ? disconnection(look()) : null);
   const health = healthOf(
-    { livez: {}, readyz: { serializable_read: read(true), linearizable_read: read(false) } },
+    { livez: {}, readyz: { serializable_read: read(true), linearizable_read: read(false), not_halted: halted } },
     (_excluded, serializable) =>
       Promise.resolve((serializable ? null : disconnection(look())) ?? obstacleToReads(look(), true)),
   );

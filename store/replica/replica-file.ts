@@ -4,6 +4,7 @@ import { toText } from '../../common/base/bytes.js';
 import type { Disk } from '../engine/ports.js';
 import { replaceFile } from '../engine/replace-file.js';
 import { DamagedError, DirectoryError, DiskError } from '../errors.js';
+import { makeQueue } from '../state/store-state.js';
 import { PATH as IDENTITY, REPLICA_PATH, RESTORING } from '../identity-format.js';
 
 const FORMAT = 1;
@@ -17,7 +18,7 @@ export interface ReplicaFile {
   readonly copy: { readonly directory: string; readonly prefixes: readonly string[] } | null;
   /** When the copy was last known to be current, by the wall clock; 0 for never. */
   readonly contact_ms: number;
-  /** The replica may have given an answer of this revision. */
+  /** Version 0.2.0 serves no read while its copy is below this revision. Later versions only keep the field. */
   readonly floor: number;
   /** Why the replica no longer follows its cluster. */
   readonly halted?: string;
@@ -25,8 +26,53 @@ export interface ReplicaFile {
   readonly history: { readonly revision: number; readonly bytes: number };
 }
 
+/** The file's content, which changes in memory first. Concurrent saves share a write. */
+export class KeptFile {
+  #current: ReplicaFile;
+  #saved: ReplicaFile;
+  #isClosed = false;
+  readonly #inTurn = makeQueue();
+
+  private constructor(
+    private readonly disk: Disk,
+    content: ReplicaFile,
+  ) {
+    this.#current = content;
+    this.#saved = content;
+  }
+
+  static async open(disk: Disk, cluster_name: string): Promise<KeptFile> {
+    return new KeptFile(disk, await openReplicaFile(disk, cluster_name));
+  }
+
+  get current(): ReplicaFile {
+    return this.#current;
+  }
+
+  change(fields: Partial<ReplicaFile>): void {
+    this.#current = { ...this.#current, ...fields };
+  }
+
+  async save(isDue = (saved: ReplicaFile): boolean => this.#current !== saved): Promise<void> {
+    if (this.#isClosed) throw new Error('the store was closed');
+    await this.#inTurn(async () => {
+      if (!isDue(this.#saved)) return;
+      const content = this.#current;
+      await writeReplicaFile(this.disk, content);
+      this.#saved = content;
+    });
+  }
+
+  /** Saves a last time, if it can. */
+  close(): Promise<void> {
+    const saved = this.save().catch(() => undefined);
+    this.#isClosed = true;
+    return saved;
+  }
+}
+
 /** Creates the file in a new directory. */
-export async function openReplicaFile(disk: Disk, cluster_name: string): Promise<ReplicaFile> {
+async function openReplicaFile(disk: Disk, cluster_name: string): Promise<ReplicaFile> {
   if ((await disk.read(IDENTITY)) || (await disk.read(RESTORING)) || (await disk.list('log')).length > 0) {
     throw new DirectoryError('this data directory belongs to a member: give the replica a --data-dir of its own');
   }
@@ -39,7 +85,7 @@ export async function openReplicaFile(disk: Disk, cluster_name: string): Promise
   );
 }
 
-export async function writeReplicaFile(disk: Disk, file: ReplicaFile): Promise<void> {
+async function writeReplicaFile(disk: Disk, file: ReplicaFile): Promise<void> {
   const text = JSON.stringify({ format: FORMAT, ...file, checksum: crc32c(JSON.stringify(file)) }, null, 2);
   await replaceFile(disk, REPLICA_PATH, text).catch((error: unknown) => {
     throw new DiskError(`${REPLICA_PATH} cannot be written: ${String(error)}`, { cause: error });

@@ -1,9 +1,12 @@
 /** A replica's data directory: a revision store with a copy of some prefixes, and what must be known after a crash. */
+import { defaultRange } from '../../common/api/default-requests.js';
 import { pairBytes } from '../../common/api/sizes.js';
 import type { KeyValue } from '../../common/api/store-types.js';
-import { hex16, toHex } from '../../common/base/bytes.js';
+import type { KeyRange } from '../../common/api/watch-types.js';
+import { hex16, NUL, toHex } from '../../common/base/bytes.js';
 import type { Clock } from '../../common/base/clock.js';
 import { invariant } from '../../common/base/invariant.js';
+import type { KnownState } from '../../common/history-check.js';
 import { limits } from '../../common/limits.js';
 import type { ClusterId } from '../../common/raft-types.js';
 import type { EventBatch } from '../apply/apply-events.js';
@@ -15,7 +18,9 @@ import type { FlushResult, KvStore, SnapshotSink } from '../ports.js';
 import { StateDirectories } from '../snapshot/state-directories.js';
 import { makeQueue } from '../state/store-state.js';
 import { CopyWriter } from './copy-writer.js';
-import { openReplicaFile, type ReplicaFile, writeReplicaFile } from './replica-file.js';
+import { Draft } from './draft.js';
+import { sharedRanges } from './prefixes.js';
+import { KeptFile, type ReplicaFile } from './replica-file.js';
 
 interface ReplicaStoreOptions {
   readonly disk: Disk;
@@ -24,7 +29,7 @@ interface ReplicaStoreOptions {
   readonly clock: Clock;
   readonly cluster_name: string;
   readonly prefixes: readonly Uint8Array[];
-  /** Tests lower it. */
+  /** In place of the limit `replica_history_bytes`, for tests. */
   readonly history_bytes?: number;
 }
 
@@ -44,28 +49,34 @@ const NO_COPY = 'store/0';
 const CONTACT_SAVE_MS = 5_000;
 
 export class ReplicaStore {
-  /** Why an earlier copy cannot be used. */
+  /** Why a new copy is needed. */
   lost: string | null = null;
+  /** The keys of the replica's prefixes. */
+  readonly ranges: readonly KeyRange[];
+  readonly draft: Draft;
   readonly #store: MvccStore;
   readonly #directories: StateDirectories;
   readonly #prefixes: readonly string[];
-  /** Changes of the state take turns, and so do writes of the file. */
+  /** Changes of the state take turns. */
   readonly #inTurn = makeQueue();
-  readonly #inFileTurn = makeQueue();
-  #file: ReplicaFile;
-  #saved: ReplicaFile;
+  #held: readonly KeyRange[] = [];
+  #cluster: ClusterId | null;
+  /** The last change in the copy, once it is known. */
+  #newest: KeyValue | undefined;
   #unfinished: { readonly directory: string; readonly engine: Engine } | null = null;
-  #closed = false;
   #recovery: { readonly error: unknown; readonly retry_ms: number } | null = null;
 
   private constructor(
     private readonly options: ReplicaStoreOptions,
-    file: ReplicaFile,
+    private readonly file: KeptFile,
   ) {
+    const { cluster } = file.current;
     this.#store = new MvccStore(options.engines, options.clock);
     this.#directories = new StateDirectories(options.disk, options.engines);
     this.#prefixes = [...new Set(options.prefixes.map(toHex))].sort();
-    this.#file = this.#saved = file;
+    this.#cluster = cluster === null ? null : (BigInt(`0x${cluster}`) as ClusterId);
+    this.ranges = sharedRanges(this.#prefixes);
+    this.draft = new Draft(options.engines);
   }
 
   /** Throws DirectoryError, DamagedError and DiskError. A damaged copy is no error: it is `lost`. */
@@ -76,7 +87,7 @@ export class ReplicaStore {
     });
     await lock.acquire();
     try {
-      const store = new ReplicaStore(options, await openReplicaFile(disk, options.cluster_name));
+      const store = new ReplicaStore(options, await KeptFile.open(disk, options.cluster_name));
       await store.#openState();
       return store;
     } catch (error) {
@@ -86,22 +97,21 @@ export class ReplicaStore {
   }
 
   async #openState(): Promise<void> {
-    const { copy } = this.#file;
+    const { copy } = this.file.current;
     await this.options.disk.makeDirectory('store');
     await this.#directories.sweep(copy?.directory ?? NO_COPY);
+    await this.draft.clear();
     if (copy === null) return void (await this.#store.reset(NO_COPY));
     try {
       await this.#store.open(copy.directory);
       if (this.#store.copied_revision === undefined) throw new DamagedError(`${copy.directory} is empty`);
-      this.#raiseFloor(this.revision);
-      // The old copy stays until a new one is whole, so a start with the old prefixes can still use it.
-      const isHeld = (prefix: string, n: number): boolean => prefix === copy.prefixes[n];
-      const isSame = copy.prefixes.length === this.#prefixes.length && this.#prefixes.every(isHeld);
-      if (!isSame) this.lost = 'the stored copy has other prefixes';
+      // Until a new copy is whole, the old one serves those of its keys that are still wanted.
+      this.#held = sharedRanges(this.#prefixes, copy.prefixes);
+      if (copy.prefixes.join() !== this.#prefixes.join()) this.lost = 'the stored copy has other prefixes';
     } catch (error) {
       if (!(error instanceof DamagedError)) throw error;
       this.lost = `the stored copy is damaged: ${error.message}`;
-      this.#file = { ...this.#file, copy: null };
+      this.file.change({ copy: null });
       await this.#store.reset(NO_COPY);
     }
   }
@@ -111,13 +121,23 @@ export class ReplicaStore {
     return this.#store;
   }
 
-  get has_copy(): boolean {
-    return this.#store.directory !== NO_COPY && this.lost === null;
+  /** The keys that the copy can answer for. */
+  get held(): readonly KeyRange[] {
+    return this.#held;
   }
 
-  /** The cluster of the first copy. It outlasts damage and a change of prefixes. */
+  get has_copy(): boolean {
+    return this.#held.length > 0;
+  }
+
+  /** The copy has exactly the replica's prefixes, so it can follow their changes. */
+  get has_all(): boolean {
+    return this.has_copy && this.lost === null;
+  }
+
+  /** The cluster of the last copy. It outlasts damage and a change of prefixes. */
   get cluster(): ClusterId | null {
-    return this.#file.cluster === null ? null : (BigInt(`0x${this.#file.cluster}`) as ClusterId);
+    return this.#cluster;
   }
 
   get revision(): number {
@@ -130,72 +150,75 @@ export class ReplicaStore {
   }
 
   get contact_ms(): number {
-    return this.#file.contact_ms;
+    return this.file.current.contact_ms;
   }
 
-  /** [safety] No local read may be served while `revision` is below it. */
-  get floor(): number {
-    return this.#file.floor;
-  }
-
-  /** Empty unless the replica has stopped following for good. */
+  /** Empty unless the replica has stopped following the cluster of its copy for good. */
   get halted(): string {
-    return this.#file.halted ?? '';
+    return this.file.current.halted ?? '';
   }
 
   noteHalted(halted: string): Promise<void> {
-    this.#file = { ...this.#file, halted };
-    return this.#save();
+    this.file.change({ halted });
+    return this.file.save();
   }
 
   /** The copy has all that the cluster had at this time. */
   noteContact(contact_ms: number): void {
-    this.#file = { ...this.#file, contact_ms };
-    const isDue = (): boolean =>
-      this.contact_ms < this.#saved.contact_ms || this.contact_ms >= this.#saved.contact_ms + CONTACT_SAVE_MS;
+    this.file.change({ contact_ms });
     // An earlier time on the disk is safe.
-    this.#save(isDue).catch(() => undefined);
+    this.file
+      .save((saved) => this.contact_ms < saved.contact_ms || this.contact_ms >= saved.contact_ms + CONTACT_SAVE_MS)
+      .catch(() => undefined);
   }
 
-  /** [safety] Await it before an answer of the cluster is passed on. Concurrent calls share a write. */
-  async noteAnswered(revision: number): Promise<void> {
-    this.#raiseFloor(revision);
-    const isDue = (): boolean => revision > Math.max(this.#saved.floor, this.revision);
-    if (isDue()) await this.#save(isDue);
+  /** What the cluster must have at the copy's revision, if its history is the same. */
+  describe(): Promise<Omit<KnownState, 'revision'>> {
+    return this.#inTurn(async () => {
+      this.#newest ??= await this.#findNewest();
+      const newest = this.#newest;
+      const known = { ranges: this.ranges, count: this.#store.status.keys };
+      return newest === undefined ? known : { ...known, newest: [newest], unchanged_after: newest.mod_revision };
+    });
+  }
+
+  async #findNewest(): Promise<KeyValue | undefined> {
+    const last = { range_end: NUL, sort_target: 'mod', sort_order: 'descend', keys_only: true, limit: 1 } as const;
+    const [found] = (await this.#store.range({ ...defaultRange(NUL), ...last })).kvs;
+    return found && (await this.#store.range(defaultRange(found.key))).kvs[0];
   }
 
   /** Writes whole revisions in one synced batch. After a failure, reads go on and writes fail until `recover`. */
   apply(revisions: EventBatch['revisions'], upTo: number): Promise<FlushResult> {
     return this.#inTurn(async () => {
       // The newest `history_bytes` of events always stay, for watchers that are behind.
-      const { history } = this.#file;
+      const { history } = this.file.current;
       const isFull = history.bytes >= (this.options.history_bytes ?? limits.replica_history_bytes);
       const next = isFull ? { revision: this.revision, bytes: 0 } : { ...history };
       const flushed = await this.#write({ revisions, upTo, compact_revision: isFull ? history.revision : -1 });
       for (const { events } of flushed.events) {
         for (const { kv } of events) next.bytes += limits.key_memory_bytes + pairBytes(kv);
       }
-      this.#file = { ...this.#file, history: next };
+      this.file.change({ history: next });
+      this.#newest = flushed.events.at(-1)?.events.at(-1)?.kv ?? this.#newest;
       return flushed;
     });
   }
 
-  /** At the replica's own revision, if that is lower. */
+  /** Compacts at this revision, or at the copy's revision if that is lower. */
   compact(compact_revision: number): Promise<FlushResult> {
     return this.#inTurn(() => this.#write({ revisions: [], upTo: 0, compact_revision }));
   }
 
-  async #write(batch: EventBatch): Promise<FlushResult> {
-    invariant(this.has_copy, 'events are applied to a copy', { lost: this.lost });
-    const flushed = await this.#store.writeEvents(batch);
-    this.#raiseFloor(flushed.revision);
-    return flushed;
+  #write(batch: EventBatch): Promise<FlushResult> {
+    invariant(this.has_all, 'events are applied to a copy', { lost: this.lost });
+    return this.#store.writeEvents(batch);
   }
 
-  /** An earlier unfinished copy is removed. */
-  beginCopy(cluster: ClusterId, revision: number): Promise<Copy> {
+  /** An earlier unfinished copy is removed. `replaced` names the cluster whose copy may be given up for another's. */
+  beginCopy(cluster: ClusterId, revision: number, replaced?: ClusterId | null): Promise<Copy> {
     return this.#inTurn(async () => {
-      this.#requireSuccessor(cluster, revision);
+      this.#requireSuccessor(cluster, revision, replaced);
       await this.#removeOtherStates();
       const directory = await this.#directories.unused();
       const copy = (this.#unfinished = { directory, engine: await this.options.engines.open(directory) });
@@ -206,12 +229,19 @@ export class ReplicaStore {
         add: (kvs) => step(() => writer.add(kvs)),
         finish: () =>
           step(async () => {
-            this.#requireSuccessor(cluster, revision);
+            this.#requireSuccessor(cluster, revision, replaced);
             await writer.finish(this.#store.unflushed(Infinity).index + 1);
             await copy.engine.close();
             this.#unfinished = null;
-            await this.#switchTo(directory, cluster);
-            this.#file = { ...this.#file, history: { revision, bytes: 0 } };
+            const halted = cluster === this.cluster ? this.halted : '';
+            const stored = { directory, prefixes: this.#prefixes };
+            const history = { revision, bytes: 0 };
+            await this.#switchTo(directory, { cluster: hex16(cluster), copy: stored, history, halted, floor: 0 });
+            this.#cluster = cluster;
+            this.#held = this.ranges;
+            this.#newest = undefined;
+            this.lost = null;
+            await this.#sweep();
           }),
         abort: () => this.#inTurn(async () => (this.#unfinished === copy ? this.#dropUnfinished() : undefined)),
       };
@@ -219,30 +249,31 @@ export class ReplicaStore {
   }
 
   /** [safety] A cluster that was founded empty by mistake must not wipe the copy. */
-  #requireSuccessor(cluster: ClusterId, revision: number): void {
-    const follows = (this.cluster ?? cluster) === cluster && revision >= this.revision;
+  #requireSuccessor(cluster: ClusterId, revision: number, replaced: ClusterId | null = null): void {
+    const isNotOlder = !this.has_copy || revision >= this.revision;
+    const follows = cluster === this.cluster ? isNotOlder : this.cluster === replaced;
     invariant(follows, 'a new copy is of the same cluster, and is not older', { cluster, revision });
   }
 
-  async #switchTo(directory: string, cluster: ClusterId): Promise<void> {
-    const before = this.#file.copy;
+  async #switchTo(directory: string, fields: Partial<ReplicaFile>): Promise<void> {
+    const { cluster, copy, history, halted = '' } = this.file.current;
     await this.options.disk.syncDirectory('store');
     try {
-      this.#file = { ...this.#file, cluster: hex16(cluster), copy: { directory, prefixes: this.#prefixes } };
+      this.file.change(fields);
       // [safety] The file first: after an answer from the new copy, no restart may return to the old one.
-      await this.#save();
+      await this.file.save();
       await this.#store.switchTo(directory);
     } catch (error) {
       // A state with a failed write may also fail to close, after the new one has taken its place.
-      if (this.#store.directory !== directory) {
-        this.#file = { ...this.#file, copy: before };
-        throw error;
-      }
+      if (this.#store.directory === directory) return;
+      this.file.change({ cluster, copy, history, halted });
+      throw error;
     }
-    this.#raiseFloor(this.revision);
-    this.lost = null;
-    // The next copy or start tries again.
-    await this.#directories.sweep(directory).catch(() => undefined);
+  }
+
+  /** After a failure, the next copy or start tries again. */
+  #sweep(): Promise<void> {
+    return this.#directories.sweep(this.#store.directory).catch(() => undefined);
   }
 
   /**
@@ -252,7 +283,7 @@ export class ReplicaStore {
   recover(): Promise<void> {
     return this.#inTurn(async () => {
       const { clock } = this.options;
-      if (!this.#store.has_failed || !this.has_copy || this.cluster === null) return this.#save();
+      if (!this.#store.has_failed || !this.has_all || this.cluster === null) return this.file.save();
       const began_ms = clock.now_ms();
       if (this.#recovery !== null && began_ms < this.#recovery.retry_ms) throw this.#recovery.error;
       await this.#rewriteState(this.cluster).catch((error: unknown) => {
@@ -270,7 +301,9 @@ export class ReplicaStore {
     try {
       sink = await this.#directories.receive();
       for (let piece = await source.next(); piece !== null; piece = await source.next()) await sink.add(piece);
-      await this.#switchTo((await sink.finish()).stateDirectory, cluster);
+      const { stateDirectory: directory } = await sink.finish();
+      await this.#switchTo(directory, { copy: { directory, prefixes: this.#prefixes } });
+      await this.#sweep();
     } finally {
       await Promise.allSettled([source.close(), sink?.abort()]);
     }
@@ -279,7 +312,7 @@ export class ReplicaStore {
   async #removeOtherStates(): Promise<void> {
     await this.#dropUnfinished();
     // After a failed switch, the file may name one of them. On a full disk, they must go even if this fails.
-    await this.#save().finally(() => this.#directories.sweep(this.#store.directory));
+    await this.file.save().finally(() => this.#directories.sweep(this.#store.directory));
   }
 
   async #dropUnfinished(): Promise<void> {
@@ -293,35 +326,21 @@ export class ReplicaStore {
   /** Gives up a copy that was found to be damaged, also for later starts. */
   discard(reason: string): Promise<void> {
     this.lost = `the stored copy is damaged: ${reason}`;
-    this.#file = { ...this.#file, copy: null };
-    return this.#save();
+    this.#held = [];
+    this.file.change({ copy: null });
+    return this.file.save();
   }
 
   close(): Promise<void> {
     return this.#inTurn(async () => {
-      const saved = this.#save().catch(() => undefined);
-      this.#closed = true;
-      await saved;
+      await this.file.close();
       try {
+        await this.draft.clear();
         await this.#dropUnfinished();
         await this.#store.close();
       } finally {
         await this.options.lock.release();
       }
-    });
-  }
-
-  #raiseFloor(floor: number): void {
-    if (floor > this.floor) this.#file = { ...this.#file, floor };
-  }
-
-  async #save(isDue = (): boolean => this.#file !== this.#saved): Promise<void> {
-    if (this.#closed) throw new Error('the store was closed');
-    await this.#inFileTurn(async () => {
-      if (!isDue()) return;
-      const file = this.#file;
-      await writeReplicaFile(this.options.disk, file);
-      this.#saved = file;
     });
   }
 }

@@ -51,6 +51,7 @@ test('a shop reads its keys through an outage', { skip: whatIsMissing(), timeout
     await prints(`${etcdctl} get /shops/18/opens`, /user name is empty/);
     await prints(`${etcdctl} --user root:$ROOT_PASSWORD put /common/motto hello`, /^OK/);
     assert.doesNotMatch(site.output() + central.output(), /Violation/);
+    await prints(`${atSite}quoratectl doctor`, /replica shop-17 is connected to quorate/);
   });
 
   await t.test('a client outside the site cannot read from it', async () => {

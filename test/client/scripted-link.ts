@@ -112,6 +112,7 @@ const leaderlessStatus: StatusResult = {
   leader: 0n,
   leader_lost: true,
   own_nats: false,
+  is_successor: false,
   backup_error: '',
   raft_index: 1,
   raft_term: 1,

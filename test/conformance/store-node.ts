@@ -143,6 +143,7 @@ async function resultOf(store: MvccStore, request: Request): Promise<Result> {
           leader: SELF,
           leader_lost: false,
           own_nats: false,
+          is_successor: false,
           backup_error: '',
           raft_applied_index: 0,
           revision,

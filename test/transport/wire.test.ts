@@ -167,6 +167,7 @@ const answers: readonly (readonly [Operation, Answer])[] = [
           leader: 2n ** 63n,
           leader_lost: true,
           own_nats: true,
+          is_successor: true,
           backup_error: 'no space',
           raft_index: 9,
           raft_term: 3,

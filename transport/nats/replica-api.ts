@@ -3,8 +3,9 @@
  * a search for members does not find it.
  */
 import { randomBytes } from 'node:crypto';
-import { type Msg, type NatsConnection, nuid } from 'nats';
+import { type Msg, type NatsConnection, nuid, type Subscription } from 'nats';
 import type { Clock } from '../../common/base/clock.js';
+import { fromText, toText } from '../../common/base/bytes.js';
 import { limits } from '../../common/limits.js';
 import type { ClusterId } from '../../common/raft-types.js';
 import { newTally } from '../client-api/metrics.js';
@@ -17,13 +18,21 @@ import type { ConnectionOptions } from './credentials.js';
 import { mayAnswer, receiveAtReplica, type Responder } from './inbound.js';
 import { guarded } from './messages.js';
 import { ProbedConnection } from './probed-connection.js';
-import { atMost } from './waiting.js';
+import { atMost, flushed } from './waiting.js';
 
 const PROBE_MS = 500;
 /** Its NATS server may be at the far end of a slow link. */
 const SILENCE_MS = 10_000;
 /** A replica that serves only etcd's clients may lack the permissions for good, and NATS logs each refusal. */
 const DENIED_WAIT_MS = 60_000;
+/** How often it asks whether another replica has its name, and how long it waits for the answer. */
+const NAME_CHECK_MS = 2_000;
+/** [safety] Until two replicas of one name have noticed each other, NATS gives each request to only one of them. */
+const QUEUE = 'replica';
+/** Begins the body of a status request with which a replica asks for others of its name. Its rank follows. */
+const CLAIM = 'claim ';
+/** Of a replica that does not serve yet. It sorts after every time. */
+const LAST_RANK = '~';
 
 export interface ReplicaApiOptions {
   readonly cluster_name: string;
@@ -36,6 +45,8 @@ export interface ReplicaApiOptions {
   cluster(): ClusterId | null;
   /** The answer to a status request. */
   status(): Uint8Array;
+  /** Another replica serves under its name, so this one takes no requests until that one is gone. */
+  nameTaken(): void;
 }
 
 export class NatsReplicaApi {
@@ -43,6 +54,10 @@ export class NatsReplicaApi {
   private readonly responder: Responder;
   private timer: unknown = null;
   private isClosed = false;
+  /** Null while it does not have its name. Of two replicas that serve, the one with the lower rank goes on. */
+  private serving: { readonly rank: string; readonly subscriptions: readonly Subscription[] } | null = null;
+  private nameCheck = Promise.resolve();
+  private nameTimer: unknown = null;
 
   constructor(private readonly options: ReplicaApiOptions) {
     const { cluster_name, connection, clock, handlers, request_bytes_max } = options;
@@ -77,12 +92,14 @@ export class NatsReplicaApi {
   async open(): Promise<void> {
     await this.responder.link.openOrRetry();
     this.probe();
+    await this.nameCheck;
   }
 
   async close(): Promise<void> {
     const { link, handler, clock } = this.responder;
     this.isClosed = true;
     clock.clearTimeout(this.timer);
+    clock.clearTimeout(this.nameTimer);
     await handler.settled();
     if (link.connected) await atMost(clock, limits.drain_max_ms, Promise.allSettled([link.nats?.flush()]));
     await link.close();
@@ -96,26 +113,64 @@ export class NatsReplicaApi {
   }
 
   private attach(nats: NatsConnection): void {
+    // A replica that had its name takes it up again at once.
+    if (this.serving !== null) this.serving = { ...this.serving, subscriptions: this.subscribe(nats) };
+    this.nameCheck = this.checkName(nats);
+    void this.responder.line.measure(serverOf(nats));
+  }
+
+  private async checkName(nats: NatsConnection): Promise<void> {
+    const { link, clock } = this.responder;
+    clock.clearTimeout(this.nameTimer);
+    const claim = fromText(CLAIM + (this.serving?.rank ?? LAST_RANK));
+    const isTaken = link.connected && (await isAnswered(nats, `${this.root}.status`, claim));
+    if (this.isClosed || link.nats !== nats) return;
+    if (isTaken) {
+      for (const subscription of this.serving?.subscriptions ?? []) subscription.unsubscribe();
+      this.serving = null;
+      this.options.nameTaken();
+    } else if (this.serving === null) {
+      this.serving = { rank: `${Math.floor(clock.wall_ms())} ${nuid.next()}`, subscriptions: this.subscribe(nats) };
+      await flushed(nats).catch(() => undefined);
+    }
+    // Without the permissions for its subjects, it waits for the next connection.
+    if (!link.isDenied) this.nameTimer = clock.setTimeout(() => void this.checkName(nats), NAME_CHECK_MS);
+  }
+
+  private subscribe(nats: NatsConnection): readonly Subscription[] {
     const { root, responder, options } = this;
     const served = [...LEADER_ENDPOINTS, ...MEMBER_ENDPOINTS];
     const endpoints = new Map(
       served.map((endpoint) => [clusterSubject(root, endpoint), { endpoint, tally: newTally() }]),
     );
-    const everyReplica = replicasSubject(options.cluster_name);
     const callback = guarded((error, message) => {
-      if (error !== null) return;
-      if (message.subject === everyReplica || message.subject === `${root}.status`) return this.sendStatus(message);
+      if (error !== null || message.subject === `${root}.status`) return;
       const cluster = options.cluster();
       if (cluster !== null) responder.handler.serve(cluster);
       // While it stops, only sessions go on.
       receiveAtReplica(responder, this.isClosed ? new Map() : endpoints, message);
     });
-    for (const subject of [`${root}.>`, everyReplica]) nats.subscribe(subject, { callback });
-    void responder.line.measure(serverOf(nats));
+    const sendStatus = guarded((error, message) => {
+      if (error === null) this.sendStatus(message);
+    });
+    return [
+      nats.subscribe(`${root}.>`, { callback, queue: QUEUE }),
+      nats.subscribe(`${root}.status`, { callback: sendStatus }),
+      nats.subscribe(replicasSubject(options.cluster_name), { callback: sendStatus }),
+    ];
   }
 
+  /** Another replica's claim is answered only if this one comes first. */
   private sendStatus(message: Msg): void {
-    const { responder, options } = this;
+    const { responder, options, serving } = this;
+    const body = toText(message.data) ?? '';
+    if (serving === null || (body.startsWith(CLAIM) && CLAIM + serving.rank >= body)) return;
     if (message.reply && mayAnswer(responder, message)) responder.link.publish(message.reply, options.status());
   }
 }
+
+const isAnswered = (nats: NatsConnection, subject: string, body: Uint8Array): Promise<boolean> =>
+  nats.request(subject, body, { timeout: NAME_CHECK_MS }).then(
+    () => true,
+    () => false,
+  );

@@ -1,5 +1,5 @@
 /** Asks the replicas of a cluster for their status. It needs no member. */
-import { REPLICA_STATES, type ReplicaStatus } from '../../common/api/replica-status.js';
+import { type CopyProgress, REPLICA_STATES, type ReplicaStatus } from '../../common/api/replica-status.js';
 import { isMemberName } from '../../common/api/members.js';
 import { EMPTY, fromText, toText } from '../../common/base/bytes.js';
 import { type ClientLink, LinkError } from '../ports/link.js';
@@ -31,6 +31,9 @@ export async function discoverReplicas(
 const isText = (value: unknown): value is string => typeof value === 'string';
 const isFlag = (value: unknown): boolean => typeof value === 'boolean';
 
+const isProgress = ({ keys, keys_total, elapsed_ms }: Partial<CopyProgress>): boolean =>
+  [keys, keys_total, elapsed_ms].every(Number.isFinite);
+
 const checks: Record<keyof ReplicaStatus, (value: unknown) => boolean> = {
   name: (value) => isText(value) && isMemberName(value),
   state: (value) => REPLICA_STATES.some((state) => state === value),
@@ -45,6 +48,7 @@ const checks: Record<keyof ReplicaStatus, (value: unknown) => boolean> = {
   keys: Number.isFinite,
   db_size: Number.isFinite,
   watchers: Number.isFinite,
+  new_copy: (value) => value === undefined || value === null || isProgress(value),
 };
 
 /** Null if it is malformed. */

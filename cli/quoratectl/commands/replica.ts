@@ -45,5 +45,7 @@ const output: Output<readonly ReplicaStatus[]> = {
     titles: ['NAME', 'STATE', 'PREFIXES', 'REVISION', 'AGE', 'REASON'],
     rows: replicas.map((each) => rowOf(each)),
   }),
-  json: (replicas) => ({ replicas: replicas.map((each) => ({ ...each })) }),
+  json: (replicas) => ({
+    replicas: replicas.map((each) => ({ ...each, new_copy: each.new_copy ? { ...each.new_copy } : null })),
+  }),
 };

@@ -159,6 +159,7 @@ const replicas: Exchange = {
     keys: integer.schema,
     db_size: integer.schema,
     watchers: integer.schema,
+    new_copy: field.optionalMap('new_copy', { keys: integer, keys_total: integer, elapsed_ms: integer }).schema,
   } satisfies Record<keyof ReplicaStatus, JsonSchema>),
 };
 

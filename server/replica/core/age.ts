@@ -16,6 +16,8 @@ export class Age {
   constructor(
     private readonly store: Pick<ReplicaStore, 'has_copy' | 'revision' | 'contact_ms' | 'noteContact'>,
     private readonly clock: Pick<Clock, 'now_ms' | 'wall_ms'>,
+    /** The copy's revision, while it is known to be of the cluster's history. */
+    private readonly checkedRevision: () => number,
   ) {
     this.now_ms = countingSleep(
       () => clock.now_ms(),
@@ -36,8 +38,13 @@ export class Age {
     this.noteWrite();
   }
 
-  noteWrite(): void {
-    const reached = this.store.has_copy ? this.store.revision : 0;
+  noteCopy(): void {
+    this.noteWrite(this.store.revision);
+    // A crash right after the first copy would otherwise leave its age unknown.
+    this.save();
+  }
+
+  noteWrite(reached = this.checkedRevision()): void {
     for (const { revision, began_ms } of this.#awaited)
       if (revision <= reached) this.#current_ms = Math.max(this.#current_ms, began_ms);
     this.#awaited = this.#awaited.filter(({ revision }) => revision > reached);

@@ -1,63 +1,170 @@
-/** Copies a replica's prefixes to its disk, page by page. After an outage it goes on at the page where it stopped. */
-import { PagedRead } from '../../../client/internal.js';
-import type { Header } from '../../../common/api/store-types.js';
-import { concatBytes, NUL } from '../../../common/base/bytes.js';
+/** Makes a new copy of a replica's prefixes: in a draft, which then replaces the state that serves. */
+import type { Logger } from '../../../actors/ports.js';
+import { type Changes, type CopyEnds, type Page, PagedCopy, type PageRequest } from '../../../client/internal.js';
+import { errorOf, QuorateError } from '../../../common/api/errors.js';
+import type { CopyProgress } from '../../../common/api/replica-status.js';
+import type { KeyValue } from '../../../common/api/store-types.js';
+import { compareBytes, concatBytes, NUL } from '../../../common/base/bytes.js';
+import type { Clock } from '../../../common/base/clock.js';
+import type { ClusterId } from '../../../common/raft-types.js';
 import type { ReplicaStore } from '../../../store/replica/replica-store.js';
+import { DivergedError, Feed } from './feed.js';
 import type { Upstream } from './upstream.js';
 
-/** A page should not fill a narrow link for longer, because probes wait behind it. */
-const PAGE_MS = 500;
+interface Parts {
+  readonly upstream: Upstream;
+  readonly store: ReplicaStore;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly cluster: ClusterId;
+  /** The highest revision that a client of the replica has seen. The new copy must not be older. */
+  readonly floor: () => number;
+}
 
-export class Copier {
-  #read = new PagedRead();
+interface RangePage extends Page {
+  readonly kvs: readonly KeyValue[];
+  readonly endsRange: boolean;
+}
+
+const REPORT_MS = 30_000;
+
+/** Makes one copy. After an outage it goes on at the page where it stopped. */
+export class Copier implements CopyEnds<RangePage> {
+  /** The revision of the new copy is settled, so a later answer is missing from it. */
+  isFinishing = false;
+  /** A write has failed, so the draft is of no use. */
+  hasFailed = false;
+  readonly #copy: PagedCopy<RangePage>;
+  readonly #began_ms: number;
+  #reported_ms: number;
   #range = 0;
-  #copy: Awaited<ReturnType<ReplicaStore['beginCopy']>> | null = null;
-  #fastest_ms = Infinity;
+  #keys = 0;
+  #newest: KeyValue | undefined;
+  #feed: Feed | null = null;
+  #isInstalled = false;
 
-  /** `check` throws if a page with this header must not be stored. */
-  constructor(
-    private readonly upstream: Upstream,
-    private readonly store: ReplicaStore,
-    private readonly check: (header: Header) => void,
-  ) {}
+  constructor(private readonly parts: Parts) {
+    this.#copy = new PagedCopy(parts.clock, this);
+    this.#began_ms = parts.clock.now_ms();
+    this.#reported_ms = this.#began_ms;
+  }
 
-  /** One call at a time. Resolves when the new copy serves. */
-  async run(signal: AbortSignal): Promise<void> {
-    for (;;) {
-      const page = await this.#nextPage(signal);
-      try {
-        this.#copy ??= await this.store.beginCopy(page.header.cluster_id, this.#read.revision);
-        await this.#copy.add(page.kvs);
-        if (page.more || ++this.#range < this.upstream.ranges.length) continue;
-        await this.#copy.finish();
-        this.#read = new PagedRead();
-        return;
-      } catch (error) {
-        this.#read = new PagedRead();
-        await this.#copy?.abort();
-        throw error;
-      }
+  get cluster(): ClusterId {
+    return this.parts.cluster;
+  }
+
+  get progress(): CopyProgress {
+    const { upstream, clock } = this.parts;
+    const elapsed_ms = Math.round(clock.now_ms() - this.#began_ms);
+    return { keys: this.#keys, keys_total: Math.max(this.#keys, upstream.keys), elapsed_ms };
+  }
+
+  /** One call at a time. Resolves when the new copy serves, with the watcher that goes on from it, if it has one. */
+  async run(signal: AbortSignal): Promise<Feed | null> {
+    try {
+      if (this.#newest === undefined) await this.parts.store.draft.clear();
+      await this.#install(await this.#copy.run(signal));
+      return this.#feed;
+    } catch (error) {
+      this.hasFailed = !(error instanceof QuorateError);
+      throw error;
+    } finally {
+      this.isFinishing = false;
     }
   }
 
-  async #nextPage(signal: AbortSignal): ReturnType<Upstream['range']> {
-    const { clock } = this.upstream.connection.state;
-    for (const read = this.#read; ;) {
-      const { revision, limit, after } = read;
-      if (revision === 0) [this.#range, this.#copy] = [0, null];
-      const range = { ...this.upstream.ranges[this.#range], ...(after && { key: concatBytes([after, NUL]) }) };
-      const began_ms = clock.now_ms();
-      try {
-        const page = await this.upstream.range({ ...range, revision, limit }, signal);
-        this.check(page.header);
-        const took_ms = clock.now_ms() - began_ms;
-        this.#fastest_ms = Math.min(this.#fastest_ms, took_ms);
-        read.advance(page.header.cluster_id, page.revision, page, Math.min(4, PAGE_MS / (took_ms - this.#fastest_ms)));
-        return page;
-      } catch (error) {
-        if (clock.now_ms() - began_ms > PAGE_MS) read.shrink();
-        read.recover(error);
-      }
+  close(): void {
+    this.#copy.close();
+  }
+
+  async #install(revision: number): Promise<void> {
+    const { store, cluster } = this.parts;
+    const copy = await store.beginCopy(cluster, revision, store.cluster);
+    try {
+      for await (const kvs of store.draft.pages()) await copy.add(kvs);
+      await copy.finish();
+      this.#isInstalled = true;
+    } finally {
+      await copy.abort();
     }
+    // The next copy or start tries again.
+    await store.draft.clear().catch(() => undefined);
+  }
+
+  /* ---- called by the paged copy --------------------------------------------------------------------------------- */
+
+  async readPage({ revision, limit, after }: PageRequest, signal: AbortSignal): Promise<RangePage> {
+    const { upstream, cluster } = this.parts;
+    const { key = NUL, range_end } = upstream.ranges[this.#range] ?? {};
+    const from = after !== undefined && compareBytes(after, key) >= 0 ? concatBytes([after, NUL]) : key;
+    const page = await upstream.range({ key: from, ...(range_end && { range_end }), revision, limit }, signal);
+    // [safety] The next probe decides whether the other cluster may be copied.
+    if (page.header.cluster_id !== cluster) throw errorOf('NoLeader');
+    upstream.probes.noteData();
+    const more = page.more || this.#range + 1 < upstream.ranges.length;
+    return { clusterId: cluster, revision: page.revision, kvs: page.kvs, more, endsRange: !page.more };
+  }
+
+  async storePage({ kvs, endsRange }: RangePage): Promise<void> {
+    const { clock, logger } = this.parts;
+    await this.#store(kvs);
+    this.#keys += kvs.length;
+    if (endsRange) this.#range++;
+    if (clock.now_ms() - this.#reported_ms < REPORT_MS) return;
+    this.#reported_ms = clock.now_ms();
+    logger.info('the replica is still copying', { ...this.progress });
+  }
+
+  latest(): Promise<number> {
+    return this.parts.upstream.probes.revision();
+  }
+
+  watchAfter(revision: number): Changes {
+    const { upstream, cluster } = this.parts;
+    const feed = new Feed(upstream, cluster, revision, () => this.#describe());
+    this.#feed = feed;
+    return {
+      get isInterrupted() {
+        return feed.isInterrupted;
+      },
+      storeNext: async (wanted, signal) => {
+        feed.want(wanted);
+        const { revisions, upTo } = await feed.next(signal).catch((error: unknown) => {
+          // A draft is no loss, so it starts over as it does in another cluster.
+          throw error instanceof DivergedError ? errorOf('ClusterIDMismatch') : error;
+        });
+        await this.#store(revisions.flatMap(({ events }) => events.map(({ kv }) => kv)));
+        return upTo;
+      },
+      close: () => {
+        feed.close();
+        this.#feed = null;
+      },
+    };
+  }
+
+  lastRevision(): number {
+    this.isFinishing = true;
+    return this.parts.floor();
+  }
+
+  async startOver(why: unknown): Promise<void> {
+    const { logger, store } = this.parts;
+    logger.warn('the copy starts over, because it cannot follow the changes since it began', { reason: String(why) });
+    this.isFinishing = false;
+    this.#range = 0;
+    this.#keys = 0;
+    this.#newest = undefined;
+    await store.draft.clear();
+  }
+
+  /** The watcher outlives the draft. */
+  async #describe(): ReturnType<ReplicaStore['describe']> {
+    return this.#isInstalled ? this.parts.store.describe() : { newest: this.#newest && [this.#newest] };
+  }
+
+  #store(kvs: readonly KeyValue[]): Promise<void> {
+    for (const kv of kvs) if (kv.mod_revision >= (this.#newest?.mod_revision ?? 0)) this.#newest = kv;
+    return this.parts.store.draft.write(kvs);
   }
 }

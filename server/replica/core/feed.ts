@@ -1,10 +1,14 @@
-/** A replica's one watcher at the cluster. It gathers whole revisions while the store writes the ones before. */
-import { type SharedResponse, type Subscriber, Subscription } from '../../../client/internal.js';
+/**
+ * A replica's one watcher at the cluster. It gathers whole revisions while the store writes the ones before.
+ * [safety] Whenever it begins at a member, it gives no event until the cluster has shown the copy's history.
+ */
+import { type SharedResponse, type Subscriber, Subscription, unlessAborted } from '../../../client/internal.js';
 import { defaultWatch } from '../../../common/api/default-requests.js';
 import { errorOf } from '../../../common/api/errors.js';
 import { eventsBytes } from '../../../common/api/sizes.js';
 import type { Header, StoreEvent } from '../../../common/api/store-types.js';
 import type { KeyRange, WatchEvent } from '../../../common/api/watch-types.js';
+import { findDivergence, type KnownState } from '../../../common/history-check.js';
 import { limits } from '../../../common/limits.js';
 import type { ClusterId, Revision } from '../../../common/raft-types.js';
 import type { Upstream } from './upstream.js';
@@ -14,52 +18,73 @@ interface Batch {
   readonly upTo: number;
 }
 
+/** The cluster has the copy's id, but another history. */
+export class DivergedError extends Error {}
+
 /** The watcher's member may learn of the probe's revision a moment after the probe, so it is asked again. */
 const REPEAT_AFTER_MS = [4, 16];
 /** The pause before a member that is behind is asked again. */
 const BEHIND_MS = 2;
 
 export class Feed implements Subscriber {
-  readonly #subscription: Subscription;
+  /** `interrupted`: it has lost its member, and begins again when all that had arrived is stored. */
+  #phase: 'opening' | 'checking' | 'checked' | 'interrupted' = 'opening';
+  #subscription: Subscription;
   #fragments: (readonly WatchEvent[])[] = [];
   #revisions: Batch['revisions'] = [];
   #bytes = 0;
+  /** The revision of the last batch. */
   #taken: number;
+  /** The history was checked after the last batch. The next may be empty, and tells the caller so. */
+  #isNewlyChecked = false;
   #wanted = 0;
   #error: Error | null = null;
   #wake = (): void => undefined;
 
+  /** `known` describes the copy with all batches that were taken. */
   constructor(
     private readonly upstream: Upstream,
-    private readonly cluster: ClusterId | null,
+    private readonly cluster: ClusterId,
     revision: number,
-    private readonly noteData: () => void,
+    private readonly known: () => Promise<Omit<KnownState, 'revision'>>,
   ) {
-    const {
-      ranges,
-      streams,
-      connection: { state },
-    } = upstream;
-    const create = { ...defaultWatch(ranges[0] as KeyRange), ranges, start_revision: revision + 1 };
     this.#taken = revision;
-    this.#subscription = new Subscription(this, create, () => streams.take(create, false), state, state.principal);
-    this.#subscription.attach();
+    this.#subscription = this.#subscribe();
+  }
+
+  /** The copy is known to be of the history that the cluster has now. */
+  get isChecked(): boolean {
+    return this.#phase === 'checked' && this.#error === null;
+  }
+
+  get isInterrupted(): boolean {
+    return this.#phase === 'interrupted' || this.#error !== null;
   }
 
   get #upTo(): number {
     return this.#subscription.position.upTo ?? 0;
   }
 
-  /** Waits for events, or for a wanted revision. Throws when the watcher has ended. */
-  async next(): Promise<Batch> {
-    while (this.#error === null && this.#revisions.length === 0 && Math.min(this.#upTo, this.#wanted) <= this.#taken)
-      await new Promise<void>((resolve) => (this.#wake = resolve));
-    // Events that have arrived are stored first: the replica may have passed on an answer that needs them.
-    if (this.#error !== null && this.#revisions.length === 0) throw this.#error;
-    const batch = { revisions: this.#revisions, upTo: this.#upTo };
-    [this.#revisions, this.#bytes, this.#taken] = [[], 0, batch.upTo];
+  /** Waits for events, or for a wanted revision. Call it when the last batch is stored. Throws when it has ended. */
+  async next(signal: AbortSignal): Promise<Batch> {
+    while (!this.#hasBatch) {
+      if (this.#error !== null) throw this.#error;
+      if (this.#phase === 'interrupted') this.#subscription = this.#subscribe();
+      await unlessAborted(new Promise<void>((resolve) => (this.#wake = resolve)), signal);
+    }
+    const batch = { revisions: this.#revisions, upTo: Math.max(this.#taken, this.#upTo) };
+    this.#revisions = [];
+    this.#bytes = 0;
+    this.#taken = batch.upTo;
+    this.#isNewlyChecked = false;
     this.#subscription.attach();
     return batch;
+  }
+
+  get #hasBatch(): boolean {
+    if (this.#phase === 'opening' || this.#phase === 'checking') return false;
+    const wanted = this.#phase === 'interrupted' ? Infinity : this.#wanted;
+    return this.#isNewlyChecked || this.#revisions.length > 0 || Math.min(this.#upTo, wanted) > this.#taken;
   }
 
   /** The cluster has this revision. If only other keys have changed, no event will say so. */
@@ -71,26 +96,54 @@ export class Feed implements Subscriber {
 
   /** Asks for progress beside a probe, which saves a second round trip. */
   requestProgressAhead(): void {
-    const { clock, slack_ms } = this.upstream.connection.state;
+    const { clock, probes } = this.upstream;
     const request = (): void => this.#subscription.requestProgress();
     request();
-    for (const delay_ms of REPEAT_AFTER_MS) if (delay_ms < (slack_ms?.() ?? 0) / 4) clock.setTimeout(request, delay_ms);
+    for (const delay_ms of REPEAT_AFTER_MS) if (delay_ms < probes.slack_ms / 4) clock.setTimeout(request, delay_ms);
   }
 
   close(): void {
+    this.#end(errorOf('WatchCanceled'));
+  }
+
+  #subscribe(): Subscription {
+    const { ranges, streams, connection } = this.upstream;
+    const { state } = connection;
+    const create = { ...defaultWatch(ranges[0] as KeyRange), ranges, start_revision: this.#taken + 1 };
+    const subscription = new Subscription(this, create, () => streams.take(create, false), state, state.principal);
+    this.#phase = 'opening';
+    subscription.attach();
+    return subscription;
+  }
+
+  async #checkHistory(): Promise<void> {
+    const subscription = this.#subscription;
+    const known = { revision: this.#taken, ...(await this.known()) };
+    const divergence = await findDivergence((request) => this.upstream.range(request), known);
+    if (subscription !== this.#subscription || this.#phase !== 'checking') return;
+    if (divergence !== null) throw new DivergedError(divergence);
+    this.#phase = 'checked';
+    this.#isNewlyChecked = true;
+    this.want(0);
+  }
+
+  #end(error: Error): void {
+    this.#error ??= error;
     this.#subscription.end(null);
+    this.#wake();
   }
 
   /* ---- called by the subscription ------------------------------------------------------------------------------- */
 
-  /** [safety] A subscription stays with the cluster that has first accepted it. */
   created({ cluster_id }: Header): void {
-    if (cluster_id !== this.cluster) this.#subscription.end(errorOf('ClusterIDMismatch'));
+    if (cluster_id !== this.cluster) return this.#end(errorOf('ClusterIDMismatch'));
+    this.#phase = 'checking';
+    this.#checkHistory().catch((error: unknown) => this.#end(error as Error));
   }
 
   fragment({ wire }: SharedResponse): void {
     this.#fragments.push(wire.events);
-    this.noteData();
+    this.upstream.probes.noteData();
   }
 
   dropFragments(): void {
@@ -107,21 +160,27 @@ export class Feed implements Subscriber {
         else this.#revisions.push({ revision: event.kv.mod_revision as Revision, events: [event] });
       }
     }
-    if (this.#bytes > this.upstream.connection.state.watch_buffer_bytes) this.#subscription.detach();
+    if (this.#bytes > limits.watch_window_bytes_max) this.#subscription.detach();
     this.#wake();
   }
 
   progress(): void {
     this.#wake();
-    if (this.#upTo < this.#wanted) this.upstream.connection.state.clock.setTimeout(() => this.want(0), BEHIND_MS);
+    if (this.#upTo < this.#wanted) this.upstream.clock.setTimeout(() => this.want(0), BEHIND_MS);
   }
 
   connected(): void {}
 
-  disconnected(): void {}
+  /** The subscription would resume by itself, perhaps in another history. */
+  disconnected(): void {
+    if (this.#phase === 'checking') return this.#end(errorOf('LeaderChanged'));
+    if (this.#phase !== 'checked') return;
+    this.#phase = 'interrupted';
+    this.#subscription.end(null);
+    this.#wake();
+  }
 
   ended(error: Error | null): void {
-    this.#error = error ?? errorOf('WatchCanceled');
-    this.#wake();
+    if (error !== null) this.#end(error);
   }
 }

@@ -20,11 +20,13 @@ interface Parts {
   readonly clock: Clock;
   readonly watch_progress_ms?: number | undefined;
   readonly header: (revision: number) => Header;
-  readonly isFollowing: () => boolean;
   readonly failed: (error: unknown) => void;
 }
 
 const ignore = (): void => undefined;
+
+/** A client's log index means nothing to a replica. */
+const withoutIndex = (create: WatchCreate): WatchCreate => ({ ...create, after_index: 0 });
 
 export class LocalWatches {
   /** Started by the first stream, and again after a failure. */
@@ -49,11 +51,13 @@ export class LocalWatches {
     }
     const hub = (this.#hub ??= this.#start());
     const from = { stream, principal: ANONYMOUS };
-    const send: typeof hub.send = (message) => void (hub === this.#hub && hub.send(message));
-    send({ type: 'opened', ...from, opening: { ...opening, create: this.#afterAnswers(opening.create) } });
+    const send: typeof hub.send = (message) => {
+      if (hub === this.#hub) hub.send(message);
+    };
+    send({ type: 'opened', ...from, opening: { ...opening, create: withoutIndex(opening.create) } });
     return {
       received: (given) => {
-        const request = given.type === 'create' ? { ...given, create: this.#afterAnswers(given.create) } : given;
+        const request = given.type === 'create' ? { ...given, create: withoutIndex(given.create) } : given;
         send({ type: 'received', ...from, request });
       },
       gone: () => send({ type: 'gone', stream }),
@@ -88,20 +92,6 @@ export class LocalWatches {
   #publish(revision: number, events: FlushResult['events']): void {
     this.#revision = revision;
     this.#hub?.send({ type: 'flushed', flushed: { index: revision as Index, revision: revision as Revision, events } });
-  }
-
-  /** [safety] "Now" is not before an answer that was passed on. */
-  #afterAnswers(create: WatchCreate): WatchCreate {
-    const { floor, revision } = this.parts.store;
-    const needsState = create.start_revision === 0 || create.initial_state;
-    if (!needsState || floor <= revision) return { ...create, after_index: 0 };
-    if (this.parts.isFollowing()) return { ...create, after_index: floor };
-    // A long wait would hold up the other watchers of the stream.
-    return {
-      ...create,
-      after_index: 0,
-      start_revision: create.start_revision || floor + Number(!create.initial_state),
-    };
   }
 
   #start(): Actor<typeof watchHubActor> {

@@ -2,58 +2,83 @@
 import {
   CompactedWatchError,
   type Connection,
-  rangeOf,
-  reading,
   routeTo,
   type StreamPool,
   streamPool,
   watchesOf,
 } from '../../../client/internal.js';
 import { defaultRange } from '../../../common/api/default-requests.js';
-import { isError } from '../../../common/api/errors.js';
-import { normalize } from '../../../common/api/ranges.js';
+import { isError, isOverRate } from '../../../common/api/errors.js';
 import type { Header, RangeRequest, RangeResult } from '../../../common/api/store-types.js';
 import { type KeyRange, WATCH_FILTERS } from '../../../common/api/watch-types.js';
-import { EMPTY, NUL } from '../../../common/base/bytes.js';
-
-const bodyOf = reading('kv.range', (_header, body) => body);
+import { NUL } from '../../../common/base/bytes.js';
+import type { Clock } from '../../../common/base/clock.js';
+import type { StatusResult } from '../../../common/operations/status.js';
+import type { Answered } from '../../../transport/etcd-api/cluster-port.js';
+import { resultOf } from '../../../transport/etcd-api/service-context.js';
+import type { Request } from '../../../transport/ports/client-api.js';
+import type { Probes } from './probes.js';
 
 export class Upstream {
-  readonly ranges: readonly KeyRange[];
   readonly streams: StreamPool;
+  readonly clock: Clock;
+  /** The keys in `ranges` at the last check of the rights. */
+  keys = 0;
+  #hasRateLimits = false;
 
   constructor(
     readonly connection: Connection,
-    prefixes: readonly Uint8Array[],
+    readonly ranges: readonly KeyRange[],
+    readonly probes: Probes,
   ) {
-    this.ranges = normalize((prefixes.length > 0 ? prefixes : [EMPTY]).map((key) => rangeOf(key, { prefix: true })));
     this.streams = streamPool(connection);
+    this.clock = connection.state.clock;
   }
 
-  range(fields: Partial<RangeRequest>, signal?: AbortSignal): Promise<RangeResult & { readonly header: Header }> {
-    const request = { op: 'kv.range', body: { ...defaultRange(NUL), ...fields } } as const;
+  read(request: Request, signal?: AbortSignal): Promise<Answered> {
     const { destination } = routeTo(request, undefined);
-    return this.connection.request(request, false, destination, { signal }, (answer) => ({
-      ...bodyOf(answer),
-      header: answer.header,
-    }));
+    return this.connection.request(request, false, destination, { signal }, (answer) => answer);
+  }
+
+  async range(fields: Partial<RangeRequest>, signal?: AbortSignal): Promise<RangeResult & { readonly header: Header }> {
+    const answered = await this.read({ op: 'kv.range', body: { ...defaultRange(NUL), ...fields } }, signal);
+    return { ...resultOf(answered, 'kv.range'), header: answered.header };
+  }
+
+  async status(): Promise<StatusResult & { readonly header: Header }> {
+    const answered = await this.read({ op: 'maintenance.status', body: {} });
+    return { ...resultOf(answered, 'maintenance.status'), header: answered.header };
   }
 
   /**
-   * The header of a linearizable read. [safety] It reads a key that the replica may read, because a member answers a
-   * denied header probe with its flushed revision, which may be old.
+   * The header of a linearizable read. A header probe passes all rate limits.
+   * [safety] A member of 0.1.0 may answer it with an old revision, so a key of the prefixes is read until a refusal
+   * shows that the cluster has rate limits, which that version lacks.
    */
   async header(): Promise<Header> {
-    return (await this.range({ key: this.ranges[0]?.key ?? NUL, count_only: true })).header;
+    if (this.#hasRateLimits) return (await this.range({ keys_only: true, limit: 1 })).header;
+    try {
+      return (await this.range({ key: this.#firstKey, count_only: true })).header;
+    } catch (error) {
+      if (!isOverRate(error)) throw error;
+      this.#hasRateLimits = true;
+      return this.header();
+    }
   }
 
   async checkRights(): Promise<void> {
-    await Promise.all(this.ranges.map((range) => this.range({ ...range, count_only: true })));
+    try {
+      const counted = await Promise.all(this.ranges.map((range) => this.range({ ...range, count_only: true })));
+      this.keys = counted.reduce((sum, { count }) => sum + count, 0);
+    } catch (error) {
+      // If a right is missing too, the watcher is refused.
+      if (!isOverRate(error)) throw error;
+    }
   }
 
   /** The cluster's compact revision if it is above `revision`, or else 0. Only a watcher is told the number. */
   async compactedAfter(revision: number, signal: AbortSignal): Promise<number> {
-    const key = this.ranges[0]?.key ?? NUL;
+    const key = this.#firstKey;
     const answer = await this.range({ key, revision, count_only: true }, signal).catch((error: unknown) => error);
     if (!isError(answer, 'Compacted')) return 0;
     const { watch } = watchesOf(this.connection, this.streams);
@@ -73,5 +98,9 @@ export class Upstream {
   close(): Promise<void> {
     this.streams.close();
     return this.connection.close();
+  }
+
+  get #firstKey(): Uint8Array {
+    return this.ranges[0]?.key ?? NUL;
   }
 }

@@ -1,5 +1,5 @@
 /** The status and the member list of a replica that answers for itself. Clients need both before they read. */
-import { errorOf } from '../../../common/api/errors.js';
+import { errorOf, isError, QuorateError } from '../../../common/api/errors.js';
 import type { ReplicaStatus } from '../../../common/api/replica-status.js';
 import type { Header } from '../../../common/api/store-types.js';
 import { crc32 } from '../../../transport/wire/crc32.js';
@@ -7,7 +7,7 @@ import { fromText } from '../../../common/base/bytes.js';
 import { declarationOf, type Request, type Result } from '../../../common/operations/registry.js';
 import { STORAGE_VERSION } from '../../../common/operations/status.js';
 import type { MemberId } from '../../../common/raft-types.js';
-import type { Answered } from '../../../transport/etcd-api/cluster-port.js';
+import type { Answered, ClusterPort } from '../../../transport/etcd-api/cluster-port.js';
 import { version } from '../../process/version.js';
 import type { LocalCopy } from './local-copy.js';
 
@@ -25,9 +25,8 @@ export const disconnection = ({ state, reason }: ReplicaStatus): string | null =
 
 /** Why the copy answers no such read now, or null. */
 export function obstacleToReads(status: ReplicaStatus, serializable: boolean): string | null {
-  const { has_copy, serves_reads, age_ms, stale_reads_ms } = status;
+  const { has_copy, age_ms, stale_reads_ms } = status;
   if (!has_copy) return 'this replica has no copy yet';
-  if (!serves_reads) return 'the copy is older than an answer that this replica has passed on';
   const isFreshEnough = serializable || (age_ms !== null && age_ms < stale_reads_ms);
   return isFreshEnough ? null : disconnection(status);
 }
@@ -57,3 +56,17 @@ export function ownAnswer(copy: LocalCopy, { op }: Request): Answered {
   const body = declarationOf(op).response.readResponse(fields, revision);
   return { ok: true, header, result: { op, body } as Result };
 }
+
+/**
+ * For the etcd API. Programs such as CoreDNS ask for the TTL of each key that they read, which only the leader knows.
+ * etcd's clients would repeat that call for seconds if its code were `Unavailable`.
+ */
+export const withoutRetriedLeaseReads = (router: ClusterPort): ClusterPort => ({
+  ...router,
+  request: (request, how) =>
+    router.request(request, how).catch((error: unknown) => {
+      const isLeaseRead = request.op === 'lease.timetolive' || request.op === 'lease.list';
+      if (!isLeaseRead || !isError(error, 'NoLeader')) throw error;
+      throw new QuorateError('FailedPrecondition', (error as Error).message);
+    }),
+});

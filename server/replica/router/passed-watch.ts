@@ -1,5 +1,5 @@
 /** A watcher that a replica passes on to the cluster. If the copy holds its keys, it moves there as soon as it can. */
-import { errorOf } from '../../../common/api/errors.js';
+import { errorOf, isError, type QuorateError, withoutDetail } from '../../../common/api/errors.js';
 import type { Header } from '../../../common/api/store-types.js';
 import type { WatchCreate } from '../../../common/api/watch-types.js';
 import type { ClusterWatch, WatchEnd, WatchListener } from '../../../transport/etcd-api/cluster-port.js';
@@ -8,9 +8,11 @@ import type { LocalCopy } from './local-copy.js';
 /** Ends before it is created. */
 export function refusedWatch(listener: WatchListener, end: WatchEnd): ClusterWatch {
   let isCancelled = false;
-  queueMicrotask(() => isCancelled || listener.ended(end));
+  queueMicrotask(() => {
+    if (!isCancelled) listener.ended(end);
+  });
   const nothing = (): void => undefined;
-  return { pause: nothing, resume: nothing, requestProgress: nothing, cancel: () => void (isCancelled = true) };
+  return { pause: nothing, resume: nothing, requestProgress: nothing, cancel: () => (isCancelled = true) };
 }
 
 /** Runs one call of the listener. `shown` has the revision that the client learns by it. */
@@ -21,7 +23,9 @@ export class PassedWatch implements ClusterWatch {
   #queue = Promise.resolve();
   #queued = 0;
   #isPaused = false;
-  #isOver = false;
+  readonly #over = new AbortController();
+  /** The source's revision at the last call that has left the queue. */
+  #delivered: number | undefined;
   #progressFrom: number | null = null;
 
   /** `movable` has the watchers that wait to move to the copy. */
@@ -36,7 +40,7 @@ export class PassedWatch implements ClusterWatch {
   }
 
   get revision(): number | undefined {
-    return this.#queued === 0 ? this.#source.revision : undefined;
+    return this.#queued === 0 ? this.#source.revision : this.#delivered;
   }
 
   pause(): void {
@@ -56,7 +60,7 @@ export class PassedWatch implements ClusterWatch {
   }
 
   cancel(): void {
-    this.#isOver = true;
+    this.#over.abort();
     this.movable.delete(this);
     this.#source.cancel();
   }
@@ -64,7 +68,7 @@ export class PassedWatch implements ClusterWatch {
   /** Does nothing unless the copy has all events from the watcher's position on. */
   moveToCopy(): void {
     const { revision } = this;
-    if (revision === undefined || this.#isPaused || !this.movable.has(this)) return;
+    if (revision === undefined || this.#queued > 0 || this.#isPaused || !this.movable.has(this)) return;
     const rest = { ...this.create, initial_state: false, start_revision: revision + 1 };
     if (!this.copy.canWatch(rest)) return;
     this.cancel();
@@ -92,21 +96,42 @@ export class PassedWatch implements ClusterWatch {
     };
   }
 
-  /** [safety] The client learns of a revision only once no local read can be older, even after a crash. */
+  /** The client learns of a revision when the copy has it, so that no read during an outage is older. */
   #enqueue(call: () => void, shown?: Header): void {
+    const { revision } = this.#source;
+    const { signal } = this.#over;
     this.#queued++;
-    const noted = Promise.allSettled([shown && this.copy.noteAnswer(shown)]);
+    const reached = Promise.allSettled([shown && this.#awaitCopy(shown)]);
     this.#queue = this.#queue.then(async () => {
-      const [{ status }] = await noted;
-      if (!this.#isOver && status === 'rejected') this.#end({ compact_revision: 0, error: errorOf('NoLeader') });
-      if (!this.#isOver) call();
+      const [{ status }] = await reached;
+      if (!signal.aborted && status === 'rejected')
+        this.#end({ compact_revision: 0, error: errorOf('ClusterIDMismatch') });
+      if (!signal.aborted) call();
+      this.#delivered = revision;
       this.#queued--;
       this.moveToCopy();
     });
   }
 
+  /** Waits through an outage. Rejects if the cluster is replaced, or the watcher is over. */
+  async #awaitCopy(shown: Header): Promise<void> {
+    const { signal } = this.#over;
+    try {
+      await this.copy.awaitCopy(shown, [], { signal });
+    } catch (error) {
+      if (!isError(withoutDetail(error as QuorateError), 'NoLeader')) throw error;
+      // Events may still arrive, as they do if only the replica's disk has failed.
+      this.#source.pause();
+      await this.copy.untilConnected(signal);
+      if (!this.#isPaused) this.#source.resume();
+      await this.#awaitCopy(shown);
+    }
+  }
+
+  /** In a cluster that has replaced the watcher's, its client has to read again, as after a compaction. */
   #end(end: WatchEnd): void {
     this.cancel();
-    this.listener.ended(end);
+    if (!isError(end.error, 'ClusterIDMismatch')) return this.listener.ended(end);
+    this.listener.ended({ compact_revision: Math.max(1, this.copy.floor), error: errorOf('Compacted') });
   }
 }

@@ -57,6 +57,29 @@ test('the pages of the first read are of one revision, also if that is compacted
   }
 });
 
+test('a first read keeps its pages, although the cluster compacts between them', async () => {
+  await using cluster = await testCluster({ members: 1 });
+  const client = await cluster.client();
+  await Promise.all(Array.from({ length: 600 }, (_, at) => client.text.put(`p/${1000 + at}`, 'old')));
+  let pages = 0;
+  const get: Client['kv']['get'] = async (key, options) => {
+    const page = await client.kv.get(key, options);
+    if (options?.countOnly === true) return page;
+    assert.ok(++pages < 10, 'the read ends');
+    // The changes are followed from the second page on.
+    if (pages === 1) return page;
+    await client.kv.delete(`p/${1000 + pages}`);
+    await putAll(client, ['p/1000', 'p/1599', `p/new${pages}`], String(pages));
+    await cluster.settle();
+    await client.kv.compact((await client.kv.put('other', '')).header.revision - 1);
+    return page;
+  };
+  await using view = await openView({ ...client, kv: { ...client.kv, get } }, 'p/');
+  const { kvs } = await client.kv.get('p/', { prefix: true });
+  const expected = kvs.map(({ key, value }) => [String(Buffer.from(key)), String(Buffer.from(value))]);
+  assert.deepEqual(Object.fromEntries(view), Object.fromEntries(expected));
+});
+
 test('past a bound a view does not open, or fails and keeps its last whole state', async () => {
   await using cluster = await testCluster({ members: 1 });
   const client = await cluster.client();

@@ -37,3 +37,31 @@ test('the evidence says which reads a cut-off replica still serves', () => {
   assert.match(evidence({ age_ms: null }), /age unknown, serves only serializable/);
   assert.match(evidence({ serves_reads: false }), /no local reads/);
 });
+
+test('a copy that lasts is reported with its progress', () => {
+  const copying = (elapsed_ms: number) =>
+    judge({ state: 'copying', has_copy: false, new_copy: { keys: 40, keys_total: 100, elapsed_ms } }).findings;
+  assert.deepEqual(copying(29_000), []);
+  assert.equal(copying(45_000)[0]?.what, 'replica shop is still copying');
+  assert.match(copying(45_000)[0]?.evidence[0] ?? '', /40 of 100 keys copied in 45 s/);
+});
+
+test('at a site, where only replicas may be asked, it judges those alone', () => {
+  const atSite = (...changes: Partial<ReplicaStatus>[]) =>
+    diagnose({
+      ...examined({}),
+      answers: [],
+      listed: [],
+      has_read: false,
+      denied: ['publish to quorate.kv.range'],
+      replicas: changes.map(replicaStatus),
+    });
+  assert.deepEqual([atSite({}).health, atSite({}).findings], ['healthy', []]);
+  assert.match(atSite({}).verdict, /^replica shop is connected to /);
+  assert.match(atSite({}).facts.join(), /members were not examined/);
+  assert.deepEqual(
+    [atSite({ state: 'cutOff' }).health, atSite({ state: 'cutOff' }).verdict],
+    ['warning', 'replica shop is cut off'],
+  );
+  assert.equal(atSite().findings[0]?.kind, 'missing-permission');
+});

@@ -1,59 +1,70 @@
-/** While a replica is cut off, its cluster is replaced. The replica keeps its copy. */
+/** While a replica is cut off, its cluster is replaced. It follows only a cluster that was restored. */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { cpSync, rmSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { basename } from 'node:path';
-import { test } from 'node:test';
+import { test, type TestContext } from 'node:test';
 import { program } from '../../../cli/up/node-process.js';
+import { openView } from '../../../client/index.js';
 import { startSites } from './sites.js';
 
 const copy = (from: string, to: string): void =>
   cpSync(from, to, { recursive: true, filter: (path) => !basename(path).startsWith('lock.') });
 
-/** Each makes the member's data directory anew. After `puts`, another cluster is ahead of the replica. */
-const replacements: Record<string, { puts: number; make(directory: string): unknown }> = {
-  'a new empty cluster': { puts: 20, make: () => undefined },
-  'a restored cluster': {
-    puts: 1,
-    make: (directory) => {
-      const flags = ['--name=n1', '--cluster-name=test', `--data-dir=${directory}`];
-      execFileSync(process.execPath, [program, 'restore', `${directory}.db`, ...flags]);
-    },
-  },
-  'its own cluster on an older disk': { puts: 1, make: (directory) => copy(`${directory}.old`, directory) },
+const restore = (directory: string, ...more: string[]) => {
+  const flags = ['--name=n1', '--cluster-name=test', `--data-dir=${directory}`, ...more];
+  execFileSync(process.execPath, [program, 'restore', `${directory}.db`, ...flags]);
 };
 
-for (const [name, replacement] of Object.entries(replacements)) {
-  test(`it does not follow ${name}`, async (t) => {
-    const sites = await startSites({ nodes: 1 });
-    t.after(sites.stop);
-    const { cluster, link } = sites;
-    const directory = cluster.dataDirectory('n1');
-    const write = async (value: string, times: number): Promise<void> => {
-      const { kv } = await sites.connect();
-      for (let turn = 0; turn < times; turn++) await kv.put('key', value);
-    };
-    await writeFile(`${directory}.db`, await (await sites.connect()).maintenance.snapshot());
-    await cluster.kill('n1', 'SIGSTOP');
-    copy(directory, `${directory}.old`);
-    await cluster.kill('n1', 'SIGCONT');
-    await write('kept', 10);
-    const replica = await sites.replica('shop');
-    await replica.start();
-
+/** A replica has the value `kept`. A backup, and a copy of the member's directory, are from before that value. */
+async function startWithBackups(t: TestContext) {
+  const sites = await startSites({ nodes: 1 });
+  t.after(sites.stop);
+  const { cluster, link } = sites;
+  const directory = cluster.dataDirectory('n1');
+  const write = async (value: string, times: number): Promise<void> => {
+    const { kv } = await sites.connect();
+    for (let turn = 0; turn < times; turn++) await kv.put('key', value);
+  };
+  await write('saved', 1);
+  await writeFile(`${directory}.db`, await (await sites.connect()).maintenance.snapshot());
+  await cluster.kill('n1', 'SIGSTOP');
+  copy(directory, `${directory}.old`);
+  await cluster.kill('n1', 'SIGCONT');
+  await write('kept', 10);
+  const replica = await sites.replica('shop');
+  await replica.start();
+  /** Makes the member's directory anew, while the link is down. */
+  const replace = async (make: (directory: string) => void, foreignPuts = 0): Promise<void> => {
     link.cut();
     await cluster.kill('n1');
     rmSync(directory, { recursive: true });
-    replacement.make(directory);
+    make(directory);
     await cluster.start('n1');
-    await write('foreign', replacement.puts);
+    await write('foreign', foreignPuts);
     link.mend();
+  };
+  return { sites, replica, write, replace };
+}
+
+const olderDisk = (directory: string): void => copy(`${directory}.old`, directory);
+
+/** After 20 puts, the cluster's revision is above the replica's. */
+for (const [name, make, puts] of [
+  ['a new empty cluster', () => undefined, 20],
+  ['its own cluster on an older disk', olderDisk, 1],
+  ['its own cluster on an older disk, which has passed its revision', olderDisk, 20],
+] as const) {
+  test(`it does not follow ${name}, until that is restored`, async (t) => {
+    const { replica, write, replace } = await startWithBackups(t);
+    await replace(make, puts);
     const assertHalted = async (): Promise<void> => {
       await replica.logged(/halted/);
       assert.equal(await replica.get('key', { serializable: true }), 'kept');
       await assert.rejects(replica.get('key'), /no leader/);
       await assert.rejects(replica.put('key', 'refused'), /no leader/);
+      assert.match(await (await fetch(`${replica.url}/readyz`)).text(), /\[-\]not_halted/);
     };
     await assertHalted();
     // Now the revision no longer shows that the cluster went back.
@@ -61,5 +72,24 @@ for (const [name, replacement] of Object.entries(replacements)) {
     await replica.kill('SIGTERM');
     await replica.start();
     await assertHalted();
+    await replace(restore);
+    await replica.follows('key', 'saved');
   });
 }
+
+test('it follows a cluster that is restored to a lower revision, and cancels watchers as compacted', async (t) => {
+  const { sites, replica, replace } = await startWithBackups(t);
+  const body = JSON.stringify({ create_request: { key: btoa('key') } });
+  const watch = await fetch(`${replica.url}/v3/watch`, { method: 'POST', body });
+  await using view = await openView(await sites.connect({ replica: 'shop' }), 'key');
+  await replace((directory) => restore(directory, '--bump-revision=0'));
+  let seen = '';
+  for await (const bytes of watch.body ?? []) {
+    seen += String(Buffer.from(bytes as Uint8Array));
+    if (seen.includes('"canceled"')) break;
+  }
+  assert.match(seen, /"compact_revision":"3"/);
+  await replica.follows('key', 'saved');
+  await replica.put('key', 'new');
+  await replica.until('the view has the new value', () => view.get('key') === 'new');
+});

@@ -50,3 +50,10 @@ test("a write is passed on with the caller's login", async () => {
   await edge.kv.put('shop/price', '3');
   assert.equal(await replica.get('shop/price', local), '3');
 });
+
+test('a changed password is read from its file', async () => {
+  await auth.userChangePassword('shop', 'changed');
+  writeFileSync(file, 'changed');
+  await kv.put('shop/price', '4');
+  await replica.follows('shop/price', '4');
+});

@@ -5,6 +5,7 @@ import { writeFileSync } from 'node:fs';
 import { connect, type IncomingHttpHeaders } from 'node:http2';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { connect as connectNats } from 'nats';
 import { freePorts } from '../../process/support/ports.js';
 import { withCluster } from '../../process/support/with-cluster.js';
 import { gatewayBefore, type GatewayProcess, startGateway } from '../../transport/etcd-api/gateway-process.js';
@@ -32,6 +33,7 @@ async function call({ url }: GatewayProcess, path: string, body: object, headers
   if (response.status === 503 && connected.has(url))
     await until(`${path} is served`, async () => (response = await post()).status !== 503);
   const json = (await response.json()) as {
+    code?: number;
     message?: string;
     token?: string;
     kvs?: { value: string }[];
@@ -77,11 +79,36 @@ test('connected, it answers its prefixes, passes the rest on, and is no member',
   await assert.rejects(start({ 'peer-key-file': 'key' }), /ended with 2/);
 });
 
+test('a second replica of one name is refused, or stays off NATS if it has a copy', async () => {
+  const second = { 'data-dir': join(cluster.directory, 'second') };
+  await (await start({ ...second, name: 'earlier' })).stop();
+  const first = await start();
+  await assert.rejects(start({ 'data-dir': join(cluster.directory, 'third') }), /ended with 2/);
+  const withCopy = await start(second);
+  assert.equal((await get(withCopy, '/b/1', true)).value, 'one');
+  const nats = await connectNats({ servers: [...cluster.servers] });
+  cluster.beforeStop(() => nats.close());
+  const answers = async (): Promise<number> => {
+    let count = 0;
+    for await (const { data } of await nats.requestMany('test.replicas', '', { maxWait: 500 }))
+      count += Math.sign(data.length);
+    return count;
+  };
+  await until('one replica answers', async () => (await answers()) > 0);
+  assert.equal(await answers(), 1);
+  await first.stop();
+  await until('the second has the name', async () => (await answers().catch(() => 0)) === 1);
+  await withCopy.stop();
+});
+
 test('started without NATS, it serves serializable reads only', async () => {
   const replica = await start(offline);
   assert.equal((await get(replica, '/a/1', true)).value, 'two');
   for (const refused of [get(replica, '/a/1'), get(replica, '/other', true), put(replica)])
     assert.equal((await refused).message, 'etcdserver: no leader');
+  // etcd's clients repeat a call that fails with the code 14, Unavailable.
+  const ttl = await call(replica, 'lease/timetolive', { ID: 1 });
+  assert.deepEqual([ttl.code, ttl.message], [9, 'etcdserver: no leader']);
   assert.match(await page(replica, '/readyz'), /^503 .*cut off.*age \d/s);
   assert.match(await page(replica, '/readyz/serializable_read'), /^200/);
   assert.match(await page(replica, '/metrics'), /^quorate_replica_age_seconds \d/m);

@@ -11,18 +11,21 @@ const STALE = { stale_reads_ms: 20_000 };
 test('a copy has one revision, and goes on after an outage', async (t) => {
   const { put, start, faults, cluster } = await edge(t);
   await Promise.all(Array.from({ length: 200 }, (_, n) => put(`/a/${n}`)));
-  const copied = await put('/b/k', 'old');
+  await put('/b/k', 'old');
   faults.delay_ms = 100;
   const { becomes, get, store, replica } = await start('copying');
   assert.equal(await get('/b/k'), 'passed on');
   await cluster.advance(150);
   faults.isDown = true;
-  await put('/b/k', 'new');
+  const copied = await put('/b/k', 'new');
   await becomes('cutOff');
   await assert.rejects(get('/a/0', LOCAL), /has no copy/);
   faults.isDown = false;
   await becomes('following');
-  assert.deepEqual([await get('/b/k'), await get('/b/k', { revision: copied })], ['new', 'old']);
+  assert.deepEqual(
+    [await get('/b/k', { revision: copied }), await get('/b/k', { revision: copied - 1 })],
+    ['new', 'passed on'],
+  );
   assert.deepEqual([store.events_from, replica.status().keys], [copied + 1, 201]);
 });
 
@@ -74,42 +77,11 @@ test('a slow link does not flap', async (t) => {
   assert.deepEqual([await get('/a/k'), log], ['v', []]);
 });
 
-test('no read is older than an answer that was passed on, also after a restart', async (t) => {
-  const { put, start, faults } = await edge(t);
-  const first = await start('following', STALE);
-  faults.isDown = true;
-  await first.replica.noteAnswer(first.replica.header(await put('/a/lock')));
-  await assert.rejects(first.get('/a/lock', LOCAL), /has answered from revision 2/);
-  await first.stop();
-  const { get, becomes, replica } = await start('cutOff', STALE);
-  await assert.rejects(get('/a/lock'), /has answered from revision 2/);
-  assert.equal(replica.status().serves_reads, false);
-  faults.isDown = false;
-  await becomes('following');
-  assert.equal(await get('/a/lock', LOCAL), 'v');
-});
-
-test('an answer waits for the copy, and fails if the link fails first', async (t) => {
-  const { put, start, faults, until } = await edge(t);
-  const { replica, becomes } = await start();
-  const patience = { timeout_ms: 60_000 };
-  faults.delay_ms = 100;
-  const revision = await put('/other');
-  let reached = 0;
-  void replica.awaitCopy(revision, patience).then(() => (reached = replica.status().revision));
-  await until(() => reached > 0);
-  assert.equal(reached, revision);
-  faults.isDown = true;
-  const failed = assert.rejects(replica.awaitCopy(await put('/other'), patience), /cut off/);
-  await becomes('cutOff');
-  await failed;
-});
-
 test('a watch from now begins after passed-on answers, and has no gap after an outage', async (t) => {
-  const { put, start, faults, until } = await edge(t);
-  const { replica, becomes, get } = await start();
+  const { put, start, faults, until, run } = await edge(t);
+  const { replica, becomes, get, site } = await start();
   faults.delay_ms = 100;
-  await replica.noteAnswer(replica.header(await put('/a/k')));
+  await run(site.put('/a/k'));
   const { seen, watcher } = watch(replica);
   await until(() => seen.length > 0);
   faults.isDown = true;
@@ -234,7 +206,7 @@ test('it needs only the right to read, and is cut off while it lacks that', asyn
   const grant = (key: string) => run(auth.roleGrantPermission('edge', key, 'read', { prefix: true }));
   await grant('/a/').then(() => grant('/b/'));
   await run(auth.enable());
-  const { replica, becomes, get } = await start('following', { login: { username: 'edge', password: 'pw' } });
+  const { replica, becomes, get } = await start('following', { login: { username: 'edge', password: () => 'pw' } });
   for (const value of ['1', '2', '3']) assert.equal(await put('/a/k', value).then(() => get('/a/k')), value);
   await run(auth.roleRevokePermission('edge', '/b/', { prefix: true }));
   await put('/b/k');

@@ -5,9 +5,16 @@ import { clientOver } from '../../../client/client.js';
 import { rangeRequest } from '../../../client/convert/requests.js';
 import { toCreate } from '../../../client/convert/watch-requests.js';
 import type { GetOptions } from '../../../client/types.js';
+import { defaultPut } from '../../../common/api/default-requests.js';
+import { LimitRules, type LimitValues } from '../../../common/api/limit-rules.js';
+import { ANONYMOUS } from '../../../common/api/principal.js';
 import type { ReplicaState } from '../../../common/api/replica-status.js';
 import { fromText, toText } from '../../../common/base/bytes.js';
+import { openClusterClient } from '../../../server/cluster-client/cluster-client.js';
+import { Router } from '../../../server/replica/router/router.js';
 import { Replica } from '../../../server/replica/core/replica.js';
+import { resultOf } from '../../../transport/etcd-api/service-context.js';
+import type { WatchListener } from '../../../transport/etcd-api/cluster-port.js';
 import { type MemoryCluster, startMemoryCluster } from '../../../test-kit/testing/memory-cluster.js';
 import { memoryDirectory } from '../../store/replica/replica-directory.js';
 
@@ -15,8 +22,11 @@ type Options = Partial<Parameters<typeof Replica.start>[0]>;
 export const prefixes = ['/b/', '/a/'].map(fromText);
 const ignore = (): void => undefined;
 
-export async function edge(t: TestContext) {
-  const cluster = await startMemoryCluster({ members: 1, seed: 1 });
+export async function edge(t: TestContext, byPrefix: Record<string, LimitValues> = {}) {
+  const rules = new LimitRules(
+    Object.entries(byPrefix).map(([pattern, values]) => ({ kind: 'prefix', pattern, values })),
+  );
+  const cluster = await startMemoryCluster({ members: 1, seed: 1, limits: { rules, error: '' } });
   t.after(() => cluster.close());
   const until = async (holds: () => boolean) => assert.ok(await cluster.until(holds, 60_000), String(holds));
   /** Lets time pass until the promise is settled. */
@@ -44,14 +54,22 @@ export async function edge(t: TestContext) {
   };
   let starts = 0;
   const start = async (state: ReplicaState = 'following', options: Options = {}) => {
-    const store = await directory.open({ prefixes });
-    const replica = await run(
-      Replica.start({ ...settings, ...faultyHost(cluster, `edge${starts++}`, faults), store, ...options }),
-    );
+    const store = await directory.open({ prefixes: options.prefixes ?? prefixes });
+    const host = faultyHost(cluster, `edge${starts++}`, faults);
+    const replica = await run(Replica.start({ ...settings, ...host, store, ...options }));
+    const router = new Router(replica, await openClusterClient(host.link, 'quorate', null, host.clock));
     const becomes = (wanted: ReplicaState) => until(() => replica.status().state === wanted);
     await becomes(state);
     const stop = () => run(replica.close().then(() => store.close()));
-    return { replica, store, becomes, stop, get: (key: string, how?: GetOptions) => run(get(replica, key, how)) };
+    return {
+      replica,
+      store,
+      router,
+      site: callsOf(router),
+      becomes,
+      stop,
+      get: (key: string, how?: GetOptions) => run(get(replica, key, how)),
+    };
   };
   const put = async (key: string, value = 'v') => (await run(client.kv.put(key, value))).header.revision;
   return { cluster, client, directory, faults, log, until, run, start, put };
@@ -84,10 +102,25 @@ async function get(replica: Replica, key: string, options?: GetOptions): Promise
   return answer.result.body.kvs.map(({ value }) => toText(value)).join();
 }
 
-/** What a watcher of `/a/` is told. */
-export function watch(replica: Replica, startRevision = 0) {
+/** Calls of a program at the site, which has no login. */
+function callsOf(router: Router) {
+  const how = { principal: ANONYMOUS, timeout_ms: 20_000 };
+  return {
+    get: async (key: string, options?: GetOptions): Promise<string> => {
+      const answered = await router.request({ op: 'kv.range', body: rangeRequest(key, options) }, how);
+      const { kvs } = resultOf(answered, 'kv.range');
+      return kvs.map(({ value }) => toText(value)).join();
+    },
+    put: (key: string, value = 'v') =>
+      router.request({ op: 'kv.put', body: { ...defaultPut(fromText(key)), value: fromText(value) } }, how),
+  };
+}
+
+/** What a watcher of a prefix is told. */
+export function watch(at: Replica | Router, startRevision = 0, prefix = '/a/') {
   const seen: string[] = [];
-  const watcher = replica.watch(toCreate('/a/', { prefix: true, startRevision, prevKv: true }), {
+  const create = toCreate(prefix, { prefix: true, startRevision, prevKv: true });
+  const listener: WatchListener = {
     created: (_, revision) => seen.push(`created ${revision}`),
     fragment: ignore,
     dropFragments: ignore,
@@ -95,6 +128,6 @@ export function watch(replica: Replica, startRevision = 0) {
       seen.push(...events.map(({ event }) => `${event.type} ${event.kv.mod_revision}`)),
     progress: (_, revision) => seen.push(`progress ${revision}`),
     ended: ({ compact_revision }) => seen.push(`compacted ${compact_revision}`),
-  });
-  return { seen, watcher };
+  };
+  return { seen, watcher: at instanceof Router ? at.watch(create, ANONYMOUS, listener) : at.watch(create, listener) };
 }

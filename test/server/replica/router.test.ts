@@ -5,9 +5,11 @@ import { setImmediate as turn } from 'node:timers/promises';
 import { defaultPut, defaultRange, defaultWatch } from '../../../common/api/default-requests.js';
 import { errorOf, errors } from '../../../common/api/errors.js';
 import { ANONYMOUS } from '../../../common/api/principal.js';
+import { contains } from '../../../common/api/ranges.js';
 import type { Header } from '../../../common/api/store-types.js';
-import { fromText } from '../../../common/base/bytes.js';
-import { type LocalCopy, rangeCheck } from '../../../server/replica/router/local-copy.js';
+import { fromText, toText } from '../../../common/base/bytes.js';
+import type { ClusterClient } from '../../../server/cluster-client/cluster-client.js';
+import type { LocalCopy } from '../../../server/replica/router/local-copy.js';
 import { Router } from '../../../server/replica/router/router.js';
 import type { Answered, ClusterPort, WatchListener } from '../../../transport/etcd-api/cluster-port.js';
 
@@ -21,21 +23,30 @@ const nothing = (): void => undefined;
 const idle = { pause: nothing, resume: nothing, requestProgress: nothing, cancel: nothing };
 
 function routed(cluster: Partial<ClusterPort>) {
-  const store = { has_copy: true, revision: 10, floor: 10, events_from: 8 };
+  const store = { revision: 10, floor: 10 };
   const seen: string[] = [];
   let changed = nothing;
   const copy = {
     isConnected: true as boolean,
-    subscribe: (subscriber) => void (changed = subscriber),
-    awaitCopy: (revision) => (revision === UNREACHED ? Promise.reject(errorOf('NoLeader')) : Promise.resolve()),
-    noteAnswer: ({ revision }) => Promise.resolve().then(() => void (store.floor = Math.max(store.floor, revision))),
-    canWatch: ({ start_revision }) => start_revision === 0 || start_revision >= store.events_from,
+    eventsFrom: 8,
+    get floor() {
+      return store.floor;
+    },
+    header: () => at(store.revision),
+    holds: ({ key }) => toText(key)?.startsWith('/a/') === true,
+    subscribe: (subscriber) => (changed = subscriber),
+    admitWrite: () => Promise.resolve(),
+    awaitCopy: async ({ revision }) => {
+      if (revision === UNREACHED) throw errorOf('NoLeader');
+      store.floor = Math.max(store.floor, revision);
+    },
+    canWatch: ({ start_revision }) => start_revision === 0 || start_revision >= 8,
     watch: ({ start_revision }) => {
       seen.push(`local from ${start_revision}`);
       return idle;
     },
   } satisfies Partial<LocalCopy>;
-  const router = new Router(copy as unknown as LocalCopy, store, cluster as ClusterPort, [fromText('/a/')]);
+  const router = new Router(copy as unknown as LocalCopy, cluster as ClusterClient);
   const listener: WatchListener = {
     ...{ created: nothing, fragment: nothing, dropFragments: nothing, progress: nothing },
     events: (_header, revision) => void seen.push(`events ${revision}, floor ${store.floor}`),
@@ -51,18 +62,17 @@ function routed(cluster: Partial<ClusterPort>) {
 }
 
 test('a range is held only if all of its keys are', () => {
-  const holds = rangeCheck(['a', 'b', 'd'].map(fromText));
+  const holds = (each: ReturnType<typeof range>) => contains([range('a', 'c'), range('d', 'e')], each);
   assert.ok([range('a'), range('a', 'c'), range('d1', 'e')].every(holds));
   assert.ok(![range('c'), range('a', 'e'), range('d', '\0'), range('\0', 'b')].some(holds));
 });
 
-test('a write raises the floor, and a new watcher begins after it; a member list does not raise it', async () => {
-  const { router, store, seen, watch } = routed({ request: () => answer(12) });
+test('a write raises the floor, and a member list does not', async () => {
+  const { router, store } = routed({ request: () => answer(12) });
   const listed = await router.request({ op: 'cluster.list', body: { linearizable: true } }, how);
   assert.deepEqual([listed.header.revision, store.floor], [10, 10]);
   await router.request(put, how);
-  watch(0);
-  assert.deepEqual([store.floor, seen], [12, ['local from 13']]);
+  assert.equal(store.floor, 12);
 });
 
 test('an answer whose revision the copy does not reach is not given, and raises no floor', async () => {

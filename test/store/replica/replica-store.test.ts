@@ -95,19 +95,28 @@ test('neither another cluster nor an older revision replaces the copy', async ()
   await assert.rejects(store.beginCopy(CLUSTER, 9), /not older/);
 });
 
-test('passed-on answers and the last contact outlast a crash', async () => {
+test('the last contact outlasts a crash, and a failed save is repeated', async () => {
   const { store, disk, restart } = await withCopy();
   disk.fail('write', 'ENOSPC');
-  await assert.rejects(store.noteAnswered(11), /ENOSPC/);
-  assert.equal(store.floor, 11);
+  await assert.rejects(store.noteHalted('gone back'), /ENOSPC/);
   disk.fail('write', 'ENOSPC');
   await assert.rejects(store.recover(), /ENOSPC/);
   disk.journal.length = 0;
-  store.noteContact(1_000_000);
-  await Promise.all([11, 14, 12].map((revision) => store.noteAnswered(revision)));
+  for (const contact_ms of [900_000, 1_000_000]) store.noteContact(contact_ms);
+  await store.recover();
   assert.equal(disk.journal.filter((line) => line.startsWith('rename')).length, 1);
-  const { floor, revision, contact_ms } = await restart();
-  assert.deepEqual([floor, revision, contact_ms], [14, 10, 1_000_000]);
+  const { halted, revision, contact_ms } = await restart();
+  assert.deepEqual([halted, revision, contact_ms], ['gone back', 10, 1_000_000]);
+});
+
+test('a cluster that replaces its own may be at an older revision, and ends the halt', async () => {
+  const { store, restart } = await withCopy();
+  await store.noteHalted('gone back');
+  const copy = await store.beginCopy(clusterOf(1n), 5, CLUSTER);
+  await copy.add([pair('c2', 5)]);
+  await copy.finish();
+  const restarted = await restart();
+  assert.deepEqual([restarted.cluster, restarted.halted, await shown(restarted)], [1n, '', '5 c2']);
 });
 
 test('after a failed write it shows only what is flushed, and writes nothing before it recovers', async () => {
@@ -135,13 +144,20 @@ test('history is bounded, also across restarts, and its newest part stays', asyn
   assert.equal((await open()).events_from, 40);
 });
 
-test('other prefixes need a new copy, and the old one stays until then', async () => {
+test('other prefixes need a new copy, and until then the old one holds those that are still wanted', async () => {
   const { restart } = await withCopy();
   const prefixes = ['c', 'e'].map(bytesOf);
-  assert.equal((await restart({ prefixes })).has_copy, false);
-  assert.equal((await restart()).has_copy, true);
+  const heldWith = async (...wanted: string[]) => {
+    const { held, has_all } = await restart({ prefixes: wanted.map(bytesOf) });
+    return [has_all, ...held.map(({ key }) => plain(key))];
+  };
+  assert.deepEqual(await heldWith('c', 'e'), [false, 'c']);
+  assert.deepEqual(await heldWith(), [false, 'c']);
+  assert.deepEqual(await heldWith('c1', 'c2x'), [false, 'c1', 'c2x']);
+  assert.deepEqual(await heldWith('e'), [false]);
+  assert.deepEqual(await heldWith('c'), [true, 'c']);
   await copyAt(await restart({ prefixes }), 10, 'c1', 'e1');
-  assert.equal((await restart({ prefixes: prefixes.toReversed() })).has_copy, true);
+  assert.equal((await restart({ prefixes: prefixes.toReversed() })).has_all, true);
 });
 
 test('a missing or discarded copy is not served, and its cluster is remembered', async () => {
@@ -184,8 +200,8 @@ test('the sample of format 1 opens, for one process at a time', async (t) => {
   const store = await open();
   await assert.rejects(open(), /in use by another process/);
   await store.kv.verify();
-  const { has_copy, cluster, floor, contact_ms, events_from } = store;
-  assert.deepEqual([has_copy, cluster, floor, contact_ms, events_from], [true, CLUSTER, 22, 1_000_000, 11]);
+  const { has_copy, cluster, contact_ms, events_from } = store;
+  assert.deepEqual([has_copy, cluster, contact_ms, events_from], [true, CLUSTER, 1_000_000, 11]);
   assert.equal(await shown(store), '20 c1 c2 c3');
   assert.equal((await historyOf(store.kv, 11)).revisions[0]?.revision, 15);
   await store.close();

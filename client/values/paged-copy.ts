@@ -1,0 +1,161 @@
+/**
+ * Copies keys page by page, for views and replicas. A long copy follows the changes meanwhile and moves on to newer
+ * revisions, so it keeps its pages when the cluster compacts. Between two steps, the pages so far are of one revision.
+ */
+import { errorOf, isError } from '../../common/api/errors.js';
+import { pairBytes } from '../../common/api/sizes.js';
+import type { Clock } from '../../common/base/clock.js';
+import { isForeign } from '../connection/retry-policy.js';
+import { isCompacted } from '../watch/watcher.js';
+
+export interface PageRequest {
+  /** 0: the latest. */
+  readonly revision: number;
+  readonly limit: number;
+  /** The last key of the page before. */
+  readonly after: Uint8Array | undefined;
+}
+
+export interface Page {
+  readonly clusterId: bigint;
+  readonly revision: number;
+  readonly kvs: readonly { readonly key: Uint8Array; readonly value: Uint8Array }[];
+  readonly more: boolean;
+}
+
+/** A watcher of all the keys that are copied. */
+export interface Changes {
+  /** It has stopped receiving until the next call of `storeNext`. */
+  readonly isInterrupted?: boolean;
+  /** Stores some whole revisions on the way to `wanted`, and returns the revision that the copy then has. */
+  storeNext(wanted: number, signal: AbortSignal): Promise<number>;
+  close(): void;
+}
+
+/** Where the keys come from, and where they go. */
+export interface CopyEnds<P extends Page> {
+  readPage(request: PageRequest, signal: AbortSignal): Promise<P>;
+  storePage(page: P): Promise<void>;
+  /** A linearizable read of the cluster's revision. */
+  latest(signal: AbortSignal): Promise<number>;
+  watchAfter(revision: number): Changes;
+  /** Called when all pages are stored: the revision that the copy must still reach. */
+  lastRevision?(): number;
+  /** Drops what was stored, because the changes since then are lost. */
+  startOver(why: unknown): Promise<void> | void;
+}
+
+/** Few, since the size of the values is not known yet. */
+const FIRST_PAGE_KEYS = 32;
+const PAGE_KEYS_MAX = 16_384;
+const PAGE_BYTES = 2 * 1024 * 1024;
+const GROWTH_MAX = 4;
+/** A page should not fill a narrow link for longer, because other answers wait behind it. */
+const PAGE_MS = 500;
+/** How long changes gather in the watcher's buffer. */
+const CHANGES_MS = 5_000;
+
+export class PagedCopy<P extends Page> {
+  #next: PageRequest = { revision: 0, limit: FIRST_PAGE_KEYS, after: undefined };
+  #hasAllPages = false;
+  #clusterId = 0n;
+  #changes: Changes | null = null;
+  /** When the changes are stored next. */
+  #due_ms = Infinity;
+  #hasMoved = false;
+  #fastest_ms = Infinity;
+
+  constructor(
+    private readonly clock: Pick<Clock, 'now_ms'>,
+    private readonly ends: CopyEnds<P>,
+  ) {}
+
+  /** Returns the revision of the whole copy. After a failure, the next call goes on where this one has stopped. */
+  async run(signal: AbortSignal): Promise<number> {
+    for (;;) {
+      try {
+        while (!this.#hasAllPages) await this.#step(signal);
+        // A copy that has been slow ends at a new revision, which is not about to be compacted.
+        if (this.#hasMoved) await this.#moveTo(await this.ends.latest(signal), signal);
+        await this.#moveTo(this.ends.lastRevision?.() ?? 0, signal);
+        return this.#next.revision;
+      } catch (error) {
+        if (!isCompacted(error) && !isError(error, 'FutureRev') && !isForeign(error)) throw error;
+        this.close();
+        this.#next = { revision: 0, limit: FIRST_PAGE_KEYS, after: undefined };
+        this.#hasAllPages = false;
+        await this.ends.startOver(error);
+      }
+    }
+  }
+
+  close(): void {
+    this.#changes?.close();
+    this.#changes = null;
+  }
+
+  async #step(signal: AbortSignal): Promise<void> {
+    const { revision } = this.#next;
+    if (revision > 0) {
+      this.#changes ??= this.ends.watchAfter(revision);
+      const isDue = this.#changes.isInterrupted === true || this.clock.now_ms() >= this.#due_ms;
+      if (isDue) await this.#moveOn(signal);
+    }
+    const page = await this.#readPage(signal);
+    if (page === null) return;
+    await this.ends.storePage(page);
+    if (revision === 0) this.#due_ms = this.clock.now_ms() + CHANGES_MS;
+    this.#clusterId = page.clusterId;
+    this.#hasAllPages = !page.more;
+    const after = page.kvs.at(-1)?.key ?? this.#next.after;
+    this.#next = { ...this.#next, revision: this.#next.revision || page.revision, after };
+  }
+
+  /** Null: the page has to be requested again, at a newer revision or with fewer keys. */
+  async #readPage(signal: AbortSignal): Promise<P | null> {
+    const { revision, limit } = this.#next;
+    const began_ms = this.clock.now_ms();
+    try {
+      const page = await this.ends.readPage(this.#next, signal);
+      if (revision > 0 && page.clusterId !== this.#clusterId) throw errorOf('ClusterIDMismatch');
+      this.#fitLimit(page, this.clock.now_ms() - began_ms);
+      return page;
+    } catch (error) {
+      const isTooLarge = isError(error, 'AnswerTooLarge') && limit > 1;
+      const isSlow = this.clock.now_ms() - began_ms > PAGE_MS;
+      if (isTooLarge || isSlow) this.#next = { ...this.#next, limit: Math.ceil(limit / 8) };
+      if (isError(error, 'Compacted')) this.#due_ms = -Infinity;
+      else if (!isTooLarge) throw error;
+      return null;
+    }
+  }
+
+  #fitLimit({ kvs }: Page, took_ms: number): void {
+    this.#fastest_ms = Math.min(this.#fastest_ms, took_ms);
+    // A short page ends a range, and says little about the next.
+    const bytes = kvs.reduce((sum, kv) => sum + pairBytes(kv), 0);
+    const fitting = kvs.length < this.#next.limit ? FIRST_PAGE_KEYS : (kvs.length * PAGE_BYTES) / bytes;
+    const growth = Math.min(GROWTH_MAX, PAGE_MS / (took_ms - this.#fastest_ms));
+    this.#next = { ...this.#next, limit: Math.ceil(Math.min(PAGE_KEYS_MAX, growth * this.#next.limit, fitting)) };
+  }
+
+  async #moveOn(signal: AbortSignal): Promise<void> {
+    await this.#moveTo(await this.ends.latest(signal), signal);
+    this.#hasMoved = true;
+    this.#due_ms = this.clock.now_ms() + CHANGES_MS;
+  }
+
+  async #moveTo(wanted: number, signal: AbortSignal): Promise<void> {
+    try {
+      while (this.#next.revision < wanted || this.#changes?.isInterrupted) {
+        this.#changes ??= this.ends.watchAfter(this.#next.revision);
+        const revision = await this.#changes.storeNext(wanted, signal);
+        this.#next = { ...this.#next, revision };
+      }
+    } catch (error) {
+      // A watcher that has failed is over. The next begins at the copy's revision.
+      if (!signal.aborted) this.close();
+      throw error;
+    }
+  }
+}

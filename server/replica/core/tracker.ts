@@ -1,0 +1,336 @@
+/** Runs a replica's chart: probes the cluster, and keeps the store up to date by a copy or by the watcher. */
+import { type Actor, createActor, fromCallback } from 'xstate';
+import type { Logger } from '../../../actors/ports.js';
+import { REVISION_JUMP } from '../../../actors/succession/successor.js';
+import { type Connection, isCompacted, pause } from '../../../client/internal.js';
+import { errorOf, isAboutRights, isError, isOverRate, QuorateError } from '../../../common/api/errors.js';
+import type { CopyProgress, ReplicaState } from '../../../common/api/replica-status.js';
+import type { Header } from '../../../common/api/store-types.js';
+import { hex16 } from '../../../common/base/bytes.js';
+import type { Clock } from '../../../common/base/clock.js';
+import type { ClusterId } from '../../../common/raft-types.js';
+import { type ReplicaEvent, replicaMachine } from '../../../machines/replica/replica.machine.js';
+import { DamagedError } from '../../../store/errors.js';
+import type { FlushResult } from '../../../store/ports.js';
+import type { ReplicaStore } from '../../../store/replica/replica-store.js';
+import { Age } from './age.js';
+import { Copier } from './copier.js';
+import { DivergedError, Feed } from './feed.js';
+import { Probes } from './probes.js';
+import { Upstream } from './upstream.js';
+
+export interface TrackerOptions {
+  readonly store: ReplicaStore;
+  /** The command that starts a halted replica afresh, for the log. */
+  readonly afresh: string;
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
+
+interface Listener {
+  /** Null: a new copy has replaced the state. */
+  written(flushed: FlushResult | null): void;
+  stateChanged(): void;
+}
+
+const PROBE_MS = 500;
+const COMPACTION_CHECK_MS = 5_000;
+/** The pause after a refusal of the replica's login, or a failure of the disk. */
+const RETRY_MS = 5_000;
+const OVER_RATE_MS = 1_000;
+const CURE = 'It follows a cluster that is restored or forced anew. To give up its copy here instead:';
+
+export class Tracker {
+  readonly age: Age;
+  readonly probes: Probes;
+  readonly upstream: Upstream;
+  /** Of the last probe. */
+  header: Header | undefined;
+  readonly #actor: Actor<typeof replicaMachine>;
+  #cluster: ClusterId | null;
+  /** The highest revision of `#cluster` in an answer that was passed on. */
+  #answered = 0;
+  #copier: Copier | null = null;
+  #feed: Feed | null = null;
+  /** The work of the last state. That of the next begins when it has ended. */
+  #work = Promise.resolve();
+  #probeDue_ms = 0;
+  #retry_ms = 0;
+  #readsWait = false;
+
+  constructor(
+    private readonly options: TrackerOptions,
+    connection: Connection,
+    private readonly listener: Listener,
+  ) {
+    const { store, clock } = options;
+    this.#cluster = store.cluster;
+    this.age = new Age(store, clock, () => this.checkedRevision);
+    this.probes = new Probes(clock, () => this.#probe());
+    this.upstream = new Upstream(connection, store.ranges, this.probes);
+    const actors = {
+      copy: this.#task((signal) => this.#copy(signal)),
+      follow: this.#task((signal) => this.#follow(signal)),
+    };
+    this.#actor = createActor(replicaMachine.provide({ actors }), { input: { hasCopy: store.has_all } }).start();
+    if (store.halted !== '') this.#send({ type: 'wentBack', reason: store.halted });
+  }
+
+  get state(): ReplicaState {
+    return this.#actor.getSnapshot().value;
+  }
+
+  get reason(): string {
+    return this.#actor.getSnapshot().context.reason;
+  }
+
+  get isConnected(): boolean {
+    return this.state === 'following' || this.state === 'copying';
+  }
+
+  /** The cluster of the copy, or the one that has replaced it. Null before the first answer. */
+  get cluster(): ClusterId | null {
+    return this.#cluster;
+  }
+
+  /** The copy's revision in the history of `cluster`, or 0. */
+  get revision(): number {
+    const { store } = this.options;
+    return store.has_copy && store.cluster === this.#cluster ? store.revision : 0;
+  }
+
+  /** [safety] The same, but 0 while the cluster's history may have gone back unseen. */
+  get checkedRevision(): number {
+    return this.#feed?.isChecked ? this.revision : 0;
+  }
+
+  /** The highest revision of `cluster` that a client of this replica may have seen. */
+  get floor(): number {
+    return Math.max(this.#answered, this.revision);
+  }
+
+  get progress(): CopyProgress | null {
+    return this.#copier?.progress ?? null;
+  }
+
+  get isFinishingCopy(): boolean {
+    return this.#copier?.isFinishing === true;
+  }
+
+  /** The cluster's revision at a moment after this call. */
+  currentRevision(): Promise<number> {
+    this.#readsWait = true;
+    return this.probes.revision();
+  }
+
+  want(revision: number): void {
+    this.#feed?.want(revision);
+  }
+
+  noteAnswered(revision: number): void {
+    this.#answered = Math.max(this.#answered, revision);
+  }
+
+  tick(now_ms: number): void {
+    if (this.probes.isSilent() && this.isConnected) this.#send({ type: 'lost', reason: 'the cluster does not answer' });
+    this.want(this.#answered);
+    this.age.save();
+    if (now_ms < Math.max(this.#probeDue_ms, this.#retry_ms)) return;
+    this.#probeDue_ms = Infinity;
+    void this.#checkCluster()
+      // The silence decides about a timeout: on a narrow link, data may still arrive.
+      .catch((error: unknown) => (this.isConnected && isError(error, 'Timeout') ? undefined : this.fail(error)))
+      .finally(() => (this.#probeDue_ms = now_ms + PROBE_MS));
+  }
+
+  fail(error: unknown): void {
+    if (isCompacted(error)) return this.#send({ type: 'outdated' });
+    if (error instanceof DivergedError) return this.#haltForGood(error.message);
+    const { store, clock } = this.options;
+    if (!(error instanceof QuorateError) || error.code !== 'Unavailable') this.#retry_ms = clock.now_ms() + RETRY_MS;
+    if (isError(error, 'ClusterIDMismatch')) this.#retry_ms = 0;
+    // If this cannot be stored, the damage is found again after a restart.
+    if (error instanceof DamagedError) store.discard(error.message).catch(() => undefined);
+    this.#send({ type: 'lost', reason: reasonFor(error) });
+  }
+
+  async close(): Promise<void> {
+    this.#actor.stop();
+    await this.upstream.close();
+    await this.#work;
+  }
+
+  #send(event: ReplicaEvent): void {
+    const { value, context, status } = this.#actor.getSnapshot();
+    if (status !== 'active') return;
+    this.#actor.send(event);
+    const { state, reason } = this;
+    if (state === value && reason === context.reason) return;
+    const { logger, store, afresh } = this.options;
+    const { revision } = store;
+    if (state === 'halted') logger.error(`the replica is halted: ${reason}. ${CURE} ${afresh}`, { revision });
+    else if (state === 'cutOff') logger.warn(`the replica is cut off: ${reason}`, { revision });
+    else logger.info(`the replica is ${state}`, { revision });
+    this.listener.stateChanged();
+  }
+
+  /* ---- probing -------------------------------------------------------------------------------------------------- */
+
+  async #checkCluster(): Promise<void> {
+    const { store, clock } = this.options;
+    await this.probes.measure();
+    if (this.isConnected || clock.now_ms() < this.#retry_ms) return;
+    await this.upstream.checkRights();
+    await this.#work;
+    await store.recover();
+    if (!store.has_all || store.cluster !== this.#cluster) this.#send({ type: 'outdated' });
+    this.#send({ type: 'reached' });
+  }
+
+  async #probe(): Promise<number> {
+    const { cluster, floor } = this;
+    const began_ms = this.age.now_ms();
+    const asked = this.upstream.header();
+    if (this.#readsWait) this.#feed?.requestProgressAhead();
+    this.#readsWait = false;
+    const header = await asked;
+    this.#cluster ??= header.cluster_id;
+    if (header.cluster_id !== this.#cluster) await this.#meetOtherCluster(header);
+    // [safety] The read is linearizable, and `floor` was seen before it began.
+    else if (cluster === this.#cluster && header.revision < floor) this.#noteWentBack(floor, header.revision);
+    if (header.cluster_id !== this.#cluster || this.#hasDiverged) throw errorOf('NoLeader');
+    this.header = header;
+    this.age.noteProbe(header.revision, began_ms);
+    this.want(header.revision);
+    return header.revision;
+  }
+
+  get #hasDiverged(): boolean {
+    const { store } = this.options;
+    return store.halted !== '' && store.cluster === this.#cluster;
+  }
+
+  /** [safety] A cluster that was founded empty by mistake must not wipe the copy. */
+  async #meetOtherCluster({ cluster_id }: Header): Promise<void> {
+    const { store } = this.options;
+    const own = store.cluster;
+    if (own !== null && own !== cluster_id) {
+      const status = await this.upstream.status();
+      if (status.header.cluster_id !== cluster_id) return;
+      // A member of 0.2.0 or earlier shows a restore only by the jump of its revision.
+      const isOnPurpose = status.is_successor || status.revision >= REVISION_JUMP;
+      const reason = `cluster ${hex16(cluster_id)} answers, but the copy is of cluster ${hex16(own)}`;
+      if (!isOnPurpose) return this.#send({ type: 'otherCluster', reason });
+    }
+    // Probes overlap, so another one may have come first.
+    if (this.#cluster === cluster_id) return;
+    this.#cluster = cluster_id;
+    this.#answered = 0;
+    this.header = undefined;
+    if (this.#hasDiverged) this.#send({ type: 'wentBack', reason: store.halted });
+    else this.#send({ type: 'replaced', reason: `it changes to cluster ${hex16(cluster_id)}` });
+  }
+
+  #noteWentBack(from: number, to: number): void {
+    this.#answered = 0;
+    // Without a copy of this cluster, there is nothing to protect.
+    if (this.revision > 0) this.#haltForGood(`the cluster's revision went back from ${from} to ${to}`);
+  }
+
+  #haltForGood(reason: string): void {
+    const { store, logger } = this.options;
+    if (store.halted === '') store.noteHalted(reason).catch((error: unknown) => logger.error(reasonFor(error)));
+    this.#send({ type: 'wentBack', reason: store.halted });
+  }
+
+  /* ---- copying and following ------------------------------------------------------------------------------------ */
+
+  /** The actor of a state. The signal aborts when the chart leaves that state. */
+  #task(run: (signal: AbortSignal) => Promise<void>) {
+    return fromCallback(() => {
+      const left = new AbortController();
+      this.#work = this.#work
+        .then(() => (left.signal.aborted ? undefined : run(left.signal)))
+        .catch((error: unknown) =>
+          left.signal.aborted && error instanceof QuorateError ? undefined : this.fail(error),
+        );
+      return () => left.abort();
+    });
+  }
+
+  /** A refusal by a limit of the cluster is no outage, and neither is the loss of one member. */
+  async #insist<T>(signal: AbortSignal, run: () => Promise<T>): Promise<T> {
+    const { clock, logger } = this.options;
+    let logged = '';
+    for (;;) {
+      try {
+        return await run();
+      } catch (error) {
+        if (isError(error, 'LeaderChanged')) continue;
+        if (!isOverRate(error)) throw error;
+        const { message } = error as QuorateError;
+        if (message !== logged) logger.warn('a limit of the cluster holds the replica back', { reason: message });
+        logged = message;
+      }
+      await pause(clock, OVER_RATE_MS, signal);
+    }
+  }
+
+  async #copy(signal: AbortSignal): Promise<void> {
+    this.#closeFeed();
+    const copier = this.#copierFor(this.#cluster as ClusterId);
+    this.#feed = await this.#insist(signal, () => copier.run(signal));
+    this.#copier = null;
+    this.#send({ type: 'copied' });
+    this.age.noteCopy();
+    this.listener.written(null);
+  }
+
+  #copierFor(cluster: ClusterId): Copier {
+    if (this.#copier?.cluster === cluster && !this.#copier.hasFailed) return this.#copier;
+    this.#copier?.close();
+    this.#copier = new Copier({ ...this.options, upstream: this.upstream, cluster, floor: () => this.floor });
+    return this.#copier;
+  }
+
+  async #follow(signal: AbortSignal): Promise<void> {
+    this.#copier?.close();
+    this.#copier = null;
+    this.#followCompactions(signal).catch((error: unknown) => signal.aborted || this.fail(error));
+    await this.#insist(signal, () => this.#storeChanges(signal).finally(() => this.#closeFeed()));
+  }
+
+  async #storeChanges(signal: AbortSignal): Promise<void> {
+    const { store } = this.options;
+    this.#feed ??= new Feed(this.upstream, store.cluster as ClusterId, store.revision, () => store.describe());
+    const feed = this.#feed;
+    feed.want(this.header?.revision ?? 0);
+    for (;;) {
+      const { revisions, upTo } = await feed.next(signal);
+      const flushed = await store.apply(revisions, upTo);
+      this.age.noteWrite();
+      this.listener.written(flushed);
+    }
+  }
+
+  #closeFeed(): void {
+    this.#feed?.close();
+    this.#feed = null;
+  }
+
+  async #followCompactions(signal: AbortSignal): Promise<void> {
+    const { store, clock } = this.options;
+    for (;;) {
+      await pause(clock, COMPACTION_CHECK_MS, signal);
+      const revision = await this.upstream.compactedAfter(Math.max(1, store.kv.status.compact_revision), signal);
+      if (signal.aborted) return;
+      if (revision > 0) await store.compact(revision);
+    }
+  }
+}
+
+function reasonFor(error: unknown): string {
+  if (!(error instanceof QuorateError)) return `its store has failed: ${String(error)}`;
+  if (isAboutRights(error)) return `it needs a user who may read all of its prefixes: ${error.message}`;
+  return error.code === 'Unavailable' ? 'the cluster does not answer' : error.message;
+}

@@ -1,0 +1,201 @@
+/** A replica with its router through outages, long copies and refusals, in simulated time. */
+import assert from 'node:assert/strict';
+import { type TestContext, test } from 'node:test';
+import { fromText } from '../../../common/base/bytes.js';
+import type { ClusterId } from '../../../common/raft-types.js';
+import { edge, prefixes, watch } from './memory-replica.js';
+
+const LOCAL = { serializable: true };
+const STALE = { stale_reads_ms: 3_600_000 };
+const SLOW_MS = 600;
+
+type Edge = Awaited<ReturnType<typeof edge>>;
+
+const fill = ({ run, client }: Edge, keys: number) =>
+  run(Promise.all(Array.from({ length: keys }, (_, n) => client.kv.put(`/a/${1000 + n}`, 'old'))));
+
+/** A replica with an old copy, which has just begun a new one over a slow link. */
+async function copyingAgain(t: TestContext) {
+  const site = await edge(t);
+  const { put, faults, run, client } = site;
+  await fill(site, 3_000);
+  const started = await site.start('following', STALE);
+  faults.isDown = true;
+  await started.becomes('cutOff');
+  await put('/a/1000', 'new');
+  await run(client.kv.compact(await put('/other').then(() => put('/other'))));
+  Object.assign(faults, { isDown: false, delay_ms: SLOW_MS });
+  await started.becomes('copying');
+  return { ...site, ...started };
+}
+
+test('after a short return of the link the old copy serves, also the read that was under way', async (t) => {
+  const { site, run, faults } = await copyingAgain(t);
+  assert.equal(await run(site.get('/a/1000')), 'new');
+  const underWay = site.get('/a/1001');
+  faults.isDown = true;
+  assert.deepEqual(await run(Promise.all([underWay, site.get('/a/1000', LOCAL)])), ['old', 'old']);
+});
+
+test('a write that the old copy would miss is refused unsent, and other writes pass', async (t) => {
+  const { site, run, client, becomes } = await copyingAgain(t);
+  const [held, other] = [site.put('/a/lock'), site.put('/other')];
+  await assert.rejects(run(held), { message: 'etcdserver: no leader', maybe_applied: false });
+  const { header } = await run(other);
+  assert.equal((await run(client.kv.get('/a/lock'))).count, 0);
+  await becomes('following');
+  assert.ok((await run(site.put('/a/lock'))).header.revision > header.revision);
+});
+
+test('an acknowledged write is in the copy, also after a restart, and one that the copy misses fails', async (t) => {
+  const { start, faults, run } = await edge(t);
+  const first = await start('following', STALE);
+  faults.delay_ms = 100;
+  await run(first.site.put('/a/k', 'one'));
+  faults.dropsEvents = true;
+  await assert.rejects(run(first.site.put('/a/k', 'two')), { maybe_applied: true });
+  faults.isDown = true;
+  await first.stop();
+  const { site } = await start('cutOff', STALE);
+  assert.equal(await run(site.get('/a/k')), 'one');
+});
+
+test('a first copy has the writes that were passed on while it was made', async (t) => {
+  const site = await edge(t);
+  await fill(site, 600);
+  site.faults.delay_ms = 100;
+  const started = await site.start('copying');
+  let acknowledged = '';
+  while (!started.store.has_copy) {
+    await site.run(started.site.put('/a/1000', `${acknowledged}x`));
+    acknowledged += 'x';
+  }
+  site.faults.isDown = true;
+  await started.becomes('cutOff');
+  assert.equal(await site.run(started.site.get('/a/1000', LOCAL)), acknowledged);
+});
+
+test('an event of other keys waits for the copy, through an outage too', async (t) => {
+  const { start, put, faults, until, run, cluster } = await edge(t);
+  await put('/a/k');
+  const { router, site, store, becomes } = await start('following', STALE);
+  const { seen } = watch(router, 0, '/other');
+  await until(() => seen.length === 1);
+  faults.delay_ms = 100;
+  const revision = await put('/other');
+  await cluster.advance(120);
+  faults.isDown = true;
+  await becomes('cutOff');
+  assert.ok(seen.length === 1 || store.revision >= revision);
+  assert.equal(await run(site.get('/a/k')), 'v');
+  faults.isDown = false;
+  const last = await put('/other');
+  await until(() => seen.length === 3);
+  assert.deepEqual([seen.slice(1), store.revision], [[`put ${revision}`, `put ${last}`], last]);
+});
+
+test('started offline with other prefixes, it serves those that it has', async (t) => {
+  const { start, put, faults, run } = await edge(t);
+  for (const key of ['/a/k', '/b/k', '/c/k']) await put(key);
+  await (await start()).stop();
+  faults.isDown = true;
+  const { site, replica, becomes } = await start('cutOff', { ...STALE, prefixes: ['/a/', '/c/'].map(fromText) });
+  await run(replica.ready());
+  assert.equal(await run(site.get('/a/k')), 'v');
+  for (const key of ['/b/k', '/c/k']) await assert.rejects(run(site.get(key, LOCAL)), /no leader/);
+  faults.isDown = false;
+  await becomes('following');
+  assert.deepEqual([await run(site.get('/c/k', LOCAL)), replica.status().keys], ['v', 2]);
+});
+
+test('a copy that outlasts the history keeps its pages, and ends with the keys of one revision', async (t) => {
+  const site = await edge(t);
+  const { put, run, client, cluster, faults, log } = site;
+  await fill(site, 5_000);
+  faults.delay_ms = SLOW_MS;
+  const { store, replica, get } = await site.start('copying');
+  const progress: number[] = [];
+  for (let round = 0; !store.has_copy; round++) {
+    assert.ok(round < 100, 'the copy ends');
+    const kept = await put(`/a/${1000 + round}`, 'new');
+    await run(client.kv.delete(`/a/${1020 + round}`).then(() => client.kv.put(`/a/${5900 + round}`, 'new')));
+    await cluster.advance(1_000);
+    await run(client.kv.compact(kept));
+    progress.push(replica.status().new_copy?.keys ?? Infinity);
+  }
+  const { kvs } = await run(client.kv.get('/a/', { prefix: true, revision: 0 }));
+  await run(replica.ready());
+  faults.delay_ms = 0;
+  await get('/a/k');
+  assert.equal(await get('/a/', { ...LOCAL, prefix: true }), kvs.map(({ value }) => Buffer.from(value)).join());
+  assert.ok(progress.length > 3 && progress.every((keys, at) => keys >= (progress[at - 1] ?? 0)), progress.join());
+  assert.deepEqual(
+    log.filter((line) => /starts over|halted/.test(line)),
+    [],
+  );
+});
+
+test('a copy whose changes are lost in an outage says that it starts over', async (t) => {
+  const { put, run, client, faults, becomes, replica, until, log, get } = await copyingAgain(t);
+  await until(() => (replica.status().new_copy?.keys ?? 0) > 0);
+  faults.isDown = true;
+  await becomes('cutOff');
+  await run(client.kv.delete('/a/1000'));
+  await run(client.kv.compact(await put('/other').then(() => put('/other'))));
+  Object.assign(faults, { isDown: false, delay_ms: 0 });
+  await becomes('following');
+  assert.equal(await get('/a/1000'), '');
+  assert.match(log.join(), /starts over/);
+});
+
+test('a history that went back halts it, although the revision is higher', async (t) => {
+  const { start, put, run, client, directory } = await edge(t);
+  const { header } = await run(client.kv.put('/a/k', 'other history'));
+  await put('/a/later');
+  const store = await directory.open({ prefixes });
+  const copy = await store.beginCopy(header.clusterId as ClusterId, 2);
+  await copy.add([
+    { key: fromText('/a/k'), value: fromText('kept'), create_revision: 2, mod_revision: 2, version: 1, lease: 0n },
+  ]);
+  await copy.finish().then(() => store.close());
+  const { get, replica } = await start('halted');
+  assert.match(replica.status().reason, /history went back/);
+  assert.deepEqual([await get('/a/', { ...LOCAL, prefix: true }), replica.age_ms], ['kept', null]);
+  await assert.rejects(get('/a/k'), /no leader/);
+});
+
+test('a probe over a rate limit is no outage', async (t) => {
+  const { start, put, run, client, cluster, log } = await edge(t, { '/a/': { 'read-bytes-per-second': 10_000 } });
+  const { site } = await start();
+  await put('/a/large', 'x'.repeat(500_000));
+  await run(client.kv.get('/a/large'));
+  await cluster.advance(6_000);
+  await put('/a/k');
+  await run(site.put('/other'));
+  assert.deepEqual([await run(site.get('/a/k')), log.filter((line) => line.includes('cut off'))], ['v', []]);
+});
+
+test('with auth, it takes a changed password, and a caller without a login reads during a new copy', async (t) => {
+  const { start, put, run, client, faults, log, cluster } = await edge(t);
+  const { auth } = client;
+  for (const name of ['root', 'edge']) {
+    await run(auth.userAdd(name, 'pw').then(() => auth.userGrantRole(name, 'root')));
+  }
+  await run(auth.enable());
+  let password = 'pw';
+  const { site, becomes } = await start('following', { login: { username: 'edge', password: () => password } });
+  password = 'changed';
+  await run(auth.userChangePassword('edge', password));
+  await cluster.advance(2_000);
+  await put('/a/k');
+  assert.deepEqual([await run(site.get('/a/k')), log.filter((line) => line.includes('cut off'))], ['v', []]);
+
+  faults.isDown = true;
+  await becomes('cutOff');
+  await put('/a/k', 'new');
+  await run(client.kv.compact(await put('/other').then(() => put('/other'))));
+  Object.assign(faults, { isDown: false, delay_ms: SLOW_MS });
+  await becomes('copying');
+  const [held, other] = await run(Promise.allSettled([site.get('/a/k'), site.get('/other')]));
+  assert.deepEqual([held, other.status], [{ status: 'fulfilled', value: 'new' }, 'rejected']);
+});
