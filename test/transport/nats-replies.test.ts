@@ -97,7 +97,7 @@ test('a node publishes nothing where clients may not, and does not do what was a
     '_quorate.guarded.peer.0000000000000002.control',
     '_quorate.guarded.birth.bob',
     '_quorate.other.door.x.1',
-    '$JS.API.STREAM.DELETE.x',
+    '$KV.bucket.key',
   ];
   const requests = asked.flatMap((subject) => forbidden.map((reply) => [subject, reply] as const));
   const before = served;
@@ -105,6 +105,12 @@ test('a node publishes nothing where clients may not, and does not do what was a
   assert.equal(served, before + 1, 'the last request alone');
   assert.equal(clientApi.meters.misdirected, requests.length);
   assert.deepEqual([...new Set(reported)].sort(), forbidden.sort());
+});
+
+test("nothing reaches JetStream's API, whether the node or a recent server refuses that reply", async () => {
+  const before = served;
+  assert.deepEqual(await answeredAt(asked.map((subject) => [subject, '$JS.API.STREAM.DELETE.x'])), []);
+  assert.equal(served, before + 1, 'the last request alone');
 });
 
 test('inboxes are answered, those of other prefixes and of the etcd API of nodes too', async () => {
