@@ -7,6 +7,7 @@ const standard = [
   'auth/',
   'bench/',
   'cli/pod/entry.',
+  'cli/pod/volumes.',
   'cli/quorate-etcd/translation.',
   'cli/quoratectl/',
   'cli/up-',
