@@ -77,8 +77,9 @@ export class HistoryGuard {
 
   #knownAt(position: number): KnownState {
     const { ranges, filters } = this.create;
-    // A watcher may start at a revision that does not exist yet.
-    if (position === this.#start && position > this.#created) return { revision: this.#created };
+    // A watcher may start at a revision that does not exist yet, unless its caller has read there.
+    const isAhead = position === this.#start && position > this.#created && this.#count === undefined;
+    if (isAhead) return { revision: this.#created };
     const known = { revision: position, ranges, count: this.#count };
     // A filter hides some of the changes.
     if (filters.length > 0) return known;

@@ -16,6 +16,9 @@ import { type BufferOwner, WatchBuffer } from './buffer.js';
 import { HistoryGuard, type ReadBefore } from './history-guard.js';
 import { type WatchStream, type SharedResponse, type Subscriber, Subscription } from './subscription.js';
 
+/** No member restarts on another data directory in less time. */
+const RESTART_MS_MIN = 200;
+
 /** Ends a watch whose next revision was compacted. Read the state anew, and watch from `compactRevision` or later. */
 export class CompactedWatchError extends QuorateError implements CompactedError {
   static {
@@ -70,9 +73,13 @@ class WatcherState implements Subscriber, BufferOwner {
   private readonly view: WatcherParts['view'];
   private phase: 'new' | 'connected' | 'disconnected' = 'new';
   private checks = 0;
+  /** Whether the read that this watcher continues is so old by now that the history may have gone back since. */
+  private readonly isReadOld: () => boolean;
 
   constructor({ create, takeStream, connection, principal, before, view }: WatcherParts) {
     this.view = view;
+    const opened_ms = connection.clock.now_ms();
+    this.isReadOld = () => before !== undefined && connection.clock.now_ms() - opened_ms > RESTART_MS_MIN;
     if (checksHistory(connection)) this.guard = new HistoryGuard(create, connection, principal, before);
     this.subscription = new Subscription(this, create, takeStream, connection, principal);
     this.buffer = new WatchBuffer(connection.watch_buffer_bytes, this);
@@ -113,7 +120,8 @@ class WatcherState implements Subscriber, BufferOwner {
   connected(member: string): void {
     const { phase, position } = this;
     this.phase = 'connected';
-    if (phase === 'disconnected' && this.guard !== undefined) return void this.resumeAfterCheck(this.guard, member);
+    const resumes = phase === 'disconnected' || (phase === 'new' && this.isReadOld());
+    if (resumes && this.guard !== undefined) return void this.resumeAfterCheck(this.guard, member);
     // The watcher has left its stream by itself, for lack of a reader. Its events need not wait.
     if (phase === 'connected') void this.guard?.check(position);
     this.emitter.emit('connected', member);
