@@ -9,7 +9,7 @@ import { takeCopy } from './copy.js';
 import { mayFound } from './founding.js';
 import type { PodValues } from './options.js';
 import { clusterIn, hasData, keepOwner, ownerOf, requireNoOtherMember } from './owner.js';
-import { NAMESPACE, readRecords, recordCluster, recordCredentials, recordNamespace, type Records } from './records.js';
+import { NAMESPACE, readRecords, recordCluster, recordNamespace, recordPassword, type Records } from './records.js';
 import { Hindrance } from './retry.js';
 import { credentialsOf, settlePeerKey } from './secrets.js';
 import { CLUSTER, FOUNDER, type Pod, podNames, waitingKey } from './stateful-set.js';
@@ -71,14 +71,15 @@ async function exchange(pod: Pod, values: PodValues, keyFile: string): Promise<P
   if (!names.includes(name)) throw new Error(`the StatefulSet has ${names.length} replicas, and ${name} is not one`);
   const usesKeySecret = values['peer-key-file'] === undefined;
   const records = await readRecords(pod, usesKeySecret);
-  setReplacedAside(pod, values);
+  if (records.cluster === pod.replaces) setReplacedAside(pod, values);
   const role = await enterAs(pod, records);
   const isKeyShared = !usesKeySecret || (await settlePeerKey(pod, keyFile, role));
   const { natsPassword } = credentialsOf(values, keyFile);
-  if (isKeyShared) await recordCredentials(pod, { key: undefined, natsPassword }, true);
+  if (isKeyShared) await recordPassword(pod, natsPassword);
   return { names, isNew: role === 'founder', recorded: records.cluster };
 }
 
+/** [safety] Only until a successor is recorded. A disk that comes back later may hold writes that the backup lacks. */
 function setReplacedAside(pod: Pod, values: PodValues): void {
   const { directory, replaces } = pod;
   if (replaces === undefined || replaces !== (clusterIn(directory) ?? ownerOf(pod).cluster)) return;
@@ -127,7 +128,7 @@ function requireRecordedCluster(pod: Pod, { state, kept }: Records): void {
   if (cluster === undefined || recorded.length === 0 || recorded.some((each) => own.includes(each))) return;
   throw new Hindrance(
     `its volume has data of cluster ${cluster}, but the recorded cluster is ${recorded[0]}`,
-    'to give these data up, delete the claim and the pod. To go back to them, stop the other cluster, and ' +
-      `run: kubectl patch configmap ${pod.set}-state -p '{"data":{"cluster":"${cluster}"}}'`,
+    'to give these data up, delete the claim and the pod. To go back to them, stop the other cluster, remove ' +
+      `restore from the values, and run: kubectl patch configmap ${pod.set}-state -p '{"data":{"cluster":"${cluster}"}}'`,
   );
 }

@@ -54,7 +54,7 @@ export function requireNoOtherMember(pod: Pod): void {
   const volume = dirname(pod.directory);
   const holders = (existsSync(volume) ? readdirSync(volume) : [])
     .filter((entry) => entry !== basename(pod.directory) && hasData(join(volume, entry)))
-    .map((entry) => entry.split('.')[0] ?? '')
+    .map((entry) => storedIdentity(join(volume, entry))?.name ?? entry.split('.')[0] ?? '')
     .filter((name) => setOf(name) !== undefined);
   const other = [ownerOf(pod).pod, ...holders].find((name) => name !== pod.name);
   if (other === undefined) return;

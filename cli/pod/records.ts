@@ -53,3 +53,8 @@ export async function recordCredentials({ kubernetes }: Pod, own: Credentials, i
   if (own.key !== undefined) await put(kubernetes.peerKey, PEER_KEY, own.key, isLeader);
   if (own.natsPassword !== undefined) await put(kubernetes.client, NATS_PASSWORD, own.natsPassword, isLeader);
 }
+
+/** For a pod that has the Secret's key, from which the password follows. */
+export async function recordPassword({ kubernetes }: Pod, natsPassword: string | undefined): Promise<void> {
+  if (natsPassword !== undefined) await kubernetes.client.update(() => ({ [NATS_PASSWORD]: natsPassword }));
+}

@@ -1,6 +1,6 @@
 /** A pod goes by its volume: whose it is, which cluster it is in, and which key it has. */
 import assert from 'node:assert/strict';
-import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { test } from 'node:test';
 import { checkIn } from '../../../cli/pod/check-in.js';
@@ -184,4 +184,19 @@ test('restore.replaces works once, and the old data go only with the other aside
   assert.deepEqual([pod.directory, `${pod.directory}.replaced-${OLD}`].map(clusterIn), [NEW, OLD]);
   await dropAsides(pod);
   assert.deepEqual(readdirSync(dirname(pod.directory)).sort(), ['q-0', 'q-0.founder', 'q-0.key', 'q-0.owner']);
+});
+
+test('a disk of the replaced cluster that comes back later keeps its data, although restore is still set', async (t) => {
+  const { emptyPod } = installed(t);
+  await start(withData(emptyPod('q-0'), NEW));
+  const pod = { ...withData(emptyPod('q-1')), replaces: OLD };
+  await assert.rejects(start(pod, restoring), new RegExp(`cluster ${OLD}, but the recorded cluster is ${NEW}`));
+  assert.equal(clusterIn(pod.directory), OLD);
+});
+
+test("a copy of a pod's own directory on its volume is not another member's data", async (t) => {
+  const pod = withData(installed(t).emptyPod('q-1'));
+  cpSync(pod.directory, `${pod.directory}-20261224`, { recursive: true });
+  await start(pod);
+  assert.equal(ownerOf(pod).cluster, OLD);
 });
