@@ -1,5 +1,5 @@
 # Three members of Quorate, with their own NATS servers. See "Without Helm" in deploy/helm/quorate/README.md.
-# Rendered by `npm run manifests` from sources with the digest 4c089310f56b.
+# Rendered by `npm run manifests` from sources with the digest 9b348ed2bd2a.
 ---
 # Source: quorate/templates/disruption-budget.yaml
 apiVersion: policy/v1

@@ -1,5 +1,5 @@
 # Three members of Quorate, beside your NATS servers. See "Without Helm" in deploy/helm/quorate/README.md.
-# Rendered by `npm run manifests` from sources with the digest 00c2fabe11ee.
+# Rendered by `npm run manifests` from sources with the digest bfe7b5fe1b9a.
 ---
 # Source: quorate/templates/disruption-budget.yaml
 apiVersion: policy/v1

@@ -77,8 +77,22 @@ async function takeFirstPodDown(): Promise<void> {
   await logged('quorate-0', 'marked as outdated');
 }
 
+/** The policy must go on seeing which pods are ready. */
+async function overrideOnce(): Promise<void> {
+  const controller = 'system:serviceaccount:kube-system:statefulset-controller';
+  const deleteAsController = () => kubectl('delete', 'pod', 'quorate-2', '--dry-run=server', `--as=${controller}`);
+  await takeFirstPodDown();
+  await until('the policy refuses', () => assert.rejects(deleteAsController(), /the rollout waits/));
+  await helm('upgrade', chart, '--reuse-values', '--set=upgrade.whileMemberIsDown=true');
+  await until('the policy is overridden', deleteAsController);
+  await kubectl('exec', 'quorate-0', '--', 'rm', outdatedMark);
+  await settled(3);
+  await upgrade('upgrade.whileMemberIsDown=false');
+}
+
 async function upgradeWhileDown(): Promise<void> {
   await upgrade('upgrade.admissionPolicy=true');
+  await overrideOnce();
   const others = () => field('metadata.uid', 'pods', 'quorate-1', 'quorate-2');
   const before = await others();
   await takeFirstPodDown();
@@ -124,7 +138,10 @@ async function restore(file: string): Promise<void> {
 async function beginEmpty(): Promise<void> {
   await helm('uninstall', '--wait');
   await kubectl('delete', 'pvc', '--selector=app.kubernetes.io/name=quorate');
-  await install('--set=replicas=1');
+  await helm('install', chart, '--set=replicas=1,image.tag=mistyped');
+  await helm('upgrade', chart, '--set=replicas=1');
+  await kubectl('delete', 'pod', 'quorate-0');
+  await kubectl('rollout', 'status', 'statefulset/quorate', timeout);
   assert.equal(await kubectl('exec', 'quorate-0', '--', 'quoratectl', 'get', '--prefix', 'written/'), '');
 }
 

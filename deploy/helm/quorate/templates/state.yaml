@@ -7,14 +7,19 @@ metadata:
   labels: {{- include "quorate.labels" $ | nindent 4 }}
 {{- /* What that Secret says is void once the claims are gone. `helm template` cannot tell, and finds no Secret. */}}
 {{- $isLeftOver := and .Release.IsInstall (or (lookup "v1" "Secret" .Release.Namespace (print $name "-cluster")) (lookup "v1" "Secret" .Release.Namespace (print $name "-peer-key"))) }}
+{{- $isVoid := $isLeftOver }}
 {{- if $isLeftOver }}
-{{- $hasClaims := false }}
 {{- range (lookup "v1" "PersistentVolumeClaim" .Release.Namespace "").items }}
-{{- $hasClaims = or $hasClaims (regexMatch (printf "^data-%s-[0-9]+$" $name) .metadata.name) }}
+{{- if regexMatch (printf "^data-%s-[0-9]+$" $name) .metadata.name }}
+{{- $isVoid = false }}
 {{- end }}
-{{- if not $hasClaims }}
+{{- end }}
+{{- else if .Release.IsUpgrade }}
+{{- /* The pods remove the entry once they have a cluster. An upgrade that mends a failed installation must keep it. */}}
+{{- $isVoid = dig "data" "installed-without-claims" "" (lookup "v1" "ConfigMap" .Release.Namespace (print $name "-state")) }}
+{{- end }}
+{{- if $isVoid }}
 data: { installed-without-claims: 'true' }
-{{- end }}
 {{- end }}
 {{- range include "quorate.drawnSecrets" . | fromYamlArray }}
 ---
