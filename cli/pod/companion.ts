@@ -13,11 +13,9 @@ import type { NodeSetup } from '../../server/serve/container.js';
 import type { Companion } from '../../server/serve/serve.js';
 import type { Answer } from '../../transport/ports/client-api.js';
 import { untilConnected } from './connected.js';
-import type { Entries } from './kubernetes.js';
 import { tendMembers } from './membership.js';
 import type { PodValues } from './options.js';
-import { ownerOf } from './owner.js';
-import { recordCluster, recordCredentials } from './records.js';
+import { refillPasswords, refillRecords } from './refilling.js';
 import { untilDone } from './retry.js';
 import { asRoot } from './root-client.js';
 import { type Credentials, PEER_KEY } from './secrets.js';
@@ -26,7 +24,6 @@ import { type Accounts, applyAccounts } from './users.js';
 import { dropAsides } from './volume.js';
 
 const LOOK_EVERY_MS = 2_000;
-const REFILL_EVERY_MS = 5_000;
 const REMOVE_MS = 5_000;
 /** Services go on sending new connections to a pod for a moment after it is told to stop. */
 const UNLIST_MS = 2_000;
@@ -102,37 +99,12 @@ async function changeSinceStart(pod: Pod, { key }: Credentials, founders: number
   if (founders > 0 && founders !== (await kubernetes.replicas())) {
     return 'the number of replicas has changed before the cluster was founded';
   }
-  if (key !== undefined && key !== ((await kubernetes.peerKey.read())[PEER_KEY] || key)) {
-    return 'the members have another peer key';
-  }
+  const sharedKey = key === undefined ? undefined : (await kubernetes.peerKey.read())[PEER_KEY];
+  if (sharedKey && sharedKey !== key) return 'the members have another peer key';
   if (isRestored && ![undefined, replaces].includes((await kubernetes.state.read())[CLUSTER])) {
     return 'a cluster exists, so the restored backup is not needed';
   }
   return undefined;
-}
-
-/** Helm and Argo CD make a deleted object again, empty. */
-async function refillRecords(pod: Pod, credentials: Credentials, node: RunningNode): Promise<never> {
-  if (ownerOf(pod).cluster === undefined) await node.serving;
-  for (;;) {
-    await untilDone(pod.logger, 'the key and the cluster cannot be recorded in Kubernetes', async () => {
-      const isLeader = node.own.status()?.isLeader === true;
-      await recordCredentials(pod, credentials, isLeader);
-      await recordCluster(pod, isLeader);
-    });
-    await pause(REFILL_EVERY_MS);
-  }
-}
-
-/** The cluster has only the hashes of the users' passwords, so the next pod to start would draw new ones. */
-async function refillPasswords({ kubernetes, logger }: Pod): Promise<never> {
-  let passwords: Entries = {};
-  for (;;) {
-    passwords = await untilDone(logger, "the users' passwords cannot be recorded in Kubernetes", () =>
-      kubernetes.users.update((found) => (Object.keys(found).length === 0 ? passwords : {})),
-    );
-    await pause(REFILL_EVERY_MS);
-  }
 }
 
 async function tendWhileLeading(pod: Pod, node: RunningNode): Promise<never> {
