@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { test } from 'node:test';
+import { describe, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { scenarios } from './recovery/scenarios.js';
 
@@ -12,13 +12,15 @@ const env = { ...process.env, PATH: `${process.env['PATH']}:/usr/sbin:/sbin` };
 const isPossible = spawnSync('unshare', [...isolation, 'ip', 'link', 'set', 'lo', 'up'], { env }).status === 0;
 const main = fileURLToPath(new URL('recovery/main.js', import.meta.url));
 
-for (const title of Object.keys(scenarios)) {
-  test(title, { skip: !isPossible && 'no network namespaces' }, async () => {
-    // The shell stays as the first process, and collects orphans.
-    const command = ['sh', '-c', '"$@"; exit $?', 'sh', process.execPath, main, title];
-    const [code] = (await once(spawn('unshare', [...isolation, ...command], { env, stdio: 'inherit' }), 'exit')) as [
-      number,
-    ];
-    assert.equal(code, 0);
-  });
-}
+// Each scenario has namespaces of its own, and spends most of its time waiting for elections and polls.
+describe('recovery', { concurrency: 3, skip: !isPossible && 'no network namespaces' }, () => {
+  for (const title of Object.keys(scenarios)) {
+    test(title, async () => {
+      // The shell stays as the first process, and collects orphans.
+      const command = ['sh', '-c', '"$@"; exit $?', 'sh', process.execPath, main, title];
+      const child = spawn('unshare', [...isolation, ...command], { env, stdio: 'inherit' });
+      await once(child, 'exit');
+      assert.equal(child.exitCode, 0);
+    });
+  }
+});

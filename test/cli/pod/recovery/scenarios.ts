@@ -141,8 +141,11 @@ async function restoreTwice(): Promise<void> {
   await prod.ready(ALL);
   assert.equal(await prod.cluster(), second, 'the withdrawn restore has left the cluster as it was');
 
-  await install(`--restore-file=${BACKUPS}`, `--replace-cluster=${second}`);
+  // As with Argo CD, the objects stay, and only the pods are replaced.
+  await prod.stop(ALL);
+  prod.start(ALL, ...archiving, `--restore-file=${BACKUPS}`, `--replace-cluster=${second}`);
   await prod.ready(ALL);
+  await until('a third cluster is recorded', async () => (await prod.cluster()) !== second);
   assert.equal(await prod.get(), 'after the first restore');
   await until('the old data are gone', () => !readdirSync(prod.volume(0)).join().includes('replaced'));
 }
