@@ -129,6 +129,7 @@ function requireRecordedCluster(pod: Pod, { state, kept }: Records): void {
   throw new Hindrance(
     `its volume has data of cluster ${cluster}, but the recorded cluster is ${recorded[0]}`,
     'to give these data up, delete the claim and the pod. To go back to them, stop the other cluster, remove ' +
-      `restore from the values, and run: kubectl patch configmap ${pod.set}-state -p '{"data":{"cluster":"${cluster}"}}'`,
+      'restore from the values, and run: ' +
+      `kubectl patch configmap ${pod.set}-state -p '{"data":{"cluster":"${cluster}"}}'`,
   );
 }

@@ -186,7 +186,7 @@ test('restore.replaces works once, and the old data go only with the other aside
   assert.deepEqual(readdirSync(dirname(pod.directory)).sort(), ['q-0', 'q-0.founder', 'q-0.key', 'q-0.owner']);
 });
 
-test('a disk of the replaced cluster that comes back later keeps its data, although restore is still set', async (t) => {
+test('a disk of the replaced cluster that comes back keeps its data, although restore is still set', async (t) => {
   const { emptyPod } = installed(t);
   await start(withData(emptyPod('q-0'), NEW));
   const pod = { ...withData(emptyPod('q-1')), replaces: OLD };
