@@ -176,9 +176,13 @@ export class ReplicaStore {
   describe(): Promise<Omit<KnownState, 'revision'>> {
     return this.#inTurn(async () => {
       this.#newest ??= await this.#findNewest();
-      const newest = this.#newest;
+      const last = this.#newest;
       const known = { ranges: this.ranges, count: this.#store.status.keys };
-      return newest === undefined ? known : { ...known, newest: [newest], unchanged_after: newest.mod_revision };
+      if (last === undefined) return known;
+      // [safety] A deleted key, such as a lock, is also absent from a history that never had it.
+      const living = last.version === 0 ? await this.#findNewest() : undefined;
+      if (living === undefined) return { ...known, newest: [last], unchanged_after: last.mod_revision };
+      return { ...known, newest: [last, living], unchanged_after: living.mod_revision };
     });
   }
 
