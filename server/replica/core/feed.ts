@@ -3,10 +3,10 @@
  * [safety] Whenever it begins at a member, it gives no event until the cluster has shown the copy's history.
  */
 import { type SharedResponse, type Subscriber, Subscription, unlessAborted } from '../../../client/internal.js';
-import { defaultWatch } from '../../../common/api/default-requests.js';
+import { defaultWatch, isHeaderProbe } from '../../../common/api/default-requests.js';
 import { errorOf } from '../../../common/api/errors.js';
 import { eventsBytes } from '../../../common/api/sizes.js';
-import type { Header, StoreEvent } from '../../../common/api/store-types.js';
+import type { Header, RangeRequest, RangeResult, StoreEvent } from '../../../common/api/store-types.js';
 import type { KeyRange, WatchEvent } from '../../../common/api/watch-types.js';
 import { findDivergence, type KnownState } from '../../../common/history-check.js';
 import { limits } from '../../../common/limits.js';
@@ -39,6 +39,7 @@ export class Feed implements Subscriber {
   #isNewlyChecked = false;
   #wanted = 0;
   #error: Error | null = null;
+  readonly #ended = new AbortController();
   #wake = (): void => undefined;
 
   /** `known` describes the copy with all batches that were taken. */
@@ -119,7 +120,7 @@ export class Feed implements Subscriber {
   async #checkHistory(): Promise<void> {
     const subscription = this.#subscription;
     const known = { revision: this.#taken, ...(await this.known()) };
-    const divergence = await findDivergence((request) => this.upstream.range(request), known);
+    const divergence = await findDivergence((request) => this.#readForCheck(request), known);
     if (subscription !== this.#subscription || this.#phase !== 'checking') return;
     if (divergence !== null) throw new DivergedError(divergence);
     this.#phase = 'checked';
@@ -127,8 +128,18 @@ export class Feed implements Subscriber {
     this.want(0);
   }
 
+  async #readForCheck(request: RangeRequest): Promise<RangeResult> {
+    const { upstream } = this;
+    // Only the refused read is repeated. The reads before it may use up the limit, and would do so every time.
+    if (!isHeaderProbe(request)) return upstream.insist(this.#ended.signal, () => upstream.range(request));
+    // A member of 0.1.0 may answer a header probe with an old revision, which would halt the replica.
+    const { revision } = await upstream.header();
+    return { revision: revision as Revision, kvs: [], more: false, count: 0 };
+  }
+
   #end(error: Error): void {
     this.#error ??= error;
+    this.#ended.abort();
     this.#subscription.end(null);
     this.#wake();
   }

@@ -3,7 +3,7 @@ import { type Actor, createActor, fromCallback } from 'xstate';
 import type { Logger } from '../../../actors/ports.js';
 import { REVISION_JUMP } from '../../../actors/succession/successor.js';
 import { type Connection, isCompacted, pause } from '../../../client/internal.js';
-import { errorOf, isAboutRights, isError, isOverRate, QuorateError } from '../../../common/api/errors.js';
+import { errorOf, isAboutRights, isError, QuorateError } from '../../../common/api/errors.js';
 import type { CopyProgress, ReplicaState } from '../../../common/api/replica-status.js';
 import type { Header } from '../../../common/api/store-types.js';
 import { hex16 } from '../../../common/base/bytes.js';
@@ -37,7 +37,6 @@ const PROBE_MS = 500;
 const COMPACTION_CHECK_MS = 5_000;
 /** The pause after a refusal of the replica's login, or a failure of the disk. */
 const RETRY_MS = 5_000;
-const OVER_RATE_MS = 1_000;
 const CURE = 'It follows a cluster that is restored or forced anew. To give up its copy here instead:';
 
 export class Tracker {
@@ -67,7 +66,7 @@ export class Tracker {
     this.#cluster = store.cluster;
     this.age = new Age(store, clock, () => this.checkedRevision);
     this.probes = new Probes(clock, () => this.#probe());
-    this.upstream = new Upstream(connection, store.ranges, this.probes);
+    this.upstream = new Upstream(connection, store.ranges, this.probes, options.logger);
     const actors = {
       copy: this.#task((signal) => this.#copy(signal)),
       follow: this.#task((signal) => this.#follow(signal)),
@@ -258,28 +257,10 @@ export class Tracker {
     });
   }
 
-  /** A refusal by a limit of the cluster is no outage, and neither is the loss of one member. */
-  async #insist<T>(signal: AbortSignal, run: () => Promise<T>): Promise<T> {
-    const { clock, logger } = this.options;
-    let logged = '';
-    for (;;) {
-      try {
-        return await run();
-      } catch (error) {
-        if (isError(error, 'LeaderChanged')) continue;
-        if (!isOverRate(error)) throw error;
-        const { message } = error as QuorateError;
-        if (message !== logged) logger.warn('a limit of the cluster holds the replica back', { reason: message });
-        logged = message;
-      }
-      await pause(clock, OVER_RATE_MS, signal);
-    }
-  }
-
   async #copy(signal: AbortSignal): Promise<void> {
     this.#closeFeed();
     const copier = this.#copierFor(this.#cluster as ClusterId);
-    this.#feed = await this.#insist(signal, () => copier.run(signal));
+    this.#feed = await this.upstream.insist(signal, () => copier.run(signal));
     this.#copier = null;
     this.#send({ type: 'copied' });
     this.age.noteCopy();
@@ -297,7 +278,7 @@ export class Tracker {
     this.#copier?.close();
     this.#copier = null;
     this.#followCompactions(signal).catch((error: unknown) => signal.aborted || this.fail(error));
-    await this.#insist(signal, () => this.#storeChanges(signal).finally(() => this.#closeFeed()));
+    await this.upstream.insist(signal, () => this.#storeChanges(signal).finally(() => this.#closeFeed()));
   }
 
   async #storeChanges(signal: AbortSignal): Promise<void> {

@@ -1,14 +1,16 @@
 /** What a replica asks of the cluster with its own login. All of it needs only the right to read its prefixes. */
+import type { Logger } from '../../../actors/ports.js';
 import {
   CompactedWatchError,
   type Connection,
+  pause,
   routeTo,
   type StreamPool,
   streamPool,
   watchesOf,
 } from '../../../client/internal.js';
 import { defaultRange } from '../../../common/api/default-requests.js';
-import { isError, isOverRate } from '../../../common/api/errors.js';
+import { isError, isOverRate, type QuorateError } from '../../../common/api/errors.js';
 import type { Header, RangeRequest, RangeResult } from '../../../common/api/store-types.js';
 import { type KeyRange, WATCH_FILTERS } from '../../../common/api/watch-types.js';
 import { NUL } from '../../../common/base/bytes.js';
@@ -18,6 +20,8 @@ import type { Answered } from '../../../transport/etcd-api/cluster-port.js';
 import { resultOf } from '../../../transport/etcd-api/service-context.js';
 import type { Request } from '../../../transport/ports/client-api.js';
 import type { Probes } from './probes.js';
+
+const OVER_RATE_MS = 1_000;
 
 export class Upstream {
   readonly streams: StreamPool;
@@ -30,6 +34,7 @@ export class Upstream {
     readonly connection: Connection,
     readonly ranges: readonly KeyRange[],
     readonly probes: Probes,
+    private readonly logger: Logger,
   ) {
     this.streams = streamPool(connection);
     this.clock = connection.state.clock;
@@ -63,6 +68,24 @@ export class Upstream {
       if (!isOverRate(error)) throw error;
       this.#hasRateLimits = true;
       return this.header();
+    }
+  }
+
+  /** A refusal by a limit of the cluster is no outage, and neither is the loss of one member. */
+  async insist<T>(signal: AbortSignal, run: () => Promise<T>): Promise<T> {
+    const { clock, logger } = this;
+    let logged = '';
+    for (;;) {
+      try {
+        return await run();
+      } catch (error) {
+        if (isError(error, 'LeaderChanged')) continue;
+        if (!isOverRate(error)) throw error;
+        const { message } = error as QuorateError;
+        if (message !== logged) logger.warn('a limit of the cluster holds the replica back', { reason: message });
+        logged = message;
+      }
+      await pause(clock, OVER_RATE_MS, signal);
     }
   }
 

@@ -54,7 +54,7 @@ export async function edge(t: TestContext, byPrefix: Record<string, LimitValues>
   };
   let starts = 0;
   const start = async (state: ReplicaState = 'following', options: Options = {}) => {
-    const store = await directory.open({ prefixes: options.prefixes ?? prefixes });
+    const store = options.store ?? (await directory.open({ prefixes: options.prefixes ?? prefixes }));
     const host = faultyHost(cluster, `edge${starts++}`, faults);
     const replica = await run(Replica.start({ ...settings, ...host, store, ...options }));
     const router = new Router(replica, await openClusterClient(host.link, 'quorate', null, host.clock));

@@ -1,8 +1,12 @@
 /** A replica with its router through outages, long copies and refusals, in simulated time. */
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { fromText } from '../../../common/base/bytes.js';
+import { defaultRange, isHeaderProbe } from '../../../common/api/default-requests.js';
+import type { RangeRequest } from '../../../common/api/store-types.js';
+import { fromText, NUL } from '../../../common/base/bytes.js';
 import type { ClusterId } from '../../../common/raft-types.js';
+import { Upstream } from '../../../server/replica/core/upstream.js';
+import { resultOf } from '../../../transport/etcd-api/service-context.js';
 import { edge, prefixes, watch } from './memory-replica.js';
 
 const LOCAL = { serializable: true };
@@ -162,6 +166,53 @@ test('a history that went back halts it, although the revision is higher', async
   assert.match(replica.status().reason, /history went back/);
   assert.deepEqual([await get('/a/', { ...LOCAL, prefix: true }), replica.age_ms], ['kept', null]);
   await assert.rejects(get('/a/k'), /no leader/);
+});
+
+test('a history that went back halts it, although its last change only deleted a lock', async (t) => {
+  const { start, put, run, client, directory } = await edge(t);
+  const { header } = await run(client.kv.put('/a/k', 'v'));
+  for (let writes = 0; writes < 3; writes++) await put('/other');
+  const first = {
+    key: fromText('/a/k'),
+    value: fromText('v'),
+    create_revision: 2,
+    mod_revision: 2,
+    version: 1,
+    lease: 0n,
+  };
+  const lock = { ...first, key: fromText('/a/lock'), create_revision: 4, mod_revision: 4 };
+  const store = await directory.open({ prefixes });
+  const copy = await store.beginCopy(header.clusterId as ClusterId, 4);
+  await copy.add([{ ...first, value: fromText('lost'), mod_revision: 3, version: 2 }, lock]);
+  await copy.finish();
+  const released = { ...lock, value: fromText(''), create_revision: 0, mod_revision: 5, version: 0 };
+  await store.apply([{ revision: 5, events: [{ type: 'delete', kv: released, cause: 'user' }] }], 5);
+  const { replica } = await start('halted', { store });
+  assert.match(replica.status().reason, /history went back/);
+});
+
+test('a member that answers a header probe with an old revision, as 0.1.0 may, does not halt it', async (t) => {
+  t.mock.method(Upstream.prototype, 'range', async function (this: Upstream, fields: Partial<RangeRequest>) {
+    const body = { ...defaultRange(NUL), ...fields };
+    const answered = await this.read({ op: 'kv.range', body });
+    return { ...resultOf(answered, 'kv.range'), header: answered.header, ...(isHeaderProbe(body) && { revision: 1 }) };
+  });
+  const { start, put } = await edge(t);
+  await put('/a/k');
+  const { get, replica } = await start();
+  assert.deepEqual([await get('/a/k'), replica.status().state], ['v', 'following']);
+});
+
+test('it follows on after an outage, although the check of its history uses up a rate limit', async (t) => {
+  const { start, put, until, faults } = await edge(t, { '/a/': { 'read-bytes-per-second': 10_000 } });
+  const { store, becomes } = await start();
+  const large = await put('/a/large', 'x'.repeat(50_000));
+  await until(() => store.revision === large);
+  faults.isDown = true;
+  await becomes('cutOff');
+  faults.isDown = false;
+  const next = await put('/a/k');
+  await until(() => store.revision === next);
 });
 
 test('a probe over a rate limit is no outage', async (t) => {
