@@ -91,6 +91,8 @@ export interface ConnectionState extends ServerOptions {
   highestRevision: number;
   /** `highestRevision` is being compared with the cluster's revision. */
   isCheckingHistory: boolean;
+  /** The checks of watchers that a rate limit has refused are repeated one after the other. This is the last of them. */
+  pacedChecks: Promise<void>;
   /** The highest term any answer showed. */
   term: number;
   held_bytes: number;
@@ -156,6 +158,7 @@ export const newConnectionState = ({ credentials, ...parts }: ConnectionParts): 
   indexSeen_ms: -Infinity,
   highestRevision: 0,
   isCheckingHistory: false,
+  pacedChecks: Promise.resolve(),
   term: 0,
   held_bytes: 0,
   inFlight: 0,

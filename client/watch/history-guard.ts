@@ -1,6 +1,7 @@
 /** Remembers what a watcher has seen, and compares that with the cluster each time the watcher resumes. */
+import { isOverRate } from '../../common/api/errors.js';
 import type { WatchCreate } from '../../common/api/watch-types.js';
-import type { KnownState } from '../../common/history-check.js';
+import type { KnownChange, KnownState } from '../../common/history-check.js';
 import type { Principal } from '../../common/api/principal.js';
 import type { ConnectionState } from '../connection/state.js';
 import { retryUntilDone } from '../connection/wait.js';
@@ -11,19 +12,36 @@ import type { WatchResponse } from '../watch-types.js';
 /** The option of `watch` for a `ReadBefore`. A symbol, so that recipes of either package can pass it. */
 export const READ_BEFORE = Symbol.for('quorate.readBefore');
 
+type SeenChange = Pick<KeyValue, 'key' | 'modRevision' | 'version' | 'value'>;
+
 /** What the caller has found in the watched range, at the revision before `startRevision`. */
 export interface ReadBefore {
   readonly count: number;
   /** The key that was changed last. */
-  readonly newest?: Pick<KeyValue, 'key' | 'modRevision' | 'version' | 'value'> | undefined;
+  readonly newest?: SeenChange | undefined;
 }
 
 /** How long a watcher's events wait for the check. It goes on afterwards, and may still end the watcher. */
 const CHECK_MS = 2_000;
 
+/** One event may go to thousands of watchers, which share its copy. */
+const copies = new WeakMap<SeenChange, KnownChange>();
+
+/** [safety] The application gets the original, and may overwrite its bytes or transfer them to a worker. */
+function copyOf(kv: SeenChange): KnownChange {
+  const copy = copies.get(kv) ?? {
+    key: new Uint8Array(kv.key),
+    value: new Uint8Array(kv.value),
+    mod_revision: kv.modRevision,
+    version: kv.version,
+  };
+  copies.set(kv, copy);
+  return copy;
+}
+
 export class HistoryGuard {
   #count: number | undefined;
-  #newest: ReadBefore['newest'];
+  #newest: KnownChange | undefined;
   /** The watcher's first position, and the cluster's revision at that moment. */
   #start = 0;
   #created = 0;
@@ -38,7 +56,7 @@ export class HistoryGuard {
     before: ReadBefore | undefined,
   ) {
     this.#count = before?.count;
-    this.#newest = before?.newest;
+    this.#newest = before?.newest && copyOf(before.newest);
   }
 
   noteCreated(position: number, revision: number): void {
@@ -47,9 +65,12 @@ export class HistoryGuard {
   }
 
   noteResponse({ events, initial }: WatchResponse): void {
-    if (events.length > 0) this.#count = undefined;
-    if (!initial) this.#newest = events.at(-1)?.kv ?? this.#newest;
-    else for (const { kv } of events) if (kv.modRevision > (this.#newest?.modRevision ?? 0)) this.#newest = kv;
+    const last = events.at(-1);
+    if (last === undefined) return;
+    this.#count = undefined;
+    // The initial state comes in the order of its keys.
+    const { kv } = initial ? events.reduce((a, b) => (b.kv.modRevision > a.kv.modRevision ? b : a)) : last;
+    if (kv.modRevision >= (this.#newest?.mod_revision ?? 0)) this.#newest = copyOf(kv);
   }
 
   /** Resolves when the watcher may go on from `position`, or has been ended. */
@@ -66,8 +87,11 @@ export class HistoryGuard {
         await checkHistory(connection, known, options).finally(resolve);
         this.#unchecked = undefined;
       };
-      // Without the right to read, the client cannot tell.
-      retryUntilDone(connection.clock, signal, attempt).catch(() => undefined);
+      const compare = (): Promise<void> => retryUntilDone(connection.clock, signal, attempt);
+      // After any other refusal, the client cannot tell.
+      compare().catch((error: unknown) => {
+        if (isOverRate(error)) connection.pacedChecks = connection.pacedChecks.then(compare).catch(() => undefined);
+      });
     });
   }
 
@@ -83,10 +107,9 @@ export class HistoryGuard {
     const known = { revision: position, ranges, count: this.#count };
     // A filter hides some of the changes.
     if (filters.length > 0) return known;
-    const kv = this.#newest;
-    const newest = kv && [{ ...kv, mod_revision: kv.modRevision }];
+    const newest = this.#newest;
     // Keys may have been deleted before the watcher's start. Only a count from that time covers them.
     const known_from = this.#count === undefined ? this.#start : 0;
-    return { ...known, newest, unchanged_after: Math.max(known_from, kv?.modRevision ?? 0) };
+    return { ...known, newest: newest && [newest], unchanged_after: Math.max(known_from, newest?.mod_revision ?? 0) };
   }
 }

@@ -1,6 +1,7 @@
 /** How a watcher handles its members' messages: its position advances only with what it has received. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { detailedError } from '../../common/api/errors.js';
 import { fromText } from '../../common/base/bytes.js';
 import { revision } from '../../common/raft-types.js';
 import { type WatchEvent, watchResponse } from '../../common/api/watch-types.js';
@@ -8,7 +9,7 @@ import type { CompactedError, WatchOptions, WatchResponse } from '../../client/i
 import type { Answer, Request } from '../../transport/ports/client-api.js';
 import { benchOf } from './client-of.js';
 import { turn } from './manual-clock.js';
-import { okAnswer } from './scripted-link.js';
+import { noAnswer, okAnswer } from './scripted-link.js';
 
 const VALUE = new Uint8Array(1_000);
 
@@ -191,6 +192,42 @@ test('[safety] B-43 a response in parts is one; where the last of them is lost, 
   link.opened[1]?.send({ number: 3, heartbeat: null, responses: [partOf(3, false)] });
   assert.equal((await next(reader))?.events.length, 2, 'nothing of what was lost comes twice');
   await client.close();
+});
+
+/** A watcher that has received the put at revision 2, and has lost its member. `resume` accepts it at the next. */
+async function interruptedWatcher(onPut: (value: Uint8Array) => void = () => undefined) {
+  const { client, link, clock } = await benchOf();
+  const seen: string[] = [];
+  const watcher = client.watch('k', { startRevision: 2 });
+  watcher.on('put', ({ kv }) => onPut(kv.value));
+  watcher.on('connected', () => seen.push('connected'));
+  watcher.on('error', ({ message }) => seen.push(message));
+  await turn();
+  const created = { number: 1, heartbeat: null, responses: [watchResponse([1], 2, { created: true })] };
+  link.opened[0]?.send(created);
+  link.opened[0]?.send({ number: 2, heartbeat: null, responses: [watchResponse([1], 2, { events: [putAt(2)] })] });
+  link.opened[0]?.send({ number: 9, heartbeat: null, responses: [] });
+  await clock.pass(1_000);
+  const resume = async (answer: (request: Request) => Answer): Promise<void> => {
+    link.onSent = (message) => message.answerAll(answer);
+    link.opened[1]?.send(created);
+    await clock.pass(500);
+    await client.close();
+  };
+  return { seen, resume };
+}
+
+test('[safety] a value that the application has overwritten does not look like another history', async () => {
+  const { seen, resume } = await interruptedWatcher((value) => value.fill(1));
+  await resume(findsPutAt(2));
+  assert.deepEqual(seen, ['connected', 'connected']);
+});
+
+test('[safety] a check of the history that a rate limit has refused is repeated', async () => {
+  const { seen, resume } = await interruptedWatcher();
+  const refusals = [noAnswer(detailedError('RequestTooManyRequests', 'the rule allows 1 reads-per-second'))];
+  await resume((request) => refusals.pop() ?? findsPutAt(3)(request));
+  assert.equal(seen.at(-1), 'etcdserver: cluster ID mismatch');
 });
 
 test('B-43 a compaction is the last thing a watcher receives, and its member may end it too', async () => {
