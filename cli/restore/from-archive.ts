@@ -40,9 +40,7 @@ export async function readArchiveInto(
   const jump = bumpedRevision(end, values['bump-revision']) - revision;
 
   const progress = (done: number, total?: number) => show(total ? 'writing the keys' : 'changes read', done, total);
-  const changes = values['discard-auth']
-    ? []
-    : [...(await archive.authChanges(cluster, 0, Infinity)), ...(await archive.authCopies(cluster))];
+  const changes = values['discard-auth'] ? [] : await archive.authHistory(cluster);
   const backups = backupsFor(survey, changes, target);
   const past = await openPast(archive, { ...survey, backups }, { clock: realClock, revision, progress, warn });
   const { backup, file, unknown_ttls } = past;

@@ -44,7 +44,8 @@ export async function findTarget(
 /** [safety] Refuses a time by which later revisions may have been made. */
 async function targetAt(archive: Archive, survey: ArchiveSurvey, time_ms: number): Promise<Target> {
   const { revision, next, time_ms: known_ms } = await archive.revisionAt(survey.cluster, time_ms);
-  const target = { revision, time_ms, warnings: [] };
+  const stamp = (await archive.stamps(survey.cluster, [revision])).get(revision);
+  const target = { revision, time_ms, isRevisionsTime: stamp?.time_ms === time_ms, warnings: [] };
   if (known_ms >= time_ms || next?.late === false) return target;
   const nearest = `The nearest known state is revision ${revision}, of ${momentText(known_ms)}`;
   if (next !== undefined) {
@@ -59,7 +60,10 @@ async function targetAt(archive: Archive, survey: ArchiveSurvey, time_ms: number
   }
   refuseLostEnd(survey);
   const changes = await archive.authChanges(survey.cluster, end, end);
-  const end_ms = changes.reduce((last, change) => Math.max(last, change.time_ms), known_ms);
+  // A later backup of the same revision shows that the cluster was idle.
+  const backups_ms = survey.backups.filter((backup) => backup.revision === end).map(({ stamp_ms }) => stamp_ms);
+  const times_ms = [...changes.map((change) => change.time_ms), ...backups_ms];
+  const end_ms = times_ms.reduce((last, each) => Math.max(last, each), known_ms);
   if (end_ms >= time_ms) return target;
   const ends = `the archive ends before that time, at ${momentText(end_ms)}`;
   if (time_ms - end_ms <= AFTER_END_MS) return { ...target, warnings: [ends] };

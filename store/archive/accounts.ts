@@ -2,7 +2,7 @@
 import { type Accounts, FIRST_AUTH_REVISION } from '../../common/auth/accounts.js';
 import { type FileAccounts, unlessEmpty } from '../etcd-file/accounts.js';
 import { type AuthRow, decodeRow, encodeRow } from '../tables/auth-table.js';
-import { type AccountRows, ArchiveError, type AuthChange } from './types.js';
+import { type AccountRows, ArchiveError, type AuthChange, type RevisionRange } from './types.js';
 
 /** By the names that the auth table gives them. */
 export type Rows = Map<string, AuthRow>;
@@ -11,6 +11,8 @@ export type Rows = Map<string, AuthRow>;
 export interface TargetMoment {
   readonly revision: number;
   readonly time_ms?: number | undefined;
+  /** The revision was made at that very time, so no change of users came between them. */
+  readonly isRevisionsTime?: boolean | undefined;
 }
 
 /** Rises with every change. The auth revision alone does not: `auth enable` leaves it as it is. */
@@ -51,13 +53,40 @@ export interface AccountsHistory {
 
 type Recorded = AuthChange & { readonly accounts: AccountRows };
 
-/** Null if auth is off, and there are neither users nor roles. [safety] Throws ArchiveError if they are in doubt. */
-export function accountsAt(history: AccountsHistory, target: TargetMoment): FileAccounts | null {
-  const recorded = history.changes
+/** In the order of the states to which they lead. */
+const recordedOf = ({ changes }: AccountsHistory): Recorded[] =>
+  changes
     .filter((change): change is Recorded => change.accounts !== undefined)
     // A command may change nothing, as a second `auth enable` does.
     .filter(({ accounts }) => accounts.to > accounts.from)
-    .sort((a, b) => a.accounts.to - b.accounts.to || b.accounts.from - a.accounts.from);
+    .sort((a, b) => a.accounts.to - b.accounts.to || b.accounts.from - a.accounts.from || a.revision - b.revision);
+
+/** The first revision at which the change that is missing before `next` is known to be possible, or Infinity. */
+function missingSince({ backup_revision, damaged_after }: AccountsHistory, next: Recorded): number {
+  const since = Math.max(next.accounts.since ?? Infinity, backup_revision);
+  return Math.min(since, ...damaged_after.filter((each) => each >= backup_revision));
+}
+
+/** The revisions that `accountsAt` refuses. Each range is ended by a copy, whose time is `known_ms`. */
+export function doubtfulRevisions(history: AccountsHistory): (RevisionRange & { readonly known_ms: number })[] {
+  const ranges = [];
+  let step = stepOf(history.backup);
+  let first = Infinity;
+  for (const change of recordedOf(history)) {
+    const { from, to } = change.accounts;
+    if (to <= step) continue;
+    if (from !== step) first = Math.min(first, missingSince(history, change) + 1, change.revision);
+    if (from !== step && from !== 0) continue;
+    if (first < change.revision) ranges.push({ first, last: change.revision - 1, known_ms: change.time_ms });
+    step = to;
+    first = Infinity;
+  }
+  return first < Infinity ? [...ranges, { first, last: Infinity, known_ms: Infinity }] : ranges;
+}
+
+/** Null if auth is off, and there are neither users nor roles. [safety] Throws ArchiveError if they are in doubt. */
+export function accountsAt(history: AccountsHistory, target: TargetMoment): FileAccounts | null {
+  const recorded = recordedOf(history);
   const rows = new Map(changedRows(new Map(), rowsOf(history.backup)));
   let step = stepOf(history.backup);
   for (const { accounts } of recorded.filter((change) => precedes(change, target))) {
@@ -77,18 +106,18 @@ function refuseDoubt(history: AccountsHistory, next: Recorded, step: number, tar
     const advice = 'Add the directory of another member, choose another target, or add --discard-auth';
     throw new ArchiveError('gap', `the users and roles of that moment are not known: ${problem}. ${advice}`, reachable);
   };
-  const { revision, time_ms } = target;
+  const { revision } = target;
+  const time_ms = target.isRevisionsTime ? undefined : target.time_ms;
   if (next.accounts.from === step) {
     const isOpen = time_ms !== undefined && next.late && next.revision === revision;
     if (isOpen) refuse(`a change of them at revision ${revision} was archived late`, revision);
     return;
   }
   // A change is missing. Users from before it are right for its own revision, but not for every time of that revision.
-  const { backup_revision, backup_ms, damaged_after } = history;
+  const { backup_revision, backup_ms } = history;
   const isAfterBackup = time_ms !== undefined && (time_ms > backup_ms || revision > backup_revision);
   const last = isAfterBackup ? revision : revision - 1;
-  const since = Math.max(next.accounts.since ?? Infinity, backup_revision);
-  const first = Math.min(since, ...damaged_after.filter((each) => each >= backup_revision));
+  const first = missingSince(history, next);
   if (first <= last) refuse(`no intact archive file has a change of them after revision ${first}`, first);
   // The file that had it is gone.
   if (precedes(next, target) || next.revision <= last) {

@@ -222,10 +222,11 @@ export class Archive {
     return changes.sort((a, b) => a.index - b.index);
   }
 
-  /** The copies of all users and roles. */
-  async authCopies(cluster: ClusterId): Promise<AuthChange[]> {
+  /** All changes of users and roles, and then the copies of all users and roles. */
+  async authHistory(cluster: ClusterId): Promise<AuthChange[]> {
     const summaries = await this.#summarize((await this.#find(cluster)).files);
-    return summaries.flatMap(({ auth }) => auth.filter(({ index }) => index === COPY_INDEX));
+    const copies = summaries.flatMap(({ auth }) => auth.filter(({ index }) => index === COPY_INDEX));
+    return [...(await this.authChanges(cluster, 0, Infinity)), ...copies];
   }
 
   async #find(cluster: ClusterId, member?: string): Promise<ClusterFiles> {
@@ -263,9 +264,13 @@ export class Archive {
 
   async #lastChanges(file: FoundFile, revision: number): Promise<KnownState> {
     const newest = new Map<string, KnownChange>();
+    let previous = 0;
     for await (const page of readRevisions(this.disk, file, Math.max(1, revision - END_REVISIONS), true)) {
       // The file may have grown since its end was read.
       for (const each of page.filter((one) => one.revision <= revision)) {
+        // [safety] Revisions that a compaction or damage has taken may have changed the earlier keys.
+        if (each.revision !== previous + 1) newest.clear();
+        previous = each.revision;
         for (const record of each.records) {
           const change = decodeRecord(record, each.revision);
           const key = toLatin1(change.key);

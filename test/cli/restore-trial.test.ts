@@ -1,6 +1,6 @@
 /** A member archives random changes of keys and users. Each restore must give a state that it had at the target. */
 import assert from 'node:assert/strict';
-import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
@@ -16,6 +16,7 @@ import { Archive } from '../../store/archive/archive.js';
 import { FileDisk } from '../../store/engine/file-disk.js';
 import { MemoryEngineFactory } from '../../store/engine/memory-engine.js';
 import { MvccStore } from '../../store/mvcc.js';
+import { reachOf } from '../../store/restore/reach.js';
 import { exportBytes } from '../store/etcd-file/files.js';
 import { ALL, bytesOf, clusterOf, Driver, eagerClock, plain, put, rangeRequest, remove } from '../store/kv-steps.js';
 import { makeRandom } from '../store/random-operations.js';
@@ -71,6 +72,9 @@ async function setUp(t: TestContext) {
         running.add(archiver);
         while (archiver.state().survey === null) await pause(2);
       },
+      archived: async () => {
+        while ([...running].some((archiver) => archiver.state().revision < kv.status.revision)) await pause(2);
+      },
       backUp: async () => {
         const time = new Date(world.wall_ms).toISOString().replace(/:|\.\d+/g, '');
         const file = `${time}-00000000000000ab-${name}-r${kv.status.revision}.db`;
@@ -90,7 +94,8 @@ async function setUp(t: TestContext) {
     return { state: await stateOf(kv), digest };
   };
   const survey = () => new Archive(disk, [directory]).survey(cluster, { checksBackups: true });
-  return { directory, world, member, stop, restore, survey };
+  const reach = async () => reachOf(new Archive(disk, [directory]), await survey());
+  return { directory, world, member, stop, restore, survey, reach };
 }
 
 function randomCommand(random: (below: number) => number): CommandBody {
@@ -159,6 +164,73 @@ test('[safety] a change of users that a crash kept from the archive is refused w
   assert.deepEqual((await restore()).state, await stateOf(kv));
   await assert.rejects(restore({ 'to-revision': '3' }), { message: /users and roles .* not known/, reachable: 2 });
   assert.deepEqual((await restore({ 'to-revision': '2' })).state, before);
+});
+
+test('after crashes, a restore accepts exactly the revisions that count as restorable, and their times', async (t) => {
+  const random = makeRandom(2);
+  const { world, member, stop, restore, reach } = await setUp(t);
+  const { kv, run, start, backUp } = await member();
+  const runSome = async (): Promise<void> => {
+    for (let count = 0; count < 6; count++) {
+      await run(randomCommand(random));
+      if (random(12) === 0) await backUp();
+    }
+  };
+  await start();
+  await backUp();
+  await run(put('first'), ...ROOT);
+  for (let crash = 0; crash < 2; crash++) {
+    await runSome();
+    await stop();
+    await runSome();
+    world.wall_ms += 1_000;
+    await start();
+  }
+  await stop();
+  const { restorable, unknown_users } = await reach();
+  assert.notEqual(unknown_users.length, 0);
+  for (let revision = 1; revision <= kv.status.revision; revision++) {
+    const restoring = restore({ 'to-revision': `${revision}` });
+    if (restorable.some(({ first, last }) => first <= revision && revision <= last)) await restoring;
+    else await assert.rejects(restoring, /users and roles .* not known/, `revision ${revision}`);
+  }
+  for (const { first, last, first_ms, last_ms } of restorable) {
+    await restore(atTime(first_ms));
+    if (first < last) await restore(atTime(last_ms));
+  }
+});
+
+test('a later backup shows that the cluster was idle at a time after its last change', async (t) => {
+  const { world, member, stop, restore } = await setUp(t);
+  const { kv, run, start, backUp } = await member();
+  await start();
+  await backUp();
+  await run(put('a'));
+  await stop();
+  const idle = atTime(world.wall_ms + 60_000);
+  await assert.rejects(restore(idle), /the archive ends before that time/);
+  world.wall_ms += 120_000;
+  await backUp();
+  assert.deepEqual((await restore(idle)).state, await stateOf(kv));
+});
+
+test('[safety] revisions that are missing near the end of a file do not look like another history', async (t) => {
+  const { directory, member, stop, survey } = await setUp(t);
+  const { run, start, archived } = await member();
+  await start();
+  const sizes = [];
+  const path = () => join(directory, readdirSync(directory)[0] ?? '');
+  for (const command of [put('a', 'old'), put('a', 'new'), put('b')]) {
+    await run(command);
+    await archived();
+    sizes.push(statSync(path()).size);
+  }
+  await stop();
+  const [, endOfSecond = 0] = sizes;
+  writeFileSync(path(), readFileSync(path()).fill(0, endOfSecond - 8, endOfSecond));
+  await start();
+  const { abandoned, damaged } = await survey();
+  assert.deepEqual([abandoned, damaged.length], [[], 1]);
 });
 
 const OTHER_HISTORIES: Record<string, CommandBody[]> = {

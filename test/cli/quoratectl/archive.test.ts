@@ -43,7 +43,7 @@ test('the sample of users keeps their content, and a list shows no hash', async 
   const directory = `${sample}-users`;
   const reader = new Archive(new FileDisk(directory), ['.']);
   const cluster = 0xc0ffeen as ClusterId;
-  const changes = [...(await reader.authCopies(cluster)), ...(await reader.authChanges(cluster, 0, 1))];
+  const changes = await reader.authHistory(cluster);
   const backup = { enabled: false, revision: 1, users: [], roles: [] };
   const history = { backup_revision: 1, backup_ms: 0, backup, changes, damaged_after: [] };
   const before = accountsAt(history, { revision: 1, time_ms: Date.parse('2026-12-28T14:00:30Z') });

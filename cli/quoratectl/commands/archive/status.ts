@@ -3,6 +3,7 @@ import { hex16 } from '../../../../common/base/bytes.js';
 import { momentText } from '../../../../common/base/moments.js';
 import { rangeText } from '../../../../common/archive-coverage.js';
 import type { ArchiveSurvey, Span } from '../../../../store/archive/types.js';
+import { type Reach, reachOf } from '../../../../store/restore/reach.js';
 import type { Run } from '../../command-context.js';
 import { formatSize } from '../../output/format-bytes.js';
 import type { Output } from '../../output/printer.js';
@@ -20,7 +21,9 @@ export const status: Run<StatusFlags> = async (context, words, { verify, cluster
       for await (const { revision } of archive.revisions(cluster, span)) progress('revision', revision, span.last);
     }
   }
-  await context.print(output, surveys);
+  const reaches = [];
+  for (const survey of surveys) reaches.push({ ...survey, ...(await reachOf(archive, survey)) });
+  await context.print(output, reaches);
 };
 
 const membersOf = ({ files }: ArchiveSurvey): string[] => [...new Set(files.map(({ member }) => member))].sort();
@@ -28,7 +31,7 @@ const membersOf = ({ files }: ArchiveSurvey): string[] => [...new Set(files.map(
 const spanText = (span: Span): string =>
   `${rangeText(span)}, ${momentText(span.first_ms)}${span.first < span.last ? ` to ${momentText(span.last_ms)}` : ''}`;
 
-function linesOf(survey: ArchiveSurvey): string[] {
+function linesOf(survey: ArchiveSurvey & Reach): string[] {
   const { cluster, files, bytes, backups, archived, restorable, gaps, damaged, abandoned } = survey;
   const origin = files.length > 0 ? `, ${formatSize(bytes)}, from ${membersOf(survey).join(', ')}` : '';
   return [
@@ -38,6 +41,9 @@ function linesOf(survey: ArchiveSurvey): string[] {
       ? [`restorable: nothing, because there is no ${damaged.length > 0 ? 'intact ' : ''}backup to start from`]
       : []),
     ...gaps.map((gap) => `gap: ${rangeText(gap)} cannot be restored`),
+    ...survey.unknown_users.map(
+      (range) => `unknown users: ${rangeText(range)} can be restored only with --discard-auth`,
+    ),
     ...damaged.map(({ path, at }) => `damaged: ${path}${path.endsWith('.db') ? '' : `, at byte ${at}`}`),
     ...abandoned.map((path) => `abandoned: ${path} holds a history that the cluster has left`),
     ...archived.map((span) => `archived: ${spanText(span)}`),
@@ -53,13 +59,14 @@ const spanJson = ({ first, last, first_ms, last_ms }: Span) => ({
   last_time: new Date(last_ms).toISOString(),
 });
 
-const output: Output<readonly ArchiveSurvey[]> = {
+const output: Output<readonly (ArchiveSurvey & Reach)[]> = {
   simple: (surveys) => surveys.flatMap((survey) => ['', ...linesOf(survey)]).slice(1),
   json: (surveys) => ({
     clusters: surveys.map((survey) => ({
       cluster_id: hex16(survey.cluster),
       restorable: survey.restorable.map(spanJson),
       gaps: survey.gaps.map(({ first, last }) => ({ first, last })),
+      unknown_users: survey.unknown_users,
       damaged: survey.damaged,
       abandoned: survey.abandoned,
       archived: survey.archived.map(spanJson),
