@@ -3,7 +3,7 @@ import { errorOf } from '../../common/api/errors.js';
 import { pairBytes } from '../../common/api/sizes.js';
 import { clockOf } from '../clock.js';
 import { isForeign } from '../connection/retry-policy.js';
-import { READ_BEFORE } from '../watch/history-guard.js';
+import { copyOfChange, READ_BEFORE } from '../watch/history-guard.js';
 import { isCompacted } from '../watch/watcher.js';
 import { canceledError, pause, retryUntilDone } from '../connection/wait.js';
 import type { Bytes, Client, GetResponse, KeyValue } from '../types.js';
@@ -78,8 +78,9 @@ export async function* mirror<T>(client: Client, mirrored: Mirrored<T>): AsyncGe
       const changes = differences(copy, found, revision);
       const isNewHistory = found.clusterId !== copy.clusterId;
       copy = found;
+      const newest = copy.newest && copyOfChange(copy.newest);
       yield { revision, clusterId: copy.clusterId, isNewHistory, changes };
-      const before = { [READ_BEFORE]: { count: copy.held.size, newest: copy.newest } };
+      const before = { [READ_BEFORE]: { count: copy.held.size, newest } };
       const watcher = client.watch(key, { prefix, startRevision: revision + 1, signal, ...before });
       onWatcher?.(watcher);
       try {

@@ -12,23 +12,21 @@ import type { WatchResponse } from '../watch-types.js';
 /** The option of `watch` for a `ReadBefore`. A symbol, so that recipes of either package can pass it. */
 export const READ_BEFORE = Symbol.for('quorate.readBefore');
 
-type SeenChange = Pick<KeyValue, 'key' | 'modRevision' | 'version' | 'value'>;
-
 /** What the caller has found in the watched range, at the revision before `startRevision`. */
 export interface ReadBefore {
   readonly count: number;
   /** The key that was changed last. */
-  readonly newest?: SeenChange | undefined;
+  readonly newest?: KnownChange | undefined;
 }
 
 /** How long a watcher's events wait for the check. It goes on afterwards, and may still end the watcher. */
 const CHECK_MS = 2_000;
 
 /** One event may go to thousands of watchers, which share its copy. */
-const copies = new WeakMap<SeenChange, KnownChange>();
+const copies = new WeakMap<KeyValue, KnownChange>();
 
 /** [safety] The application gets the original, and may overwrite its bytes or transfer them to a worker. */
-function copyOf(kv: SeenChange): KnownChange {
+export function copyOfChange(kv: KeyValue): KnownChange {
   const copy = copies.get(kv) ?? {
     key: new Uint8Array(kv.key),
     value: new Uint8Array(kv.value),
@@ -56,7 +54,7 @@ export class HistoryGuard {
     before: ReadBefore | undefined,
   ) {
     this.#count = before?.count;
-    this.#newest = before?.newest && copyOf(before.newest);
+    this.#newest = before?.newest;
   }
 
   noteCreated(position: number, revision: number): void {
@@ -70,7 +68,7 @@ export class HistoryGuard {
     this.#count = undefined;
     // The initial state comes in the order of its keys.
     const { kv } = initial ? events.reduce((a, b) => (b.kv.modRevision > a.kv.modRevision ? b : a)) : last;
-    if (kv.modRevision >= (this.#newest?.mod_revision ?? 0)) this.#newest = copyOf(kv);
+    if (kv.modRevision >= (this.#newest?.mod_revision ?? 0)) this.#newest = copyOfChange(kv);
   }
 
   /** Resolves when the watcher may go on from `position`, or has been ended. */
