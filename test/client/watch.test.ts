@@ -7,6 +7,7 @@ import { revision } from '../../common/raft-types.js';
 import { type WatchEvent, watchResponse } from '../../common/api/watch-types.js';
 import type { CompactedError, WatchOptions, WatchResponse } from '../../client/index.js';
 import type { Answer, Request } from '../../transport/ports/client-api.js';
+import { READ_BEFORE } from '../../client/watch/history-guard.js';
 import { benchOf } from './client-of.js';
 import { turn } from './manual-clock.js';
 import { noAnswer, okAnswer } from './scripted-link.js';
@@ -228,6 +229,19 @@ test('[safety] a check of the history that a rate limit has refused is repeated'
   const refusals = [noAnswer(detailedError('RequestTooManyRequests', 'the rule allows 1 reads-per-second'))];
   await resume((request) => refusals.pop() ?? findsPutAt(3)(request));
   assert.equal(seen.at(-1), 'etcdserver: cluster ID mismatch');
+});
+
+test('[safety] a watcher that starts long after the read of its view compares that read', async () => {
+  const { client, link, clock } = await benchOf();
+  const before = { [READ_BEFORE]: { count: 1, newest: putAt(2).event.kv } };
+  const errors: string[] = [];
+  client.watch('k', { startRevision: 3, ...before }).on('error', ({ message }) => errors.push(message));
+  await clock.pass(600);
+  link.onSent = (message) => message.answerAll(findsPutAt(3));
+  link.opened.at(-1)?.send({ number: 1, heartbeat: null, responses: [watchResponse([1], 5, { created: true })] });
+  await clock.pass(100);
+  assert.deepEqual(errors, ['etcdserver: cluster ID mismatch']);
+  await client.close();
 });
 
 test('B-43 a compaction is the last thing a watcher receives, and its member may end it too', async () => {

@@ -66,7 +66,7 @@ const output: Output<readonly (ArchiveSurvey & Reach)[]> = {
       cluster_id: hex16(survey.cluster),
       restorable: survey.restorable.map(spanJson),
       gaps: survey.gaps.map(({ first, last }) => ({ first, last })),
-      unknown_users: survey.unknown_users,
+      unknown_users: survey.unknown_users.map(({ first, last }) => ({ first, last })),
       damaged: survey.damaged,
       abandoned: survey.abandoned,
       archived: survey.archived.map(spanJson),
