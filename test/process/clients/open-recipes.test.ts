@@ -64,6 +64,7 @@ const outcomesWhere = (sessionEnd: string): Outcomes => ({
   'createRwMutex read': `mutex: session is expired (${sessionEnd})`,
   'createRwMutex write': `mutex: session is expired (${sessionEnd})`,
   'createServiceRegistry watch': closedClient,
+  'planUndo write': closedClient,
   'transact commit': closedClient,
   'createTaskScheduler follow': closedClient,
   // A worker ends without an error when its session is over, also in the middle of a task.

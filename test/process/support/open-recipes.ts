@@ -105,6 +105,11 @@ export const recipes: Readonly<Record<string, (stage: Stage) => Promise<Pending>
     await registry.register({ id: 'own', address: 'a:1' });
     return { watch: endOf(registry.watch()) };
   },
+  planUndo: async ({ client, key, closed }) => {
+    await client.kv.put(key, '');
+    const plan = await quorate.planUndo(client, key, { to: 1, prefix: true });
+    return { write: closed.then(() => plan.write()) };
+  },
   transact: async ({ client, key, closed }) => ({
     commit: quorate.transact(client, async (stm) => {
       await stm.get(key);
