@@ -22,12 +22,20 @@ test('a slow and flapping link, a killed replica and a killed leader leave a lin
   const places = ['whole', 'part'].map((replica) => ({ replica, servers: [leaf.url] }));
   const plan = { ...cluster, places, connections: 3, callers: 3, pause_ms: 20 };
   const clients = await startChaosClients(plan, createChance(1));
+  const allAreAnswered = (from: number, onlyReads: boolean): boolean => {
+    const calls = clients.history
+      .slice(from)
+      .filter(({ input, answered }) => answered && (!onlyReads || isRead(input)));
+    return new Set(calls.map(({ client }) => client)).size === plan.connections * plan.callers;
+  };
+  // A client may draw many writes before its next read, so the time limit is for each round of calls.
   const everyoneWorks = async (): Promise<void> => {
     const from = clients.history.length;
-    await whole.until('all clients have read', () => {
-      const reads = clients.history.slice(from).filter(({ input, answered }) => answered && isRead(input));
-      return new Set(reads.map(({ client }) => client)).size === plan.connections * plan.callers;
-    });
+    for (let round = 0; !allAreAnswered(from, true); round++) {
+      assert.ok(round < 100, 'all clients have read');
+      const next = clients.history.length;
+      await whole.until('all clients have an answer', () => allAreAnswered(next, false));
+    }
   };
   try {
     link.delay_ms = 15;
