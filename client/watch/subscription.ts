@@ -3,6 +3,7 @@ import type { Header } from '../../common/api/store-types.js';
 import { type QuorateError, errorOf } from '../../common/api/errors.js';
 import type { Principal } from '../../common/api/principal.js';
 import type { WatchCreate, WatchResponse as WireResponse } from '../../common/api/watch-types.js';
+import { closedClient } from '../connection/retry-policy.js';
 import type { ConnectionState } from '../connection/state.js';
 import { toWatchResponse } from '../convert/responses.js';
 import type { WatchResponse } from '../watch-types.js';
@@ -88,6 +89,8 @@ export class Subscription {
   /** Joins a stream, unless it is on one or has ended. */
   attach(): void {
     if (this.stream !== null || this.over) return;
+    // Work that was under way when the connection closed may still get here.
+    if (this.connection.closed) return this.end(closedClient());
     if (this.connection.replacements !== this.replacements) return this.end(errorOf('ClusterIDMismatch'));
     this.stream = this.takeStream(this.create);
     this.stream.add(this);
