@@ -6,13 +6,13 @@ import { clientOver } from '../../../client/client.js';
 import type { Client, Watcher, WatchResponse } from '../../../client/index.js';
 import { CompactedWatchError } from '../../../client/watch/watcher.js';
 import { fromText, toText } from '../../../common/base/bytes.js';
-import { QuorateError } from '../../../common/api/errors.js';
+import { isError, QuorateError } from '../../../common/api/errors.js';
 import { LinkError } from '../../../transport/ports/link.js';
 import { MemoryLink } from '../../../transport/memory/link.js';
 import type { Chance } from '../../../test-kit/testing/simulated/random.js';
 import type { Cluster } from './cluster.js';
 import { clients } from './client-api.js';
-import { must } from '../checks/failure.js';
+import { must, SimulationFailure } from '../checks/failure.js';
 import { createIncarnation } from '../../../test-kit/testing/simulated/incarnation.js';
 import { judgeWatched, type Watched } from '../checks/watch-check.js';
 
@@ -186,7 +186,7 @@ function watch(
       if (error instanceof CompactedWatchError) {
         for (const one of seen.watched) if (one.responses === responses) one.compacted = true;
         if (!seen.stopped()) begin(error.compactRevision);
-      } else if (!seen.stopped()) cluster.fail(error);
+      } else if (!seen.stopped()) cluster.fail(failureOfWatcher(error));
     });
     const add = (after: number): void => {
       seen.watched.push({ after, responses, compacted: false, upTo: () => watcher.revision });
@@ -198,6 +198,12 @@ function watch(
     );
   };
   begin(undefined);
+}
+
+/** No history goes back in a simulation. If the client's own comparison finds a difference, its watcher has a gap. */
+function failureOfWatcher(error: Error): Error {
+  if (!isError(error, 'ClusterIDMismatch') || !(error.cause instanceof Error)) return error;
+  return new SimulationFailure('a watcher sees every revision, each once and in order', { found: error.cause.message });
 }
 
 /* ---- judging ---------------------------------------------------------------------------------------------------- */
