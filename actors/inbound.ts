@@ -10,7 +10,7 @@ import type { Archiver } from './archive/archiver.js';
 import { serviceStatsOf, type NodeStats } from './stats/node-stats.js';
 import { post, type System } from './dispatch.js';
 import type { NodePorts } from './ports.js';
-import { Rates } from './rates/rates.js';
+import { Rates } from './limits/rates.js';
 import { NatsTrouble } from './report/nats-trouble.js';
 import type { Observed } from './report/observer.js';
 import { createLogThrottle, type LogThrottle } from './stats/log-throttle.js';

@@ -4,10 +4,10 @@ import { errorOf, type QuorateError, stacklessError } from '../../common/api/err
 import { MEMBER } from '../../common/api/principal.js';
 import { NUL } from '../../common/base/bytes.js';
 import { isWrite, validate } from '../../common/operations/registry.js';
-import type { Meter } from '../../machines/rates/meter.js';
+import type { Meter } from '../../machines/limits/meter.js';
 import type { Answer, PendingRequest } from '../../transport/ports/client-api.js';
 import { postIfOpen } from '../dispatch.js';
-import type { Exits } from '../rates/rate-gate.js';
+import type { Exits } from '../limits/rate-gate.js';
 import { admitAll } from './admit.js';
 import { addRead } from './reads.js';
 import type { RequestsState } from './state.js';

@@ -20,7 +20,7 @@ import { authenticate, permissionsOf, renew, rolesOf } from '../auth/auth-reads.
 import type { Tokens } from '../auth/tokens.js';
 import { listLocks } from '../locks/list-locks.js';
 import { deny } from '../../common/auth/rights.js';
-import { usageOf } from '../status/usage.js';
+import { usageOf } from '../limits/usage.js';
 import { findRevision, withStamps } from '../archive/time-reads.js';
 
 export interface ReadContext extends RequestsInput {

@@ -39,7 +39,7 @@ import {
 } from './writes.js';
 import { RoundDelay } from './round-delay.js';
 import { trackFailures } from './failures.js';
-import { RateGate } from '../rates/rate-gate.js';
+import { RateGate } from '../limits/rate-gate.js';
 import { admitWithinRates } from './admit-rates.js';
 import { admitAll } from './admit.js';
 import { authorOf, errorInFormat, formatNeeded } from './log-format.js';

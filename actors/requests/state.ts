@@ -1,5 +1,5 @@
 /** The state of the requests actor: every request that it has admitted and not yet answered. */
-import type { RateGate } from '../rates/rate-gate.js';
+import type { RateGate } from '../limits/rate-gate.js';
 import type { NodeStatus } from '../../transport/ports/own-node.js';
 import { isFetchingState, raftNow } from '../raft/raft.js';
 import type { System } from '../dispatch.js';

@@ -9,7 +9,7 @@ import { isFetchingState, raftNow } from '../raft/raft.js';
 import type { MemberState } from '../status/member-state.js';
 import type { WatchStats } from '../watch/hub-state.js';
 import type { UsageRow } from '../../common/fields/usage.js';
-import { usageRows, type UsageSources } from '../status/usage.js';
+import { usageRows, type UsageSources } from '../limits/usage.js';
 
 export interface NodeStats extends WatchStats {
   readonly status: StatusResult;

@@ -7,7 +7,7 @@ import type { WatchStream } from '../../transport/ports/client-api.js';
 import { headerOf } from '../status/header.js';
 import type { System } from '../dispatch.js';
 import type { NodePorts, NodeSettings } from '../ports.js';
-import type { Rates } from '../rates/rates.js';
+import type { Rates } from '../limits/rates.js';
 import type { Backlog } from './backlog.js';
 import type { Bundle, Group, WatcherRecord, Session, Transfer } from './session.js';
 import type { TrafficCounter } from '../traffic/traffic-counter.js';

@@ -1,6 +1,6 @@
 /** Runs the node's watch hub on a replica's store. Revisions stand where the hub expects log indexes. */
 import { type Actor, createActor } from 'xstate';
-import { Rates } from '../../../actors/rates/rates.js';
+import { Rates } from '../../../actors/limits/rates.js';
 import { TrafficCounter } from '../../../actors/traffic/traffic-counter.js';
 import type { WatchedStore } from '../../../actors/watch/hub-state.js';
 import { watchHubActor, type WatchHubInput } from '../../../actors/watch/watch-hub.js';

@@ -4,7 +4,7 @@ import { forEachOperation } from '../../../common/api/transactions.js';
 import type { KeyRange } from '../../../common/api/watch-types.js';
 import { EMPTY, NUL } from '../../../common/base/bytes.js';
 import type { Request } from '../../../common/operations/registry.js';
-import { countedAs } from '../../../machines/rates/costs.js';
+import { countedAs } from '../../../machines/limits/costs.js';
 import type { Replica } from '../core/replica.js';
 
 /** The public part of a replica. */

@@ -1,5 +1,5 @@
 /** Times the code that 1,000 rules add to a call. Runs of a cluster differ by more than these costs. */
-import { RateGate } from '../../../actors/rates/rate-gate.js';
+import { RateGate } from '../../../actors/limits/rate-gate.js';
 import { initialState } from '../../../actors/status/member-state.js';
 import { defaultPut, defaultRange } from '../../../common/api/default-requests.js';
 import { LIMIT_NAMES, LimitRules } from '../../../common/api/limit-rules.js';

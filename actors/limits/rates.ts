@@ -3,8 +3,8 @@ import type { QuorateError } from '../../common/api/errors.js';
 import { rulesOf } from '../../common/api/limit-rules.js';
 import type { Principal } from '../../common/api/principal.js';
 import type { KeyRange } from '../../common/api/watch-types.js';
-import type { Meter } from '../../machines/rates/meter.js';
-import { meterOf, Meters } from '../../machines/rates/meters.js';
+import type { Meter } from '../../machines/limits/meter.js';
+import { meterOf, Meters } from '../../machines/limits/meters.js';
 import type { NodePorts } from '../ports.js';
 
 interface Watcher {

@@ -6,14 +6,14 @@ import { EMPTY, fromText, NUL, prefixEnd, toText } from '../../common/base/bytes
 import type { Usage, UsageRow } from '../../common/fields/usage.js';
 import { fullestFirst, joinRows } from '../../machines/usage-table.js';
 import type { NodePorts, NodeSettings } from '../ports.js';
-import type { MemberState } from './member-state.js';
-import { bytesOfName, idOf } from '../limits/size-limits.js';
-import type { Meters } from '../../machines/rates/meters.js';
+import type { Role } from '../../common/raft-types.js';
+import { bytesOfName, idOf, type SizeLimits } from './size-limits.js';
+import type { Meters } from '../../machines/limits/meters.js';
 
 export interface UsageSources {
   readonly ports: NodePorts;
   readonly settings: NodeSettings;
-  readonly memberState: MemberState;
+  readonly memberState: { readonly role: Role; readonly sizeLimits: SizeLimits };
   readonly inbound: { readonly rates: { readonly meters: Meters } };
 }
 

@@ -4,8 +4,8 @@
  */
 import { txnBytes } from '../../common/api/sizes.js';
 import { toName } from '../../common/api/ranges.js';
-import { type Costs, costsOf, countedAs } from '../../machines/rates/costs.js';
-import type { Meter } from '../../machines/rates/meter.js';
+import { type Costs, costsOf, countedAs } from '../../machines/limits/costs.js';
+import type { Meter } from '../../machines/limits/meter.js';
 import type { PendingRequest } from '../../transport/ports/client-api.js';
 import type { NodePorts } from '../ports.js';
 import type { Rates } from './rates.js';

@@ -3,8 +3,8 @@ import type { LimitRules } from '../../common/api/limit-rules.js';
 import { pairBytes } from '../../common/api/sizes.js';
 import type { KeyValue, TxnResult } from '../../common/api/store-types.js';
 import { compareBytes } from '../../common/base/bytes.js';
-import type { Meter } from '../../machines/rates/meter.js';
-import { WIDE } from '../../machines/rates/meters.js';
+import type { Meter } from '../../machines/limits/meter.js';
+import { WIDE } from '../../machines/limits/meters.js';
 import type { Answer, Result } from '../../transport/ports/client-api.js';
 
 export interface Reservation {

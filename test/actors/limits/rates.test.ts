@@ -7,7 +7,7 @@ import { defaultPut } from '../../../common/api/default-requests.js';
 import { QuorateError } from '../../../common/api/errors.js';
 import { LimitRules, type LimitValues } from '../../../common/api/limit-rules.js';
 import { fromText, prefixEnd, toText } from '../../../common/base/bytes.js';
-import { Meters } from '../../../machines/rates/meters.js';
+import { Meters } from '../../../machines/limits/meters.js';
 import { startMemoryCluster } from '../../../test-kit/testing/memory-cluster.js';
 
 type Given = Record<string, LimitValues>;
