@@ -1,11 +1,11 @@
 # Quorate's image (docs/image.md):  docker build -t quorate -f deploy/Dockerfile .
 ARG BASE=docker.io/library/debian:trixie-slim
 
-# Builds the archive. `--build-context archive=.` skips this, and takes the one in release/.
+# Builds the tarball. `--build-context archive=.` skips this, and takes the one in release/.
 FROM docker.io/library/golang:1.26-trixie AS archive
 RUN apt-get update && apt-get install -y --no-install-recommends npm patchelf
 COPY . /clone
-RUN cd /clone && npm run release -- archives --arch $(node -p process.arch) && mv release /
+RUN cd /clone && npm run release -- tarballs --arch $(node -p process.arch) && mv release /
 
 FROM $BASE
 ARG VERSION=0.2.0

@@ -18,7 +18,7 @@ const listed = [
   // It takes Linux, iproute2 and the permission to make them.
   ['server/own-nats/hosts.test', 'no network namespaces'],
   ['cli/pod/recovery.test', 'no network namespaces'],
-  // An archive of the sources has no history.
+  // A download of the sources has no history.
   ['', 'not a clone'],
 ];
 

@@ -18,7 +18,7 @@ jobs:
     timeout-minutes: 60
     container:
       image: node:26-bookworm
-      # buildah, mmdebstrap and the archive's checks make namespaces and mounts.
+      # buildah, mmdebstrap and the tarball's checks make namespaces and mounts.
       options: --init --privileged
     steps:
       - uses: actions/checkout@v4
@@ -37,7 +37,7 @@ jobs:
       - uses: azure/setup-helm@v4
       - run: apt-get update && apt-get install -y buildah iproute2 mmdebstrap patchelf
       - run: npm run release -- --arch ${{ matrix.arch }}
-      - run: npm run test:archive
+      - run: npm run test:tarball
       - uses: actions/upload-artifact@v4
         with:
           name: ${{ matrix.arch }}

@@ -56,10 +56,10 @@ function unpack(folder) {
     run(folder, 'apt-get', ...ownLists, 'update');
     run(folder, 'apt-get', ...ownLists, 'download', 'nats-server');
   }
-  const archive = readdirSync(folder).find((name) => name.endsWith('.deb'));
-  run(folder, 'dpkg', '-x', archive, '.');
+  const debianPackage = readdirSync(folder).find((name) => name.endsWith('.deb'));
+  run(folder, 'dpkg', '-x', debianPackage, '.');
   const found = ['sbin', 'bin'].map((each) => join(folder, 'usr', each, 'nats-server')).find(existsSync);
-  if (found === undefined) throw new Error(`${archive} has no nats-server in /usr/sbin or /usr/bin`);
+  if (found === undefined) throw new Error(`${debianPackage} has no nats-server in /usr/sbin or /usr/bin`);
   return found;
 }
 

@@ -52,7 +52,7 @@ function manifest(platform) {
     license: 'SEE LICENSE IN LICENSE',
     os: [os],
     cpu: [cpu],
-    // Yarn would otherwise leave the program in an archive.
+    // Yarn would otherwise leave the program in a zip file.
     preferUnplugged: true,
   };
 }

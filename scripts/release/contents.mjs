@@ -1,4 +1,4 @@
-/** Lists all that is in an archive: as a CycloneDX bill of materials, and with each part's licence notice. */
+/** Lists all that is in a tarball: as a CycloneDX bill of materials, and with each part's licence notice. */
 import { Buffer } from 'node:buffer';
 import { readFileSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

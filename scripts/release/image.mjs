@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { debianRoot } from './debian.mjs';
 import { inTemporaryFolder, releaseFolder, run } from './tools.mjs';
 
-/** Needs this machine's archive in release/. `base` is an image in a registry, or a tar file of a root file system. */
+/** Needs this machine's tarball in release/. `base` is an image in a registry, or a tar file of a root file system. */
 export function buildImage({ version, base = debianRoot() }) {
   inTemporaryFolder((folder) => {
     // vfs and chroot work inside a container too.

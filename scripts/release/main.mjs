@@ -4,7 +4,7 @@ import { copyFileSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'nod
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { parse } from 'yaml';
-import { buildArchive } from './archive.mjs';
+import { buildTarball } from './tarball.mjs';
 import { buildImage } from './image.mjs';
 import { architectures } from './runtime.mjs';
 import { hashOf, inTemporaryFolder, project, releaseFolder, report, root, run } from './tools.mjs';
@@ -15,12 +15,12 @@ const { version } = project;
 /** In the order of building. `from` is the part that one is made of. */
 const parts = {
   packages: { programs: ['go'], build: buildPackages },
-  archives: {
+  tarballs: {
     from: 'packages',
     programs: ['patchelf', 'apt-get'],
-    build: ({ arches }) => arches.forEach(buildArchive),
+    build: ({ arches }) => arches.forEach(buildTarball),
   },
-  image: { from: 'archives', programs: ['buildah'], build: ({ base }) => buildImage({ version, base }) },
+  image: { from: 'tarballs', programs: ['buildah'], build: ({ base }) => buildImage({ version, base }) },
   chart: { programs: ['helm'], build: buildChart },
 };
 const usage = `npm run release -- [${Object.keys(parts).join('] [')}] [--arch ${architectures.join(',')}] [--base IMAGE]`;
@@ -37,8 +37,10 @@ function main() {
   if (values.help) return console.log(usage);
   const arches = among(architectures, values.arch.split(','));
   const withSources = (name) => (name === undefined ? [] : [...withSources(parts[name].from), name]);
+  // Version 0.2.0 called the tarballs `archives`.
+  const chosen = positionals.map((name) => (name === 'archives' ? 'tarballs' : name));
   const names = new Set(
-    positionals.length > 0 ? among(Object.keys(parts), positionals).flatMap(withSources) : Object.keys(parts),
+    chosen.length > 0 ? among(Object.keys(parts), chosen).flatMap(withSources) : Object.keys(parts),
   );
   if (names.has('image') && !arches.includes(process.arch))
     throw new Error(`the image is built for this machine, so --arch must include ${process.arch}`);

@@ -1,4 +1,4 @@
-/** The Node.js of an archive, with libatomic, which Node.js links and a minimal Linux lacks. */
+/** The Node.js of a tarball, with libatomic, which Node.js links and a minimal Linux lacks. */
 import { copyFileSync, mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { unpackFromDebian } from './debian-packages.mjs';

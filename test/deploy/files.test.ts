@@ -152,7 +152,7 @@ describe('systemd and Docker', () => {
   });
 
   test('the image is made of what there is, without what is secret', () => {
-    assert.ok(read('Dockerfile').includes(`ARG VERSION=${version}\n`), 'it names the archive of this version');
+    assert.ok(read('Dockerfile').includes(`ARG VERSION=${version}\n`), 'it names the tarball of this version');
     const [, ...kept] = read('Dockerfile.dockerignore').trim().split('\n');
     for (const line of kept.filter((each) => each.startsWith('!') && !each.includes('*')))
       assert.ok(existsSync(join(root, line.slice(1))), line);

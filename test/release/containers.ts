@@ -61,9 +61,9 @@ export function newFolder(): string {
   return path;
 }
 
-export function unpack(...archives: readonly string[]): string {
+export function unpack(...tarFiles: readonly string[]): string {
   const folder = newFolder();
-  for (const archive of archives) run('tar', '--numeric-owner', '-xf', archive, '-C', folder);
+  for (const tarFile of tarFiles) run('tar', '--numeric-owner', '-xf', tarFile, '-C', folder);
   return folder;
 }
 

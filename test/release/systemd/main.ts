@@ -9,7 +9,7 @@ import { releasedFile, removeContainers, startContainer, unpack } from '../conta
 import type { Container } from '../containers.js';
 
 const debian = process.argv[2] || assert.fail('there is no Debian root: see root.mjs');
-const archive = releasedFile(`linux-${process.arch}.tar.gz`);
+const tarball = releasedFile(`linux-${process.arch}.tar.gz`);
 const key = randomBytes(32).toString('hex');
 const blocks = readFileSync('docs/systemd.md', 'utf8').match(/(?<=```sh\n)[^`]+/g) ?? [];
 const [install = '', enable = '', confirm = ''] = blocks;
@@ -28,7 +28,7 @@ class Machine {
   private container: Container;
 
   constructor(private readonly host: number) {
-    copyFileSync(archive, join(this.root, 'root', basename(archive)));
+    copyFileSync(tarball, join(this.root, 'root', basename(tarball)));
     writeFileSync(join(this.root, 'root/peer.key'), key);
     for (const unit of maskedUnits) symlinkSync('/dev/null', join(this.root, 'etc/systemd/system', unit));
     this.container = this.boot();

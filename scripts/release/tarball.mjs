@@ -1,4 +1,4 @@
-/** Builds the archive for one architecture: the npm package, with all that it needs to run. */
+/** Builds the tarball for one architecture: the npm package, with all that it needs to run. */
 import {
   copyFileSync,
   mkdirSync,
@@ -19,14 +19,14 @@ import { inTemporaryFolder, project, readJson, releaseFolder, root, run, unpack 
 const rocksdbPackages = { x64: 'rocksdb', arm64: '@harperfast/rocksdb-js' };
 
 /**
- * Replaces the first line of each program. The shell hands the file to the archive's Node.js, which reads a string and
+ * Replaces the first line of each program. The shell hands the file to the tarball's Node.js, which reads a string and
  * a comment here. So the file runs by itself, through a link whose name it keeps, and as an argument of `node`.
  */
 const launcher = `#!/bin/sh
 ':' //; _quorate=$(command -p readlink -f -- "$0"); exec "\${_quorate%/deploy/bin/*}/libexec/node" -- "$0" "$@"`;
 
 /** Needs the npm packages of Quorate and of the NATS server in release/. */
-export function buildArchive(arch) {
+export function buildTarball(arch) {
   const name = `quorate-${project.version}-linux-${arch}`;
   inTemporaryFolder((parent) => {
     const folder = join(parent, name);
@@ -36,10 +36,10 @@ export function buildArchive(arch) {
     describeContents(folder, arch, packages, runtime);
     if (rocksdbPackages[arch] === 'rocksdb') prepareRocksdb(join(folder, 'node_modules/rocksdb'), arch);
     addPrograms(folder);
-    const archive = join(releaseFolder, `${name}.tar.gz`);
+    const tarball = join(releaseFolder, `${name}.tar.gz`);
     const forEveryUser = ['--owner=0', '--group=0', '--numeric-owner', '--mode=u+w,go-w,a+rX'];
-    run('tar', ['-czf', `${archive}.part`, '--sort=name', ...forEveryUser, name], parent);
-    renameSync(`${archive}.part`, archive);
+    run('tar', ['-czf', `${tarball}.part`, '--sort=name', ...forEveryUser, name], parent);
+    renameSync(`${tarball}.part`, tarball);
     copyFileSync(join(folder, 'sbom.cdx.json'), join(releaseFolder, `${name}.cdx.json`));
   });
 }

@@ -1,4 +1,4 @@
-/** A minimal Debian in which an archive is unpacked, and an unprivileged user runs it. */
+/** A minimal Debian in which a tarball is unpacked, and an unprivileged user runs it. */
 import assert from 'node:assert/strict';
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -9,8 +9,8 @@ import { version } from '../../../server/process/version.js';
 
 const [debian = '', arch] = process.argv.slice(2);
 
-const root = resolve('.cache/archive-root');
-/** The scripts know it as $ARCHIVE. */
+const root = resolve('.cache/tarball-root');
+/** The scripts know it as $TARBALL. */
 const folder = '/opt/a user’s "programs"';
 export const unpacked = join(root, folder);
 
@@ -18,7 +18,7 @@ const run = (program: string, ...words: readonly string[]) => execFileSync(progr
 
 /** The mounts, and with them all files, end with this process's namespaces. */
 export function setUp(): void {
-  assert.deepEqual(networkInterfaces(), {}, 'this needs namespaces of its own: npm run test:archive');
+  assert.deepEqual(networkInterfaces(), {}, 'this needs namespaces of its own: npm run test:tarball');
   run('ip', 'link', 'set', 'lo', 'up');
   mkdirSync(root, { recursive: true });
   run('mount', '-t', 'tmpfs', 'tmpfs', root);
@@ -44,7 +44,7 @@ function emulate(): void {
 }
 
 const asUser = (script: string): string[] => [
-  ...['--userspec=65534:65534', root, 'env', '-i', '--chdir=/tmp', 'PATH=/usr/bin', `ARCHIVE=${folder}`],
+  ...['--userspec=65534:65534', root, 'env', '-i', '--chdir=/tmp', 'PATH=/usr/bin', `TARBALL=${folder}`],
   ...['sh', '-ec', script],
 ];
 

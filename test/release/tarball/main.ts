@@ -1,4 +1,4 @@
-/** The archive runs where there is no Node.js, no NATS server and no root. */
+/** The tarball runs where there is no Node.js, no NATS server and no root. */
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -11,19 +11,19 @@ import { setUp, sh, start, unpacked } from './debian.js';
 
 setUp();
 
-test('the system has none of what the archive brings', () => {
+test('the system has none of what the tarball brings', () => {
   assert.equal(sh('find /usr -name node -o -name nats-server -o -name "libatomic*"'), '');
 });
 
 test('a program runs by a relative path, without PATH, and through links on PATH', () => {
-  const linked = 'ln -s "$ARCHIVE/bin/quoratectl" a; ln -s a b; PATH=/tmp b';
-  for (const call of ['cd "$ARCHIVE"; PATH= bin/quoratectl', linked]) {
+  const linked = 'ln -s "$TARBALL/bin/quoratectl" a; ln -s a b; PATH=/tmp b';
+  for (const call of ['cd "$TARBALL"; PATH= bin/quoratectl', linked]) {
     assert.equal(sh(`${call} version`).split('\n')[0], `quoratectl version: ${version}`);
   }
 });
 
 test('the add-ons load whose absence would not stop a node', () => {
-  sh(`cd "$ARCHIVE"; libexec/node -e "require('koffi').load(null); require('@node-rs/crc32').crc32('a')"`);
+  sh(`cd "$TARBALL"; libexec/node -e "require('koffi').load(null); require('@node-rs/crc32').crc32('a')"`);
 });
 
 test('the bill of materials and the notices have parts of every kind', () => {
@@ -35,7 +35,7 @@ test('the bill of materials and the notices have parts of every kind', () => {
 });
 
 test('a link named etcd serves, and keeps its data through a restart', async () => {
-  sh('ln -s "$ARCHIVE/bin/quorate-etcd" etcd');
+  sh('ln -s "$TARBALL/bin/quorate-etcd" etcd');
   const once = async (call: string, body: object): Promise<string> => {
     const flags = '--listen-client-urls=http://127.0.0.1:2379 --listen-peer-urls=http://127.0.0.1:2380';
     const { stop } = await start(`./etcd ${flags}`, /ready to serve client requests/);
@@ -47,7 +47,7 @@ test('a link named etcd serves, and keeps its data through a restart', async () 
 });
 
 test('the commands that `quorate up` suggests work', async (t) => {
-  const { output, stop } = await start('"$ARCHIVE/bin/quorate" up --nodes 1 --data-dir one', / inspect\n/);
+  const { output, stop } = await start('"$TARBALL/bin/quorate" up --nodes 1 --data-dir one', / inspect\n/);
   t.after(stop);
   const [put = '', get = '', inspect = ''] = output.trimEnd().split('another shell:\n')[1]?.split('\n') ?? [];
   assert.equal(sh(`${put}; ${get}`), 'OK\ngreeting\nhello\n');
@@ -59,7 +59,7 @@ test('the commands that `quorate up` suggests work', async (t) => {
 });
 
 async function threeNodes() {
-  const { stop } = await start('"$ARCHIVE/bin/quorate" up', /^ready: cluster quorate, 3 nodes/m);
+  const { stop } = await start('"$TARBALL/bin/quorate" up', /^ready: cluster quorate, 3 nodes/m);
   return clusterDriver({ servers: ['nats://127.0.0.1:4222'], clusterName: 'quorate', stop });
 }
 
