@@ -52,6 +52,7 @@ const authenticate = (state: ConnectionState, login: Login): Promise<Succeeded> 
         body: { name: login.name, password: state.currentPassword?.() ?? login.password },
       },
       write: false,
+      isInternal: true,
       destination: { type: 'single', op: 'auth.authenticate', member: undefined },
       options: { timeoutMs: Math.max(LOGIN_TIMEOUT_MS_MIN, state.timeout_ms), principal: ANONYMOUS },
       succeed,

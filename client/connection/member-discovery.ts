@@ -12,7 +12,7 @@ const STALE_AFTER_MS = 30_000;
  */
 export function refreshMembers(state: ConnectionState, now_ms: number, principal = state.principal): void {
   const { members } = state;
-  if (state.replica !== undefined || members.refreshing || members.staleFrom_ms > now_ms) return;
+  if (state.closed || state.replica !== undefined || members.refreshing || members.staleFrom_ms > now_ms) return;
   members.refreshing = true;
   const refreshAfter = (next_ms: number): void => {
     members.refreshing = false;
@@ -21,6 +21,7 @@ export function refreshMembers(state: ConnectionState, now_ms: number, principal
   submit(state, {
     request: { op: 'cluster.list', body: { linearizable: false } },
     write: false,
+    isInternal: true,
     destination: { type: 'single', op: 'cluster.list', member: undefined },
     options: { timeoutMs: REQUEST_TIMEOUT_MS, principal },
     succeed: (answer) => {

@@ -114,6 +114,7 @@ function primer(state: ConnectionState, queue: SendQueue): Call {
   return submit(state, {
     request: { op: 'kv.range', body: rangeRequest(NUL, { limit: 1, keysOnly: true }) },
     write: false,
+    isInternal: true,
     destination: queue.destination,
     // Its header is open to all.
     options: { principal: ANONYMOUS },

@@ -200,14 +200,17 @@ export function sendQueueTo(state: ConnectionState, destination: Destination): S
   return queue;
 }
 
-/** Registers and queues a call. Throws if the client already holds too many bytes, or is closed. */
+/** Throws if the client would hold too many bytes with this call. */
+export function requireCapacity({ calls, held_bytes }: ConnectionState, call: Call): void {
+  if (held_bytes + call.bytes <= bounds.held_bytes_max || calls.size === 0) return;
+  const held = `${calls.size} calls of ${bounds.held_bytes_max / MiB} MiB in all`;
+  const text = `quorate: client: ${held} wait for answers; await some before making more`;
+  throw new QuorateError('ResourceExhausted', text);
+}
+
+/** Registers and queues a call. Throws if the client is closed. */
 export function admit(state: ConnectionState, call: Call): void {
   if (state.closed) throw closedError(call, state.closedBy);
-  if (state.held_bytes + call.bytes > bounds.held_bytes_max && state.calls.size > 0) {
-    const [held, most] = [state.calls.size, bounds.held_bytes_max / MiB];
-    const text = `quorate: client: ${held} calls of ${most} MiB in all wait for answers; await some before making more`;
-    throw new QuorateError('ResourceExhausted', text);
-  }
   state.calls.set(call.number, call);
   state.held_bytes += call.bytes;
   state.earliest_ms = Math.min(state.earliest_ms, call.deadline_ms);

@@ -7,7 +7,7 @@ import { onAbort } from './abort-signals.js';
 import { type Call, type RequestOptions, type Succeeded, UNTIL_OUTCOME } from './call.js';
 import type { Destination } from './destination.js';
 import { abortError } from './retry-policy.js';
-import { type ConnectionState, fail, admit, sendQueueTo } from './state.js';
+import { type ConnectionState, admit, fail, requireCapacity, sendQueueTo } from './state.js';
 
 /** Upper bound on the wire size of the field names and numbers of one request or operation. */
 const FRAME_BYTES = 192;
@@ -22,6 +22,8 @@ export interface Submission {
   readonly options: RequestOptions | undefined;
   /** The call was attempted before, elsewhere than over this connection, under this id. */
   readonly attempted?: RequestId | undefined;
+  /** The client makes this small call for itself. Other work depends on it, so `held_bytes_max` does not refuse it. */
+  readonly isInternal?: boolean;
   readonly succeed: (answer: Succeeded) => void;
   readonly fail: (error: QuorateError) => void;
 }
@@ -59,6 +61,7 @@ export function submit(state: ConnectionState, submission: Submission): Call {
   };
   const signal = submission.options?.signal ?? undefined;
   if (signal?.aborted) throw abortError(call, signal.reason);
+  if (!submission.isInternal) requireCapacity(state, call);
   admit(state, call);
   if (signal !== undefined) call.unhook = onAbort(signal, () => fail(state, call, abortError(call, signal.reason)));
   return call;

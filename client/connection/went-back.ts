@@ -22,6 +22,7 @@ export async function checkHistory(state: ConnectionState, known: KnownState, op
       submit(state, {
         request: { op: 'kv.range', body },
         write: false,
+        isInternal: true,
         destination: state.unbatchedReads ? unbatchedDestination('kv.range', LEADER) : LEADER,
         options,
         // Only the result of a write can be truncated.
