@@ -3,6 +3,7 @@ import type { QuorateError } from '../common/api/errors.js';
 import { rangeBytes } from '../common/api/sizes.js';
 import { EMPTY } from '../common/base/bytes.js';
 import type { WatchCreate } from '../common/api/watch-types.js';
+import type { KnownChange } from '../common/history-check.js';
 import type { Connection } from './connection/connection.js';
 import { wholeBytes } from './connection/large-request.js';
 import { toCreate } from './convert/watch-requests.js';
@@ -67,7 +68,7 @@ export function watchesOf(
       const create = toCreate(key, options);
       const within = namespace === undefined ? create : { ...create, ranges: create.ranges.map(namespace.range) };
       const takeStream = () => streams.take(within, options.requireLeader === true);
-      const before = withFullKey(options[READ_BEFORE], namespace);
+      const before = withFullKeys(options[READ_BEFORE], namespace);
       const parts = { create: { ...within, origin }, takeStream, connection: connection.state, principal };
       return makeWatcher({ ...parts, before, view: namespace?.response }, options.signal);
     },
@@ -75,8 +76,9 @@ export function watchesOf(
   };
 }
 
-function withFullKey(before: ReadBefore | undefined, namespace: Namespace | undefined): ReadBefore | undefined {
-  if (before?.newest === undefined || namespace === undefined) return before;
-  const { key } = namespace.range({ key: before.newest.key, range_end: EMPTY });
-  return { ...before, newest: { ...before.newest, key } };
+function withFullKeys(before: ReadBefore | undefined, namespace: Namespace | undefined): ReadBefore | undefined {
+  if (before === undefined || namespace === undefined) return before;
+  const withFullKey = (change: KnownChange | undefined): KnownChange | undefined =>
+    change && { ...change, key: namespace.range({ key: change.key, range_end: EMPTY }).key };
+  return { ...before, newest: withFullKey(before.newest), newestPut: withFullKey(before.newestPut) };
 }

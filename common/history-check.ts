@@ -16,6 +16,11 @@ export interface KnownState {
   readonly revision: number;
   /** Of each of these keys, the last change up to `revision`. */
   readonly newest?: readonly KnownChange[] | undefined;
+  /**
+   * A put up to `revision`, whose key may have changed since. It backs up a deletion in `newest`: a deleted key, such
+   * as a lock, is also absent from a history that never had it.
+   */
+  readonly earlier_put?: KnownChange | undefined;
   /** The ranges that `count` and `unchanged_after` describe. */
   readonly ranges?: readonly KeyRange[] | undefined;
   readonly count?: number | undefined;
@@ -34,7 +39,7 @@ export async function findDivergence(read: ReadRange, known: KnownState): Promis
   const { revision } = await read({ ...defaultRange(NUL), keys_only: true, limit: 1 });
   if (revision < known.revision) return `the cluster's revision went back from ${known.revision} to ${revision}`;
   try {
-    const isSame = (await hasNewest(read, known)) && (await hasRanges(read, known));
+    const isSame = (await hasNewest(read, known)) && (await hasRanges(read, known)) && (await hadPut(read, known));
     return isSame ? null : `the cluster's history went back: it now has other keys at revision ${known.revision}`;
   } catch (error) {
     if (isError(error, 'Compacted')) return null;
@@ -48,6 +53,11 @@ async function hasNewest(read: ReadRange, { revision, newest = [] }: KnownState)
     if (!isResultOf(change, kvs[0])) return false;
   }
   return true;
+}
+
+/** This comparison comes last, because it reads the oldest revision, which a compaction takes first. */
+async function hadPut(read: ReadRange, { earlier_put }: KnownState): Promise<boolean> {
+  return earlier_put === undefined || hasNewest(read, { revision: earlier_put.mod_revision, newest: [earlier_put] });
 }
 
 export function isResultOf(change: KnownChange, found: KeyValue | undefined): boolean {

@@ -3,7 +3,7 @@ import { errorOf } from '../../common/api/errors.js';
 import { pairBytes } from '../../common/api/sizes.js';
 import { clockOf } from '../clock.js';
 import { isForeign } from '../connection/retry-policy.js';
-import { copyOfChange, READ_BEFORE } from '../watch/history-guard.js';
+import { type LastChanges, READ_BEFORE, withChanges } from '../watch/history-guard.js';
 import { isCompacted } from '../watch/watcher.js';
 import { canceledError, pause, retryUntilDone } from '../connection/wait.js';
 import type { Bytes, Client, GetResponse, KeyValue } from '../types.js';
@@ -59,14 +59,14 @@ interface Copy<T> {
   bytes: number;
   /** 0 if its history is abandoned. */
   clusterId: bigint;
-  /** The last change that it has. */
-  newest?: KeyValue;
+  /** The copy's watcher compares these with the cluster, to notice a history that went back. */
+  last: LastChanges;
 }
 
 /** The pause before a member that is behind is asked for its progress again. */
 const BEHIND_MS = 5;
 
-const emptyCopy = <T>(): Copy<T> => ({ held: new Map(), bytes: 0, clusterId: 0n });
+const emptyCopy = <T>(): Copy<T> => ({ held: new Map(), bytes: 0, clusterId: 0n, last: {} });
 
 /** Nothing is read ahead but the watcher's buffer, so a slow consumer costs no memory. */
 export async function* mirror<T>(client: Client, mirrored: Mirrored<T>): AsyncGenerator<Step<T>, void> {
@@ -78,9 +78,8 @@ export async function* mirror<T>(client: Client, mirrored: Mirrored<T>): AsyncGe
       const changes = differences(copy, found, revision);
       const isNewHistory = found.clusterId !== copy.clusterId;
       copy = found;
-      const newest = copy.newest && copyOfChange(copy.newest);
       yield { revision, clusterId: copy.clusterId, isNewHistory, changes };
-      const before = { [READ_BEFORE]: { count: copy.held.size, newest } };
+      const before = { [READ_BEFORE]: { count: copy.held.size, ...copy.last } };
       const watcher = client.watch(key, { prefix, startRevision: revision + 1, signal, ...before });
       onWatcher?.(watcher);
       try {
@@ -131,6 +130,7 @@ async function readAll<T>(
       found.clusterId = clusterId;
       checkSize?.(paged + count, found.bytes + kvs.reduce((sum, kv) => sum + pairBytes(kv), 0));
       paged += kvs.length;
+      found.last = withChanges(found.last, kvs);
       for (const [at, decoded] of (await all(kvs.map(decodeNew))).entries()) hold(found, kvs[at] as KeyValue, decoded);
     },
     latest: async () => {
@@ -164,6 +164,8 @@ function changesOf<T>(
       const next = await responses.next();
       if (next.done === true) throw canceledError(signal.reason);
       if (next.value.header.clusterId !== copy.clusterId) throw errorOf('ClusterIDMismatch');
+      const kvs = next.value.events.map(({ kv }) => kv);
+      copy.last = withChanges(copy.last, kvs);
       const { revision, changes } = await follow(copy, next.value, mirrored);
       if (changes.length === 0 && revision < wanted) await pause(clockOf(client), BEHIND_MS, signal);
       return revision;
@@ -180,7 +182,6 @@ function hold<T>(copy: Copy<T>, kv: KeyValue, decoded: Decoded<T> | undefined): 
   if (decoded === undefined) copy.held.delete(key);
   else copy.held.set(key, { decoded, bytes });
   copy.bytes += bytes - (before?.bytes ?? 0);
-  if (kv.modRevision >= (copy.newest?.modRevision ?? 0)) copy.newest = kv;
   return before?.decoded;
 }
 

@@ -3,6 +3,7 @@ import { isOverRate } from '../../common/api/errors.js';
 import type { WatchCreate } from '../../common/api/watch-types.js';
 import type { KnownChange, KnownState } from '../../common/history-check.js';
 import type { Principal } from '../../common/api/principal.js';
+import { compareBytes } from '../../common/base/bytes.js';
 import type { ConnectionState } from '../connection/state.js';
 import { retryUntilDone } from '../connection/wait.js';
 import { checkHistory } from '../connection/went-back.js';
@@ -12,11 +13,15 @@ import type { WatchResponse } from '../watch-types.js';
 /** The option of `watch` for a `ReadBefore`. A symbol, so that recipes of either package can pass it. */
 export const READ_BEFORE = Symbol.for('quorate.readBefore');
 
-/** What the caller has found in the watched range, at the revision before `startRevision`. */
-export interface ReadBefore {
-  readonly count: number;
-  /** The key that was changed last. */
+/** The last change in a range of keys, and the last put. They differ if the last change is a deletion. */
+export interface LastChanges {
   readonly newest?: KnownChange | undefined;
+  readonly newestPut?: KnownChange | undefined;
+}
+
+/** What the caller has found in the watched range, at the revision before `startRevision`. */
+export interface ReadBefore extends LastChanges {
+  readonly count: number;
 }
 
 /** How long a watcher's events wait for the check. It goes on afterwards, and may still end the watcher. */
@@ -26,7 +31,7 @@ const CHECK_MS = 2_000;
 const copies = new WeakMap<KeyValue, KnownChange>();
 
 /** [safety] The application gets the original, and may overwrite its bytes or transfer them to a worker. */
-export function copyOfChange(kv: KeyValue): KnownChange {
+function copyOfChange(kv: KeyValue): KnownChange {
   const copy = copies.get(kv) ?? {
     key: new Uint8Array(kv.key),
     value: new Uint8Array(kv.value),
@@ -37,12 +42,30 @@ export function copyOfChange(kv: KeyValue): KnownChange {
   return copy;
 }
 
+/** The change with the highest revision. Of equal ones, it is the last. */
+function newestOf(known: KnownChange | undefined, changes: readonly KeyValue[]): KnownChange | undefined {
+  let newest = changes[0];
+  for (const kv of changes) if (kv.modRevision >= (newest?.modRevision ?? 0)) newest = kv;
+  return newest !== undefined && newest.modRevision >= (known?.mod_revision ?? 0) ? copyOfChange(newest) : known;
+}
+
+/** `changes` are a page of keys, or the events of whole revisions. A deletion has version 0. */
+export function withChanges(last: LastChanges, changes: readonly KeyValue[]): LastChanges {
+  const puts = changes.filter(({ version }) => version > 0);
+  const put = newestOf(last.newestPut, puts);
+  // No read finds a put whose key was deleted in the same revision.
+  const deletesPut = ({ key, modRevision, version }: KeyValue): boolean =>
+    version === 0 && modRevision === put?.mod_revision && compareBytes(key, put.key) === 0;
+  return { newest: newestOf(last.newest, changes), newestPut: changes.some(deletesPut) ? last.newestPut : put };
+}
+
 export class HistoryGuard {
+  /** The number of keys in the watched ranges. It is known from the caller's read until the first event. */
   #count: number | undefined;
-  #newest: KnownChange | undefined;
-  /** The watcher's first position, and the cluster's revision at that moment. */
-  #start = 0;
-  #created = 0;
+  #last: LastChanges;
+  #firstPosition = 0;
+  /** The cluster's revision when the watcher was created. */
+  #createdRevision = 0;
   #checking: AbortController | undefined;
   /** What the unfinished check compares. */
   #unchecked: KnownState | undefined;
@@ -54,21 +77,19 @@ export class HistoryGuard {
     before: ReadBefore | undefined,
   ) {
     this.#count = before?.count;
-    this.#newest = before?.newest;
+    this.#last = before ?? {};
   }
 
   noteCreated(position: number, revision: number): void {
-    this.#start = position;
-    this.#created = revision;
+    this.#firstPosition = position;
+    this.#createdRevision = revision;
   }
 
-  noteResponse({ events, initial }: WatchResponse): void {
-    const last = events.at(-1);
-    if (last === undefined) return;
+  noteResponse({ events }: WatchResponse): void {
+    if (events.length === 0) return;
+    const changes = events.map(({ kv }) => kv);
     this.#count = undefined;
-    // The initial state comes in the order of its keys.
-    const { kv } = initial ? events.reduce((a, b) => (b.kv.modRevision > a.kv.modRevision ? b : a)) : last;
-    if (kv.modRevision >= (this.#newest?.mod_revision ?? 0)) this.#newest = copyOfChange(kv);
+    this.#last = withChanges(this.#last, changes);
   }
 
   /** Resolves when the watcher may go on from `position`, or has been ended. */
@@ -86,7 +107,7 @@ export class HistoryGuard {
         this.#unchecked = undefined;
       };
       const compare = (): Promise<void> => retryUntilDone(connection.clock, signal, attempt);
-      // After any other refusal, the client cannot tell.
+      // A check that a rate limit refuses is repeated. After any other refusal, the watcher goes on unchecked.
       compare().catch((error: unknown) => {
         if (isOverRate(error)) connection.pacedChecks = connection.pacedChecks.then(compare).catch(() => undefined);
       });
@@ -100,14 +121,19 @@ export class HistoryGuard {
   #knownAt(position: number): KnownState {
     const { ranges, filters } = this.create;
     // A watcher may start at a revision that does not exist yet, unless its caller has read there.
-    const isAhead = position === this.#start && position > this.#created && this.#count === undefined;
-    if (isAhead) return { revision: this.#created };
+    const isAhead = position === this.#firstPosition && position > this.#createdRevision && this.#count === undefined;
+    if (isAhead) return { revision: this.#createdRevision };
     const known = { revision: position, ranges, count: this.#count };
     // A filter hides some of the changes.
     if (filters.length > 0) return known;
-    const newest = this.#newest;
+    const { newest, newestPut } = this.#last;
     // Keys may have been deleted before the watcher's start. Only a count from that time covers them.
-    const known_from = this.#count === undefined ? this.#start : 0;
-    return { ...known, newest: newest && [newest], unchanged_after: Math.max(known_from, newest?.mod_revision ?? 0) };
+    const knownFrom = this.#count === undefined ? this.#firstPosition : 0;
+    return {
+      ...known,
+      newest: newest && [newest],
+      earlier_put: newest?.version === 0 ? newestPut : undefined,
+      unchanged_after: Math.max(knownFrom, newest?.mod_revision ?? 0),
+    };
   }
 }
