@@ -145,7 +145,9 @@ function settleLimits({ flags, notes }: Draft): void {
 
 function settleLog({ etcd, flags }: Draft): void {
   if (isOn(etcd, 'debug')) flags['log-level'] = 'debug';
-  if (/^(d?panic|fatal)$/i.test(bare(flags['log-level'] ?? ''))) flags['log-level'] = 'error';
+  const level = bare(flags['log-level'] ?? '');
+  if (/^warning$/i.test(level)) flags['log-level'] = 'warn';
+  if (/^(d?panic|fatal)$/i.test(level)) flags['log-level'] = 'error';
   if (/^(json)?$/i.test(bare(flags['log-format'] ?? ''))) flags['log-format'] = 'etcd';
   // systemd sends stderr to its journal.
   const outputs = flags['log-outputs']

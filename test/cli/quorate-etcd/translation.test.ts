@@ -158,6 +158,8 @@ describe('values that only etcd takes', () => {
   const cases: readonly (readonly [string, Partial<Outcome>])[] = [
     ['--max-concurrent-streams=4294967295', { 'max-concurrent-streams': 65_536, 'log-format': 'etcd' }],
     ['--max-concurrent-streams=0 --log-format=console', { 'max-concurrent-streams': 65_536, 'log-format': 'console' }],
+    ['--log-level=warning', { 'log-level': 'warn' }],
+    ['--log-level=WARNING', { 'log-level': 'warn' }],
     ['--log-level=fatal --log-outputs=default,stdout', { 'log-level': 'error', 'log-outputs': ['stderr', 'stdout'] }],
     ['--snapshot-count=5 --max-txn-ops=100000', { 'snapshot-count': 10, txn_ops_max: 10_000 }],
     ['--max-request-bytes=104857600 --quota-backend-bytes=-5', { request_bytes_max: 2 ** 25, quota_bytes: -1 }],
