@@ -61,7 +61,9 @@ test('without a quorum, only a serializable snapshot is given', async (t) => {
   await cluster.kill('n2', 'SIGKILL');
   await assert.rejects(maintenance.snapshot(), /no leader/);
   const refusal = await fetch(`${api.url}/v3/maintenance/snapshot`, { method: 'POST' });
-  assert.match(await refusal.text(), /--serializable","code":9/);
+  const text = await refusal.text();
+  assert.match(text, /--serializable","code":9/);
+  assert.equal((JSON.parse(text) as { error: { code: number } }).error.code, 9);
   const snapshot = await maintenance.snapshot({ serializable: true });
   assert.deepEqual([snapshot.member, snapshot.keys, (await buffer(snapshot)).length], ['n1', 5, snapshot.sizeBytes]);
 });

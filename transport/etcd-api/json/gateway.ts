@@ -163,7 +163,7 @@ function openStream(
     resume: () => void request.resume(),
     end: (error) => {
       if (over) return;
-      if (error !== undefined && !response.headersSent) sendError(response, error);
+      if (error !== undefined && !response.headersSent) refuseStream(response, error);
       else {
         if (error !== undefined) lines.write({ error: errorLine(error) });
         response.end();
@@ -195,6 +195,13 @@ function openStream(
   );
   response.on('drain', () => listener.drained());
   response.on('close', close);
+}
+
+/** On a streaming route `error` is an object. The fields beside it are for clients that read every refusal alike. */
+function refuseStream(response: HttpResponse, error: QuorateError): void {
+  if (response.destroyed) return;
+  const { code, message } = error;
+  sendJson(response, httpStatus[code], { error: errorLine(error), message, code: Status[code] });
 }
 
 /** The first two fields are those of etcd 3.6, the others those of 3.4. */
