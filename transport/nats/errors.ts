@@ -78,6 +78,7 @@ export interface Refusal {
   readonly key: string;
   readonly text: string;
   readonly publish?: string;
+  /** Empty at the limit of subscriptions, where the server names no subject. */
   readonly subscription?: string;
 }
 
@@ -113,7 +114,6 @@ export function refusalIn(status: Status, connection: NatsConnectionLike): Refus
   const text = status.error?.message ?? serverErrorText(connection, code);
   if (!/maximum subscriptions/i.test(text)) return { key: text, text };
   const advice = `a node needs ${SUBSCRIPTIONS_MAX} on one connection: raise max_subscriptions, or subs in its JWT`;
-  // The server does not name the subject.
   return { key: text, text: `${text}; ${advice}`, subscription: '' };
 }
 

@@ -173,6 +173,18 @@ for (const [name, dial] of [
   });
 }
 
+for (const [name, connectNats] of Object.entries({ nats: connect2, '@nats-io/transport-node': connect3 })) {
+  test(`a connection of ${name} at its limit of subscriptions is refused, until one of them ends`, async (t) => {
+    const limited = await startNatsServer({ config: 'max_subscriptions: 1' });
+    const nats = await connectNats({ servers: limited.url });
+    t.after(() => nats.close().then(() => limited.stop()));
+    const own = nats.subscribe('own');
+    await assert.rejects(connect({ nats }), /maximum subscriptions exceeded.*max_subscriptions/);
+    own.unsubscribe();
+    await (await connect({ nats })).close();
+  });
+}
+
 test('what is no open connection, or contradicts one, is named without its secrets', async () => {
   const pending = connect2({ servers: server.url });
   const nats = await pending;

@@ -43,6 +43,10 @@ export class NatsLink extends BaseLink {
   private online = true;
   private isClosed = false;
   private answers: ReturnType<NatsConnectionLike['subscribe']> | null = null;
+  /** The server has refused the subscription to the inbox. The next request tries it again. */
+  private isInboxRefused = false;
+  /** A message has reached the inbox since it was last subscribed, so the server has taken the subscription. */
+  private isInboxProven = false;
   /** Where a large answer was last acknowledged; null: the server refuses that. */
   private acknowledged: string | null = '';
   private reportEnd: (error: LinkError) => void = () => undefined;
@@ -68,13 +72,19 @@ export class NatsLink extends BaseLink {
   /** Rejects when the server does not allow the inbox subscription. */
   async admitted(): Promise<void> {
     await flushed(this.nats);
-    if (this.answers === null && this.trouble !== undefined) throw this.trouble;
+    // The program's connection may be at its limit of subscriptions. That refusal is read only after the first flush.
+    if (this.dialled === undefined) await flushed(this.nats);
+    if (this.isInboxRefused && this.trouble !== undefined) throw this.trouble;
   }
 
   /** After a refusal this is retried with each request, because permissions can change. */
   private listen(): void {
     const callback = guarded((error, message) => this.onMessage(error, message));
-    const answers = (this.answers = this.nats.subscribe(`${this.inbox}.*`, { callback }));
+    this.answers?.unsubscribe();
+    const answers = this.nats.subscribe(`${this.inbox}.*`, { callback });
+    this.answers = answers;
+    this.isInboxRefused = false;
+    this.isInboxProven = false;
     // A handler on the connection's own `closed()` could never be removed.
     void answers.closed.then(() => this.answers === answers && this.noteEnd());
   }
@@ -131,7 +141,7 @@ export class NatsLink extends BaseLink {
 
   protected send(token: string, { subject, body, headers }: LinkMessage): LinkError | undefined {
     try {
-      if (this.answers === null) this.listen();
+      if (this.isInboxRefused) this.listen();
       const reply = `${this.inbox}.${token}`;
       if (headers.size === 0) this.nats.publish(subject, body, { reply });
       else
@@ -155,12 +165,12 @@ export class NatsLink extends BaseLink {
 
   private onMessage(error: Error | null, message: Msg): void {
     if (error !== null) {
-      // Subscriptions to one's own inbox are refused only by permissions.
+      // nats.js has ended the subscription, which it does only for permissions.
       this.answers = null;
       const reason = `${notAllowed('subscribe', `${this.inbox}.*`)}: choose an inbox prefix that it may have`;
-      this.trouble = new LinkError('denied', `quorate: ${reason}`, { cause: error });
-      return void this.rejectAll(this.trouble);
+      return this.refuseInbox(new LinkError('denied', `quorate: ${reason}`, { cause: error }));
     }
+    this.isInboxProven = true;
     const token = message.subject.slice(this.inbox.length + 1);
     try {
       if (isNoResponders(message)) throw new LinkError('noResponders', 'nobody serves this');
@@ -172,8 +182,24 @@ export class NatsLink extends BaseLink {
     }
   }
 
+  private refuseInbox(error: LinkError): void {
+    this.isInboxRefused = true;
+    this.trouble = error;
+    this.rejectAll(error);
+  }
+
+  /** NATS does not say which subscription was one too many. It may be the inbox, unless that has had a message. */
+  private handleSubscriptionLimit(): void {
+    if (this.isInboxProven) return;
+    const reason =
+      'the NATS server refuses the subscription for answers (maximum subscriptions exceeded): ' +
+      'end a subscription of this connection, or raise max_subscriptions, or subs in its JWT';
+    this.refuseInbox(new LinkError('denied', `quorate: ${reason}`));
+  }
+
   /** [safety] NATS does not report which message on a subject it refused, so any of them may have arrived. */
   private handleRefusal(refusal: Refusal | undefined): void {
+    if (refusal?.subscription === '') return this.handleSubscriptionLimit();
     if (refusal === undefined || refusal.subscription !== undefined) return;
     const denied = refusal.publish !== undefined;
     if (denied && refusal.publish === this.acknowledged) return void (this.acknowledged = null);
@@ -199,6 +225,7 @@ export class NatsLink extends BaseLink {
         this.online = true;
         this.label = labelOf(this.nats);
         this.trouble = undefined;
+        this.isInboxProven = false;
       }
       this.handleRefusal(refusalIn(status, this.nats));
     }
