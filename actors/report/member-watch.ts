@@ -32,6 +32,7 @@ export class MemberWatch {
   #watched = new Map<MemberId, Watched>();
   /** A clock that stands still with this process, whose own pauses are no silence of the others. */
   #awake_ms = 0;
+  #hasHeardAnybody = false;
 
   constructor(
     private readonly ports: Pick<NodePorts, 'clock' | 'logger' | 'peers'>,
@@ -59,8 +60,10 @@ export class MemberWatch {
 
   received(message: PeerMessage): void {
     const watched = this.#watched.get(message.from);
+    if (watched === undefined) return;
+    this.#logFirstContact(watched.member);
     // A member that asks a leader for pre-votes does not hear that leader, and is of no use to it.
-    if (watched === undefined || (message.type === 'preVote' && this.#status?.role === 'leader')) return;
+    if (message.type === 'preVote' && this.#status?.role === 'leader') return;
     if (watched.isLoggedSilent) {
       watched.isLoggedSilent = false;
       this.ports.logger.info('a silent member is heard again', this.#logFields(watched));
@@ -110,6 +113,13 @@ export class MemberWatch {
         restarts: watched.restarts_ms.filter((at_ms) => now_ms - at_ms < RESTARTS_WITHIN_MS).length,
       };
     });
+  }
+
+  /** Scripts that restart etcd wait for these words, to learn that the member still belongs to its cluster. */
+  #logFirstContact({ name }: Member): void {
+    if (this.#hasHeardAnybody) return;
+    this.#hasHeardAnybody = true;
+    this.ports.logger.info('established TCP streaming connection with remote peer', { member: name });
   }
 
   #checkSilence(watched: Watched, hasNats: boolean): void {

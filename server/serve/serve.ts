@@ -167,11 +167,18 @@ async function runNode(
     await killAtExitIfDiskHangs(() => logger.warn('--backup-dir does not respond, so the process ends with SIGKILL'));
   }
   if (!outcome.ok) return endedBy(outcome.error, logger);
-  if (outcome.retired) logger.warn(new RemovedError().message);
+  if (outcome.retired) {
+    logger.warn(REMOVED_IN_ETCDS_WORDS);
+    logger.warn(new RemovedError().message);
+  }
   return recordEnd(outcome.retired ? exitCodes.removed : exitCodes.stopped);
 }
 
+/** Scripts that restart etcd wait for these words, to learn that the member must be added anew. */
+const REMOVED_IN_ETCDS_WORDS = 'the member has been permanently removed from the cluster';
+
 function endedBy(error: unknown, logger: Logger): number {
+  if (error instanceof RemovedError) logger.warn(REMOVED_IN_ETCDS_WORDS);
   logger.error('the node has ended', { error });
   return recordEnd(exitCodeOf(error), errorText(error));
 }

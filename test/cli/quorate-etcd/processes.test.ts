@@ -45,7 +45,7 @@ function launch({ directory }: users.Place, { words, variables }: users.Start, p
     for (const stream of [child.stdout, child.stderr]) stream.on('data', add);
     child.once('close', (code) => reject(new Error(`exit code ${code}: ${output}`)));
   });
-  return { child, ready, stop: () => endChild(child, 20_000) };
+  return { child, ready, output: () => output, stop: () => endChild(child, 20_000) };
 }
 
 const at = (port: number) => ({ host: '127.0.0.1', port });
@@ -72,7 +72,7 @@ const hasKey = async (to: https.RequestOptions) =>
 
 async function members(to: https.RequestOptions) {
   const text = await call(to, '/v3/cluster/member/list', {});
-  return (JSON.parse(text) as { members: { name: string; clientURLs?: string[] }[] }).members;
+  return (JSON.parse(text) as { members: { ID: string; name: string; clientURLs?: string[] }[] }).members;
 }
 
 const processesIn = (directory: string) => listProcesses().filter(({ command }) => command.includes(directory));
@@ -249,7 +249,15 @@ test("Patroni's variables give a cluster of three, a survivor can force a new on
   const joiner = launch(added, { ...start, variables: joining });
   await joiner.ready;
   await hasKey(at(added.client));
-  await Promise.all([survivor.stop(), joiner.stop()]);
+
+  // The script of Bitnami's image waits for one of these lines at each restart.
+  for (const node of nodes) assert.match(node.output(), /established TCP streaming connection with remote peer/);
+  const ID = (await members(first)).find(({ name }) => name === 'etcd2')?.ID;
+  const ended = once(joiner.child, 'close');
+  await call(first, '/v3/cluster/member/remove', { ID });
+  await ended;
+  assert.match(joiner.output(), /the member has been permanently removed from the cluster/);
+  await survivor.stop();
 });
 
 test('members may be listed by name and advertise an address, and their hosts may be renamed', async () => {
