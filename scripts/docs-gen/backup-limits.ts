@@ -1,17 +1,18 @@
 /** The rows of docs/reference/limits.md for snapshot files. */
+import { TUNING } from './limits-format.js';
 
 const FAILS = 'the snapshot fails; the member keeps serving';
 const REFUSED = 'ResourceExhausted: `quorate: this member has … open`';
 
 export const backupRows = {
   backup_bytes_per_second_max: ['the rate at which a member writes a snapshot file', 'it pauses'],
-  backup_sync_bytes: ['unsynced bytes of a snapshot file', 'it is synced'],
+  backup_sync_bytes: TUNING,
   backup_copy_ms_max: ['writing a snapshot file, including the wait for other copies', FAILS],
   backup_free_bytes_min: ['disk space that a snapshot file must leave free, in addition to its own size', FAILS],
-  backup_free_bytes_max: ['the most free disk space that a snapshot file must leave'],
+  backup_free_bytes_max: TUNING,
   backup_idle_ms: ['how long a snapshot download may go unread', 'it ends, and its file is dropped'],
   backup_downloads_max: ['snapshot downloads at one member', REFUSED],
   backup_files_max: ['files that a member keeps for snapshot downloads', REFUSED],
   backup_reads_max: ['running reads of snapshot downloads', '`etcdserver: too many requests`'],
-  backup_read_bytes_max: ['one read of a snapshot download', 'the rest needs another read'],
+  backup_read_bytes_max: TUNING,
 } as const;

@@ -1,6 +1,9 @@
 /** Writes limits and their descriptions as a Markdown table. */
 
-export type LimitDescription = readonly [appliesTo: string, atTheLimit?: string, flag?: string];
+/** For a value that only sizes or paces internal work. Nobody can set it and nothing fails at it, so it gets no row. */
+export const TUNING = 'tuning';
+
+export type LimitDescription = readonly [appliesTo: string, atTheLimit?: string, flag?: string] | typeof TUNING;
 
 /** The table's headings, by the first limit below each. */
 const headings: Readonly<Record<string, string>> = {
@@ -10,7 +13,7 @@ const headings: Readonly<Record<string, string>> = {
   read_bytes_max: 'Answers',
   unflushed_bytes_max: 'The store',
   lease_ttl_ms_max: 'Leases and locks',
-  snapshot_chunk_bytes: 'Snapshots and backups',
+  snapshot_idle_ms: 'Snapshots and backups',
   watch_sessions_max: 'Watches',
   event_feed_subject_bytes_max: 'The event feed',
   inspections_max: 'Inspections',
@@ -22,8 +25,10 @@ export function table(
   rows: Readonly<Record<string, LimitDescription>>,
   values: Readonly<Record<string, number>>,
 ): string {
-  const lines = Object.entries(values).map(([name, value]) => {
-    const [appliesTo = '', atTheLimit = '', flag] = rows[name] ?? [];
+  const lines = Object.entries(values).flatMap(([name, value]) => {
+    const row = rows[name];
+    if (row === TUNING) return [];
+    const [appliesTo = '', atTheLimit = '', flag] = row ?? [];
     const heading = name in headings ? `| **${headings[name]}** | | | |\n` : '';
     const shownFlag = flag === undefined ? '' : ` (\`${flag}\`)`;
     return `${heading}| \`${name}\`${shownFlag} | ${inUnits(name, value)} | ${appliesTo} | ${atTheLimit} |`;

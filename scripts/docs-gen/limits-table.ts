@@ -1,38 +1,29 @@
-/** The tables of docs/reference/limits.md: every limit, what it bounds, and what happens when it is reached. */
+/** The tables of docs/reference/limits.md: the limits, what each bounds, and what happens when it is reached. */
 import { bounds } from '../../client/connection/state.js';
 import { limits } from '../../common/limits.js';
 import { authRows } from './auth-limits.js';
 import { backupRows } from './backup-limits.js';
-import { type LimitDescription, table } from './limits-format.js';
+import { type LimitDescription, table, TUNING } from './limits-format.js';
 import { watchRows } from './watch-limits.js';
 
 const BUSY = '`etcdserver: too many requests`';
 
-/** A limit without a row does not compile. */
+/** A limit without an entry does not compile. */
 const nodeRows: Record<keyof typeof limits, LimitDescription> = {
   tick_ms: ['a tick, the unit of protocol time', '', '--heartbeat-interval'],
-  heartbeat_ticks: ['ticks between heartbeats'],
+  heartbeat_ticks: TUNING,
   election_ticks: [
     'the election timeout, in ticks. NATS probes and disk writes have the same timeout',
     'an election starts. A late probe causes a reconnect. A late write fails health checks, and a leader steps down',
     '--election-timeout',
   ],
   transfer_ticks_max: ['ticks for a leadership transfer', 'the transfer is abandoned'],
-  leader_probe_ms: [
-    'how long a follower waits for an expected message from the leader',
-    'the follower asks NATS whether the leader is still connected',
-  ],
-  entries_per_append_max: ['entries in one append', 'the rest are sent separately'],
-  bytes_per_append_max: [
-    'entries in one append, or in one batch to apply; one entry always fits',
-    'the rest are sent separately',
-  ],
-  appends_in_flight_max: ['unacknowledged appends to one member', 'the next one waits'],
+  leader_probe_ms: TUNING,
+  entries_per_append_max: TUNING,
+  bytes_per_append_max: TUNING,
+  appends_in_flight_max: TUNING,
   bytes_in_flight_max: ['the size of the unacknowledged appends to one member', 'the next one waits'],
-  commit_notice_ms: [
-    'how long a new commit index waits for an append to carry it, unless a read or a watcher needs it',
-    'it is sent alone',
-  ],
+  commit_notice_ms: TUNING,
   uncommitted_bytes_max: ['uncommitted entries in the leader’s log; one batch always fits', BUSY],
   log_entries_kept: ['entries kept when the log is trimmed: at most half of the flag’s value', '', '--snapshot-count'],
   log_entries_before_trim: ['entries in the log', 'the log is trimmed', '--snapshot-count'],
@@ -44,8 +35,8 @@ const nodeRows: Record<keyof typeof limits, LimitDescription> = {
     'the log of a member that applies too slowly',
     'it refuses entries until it has caught up; the leader sends them again',
   ],
-  segment_bytes: ['a file of the log', 'a new file begins'],
-  allocation_bytes: ['preallocated space in a log file'],
+  segment_bytes: TUNING,
+  allocation_bytes: TUNING,
   request_bytes_max: ['a request, without its framing', '`etcdserver: request is too large`', '--max-request-bytes'],
   request_values_max: [
     'fields and list items of one message, at any depth: a transaction of about 110,000 puts',
@@ -80,10 +71,7 @@ const nodeRows: Record<keyof typeof limits, LimitDescription> = {
     'keys and values that one range or read-only transaction reads',
     'ResourceExhausted: `quorate: more than 128 MiB … use limit, a narrower range, keys_only or count_only`',
   ],
-  reads_bytes_max: [
-    'memory for all running reads. The limit is twice as high for reads of up to 16 keys',
-    'the oldest read continues, and the others wait',
-  ],
+  reads_bytes_max: TUNING,
   answer_bytes_max: [
     'an encoded answer, in pieces or not',
     'ResourceExhausted: `quorate: the answer is too large for one message; use limit`',
@@ -96,20 +84,20 @@ const nodeRows: Record<keyof typeof limits, LimitDescription> = {
     'commands that wait to be applied. Commands that wait to be flushed have a separate limit of the same size',
     '`etcdserver: too many requests`; applying waits for the flush',
   ],
-  unflushed_bytes_before_flush: ['commands that are applied and not flushed', 'they are flushed'],
+  unflushed_bytes_before_flush: TUNING,
   quota_bytes: [
     'the bytes of the state that are in use',
     '`etcdserver: mvcc: database space exceeded` for requests that add data',
     '--quota-backend-bytes',
   ],
-  free_bytes_before_reclaim: ['free space in the store', 'it is released, if it is a third of the store'],
-  compaction_batch_keys: ['keys that a compaction cleans in one batch', 'it pauses'],
-  compaction_pause_ms: ['the pause between two batches of a compaction'],
-  value_cache_bytes: ['records kept in memory', 'the oldest are dropped'],
-  range_cache_bytes: ['cached records of ranges with up to 1,000 keys and 1 MiB', 'all are dropped'],
-  keys_per_turn_max: ['keys scanned in one turn of the event loop', 'the scan continues in a later turn'],
+  free_bytes_before_reclaim: TUNING,
+  compaction_batch_keys: TUNING,
+  compaction_pause_ms: TUNING,
+  value_cache_bytes: TUNING,
+  range_cache_bytes: TUNING,
+  keys_per_turn_max: TUNING,
   replica_history_bytes: ['the history that a replica keeps', 'older history is compacted at twice this size'],
-  journal_bytes_before_fold: ['the store’s journal', 'it is merged into the stored key index'],
+  journal_bytes_before_fold: TUNING,
   request_window_entries: [
     'log entries for which a request id’s outcome is recorded',
     '`request expired`: this attempt is not applied',
@@ -119,15 +107,12 @@ const nodeRows: Record<keyof typeof limits, LimitDescription> = {
     'only its header is recorded, and a retry learns that the write was applied',
   ],
   lease_ttl_ms_max: ['the TTL of a lease', '`etcdserver: too large lease TTL`'],
-  leases_expired_per_tick_max: ['leases that expire in one tick', 'the rest follow in the next tick'],
-  leases_noted_per_tick_max: [
-    'leases whose remaining time is checkpointed in one tick',
-    'the rest follow in the next tick',
-  ],
+  leases_expired_per_tick_max: TUNING,
+  leases_noted_per_tick_max: TUNING,
   contenders_max: ['requests that wait for a lock or an election', BUSY],
   observers_max: ['requests that wait for an election’s next leader', BUSY],
   keepalive_leases_max: ['leases in one keepalive', 'the request is refused'],
-  snapshot_chunk_bytes: ['a piece of a snapshot between members; the receiver requests one at a time'],
+  snapshot_chunk_bytes: TUNING,
   ...backupRows,
   ...authRows,
   ...watchRows,
@@ -137,8 +122,8 @@ const nodeRows: Record<keyof typeof limits, LimitDescription> = {
   snapshot_idle_ms: ['how long the sender of a snapshot waits for the next request', 'the snapshot is dropped'],
   inspections_max: ['inspections of one member at a time', BUSY],
   inspection_for_ms_max: ['the duration of one inspection', 'InvalidArgument'],
-  inspection_frame_ms: ['the time between two frames of an inspection'],
-  inspection_frame_bytes: ['one frame', 'the rest goes in the next frame'],
+  inspection_frame_ms: TUNING,
+  inspection_frame_bytes: TUNING,
   inspection_per_second: [
     'messages, snapshots and steps reported individually in a second, by default',
     'the rest are only counted',
@@ -151,13 +136,8 @@ const nodeRows: Record<keyof typeof limits, LimitDescription> = {
   drill_ms_max: ['the duration of a drill', 'InvalidArgument'],
   client_urls_max: ['client URLs of one member', 'refused at start', '--listen-client-urls, --advertise-client-urls'],
   client_url_length_max: ['characters of one client URL', 'refused at start'],
-  hash_check_rest_ms: [
-    'the least time between two comparisons of the members’ states',
-    'the comparison after a compaction is delayed',
-  ],
-  client_urls_interval_ms: [
-    'how often members exchange their client URLs. They also do so after a start or an election',
-  ],
+  hash_check_rest_ms: TUNING,
+  client_urls_interval_ms: TUNING,
   drain_max_ms: ['a clean shutdown', 'the node closes anyway'],
   members_max: ['members', 'refused at start, or when added', '--initial-members'],
   name_length_max: ['characters of a cluster’s name', 'refused at start', '--cluster-name'],
@@ -171,7 +151,7 @@ const clientRows: Record<keyof typeof bounds, LimitDescription> = {
   ],
   in_flight_bytes_max: ['bytes of calls that are sent and not answered', 'the next ones wait'],
   in_flight_max: ['the number of calls that are sent and not answered', 'the next ones wait'],
-  headers_bytes: ['space reserved in a message for its headers'],
+  headers_bytes: TUNING,
 };
 
 export const nodeLimits = (): string => table(nodeRows, limits);

@@ -5,10 +5,9 @@ import { raftChart } from '../../machines/raft/raft.machine.js';
 import { asyncApi } from './asyncapi/document.js';
 import { drawCharts, mermaid } from './charts.js';
 import { withExcerpts } from './excerpts.js';
+import { flagTable } from './flag-table.js';
 import { clientLimits, nodeLimits } from './limits-table.js';
 import { metricTable } from './metrics-table.js';
-import { yesOrNo } from '../../server/config/flag-types.js';
-import { serveOptions } from '../../server/options/node-options.js';
 
 interface Drawing {
   /** Without a mark, the drawing is the whole file. */
@@ -52,15 +51,6 @@ function withDrawing(text: string, { mark, draw }: Drawing, document: string): s
   const [from, to] = [text.indexOf(begin), text.indexOf(end)];
   if (from < 0 || to < from) throw new Error(`${document}: the marks ${begin} and ${end} are missing`);
   return `${text.slice(0, from + begin.length)}\n\n${draw()}\n\n${text.slice(to)}`;
-}
-
-function flagTable(): string {
-  const rows = Object.entries(serveOptions).map(([flag, option]) => {
-    const preset = 'preset' in option ? `\`${String(option.preset)}\`` : '';
-    const value = option.kind === yesOrNo ? 'true or false' : option.kind.takes;
-    return `| \`--${flag}\` | ${option.help} | ${value} | ${preset} |`;
-  });
-  return ['| flag | meaning | value | default |', '|---|---|---|---|', ...rows].join('\n');
 }
 
 const pathOf = (document: string): string => fileURLToPath(new URL(`../../../${document}`, import.meta.url));

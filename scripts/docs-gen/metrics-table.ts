@@ -4,7 +4,8 @@ import { allMetrics } from '../../server/metrics/exposition.js';
 export function metricTable(): string {
   const rows = allMetrics.map(({ name, type, labels, help }) => {
     const shown = labels.map((label) => `\`${label}\``).join(', ');
-    return `| \`${name}\` | ${type} | ${shown} | ${help} |`;
+    const kind = labels.length > 0 ? `${type} by ${shown}` : type;
+    return `| \`${name}\` | ${kind} | ${help} |`;
   });
-  return ['| name | type | labels | meaning |', '|---|---|---|---|', ...rows].join('\n');
+  return ['| name | type and labels | meaning |', '|---|---|---|', ...rows].join('\n');
 }

@@ -1,4 +1,5 @@
 /** The rows of docs/reference/limits.md for watches and the event feed. */
+import { TUNING } from './limits-format.js';
 
 export const watchRows = {
   watch_sessions_max: [
@@ -22,29 +23,26 @@ export const watchRows = {
     'events to a stream without `window_bytes`, after the first 16 MiB; the pieces of a long response',
     'its watchers fall behind; the next piece waits',
   ],
-  watch_unsent_bytes_max: ['bytes that wait for the NATS server when events are due', 'the watchers fall behind'],
-  watch_message_bytes: ['keys and values in one message to a stream', 'the rest are sent separately'],
-  watch_fragment_bytes: ['keys and values in one fragment of a revision', 'the rest are sent separately'],
-  watch_slice_events: ['events in a fragment, and in a turn of the event loop', 'the rest follow later'],
-  watch_reads_max: ['watchers that catch up from the store at the same time', 'the others wait'],
+  watch_unsent_bytes_max: TUNING,
+  watch_message_bytes: TUNING,
+  watch_fragment_bytes: TUNING,
+  watch_slice_events: TUNING,
+  watch_reads_max: TUNING,
   watch_read_bytes: [
     'keys and values in one read of a watcher that catches up, or in one `watch.history` or `kv.history`',
     'the rest follow later',
   ],
-  watch_read_revisions: ['revisions in one read of a watcher that catches up', 'the rest follow later'],
-  watch_previous_bytes_max: ['events that wait for their previous pairs', 'their watchers catch up from the store'],
-  watch_rest_each_ms: ['the pause after a delivery, for each watcher that received it'],
-  watch_rest_ms_max: ['the total pause after a delivery', 'the gathered events are sent'],
-  watch_heartbeat_ms: ['the time between a stream’s heartbeats'],
+  watch_read_revisions: TUNING,
+  watch_previous_bytes_max: TUNING,
+  watch_rest_each_ms: TUNING,
+  watch_rest_ms_max: TUNING,
+  watch_heartbeat_ms: TUNING,
   watch_heartbeats_unanswered_max: [
     'unanswered heartbeats in a row, if the client has promised to answer them',
     'the stream ends; a live client opens another',
   ],
-  leader_wait_ms: ['how long a member keeps a request that waits for its next leader', 'the client sends it again'],
-  leader_waiters_max: [
-    'requests that wait for the next leader at one member',
-    'the member answers immediately. The client then relies on heartbeats to detect a dead member',
-  ],
+  leader_wait_ms: TUNING,
+  leader_waiters_max: TUNING,
   watch_progress_ms: [
     'idle time before a progress notification, for a watcher that requested them',
     '',
@@ -61,15 +59,12 @@ export const watchRows = {
     'bytes that wait for the NATS server, answers included',
     'events are dropped, which shows as a gap',
   ],
-  event_feed_beat_ms: ['the time between the feed’s heartbeats'],
+  event_feed_beat_ms: TUNING,
   etcd_api_revision_bytes_max: [
     'the events of one revision for one watcher',
     'canceled: `quorate: the events of revision … have more than 512 MiB; …`',
   ],
-  etcd_api_revisions_held_bytes: [
-    'large revisions that a server holds for its watchers, besides the one that is arriving',
-    'its watchers wait',
-  ],
+  etcd_api_revisions_held_bytes: TUNING,
   etcd_api_watch_stall_ms: [
     'how long a client may read nothing of a large revision while others wait',
     'its stream ends with Unavailable',

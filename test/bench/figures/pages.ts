@@ -58,21 +58,42 @@ function headlineTable(records: Records): string {
   return `${table(['work', "Quorate's client", 'Quorate', 'etcd'], 2, rows)}\n\n${versionsOf(records, shown)}`;
 }
 
-function appendix(records: Records): string {
-  const paragraphs = Object.entries(parts).flatMap(([name, { title }]) => {
-    if (!(name in records)) return [`## ${title}`, `The part \`${name}\` has not been measured yet.`];
-    const { versions, method, machine, date, details } = recordOf(records, name);
-    const own = goals.filter((goal) => partOf(goal) === name);
-    const rows = own.filter((goal) => !hasBound(goal)).map((goal) => cellsOf(records, goal).slice(0, 4));
-    return [
-      `## ${title}`,
-      own.some(hasBound) ? '[Performance](../performance.md) compares this part with its goals.' : '',
-      rows.length > 0 ? table(goalHead.slice(0, 4), 1, rows) : '',
-      details.join('\n'),
-      `- Part: \`${name}\`\n- Versions: ${versions}\n- Method: ${method}\n- Machine: ${machine}\n- Date: ${date}`,
-    ];
+/** Nothing for a part whose figures are all in docs/performance.md. */
+function section(records: Records, name: string, title: string): readonly string[] {
+  if (!(name in records)) return [`## ${title}`, `The part \`${name}\` has not been measured yet.`];
+  const unbounded = goals.filter((goal) => partOf(goal) === name && !hasBound(goal));
+  const rows = unbounded.map((goal) => cellsOf(records, goal).slice(0, 4));
+  const blocks = [
+    rows.length > 0 ? table(goalHead.slice(0, 4), 1, rows) : '',
+    recordOf(records, name).details.join('\n'),
+  ];
+  const shown = blocks.filter((text) => text !== '');
+  return shown.length > 0 ? [`## ${title}`, ...shown] : [];
+}
+
+function groupedBy(names: readonly string[], keyOf: (name: string) => string): readonly [string, string[]][] {
+  const groups = new Map<string, string[]>();
+  for (const name of names) groups.set(keyOf(name), [...(groups.get(keyOf(name)) ?? []), name]);
+  return [...groups];
+}
+
+/** States a setting or a method once for all parts that share it. */
+function methods(records: Records): readonly string[] {
+  const settingOf = (name: string): string => {
+    const { versions, machine, date } = recordOf(records, name);
+    return `**${versions}.** Machine: ${machine}. Date: ${date}.`;
+  };
+  const label = (name: string): string => `${parts[name]?.title} (\`${name}\`)`;
+  const measured = Object.keys(parts).filter((name) => name in records);
+  return groupedBy(measured, settingOf).flatMap(([setting, names]) => {
+    const byMethod = groupedBy(names, (name) => recordOf(records, name).method);
+    return [setting, byMethod.map(([method, same]) => `- ${same.map(label).join(', ')}: ${method}`).join('\n')];
   });
-  return paragraphs.filter((text) => text !== '').join('\n\n');
+}
+
+function appendix(records: Records): string {
+  const sections = Object.entries(parts).flatMap(([name, { title }]) => section(records, name, title));
+  return [...sections, '## How each part was measured', ...methods(records)].join('\n\n');
 }
 
 /** Each page as it is, and with the blocks between its marks written from `records`. */

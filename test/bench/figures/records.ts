@@ -7,7 +7,7 @@ import { type Join, joinAsMarkdown } from '../join.js';
 import { machineInWords } from '../machine.js';
 import { floorWorks, waitingCallers } from '../real-work/calls.js';
 import { excerptAsMarkdown, roundsAsMarkdown } from '../real-work/table.js';
-import { bigTable, compare, type Comparison, electionTable, type Report, throughputTable } from '../report.js';
+import { bigTable, compare, type Comparison, electionTable, ratesTable, type Report } from '../report.js';
 import type { Row } from '../throughput.js';
 
 export interface Run extends Report {
@@ -42,7 +42,7 @@ const isInReal = ({ operation, system, callers }: Row): boolean =>
   operation === 'put' && system === "Quorate by etcd's client" && waitingCallers.includes(callers);
 
 const rowsOf = (operation: Operation) => (run: Run) =>
-  throughputTable(run.rows.filter((row) => row.operation === operation && !isInReal(row)));
+  ratesTable(run.rows.filter((row) => row.operation === operation && !isInReal(row)));
 
 interface Part {
   readonly title: string;
