@@ -1,9 +1,9 @@
 /** Timeouts, aborts and retries for recipes and views, on the client's clock. */
 import type { Clock } from '../../common/base/clock.js';
-import { errorOf, QuorateError } from '../../common/api/errors.js';
+import { errorOf, isOverRate, QuorateError } from '../../common/api/errors.js';
 import type { OptionNames } from '../arguments/options.js';
 import { rejectAtCaller } from './caller-stack.js';
-import { setAwaitedTimeout } from '../clock.js';
+import { clockOf, setAwaitedTimeout } from '../clock.js';
 import { onAbort } from './abort-signals.js';
 import { isForeign } from './retry-policy.js';
 
@@ -70,6 +70,27 @@ export function unlessAborted<T>(promise: Promise<T>, signal: AbortSignal): Prom
   });
 }
 
+/** A rate or the number of watchers is used up, so nothing was applied. A limit of 0 never frees up. */
+export const isLimitedForNow = (error: unknown): boolean =>
+  isOverRate(error) && !/" allows 0 /.test((error as Error).message);
+
+/** Repeats a request for as long as a limit of the cluster refuses it, or until its options end the wait. */
+export async function withinLimits<T>(client: object, request: () => Promise<T>, options?: WaitOptions): Promise<T> {
+  const clock = clockOf(client);
+  const deadline_ms = clock.now_ms() + (options?.timeoutMs ?? Infinity);
+  for (;;) {
+    try {
+      return await request();
+    } catch (error) {
+      if (!isLimitedForNow(error) || clock.now_ms() + PAUSE_MS >= deadline_ms) throw error;
+      await pause(clock, PAUSE_MS, options?.signal);
+    }
+  }
+}
+
+/** A recipe that a limit refuses a watcher reads again at this interval instead. */
+export const POLL_MS = 500;
+
 /** Codes that say nothing about the request itself: an idempotent request may be retried. */
 const transient: ReadonlySet<string> = new Set(['Unavailable', 'Aborted']);
 
@@ -79,7 +100,8 @@ export async function retryUntilDone<T>(clock: Clock, signal: AbortSignal, reque
     try {
       return await request();
     } catch (error) {
-      if (!(error instanceof QuorateError) || !transient.has(error.code) || signal.aborted) throw error;
+      const isTransient = error instanceof QuorateError && transient.has(error.code);
+      if (signal.aborted || !(isTransient || isLimitedForNow(error))) throw error;
       await pause(clock, PAUSE_MS, signal);
     }
   }

@@ -1,7 +1,6 @@
 /** What the parts of an undo share: the range, the client, and the way to send a request. */
-import { isOverRate } from '../../common/api/errors.js';
 import { clockOf } from '../clock.js';
-import { pause } from '../connection/wait.js';
+import { isLimitedForNow, pause } from '../connection/wait.js';
 import type { Leases } from '../lease-types.js';
 import type { CallOptions, Kv } from '../types.js';
 
@@ -34,11 +33,8 @@ export async function paced<T>(scope: Scope, request: () => Promise<T>, signal =
     try {
       return await request();
     } catch (error) {
-      if (scope.rangeEnd === undefined || !isOverRate(error)) throw error;
-      const { message } = error as Error;
-      // A rate of 0 would never let it pass.
-      if (message.includes(' allows 0 ')) throw error;
-      scope.report(`waiting: ${message}`);
+      if (scope.rangeEnd === undefined || !isLimitedForNow(error)) throw error;
+      scope.report(`waiting: ${(error as Error).message}`);
       await pause(clockOf(scope.client), RETRY_MS, signal);
     }
   }

@@ -6,7 +6,7 @@ import { clockOf } from '../clock.js';
 import { compare, op } from '../txn.js';
 import type { CallOptions, Client } from '../types.js';
 import { awaitDeletion } from './wait-for-event.js';
-import { retryAcrossRestores, WAIT_OPTIONS, withTimeout, type WaitOptions } from '../connection/wait.js';
+import { retryAcrossRestores, WAIT_OPTIONS, type WaitOptions, withinLimits, withTimeout } from '../connection/wait.js';
 
 /** Blocks all waiters while it is held. */
 export interface Barrier {
@@ -24,10 +24,14 @@ export function createBarrier(client: Client, key: string): Barrier {
   return {
     hold: async (options) => {
       const free = compare.createRevision(key).equals(0);
-      const { succeeded } = await client.kv.txn().if(free).then(op.put(key, '')).commit(options);
+      const { succeeded } = await withinLimits(
+        client,
+        () => client.kv.txn().if(free).then(op.put(key, '')).commit(options),
+        options,
+      );
       if (!succeeded) throw new QuorateError('FailedPrecondition', `quorate: the barrier ${key} stands already`);
     },
-    release: async (options) => void (await client.kv.delete(key, options)),
+    release: async (options) => void (await withinLimits(client, () => client.kv.delete(key, options), options)),
     wait: async (given) => {
       const options = optionsOf('barrier.wait', given, WAIT_OPTIONS);
       const clock = clockOf(client);

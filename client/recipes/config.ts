@@ -10,6 +10,7 @@ import { InvalidValueError } from '../values/errors.js';
 import { mirror } from '../values/mirror.js';
 import { isSchema, type Schema } from '../values/schema.js';
 import { toJson } from './records.js';
+import { withinLimits } from '../connection/wait.js';
 
 /** Returns `value` as a configuration, or throws an error that says why it is invalid. */
 export type Validate<T> = (value: unknown) => T;
@@ -128,7 +129,7 @@ export async function openConfig<T>(
       if (!('value' in text)) throw new InvalidValueError(key, 0, text);
       const read = await decode(fromText(text.value), key);
       if (!('value' in read)) throw new InvalidValueError(key, 0, read);
-      const { header } = await client.kv.put(key, text.value, call);
+      const { header } = await withinLimits(client, () => client.kv.put(key, text.value, call), call);
       accept({ value: read.value, modRevision: header.revision }, header.clusterId);
       return header;
     },

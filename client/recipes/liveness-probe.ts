@@ -7,6 +7,7 @@ import type { CallOptions, Client } from '../types.js';
 import { keyText } from '../values/codec.js';
 import { mirror } from '../values/mirror.js';
 import { openPresence, type Presence, type PresenceOptions } from './presence.js';
+import { withinLimits } from '../connection/wait.js';
 
 /** A process has appeared or is gone. */
 export interface LivenessChange {
@@ -32,7 +33,11 @@ export function createLivenessProbe(client: Client, prefix: string): LivenessPro
   return {
     join: (name, options) => openPresence(client, `${keys}${name}`, '', options),
     alive: async (options) => {
-      const { kvs } = await client.kv.get(keys, { prefix: true, keysOnly: true, ...options });
+      const { kvs } = await withinLimits(
+        client,
+        () => client.kv.get(keys, { prefix: true, keysOnly: true, ...options }),
+        options,
+      );
       return kvs.map((kv) => keyText(kv.key).slice(keys.length));
     },
     watch: (options) => changesOf(client, keys, optionsOf('watch', options, SIGNAL_OPTION).signal),

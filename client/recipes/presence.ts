@@ -7,7 +7,7 @@ import { keyMissing, op } from '../txn.js';
 import type { Bytes, Client } from '../types.js';
 import { type Inspect, openSession, type Session } from './session.js';
 import { awaitDeletion } from './wait-for-event.js';
-import { pause } from '../connection/wait.js';
+import { pause, withinLimits } from '../connection/wait.js';
 
 /** Options of a key that exists as long as this process runs. */
 export interface PresenceOptions {
@@ -50,7 +50,7 @@ export async function openPresence(
     try {
       // `leave` may have been called while the session opened.
       if (gone.signal.aborted) return await session.close();
-      const { header } = await client.kv.put(key, now, { lease: session.lease });
+      const { header } = await withinLimits(client, () => client.kv.put(key, now, { lease: session.lease }));
       void keepKey(own, key, () => now, header.revision);
     } catch (error) {
       session.orphan();
@@ -75,7 +75,7 @@ export async function openPresence(
     },
     update: async (next) => {
       now = next;
-      await client.kv.put(key, now, { lease: tenure.session.lease });
+      await withinLimits(client, () => client.kv.put(key, now, { lease: tenure.session.lease }));
     },
     leave: async () => {
       gone.abort();

@@ -7,6 +7,7 @@ import type { Client } from '../types.js';
 import { mirror } from '../values/mirror.js';
 import { openPresence, type PresenceOptions } from './presence.js';
 import { RECORD_OPTIONS, recordDecoder, type RecordOptions, validOnly } from './records.js';
+import { withinLimits } from '../connection/wait.js';
 
 /** One report of progress. */
 export interface Progress {
@@ -35,7 +36,7 @@ export async function startWork(client: Client, key: string, options: PresenceOp
       }
       last = percent;
       if (percent < 100) return presence.update(encode({ percent, note }));
-      await client.kv.put(key, encode({ percent, note }));
+      await withinLimits(client, () => client.kv.put(key, encode({ percent, note })));
       await presence.leave();
     },
     abandon: () => presence.leave(),

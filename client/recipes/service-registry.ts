@@ -9,6 +9,7 @@ import { all, decodeEntry } from '../values/codec.js';
 import { mirror } from '../values/mirror.js';
 import { openPresence, type Presence, type PresenceOptions } from './presence.js';
 import { RECORD_OPTIONS, toJson, recordDecoder, type RecordOptions, validOnly } from './records.js';
+import { withinLimits } from '../connection/wait.js';
 
 /** One instance of a service. */
 export interface Endpoint {
@@ -63,7 +64,7 @@ export function createServiceRegistry(client: Client, service: string, options: 
       return disposable(registration, () => presence[Symbol.asyncDispose]());
     },
     list: async (call) => {
-      const { kvs } = await client.kv.get(prefix, { prefix: true, ...call });
+      const { kvs } = await withinLimits(client, () => client.kv.get(prefix, { prefix: true, ...call }), call);
       const records = await all(kvs.map((kv) => decodeEntry(decode, kv)));
       return records.flatMap((record) => validOnly(record, options)?.value ?? []);
     },

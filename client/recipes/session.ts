@@ -12,7 +12,7 @@ import type { TimedKeepAlive } from '../lease-keepalive.js';
 import type { KeepAlive } from '../lease-types.js';
 import type { Client } from '../types.js';
 import { withTurns } from './locks/turns.js';
-import { canceledError } from '../connection/wait.js';
+import { canceledError, withinLimits } from '../connection/wait.js';
 
 const DEFAULT_TTL_MS = 60_000;
 
@@ -135,10 +135,10 @@ function startSession(
 
 async function open(client: Client, { ttlMs = DEFAULT_TTL_MS, lease, signal }: SessionOptions): Promise<SessionLease> {
   if (lease === undefined) {
-    const granted = await client.lease.grant(ttlMs);
+    const granted = await withinLimits(client, () => client.lease.grant(ttlMs), { signal });
     return { id: granted.id, ttl_ms: granted.ttlMs };
   }
-  const found = await client.lease.timeToLive(lease, { signal });
+  const found = await withinLimits(client, () => client.lease.timeToLive(lease, { signal }), { signal });
   if (found.ttlMs < 0) throw errorOf('LeaseNotFound');
   return { id: lease, ttl_ms: found.grantedTtlMs };
 }

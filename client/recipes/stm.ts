@@ -10,7 +10,7 @@ import { clockOf } from '../clock.js';
 import { compare, op } from '../txn.js';
 import type { Bytes, Client, Comparison, GetResponse, KeyValue, Op, PutOptions, TxnResponse } from '../types.js';
 import { bytesOf, kvsOf } from './reads.js';
-import { WAIT_OPTIONS, withTimeout, type WaitOptions } from '../connection/wait.js';
+import { WAIT_OPTIONS, type WaitOptions, withinLimits, withTimeout } from '../connection/wait.js';
 
 /**
  * The guarantees of a commit, strongest first:
@@ -62,12 +62,12 @@ export async function transact<T>(
   options = optionsOf('transact', options, OPTIONS);
   const isolation = options.isolation ?? 'serializableSnapshot';
   return withTimeout(clockOf(client), 'the transaction did not commit', options, async (signal) => {
-    let known = await readAll(client, options.prefetch ?? [], signal);
+    let known = await withinLimits(client, () => readAll(client, options.prefetch ?? [], signal), { signal });
     for (;;) {
       const attempt = newAttempt(client, isolation, known, signal);
       try {
         const result = await apply(attempt.stm);
-        const response = await attempt.commit();
+        const response = await withinLimits(client, attempt.commit, { signal });
         if (response.succeeded) return { result, response };
         known = attempt.readAnew(response);
       } catch (error) {
@@ -131,7 +131,9 @@ function newAttempt(client: Client, isolation: Isolation, known: Reads, signal: 
     return found;
   };
   const fetch = async (key: Bytes): Promise<Read> => {
-    const answer: GetResponse = await client.kv.get(key, { revision: base, signal });
+    const answer: GetResponse = await withinLimits(client, () => client.kv.get(key, { revision: base, signal }), {
+      signal,
+    });
     return { key, kv: answer.kvs[0], revision: base > 0 ? base : answer.header.revision };
   };
   const stm: Stm = {

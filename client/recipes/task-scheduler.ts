@@ -11,6 +11,7 @@ import { RECORD_OPTIONS, type RecordOptions, validOnly } from './records.js';
 import type { Session } from './session.js';
 import { encodeTask, isOpen, newTask, recordKey, type Task, taskDecoder } from './task-records.js';
 import { type WorkerOptions, workOn } from './task-worker.js';
+import { withinLimits } from '../connection/wait.js';
 
 /** Options of `schedule`. */
 export interface ScheduleOptions extends CallOptions {
@@ -46,11 +47,15 @@ export function createTaskScheduler(client: Client, prefix: string, records: Rec
       }
       const key = recordKey(prefix, name);
       const put = op.put(key, encodeTask(newTask(name, work, attemptsMax)));
-      const { succeeded } = await client.kv.txn().if(keyMissing(key)).then(put).commit(call);
+      const { succeeded } = await withinLimits(
+        client,
+        () => client.kv.txn().if(keyMissing(key)).then(put).commit(call),
+        call,
+      );
       if (!succeeded) throw new QuorateError('FailedPrecondition', `quorate: a task named "${name}" is there already`);
     },
     task: async (name, call) => {
-      const { kvs } = await client.kv.get(recordKey(prefix, name), call);
+      const { kvs } = await withinLimits(client, () => client.kv.get(recordKey(prefix, name), call), call);
       const record = kvs[0] && (await decodeEntry(taskDecoder(prefix), kvs[0]));
       if (record === undefined || !isInvalid(record)) return record?.value;
       throw badRequest(`client: ${record.key} is no task: ${record.reason}`);

@@ -4,7 +4,7 @@ import { compare, op } from '../txn.js';
 import type { Bytes, CallOptions, Client } from '../types.js';
 import { kvsOf } from './reads.js';
 import type { Session } from './session.js';
-import { retryUntilDone } from '../connection/wait.js';
+import { retryUntilDone, withinLimits } from '../connection/wait.js';
 
 export interface UniqueKey {
   readonly key: string;
@@ -22,11 +22,8 @@ export async function putUnique(
   for (;;) {
     const key = `${prefix}/${nextTimestamp(client)}`;
     const put = op.put(key, value);
-    const { succeeded, header } = await client.kv
-      .txn()
-      .if(compare.createRevision(key).equals(0))
-      .then(put)
-      .commit(options);
+    const create = () => client.kv.txn().if(compare.createRevision(key).equals(0)).then(put).commit(options);
+    const { succeeded, header } = await withinLimits(client, create, options);
     if (succeeded) return { key, revision: header.revision };
   }
 }

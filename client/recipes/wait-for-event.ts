@@ -1,13 +1,15 @@
 /** Waits for a single put or delete. */
 import type { Bytes, Client } from '../types.js';
 import type { WatchOptions } from '../watch-types.js';
-import { canceledError } from '../connection/wait.js';
+import { canceledError, isLimitedForNow, pause, POLL_MS } from '../connection/wait.js';
 import { READ_BEFORE } from '../watch/history-guard.js';
 import { isCompacted } from '../watch/watcher.js';
+import { clockOf } from '../clock.js';
 
 /**
  * The key must exist just before `startRevision`. True when it is deleted. False when the watch ends without an event,
- * as after a compaction: the caller must then read again, which fails if the client was closed.
+ * as after a compaction or at the limit of watchers. The caller must then read again, which fails if the client was
+ * closed.
  */
 export function awaitDeletion(
   client: Client,
@@ -39,7 +41,8 @@ async function firstEvent(
   try {
     for await (const { events } of watcher) if (events.length > 0) return true;
   } catch (error) {
-    if (!isCompacted(error)) throw error;
+    if (isLimitedForNow(error)) await pause(clockOf(client), POLL_MS, options.signal);
+    else if (!isCompacted(error)) throw error;
   } finally {
     void watcher.cancel();
   }

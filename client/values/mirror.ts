@@ -5,7 +5,7 @@ import { clockOf } from '../clock.js';
 import { isForeign } from '../connection/retry-policy.js';
 import { type LastChanges, READ_BEFORE, withChanges } from '../watch/history-guard.js';
 import { isCompacted } from '../watch/watcher.js';
-import { canceledError, pause, retryUntilDone } from '../connection/wait.js';
+import { canceledError, isLimitedForNow, pause, POLL_MS, retryUntilDone, withinLimits } from '../connection/wait.js';
 import type { Bytes, Client, GetResponse, KeyValue } from '../types.js';
 import type { EventCause, Watcher, WatchResponse } from '../watch-types.js';
 import { all, type Decode, type Decoded, decodeEntry, isInvalid, keyText } from './codec.js';
@@ -89,6 +89,7 @@ export async function* mirror<T>(client: Client, mirrored: Mirrored<T>): AsyncGe
         for await (const response of watcher) yield await follow(copy, response, mirrored);
       } catch (error) {
         if (isForeign(error)) copy.clusterId = 0n;
+        else if (isLimitedForNow(error)) await pause(clockOf(client), POLL_MS, signal);
         else if (!isCompacted(error)) throw error;
       } finally {
         onWatcher?.(undefined);
@@ -143,7 +144,7 @@ async function readAll<T>(
       paged = 0;
     },
   });
-  const revision = await copy.run(signal).finally(() => copy.close());
+  const revision = await withinLimits(client, () => copy.run(signal), { signal }).finally(() => copy.close());
   return { found, revision };
 }
 

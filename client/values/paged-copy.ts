@@ -2,7 +2,7 @@
  * Copies keys page by page, for views and replicas. A long copy follows the changes meanwhile and moves on to newer
  * revisions, so it keeps its pages when the cluster compacts. Between two steps, the pages so far are of one revision.
  */
-import { errorOf, isError } from '../../common/api/errors.js';
+import { errorOf, isError, isOverRate } from '../../common/api/errors.js';
 import { pairBytes } from '../../common/api/sizes.js';
 import type { Clock } from '../../common/base/clock.js';
 import { isForeign } from '../connection/retry-policy.js';
@@ -49,6 +49,8 @@ export interface CopyEnds<P extends Page> {
 const FIRST_PAGE_KEYS = 32;
 const PAGE_KEYS_MAX = 16_384;
 const PAGE_BYTES = 2 * 1024 * 1024;
+/** A smaller page is slow because of a rate limit rather than its size, so it does not shrink further. */
+const SMALL_PAGE_BYTES = 64 * 1024;
 const GROWTH_MAX = 4;
 /** A page should not fill a narrow link for longer, because other answers wait behind it. */
 const PAGE_MS = 500;
@@ -122,7 +124,7 @@ export class PagedCopy<P extends Page> {
       return page;
     } catch (error) {
       const isTooLarge = isError(error, 'AnswerTooLarge') && limit > 1;
-      const isSlow = this.clock.now_ms() - began_ms > PAGE_MS;
+      const isSlow = !isOverRate(error) && this.clock.now_ms() - began_ms > PAGE_MS;
       if (isTooLarge || isSlow) this.#next = { ...this.#next, limit: Math.ceil(limit / 8) };
       if (isError(error, 'Compacted')) this.#due_ms = -Infinity;
       else if (!isTooLarge) throw error;
@@ -135,7 +137,8 @@ export class PagedCopy<P extends Page> {
     // A short page ends a range, and says little about the next.
     const bytes = kvs.reduce((sum, kv) => sum + pairBytes(kv), 0);
     const fitting = kvs.length < this.#next.limit ? FIRST_PAGE_KEYS : (kvs.length * PAGE_BYTES) / bytes;
-    const growth = Math.min(GROWTH_MAX, PAGE_MS / (took_ms - this.#fastest_ms));
+    const growthInTime = PAGE_MS / (took_ms - this.#fastest_ms);
+    const growth = Math.min(GROWTH_MAX, Math.max(growthInTime, SMALL_PAGE_BYTES / bytes));
     this.#next = { ...this.#next, limit: Math.ceil(Math.min(PAGE_KEYS_MAX, growth * this.#next.limit, fitting)) };
   }
 

@@ -2,7 +2,7 @@
 import { errorOf, type QuorateError } from '../../common/api/errors.js';
 import type { Clock } from '../../common/base/clock.js';
 import { setAwaitedTimeout } from '../clock.js';
-import { onTimeoutOrAbort, type WaitOptions } from '../connection/wait.js';
+import { isLimitedForNow, onTimeoutOrAbort, type WaitOptions } from '../connection/wait.js';
 import { REPLICA_CUT_OFF } from '../watch/subscription.js';
 import type { Watcher } from '../watch-types.js';
 
@@ -43,6 +43,10 @@ export class ViewProgress {
     watcher?.on('connected', () => void this.confirm()).on('disconnected', () => this.doubt());
     // Its outage may last for days, so the view opens as a stale one.
     watcher?.on('disconnected', (reason) => void (reason === REPLICA_CUT_OFF && this.open()));
+    // The same holds at the limit of watchers, where the view is read again and again instead.
+    watcher?.created.catch((error: unknown) => {
+      if (isLimitedForNow(error)) this.open();
+    });
   }
 
   advance(revision: number, clusterId: bigint, isNewHistory: boolean): void {

@@ -14,7 +14,8 @@ import { firstMatch, getWithRetry, textOf } from '../reads.js';
 import type { Session } from '../session.js';
 import { awaitPut } from '../wait-for-event.js';
 import { isCompacted } from '../../watch/watcher.js';
-import type { WaitOptions } from '../../connection/wait.js';
+import { isLimitedForNow, pause, POLL_MS, type WaitOptions, withinLimits } from '../../connection/wait.js';
+import { clockOf } from '../../clock.js';
 
 /** `await using` resigns, or ends a campaign. */
 export interface Election extends Closing {
@@ -109,7 +110,11 @@ function electionBy(session: Session, prefix: string, contender: Contender, camp
       const held = contender.position;
       if (held === undefined || !contender.held) throw errorOf('ElectionNotLeader');
       const put = op.put(held.key, value, { lease: session.lease });
-      const { succeeded, header } = await client.kv.txn().if(isStill(held)).then(put).commit(options);
+      const { succeeded, header } = await withinLimits(
+        client,
+        () => client.kv.txn().if(isStill(held)).then(put).commit(options),
+        options,
+      );
       if (succeeded) return header;
       contender.depose();
       throw errorOf('ElectionNotLeader');
@@ -128,7 +133,8 @@ function electionBy(session: Session, prefix: string, contender: Contender, camp
 /** The current leader's key and value. Rejects with `election: no leader`. */
 export async function leaderOf(client: Client, prefix: string, options: CallOptions = {}): Promise<KeyValue> {
   checkClient('leaderOf', client, prefix);
-  const read = (range: GetOptions) => client.kv.get(`${prefix}/`, { ...range, ...options });
+  const read = (range: GetOptions) =>
+    withinLimits(client, () => client.kv.get(`${prefix}/`, { ...range, ...options }), options);
   const { kv } = await firstMatch(read, firstCreated, isCandidate);
   if (kv === undefined) throw errorOf('ElectionNoLeader');
   return kv;
@@ -139,14 +145,22 @@ export async function* observeLeader(client: Client, prefix: string, signal?: Ab
   checkClient('observeLeader', client, prefix);
   checkOptions('observeLeader', { signal }, SIGNAL_OPTION);
   const until = signal ?? new AbortController().signal;
+  let last: KeyValue | undefined;
   while (!until.aborted) {
     const read = (range: GetOptions) => getWithRetry(client, `${prefix}/`, range, until);
     try {
       const { kv: leader, revision } = await firstMatch(read, firstCreated, isCandidate);
-      if (leader === undefined) await awaitPut(client, `${prefix}/`, true, revision + 1, until);
-      else yield* leaderValues(client, leader, revision + 1, until);
+      if (leader === undefined) {
+        await awaitPut(client, `${prefix}/`, true, revision + 1, until);
+        continue;
+      }
+      for await (const kv of leaderValues(client, leader, revision + 1, until)) {
+        if (kv.modRevision !== last?.modRevision || kv.lease !== last.lease) yield kv;
+        last = kv;
+      }
     } catch (error) {
       if (!isForeign(error)) throw error;
+      last = undefined;
     }
   }
 }
@@ -169,7 +183,8 @@ async function* leaderValues(
       }
     }
   } catch (error) {
-    if (!isCompacted(error)) throw error;
+    if (isLimitedForNow(error)) await pause(clockOf(client), POLL_MS, signal);
+    else if (!isCompacted(error)) throw error;
   } finally {
     void watcher.cancel();
   }

@@ -12,7 +12,7 @@ import type { Bytes, CallOptions, Client, Comparison, GetOptions, KeyValue, Resp
 import { bytesOf, firstMatch, kvsOf, getWithRetry } from '../reads.js';
 import type { Session } from '../session.js';
 import { awaitDeletion } from '../wait-for-event.js';
-import { retryUntilDone } from '../../connection/wait.js';
+import { retryUntilDone, withinLimits } from '../../connection/wait.js';
 
 /** A session's key in the queue. etcd's own clients use the same scheme, and contend with ours. */
 export const keyUnder = (prefix: string, session: Session): string => `${prefix}/${session.lease.toString(16)}`;
@@ -123,7 +123,9 @@ async function winFound(
 
 /** Deletes the key of a caller that created it and gives up, unless another call has won with it. */
 export async function takeBack(client: Client, { key, revision }: AnyPosition): Promise<void> {
-  await client.kv.txn().if(compare.modRevision(key).equals(revision)).then(op.delete(key)).commit();
+  await withinLimits(client, () =>
+    client.kv.txn().if(compare.modRevision(key).equals(revision)).then(op.delete(key)).commit(),
+  );
 }
 
 /** `found`: another call with the same lease created the key, and may withdraw it at any time. */
@@ -229,5 +231,9 @@ export async function isThere(client: Client, position: AnyPosition, signal: Abo
 
 /** Deletes the key, if it is still the one that was put. */
 export async function remove(client: Client, position: AnyPosition, signal?: AbortSignal): Promise<void> {
-  await client.kv.txn().if(isStill(position)).then(op.delete(position.key)).commit({ signal });
+  await withinLimits(
+    client,
+    () => client.kv.txn().if(isStill(position)).then(op.delete(position.key)).commit({ signal }),
+    { signal },
+  );
 }

@@ -1,51 +1,11 @@
 /** Rates and watchers by prefix and user, on a cluster in memory and in its time. */
 import assert from 'node:assert/strict';
-import { test, type TestContext } from 'node:test';
-import { clientOn, connectionOver } from '../../../client/client.js';
-import type { ServerOptions } from '../../../client/connection/server-options.js';
+import { test } from 'node:test';
 import { defaultPut } from '../../../common/api/default-requests.js';
 import { QuorateError } from '../../../common/api/errors.js';
-import { LimitRules, type LimitValues } from '../../../common/api/limit-rules.js';
 import { fromText, prefixEnd, toText } from '../../../common/base/bytes.js';
 import { Meters } from '../../../machines/limits/meters.js';
-import { startMemoryCluster } from '../../../test-kit/testing/memory-cluster.js';
-
-type Given = Record<string, LimitValues>;
-
-const rulesFrom = (given: Given): LimitRules =>
-  new LimitRules(
-    Object.entries(given).map(([pattern, values]) => ({
-      kind: pattern.startsWith('/') ? 'prefix' : 'user',
-      pattern,
-      values,
-    })),
-  );
-
-async function start(t: TestContext, given: Given) {
-  const limits = { rules: rulesFrom(given), error: '' };
-  const cluster = await startMemoryCluster({ members: 1, seed: 1, limits });
-  t.after(() => cluster.close());
-  const run = async <T>(work: Promise<T>): Promise<T> => {
-    let isOver = false;
-    void Promise.allSettled([work]).then(() => (isOver = true));
-    assert.ok(await cluster.until(() => isOver, 60_000));
-    return work;
-  };
-  let clients = 0;
-  const open = async (username?: string, server?: ServerOptions) => {
-    const { link, clock, random } = cluster.connect(`client${clients++}`);
-    const login = username === undefined ? {} : { username, userPassword: 'secret' };
-    const connection = await run(connectionOver({ clock, random, ...login }, () => Promise.resolve(link), server));
-    return { ...clientOn(connection), connection, link };
-  };
-  /** Makes the calls at once, and counts those that succeed. */
-  const served = async (count: number, call: (n: number) => Promise<unknown>): Promise<number> => {
-    const ends = await run(Promise.allSettled(Array.from({ length: count }, (_, n) => call(n))));
-    return ends.filter(({ status }) => status === 'fulfilled').length;
-  };
-  const setRules = (next: Given): void => void (limits.rules = rulesFrom(next));
-  return { cluster, run, open, served, setRules, client: await open() };
-}
+import { rulesFrom, start } from './limited-cluster.js';
 
 test('writes over the rate wait, and the rest is refused with the rule and not applied', async (t) => {
   const { client, served, run } = await start(t, { '/t/*/': { 'writes-per-second': 5 } });

@@ -5,6 +5,7 @@
 import { concatBytes, NUL, prefixEnd } from '../../../../common/base/bytes.js';
 import type { CompactedError } from '../../../../client/watch-types.js';
 import type { Client, KeyValue } from '../../../../client/types.js';
+import { withinLimits } from '../../../../client/connection/wait.js';
 
 interface Prefixes {
   readonly from: Uint8Array;
@@ -34,7 +35,9 @@ export function createSurplus(source: Client, destination: Client, { from, to }:
       const rangeEnd = last === undefined ? prefixEnd(to) : concatBytes([moved(last), NUL]);
       let key = firstKey(moved(first));
       for (;;) {
-        const page = await destination.kv.get(key, { rangeEnd, limit: PAGE_KEYS, keysOnly: true });
+        const page = await withinLimits(destination, () =>
+          destination.kv.get(key, { rangeEnd, limit: PAGE_KEYS, keysOnly: true }),
+        );
         for (const kv of page.kvs) {
           const original = concatBytes([from, kv.key.subarray(to.length)]);
           if (!known.has(textOf(original))) found.set(textOf(original), original);

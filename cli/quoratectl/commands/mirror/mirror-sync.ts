@@ -7,6 +7,7 @@ import { op } from '../../../../client/txn.js';
 import { CommandFailure, exitCodes } from '../../command-error.js';
 import { quote } from '../../go-format/quote.js';
 import { createSurplus, firstKey, PAGE_KEYS } from './mirror-surplus.js';
+import { withinLimits } from '../../../../client/connection/wait.js';
 
 export interface MirrorSettings {
   /** The source prefix, and its replacement at the destination. */
@@ -62,7 +63,8 @@ async function copyState(
   const surplus = createSurplus(source, destination, settings);
   const options = { rangeEnd: prefixEnd(from), limit: PAGE_KEYS, timeoutMs: timeout_ms };
   let key = firstKey(from);
-  let page = await source.kv.get(key, { ...options, revision: 0 });
+  const readPage = (revision: number) => withinLimits(source, () => source.kv.get(key, { ...options, revision }));
+  let page = await readPage(0);
   let { revision } = page.header;
   const began = revision;
   // Watch from now on, so that a compaction cannot remove changes that are still to be copied.
@@ -74,10 +76,10 @@ async function copyState(
     await surplus.compare(key, isLast ? undefined : last.key, page.kvs);
     if (isLast) break;
     key = concatBytes([last.key, NUL]);
-    page = await source.kv.get(key, { ...options, revision }).catch((error: unknown) => {
+    page = await readPage(revision).catch((error: unknown) => {
       if (!isError(error, 'Compacted')) throw error;
       // Copy the rest at the current revision: the watch replays the changes since, and reaches the same state.
-      return source.kv.get(key, { ...options, revision: 0 });
+      return readPage(0);
     });
     revision = Math.max(revision, page.header.revision);
   }
@@ -107,13 +109,15 @@ function writerTo(destination: Client, { from, to, operationsMax }: MirrorSettin
     const [first] = operations;
     if (first === undefined) return;
     if (operations.length > most) return inHalves(operations, Math.min(most, operations.length));
+    const send = (): Promise<unknown> =>
+      operations.length === 1 && first.value !== null
+        ? destination.kv.put(first.key, first.value)
+        : destination.kv
+            .txn()
+            .then(...operations.map(opOf))
+            .commit();
     try {
-      if (operations.length === 1 && first.value !== null) await destination.kv.put(first.key, first.value);
-      else
-        await destination.kv
-          .txn()
-          .then(...operations.map(opOf))
-          .commit();
+      await withinLimits(destination, send);
     } catch (error) {
       const isTooMuch = isError(error, 'TooManyOps') || isError(error, 'RequestTooLarge');
       if (!isTooMuch) throw error;
