@@ -1,7 +1,8 @@
 /** The replicas that have answered while a page was open. One that falls silent stays, because that is the news. */
 import type { ReplicaStatus } from '../common/api/replica-status.js';
+import { sizeText } from '../common/text/amounts.js';
+import { durationText } from '../common/text/durations.js';
 import { serviceText, stateText } from '../machines/doctor/replica-rules.js';
-import { bytes, duration } from '../machines/doctor/words.js';
 import { replicaMachine } from '../machines/replica/replica.machine.js';
 import type { ReplicaShown, ReplicasShown } from './feed.js';
 
@@ -36,12 +37,12 @@ function shown(status: ReplicaStatus, silent_ms: number): ReplicaShown {
     state,
     isSilent,
     label: stateText(state),
-    note: isSilent ? `Last answered ${duration(silent_ms)} ago.` : `It ${serviceText(status)}.`,
+    note: isSilent ? `Last answered ${durationText(silent_ms)} ago.` : `It ${serviceText(status)}.`,
     facts: {
       revision: String(status.revision),
-      age: age_ms === null || isSilent ? 'unknown' : duration(age_ms),
+      age: age_ms === null || isSilent ? 'unknown' : durationText(age_ms),
       keys: String(status.keys),
-      data: bytes(status.db_size),
+      data: sizeText(status.db_size),
       watchers: String(status.watchers),
     },
   };

@@ -1,6 +1,6 @@
 /** The reads that need the archive: a key's changes with their times and users, and the revision at a time. */
 import { badRequest, noArchive, QuorateError } from '../../common/api/errors.js';
-import { momentText } from '../../common/base/moments.js';
+import { momentText } from '../../common/text/moments.js';
 import { stampFields } from '../../common/fields/watch-fields.js';
 import type { ResultBody } from '../../common/operations/registry.js';
 import { revision } from '../../common/raft-types.js';

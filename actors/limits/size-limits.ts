@@ -6,8 +6,8 @@ import type { PutRequest } from '../../common/api/store-types.js';
 import { forEachOperation } from '../../common/api/transactions.js';
 import { mayPut, mayTransact } from '../../common/auth/key-rules.js';
 import { deny } from '../../common/auth/rights.js';
-import { bytes as inBytes, counted } from '../../machines/doctor/words.js';
-import { scopeText } from '../../machines/usage-table.js';
+import { plural, sizeText as inBytes } from '../../common/text/amounts.js';
+import { scopeText } from '../../common/tables/usage.js';
 import type { PrefixSize, PrefixSizeView } from '../../common/api/limit-rules.js';
 import type { PendingRequest } from '../../transport/ports/client-api.js';
 import type { NodePorts } from '../ports.js';
@@ -116,7 +116,7 @@ function errorFor({ rule: { kind, pattern, values }, prefix }: PrefixSize, limit
   const [amount, advice] =
     limit === 'bytes'
       ? [inBytes(values.bytes ?? 0), 'old and deleted values count until they are compacted']
-      : [counted(values.keys ?? 0, 'key'), 'delete a key before you add one'];
+      : [`${values.keys} ${plural(values.keys ?? 0, 'key')}`, 'delete a key before you add one'];
   const scope = scopeText({ kind, rule: pattern, scope: bytesOfName(prefix) });
   return detailedError(
     'NoSpace',

@@ -4,7 +4,7 @@ import type { Principal } from '../../common/api/principal.js';
 import { deny, type Rights } from '../../common/auth/rights.js';
 import { EMPTY, fromText, NUL, prefixEnd, toText } from '../../common/base/bytes.js';
 import type { Usage, UsageRow } from '../../common/fields/usage.js';
-import { fullestFirst, joinRows } from '../../machines/usage-table.js';
+import { fullestFirst, joinRows } from '../../common/traffic/usage-rows.js';
 import type { NodePorts, NodeSettings } from '../ports.js';
 import type { Role } from '../../common/raft-types.js';
 import { bytesOfName, idOf, type SizeLimits } from './size-limits.js';

@@ -1,6 +1,7 @@
 /** Restores a past state from directories of scheduled backups and archive files. */
 import { hex16 } from '../../common/base/bytes.js';
-import { momentText } from '../../common/base/moments.js';
+import { grouped, percent } from '../../common/text/amounts.js';
+import { momentText } from '../../common/text/moments.js';
 import { ConfigError } from '../../server/config/config.js';
 import { precedes } from '../../store/archive/accounts.js';
 import { Archive } from '../../store/archive/archive.js';
@@ -8,8 +9,8 @@ import { FileDisk } from '../../store/engine/file-disk.js';
 import type { Engine } from '../../store/engine/ports.js';
 import { openPast } from '../../store/restore/open-past.js';
 import { importPast, UNKNOWN_TTL_MS } from '../../store/restore/past-state.js';
+import { progressLines } from '../quoratectl/output/progress.js';
 import type { RestoreValues } from './options.js';
-import { progressLines } from './progress.js';
 import { backupsFor, pastAccounts } from './past-accounts.js';
 import { type RestoreReport, warn } from './report.js';
 import { checkSource } from './source-checks.js';
@@ -24,7 +25,7 @@ export async function readArchiveInto(
 ): Promise<RestoreReport> {
   checkFlags(values);
   const time_ms = readTime(values['to-time']);
-  const show = progressLines(signal);
+  const show = progressReporter(signal);
   const archive = new Archive(new FileDisk('.'), directories);
   const { cluster } = await archive.choose(values['cluster-id']);
   const surveyOf = (id: typeof cluster) =>
@@ -83,4 +84,13 @@ function checkFlags(values: RestoreValues): void {
   }
   const flag = (['skip-hash-check', 'wal-dir'] as const).find((each) => values[each]);
   if (flag) throw new ConfigError(`--${flag} is for a file, not for a directory of backups: leave it out`);
+}
+
+/** The returned function also ends the work, by throwing, once the signal is aborted. */
+function progressReporter(signal: AbortSignal): (step: string, done: number, total?: number) => void {
+  const report = progressLines((line) => process.stderr.write(line));
+  return (step, done, total) => {
+    signal.throwIfAborted();
+    report(`${step}: ${total ? percent(done, total) : grouped(done)}`);
+  };
 }

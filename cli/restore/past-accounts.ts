@@ -1,6 +1,6 @@
 /** The users and roles of a restore from the archive, and what the operator must know about them. */
 import { BACKUP_STAMP_MS } from '../../common/archive-coverage.js';
-import { momentText } from '../../common/base/moments.js';
+import { momentText } from '../../common/text/moments.js';
 import { accountsAt, precedes, type TargetMoment } from '../../store/archive/accounts.js';
 import { ArchiveError, type ArchiveSurvey, type AuthChange, COPY_INDEX } from '../../store/archive/types.js';
 import type { OpenPast } from '../../store/restore/open-past.js';

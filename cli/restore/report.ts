@@ -1,9 +1,9 @@
 /** Prints what was restored, and the command that starts the node. */
 import { limits } from '../../common/limits.js';
+import { sizeText } from '../../common/text/amounts.js';
 import type { FileAccounts } from '../../store/etcd-file/accounts.js';
 import type { Imported } from '../../store/restore/import-state.js';
 import type { RestoreTarget } from '../../store/restore/restore-directory.js';
-import { formatSize } from '../quoratectl/output/format-bytes.js';
 import { commandLine } from '../up/node-process.js';
 import type { RestoreValues } from './options.js';
 import { listNames } from './source-checks.js';
@@ -75,7 +75,7 @@ export function printReport(
     `  keys      ${keys}`,
     `  leases    ${leases}${jumped && leases > 0 ? ' (with new ids)' : ''}`,
     ...(auth === null ? [] : authLines(auth)),
-    `  size      ${formatSize(size_bytes)}`,
+    `  size      ${sizeText(size_bytes)}`,
     `  state     ${digest}`,
     ...(others.length > 0 ? [`Restore ${same} for ${others.join(', ')}: the cluster begins once all run.`] : []),
     `Stop the old cluster, then start this node, adding your ${toAdd}:`,

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { ROOT, type User } from '../../common/auth/accounts.js';
 import { isUsableHash } from '../../common/auth/passwords.js';
 import { limits } from '../../common/limits.js';
+import { plural } from '../../common/text/amounts.js';
 import type { FileAccounts } from '../../store/etcd-file/accounts.js';
 import type { EtcdFile } from '../../store/etcd-file/etcd-file.js';
 import { countUnapplied } from '../../store/restore/etcd-wal.js';
@@ -86,7 +87,7 @@ async function checkLog(path: string, file: EtcdFile, given: string | undefined)
   if (count === 0) return [];
   if (count !== null) {
     throw new ConfigError(
-      `${directory} holds ${count === 1 ? '1 write' : `${count} writes`} that ${path} may lack, after entry ` +
+      `${directory} holds ${count} ${plural(count, 'write')} that ${path} may lack, after entry ` +
         `${file.consistent_index}: start that etcd, and use \`etcdctl snapshot save\`. To do without them, restore a ` +
         'copy of the file from another directory',
     );

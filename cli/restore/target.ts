@@ -1,5 +1,5 @@
 /** Decides which archived revision is restored, and at which revision the new cluster begins. */
-import { MomentError, momentText, parseMoment } from '../../common/base/moments.js';
+import { MomentError, momentText, parseMoment } from '../../common/text/moments.js';
 import { ConfigError } from '../../server/config/config.js';
 import { realClock } from '../../server/process/clock.js';
 import type { TargetMoment } from '../../store/archive/accounts.js';

@@ -1,6 +1,7 @@
 /** The output of `quorate up`: what runs where, and commands that work as printed. */
 import { existsSync, realpathSync } from 'node:fs';
 import { delimiter, dirname, join, relative } from 'node:path';
+import { plural } from '../../common/text/amounts.js';
 import { withoutSecrets } from '../../transport/nats/server-urls.js';
 import { environmentName } from '../../server/config/config.js';
 import { natsOptions } from '../../server/options/node-options.js';
@@ -30,8 +31,8 @@ export interface Shell {
 export function whatRuns(running: Running, shell: Shell): string {
   const { names, servers, clientUrls, metricsUrls, directory, logs } = running;
   const rows = [
-    [servers.length === 1 ? 'NATS server' : 'NATS servers', servers.map(withoutSecrets)],
-    [names.length === 1 ? 'node' : 'nodes', names],
+    [plural(servers.length, 'NATS server'), servers.map(withoutSecrets)],
+    [plural(names.length, 'node'), names],
     ['etcd clients', clientUrls],
     ['metrics', metricsUrls],
     ['data', [nearest(directory, shell)]],

@@ -1,6 +1,6 @@
 /** Reads times and authors from the members' archives. If the leader does not know them, the others are asked. */
 import { badRequest, isRefusal, noArchive, QuorateError } from '../../common/api/errors.js';
-import { MomentError, parseMoment } from '../../common/base/moments.js';
+import { MomentError, parseMoment } from '../../common/text/moments.js';
 import { describe } from '../arguments/kinds.js';
 import type { Connection } from '../connection/connection.js';
 import type { KeyChange, Moment, RevisionAtResponse } from '../history-types.js';

@@ -3,10 +3,10 @@ import { detailedError, QuorateError } from '../../common/api/errors.js';
 import { type LimitRule, LimitRules } from '../../common/api/limit-rules.js';
 import { pairBytes } from '../../common/api/sizes.js';
 import { concatBytes } from '../../common/base/bytes.js';
+import { grouped } from '../../common/text/amounts.js';
 import { namespacePrefixOf } from '../namespace.js';
 import type { CallOptions, Client, RuleUsage } from '../types.js';
 import type { Step } from './undo-plan.js';
-import { grouped } from './undo-scope.js';
 
 export type CapacityClient = Pick<Client, 'cluster' | 'maintenance'>;
 

@@ -2,10 +2,11 @@
 import { errors, QuorateError } from '../../common/api/errors.js';
 import { pairBytes } from '../../common/api/sizes.js';
 import { compareBytes, concatBytes, EMPTY, NUL } from '../../common/base/bytes.js';
+import { counted } from '../../common/text/amounts.js';
 import type { OldPair, UndoAction, UndoPlanOptions } from '../history-types.js';
 import type { KeyValue } from '../types.js';
 import { pairAt } from './reads.js';
-import { keysText, paced, type Scope } from './undo-scope.js';
+import { paced, type Scope } from './undo-scope.js';
 
 export interface Step extends OldPair {
   /** The writer changes it where it meets an obstacle. */
@@ -78,7 +79,7 @@ async function compareWith(scope: Scope, past: Past, givenLease: bigint | undefi
     const step = old === undefined ? stepOf('delete', { ...now, value: EMPTY }, now) : await stepBackTo(old, now);
     if (step !== undefined) steps.push(step);
     compared += 1;
-    if (compared % PAGE_KEYS_MIN === 0) scope.report(`compared ${keysText(compared)}`);
+    if (compared % PAGE_KEYS_MIN === 0) scope.report(`compared ${counted(compared, 'key')}`);
   }
   return steps;
 }

@@ -21,9 +21,6 @@ export interface Scope {
   readonly report: (progress: string) => void;
 }
 
-export const grouped = (count: number): string => count.toLocaleString('en-US');
-export const keysText = (count: number): string => `${grouped(count)} ${count === 1 ? 'key' : 'keys'}`;
-
 /**
  * The undo of a prefix waits for rate limits, so that it does not stop halfway. A request that a rate limit has refused
  * was not applied, so it is safe to send it again.

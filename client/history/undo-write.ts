@@ -1,12 +1,13 @@
 /** Writes the steps of an undo, in transactions that compare the revision of each key. */
 import { errors, isError, QuorateError } from '../../common/api/errors.js';
 import { pairBytes } from '../../common/api/sizes.js';
+import { counted, grouped } from '../../common/text/amounts.js';
 import { canceledError } from '../connection/wait.js';
 import { compare, op } from '../txn.js';
 import type { ResponseHeader } from '../types.js';
 import { noSpaceError } from './undo-capacity.js';
 import type { Step } from './undo-plan.js';
-import { grouped, keysText, paced, type Scope } from './undo-scope.js';
+import { paced, type Scope } from './undo-scope.js';
 
 export class UndoWriter {
   /** One for each transaction that has succeeded. */
@@ -27,7 +28,7 @@ export class UndoWriter {
     for (const step of writes) {
       if (batch.length >= this.#keys_max || bytes + pairBytes(step) > this.#bytes_max) {
         await this.#commit(batch, signal);
-        this.scope.report(`wrote ${grouped(this.written)} of ${keysText(writes.length)}`);
+        this.scope.report(`wrote ${grouped(this.written)} of ${counted(writes.length, 'key')}`);
         batch = [];
         bytes = 0;
       }

@@ -1,6 +1,7 @@
 /** Merges the members' traffic into the rankings of users, clients and prefixes. */
 import { fromName, toName } from '../api/ranges.js';
 import type { ResultBody } from '../operations/registry.js';
+import { printable, shownBytes } from '../text/escaping.js';
 import { busiest, costOf, groupBy, type Load, shareOf, totalOf } from './load.js';
 import { foldPrefixes } from './prefixes.js';
 
@@ -83,15 +84,4 @@ const clientOf = ({ name, address, connection }: Pick<Flow, 'name' | 'address' |
 const programOf = ({ name, address }: Flow): string =>
   clientOf({ name: name.replace(/\[\d+\]$/, ''), address: address.replace(/(\]|\.\d+):\d+$/, '$1'), connection: '' });
 
-function escaped(character: string): string {
-  const digits = (character.codePointAt(0) ?? 0).toString(16).padStart(2, '0');
-  return digits.length > 2 ? `\\u{${digits}}` : `\\x${digits}`;
-}
-
-/** [safety] Clients choose these names, and a terminal obeys control characters. */
-const printable = (text: string): string => text.replace(/[\p{C}\p{Zl}\p{Zp}]/gu, escaped);
-
-function showPrefix(prefix: string): string {
-  const text = new TextDecoder().decode(fromName(prefix));
-  return text.includes('\ufffd') ? prefix.replace(/[^ -~]/g, escaped) : printable(text);
-}
+const showPrefix = (prefix: string): string => shownBytes(fromName(prefix), Infinity);

@@ -8,7 +8,7 @@ import { keyIn, revisionIn, textIn } from './fields.js';
 import { listFolder } from './listing.js';
 import type { Change, LeaseFacts, ResultOf, StoredValue, StoreStatus } from './protocol.js';
 import type { GetRange, Readable } from './readable.js';
-import { momentText } from '../../common/base/moments.js';
+import { momentText } from '../../common/text/moments.js';
 
 const LEADER_WITHIN_MS = 2_000;
 const HISTORY_PAGE_CHANGES = 20;

@@ -1,9 +1,10 @@
 /** Rules about the way to the cluster: NATS, the cluster's name, permissions, and who else could get in. */
 import { hex16 } from '../../common/base/bytes.js';
-import { type ClusterView, down, type Rule, warning } from './cluster-view.js';
+import { listed } from '../../common/text/amounts.js';
+import { durationText } from '../../common/text/durations.js';
+import { type ClusterView, down, namesOf, type Rule, warning } from './cluster-view.js';
 import { LONGER_TIMEOUTS, noConnection } from './connection-rules.js';
 import { refusedPeer, stoppedNode, waitingNode } from './node-rules.js';
-import { duration, listed, namesOf } from './words.js';
 
 const CERTIFICATE_WARNING_MS = 14 * 86_400_000;
 
@@ -186,7 +187,7 @@ const certificates: Rule = ({ reports }) =>
         warning(
           'certificate-ends',
           `a certificate of ${name} ` +
-            `${left_ms < 0 ? `ended ${duration(-left_ms)} ago` : `ends in ${duration(left_ms)}`}`,
+            `${left_ms < 0 ? `ended ${durationText(-left_ms)} ago` : `ends in ${durationText(left_ms)}`}`,
           {
             members: [name],
             evidence: [`--${flag} ${file}`],

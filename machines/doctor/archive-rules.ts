@@ -1,8 +1,8 @@
 /** How far back a restore can go with the directories of all members, and what is wrong with the archive. */
 import { coverageOf, rangeText } from '../../common/archive-coverage.js';
-import { momentText } from '../../common/base/moments.js';
-import { type ClusterView, type Rule, warning } from './cluster-view.js';
-import { counted, listed, namesOf } from './words.js';
+import { momentText } from '../../common/text/moments.js';
+import { counted, listed } from '../../common/text/amounts.js';
+import { type ClusterView, namesOf, type Rule, warning } from './cluster-view.js';
 
 /** Nobody can fill a gap that a backup has ended. After this time it is a fact, and no longer a warning. */
 const GAP_WARNING_MS = 86_400_000;

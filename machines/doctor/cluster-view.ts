@@ -87,3 +87,5 @@ const finding =
 
 export const down = finding('down');
 export const warning = finding('warning');
+
+export const namesOf = (members: readonly { readonly name: string }[]): string[] => members.map(({ name }) => name);

@@ -1,4 +1,7 @@
 /** Applies all rules to an examination. `quoratectl doctor` and the inspector both show what this returns. */
+import { counted, listed, sizeText } from '../../common/text/amounts.js';
+import { durationText } from '../../common/text/durations.js';
+import { printable } from '../../common/text/escaping.js';
 import { accessRules, restrictionOf, unreached } from './access-rules.js';
 import { archiveFacts, archiveRules } from './archive-rules.js';
 import { type ClusterView, viewOf } from './cluster-view.js';
@@ -11,7 +14,6 @@ import { hasOneServer, memberRules } from './member-rules.js';
 import { loggedLines } from './node-rules.js';
 import { isAtSite, replicaFacts, replicaRules, siteFacts, siteVerdict } from './replica-rules.js';
 import { largestPrefixes, resourceRules } from './resource-rules.js';
-import { bytes, counted, duration, listed, printable } from './words.js';
 
 const rules = [
   ...memberRules,
@@ -76,7 +78,7 @@ function factsOf(view: ClusterView, findings: readonly Finding[]): readonly stri
   const { leader, own, reports, nats, is_limited } = view;
   const status = (leader ?? own[0])?.status;
   if (status === undefined) return isAtSite(view) ? siteFacts(view) : [];
-  const quota = status.db_size_quota > 0 ? ` of ${bytes(status.db_size_quota)}` : '';
+  const quota = status.db_size_quota > 0 ? ` of ${sizeText(status.db_size_quota)}` : '';
   const ages = reports.map(({ report }) => report.backup_age_ms).filter((age_ms) => age_ms >= 0);
   const setUp = [
     status.own_nats
@@ -87,12 +89,12 @@ function factsOf(view: ClusterView, findings: readonly Finding[]): readonly stri
       .flatMap(({ report }) => [
         `users ${report.auth_enabled ? 'on' : 'off'}`,
         `automatic compaction ${report.auto_compaction ? 'on' : 'off'}`,
-        ages.length === 0 ? 'no backup known' : `newest backup ${duration(Math.min(...ages))} old`,
+        ages.length === 0 ? 'no backup known' : `newest backup ${durationText(Math.min(...ages))} old`,
       ]),
   ];
   return [
     `version ${status.version}, term ${status.raft_term}, revision ${status.revision}, ` +
-      `${bytes(status.db_size_in_use)}${quota} used`,
+      `${sizeText(status.db_size_in_use)}${quota} used`,
     setUp.join(', '),
     ...archiveFacts(view),
     ...replicaFacts(view),

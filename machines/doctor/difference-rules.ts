@@ -1,6 +1,7 @@
 /** Rules about what should be the same at all members: the version, the settings, and the time. */
+import { listed } from '../../common/text/amounts.js';
+import { durationText } from '../../common/text/durations.js';
 import { type Rule, warning } from './cluster-view.js';
-import { duration, listed } from './words.js';
 
 const CLOCKS_APART_MS = 1_000;
 
@@ -43,7 +44,7 @@ const clocks: Rule = ({ reports }) => {
     return [
       warning(
         'clocks-differ',
-        `the clock of ${name} is ${duration(Math.abs(apart_ms))} ${apart_ms > 0 ? 'ahead of' : 'behind'} that ` +
+        `the clock of ${name} is ${durationText(Math.abs(apart_ms))} ${apart_ms > 0 ? 'ahead of' : 'behind'} that ` +
           `of ${middle?.name}`,
         {
           members: [name],

@@ -1,8 +1,8 @@
 /** The rule about leaders that change often: when each went, and why. */
 import { DEPARTURES } from '../../common/fields/report.js';
+import { durationText } from '../../common/text/durations.js';
 import { type ClusterView, highest, type Rule, warning } from './cluster-view.js';
 import type { MemberReport } from './examination.js';
-import { duration } from './words.js';
 
 const CHANGES_MIN = 3;
 const CHANGES_WITHIN_MS = 15 * 60_000;
@@ -44,11 +44,11 @@ export const leaderChanges: Rule = (view) => {
   const unplanned = recent.filter(({ why }) => why !== 'handed over');
   if (unplanned.length < CHANGES_MIN && recent.length < view.voters.length + CHANGES_MIN) return [];
   return [
-    warning('leader-changes', `the leader has changed ${recent.length} times in ${duration(CHANGES_WITHIN_MS)}`, {
+    warning('leader-changes', `the leader has changed ${recent.length} times in ${durationText(CHANGES_WITHIN_MS)}`, {
       members: [...new Set(recent.map(({ leader }) => leader))],
       evidence: recent
         .slice(-8)
-        .map(({ age_ms, leader, term, why }) => `${duration(age_ms)} ago, ${leader} in term ${term}: ${why}`),
+        .map(({ age_ms, leader, term, why }) => `${durationText(age_ms)} ago, ${leader} in term ${term}: ${why}`),
       remedy: [...new Set(recent.map(({ why }) => remedies[why]))],
     }),
   ];

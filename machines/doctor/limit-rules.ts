@@ -1,8 +1,9 @@
 /** Rules about `--limits-file`: limits that are reached, and files that are not in force everywhere. */
 import { type LimitUse, shareOf, type UsageRow } from '../../common/fields/usage.js';
+import { counted, listed, percent, sizeText } from '../../common/text/amounts.js';
+import { quotedKey } from '../../common/text/escaping.js';
 import { type Rule, warning } from './cluster-view.js';
 import { differences } from './difference-rules.js';
-import { bytes, counted, listed, percent, quoted } from './words.js';
 
 const WARNING_SHARE = 0.8;
 const RECENT_MS = 60_000;
@@ -19,12 +20,12 @@ const isRefusing = ({ use }: Reached): boolean => use.refused_age_ms >= 0 && use
 /** The rule is empty for a viewer who may not see names. */
 function subjectOf({ kind, rule, scope }: UsageRow): string {
   if (rule === '') return `a ${kind}`;
-  return scope.length === 0 ? `the ${kind} rule "${rule}"` : `${kind} ${quoted(scope)}`;
+  return scope.length === 0 ? `the ${kind} rule "${rule}"` : `${kind} ${quotedKey(scope)}`;
 }
 
 function lineOf(reached: Reached): string {
   const { member, row, use } = reached;
-  const amount = use.name.includes('bytes') ? bytes : Math.round;
+  const amount = use.name.includes('bytes') ? sizeText : Math.round;
   return (
     `${subjectOf(row)}, ${use.name}: ${amount(use.used)} of ${amount(use.limit)} at ${member}` +
     (isRefusing(reached) ? `, ${counted(use.refused, 'request')} refused so far` : '') +

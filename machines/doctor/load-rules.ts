@@ -1,9 +1,10 @@
 /** Rules that name the clients that slow the cluster down, or fill it. */
 import { toText } from '../../common/base/bytes.js';
+import { percent, sizeText } from '../../common/text/amounts.js';
+import { durationText } from '../../common/text/durations.js';
 import { costOf } from '../../common/traffic/load.js';
 import type { TopRow } from '../../common/traffic/top.js';
 import { type ClusterView, highest, type Reported, type Rule, warning } from './cluster-view.js';
-import { bytes, duration, percent } from './words.js';
 
 /** Loads in the unit of `costOf`. A lighter one than the first does not explain a slow cluster. */
 const HEAVY_LOAD = 500;
@@ -28,7 +29,7 @@ const where = ({ prefix }: TopRow): string => prefix && `, mostly at "${prefix}"
 function activityOf(row: TopRow): string {
   const counts = { 'writes/s': row.writes, 'reads/s': row.reads, watchers: row.watchers, 'refused/s': row.refusals };
   const figures = Object.entries(counts).flatMap(([unit, count]) => (count < 1 ? [] : `${Math.round(count)} ${unit}`));
-  const sizes = `sends ${bytes(row.bytes_in)}/s, receives ${bytes(row.bytes_out)}/s`;
+  const sizes = `sends ${sizeText(row.bytes_in)}/s, receives ${sizeText(row.bytes_out)}/s`;
   return `${who(row)}: ${[...figures, sizes].join(', ')}${where(row)}`;
 }
 
@@ -38,8 +39,8 @@ function delaysOf({ own, leader, has_read, read_ms = 0 }: ClusterView): readonly
   const { name, ms = 0 } = highest(loops, (loop) => loop.ms) ?? {};
   return [
     ...(!has_read && leader !== undefined ? ['a read got no answer in time'] : []),
-    ...(read_ms >= SLOW_READ_MS ? [`a read took ${duration(read_ms)}`] : []),
-    ...(ms >= BUSY_LOOP_MS ? [`requests wait ${duration(ms)} for the event loop of ${name} (p99)`] : []),
+    ...(read_ms >= SLOW_READ_MS ? [`a read took ${durationText(read_ms)}`] : []),
+    ...(ms >= BUSY_LOOP_MS ? [`requests wait ${durationText(ms)} for the event loop of ${name} (p99)`] : []),
   ];
 }
 
@@ -73,7 +74,7 @@ export const busyClient =
       warning('busy-client', `requests are slow, and ${causeOf(top)}`, {
         evidence: [
           ...shown.map(activityOf),
-          `these are ${top.estimated ? 'estimates' : 'averages'} for the last ${duration(top.window_ms)}`,
+          `these are ${top.estimated ? 'estimates' : 'averages'} for the last ${durationText(top.window_ms)}`,
           ...delays,
         ],
         remedy: [
@@ -113,8 +114,8 @@ export const fillingUp: Rule = ({ top, leader }) => {
   const left_ms = (1_000 * (quota - used)) / top.clients.reduce((sum, row) => sum + storedBy(row), 0);
   if (left_ms > FULL_SOON_MS) return [];
   return [
-    warning('filling-up', `the quota may be full in ${duration(left_ms)}: ${who(writer)} writes most`, {
-      evidence: [activityOf(writer), `${bytes(used)} of ${bytes(quota)} are used`],
+    warning('filling-up', `the quota may be full in ${durationText(left_ms)}: ${who(writer)} writes most`, {
+      evidence: [activityOf(writer), `${sizeText(used)} of ${sizeText(quota)} are used`],
       remedy: [`stop the program, or ${SET_LIMITS}`],
     }),
   ];

@@ -1,9 +1,10 @@
 /** Rules about the members: who is missing or behind, and whether there is a quorum. */
 import { isCorrupt } from '../../common/operations/status.js';
 import { hex16 } from '../../common/base/bytes.js';
-import { type ClusterView, down, highest, type Rule, warning } from './cluster-view.js';
+import { counted, listed, plural } from '../../common/text/amounts.js';
+import { durationText } from '../../common/text/durations.js';
+import { type ClusterView, down, highest, namesOf, type Rule, warning } from './cluster-view.js';
 import { peerPorts, refusedPeer, stoppedNode, waitingNode } from './node-rules.js';
-import { counted, duration, listed, namesOf } from './words.js';
 
 const BEHIND_MS = 10_000;
 const RESTARTS_MIN = 3;
@@ -66,7 +67,7 @@ const noQuorum: Rule = (view) => {
       LOOK_THERE,
       IF_MACHINES_ARE_LOST,
     ];
-    const what = `no leader, and only ${listed(names)} ${names.length === 1 ? 'answers' : 'answer'}`;
+    const what = `no leader, and only ${listed(names)} ${plural(names.length, 'answers', 'answer')}`;
     return [
       down('no-quorum', what, {
         evidence: [...present, ...peerPorts(view.local), 'the member list takes a login, and that a quorum'],
@@ -99,7 +100,7 @@ const noQuorum: Rule = (view) => {
   const lastResort = isLossSeen(view) ? force : IF_MACHINES_ARE_LOST;
   const seemAlive = !isLossSeen(view) && (refusals.length > 0 || missing.some((name) => seemsToRun(view, name)));
   return [
-    down('no-quorum', `no quorum: ${listed(missing)} ${missing.length === 1 ? 'is' : 'are'} missing`, {
+    down('no-quorum', `no quorum: ${listed(missing)} ${plural(missing.length, 'is', 'are')} missing`, {
       members: missing,
       evidence: [
         `${quorum} of ${counted(voters.length, 'voter')} are needed`,
@@ -121,7 +122,7 @@ const silent: Rule = (view) => {
   const margin = spare <= 0 ? 'one more loss stops writes' : `${spare} more may be lost before writes stop`;
   return view.absent.map(({ id, name, state, silent_ms = 0 }) => {
     const since =
-      silent_ms >= view.election_timeout_ms ? `has been silent for ${duration(silent_ms)}` : 'does not answer';
+      silent_ms >= view.election_timeout_ms ? `has been silent for ${durationText(silent_ms)}` : 'does not answer';
     const isRunning = view.answers.some((answer) => answer.id === id);
     const check = `see that ${name} has the others' peer key, and that its NATS server reaches theirs`;
     return warning('silent-member', `${name} ${since}${state === 'voter' ? `; ${margin}` : ''}`, {
@@ -156,7 +157,7 @@ const behind: Rule = ({ members, absent }) =>
     .map(({ name, behind_entries = 0, behind_ms = 0 }) =>
       warning('member-behind', `${name} is ${behind_entries} entries behind the leader`, {
         members: [name],
-        evidence: [`it has not been level for ${duration(behind_ms)}`],
+        evidence: [`it has not been level for ${durationText(behind_ms)}`],
         remedy: [
           `run doctor again: if the number falls, ${name} is catching up; if not, its disk or its link is too ` +
             `slow for the load`,

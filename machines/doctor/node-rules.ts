@@ -1,7 +1,8 @@
 /** Rules about what nodes have logged, and about the node of the caller's data directory, which may answer nobody. */
-import { type ClusterView, down, type Rule, warning } from './cluster-view.js';
+import { listed, sizeText } from '../../common/text/amounts.js';
+import { durationText } from '../../common/text/durations.js';
+import { type ClusterView, down, namesOf, type Rule, warning } from './cluster-view.js';
 import type { LocalNode, LoggedWarning } from './examination.js';
-import { bytes, duration, listed, namesOf } from './words.js';
 
 /** A lasting trouble of a peer is logged once a minute. */
 const RECENT_MS = 150_000;
@@ -14,7 +15,7 @@ const PASSING = /^(waiting |no leader|a member is silent|a peer cannot|the disk 
 type Logged = LoggedWarning & { readonly name: string };
 
 const lineOf = ({ name, age_ms, text, details }: Logged): string =>
-  `${name} logged ${duration(age_ms)} ago: ${text}${details && ` (${details})`}`;
+  `${name} logged ${durationText(age_ms)} ago: ${text}${details && ` (${details})`}`;
 
 const adviceIn = (warnings: readonly LoggedWarning[]): string[] =>
   [...new Set(warnings.map(({ advice }) => advice))].filter((advice) => advice !== '');
@@ -62,7 +63,8 @@ export const refusedPeer: Rule = (view) => {
 function lastEnd({ start_ages_ms, end, was_killed }: LocalNode): string[] {
   const starts = start_ages_ms.filter((age_ms) => age_ms < RESTARTS_WITHIN_MS).length;
   const error = end?.error ? `: ${end.error.replace(/\s*\n\s*/g, ' ')}` : '';
-  const noted = end === null ? [] : [`it ended ${duration(end.age_ms)} ago with exit code ${end.exit_code}${error}`];
+  const noted =
+    end === null ? [] : [`it ended ${durationText(end.age_ms)} ago with exit code ${end.exit_code}${error}`];
   return [
     ...(was_killed ? ['it noted no end: it was killed, has crashed, or its machine went down'] : noted),
     ...(starts > 2 ? [`it was started at least ${starts} times in ten minutes`] : []),
@@ -92,7 +94,7 @@ export const stoppedNode: Rule = ({ local, answers }) => {
   const isAlone = answers.length === 0;
   const details = {
     members: [name],
-    evidence: [...lastEnd(local), ...(isFull ? [`its disk has ${bytes(free)} left`] : []), ...peerPorts(local)],
+    evidence: [...lastEnd(local), ...(isFull ? [`its disk has ${sizeText(free)} left`] : []), ...peerPorts(local)],
     remedy: [
       ...(isFull ? ['first free space on its disk, or enlarge it; delete nothing in the data directory'] : []),
       cureOf(local),

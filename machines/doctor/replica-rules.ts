@@ -1,7 +1,8 @@
 /** Judges the replicas that have answered. Members keep no list of replicas, so a silent one cannot be missed. */
 import type { ReplicaState, ReplicaStatus } from '../../common/api/replica-status.js';
-import { type ClusterView, highest, type Rule, warning } from './cluster-view.js';
-import { counted, duration, listed, namesOf } from './words.js';
+import { counted, listed } from '../../common/text/amounts.js';
+import { durationText } from '../../common/text/durations.js';
+import { type ClusterView, highest, namesOf, type Rule, warning } from './cluster-view.js';
 
 const BEHIND_MS = 30_000;
 const NAMED_MAX = 5;
@@ -10,11 +11,11 @@ const REASON_LENGTH_MAX = 600;
 export const stateText = (state: ReplicaState): string => (state === 'cutOff' ? 'cut off' : state);
 
 export function ageText({ has_copy, age_ms, new_copy }: ReplicaStatus): string {
-  const age = age_ms === null ? 'age unknown' : `heard ${duration(age_ms)} ago`;
+  const age = age_ms === null ? 'age unknown' : `heard ${durationText(age_ms)} ago`;
   const text = has_copy ? age : 'no copy yet';
   if (!new_copy) return text;
   const { keys, keys_total, elapsed_ms } = new_copy;
-  return `${text}, ${keys} of ${counted(keys_total, 'key')} copied in ${duration(elapsed_ms)}`;
+  return `${text}, ${keys} of ${counted(keys_total, 'key')} copied in ${durationText(elapsed_ms)}`;
 }
 
 export const reasonText = ({ reason }: ReplicaStatus): string => reason.slice(0, REASON_LENGTH_MAX);
@@ -24,7 +25,7 @@ export function serviceText({ state, serves_reads, age_ms, stale_reads_ms }: Rep
   if (!serves_reads) return 'serves no local reads';
   if (state === 'following' || state === 'copying') return 'serves reads';
   const left_ms = stale_reads_ms - (age_ms ?? Infinity);
-  return left_ms > 0 ? `serves default reads for another ${duration(left_ms)}` : 'serves only serializable reads';
+  return left_ms > 0 ? `serves default reads for another ${durationText(left_ms)}` : 'serves only serializable reads';
 }
 
 function subjectOf(replicas: readonly ReplicaStatus[]): string {

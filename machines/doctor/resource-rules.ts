@@ -1,9 +1,11 @@
 /** Rules about speed and space: disks, event loops, links, the quota, and backups. */
 import { hasNoSpace, type VitalSigns } from '../../common/operations/status.js';
+import { listed, percent, sizeText } from '../../common/text/amounts.js';
+import { durationText } from '../../common/text/durations.js';
+import { quotedKey } from '../../common/text/escaping.js';
 import { down, highest, type Reported, type Rule, warning } from './cluster-view.js';
 import { limitRules } from './limit-rules.js';
 import { busyClient, fillingUp, mainWriter, QUOTA_WARNING_SHARE, SET_LIMITS } from './load-rules.js';
-import { bytes, duration, listed, percent, quoted } from './words.js';
 
 /** Medians are judged, because a healthy member under load has slow moments too. */
 export const SLOW_DISK_MS = 100;
@@ -31,15 +33,15 @@ const slowDisk: Rule = ({ own, election_timeout_ms }) =>
     if (trouble === null) return [];
     const what =
       trouble === 'stuck'
-        ? `has stood still for ${duration(underWay_ms(vitals))}`
-        : `is slow: a sync takes ${duration(vitals.log_sync_p50_ms)}`;
+        ? `has stood still for ${durationText(underWay_ms(vitals))}`
+        : `is slow: a sync takes ${durationText(vitals.log_sync_p50_ms)}`;
     return [
       warning('slow-disk', `the disk of ${name} ${what}`, {
         members: [name],
         evidence: [
-          `in the last minute, syncs of the log took ${duration(vitals.log_sync_p50_ms)} (median) and up to ` +
-            `${duration(vitals.log_sync_max_ms)}, ` +
-            `writes of the store ${duration(vitals.store_write_p50_ms)}; a healthy disk needs under 10 ms`,
+          `in the last minute, syncs of the log took ${durationText(vitals.log_sync_p50_ms)} (median) and up to ` +
+            `${durationText(vitals.log_sync_max_ms)}, ` +
+            `writes of the store ${durationText(vitals.store_write_p50_ms)}; a healthy disk needs under 10 ms`,
         ],
         remedy: [`find what else uses that disk, or move the data directory of ${name} to a local SSD`],
       }),
@@ -52,11 +54,11 @@ const lateLoop: Rule = ({ own, election_timeout_ms }) =>
     const { event_loop_delay_p50_ms: usual_ms, event_loop_delay_max_ms: worst_ms } = vitals;
     if (usual_ms < LATE_LOOP_MS && worst_ms < election_timeout_ms) return [];
     return [
-      warning('late-event-loop', `the event loop of ${name} runs late, by up to ${duration(worst_ms)}`, {
+      warning('late-event-loop', `the event loop of ${name} runs late, by up to ${durationText(worst_ms)}`, {
         members: [name],
         evidence: [
-          `in the last minute its timers were ${duration(usual_ms)} late (median); a leader that is ` +
-            `${duration(election_timeout_ms)} late is replaced`,
+          `in the last minute its timers were ${durationText(usual_ms)} late (median); a leader that is ` +
+            `${durationText(election_timeout_ms)} late is replaced`,
         ],
         remedy: [`give ${name} more processor time or memory, and see that nothing pauses it or swaps it out`],
       }),
@@ -76,7 +78,7 @@ const slowLink: Rule = ({ members, own, leader, absent }) => {
       warning(
         'slow-link',
         `the link between ${name} and the leader ${leader?.status.name} is slow: a round trip takes ` +
-          `${duration(round_trip_ms)}`,
+          `${durationText(round_trip_ms)}`,
         {
           members: [name],
           evidence: ['the median time in which it answers a heartbeat, which waits for no disk'],
@@ -95,7 +97,7 @@ const compactNow = ({ revision }: Reported['status']): string =>
 const COMPACT_ALWAYS = 'start the members with --auto-compaction-retention 1h, so that history does not grow again';
 
 export function largestPrefixes({ prefixes }: Reported['report']): readonly string[] {
-  const sizes = prefixes.map(({ prefix, bytes: size }) => `${quoted(prefix)} ${bytes(size)}`);
+  const sizes = prefixes.map(({ prefix, bytes: size }) => `${quotedKey(prefix)} ${sizeText(size)}`);
   return sizes.length === 0 ? [] : [`the largest prefixes: ${sizes.join(', ')}`];
 }
 
@@ -115,7 +117,7 @@ function mainPrefix({
   status,
 }: Reported): string {
   if (largest === undefined || largest.bytes < status.db_size_in_use / 2) return '';
-  return `; most of the data is at ${quoted(largest.prefix)}`;
+  return `; most of the data is at ${quotedKey(largest.prefix)}`;
 }
 
 const quota: Rule = (view) => {
@@ -132,7 +134,7 @@ const quota: Rule = (view) => {
   const details = {
     members: [status.name],
     evidence: [
-      `${status.name} uses ${bytes(status.db_size_in_use)} of ${bytes(status.db_size_quota)}`,
+      `${status.name} uses ${sizeText(status.db_size_in_use)} of ${sizeText(status.db_size_quota)}`,
       ...(reported ? [...usageOf(reported), ...mainWriter(view, reported)] : []),
     ],
     remedy: [
@@ -159,7 +161,7 @@ const noCompaction: Rule = (view) => {
   const isLarge = status.db_size_quota > 0 && report.history_bytes >= status.db_size_quota / 4;
   if (kept < UNCOMPACTED_REVISIONS && !isLarge) return [];
   const evidence = [
-    `${kept} revisions are kept, and the state has ${bytes(status.db_size_in_use)}${mainPrefix(member)}`,
+    `${kept} revisions are kept, and the state has ${sizeText(status.db_size_in_use)}${mainPrefix(member)}`,
     ...mainWriter(view, member),
   ];
   return [
@@ -182,10 +184,10 @@ const diskSpace: Rule = ({ reports }) =>
       return total > 0 && free < needed;
     })
     .map(({ name, report, status }) =>
-      warning('little-disk', `${name} has ${bytes(report.disk_free_bytes)} of disk left`, {
+      warning('little-disk', `${name} has ${sizeText(report.disk_free_bytes)} of disk left`, {
         members: [name],
         evidence: [
-          `its disk has ${bytes(report.disk_total_bytes)}, its state ${bytes(status.db_size)}; a member whose ` +
+          `its disk has ${sizeText(report.disk_total_bytes)}, its state ${sizeText(status.db_size)}; a member whose ` +
             `disk is full ends`,
         ],
         remedy: [`free space on the disk of ${name}'s data directory, or enlarge it`],
@@ -206,8 +208,8 @@ const backups: Rule = ({ reports, own }) => {
   const names = failing.map(({ name }) => name);
   const overdue =
     ages.length === 0
-      ? `no backup has been made in ${duration(age_ms)}`
-      : `the newest backup is ${duration(age_ms)} old`;
+      ? `no backup has been made in ${durationText(age_ms)}`
+      : `the newest backup is ${durationText(age_ms)} old`;
   return [
     warning('no-recent-backup', isOverdue ? overdue : `the scheduled backups of ${listed(names)} fail`, {
       members: names,

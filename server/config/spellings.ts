@@ -2,6 +2,7 @@
 import { existsSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
+import { durationTerms, roundedToNs, unit_ms } from '../../common/text/durations.js';
 
 /** Without the white space around it, and without the quotes that `docker run --env-file` leaves there. */
 export function bare(text: string): string {
@@ -47,26 +48,14 @@ export function readSize_bytes(text: string): number | undefined {
   return scale === undefined ? undefined : Math.floor(Number(amount) * scale);
 }
 
-const units_ns = new Map([
-  ...all(1, 'ns'),
-  ...all(1e3, 'us µs μs'),
-  ...all(1e6, 'ms msec msecs millisecond milliseconds'),
-  ...all(1e9, 's sec secs second seconds'),
-  ...all(60e9, 'm min mins minute minutes'),
-  ...all(3_600e9, 'h hr hrs hour hours'),
-  ...all(86_400e9, 'd day days'),
-]);
-
 /** Go's notation, and what comes close to it: `90s`, `1h30m`, `1.5h`, `10 min`; the answer is in milliseconds. */
 export function readDuration_ms(text: string): number | undefined {
   const written = bare(text).toLowerCase();
   if (written === '0') return 0;
-  if (!/^((\d+(\.\d*)?|\.\d+) ?[a-zµμ]+ ?)+$/.test(written)) return undefined;
-  let sum_ns = 0;
-  for (const [, amount, unit = ''] of written.matchAll(/([\d.]+) ?([a-zµμ]+)/g)) {
-    sum_ns += Number(amount) * (units_ns.get(unit) ?? Number.NaN);
-  }
-  return Number.isNaN(sum_ns) ? undefined : Math.round(sum_ns) / 1e6;
+  const terms = durationTerms(written);
+  if (terms === undefined) return undefined;
+  const sum_ms = terms.reduce((sum, { amount, unit }) => sum + amount * (unit_ms(unit) ?? Number.NaN), 0);
+  return Number.isNaN(sum_ms) ? undefined : roundedToNs(sum_ms);
 }
 
 /**

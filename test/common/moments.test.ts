@@ -1,7 +1,7 @@
 /** Times as people type them. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { momentText, parseMoment } from '../../common/base/moments.js';
+import { momentText, parseMoment } from '../../common/text/moments.js';
 
 process.env['TZ'] = 'Europe/Berlin';
 const now_ms = Date.parse('2026-12-25T15:00:00Z');

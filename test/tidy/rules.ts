@@ -94,7 +94,7 @@ export const layers: readonly Layer[] = [
       'inspector/keys/protocol.ts',
       'common/base/bytes.ts',
       'common/base/file-text.ts',
-      'common/base/moments.ts',
+      'common/text/',
       'common/api/inspection.ts',
       'common/compat/feed-names.ts',
       'machines/doctor/examination.ts',

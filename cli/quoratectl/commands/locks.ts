@@ -2,11 +2,12 @@
 import type { Command } from 'commander';
 import { fromText, toText } from '../../../common/base/bytes.js';
 import type { LockList } from '../../../common/fields/lock-fields.js';
-import { freeingCommand, lockTable, shownBytes } from '../../../machines/doctor/lock-table.js';
+import { shownBytes } from '../../../common/text/escaping.js';
+import { freeingCommand, lockTable } from '../../../common/tables/locks.js';
 import { defineCommand, type Run } from '../command-context.js';
 import { wrongWords } from '../command-error.js';
 import { leaseHex } from '../output/format-lease.js';
-import type { Output } from '../output/printer.js';
+import { alignedLines, type Output } from '../output/printer.js';
 
 const description = `Lists each lock and election whose name begins with the prefix, also those of etcd's clients.
 It shows the holder, the time left on its lease, how many wait, and the command that frees the lock.
@@ -29,10 +30,7 @@ const locksOutput: Output<LockList> = {
   simple: (list) => {
     const { columns, rows, notes } = lockTable(list);
     if (rows.length === 0) return notes;
-    const all = [columns, ...rows];
-    const widths = columns.map((_, n) => Math.max(...all.map((row) => row[n]?.length ?? 0)));
-    const lines = all.map((row) => row.map((cell, n) => cell.padEnd(widths[n] ?? 0)).join('  '));
-    return [...lines.map((line) => line.trimEnd()), '', ...notes];
+    return [...alignedLines([columns, ...rows]), '', ...notes];
   },
   table: (list) => {
     const { columns, rows } = lockTable(list);

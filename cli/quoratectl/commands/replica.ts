@@ -1,8 +1,8 @@
 /** `replica list`: the replicas that answer, and how old their copies are. */
 import type { Command } from 'commander';
 import type { ReplicaStatus } from '../../../common/api/replica-status.js';
+import { printable } from '../../../common/text/escaping.js';
 import { ageText, reasonText, stateText } from '../../../machines/doctor/replica-rules.js';
-import { printable } from '../../../machines/doctor/words.js';
 import { defineCommand, defineGroup, type Run } from '../command-context.js';
 import { wrongWords } from '../command-error.js';
 import { alignedLines, type Output } from '../output/printer.js';

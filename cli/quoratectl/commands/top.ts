@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Command } from 'commander';
 import { costOf, FIGURES, type Load } from '../../../common/traffic/load.js';
-import { topNotes, topTables } from '../../../common/traffic/tables.js';
+import { topNotes, topTables } from '../../../common/tables/top.js';
 import type { Top, TopRow } from '../../../common/traffic/top.js';
 import { defineCommand, type Run } from '../command-context.js';
 import { badArguments, exitCodes, SilentFailure, wrongWords } from '../command-error.js';

@@ -2,7 +2,8 @@
 import type { Command } from 'commander';
 import { toText } from '../../../common/base/bytes.js';
 import type { Usage } from '../../../common/fields/usage.js';
-import { clusterRows, scopeText, usageTable } from '../../../machines/usage-table.js';
+import { scopeText, usageTable } from '../../../common/tables/usage.js';
+import { clusterRows } from '../../../common/traffic/usage-rows.js';
 import { defineCommand, type Run } from '../command-context.js';
 import { alignedLines, type Output } from '../output/printer.js';
 import { requestEach } from './endpoint/each-member.js';

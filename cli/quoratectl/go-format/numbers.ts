@@ -1,4 +1,5 @@
 /** Numbers, truth values and durations as Go's flag package reads and prints them, its error texts included. */
+import { roundedToNs, unit_ms } from '../../../common/text/durations.js';
 import { quoteText } from './quote.js';
 
 /** What was wrong with a value, in Go's words. */
@@ -52,16 +53,7 @@ export function parseBool(text: string): boolean {
   throw syntaxError('ParseBool', text);
 }
 
-const unitsNs: ReadonlyMap<string, number> = new Map([
-  ['ns', 1],
-  ['us', 1e3],
-  ['µs', 1e3],
-  ['μs', 1e3],
-  ['ms', 1e6],
-  ['s', 1e9],
-  ['m', 60e9],
-  ['h', 3600e9],
-]);
+const GO_UNITS = ['ns', 'us', 'µs', 'μs', 'ms', 's', 'm', 'h'];
 
 /** `1h2m3.5s`, in milliseconds. */
 export function parseDuration(text: string): number {
@@ -70,19 +62,19 @@ export function parseDuration(text: string): number {
   if (unsigned === '0') return 0;
   if (unsigned === '') throw invalid();
   let rest = unsigned;
-  let nanoseconds = 0;
+  let sum_ms = 0;
   while (rest !== '') {
     const [all, number = '', unit = ''] = /^(\d+\.?\d*|\.\d+)([^\d.]*)/.exec(rest) ?? [];
     if (all === undefined) throw invalid();
     if (unit === '') throw new ParseError(`time: missing unit in duration ${quoteText(text)}`);
-    const scale = unitsNs.get(unit);
+    const scale = GO_UNITS.includes(unit) ? unit_ms(unit) : undefined;
     if (scale === undefined) {
       throw new ParseError(`time: unknown unit ${quoteText(unit)} in duration ${quoteText(text)}`);
     }
-    nanoseconds += Number(number) * scale;
+    sum_ms += Number(number) * scale;
     rest = rest.slice(all.length);
   }
-  return (sign === '-' ? -nanoseconds : nanoseconds) / 1e6;
+  return roundedToNs(sign === '-' ? -sum_ms : sum_ms);
 }
 
 /** A duration as Go prints it: `1.5ms`, `2m0s`. */

@@ -1,8 +1,8 @@
 /** Edits a draft and saves it. A refused save leaves the draft as it is. */
 import { type KeyboardEvent, type ReactNode, useMemo, useState } from 'react';
+import { sizeText } from '../../../common/text/amounts.js';
 import type { WriteOutcome } from '../../keys/protocol.js';
 import { bytesOf, type Editable, editableAs, editableOf } from '../model/editable.js';
-import { bytesText } from '../model/format.js';
 import { shortPath } from '../model/key-paths.js';
 import { jsonError, toBase64 } from '../model/value-formats.js';
 import { linkTo } from '../route.js';
@@ -99,7 +99,7 @@ function Sources({
   };
   const load = async (file: File): Promise<Editable> => {
     if (file.size <= file_bytes_max) return editableOf(new Uint8Array(await file.arrayBuffer()));
-    throw new Error(`${file.name} has ${bytesText(file.size)}; no cluster takes over ${bytesText(file_bytes_max)}.`);
+    throw new Error(`${file.name} has ${sizeText(file.size)}; no cluster takes over ${sizeText(file_bytes_max)}.`);
   };
   return (
     <div className="bar">
@@ -124,7 +124,7 @@ function Sources({
 function remarkOn({ value, wasJson, isChanged }: Draft): string {
   if (value.format === 'hex') return '';
   if (value.format === 'bytes') {
-    const size = bytesText(value.bytes.length);
+    const size = sizeText(value.bytes.length);
     return isChanged ? `${size} are loaded.` : `${size} are too much to type in: download, change and load the file.`;
   }
   const error = wasJson ? jsonError(value.text.replaceAll('‹CR›', ' ')) : undefined;

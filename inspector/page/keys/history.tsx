@@ -1,12 +1,12 @@
 /** A key's changes since the last compaction, a page at a time, each with its difference. */
 import { useMemo, useRef, useState } from 'react';
+import { sizeText } from '../../../common/text/amounts.js';
 import type { Change, KeyFacts } from '../../keys/protocol.js';
-import { bytesText } from '../model/format.js';
 import { fromBase64 } from '../model/value-formats.js';
 import { useRead } from './live.js';
 import { ValueView } from './value-view.js';
 import { Choice, Difference, Problem, Visible } from './widgets.js';
-import { momentText, parseMoment } from '../../../common/base/moments.js';
+import { momentText, parseMoment } from '../../../common/text/moments.js';
 
 interface Props {
   readonly path: string;
@@ -88,7 +88,7 @@ function Summary({ revision, what, value, stamp, isCurrent }: Change & { readonl
         <Visible text={value?.preview ?? ''} />
       </span>{' '}
       {isCurrent && <span className="step">current</span>}{' '}
-      {value !== null && <span className="count">{bytesText(value.bytes)}</span>}
+      {value !== null && <span className="count">{sizeText(value.bytes)}</span>}
       {stamp !== undefined && (
         <span className="stamp hint">
           <Visible text={stamp} />

@@ -1,7 +1,7 @@
 /** The selected key: its revisions and lease, its value, its history, and what may be done with it. */
 import { useEffect, useMemo, useRef, useState } from 'react';
 import type { KeyFacts, LeaseFacts } from '../../keys/protocol.js';
-import { durationText } from '../model/format.js';
+import { countdownText } from '../model/format.js';
 import { shortPath } from '../model/key-paths.js';
 import { fromBase64 } from '../model/value-formats.js';
 import { linkTo } from '../route.js';
@@ -123,7 +123,7 @@ function Lease({ id, time }: LeaseFacts) {
       {time !== null && <meter aria-label="Time left" max={time.granted_ms} value={time.remaining_ms} />}
       {time === null
         ? 'time left unknown'
-        : `${durationText(time.remaining_ms)} left of ${durationText(time.granted_ms)}`}
+        : `${countdownText(time.remaining_ms)} left of ${countdownText(time.granted_ms)}`}
     </span>
   );
 }

@@ -1,6 +1,6 @@
 /** The key browser's layout: the header, the search and tree, and the selected key. */
 import { useEffect, useRef, useState } from 'react';
-import { manyText } from '../model/format.js';
+import { counted } from '../../../common/text/amounts.js';
 import { Names, ThemeButton, Title } from '../title.js';
 import { navigate, useRoute } from '../route.js';
 import { KeyPanel } from './key-panel.js';
@@ -53,7 +53,7 @@ function KeysHeader({ result: live, failure }: Reading<Live>) {
               {state}
             </span>
             <span className="quiet totals">
-              {manyText(live.count, 'key')} at revision {live.revision}
+              {counted(live.count, 'key')} at revision {live.revision}
               {live.editable ? '' : ' · read-only'}
             </span>
           </>

@@ -1,7 +1,7 @@
 /** The rows of the key tree. They are siblings in the document, and `aria-level` gives their depth. */
 import { type ComponentProps, useEffect, useRef, useState } from 'react';
+import { counted, grouped } from '../../../common/text/amounts.js';
 import type { Entry } from '../../keys/protocol.js';
-import { countText, manyText } from '../model/format.js';
 import { shortPath } from '../model/key-paths.js';
 
 /** So many characters at the end of a long name stay visible when it does not fit. */
@@ -33,7 +33,7 @@ export function EntryRow({ entry, name, isOpen, isSelected, isRefresh, ...rest }
   const shown = shortPath(name, 160) || '(the folder’s own key)';
   const characters = [...shown];
   const tail = characters.length > 3 * tail_length ? characters.splice(-tail_length).join('') : '';
-  const remark = isFolder ? `, ${manyText(entry.count, 'key')}` : entry.leased ? ', with a lease' : '';
+  const remark = isFolder ? `, ${counted(entry.count, 'key')}` : entry.leased ? ', with a lease' : '';
   return (
     <Row
       {...rest}
@@ -46,7 +46,7 @@ export function EntryRow({ entry, name, isOpen, isSelected, isRefresh, ...rest }
         {tail}
       </span>
       {isFolder ? (
-        <span className="count">{countText(entry.count)}</span>
+        <span className="count">{grouped(entry.count)}</span>
       ) : (
         entry.leased && <span className="step">lease</span>
       )}

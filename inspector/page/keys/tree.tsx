@@ -1,7 +1,7 @@
 /** The keys as a tree. Each open folder holds one page of its entries, and reads it again when the store changes. */
 import { Fragment, useEffect, useRef, useState } from 'react';
+import { counted } from '../../../common/text/amounts.js';
 import type { Cursor, Entry, Listing } from '../../keys/protocol.js';
-import { manyText } from '../model/format.js';
 import { folderOf, foldersAbove, shortPath, withFolder, withoutFolder } from '../model/key-paths.js';
 import { navigate } from '../route.js';
 import { useLive, useRead } from './live.js';
@@ -133,7 +133,7 @@ function Folder(props: FolderProps) {
 
 function pagersOf(page: Listing, side: 'earlier' | 'later'): readonly (readonly [text: string, to: Cursor])[] {
   if (page[side] === 0) return [];
-  const keys = manyText(page[side], 'key');
+  const keys = counted(page[side], 'key');
   if (side === 'later')
     return [
       [`Next page (${keys} after)`, { from: page.next }],

@@ -1,8 +1,8 @@
 /** A value as text, JSON or hex. A large one is drawn one part at a time. */
 import { memo, useMemo, useState } from 'react';
 import { toText } from '../../../common/base/bytes.js';
+import { counted, grouped } from '../../../common/text/amounts.js';
 import { saveFile } from '../browser.js';
-import { countText, manyText } from '../model/format.js';
 import { folderOf } from '../model/key-paths.js';
 import { hexDump, indentJson, isJsonDocument, textPart } from '../model/value-formats.js';
 import { Choice, CopyButton, Visible } from './widgets.js';
@@ -36,7 +36,7 @@ export const ValueView = memo(function ValueView({ path, bytes }: Props) {
         <h3>Value</h3>
         <Choice label="Show as" options={formats} chosen={format} choose={choose} isPossible={isPossible} />
         <span className="hint space">
-          {manyText(bytes.length, 'byte')}
+          {counted(bytes.length, 'byte')}
           {text === undefined && ', not UTF-8'}
         </span>
         <span className="bar">
@@ -85,7 +85,7 @@ function Parts({ format, content }: { readonly format: Format; readonly content:
             value={typed}
             onChange={({ target }) => setTyped(target.value)}
           />
-          of {countText(parts)}
+          of {grouped(parts)}
           {step('Next part', part + 1)}
         </div>
       )}

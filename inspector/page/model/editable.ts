@@ -3,7 +3,7 @@
  * return into a line feed, so those are kept out of it.
  */
 import { fromText, hexPairs, toText } from '../../../common/base/bytes.js';
-import { bytesText } from './format.js';
+import { sizeText } from '../../../common/text/amounts.js';
 import { rowsOf } from './value-formats.js';
 
 /** Beyond these, typing in a text area is too slow. */
@@ -19,7 +19,7 @@ export type Editable =
 
 export function editableAs(format: 'text' | 'hex', bytes: Uint8Array): Editable | Error {
   if (bytes.length > bytes_max[format])
-    return new Error(`At most ${bytesText(bytes_max[format])} can be edited as ${format}.`);
+    return new Error(`At most ${sizeText(bytes_max[format])} can be edited as ${format}.`);
   if (format === 'hex') return { format, text: rowsOf(bytes, 16).map(hexPairs).join('\n') };
   const whole = toText(bytes);
   if (whole === undefined || whole.includes('\0')) return new Error('These bytes are not text: edit them as hex.');

@@ -1,4 +1,5 @@
 /** Numbers and times as people read them. */
+import { counted, grouped } from '../../../common/text/amounts.js';
 
 /** "12.3 s ago". */
 export function agoText(ms: number): string {
@@ -16,22 +17,10 @@ export function clockText(at_ms: number): string {
 export const timeText = (at_ms: number): string =>
   `${clockText(at_ms)}.${String(new Date(at_ms).getMilliseconds()).padStart(3, '0')}`;
 
-export const countText = (count: number): string => Math.round(count).toLocaleString('en');
-
-export function bytesText(bytes: number): string {
-  if (bytes < 1024) return `${bytes} B`;
-  if (bytes < 1024 * 1024) return `${(bytes / 1024).toFixed(0)} KiB`;
-  return `${(bytes / (1024 * 1024)).toFixed(1)} MiB`;
-}
-
 export function rateText(per_second: number): string {
   if (per_second < 0.05) return '0/s';
-  return per_second < 10 ? `${per_second.toFixed(1)}/s` : `${countText(per_second)}/s`;
+  return per_second < 10 ? `${per_second.toFixed(1)}/s` : `${grouped(per_second)}/s`;
 }
-
-/** "1 message", "318 messages". */
-export const manyText = (count: number, one: string, more = `${one}s`): string =>
-  `${countText(count)} ${count === 1 ? one : more}`;
 
 /** One sentence for each kind of gap in the feed. */
 export function missingTexts(missing: {
@@ -42,10 +31,10 @@ export function missingTexts(missing: {
 }): readonly string[] {
   const { untold, lost, skipped, forgotten } = missing;
   return [
-    ...(untold > 0 ? [`${manyText(untold, 'message')} not shown: more came than can be reported`] : []),
-    ...(skipped > 0 ? [`${manyText(skipped, 'report')} not sent here: this page was too slow`] : []),
-    ...(lost > 0 ? [`${manyText(lost, 'report')} lost on the way`] : []),
-    ...(forgotten > 0 ? [`${manyText(forgotten, 'old report')} let go of, to stay within memory`] : []),
+    ...(untold > 0 ? [`${counted(untold, 'message')} not shown: more came than can be reported`] : []),
+    ...(skipped > 0 ? [`${counted(skipped, 'report')} not sent here: this page was too slow`] : []),
+    ...(lost > 0 ? [`${counted(lost, 'report')} lost on the way`] : []),
+    ...(forgotten > 0 ? [`${counted(forgotten, 'old report')} let go of, to stay within memory`] : []),
   ];
 }
 
@@ -56,12 +45,12 @@ export function shortText(value: unknown, longest = 60): string {
   return text.length > longest ? `${text.slice(0, longest - 1)}…` : text;
 }
 
-/** "42 s", "3 min 5 s", "2 h 10 min". */
-export function durationText(ms: number): string {
+/** The time that a lease has left, to the second while it is short: "42 s", "3 min 5 s", "2 h 10 min". */
+export function countdownText(ms: number): string {
   const seconds = Math.ceil(ms / 1000);
   if (seconds < 60) return `${seconds} s`;
   const minutes = Math.floor(seconds / 60);
   const text =
-    minutes < 60 ? `${minutes} min ${seconds % 60} s` : `${countText(Math.floor(minutes / 60))} h ${minutes % 60} min`;
+    minutes < 60 ? `${minutes} min ${seconds % 60} s` : `${grouped(Math.floor(minutes / 60))} h ${minutes % 60} min`;
   return text.replace(/ 0 \w+$/, '');
 }

@@ -1,6 +1,6 @@
 /** The rows of the membership table: each id's state, with its progress as the leader reports it. */
 import type { MemberSummaryReport } from '../../../common/api/inspection.js';
-import { countText } from './format.js';
+import { grouped } from '../../../common/text/amounts.js';
 import { statusOf } from './member-status.js';
 import type { Member } from './member.js';
 import { type ListedMember, shortId } from './membership.js';
@@ -42,7 +42,7 @@ function rowOf(
     state === 'unstarted' && 'waits for its node to start',
     peer?.responsive === false && 'does not answer the leader',
     peer?.responsive === true && peer.state === 'snapshotting' && 'receives a snapshot',
-    received !== null && `has ${countText(received)} of ${countText(commit)} entries`,
+    received !== null && `has ${grouped(received)} of ${grouped(commit)} entries`,
   ];
   return { ...member, progress: received === null ? null : received / commit, note: notes.filter(Boolean).join('; ') };
 }

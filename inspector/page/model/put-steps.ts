@@ -1,4 +1,5 @@
 /** The steps of a put in words, for readers who do not know Raft. */
+import { listed, plural } from '../../../common/text/amounts.js';
 import type { PutDone } from '../../feed.js';
 import type { PutTrace } from './put-trace.js';
 
@@ -37,7 +38,7 @@ export function stepsOfPut(put: PutDone, trace: PutTrace | undefined, voters: re
       text:
         voters.length === 1
           ? `${leader} writes it to the log on its disk. It is alone, so it asks nobody else.`
-          : `${leader} sends it to ${listText(others, 'the others')}, and writes it to its own disk meanwhile.`,
+          : `${leader} sends it to ${listed(others) || 'the others'}, and writes it to its own disk meanwhile.`,
       after_ms: since(trace?.sent[0]?.at_ms),
     },
     {
@@ -69,14 +70,7 @@ export function stepsOfPut(put: PutDone, trace: PutTrace | undefined, voters: re
 function acknowledgedText(members: readonly string[], voters: number): string {
   const needed = majorityOf(voters);
   if (members.length < needed) return `${needed} of ${voters} members have it on their disks: a majority.`;
-  const has = members.length === 1 ? 'has' : 'have';
+  const has = plural(members.length, 'has', 'have');
   const majority = `${needed} of ${voters}: a majority, and nobody waits for the rest`;
-  return `${listText(members)} ${has} it on disk. That is ${majority}.`;
-}
-
-/** "n1", "n1 and n2", "n1, n2 and n3". */
-function listText(names: readonly string[], none = ''): string {
-  const last = names.at(-1);
-  if (last === undefined) return none;
-  return names.length === 1 ? last : `${names.slice(0, -1).join(', ')} and ${last}`;
+  return `${listed(members)} ${has} it on disk. That is ${majority}.`;
 }

@@ -1,9 +1,10 @@
 /** A member's actors as a tree, with the chart, context and mailbox of the selected one. */
+import { counted } from '../../../common/text/amounts.js';
 import type { PageStore } from '../store.js';
 import type { View } from '../view.js';
 import { type Actor, actorTree, type Branch, type Member, raftOf, rateAt } from '../model/member.js';
 import { valueText } from '../model/chart.js';
-import { manyText, rateText } from '../model/format.js';
+import { rateText } from '../model/format.js';
 import { ChartView } from './chart-view.js';
 import { ContextTree } from './context-tree.js';
 import { Mailbox } from './mailbox.js';
@@ -112,7 +113,7 @@ function Details({ member, actor, at_ms }: { readonly member: Member; readonly a
         <h3>Its messages</h3>
         <p className="hint">
           All messages are counted, also those not shown one by one.{' '}
-          {busiest > 1 ? `At most ${manyText(busiest, 'message')} waited.` : 'No message had to wait.'}
+          {busiest > 1 ? `At most ${counted(busiest, 'message')} waited.` : 'No message had to wait.'}
         </p>
         <Mailbox member={member} actor={actor} at_ms={at_ms} />
       </div>

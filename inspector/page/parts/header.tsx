@@ -1,10 +1,11 @@
 /** The page header: the cluster, the selected time, the verdict, gaps in the feed, and the recording's controls. */
 import { useState } from 'react';
+import { sizeText } from '../../../common/text/amounts.js';
 import { linesOf, saveRecording } from '../browser.js';
 import type { PageStore } from '../store.js';
 import type { View } from '../view.js';
 import type { Freshness } from '../model/freshness.js';
-import { agoText, bytesText, clockText, missingTexts, timeText } from '../model/format.js';
+import { agoText, clockText, missingTexts, timeText } from '../model/format.js';
 import { Names, ThemeButton, Title } from '../title.js';
 import { Verdict } from './verdict.js';
 
@@ -95,7 +96,7 @@ function Files({ store, view }: Props) {
         onClick={() => saveRecording(store)}
         title="Saves what this page still has as a file, one message a line"
       >
-        Save recording ({bytesText(view.bytes)})
+        Save recording ({sizeText(view.bytes)})
       </button>
       <label className="button">
         Open a recording

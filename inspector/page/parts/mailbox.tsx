@@ -1,6 +1,7 @@
 /** Which messages an actor receives, from which others, how often, and how many waited. */
+import { grouped } from '../../../common/text/amounts.js';
 import { type Actor, type Member, nameOf, rateAt } from '../model/member.js';
-import { countText, rateText } from '../model/format.js';
+import { rateText } from '../model/format.js';
 
 const shown_max = 40;
 
@@ -34,8 +35,8 @@ export function Mailbox({
             <td>{nameOf(member, box.sourceId)}</td>
             <td className="code">{box.letter}</td>
             <td>{rateText(rateAt(box, at_ms))}</td>
-            <td>{countText(box.count)}</td>
-            <td>{countText(box.waiting_max)}</td>
+            <td>{grouped(box.count)}</td>
+            <td>{grouped(box.waiting_max)}</td>
           </tr>
         ))}
       </tbody>

@@ -1,10 +1,11 @@
 /** A member's card: its role and the age of that report, its numbers, its drills and its chart. */
 import type { MemberSummaryReport } from '../../../common/api/inspection.js';
+import { grouped, sizeText } from '../../../common/text/amounts.js';
 import type { PageStore } from '../store.js';
 import { type Member, raftOf } from '../model/member.js';
 import { type MemberStatus, statusOf } from '../model/member-status.js';
 import { shortId } from '../model/membership.js';
-import { agoText, bytesText, countText, timeText } from '../model/format.js';
+import { agoText, timeText } from '../model/format.js';
 import type { View } from '../view.js';
 import { ChartView } from './chart-view.js';
 import { Drills } from './drills.js';
@@ -103,12 +104,12 @@ function Numbers({ summary }: { readonly summary: MemberSummaryReport }) {
   const facts: readonly (readonly [string, string, string])[] = [
     ['leader', summary.leader ?? 'none', 'Which member it takes for the leader'],
     ['vote', summary.vote ?? 'none', 'For which member it voted in this term'],
-    ['commit', countText(summary.commit), 'The last entry of its log that it knows to be safe on a majority'],
-    ['applied', countText(summary.applied), 'The last entry that its data shows'],
-    ['log end', countText(summary.last), 'The last entry in its log, safe or not'],
-    ['revision', countText(summary.revision), 'How often the data has been written'],
-    ['data', bytesText(summary.db_size), 'Size of the database'],
-    ['requests', countText(summary.requests), 'Requests that came to it since it is inspected'],
+    ['commit', grouped(summary.commit), 'The last entry of its log that it knows to be safe on a majority'],
+    ['applied', grouped(summary.applied), 'The last entry that its data shows'],
+    ['log end', grouped(summary.last), 'The last entry in its log, safe or not'],
+    ['revision', grouped(summary.revision), 'How often the data has been written'],
+    ['data', sizeText(summary.db_size), 'Size of the database'],
+    ['requests', grouped(summary.requests), 'Requests that came to it since it is inspected'],
   ];
   return (
     <dl className="facts">
@@ -143,7 +144,7 @@ function Progress({ summary }: { readonly summary: MemberSummaryReport }) {
                   aria-label={`${name} has ${match} of ${summary.last} entries`}
                 />
               </td>
-              <td>{behind === 0 ? 'has all' : `${countText(behind)} behind`}</td>
+              <td>{behind === 0 ? 'has all' : `${grouped(behind)} behind`}</td>
               <td className="quiet">
                 {state}
                 {voter ? '' : ', no vote'}

@@ -1,10 +1,11 @@
 /** The timeline: each member's role, progress and load over time, with a slider to go back. */
 import { useState } from 'react';
+import { grouped } from '../../../common/text/amounts.js';
 import { hasSpaceForGraphs } from '../browser.js';
 import type { PageStore } from '../store.js';
 import type { View } from '../view.js';
 import { bandsOf, type Curve, type Graph, graphsOf, positionOf, type Stretch } from '../model/curves.js';
-import { agoText, countText, rateText, timeText } from '../model/format.js';
+import { agoText, rateText, timeText } from '../model/format.js';
 
 interface Props {
   readonly store: PageStore;
@@ -160,12 +161,12 @@ function Roles({
 function Graphs({ graphs }: { readonly graphs: ReturnType<typeof graphsOf> }) {
   return (
     <>
-      <GraphLane name="commit index" why="How far the log is safe" graph={graphs.commit} format={countText} />
+      <GraphLane name="commit index" why="How far the log is safe" graph={graphs.commit} format={grouped} />
       <GraphLane
         name="lag"
         why="Entries that a follower has not confirmed to its leader"
         graph={graphs.lag}
-        format={(value) => countText(value)}
+        format={(value) => grouped(value)}
       />
       <GraphLane name="requests" why="Answered in a second, by each member" graph={graphs.requests} format={rateText} />
     </>

@@ -10,7 +10,7 @@ import {
   toCount,
 } from '../../../cli/quoratectl/go-format/numbers.js';
 import { quote, quoteText, unquotePrefix } from '../../../cli/quoratectl/go-format/quote.js';
-import { formatSize, percentUnused } from '../../../cli/quoratectl/output/format-bytes.js';
+import { formatSize, percentUnused } from '../../../cli/quoratectl/go-format/sizes.js';
 
 test('whole numbers have 64 bits, and a base in front where base 0 is asked', () => {
   assert.equal(parseInt64('9223372036854775807', 10), 2n ** 63n - 1n);

@@ -9,7 +9,7 @@ import { reading, send } from '../../../client/operation-call.js';
 import { MEMBER } from '../../../common/api/principal.js';
 import { fromText } from '../../../common/base/bytes.js';
 import { diagnose } from '../../../machines/doctor/diagnose.js';
-import { lockTable } from '../../../machines/doctor/lock-table.js';
+import { lockTable } from '../../../common/tables/locks.js';
 import { startMemoryCluster } from '../../../test-kit/testing/memory-cluster.js';
 import { examined } from '../../machines/doctor/examined.js';
 
@@ -106,7 +106,7 @@ test('names stay text, and no command frees a lock whose holder is in doubt', as
   assert.deepEqual(
     lockTable(await list()).rows.map((row) => [row[0], row[2], row[6]]),
     [
-      ["a'; $(b)\\u000a\\u001b", '{"lock_owner":null}', 'quoratectl lease revoke -- -1a'],
+      ["a'; $(b)\\x0a\\x1b", '{"lock_owner":null}', 'quoratectl lease revoke -- -1a'],
       ['b', 'the key b/README', ''],
       ['c', 'an unnamed client', ''],
     ],

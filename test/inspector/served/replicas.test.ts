@@ -26,7 +26,7 @@ await nats.flush();
 test('replica list needs no login, and prints what a replica says as text', async () => {
   const list = ['replica', 'list', '--servers', server.url, '--user', 'root:unused', '--command-timeout', '4s'];
   assert.deepEqual((await runCtl(list)).stdout.split('\n'), [
-    'ship  halted     (all keys)  revision 7  heard 400 ms ago  <img src=x>\\u001b[2J\\u000a/secret/',
+    'ship  halted     (all keys)  revision 7  heard 400 ms ago  <img src=x>\\x1b[2J\\x0a/secret/',
     'shop  following  /secret/    revision 7  heard 400 ms ago',
     '',
   ]);

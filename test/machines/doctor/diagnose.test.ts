@@ -211,7 +211,7 @@ test("no control character in a member's texts is passed on", () => {
   const statuses = { n1: { name: hostile, version: hostile, backup_error: hostile } };
   const { verdict, findings, facts } = diagnose(examined({ statuses }));
   const texts = findings.flatMap(({ what, members, evidence, remedy }) => [what, ...members, ...evidence, ...remedy]);
-  assert.ok(texts.includes('a\\u001b[2J\\u009b\\u202e\\u000ab'));
+  assert.ok(texts.includes('a\\x1b[2J\\x9b\\u{202e}\\x0ab'));
   assert.doesNotMatch([verdict, ...facts, ...texts].join(' '), /[^ -~]/);
 });
 

@@ -62,7 +62,7 @@ test('quoratectl and the metrics show the use', async () => {
     '--command-timeout=60s',
   ]);
   assert.match(stdout, /^\/t\/a\/ +\/t\/\*\/ +keys +20 +20 +100 % +[1-9]/m);
-  assert.ok(stdout.includes('/t/\\u001b[2J/'));
+  assert.ok(stdout.includes('/t/\\x1b[2J/'));
   await client.kv.get('/t/a/new', { member: 'n1' });
   const metrics = await (await fetch(`${url}/metrics`)).text();
   assert.ok(metrics.includes('quorate_limit_used_ratio{kind="prefix",rule="/t/*/",limit="keys"} 1\n'));

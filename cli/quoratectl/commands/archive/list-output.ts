@@ -1,7 +1,8 @@
 /** A line of `archive list`. */
 import type { StoreEvent } from '../../../../common/api/store-types.js';
 import { hex16 } from '../../../../common/base/bytes.js';
-import { momentText } from '../../../../common/base/moments.js';
+import { grouped } from '../../../../common/text/amounts.js';
+import { momentText } from '../../../../common/text/moments.js';
 import type { ClusterId } from '../../../../common/raft-types.js';
 import type { Stamp } from '../../../../store/archive/types.js';
 import { quote } from '../../go-format/quote.js';
@@ -27,7 +28,7 @@ function summaryOf(events: readonly StoreEvent[], hex: boolean): string {
     if (some[0] === undefined) return [];
     const { kv, cause } = some[0];
     const key = hex ? Buffer.from(kv.key).toString('hex') : shown(kv.key);
-    const keys = some.length === 1 ? key : `${some.length.toLocaleString('en-US')} keys, ${key} …`;
+    const keys = some.length === 1 ? key : `${grouped(some.length)} keys, ${key} …`;
     return `${verb} ${keys}${cause === 'user' ? '' : ` (${cause})`}`;
   });
   return parts.join('; ');

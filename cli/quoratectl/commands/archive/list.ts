@@ -1,6 +1,6 @@
 /** `archive list`: one line for each revision and each change of users or roles, oldest first. */
 import { hex16 } from '../../../../common/base/bytes.js';
-import { leadingZeroProblem, MomentError, momentText, parseMoment } from '../../../../common/base/moments.js';
+import { leadingZeroProblem, MomentError, momentText, parseMoment } from '../../../../common/text/moments.js';
 import { realClock } from '../../../../server/process/clock.js';
 import type { Archive } from '../../../../store/archive/archive.js';
 import { rangeText } from '../../../../common/archive-coverage.js';

@@ -1,11 +1,11 @@
 /** `archive status`: what can be restored, for each cluster that has files in the directories. */
 import { hex16 } from '../../../../common/base/bytes.js';
-import { momentText } from '../../../../common/base/moments.js';
+import { sizeText } from '../../../../common/text/amounts.js';
+import { momentText } from '../../../../common/text/moments.js';
 import { rangeText } from '../../../../common/archive-coverage.js';
 import type { ArchiveSurvey, Span } from '../../../../store/archive/types.js';
 import { type Reach, reachOf } from '../../../../store/restore/reach.js';
 import type { Run } from '../../command-context.js';
-import { formatSize } from '../../output/format-bytes.js';
 import type { Output } from '../../output/printer.js';
 import { openArchive } from './open.js';
 
@@ -33,7 +33,7 @@ const spanText = (span: Span): string =>
 
 function linesOf(survey: ArchiveSurvey & Reach): string[] {
   const { cluster, files, bytes, backups, archived, restorable, gaps, damaged, abandoned } = survey;
-  const origin = files.length > 0 ? `, ${formatSize(bytes)}, from ${membersOf(survey).join(', ')}` : '';
+  const origin = files.length > 0 ? `, ${sizeText(bytes)}, from ${membersOf(survey).join(', ')}` : '';
   return [
     `cluster: ${hex16(cluster)}`,
     ...restorable.map((span) => `restorable: ${spanText(span)}`),

@@ -5,7 +5,7 @@ import { cleanUp, loadOf, refuseKeys, printErrors } from './shared.js';
 import { namesIn } from '../../../../server/config/client-settings.js';
 import { exitCodes, SilentFailure } from '../../command-error.js';
 import { connectWriters, randomKey, runLoad } from './load-generator.js';
-import { showProgress } from '../../output/progress-bar.js';
+import { showProgress } from './progress-bar.js';
 import type { CommandContext } from '../../command-context.js';
 
 interface DatascaleLoad {

@@ -6,7 +6,7 @@ import { cleanUp, loadOf, refuseKeys, printErrors } from './shared.js';
 import { exitCodes, SilentFailure } from '../../command-error.js';
 import type { LoadReport, Pace } from './load-generator.js';
 import { connectWriters, randomKey, runLoad } from './load-generator.js';
-import { showProgress } from '../../output/progress-bar.js';
+import { showProgress } from './progress-bar.js';
 import type { CommandContext } from '../../command-context.js';
 import type { Terminal } from '../../terminal/terminal.js';
 

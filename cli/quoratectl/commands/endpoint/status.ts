@@ -4,7 +4,7 @@ import type { StatusResponse } from '../../../../client/types.js';
 import { omitEmpty } from '../../go-format/json.js';
 import type { Json } from '../../go-format/json.js';
 import { quoteText } from '../../go-format/quote.js';
-import { formatSize, percentUnused } from '../../output/format-bytes.js';
+import { formatSize, percentUnused } from '../../go-format/sizes.js';
 import { tabular } from '../../output/printer.js';
 import type { Output } from '../../output/printer.js';
 import { field, headerFields, headerShape } from '../../output/response-parts.js';

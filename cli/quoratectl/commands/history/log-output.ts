@@ -1,15 +1,15 @@
 /** A key's changes in each output format. */
 import { textOfValue } from '../../../../client/history/diff-values.js';
 import type { Difference, HistoryResponse, KeyChange } from '../../../../client/history-types.js';
+import { sizeText } from '../../../../common/text/amounts.js';
 import { omitEmpty } from '../../go-format/json.js';
 import { escapeControls, quoteText } from '../../go-format/quote.js';
-import { formatSize } from '../../output/format-bytes.js';
 import { leaseHex } from '../../output/format-lease.js';
 import type { Output } from '../../output/printer.js';
 import { field, headerFields, headerShape, hexDigits, pairFields, pairShape } from '../../output/response-parts.js';
 import { differenceLines, differenceShape } from './difference.js';
 import { actionOf } from '../../output/format-change.js';
-import { momentText } from '../../../../common/base/moments.js';
+import { momentText } from '../../../../common/text/moments.js';
 
 interface Log extends HistoryResponse {
   /** By the position of the change. */
@@ -53,7 +53,7 @@ const stampFields = ({ time, late = false, user = '' }: Partial<KeyChange>) =>
 function changeLines(change: KeyChange, difference: Difference | undefined, hex: boolean): string[] {
   const { modRevision, version, value, lease } = change.kv;
   const title = [`revision ${modRevision}: ${actionOf(change)}`];
-  if (change.type === 'put') title.push(`version ${version}`, formatSize(value.length));
+  if (change.type === 'put') title.push(`version ${version}`, sizeText(value.length));
   if (lease !== 0n) title.push(`lease ${leaseHex(lease)}`);
   title.push(...stampWords(change));
   const preview = value.length === 0 ? [] : [previewOf(value, hex)];
@@ -63,12 +63,7 @@ function changeLines(change: KeyChange, difference: Difference | undefined, hex:
 
 function rowOf(change: KeyChange): string[] {
   const { modRevision, version, value, lease } = change.kv;
-  const cells = [
-    String(version),
-    lease === 0n ? '' : leaseHex(lease),
-    formatSize(value.length),
-    previewOf(value, false),
-  ];
+  const cells = [String(version), lease === 0n ? '' : leaseHex(lease), sizeText(value.length), previewOf(value, false)];
   return [String(modRevision), actionOf(change), ...(change.type === 'put' ? cells : cells.fill(''))];
 }
 

@@ -1,6 +1,6 @@
 /** A flag that takes a revision or a time. */
 import { InvalidArgumentError, type Option } from 'commander';
-import { leadingZeroProblem, MomentError, momentText, parseMoment } from '../../../../common/base/moments.js';
+import { leadingZeroProblem, MomentError, momentText, parseMoment } from '../../../../common/text/moments.js';
 import type { CommandContext } from '../../command-context.js';
 import { countFlag, whatIsWrong } from '../../command-line/flags.js';
 import { realClock } from '../../../../server/process/clock.js';

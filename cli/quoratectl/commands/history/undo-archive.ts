@@ -1,16 +1,16 @@
 /** Reads the past of a range from a backup directory, for `undo --from`. */
 import type { OldPair } from '../../../../client/history-types.js';
-import { grouped } from '../../../../client/history/undo-scope.js';
 import { compareBytes, hex16 } from '../../../../common/base/bytes.js';
-import { momentText } from '../../../../common/base/moments.js';
+import { grouped } from '../../../../common/text/amounts.js';
+import { momentText } from '../../../../common/text/moments.js';
 import { Archive } from '../../../../store/archive/archive.js';
 import { ArchiveError } from '../../../../store/archive/types.js';
 import { FileDisk } from '../../../../store/engine/file-disk.js';
 import { openPast } from '../../../../store/restore/open-past.js';
 import type { CommandContext } from '../../command-context.js';
 import { CommandFailure, exitCodes } from '../../command-error.js';
-import { progressOn } from './undo-output.js';
 import { realClock } from '../../../../server/process/clock.js';
+import { progressLines } from '../../output/progress.js';
 
 /** [safety] Only the running cluster's files are read: another cluster's revisions and leases mean something else. */
 export async function openDirectory(context: CommandContext, directory: string, key: Uint8Array, isPrefix: boolean) {
@@ -39,7 +39,7 @@ export async function openDirectory(context: CommandContext, directory: string, 
   };
 
   const pairsAt = async (revision: number): Promise<OldPair[]> => {
-    const report = progressOn(context.terminal);
+    const report = progressLines((line) => context.terminal.complain(line));
     const past = await openPast(archive, files, {
       clock: realClock,
       revision,

@@ -1,29 +1,15 @@
 /** The plan and the result of an undo of several keys, as text and as JSON. */
 import type { UndoAction, UndoPlan, UndoStep } from '../../../../client/history-types.js';
 import { isWrite } from '../../../../client/history/undo-plan.js';
-import { grouped, keysText } from '../../../../client/history/undo-scope.js';
-import { realClock } from '../../../../server/process/clock.js';
+import { counted, grouped } from '../../../../common/text/amounts.js';
 import { omitEmpty } from '../../go-format/json.js';
 import { quote } from '../../go-format/quote.js';
 import { leaseHex } from '../../output/format-lease.js';
 import type { Output } from '../../output/printer.js';
-import type { Terminal } from '../../terminal/terminal.js';
 
 interface Report {
   readonly plan: UndoPlan;
   readonly dryRun: boolean;
-}
-
-const PROGRESS_MS = 2_000;
-
-/** Prints a line of progress on stderr now and then. Short work prints nothing. */
-export function progressOn(terminal: Terminal): (progress: string) => void {
-  let printed_ms = realClock.now_ms();
-  return (progress) => {
-    if (realClock.now_ms() - printed_ms < PROGRESS_MS) return;
-    printed_ms = realClock.now_ms();
-    terminal.complain(`${progress}\n`);
-  };
 }
 
 const labels: Record<UndoAction, string> = {
@@ -47,7 +33,7 @@ export function countsOf(steps: readonly UndoStep[]): Record<UndoAction, number>
 function sumsOf({ steps, to }: UndoPlan, [put, change, remove]: readonly [string, string, string]): string {
   const counts = countsOf(steps);
   const others = `${change} ${grouped(counts.change)} and ${remove} ${grouped(counts.delete)}`;
-  return `${put} ${keysText(counts.put_back)}, ${others}, as of revision ${to}`;
+  return `${put} ${counted(counts.put_back, 'key')}, ${others}, as of revision ${to}`;
 }
 
 export const plannedSums = (plan: UndoPlan, putBack: string): string => sumsOf(plan, [putBack, 'change', 'delete']);
@@ -68,7 +54,8 @@ export const planOutput: Output<Report> = {
     const willWrite = !dryRun && shortage === undefined;
     if (steps.length === 0) return [`nothing to undo: no key differs from revision ${to}`];
     const ended = countsOf(steps).lease_ended;
-    const leases = `skipping ${keysText(ended)} whose lease has ended; to put these back, add --lease ID or --lease 0`;
+    const remedy = 'to put these back, add --lease ID or --lease 0';
+    const leases = `skipping ${counted(ended, 'key')} whose lease has ended; ${remedy}`;
     return [
       ...steps.map(stepLine),
       plannedSums(plan, willWrite ? 'will put back' : 'would put back'),

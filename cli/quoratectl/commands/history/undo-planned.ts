@@ -1,9 +1,9 @@
 /** An undo that shows its plan first: that of a prefix, or of one key with `--dry-run` or `--from`. */
 import type { UndoPlan, UndoPlanOptions } from '../../../../client/history-types.js';
 import { isCompacted, isWrite } from '../../../../client/history/undo-plan.js';
-import { grouped, keysText } from '../../../../client/history/undo-scope.js';
 import { planUndo, PREFIX_CHANGED } from '../../../../client/history/undo.js';
 import { detailedError, isError, QuorateError } from '../../../../common/api/errors.js';
+import { counted, grouped } from '../../../../common/text/amounts.js';
 import type { CommandContext } from '../../command-context.js';
 import { CommandFailure, exitCodes } from '../../command-error.js';
 import { leaseHex } from '../../output/format-lease.js';
@@ -41,7 +41,7 @@ export async function undoPlanned(context: CommandContext, request: PlannedUndo)
   }
   if (conflict === 0) return;
   const advice = 'run the command again to undo these changes too';
-  throw new CommandFailure(exitCodes.error, `skipped ${keysText(conflict)} that changed meanwhile; ${advice}`);
+  throw new CommandFailure(exitCodes.error, `skipped ${counted(conflict, 'key')} that changed meanwhile; ${advice}`);
 }
 
 /** Names the flag that an error of the client is about. */
@@ -70,7 +70,7 @@ async function write(terminal: Terminal, plan: UndoPlan, total: number): Promise
     await plan.write({ signal });
   } catch (error) {
     const doubt = error instanceof QuorateError && error.maybe_applied ? 'at least ' : '';
-    const done = `${doubt}${grouped(plan.written)} of ${keysText(total)}`;
+    const done = `${doubt}${grouped(plan.written)} of ${counted(total, 'key')}`;
     terminal.complain(
       `stopped after ${done}; to continue, run the command again with the same revision in --to and no --seen\n`,
     );

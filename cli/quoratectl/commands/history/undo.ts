@@ -3,11 +3,12 @@ import type { Command } from 'commander';
 import type { UndoResponse } from '../../../../client/history-types.js';
 import { REGISTERED_AGAIN } from '../../../../client/history/undo.js';
 import { QuorateError } from '../../../../common/api/errors.js';
-import { MomentError, parseMoment } from '../../../../common/base/moments.js';
+import { MomentError, parseMoment } from '../../../../common/text/moments.js';
 import { realClock } from '../../../../server/process/clock.js';
 import { omitEmpty } from '../../go-format/json.js';
 import { leaseHex } from '../../output/format-lease.js';
 import { type Output, unsupportedFormat } from '../../output/printer.js';
+import { progressLines } from '../../output/progress.js';
 import { field, headerFields, headerShape, idText } from '../../output/response-parts.js';
 import { defineCommand, type Run } from '../../command-context.js';
 import { badArguments, CommandFailure, exitCodes, wrongWords } from '../../command-error.js';
@@ -15,7 +16,6 @@ import { boolFlag, countFlag, fileFlag, nameFlag } from '../../command-line/flag
 import { leaseOf } from '../put.js';
 import { keyOf, refuseNegative } from './arguments.js';
 import { revisionFlag, revisionOf } from './revision-flag.js';
-import { progressOn } from './undo-output.js';
 import { undoPlanned } from './undo-planned.js';
 
 interface UndoFlags {
@@ -82,7 +82,7 @@ const undo: Run<UndoFlags> = async (context, words, flags) => {
   const to = await (directory && target instanceof Date ? directory.revisionAt(target) : revisionOf(context, target));
   const options = { to, seen: seen || undefined, lease: chosenLease };
   if (prefix || dryRun || directory) {
-    const onProgress = progressOn(context.terminal);
+    const onProgress = progressLines((line) => context.terminal.complain(line));
     const readCompacted = directory?.pairsAt;
     return undoPlanned(context, { ...options, key, prefix, dryRun, yes, onProgress, readCompacted });
   }

@@ -5,10 +5,10 @@ import { dirname, sep } from 'node:path';
 import type { Snapshot } from '../../../../client/snapshot-types.js';
 import { QuorateError } from '../../../../common/api/errors.js';
 import { limits } from '../../../../common/limits.js';
+import { sizeText } from '../../../../common/text/amounts.js';
 import { createPartFile } from '../../../../store/backup/copy-file.js';
 import { HASH_BYTES } from '../../../../store/etcd-file/layout.js';
 import type { PartFile } from '../../../../store/ports.js';
-import { formatSize } from '../../output/format-bytes.js';
 import { badArguments, CommandFailure, exitCodes } from '../../command-error.js';
 
 const READ_BYTES = 1024 * 1024;
@@ -39,7 +39,7 @@ export async function receive(
   const { sizeBytes } = snapshot;
   const free_bytes = await file.free_bytes();
   if (free_bytes < sizeBytes) {
-    throw new Error(`the snapshot has ${formatSize(sizeBytes)}, and the disk has ${formatSize(free_bytes)} free`);
+    throw new Error(`the snapshot has ${sizeText(sizeBytes)}, and the disk has ${sizeText(free_bytes)} free`);
   }
   let written = 0;
   let synced = 0;

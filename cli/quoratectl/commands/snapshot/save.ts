@@ -1,15 +1,15 @@
 /** `snapshot save`: downloads a snapshot into a file, and starts again at another member if one fails. */
 import type { Snapshot, SnapshotOptions } from '../../../../client/snapshot-types.js';
 import { isError, QuorateError } from '../../../../common/api/errors.js';
+import { counted, sizeText } from '../../../../common/text/amounts.js';
 import { namesIn } from '../../../../server/config/client-settings.js';
 import { quoteText } from '../../go-format/quote.js';
-import { formatSize } from '../../output/format-bytes.js';
 import { type Output, unsupportedFormat } from '../../output/printer.js';
+import { progressBar } from '../../output/progress.js';
 import { field } from '../../output/response-parts.js';
 import type { CommandContext } from '../../command-context.js';
 import { badArguments, CommandFailure, exitCodes } from '../../command-error.js';
 import { openDestination, receive, writeFailure } from './destination.js';
-import { saveProgress } from './progress.js';
 
 const ATTEMPTS_MAX = 3;
 
@@ -52,7 +52,7 @@ async function saveOnce(
   attempt: Attempt,
 ): Promise<Snapshot> {
   const file = await openDestination(path);
-  const progress = saveProgress(context.terminal);
+  const progress = progressBar(context.terminal);
   try {
     const client = await context.client();
     const snapshot = await client.maintenance.snapshot({
@@ -85,13 +85,11 @@ function withQuorumHint(error: QuorateError): Error {
   return new CommandFailure(exitCodes.error, text, { cause: error });
 }
 
-const keysText = (count: number): string => (count === 1 ? '1 key' : `${count} keys`);
-
 /** Standard output has etcdctl's line alone, which scripts match. */
 const output: Output<Snapshot & { readonly path: string }> = {
   simple: ({ path, member, revision, keys, sizeBytes }) => [
     {
-      stderr: `Fetched revision ${revision} from ${member}: ${keysText(keys)}, ${formatSize(sizeBytes)}`,
+      stderr: `Fetched revision ${revision} from ${member}: ${counted(keys, 'key')}, ${sizeText(sizeBytes)}`,
     },
     `Snapshot saved at ${path}`,
   ],
@@ -115,6 +113,6 @@ const output: Output<Snapshot & { readonly path: string }> = {
   ],
   table: ({ path, member, revision, keys, leases, sizeBytes }) => ({
     titles: ['PATH', 'MEMBER', 'REVISION', 'KEYS', 'LEASES', 'SIZE'],
-    rows: [[path, member, String(revision), String(keys), String(leases), formatSize(sizeBytes)]],
+    rows: [[path, member, String(revision), String(keys), String(leases), sizeText(sizeBytes)]],
   }),
 };

@@ -1,7 +1,7 @@
 /** `snapshot status`: checks every byte of a snapshot file, and prints what etcdutl prints. */
 import { openEtcdFile } from '../../../../store/etcd-file/etcd-file.js';
 import { statusOf } from '../../../../store/etcd-file/status.js';
-import { formatSize } from '../../output/format-bytes.js';
+import { formatSize } from '../../go-format/sizes.js';
 import { type Output, tabular } from '../../output/printer.js';
 import { field } from '../../output/response-parts.js';
 import type { CommandContext } from '../../command-context.js';

@@ -1,6 +1,7 @@
 /** The rankings of `top` as tables of text, for the terminal and the inspector. */
-import { FIGURES, type Figure } from './load.js';
-import type { Top, TopRow } from './top.js';
+import { FIGURES, type Figure } from '../traffic/load.js';
+import type { Top, TopRow } from '../traffic/top.js';
+import { sizeText } from '../text/amounts.js';
 
 type Name = 'user' | 'client' | 'prefix';
 
@@ -22,7 +23,7 @@ export function topTables(top: Top, rows_max: number): { columns: string[]; rows
       .slice(0, rows_max)
       .map((row) => [
         row[subject] || NAMELESS[subject],
-        ...FIGURES.map((figure) => (figure.startsWith('bytes') ? bytes : count)(row[figure])),
+        ...FIGURES.map((figure) => (figure.startsWith('bytes') ? sizeText : count)(row[figure])),
         row[beside] || NAMELESS[beside],
       ]),
   });
@@ -44,8 +45,3 @@ export const topNotes = ({ total, ...top }: Top): string[] => [
 ];
 
 const count = (value: number): string => String(Number(value.toFixed(value < 10 ? 1 : 0)));
-
-function bytes(value: number): string {
-  if (value < 1e3) return `${Math.round(value)} B`;
-  return value < 1e6 ? `${count(value / 1e3)} kB` : `${count(value / 1e6)} MB`;
-}

@@ -1,16 +1,8 @@
 /** Locks in words, for `quoratectl locks`, the inspector and the doctor. */
-import { toName } from '../../common/api/ranges.js';
-import { toText } from '../../common/base/bytes.js';
-import type { ListedLock, LockList } from '../../common/fields/lock-fields.js';
-import { counted, duration, printable } from './words.js';
-
-const SHOWN_CHARACTERS = 120;
-
-export function shownBytes(bytes: Uint8Array): string {
-  const text =
-    toText(bytes) ?? toName(bytes).replace(/[\x80-\xff]/g, (byte) => `\\x${byte.charCodeAt(0).toString(16)}`);
-  return printable(text.length > SHOWN_CHARACTERS ? `${text.slice(0, SHOWN_CHARACTERS)}…` : text);
-}
+import type { ListedLock, LockList } from '../fields/lock-fields.js';
+import { counted } from '../text/amounts.js';
+import { durationText } from '../text/durations.js';
+import { printable, shownBytes } from '../text/escaping.js';
 
 export function holderOf({ kind, key, value, host, pid, holders }: ListedLock): string {
   if (kind === 'blocked') return `the key ${shownBytes(key)}`;
@@ -20,7 +12,7 @@ export function holderOf({ kind, key, value, host, pid, holders }: ListedLock): 
 }
 
 export const heldFor = ({ held_ms, is_lower_bound }: ListedLock): string =>
-  `${is_lower_bound ? 'at least ' : ''}${duration(held_ms)}`;
+  `${is_lower_bound ? 'at least ' : ''}${durationText(held_ms)}`;
 
 /** [safety] It has no text that a client chose, so it is safe to paste. Empty if the lock's holder is not known. */
 export const freeingCommand = ({ kind, lease, is_partial }: ListedLock): string =>
@@ -47,8 +39,8 @@ export const lockTable = ({ locks, more }: LockList) => ({
     lock.kind,
     holderOf(lock),
     heldFor(lock),
-    lock.ttl_ms < 0 ? 'no lease' : duration(lock.ttl_ms),
-    `${lock.waiters}${lock.waited_ms > 0 ? ` (${duration(lock.waited_ms)})` : ''}`,
+    lock.ttl_ms < 0 ? 'no lease' : durationText(lock.ttl_ms),
+    `${lock.waiters}${lock.waited_ms > 0 ? ` (${durationText(lock.waited_ms)})` : ''}`,
     freeingCommand(lock),
   ]),
   notes: [

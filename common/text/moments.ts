@@ -1,17 +1,6 @@
 /** Reads times as people type them, and prints them. A time without a zone is in the zone of this process. */
+import { DAY_MS, durationTerms, HOUR_MS, MINUTE_MS, SECOND_MS, unit_ms } from './durations.js';
 
-const SECOND_MS = 1000;
-const MINUTE_MS = 60 * SECOND_MS;
-const HOUR_MS = 60 * MINUTE_MS;
-const DAY_MS = 24 * HOUR_MS;
-const UNITS: readonly (readonly [RegExp, number])[] = [
-  [/^(ms|milliseconds?)$/, 1],
-  [/^(s|secs?|seconds?)$/, SECOND_MS],
-  [/^(m|mins?|minutes?)$/, MINUTE_MS],
-  [/^(h|hrs?|hours?)$/, HOUR_MS],
-  [/^(d|days?)$/, DAY_MS],
-  [/^(w|weeks?)$/, 7 * DAY_MS],
-];
 const DAY = String.raw`(?<day>today|yesterday|tomorrow|\d{4}[-/]\d\d?[-/]\d\d?)`;
 const CLOCK = String.raw`(?<hour>\d\d?)(?::(?<minute>\d\d)(?::(?<second>\d\d)(?:[.,](?<fraction>\d+))?)?|(?= ?[ap]m))`;
 const ZONE = String.raw`(?<zone>(?:utc|gmt)?[+-]\d\d?(?::?\d\d)?|[a-z][\w/+-]*)`;
@@ -59,11 +48,11 @@ export function parseMoment(text: string, now_ms: number, { future = false } = {
 
 function age_ms(words: string, refuse: Refuse): number {
   const span = words.replace(/[ -]?ago$/, '').replace(/^an? /, '1 ');
-  const terms = [...span.matchAll(/(\d+(?:\.\d+)?) ?([a-z]+) ?/gy)];
-  if (span === '' || terms.map(([term]) => term).join('') !== span) refuse(NOT_A_TIME);
-  const unit_ms = (unit = '') =>
-    UNITS.find(([names]) => names.test(unit))?.[1] ?? refuse(`has the unknown unit "${unit}". Use s, m, h, d or w`);
-  return Math.round(terms.reduce((sum, [, count, unit]) => sum + Number(count) * unit_ms(unit), 0));
+  let sum_ms = 0;
+  for (const { amount, unit } of durationTerms(span) ?? refuse(NOT_A_TIME)) {
+    sum_ms += amount * (unit_ms(unit) ?? refuse(`has the unknown unit "${unit}". Use s, m, h, d or w`));
+  }
+  return Math.round(sum_ms);
 }
 
 function absolute(words: string, now_ms: number, refuse: Refuse): number {
@@ -83,9 +72,9 @@ function absolute(words: string, now_ms: number, refuse: Refuse): number {
   return refuse(`is ambiguous: the clocks were set back. Write "${momentText(first)}" or "${momentText(second)}"`);
 }
 
-function dayStart_ms(day: string, wallNow_ms: number, refuse: Refuse): number {
+function dayStart_ms(day: string, local_now_ms: number, refuse: Refuse): number {
   const near = ['yesterday', 'today', 'tomorrow'].indexOf(day);
-  if (near >= 0) return (Math.floor(wallNow_ms / DAY_MS) + near - 1) * DAY_MS;
+  if (near >= 0) return (Math.floor(local_now_ms / DAY_MS) + near - 1) * DAY_MS;
   const [year = 0, month = 0, date = 0] = day.split(/[-/]/).map(Number);
   if (year < 1970) refuse('is before 1970');
   const start = new Date(Date.UTC(year, month - 1, date));

@@ -1,4 +1,4 @@
-/** Sizes for people, in steps of a thousand, as etcdctl shows them: `25 kB`, `2.1 GB`. */
+/** Sizes in steps of a thousand (`25 kB`, `2.1 GB`), for the commands that have the output of etcdctl or etcdutl. */
 
 const units = ['B', 'kB', 'MB', 'GB', 'TB', 'PB', 'EB'];
 

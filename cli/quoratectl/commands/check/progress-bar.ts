@@ -1,7 +1,7 @@
-/** The progress bar of `check`, redrawn on one line. */
-import { realClock } from '../../../server/process/clock.js';
-import { formatDuration } from '../go-format/numbers.js';
-import type { Terminal } from '../terminal/terminal.js';
+/** The progress bar of `check`, which looks like etcdctl's. */
+import { realClock } from '../../../../server/process/clock.js';
+import { formatDuration } from '../../go-format/numbers.js';
+import type { Terminal } from '../../terminal/terminal.js';
 
 export interface ProgressBar {
   readonly finish: () => void;
