@@ -3,44 +3,32 @@
  * @module quorate
  */
 export { connect, ConnectError } from './connect.js';
-export { createBarrier } from './recipes/barrier.js';
-export type { Barrier } from './recipes/barrier.js';
-export { openConfig } from './recipes/config.js';
-export type { Config, ConfigOptions, Validate } from './recipes/config.js';
-export { createDoubleBarrier } from './recipes/double-barrier.js';
-export type { DoubleBarrier } from './recipes/double-barrier.js';
-export { createElection, leaderOf, observeLeader, resumeElection } from './recipes/locks/election.js';
-export type { Election } from './recipes/locks/election.js';
-export { createLivenessProbe } from './recipes/liveness-probe.js';
-export type { LivenessChange, LivenessProbe } from './recipes/liveness-probe.js';
-export { createMutex } from './recipes/locks/mutex.js';
-export type { HeldLock, Lock, RecipeOptions } from './recipes/locks/mutex.js';
-export { exclusively } from './recipes/locks/exclusively.js';
-export type { Exclusive, ExclusivelyOptions } from './recipes/locks/exclusively.js';
-export { LockHeldError } from './recipes/locks/lock-held.js';
-export { oncePerTick } from './recipes/locks/once-per-tick.js';
-export type { Tick, TickOptions } from './recipes/locks/once-per-tick.js';
-export { LockLostError } from './recipes/locks/lock-lost.js';
+export { type Barrier, createBarrier } from './recipes/barrier.js';
+export { type Config, type ConfigOptions, openConfig, type Validate } from './recipes/config.js';
+export { createDoubleBarrier, type DoubleBarrier } from './recipes/double-barrier.js';
+export { createElection, type Election, leaderOf, observeLeader, resumeElection } from './recipes/locks/election.js';
+export { createLivenessProbe, type LivenessChange, type LivenessProbe } from './recipes/liveness-probe.js';
+export { createMutex, type HeldLock, type Lock, type RecipeOptions } from './recipes/locks/mutex.js';
+export { type Exclusive, exclusively, type ExclusivelyOptions } from './recipes/locks/exclusively.js';
+export { LockHeldError, LockLostError } from './recipes/locks/lock-errors.js';
+export { oncePerTick, type Tick, type TickOptions } from './recipes/locks/once-per-tick.js';
 export type { WaitOptions } from './connection/wait.js';
 export type { Presence, PresenceOptions } from './recipes/presence.js';
-export { createPriorityQueue, createQueue } from './recipes/queue.js';
-export type { PriorityQueue, Queue } from './recipes/queue.js';
-export { createRwMutex } from './recipes/locks/rw-mutex.js';
-export type { RwMutex } from './recipes/locks/rw-mutex.js';
-export { createServiceRegistry } from './recipes/service-registry.js';
-export type { Endpoint, Registration, ServiceRegistry } from './recipes/service-registry.js';
-export { transact } from './recipes/stm.js';
-export type { Isolation, Stm, StmOptions, Transacted } from './recipes/stm.js';
+export { createPriorityQueue, createQueue, type PriorityQueue, type Queue } from './recipes/queue.js';
+export { createRwMutex, type RwMutex } from './recipes/locks/rw-mutex.js';
+export {
+  createServiceRegistry,
+  type Endpoint,
+  type Registration,
+  type ServiceRegistry,
+} from './recipes/service-registry.js';
+export { type Isolation, type Stm, type StmOptions, transact, type Transacted } from './recipes/stm.js';
 export type { FailedAttempt, Task } from './recipes/task-records.js';
-export { createTaskScheduler } from './recipes/task-scheduler.js';
-export type { ScheduleOptions, TaskScheduler } from './recipes/task-scheduler.js';
+export { createTaskScheduler, type ScheduleOptions, type TaskScheduler } from './recipes/task-scheduler.js';
 export type { TaskHold, WorkerOptions } from './recipes/task-worker.js';
-export { followWork, startWork } from './recipes/progress.js';
-export type { Progress, WorkReporter } from './recipes/progress.js';
-export { openSession } from './recipes/session.js';
-export type { Inspect, Session, SessionOptions } from './recipes/session.js';
-export { QuorateError } from '../common/api/errors.js';
-export type { ErrorCode } from '../common/api/errors.js';
+export { followWork, type Progress, startWork, type WorkReporter } from './recipes/progress.js';
+export { type Inspect, openSession, type Session, type SessionOptions } from './recipes/session.js';
+export { type ErrorCode, QuorateError } from '../common/api/errors.js';
 export { ArgumentTypeError } from './arguments/kinds.js';
 export { CompactedWatchError } from './watch/watcher.js';
 export type { NatsConnectionLike } from '../transport/ports/nats-connection.js';
@@ -49,17 +37,14 @@ export type { RangeOptions } from './base-types.js';
 export type { Closing } from './disposable.js';
 export { diffValues } from './history/diff-values.js';
 export { planUndo } from './history/undo.js';
-export { compare, keyExists, keyMissing, op } from './txn.js';
-export type { Comparable } from './txn.js';
+export { type Comparable, compare, keyExists, keyMissing, op } from './txn.js';
 export type * from './auth-types.js';
 export type * from './history-types.js';
 export type * from './lease-types.js';
 export type * from './snapshot-types.js';
 export type * from './types.js';
-export { InvalidValueError, ViewTooLargeError } from './values/errors.js';
-export { openView } from './values/view.js';
-export type { ViewForm } from './values/view.js';
-export type { Problem as ValueProblem } from './values/errors.js';
+export { InvalidValueError, type Problem as ValueProblem, ViewTooLargeError } from './values/errors.js';
+export { openView, type ViewForm } from './values/view.js';
 export type * from './values/view-types.js';
 export type { RecordOptions } from './recipes/records.js';
 export type { Schema, SchemaIssue, SchemaResult } from './values/schema.js';

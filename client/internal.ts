@@ -1,18 +1,16 @@
 /** All that `server/` uses of the client. It is no part of the packages' API. */
 export { clientOn, connectionOver } from './client.js';
 export { clientClock, clientRandom, clockOf, countingSleep } from './clock.js';
-export { onAbort } from './connection/abort-signals.js';
+export { canceledError, onAbort, onTimeoutOrAbort, pause, retryUntilDone, unlessAborted } from './connection/wait.js';
 export { UNTIL_OUTCOME } from './connection/call.js';
-export { adoptCluster } from './connection/cluster-replacement.js';
+export { adoptCluster } from './connection/lost-history.js';
 export { type Connection, dialled } from './connection/connection.js';
-export { subjectOf } from './connection/destination.js';
+export { routeFrom, routeTo, subjectOf } from './connection/destination.js';
 export { PROBE_BODY, PROBE_HEADERS } from './connection/late-answers.js';
 export { requestLeaderlessStatus } from './connection/leaderless.js';
 export { isOutcome } from './connection/retry-policy.js';
-export { routeFrom, routeTo } from './connection/routing.js';
 export { FORWARDING, type OwnMember, type WatchSession } from './connection/server-options.js';
 export { type ConnectionState, newRequestId, noteAnswer, pinCluster, undialled } from './connection/state.js';
-export { canceledError, onTimeoutOrAbort, pause, retryUntilDone, unlessAborted } from './connection/wait.js';
 export { subjectRootOf } from './convert/connect-options.js';
 export { kvOf } from './kv.js';
 export {

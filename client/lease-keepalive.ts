@@ -2,7 +2,7 @@
 import type { Clock } from '../common/base/clock.js';
 import { errorOf, isError, QuorateError } from '../common/api/errors.js';
 import { limits } from '../common/limits.js';
-import { onAbort } from './connection/abort-signals.js';
+import { onAbort } from './connection/wait.js';
 import { ttlMs } from './convert/requests.js';
 import type { KeepAlive, KeepAliveOptions, KeepAliveResponse } from './lease-types.js';
 import type { ResponseHeader } from './types.js';

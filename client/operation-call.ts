@@ -6,9 +6,8 @@ import { checkName } from '../transport/subjects.js';
 import { checkCallOptions } from './arguments/option-names.js';
 import type { Succeeded } from './connection/call.js';
 import type { Connection } from './connection/connection.js';
-import { routeTo } from './connection/routing.js';
-import { type CamelCased, camelCased } from './convert/camel-case.js';
-import { toHeader } from './convert/responses.js';
+import { routeTo } from './connection/destination.js';
+import { type CamelCased, camelCased, toHeader } from './convert/responses.js';
 import type { CallOptions, ResponseHeader } from './types.js';
 
 interface WithHeader {

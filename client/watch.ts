@@ -6,7 +6,7 @@ import type { WatchCreate } from '../common/api/watch-types.js';
 import type { KnownChange } from '../common/history-check.js';
 import type { Connection } from './connection/connection.js';
 import { wholeBytes } from './connection/large-request.js';
-import { toCreate } from './convert/watch-requests.js';
+import { toCreate } from './convert/requests.js';
 import type { Namespace } from './namespace.js';
 import type { Bytes } from './types.js';
 import type { Watcher, WatchOptions } from './watch-types.js';

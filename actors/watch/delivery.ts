@@ -6,11 +6,10 @@ import { type RevisionEvents, type WatchEvent, watchResponse } from '../../commo
 import { advance } from '../../machines/watchers.js';
 import type { FlushResult } from '../../store/ports.js';
 import { failIn, postIfOpen } from '../dispatch.js';
-import { type Channel, channelOf, type Hub, isWatched } from './hub-state.js';
+import { type Channel, channelOf, type Hub, isWatched, type WatchPace } from './hub-state.js';
 import { flushOrEnd, holdBack, queueWatcher, sees, sendEvents } from './sending.js';
 import { hasCapacity } from './served-stream.js';
 import type { Bundle, Session, Span, WatcherRecord } from './session.js';
-import { beginDelivery } from './throttle.js';
 
 /* ---- new writes ------------------------------------------------------------------------------------------------ */
 
@@ -223,3 +222,30 @@ function sendToBundle(hub: Hub, bundle: Bundle, events: readonly WatchEvent[], u
   }
   if (ids.length > 0) sendEvents(hub, session, create, watchResponse(ids, upTo, { events }));
 }
+
+/* ---- pacing ------------------------------------------------------------------------------------------------------ */
+
+/** Sending to thousands of watchers is costly, so the next delivery waits a little, and carries more. */
+export const newPace = (): WatchPace => ({ receivers: 0, since_ms: -Infinity, timer: null });
+
+/** Whether the next delivery may begin. If not, the hub is sent `rested` when it may. */
+export function mayDeliver({ pace, ports, system }: Hub): boolean {
+  if (pace.timer !== null) return false;
+  const rest_ms = Math.min(pace.receivers * limits.watch_rest_each_ms, limits.watch_rest_ms_max);
+  const left_ms = pace.since_ms + rest_ms - ports.clock.now_ms();
+  // Timers cannot wait less than a millisecond, so a few watchers cause no delay.
+  if (left_ms < 1) return true;
+  pace.timer = ports.clock.setTimeout(() => {
+    pace.timer = null;
+    postIfOpen(system, 'watchHub', { type: 'rested' });
+  }, left_ms);
+  return false;
+}
+
+/** Restarts the count of receivers at each delivery. */
+function beginDelivery({ pace, ports }: Hub): void {
+  pace.receivers = 0;
+  pace.since_ms = ports.clock.now_ms();
+}
+
+export const endPace = ({ pace, ports }: Hub): void => ports.clock.clearTimeout(pace.timer);

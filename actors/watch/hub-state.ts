@@ -21,7 +21,7 @@ export interface Channel {
   settled: number;
 }
 
-/** The state of throttle.ts. */
+/** Decides how long the next delivery waits (`mayDeliver`). */
 export interface WatchPace {
   /** How many watchers were sent the last delivery. */
   receivers: number;

@@ -7,7 +7,7 @@ import type { ClientLink } from '../../transport/ports/link.js';
 import type { Request } from '../../transport/ports/client-api.js';
 import { rejectAtCaller } from './caller-stack.js';
 import type { RequestOptions, Succeeded } from './call.js';
-import { checkReplaced } from './cluster-replacement.js';
+import { checkReplaced } from './lost-history.js';
 import { clusterSearch, explainAbsence } from './cluster-search.js';
 import { type Destination, unbatchedDestination } from './destination.js';
 import { lateAnswerCheck } from './late-answers.js';
@@ -17,9 +17,8 @@ import { resendOverdue } from './receive.js';
 import { awaitsOutcome, closedError, deadlineError } from './retry-policy.js';
 import { sendWaiting } from './send.js';
 import type { ServerOptions } from './server-options.js';
-import { type ConnectionState, type Credentials, fail, newConnectionState } from './state.js';
+import { clearTimers, type ConnectionState, type Credentials, fail, newConnectionState, setTimer } from './state.js';
 import { type Submission, submit } from './submit.js';
-import { clearTimers, setTimer } from './timers.js';
 
 const SWEEP_MS = 10;
 /** After a longer wait for a sweep, the answers that have arrived are read before their calls count as overdue. */

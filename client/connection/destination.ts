@@ -1,6 +1,7 @@
-/** The destinations of calls, and the NATS subject of each. */
-import type { Operation } from '../../transport/ports/client-api.js';
+/** Where the client sends a request: its destination, and the NATS subject of that. */
+import type { Operation, Request } from '../../transport/ports/client-api.js';
 import { clusterSubject, memberSubject, replicaRoot } from '../../transport/subjects.js';
+import { declarationOf } from '../../common/operations/registry.js';
 
 export type Destination =
   /** The leader: writes and linearizable reads, in the order issued. */
@@ -62,4 +63,35 @@ export function subjectOf(cluster: string, destination: Destination, chosen: str
       return member === undefined ? clusterSubject(cluster, op) : memberSubject(cluster, member, op);
     }
   }
+}
+
+/* ---- the destination that an operation's declaration implies ----------------------------------------------------- */
+
+export interface Route {
+  /** The request is replicated, so it gets a request id. */
+  readonly write: boolean;
+  readonly destination: Destination;
+}
+
+export const TO_LEADER: Destination = { type: 'leader' };
+const TO_ANY_MEMBER: Destination = { type: 'anyMember' };
+
+/** The request goes to `member`, if one is named. */
+export function routeTo({ op, body }: Request, member: string | undefined): Route {
+  const declaration = declarationOf(op);
+  const route = declaration.route(body);
+  const serializable = route === 'local';
+  // A read-only transaction is not replicated, so it needs no request id (B-17).
+  const write = declaration.effect === 'write' && !serializable && route !== 'readIndex';
+  if (!declaration.batched) return { write, destination: { type: 'single', op, member } };
+  if (member !== undefined) return { write, destination: { type: 'member', member, serializable } };
+  return { write, destination: serializable ? TO_ANY_MEMBER : TO_LEADER };
+}
+
+/** For the etcd API, which names a `member` unless the request has to be forwarded to the leader. */
+export function routeFrom(member: string | undefined, request: Request): Route {
+  const declaration = declarationOf(request.op);
+  const route = declaration.route(request.body);
+  const isForwarded = declaration.servedBy === 'leader' && route !== 'local' && route !== 'transfer';
+  return routeTo(request, isForwarded ? undefined : member);
 }

@@ -1,10 +1,11 @@
 /** Logs a client in with its name and password: when it connects, and whenever a member refuses its token. */
-import { isError, type QuorateError } from '../../common/api/errors.js';
-import { ANONYMOUS } from '../../common/api/principal.js';
+import { errorOf, isError, type QuorateError } from '../../common/api/errors.js';
+import { ANONYMOUS, type Principal } from '../../common/api/principal.js';
 import type { Succeeded } from './call.js';
 import { isForeign, isOutcome, refusedUnsent } from './retry-policy.js';
 import { type ConnectionState, fail, type Login } from './state.js';
 import { submit } from './submit.js';
+import { isJwt, isOwnToken } from '../../common/auth/tokens.js';
 
 /** The calls' timeout may be shorter than bcrypt takes. */
 const LOGIN_TIMEOUT_MS_MIN = 5_000;
@@ -65,3 +66,17 @@ function failWaiting(state: ConnectionState, login: Login, refusal: QuorateError
     if (call.principal === login.principal && call.attempt === null) fail(state, call, refusedUnsent(call, refusal));
   }
 }
+
+/* ---- tokens ------------------------------------------------------------------------------------------------------ */
+
+/** Empty if there is none. A malformed token is not sent, because versions without users refuse the field. */
+export function tokenToSend(principal: Principal): string {
+  const token = principal.type === 'token' ? principal.token : '';
+  return token !== '' && (isOwnToken(token) || isJwt(token)) ? token : '';
+}
+
+/** The error for the caller. A malformed token was not sent, so the member took its caller for anonymous. */
+export const errorFor = (principal: Principal, error: QuorateError): QuorateError =>
+  isError(error, 'UserEmpty') && principal.type === 'token' && principal.token !== '' && tokenToSend(principal) === ''
+    ? errorOf('InvalidAuthToken')
+    : error;

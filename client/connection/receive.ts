@@ -6,10 +6,10 @@ import { clusterSubject } from '../../transport/subjects.js';
 import { decodeBatchAnswers } from '../../transport/wire/batch.js';
 import { decodeAnswer, headerNames, MESSAGE_BYTES_MAX } from '../../transport/wire/codec.js';
 import type { Attempt, Call, Succeeded } from './call.js';
-import { followReplacement } from './cluster-replacement.js';
+import { doubtHistory, followReplacement } from './lost-history.js';
 import { rootOf, unbatchedDestination } from './destination.js';
 import { refusalIn } from './large-request.js';
-import { logIn, mayLogInAgain } from './login.js';
+import { errorFor, logIn, mayLogInAgain } from './login.js';
 import { markSilent, nextMember } from './members.js';
 import { awaitsOutcome, deniedError, isForeign, isOutcome, outcomeError, refusedUnsent } from './retry-policy.js';
 import { backOff, noteAnswered, resetBackoff, stopAwaiting } from './send-queue.js';
@@ -23,8 +23,6 @@ import {
   sendAgain,
   succeed,
 } from './state.js';
-import { errorFor } from './tokens.js';
-import { doubtHistory } from './went-back.js';
 
 /** The longest pause allowed between the parts of a large answer or request. */
 const NEXT_PART_MS = 1_000;

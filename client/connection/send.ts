@@ -18,7 +18,7 @@ import { deniedError, isContested, refusedUnsent } from './retry-policy.js';
 import { awaitProbe, backOff, enqueue, isSendingPieces, maySend, noteSent } from './send-queue.js';
 import { bounds, type ConnectionState, fail, markInFlight } from './state.js';
 import { submit } from './submit.js';
-import { tokenToSend } from './tokens.js';
+import { tokenToSend } from './login.js';
 import { writeOrigins } from '../../transport/wire/origins.js';
 
 const ATTEMPT_MS = 1_000;

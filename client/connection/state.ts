@@ -268,3 +268,18 @@ export function fail(state: ConnectionState, call: Call, error: QuorateError): v
   release(state, call);
   call.fail(error);
 }
+
+/** The timer ends with the client, so that it does not hold up a program that has closed the client. */
+export function setTimer({ clock, timers, closed }: ConnectionState, run: () => void, delay_ms: number): void {
+  if (closed) return;
+  const timer = clock.setTimeout(() => {
+    timers.delete(timer);
+    run();
+  }, delay_ms);
+  timers.add(timer);
+}
+
+export function clearTimers({ clock, timers }: ConnectionState): void {
+  for (const timer of timers) clock.clearTimeout(timer);
+  timers.clear();
+}

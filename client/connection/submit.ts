@@ -3,7 +3,7 @@ import type { RequestId } from '../../common/api/store-types.js';
 import { badRequest, type QuorateError } from '../../common/api/errors.js';
 import { pairBytes, rangeBytes, txnBytes } from '../../common/api/sizes.js';
 import type { Request } from '../../transport/ports/client-api.js';
-import { onAbort } from './abort-signals.js';
+import { onAbort } from './wait.js';
 import { type Call, type RequestOptions, type Succeeded, UNTIL_OUTCOME } from './call.js';
 import type { Destination } from './destination.js';
 import { abortError } from './retry-policy.js';

@@ -1,11 +1,50 @@
-/** Timeouts, aborts and retries for recipes and views, on the client's clock. */
+/** Aborts, timeouts and retries, on the client's clock. */
 import type { Clock } from '../../common/base/clock.js';
 import { errorOf, isOverRate, QuorateError } from '../../common/api/errors.js';
 import type { OptionNames } from '../arguments/options.js';
 import { rejectAtCaller } from './caller-stack.js';
 import { clockOf, setAwaitedTimeout } from '../clock.js';
-import { onAbort } from './abort-signals.js';
 import { isForeign } from './retry-policy.js';
+
+/* ---- aborts ------------------------------------------------------------------------------------------------------ */
+
+/** A signal has one listener, however many calls share it: a thousand on one signal are nothing unusual. */
+interface Listening {
+  readonly calls: Set<() => void>;
+  readonly listener: () => void;
+}
+
+const listening = new WeakMap<AbortSignal, Listening>();
+
+/** Runs `callback` when the signal aborts. Returns a function that unregisters it. */
+export function onAbort(signal: AbortSignal, callback: () => void): () => void {
+  const { calls } = listening.get(signal) ?? listenTo(signal);
+  calls.add(callback);
+  return () => {
+    calls.delete(callback);
+    if (calls.size === 0) forget(signal);
+  };
+}
+
+function listenTo(signal: AbortSignal): Listening {
+  const calls = new Set<() => void>();
+  const listener = (): void => {
+    for (const callback of [...calls]) callback();
+  };
+  const made = { calls, listener };
+  signal.addEventListener('abort', listener, { once: true });
+  listening.set(signal, made);
+  return made;
+}
+
+function forget(signal: AbortSignal): void {
+  const known = listening.get(signal);
+  if (known === undefined || known.calls.size > 0) return;
+  signal.removeEventListener('abort', known.listener);
+  listening.delete(signal);
+}
+
+/* ---- timeouts and retries ---------------------------------------------------------------------------------------- */
 
 /** How long a call of a recipe may wait. */
 export interface WaitOptions {
@@ -41,9 +80,7 @@ export function onTimeoutOrAbort(
   };
 }
 
-/**
- * Resolves after `delay_ms`; rejects when the signal aborts. One in the background does not move a test cluster's time.
- */
+/** Rejects when the signal aborts. A test cluster moves its time for a pause, unless that is in the background. */
 export function pause(clock: Clock, delay_ms: number, signal?: AbortSignal, kind?: 'background'): Promise<void> {
   return new Promise((resolve, reject) => {
     if (signal?.aborted === true) return reject(canceledError(signal.reason));

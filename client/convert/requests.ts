@@ -2,9 +2,15 @@
 import { EMPTY, fromText, NUL, prefixEnd } from '../../common/base/bytes.js';
 import type { DeleteRequest, PutRequest, RangeRequest } from '../../common/api/store-types.js';
 import { badRequest } from '../../common/api/errors.js';
-import { warnOnce } from '../arguments/options.js';
+import { checkOptions, type OptionNames, warnOnce } from '../arguments/options.js';
 import type { RangeOptions } from '../base-types.js';
 import type { Bytes, DeleteOptions, GetOptions, PutOptions } from '../types.js';
+import { limits } from '../../common/limits.js';
+import { defaultWatch } from '../../common/api/default-requests.js';
+import { WATCH_FILTERS, type WatchCreate } from '../../common/api/watch-types.js';
+import { listOf, objectOf } from '../arguments/kinds.js';
+import { RANGE_OPTIONS, WATCH_OPTIONS } from '../arguments/option-names.js';
+import type { WatchOptions, WatchRange } from '../watch-types.js';
 
 export function toBytes(what: string, value: Bytes): Uint8Array {
   if (typeof value === 'string') return fromText(value);
@@ -33,7 +39,7 @@ export function rangeOf(key: Bytes, span: RangeOptions): Range {
   return { key: from, range_end: span.fromKey ? NUL : prefixEnd(from) };
 }
 
-export function whole(name: string, value: number | undefined): number {
+function whole(name: string, value: number | undefined): number {
   if (value === undefined) return 0;
   if (Number.isSafeInteger(value)) return value;
   throw badRequest(`client: ${name} is ${String(value)}; it must be a whole number`);
@@ -100,4 +106,31 @@ export function deleteRequest(key: Bytes, given?: DeleteOptions): DeleteRequest 
   const options = given ?? NO_DELETE;
   const range = rangeOf(key, options);
   return { key: range.key, range_end: range.range_end, prev_kv: options.prevKv === true };
+}
+
+const WATCH_RANGE: OptionNames<WatchRange> = { key: true, ...RANGE_OPTIONS };
+
+export function toCreate(key: Bytes, options: WatchOptions): WatchCreate {
+  checkOptions('watch', objectOf('the options argument of watch', options), WATCH_OPTIONS);
+  const filters = listOf('filters', options.filters ?? []);
+  for (const filter of filters) {
+    if (!WATCH_FILTERS.includes(filter)) {
+      throw badRequest(`client: filter ${JSON.stringify(filter)} given; it must be one of ${WATCH_FILTERS.join(', ')}`);
+    }
+  }
+  const others = listOf('ranges', options.ranges ?? []);
+  if (others.length >= limits.watch_ranges_max) {
+    throw badRequest(`client: ${others.length} ranges given; at most ${limits.watch_ranges_max} go in one watcher`);
+  }
+  for (const range of others) checkOptions('a range of watch', range, WATCH_RANGE);
+  const first = rangeOf(key, options);
+  return {
+    ...defaultWatch(first),
+    ranges: [first, ...others.map((range) => rangeOf(range.key, range))],
+    start_revision: whole('startRevision', options.startRevision),
+    prev_kv: options.prevKv === true,
+    filters,
+    progress_notify: options.progressNotify === true,
+    initial_state: options.initialState === true,
+  };
 }

@@ -2,10 +2,9 @@
 import { compareBytes, EMPTY, toText } from '../../common/base/bytes.js';
 import type { Bytes } from '../base-types.js';
 import { toBytes } from '../convert/requests.js';
-import { diffBytes } from './diff-bytes.js';
 import { diffJson } from './diff-json.js';
-import { diffLines } from './diff-lines.js';
-import type { Difference } from '../history-types.js';
+import type { ByteChange, Difference, Hunk, HunkLine } from '../history-types.js';
+import { editsBetween, makeNumbering, newBudget } from './edits.js';
 
 /** Compares JSON objects and arrays by field, other text by line, and the rest by byte. Null is an absent key. */
 export function diffValues(before: Bytes | null, after: Bytes | null): Difference {
@@ -22,3 +21,64 @@ export function diffValues(before: Bytes | null, after: Bytes | null): Differenc
 
 /** Undefined for a binary value: one that is not UTF-8, or has a zero byte. */
 export const textOfValue = (value: Uint8Array): string | undefined => (value.includes(0) ? undefined : toText(value));
+
+/* ---- text by line, as `diff -u` compares it ---------------------------------------------------------------------- */
+
+const CONTEXT_LINES = 3;
+
+function diffLines(beforeText: string, afterText: string): Hunk[] {
+  const [before, after] = [linesOf(beforeText), linesOf(afterText)];
+  const numberOf = makeNumbering();
+  const edits = editsBetween(before.map(numberOf), after.map(numberOf), newBudget());
+  const hunks: Hunk[] = [];
+  let lines: HunkLine[] = [];
+  const add = (type: HunkLine['type'], source: readonly string[], from: number, count: number): void => {
+    for (const text of source.slice(from, from + count)) lines.push({ type, text });
+  };
+  for (const [n, edit] of edits.entries()) {
+    if (lines.length === 0) {
+      const context = Math.min(CONTEXT_LINES, edit.before);
+      hunks.push({ beforeLine: edit.before - context + 1, afterLine: edit.after - context + 1, lines });
+      add('same', before, edit.before - context, context);
+    }
+    add('removed', before, edit.before, edit.removed);
+    add('added', after, edit.after, edit.added);
+    const end = edit.before + edit.removed;
+    const gap = (edits[n + 1]?.before ?? Infinity) - end;
+    const endsHunk = gap > 2 * CONTEXT_LINES;
+    add('same', before, end, endsHunk ? CONTEXT_LINES : gap);
+    if (endsHunk) lines = [];
+  }
+  return hunks;
+}
+
+const linesOf = (text: string): string[] => text.match(/[^\n]+\n?|\n/g) ?? [];
+
+/* ---- binary values, in one pass ---------------------------------------------------------------------------------- */
+
+/** Changes with fewer equal bytes between them are reported as one. */
+const GAP_BYTES = 16;
+
+/** For values of one length, each run that differs. Otherwise all between their common beginning and end. */
+export function diffBytes(before: Uint8Array, after: Uint8Array): ByteChange[] {
+  if (before.length === after.length) return changedRuns(before, after);
+  const shorter = Math.min(before.length, after.length);
+  let offset = 0;
+  while (offset < shorter && before[offset] === after[offset]) offset++;
+  let tail = 0;
+  while (offset + tail < shorter && before.at(-1 - tail) === after.at(-1 - tail)) tail++;
+  const middle = (bytes: Uint8Array): Uint8Array => bytes.subarray(offset, bytes.length - tail);
+  return [{ offset, before: middle(before), after: middle(after) }];
+}
+
+function changedRuns(before: Uint8Array, after: Uint8Array): ByteChange[] {
+  const changes: ByteChange[] = [];
+  for (let offset = 0; offset < before.length; offset++) {
+    if (before[offset] === after[offset]) continue;
+    let end = offset + 1;
+    for (let at = end; at < Math.min(before.length, end + GAP_BYTES); at++) if (before[at] !== after[at]) end = at + 1;
+    changes.push({ offset, before: before.subarray(offset, end), after: after.subarray(offset, end) });
+    offset = end;
+  }
+  return changes;
+}

@@ -6,13 +6,12 @@ import { checkClient } from '../arguments/kinds.js';
 import { type OptionNames, optionsOf } from '../arguments/options.js';
 import { rejectAtCaller } from '../connection/caller-stack.js';
 import { clockOf } from '../clock.js';
-import { onAbort } from '../connection/abort-signals.js';
+import { canceledError, onAbort, withinLimits } from '../connection/wait.js';
 import { type Closing, disposable } from '../disposable.js';
 import type { TimedKeepAlive } from '../lease-keepalive.js';
 import type { KeepAlive } from '../lease-types.js';
 import type { Client } from '../types.js';
 import { withTurns } from './locks/turns.js';
-import { canceledError, withinLimits } from '../connection/wait.js';
 
 const DEFAULT_TTL_MS = 60_000;
 

@@ -5,7 +5,7 @@ import { QuorateError } from '../../common/api/errors.js';
 import { checkFunction, checkSession } from '../arguments/kinds.js';
 import { checkOptions, type OptionNames } from '../arguments/options.js';
 import { clockOf } from '../clock.js';
-import { onAbort } from '../connection/abort-signals.js';
+import { onAbort, retryAcrossRestores } from '../connection/wait.js';
 import { compare, op } from '../txn.js';
 import type { Decode } from '../values/codec.js';
 import { messageOf } from '../values/json.js';
@@ -26,7 +26,6 @@ import {
   claimedBy,
   writeAs,
 } from './task-records.js';
-import { retryAcrossRestores } from '../connection/wait.js';
 
 /**
  * How long one request is resent before a new one replaces it. Nodes recognize a resent request, so it does not mistake

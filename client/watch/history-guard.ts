@@ -6,7 +6,7 @@ import type { Principal } from '../../common/api/principal.js';
 import { compareBytes } from '../../common/base/bytes.js';
 import type { ConnectionState } from '../connection/state.js';
 import { retryUntilDone } from '../connection/wait.js';
-import { checkHistory } from '../connection/went-back.js';
+import { checkHistory } from '../connection/lost-history.js';
 import type { KeyValue } from '../types.js';
 import type { WatchResponse } from '../watch-types.js';
 

@@ -1,21 +1,22 @@
 /** The protocol of a watch stream: requests to the member, and dispatch of the member's messages. */
-import { QuorateError, errorOf } from '../../common/api/errors.js';
+import { errorOf, errors, isOverRate, needsLogin, QuorateError, refusalByText } from '../../common/api/errors.js';
 import { ANONYMOUS } from '../../common/api/principal.js';
-import { type WatchRequest, NO_WATCH_ID, type WatchMessage, type WatchResponse } from '../../common/api/watch-types.js';
+import { NO_WATCH_ID, type WatchMessage, type WatchRequest, type WatchResponse } from '../../common/api/watch-types.js';
 import type { LinkMessage } from '../../transport/ports/link.js';
 import { memberOfWatch } from '../../transport/subjects.js';
 import { encodeWatchRequest } from '../../transport/wire/watch-requests.js';
 import { decodeWatchMessage } from '../../transport/wire/watch-responses.js';
-import { followReplacement } from '../connection/cluster-replacement.js';
+import { followReplacement } from '../connection/lost-history.js';
 import { isSilent, markSilent } from '../connection/members.js';
 import { isForeign } from '../connection/retry-policy.js';
 import type { WatchSession } from '../connection/server-options.js';
-import { tokenToSend } from '../connection/tokens.js';
-import { handleCancel } from './refusals.js';
+import { errorFor, logIn, mayLogInAgain, tokenToSend } from '../connection/login.js';
 import type { StreamState } from './stream-state.js';
-import { type Subscription, SharedResponse } from './subscription.js';
+import { SharedResponse, type Subscription } from './subscription.js';
 import { writeOrigins } from '../../transport/wire/origins.js';
 import { headerNames } from '../../transport/wire/codec.js';
+import { setTimer } from '../connection/state.js';
+import { CompactedWatchError } from './watcher.js';
 
 /** How long a watcher that requires a leader waits for one. */
 const LEADERLESS_MS = 5_000;
@@ -152,15 +153,6 @@ function receiveCreated(stream: StreamState, header: WatchMessage['header'], res
   subscription.connected(stream.member ?? '');
 }
 
-function cancelled(stream: StreamState, subscription: Subscription, response: WatchResponse): void {
-  const [{ id }, { session }] = [subscription, stream];
-  stream.accepted.delete(id);
-  handleCancel(stream, subscription, response, () => {
-    // A stream that has moved to another member has created all its watchers there.
-    if (stream.session === session && stream.subscriptions.get(id) === subscription) sendCreate(stream, subscription);
-  });
-}
-
 function markAll(
   stream: StreamState,
   header: WatchMessage['header'],
@@ -195,4 +187,44 @@ function receiveHeartbeat(
 function acknowledge(stream: StreamState): void {
   stream.unacknowledged_bytes = 0;
   sendRequest(stream, { type: 'acknowledge', number: stream.number });
+}
+
+/* ---- watchers that a member has refused or cancelled ------------------------------------------------------------- */
+
+/** The pause after a login that no member has answered, and after a replica could not pass the watcher on. */
+const RETRY_MS = 200;
+
+/** The watcher ends, or is created again after a login or a pause. */
+function cancelled(stream: StreamState, subscription: Subscription, response: WatchResponse): void {
+  const { connection, session } = stream;
+  const { id, principal } = subscription;
+  stream.accepted.delete(id);
+  const createAgain = (): void => {
+    // A stream that has moved to another member has created all its watchers there.
+    if (stream.session === session && stream.subscriptions.get(id) === subscription) sendCreate(stream, subscription);
+  };
+  const error = errorFor(principal, errorIn(response));
+  if (connection.replica !== undefined && response.cancel_reason === errors.NoLeader.message) {
+    if (!response.created) subscription.disconnected(error.message);
+    return setTimer(connection, createAgain, RETRY_MS);
+  }
+  const { login } = connection;
+  if (login?.principal !== principal || !needsLogin(error) || !mayLogInAgain(login, subscription))
+    return subscription.end(error);
+  if (!response.created) subscription.disconnected(error.message);
+  const { completed } = login;
+  void logIn(connection, login).then((refusal) => {
+    if (refusal !== null) subscription.end(refusal);
+    else if (login.completed > completed) createAgain();
+    else setTimer(connection, createAgain, RETRY_MS);
+  });
+}
+
+function errorIn({ compact_revision, cancel_reason }: WatchResponse): QuorateError {
+  if (compact_revision > 0) return new CompactedWatchError(compact_revision);
+  const denial = refusalByText(cancel_reason);
+  if (denial !== undefined) return errorOf(denial);
+  const overLimit = new QuorateError('ResourceExhausted', cancel_reason);
+  if (isOverRate(overLimit)) return overLimit;
+  return new QuorateError('Canceled', cancel_reason === '' ? errorOf('WatchCanceled').message : cancel_reason);
 }

@@ -7,13 +7,7 @@ import { coverageOf, keptFrom } from '../../common/archive-coverage.js';
 import type { KnownChange, KnownState } from '../../common/history-check.js';
 import { toLatin1 } from '../rows/bytes.js';
 import { decodeRecord } from '../state/revision-record.js';
-import { matchesHash } from './backup-hash.js';
-import { refuseGap } from './coverage.js';
-import { type ArchiveDisk, readRevisions } from './file-reader.js';
-import { FileSummary } from './file-summary.js';
-import { type Copy, mergeRevision, mergeStamps, readCopies } from './merge.js';
-import { type ArchiveMoment, decidingRange, findMoment } from './moment.js';
-import { isAbandonedName, parseArchiveName, parseBackupName } from './names.js';
+import { type ArchiveDisk, matchesHash, readRevisions } from './file-reader.js';
 import {
   type ArchivedRevision,
   type ArchiveEnds,
@@ -23,10 +17,15 @@ import {
   type ClusterFiles,
   COPY_INDEX,
   type FoundFile,
+  refuseGap,
   type RevisionRange,
   type Span,
   type Stamp,
 } from './types.js';
+import { FileSummary } from './file-summary.js';
+import { type Copy, mergeRevision, mergeStamps, readCopies } from './merge.js';
+import { type ArchiveMoment, decidingRange, findMoment } from './moment.js';
+import { isAbandonedName, parseArchiveName, parseBackupName } from './names.js';
 
 interface Walk {
   readonly first: number;

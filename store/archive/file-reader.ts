@@ -1,10 +1,12 @@
-/** Reads one archive file in pieces. Its member may append to the file or remove it meanwhile. */
+/** Reads an archive file or a backup in pieces. Its member may append to the file or remove it meanwhile. */
 import { hex16 } from '../../common/base/bytes.js';
 import type { Disk } from '../engine/ports.js';
 import { findFrame, FRAME_HEAD, frameAt, payloadOf } from '../log/log-frames.js';
 import { asBuffer } from '../rows/bytes.js';
 import { ARCHIVE_FORMAT, type Block, decodeBlock, PartJoiner } from './blocks.js';
 import { type ArchivedRevision, ArchiveError, type FoundFile } from './types.js';
+import { createHash } from 'node:crypto';
+import { HASH_BYTES } from '../etcd-file/layout.js';
 
 export type ArchiveDisk = Pick<Disk, 'list' | 'size' | 'readPart'>;
 
@@ -76,4 +78,17 @@ export async function* readRevisions(
     const page = joiner.add(block).filter(({ revision }) => revision >= first);
     if (page.length > 0) yield page;
   }
+}
+
+const HASH_READ_BYTES = 512 * 1024;
+
+/** Checks a backup against the SHA-256 at its end. */
+export async function matchesHash(disk: ArchiveDisk, path: string, size: number): Promise<boolean> {
+  const end = size - HASH_BYTES;
+  if (end <= 0) return false;
+  const hash = createHash('sha256');
+  for (let at = 0; at < end; at += HASH_READ_BYTES) {
+    hash.update(await disk.readPart(path, at, Math.min(HASH_READ_BYTES, end - at)));
+  }
+  return hash.digest().equals(await disk.readPart(path, end, HASH_BYTES));
 }

@@ -1,9 +1,8 @@
 /** Finds the revision of a time. Clocks may jump, so times need not ascend with revisions. */
 import { BACKUP_STAMP_MS } from '../../common/archive-coverage.js';
-import { refuseGap } from './coverage.js';
+import { ArchiveError, type FoundFile, refuseGap, type RevisionRange, type Stamp } from './types.js';
 import type { TimedSpan } from './file-summary.js';
 import { type Copy, mergeStamps, objections, timeSource } from './merge.js';
-import { ArchiveError, type FoundFile, type RevisionRange, type Stamp } from './types.js';
 
 /** The last revision that is known to precede a time. */
 export interface ArchiveMoment {

@@ -1,7 +1,7 @@
 /** What the archive holds, and what its reader answers. The files are described in docs/reference/archive.md. */
 import type { ClusterId } from '../../common/raft-types.js';
 import type { KnownState } from '../../common/history-check.js';
-import type { RevisionRange, Span } from '../../common/archive-coverage.js';
+import { rangeText, type RevisionRange, type Span } from '../../common/archive-coverage.js';
 
 export type { RevisionRange, Span };
 
@@ -114,4 +114,10 @@ export class ArchiveError extends Error {
   ) {
     super(message);
   }
+}
+
+export function refuseGap(gap: RevisionRange): never {
+  const reachable = gap.first - 1;
+  const message = `no intact archive file has ${rangeText(gap)}: the last revision within reach is ${reachable}`;
+  throw new ArchiveError('gap', message, reachable);
 }

@@ -1,11 +1,13 @@
 /** replica.json: marks a data directory as a replica's, and says what its copy is a copy of. */
 import { crc32c } from '@node-rs/crc32';
-import { toText } from '../../common/base/bytes.js';
+import { NUL, prefixEnd, toText } from '../../common/base/bytes.js';
 import type { Disk } from '../engine/ports.js';
 import { replaceFile } from '../engine/replace-file.js';
 import { DamagedError, DirectoryError, DiskError } from '../errors.js';
 import { makeQueue } from '../state/store-state.js';
 import { PATH as IDENTITY, REPLICA_PATH, RESTORING } from '../identity-format.js';
+import { normalize } from '../../common/api/ranges.js';
+import type { KeyRange } from '../../common/api/watch-types.js';
 
 const FORMAT = 1;
 const ADVICE = 'remove the data directory, and the replica copies its keys again';
@@ -119,3 +121,21 @@ function parse(text: string): ReplicaFile {
   if (format !== FORMAT || checksum !== crc32c(JSON.stringify(file))) throw damaged;
   return file;
 }
+
+/* ---- prefixes, in hex as the file has them ----------------------------------------------------------------------- */
+
+/** The keys that are below a prefix of each list, in order. An empty list stands for all keys. */
+export function sharedRanges(some: readonly string[], others: readonly string[] = []): readonly KeyRange[] {
+  const shared = [...within(some, others), ...within(others, some)];
+  return normalize(shared.map((prefix) => rangeOf(new Uint8Array(Buffer.from(prefix, 'hex')))));
+}
+
+const orAll = (prefixes: readonly string[]): readonly string[] => (prefixes.length > 0 ? prefixes : ['']);
+
+const within = (inner: readonly string[], outer: readonly string[]): readonly string[] =>
+  orAll(inner).filter((prefix) => orAll(outer).some((other) => prefix.startsWith(other)));
+
+const rangeOf = (prefix: Uint8Array): KeyRange => ({
+  key: prefix.length > 0 ? prefix : NUL,
+  range_end: prefixEnd(prefix),
+});

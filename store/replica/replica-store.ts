@@ -19,8 +19,7 @@ import { StateDirectories } from '../snapshot/state-directories.js';
 import { makeQueue } from '../state/store-state.js';
 import { CopyWriter } from './copy-writer.js';
 import { Draft } from './draft.js';
-import { sharedRanges } from './prefixes.js';
-import { KeptFile, type ReplicaFile } from './replica-file.js';
+import { KeptFile, type ReplicaFile, sharedRanges } from './replica-file.js';
 
 interface ReplicaStoreOptions {
   readonly disk: Disk;

@@ -10,18 +10,18 @@ import { errorOf, errors, QuorateError } from '../../../common/api/errors.js';
 import { optionsOf } from '../../arguments/options.js';
 import { rejectAtCaller } from '../../connection/caller-stack.js';
 import { clockOf } from '../../clock.js';
-import { onAbort } from '../../connection/abort-signals.js';
-import { LockHeldError } from './lock-held.js';
-import { awaitTurn, confirmTurn, type Counts, currentClaim, remove, type ClaimValue, takeBack } from './lock-queue.js';
-import { turnsAt, type TurnTaker } from './turns.js';
-import { actorOptions, type Inspect, type Session } from '../session.js';
 import {
   canceledError,
+  onAbort,
+  onTimeoutOrAbort,
   retryUntilDone,
   WAIT_OPTIONS,
   type WaitOptions,
-  onTimeoutOrAbort,
 } from '../../connection/wait.js';
+import { LockHeldError } from './lock-errors.js';
+import { awaitTurn, confirmTurn, type Counts, currentClaim, remove, type ClaimValue, takeBack } from './lock-queue.js';
+import { turnsAt, type TurnTaker } from './turns.js';
+import { actorOptions, type Inspect, type Session } from '../session.js';
 
 export interface ContenderParts {
   readonly session: Session;

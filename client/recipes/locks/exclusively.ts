@@ -3,13 +3,11 @@ import { badRequest, isError, QuorateError } from '../../../common/api/errors.js
 import { checkClient } from '../../arguments/kinds.js';
 import { type OptionNames, optionsOf } from '../../arguments/options.js';
 import { clockOf } from '../../clock.js';
-import { onAbort } from '../../connection/abort-signals.js';
+import { onAbort, pause, retryAcrossRestores, type WaitOptions, withTimeout } from '../../connection/wait.js';
 import { isForeign } from '../../connection/retry-policy.js';
 import type { Client, Comparison } from '../../types.js';
 import { openTimedSession, type TimedSession } from '../session.js';
-import { pause, retryAcrossRestores, type WaitOptions, withTimeout } from '../../connection/wait.js';
-import { LockHeldError } from './lock-held.js';
-import { LockLostError } from './lock-lost.js';
+import { LockHeldError, LockLostError } from './lock-errors.js';
 import { type HeldLock, mutexOf } from './mutex.js';
 
 /** What the work of `exclusively` is given. */

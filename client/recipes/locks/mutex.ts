@@ -6,14 +6,13 @@ import type { QueuePosition } from '../../../machines/client/contender.machine.j
 import { errorOf } from '../../../common/api/errors.js';
 import { checkSession } from '../../arguments/kinds.js';
 import { type OptionNames, optionsOf } from '../../arguments/options.js';
-import { onAbort } from '../../connection/abort-signals.js';
+import { canceledError, onAbort, type WaitOptions } from '../../connection/wait.js';
 import { type Closing, disposable } from '../../disposable.js';
 import type { Comparison } from '../../types.js';
 import { type Contender, createContender } from './contender.js';
-import { LockLostError } from './lock-lost.js';
+import { LockLostError } from './lock-errors.js';
 import { awaitGone, claim, isStill, keyUnder } from './lock-queue.js';
 import type { Inspect, Session } from '../session.js';
-import { canceledError, type WaitOptions } from '../../connection/wait.js';
 import { ownerRecord } from './lock-owner.js';
 
 /** Options of locks and elections. */

@@ -2,8 +2,7 @@
 import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
 import { clientOver } from '../../../client/client.js';
-import { rangeRequest } from '../../../client/convert/requests.js';
-import { toCreate } from '../../../client/convert/watch-requests.js';
+import { rangeRequest, toCreate } from '../../../client/convert/requests.js';
 import type { GetOptions } from '../../../client/types.js';
 import { defaultPut } from '../../../common/api/default-requests.js';
 import { LimitRules, type LimitValues } from '../../../common/api/limit-rules.js';

@@ -1,5 +1,5 @@
 /** The difference between two values, as lines for people and as JSON. */
-import { diffBytes } from '../../../../client/history/diff-bytes.js';
+import { diffBytes } from '../../../../client/history/diff-values.js';
 import type { ByteChange, Difference, FieldChange, Hunk, HunkLine } from '../../../../client/history-types.js';
 import { EMPTY } from '../../../../common/base/bytes.js';
 import type { JsonObject } from '../../go-format/json.js';
