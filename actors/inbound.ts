@@ -17,6 +17,7 @@ import { createLogThrottle, type LogThrottle } from './stats/log-throttle.js';
 import type { WatchStats } from './watch/hub-state.js';
 import { countRequest } from './traffic/count-request.js';
 import { TrafficCounter } from './traffic/traffic-counter.js';
+import { newTally } from '../common/api/cost.js';
 
 /** Shared by the actors. Each sets its own handlers when it starts and resets them to null when it stops. */
 export interface InboundHandlers {
@@ -144,6 +145,7 @@ function identified({ identify, traffic }: InboundHandlers, given: PendingReques
   const pending: PendingRequest = {
     ...given,
     principal: identify(given.principal, given.request.op),
+    tally: newTally(),
     answer: (answer) => {
       countRequest(traffic, pending, answer);
       given.answer(answer);

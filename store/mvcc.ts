@@ -186,9 +186,10 @@ export class MvccStore implements KvStore {
     return this.#open().leases;
   }
 
-  readonly range: KvStore['range'] = (request) => this.#read((state) => readRange(state, request));
-  readonly rangeCached: KvStore['rangeCached'] = (request, at_least) => readCached(this.#open(), request, at_least);
-  readonly read: KvStore['read'] = (txn) => this.#read((state) => readTxn(state, txn));
+  readonly range: KvStore['range'] = (request, tally) => this.#read((state) => readRange(state, request, tally));
+  readonly rangeCached: KvStore['rangeCached'] = (request, at_least, tally) =>
+    readCached(this.#open(), request, at_least, tally);
+  readonly read: KvStore['read'] = (txn, tally) => this.#read((state) => readTxn(state, txn, tally));
   readonly leaseKeys: KvStore['leaseKeys'] = (id) => this.#read((state) => readLeaseKeys(state, this.clock, id));
   readonly history: KvStore['history'] = (request) => this.#read((state) => readHistory(state, request));
   readonly keyChanges: KvStore['keyChanges'] = (request) => this.#read((state) => readKeyChanges(state, request));

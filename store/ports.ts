@@ -39,6 +39,7 @@ import type { AuthHash } from '../common/operations/status.js';
 import type { Accounts } from '../common/auth/accounts.js';
 import type { SeenQueue } from '../common/api/lock-keys.js';
 import type { LimitRules, PrefixSizeView } from '../common/api/limit-rules.js';
+import type { Tally } from '../common/api/cost.js';
 
 /* ---- backup files ------------------------------------------------------------------------------------------------- */
 
@@ -187,6 +188,8 @@ export interface AppliedEntry {
   readonly result: CommandResult | null;
   /** For metrics: what was carried out, even if `result` is truncated. Undefined for a repeated request. */
   readonly executed?: CommandResult | undefined;
+  /** What applying it has examined at this member, in the measure of cost.ts. */
+  readonly examined_bytes?: number;
   /** The leases that it changed. */
   readonly leases: readonly LeaseChange[];
 }
@@ -249,6 +252,7 @@ export interface HistoryRequest {
   readonly sub?: number;
   /** Ends before this change. The rest of its revision counts as scanned. */
   readonly before?: { readonly main: number; readonly sub: number };
+  readonly tally?: Tally | undefined;
 }
 
 export interface History {
@@ -270,6 +274,7 @@ export interface PageRequest {
   readonly after: Uint8Array;
   /** The page ends with the pair that reaches this size. */
   readonly bytes_max: number;
+  readonly tally?: Tally | undefined;
 }
 
 export interface Page {
@@ -314,14 +319,18 @@ export interface KvStore {
   readonly unflushed_bytes: number;
   readonly status: KvStatus;
   /** The flushed state, durable and visible. Throws QuorateError (Compacted, FutureRev). */
-  range(request: RangeRequest): Promise<RangeResult>;
+  range(request: RangeRequest, tally?: Tally): Promise<RangeResult>;
   /**
    * A synchronous `range` on a state that has the applied entry `at_least`; null unless all its records are cached. That
    * is the flushed state if it will do, and else the applied one, which serves only a single key at its revision.
    */
-  rangeCached(request: RangeRequest, at_least: Index): { readonly index: Index; readonly result: RangeResult } | null;
+  rangeCached(
+    request: RangeRequest,
+    at_least: Index,
+    tally?: Tally,
+  ): { readonly index: Index; readonly result: RangeResult } | null;
   /** A transaction that only reads (B-17), all of it at one revision of the flushed state. */
-  read(txn: TxnRequest): Promise<TxnResult>;
+  read(txn: TxnRequest, tally?: Tally): Promise<TxnResult>;
   /** The leases as applied, which may be ahead of the flushed state. That is safe, because the log has the changes. */
   readonly leases: LeaseView;
   /** The users and roles as applied. */

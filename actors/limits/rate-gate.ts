@@ -9,13 +9,15 @@ import type { Meter } from '../../machines/limits/meter.js';
 import type { PendingRequest } from '../../transport/ports/client-api.js';
 import type { NodePorts } from '../ports.js';
 import type { Rates } from './rates.js';
-import { type Reservation, reserve, settle } from './read-bytes.js';
+import { reserve, settle } from './charges.js';
+import { newTally } from '../../common/api/cost.js';
 
-/** Clients of version 0.1.0 send a request again after one second. */
+/** The longest wait. Clients of version 0.1.0 send a request again after one second. */
 const WAIT_MS = 900;
-/** The rest of a short timeout is for the answer. */
+/** A request waits for at most this share of its timeout, which leaves time for the answer. */
 const SHARE_OF_TIMEOUT = 0.75;
 const CHECK_MS = 25;
+/** The size of the requests that may wait for one meter. */
 const WAITING_BYTES_MAX = 4 * 1024 * 1024;
 /** About the memory that an empty request or operation takes. */
 const OVERHEAD_BYTES = 256;
@@ -37,7 +39,7 @@ interface Waiter {
   readonly since_ms: number;
 }
 
-/** The requests of a lane keep their order. */
+/** A lane is the requests of one client that must keep their order. Null if the request may pass others. */
 function laneOf({ batch, principal }: PendingRequest): string | null {
   if (!batch?.orderedBy) return null;
   return toName(batch.orderedBy) + (principal.type === 'user' ? principal.name : '');
@@ -46,8 +48,9 @@ function laneOf({ batch, principal }: PendingRequest): string | null {
 export class RateGate {
   /** Oldest first. */
   #waiters: Waiter[] = [];
-  /** The meters and lanes that have a waiter. A later request must not pass it. */
+  /** The meters that have a waiter, which no later request may pass. */
   readonly #blocked = new Set<Meter>();
+  /** The lanes that have a waiter, each with the meter that holds it back. */
   readonly #lanes = new Map<string, Meter>();
   #timer: unknown = null;
   #checksSoon = false;
@@ -68,15 +71,16 @@ export class RateGate {
     const operation = pending.principal.type === 'member' ? null : countedAs(pending.request);
     if (operation === null) return pending;
     const costs = costsOf(this.rates.meters, this.ports.kv, pending.principal, operation, now_ms);
-    const ahead = this.#lanes.size === 0 ? undefined : this.#lanes.get(laneOf(pending) ?? '');
-    const heldBy = ahead ?? this.#blocker(costs, now_ms);
+    const heldBy = this.#blocker(costs, this.#lanes.size === 0 ? null : laneOf(pending), now_ms);
     if (heldBy === undefined) return this.#charge(pending, costs, now_ms);
     const bytes = txnBytes({ compare: [], success: [operation], failure: [] }, OVERHEAD_BYTES);
-    if (heldBy.waiting_bytes < WAITING_BYTES_MAX) {
-      heldBy.waiting_bytes += bytes;
-      this.#keep({ pending, costs, exits, lane: laneOf(pending), heldBy, bytes, since_ms: now_ms }, heldBy);
-      pending.batch?.held(pending.request);
-    } else exits.refuse(pending, heldBy);
+    if (heldBy.waiting_bytes >= WAITING_BYTES_MAX) {
+      exits.refuse(pending, heldBy);
+      return null;
+    }
+    heldBy.waiting_bytes += bytes;
+    this.#keep({ pending, costs, exits, lane: laneOf(pending), heldBy, bytes, since_ms: now_ms }, heldBy);
+    pending.batch?.held(pending.request);
     return null;
   }
 
@@ -84,11 +88,11 @@ export class RateGate {
   check(admitsAll: boolean): void {
     const now_ms = this.ports.clock.now_ms();
     const waiters = this.#waiters;
-    this.close();
+    this.clear();
     for (const waiter of waiters) {
       const { pending, costs, exits, lane } = waiter;
       const waited_ms = now_ms - waiter.since_ms;
-      const blocker = admitsAll ? undefined : (this.#lanes.get(lane ?? '') ?? this.#blocker(costs, now_ms));
+      const blocker = admitsAll ? undefined : this.#blocker(costs, lane, now_ms);
       if (blocker !== undefined && waited_ms < Math.min(WAIT_MS, SHARE_OF_TIMEOUT * pending.timeout_ms)) {
         this.#keep(waiter, blocker);
         continue;
@@ -100,7 +104,8 @@ export class RateGate {
     }
   }
 
-  close(): void {
+  /** Forgets all waiters. */
+  clear(): void {
     if (this.#timer !== null) this.ports.clock.clearTimeout(this.#timer);
     this.#timer = null;
     this.#checksSoon = false;
@@ -116,29 +121,33 @@ export class RateGate {
     this.#timer ??= this.ports.clock.setTimeout(this.requestCheck, CHECK_MS);
   }
 
-  #blocker(costs: Costs, now_ms: number): Meter | undefined {
-    for (const meter of costs.keys()) if (this.#blocked.has(meter) || !meter.hasTokens(now_ms)) return meter;
+  /** The meter that a request must wait for, or that an earlier request of its lane waits for. */
+  #blocker(costs: Costs, lane: string | null, now_ms: number): Meter | undefined {
+    if (lane !== null && this.#lanes.has(lane)) return this.#lanes.get(lane);
+    for (const meter of costs.keys()) {
+      if (this.#blocked.has(meter) || !meter.hasTokens(now_ms)) return meter;
+    }
     return undefined;
   }
 
   #charge(pending: PendingRequest, costs: Costs, now_ms: number): PendingRequest {
-    const reservations: Reservation[] = [];
-    costs.forEach((amount, meter) => {
-      if (meter.name === 'read-bytes-per-second') return void reservations.push(reserve(meter, amount, now_ms));
-      meter.take(amount, now_ms);
-      meter.record(amount, now_ms);
-    });
-    if (reservations.length === 0) return pending;
+    const reservations = reserve(costs, now_ms);
+    if (reservations.size === 0) return pending;
     const { rules } = this.rates.meters;
+    const tally = pending.tally ?? newTally();
     const answer: PendingRequest['answer'] = (given) => {
       pending.answer(given);
-      settle(rules, reservations, given, this.ports.clock.now_ms());
-      if (this.#checksSoon || !reservations.some((each) => each.bytes < each.reserved && this.#blocked.has(each.meter)))
-        return;
-      // The returned tokens may admit the next read.
-      this.#checksSoon = true;
-      this.ports.clock.soon(this.requestCheck);
+      settle(rules, reservations, given, tally, this.ports.clock.now_ms());
+      this.#checkIfFreed(reservations.keys());
     };
-    return { ...pending, answer };
+    return { ...pending, tally, answer };
+  }
+
+  /** A read that has cost less than its estimate returns tokens, which may admit the next. */
+  #checkIfFreed(meters: Iterable<Meter>): void {
+    if (this.#checksSoon || this.#blocked.size === 0) return;
+    const now_ms = this.ports.clock.now_ms();
+    this.#checksSoon = [...meters].some((meter) => this.#blocked.has(meter) && meter.hasTokens(now_ms));
+    if (this.#checksSoon) this.ports.clock.soon(this.requestCheck);
   }
 }

@@ -127,7 +127,8 @@ function checkSize({ ports, memberState, inbound }: RequestsState, pending: Pend
   return verdict;
 }
 
-function answerOfEntry(state: RequestsState, { request }: PendingRequest, entry: AppliedEntry): Answer {
+function answerOfEntry(state: RequestsState, { request, tally }: PendingRequest, entry: AppliedEntry): Answer {
+  if (tally !== undefined) tally.examined_bytes += entry.examined_bytes ?? 0;
   const answer = toAnswer(state.cluster, state.self.member.id, request.op, entry);
   noteShown(state.reads, entry.index, answer.ok ? answer.header.revision : 0);
   return answer;

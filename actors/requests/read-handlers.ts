@@ -22,6 +22,7 @@ import { listLocks } from '../locks/list-locks.js';
 import { deny } from '../../common/auth/rights.js';
 import { usageOf } from '../limits/usage.js';
 import { findRevision, withStamps } from '../archive/time-reads.js';
+import type { Tally } from '../../common/api/cost.js';
 
 export interface ReadContext extends RequestsInput {
   readonly system: System;
@@ -37,6 +38,7 @@ type ReadHandler<Op extends Operation> = (
   node: ReadContext,
   applied: Index,
   principal: Principal,
+  tally: Tally | undefined,
 ) => ResultBody<Op> | Promise<ResultBody<Op>>;
 
 /** These read no keys, so they wait for no flush. */
@@ -46,8 +48,8 @@ export const withoutState: ReadonlySet<Operation> = new Set(['maintenance.status
 export const ofKeys: ReadonlySet<Operation> = new Set(['kv.range', 'kv.txn', 'maintenance.hashkv']);
 
 const handlers: { readonly [Op in RoutedTo<'local' | 'readIndex' | 'leaderRead'>]: ReadHandler<Op> } = {
-  'kv.range': (range, { ports }) => ports.kv.range(range),
-  'kv.txn': (txn, { ports }) => ports.kv.read(txn),
+  'kv.range': (range, { ports }, _applied, _principal, tally) => ports.kv.range(range, tally),
+  'kv.txn': (txn, { ports }, _applied, _principal, tally) => ports.kv.read(txn, tally),
   'kv.history': async (query, { ports, inbound }) => withStamps(inbound.archive, await ports.kv.keyChanges(query)),
   'kv.revision': ({ time_ms }, { ports, inbound }) => findRevision(inbound.archive, time_ms, ports.kv.status.revision),
   'lease.keepalive': ({ ids }, { system }) =>
@@ -86,7 +88,7 @@ const handlers: { readonly [Op in RoutedTo<'local' | 'readIndex' | 'leaderRead'>
   },
   'snapshot.end': ({ id }, { system }) =>
     callBackup<void>(system, (reply) => ({ type: 'end', id, reply })).then(() => ({})),
-  'watch.history': (query, { ports }) => readHistory(ports.kv, query),
+  'watch.history': (query, { ports }, _applied, _principal, tally) => readHistory(ports.kv, query, tally),
   'auth.authenticate': authenticate,
   'auth.renew': (_, node, _applied, principal) => renew(node, principal),
   'auth.status': (_, { ports }) => ({ enabled: ports.kv.auth.enabled, auth_revision: ports.kv.auth.revision }),
@@ -98,13 +100,13 @@ const handlers: { readonly [Op in RoutedTo<'local' | 'readIndex' | 'leaderRead'>
 
 /** Returns a promise only if the handler has to wait. */
 export function handleRead(
-  { request: { op, body }, principal }: PendingRequest,
+  { request: { op, body }, principal, tally }: PendingRequest,
   node: ReadContext,
   applied: Index,
 ): Result | Promise<Result> {
   const handler = (handlers as Partial<Record<Operation, ReadHandler<Operation>>>)[op];
   invariant(handler !== undefined, 'a read has a handler', { op });
-  const found = handler(body, node, applied, principal);
+  const found = handler(body, node, applied, principal, tally);
   return found instanceof Promise
     ? found.then((fetched) => ({ op, body: fetched }) as Result)
     : ({ op, body: found } as Result);
@@ -121,11 +123,13 @@ function memberList({ linearizable }: RequestBody<'cluster.list'>, node: ReadCon
 export async function readHistory(
   kv: KvStore,
   query: RequestBody<'watch.history'>,
+  tally?: Tally,
 ): Promise<ResultBody<'watch.history'>> {
   const found = await kv.history({
     ranges: normalize(query.ranges),
     from: Math.max(1, query.start_revision),
     prev_kv: query.prev_kv,
+    tally,
     bytes_max: limits.watch_read_bytes,
     revisions_max: query.limit > 0 ? Math.min(query.limit, limits.watch_read_revisions) : limits.watch_read_revisions,
   });

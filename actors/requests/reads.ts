@@ -196,7 +196,7 @@ function tryToServe(reads: Reads, read: PendingRead): boolean {
       denied !== null
         ? headerOnly(reads)
         : request.op === 'kv.range'
-          ? reads.of.ports.kv.rangeCached(request.body, read.index)
+          ? reads.of.ports.kv.rangeCached(request.body, read.index, read.pending.tally)
           : null;
     if (cached !== null) {
       noteShown(reads, cached.index, cached.result.revision);

@@ -130,7 +130,7 @@ function isIdleFollower(state: RequestsState): boolean {
 
 function detach(state: RequestsState): void {
   state.roundDelay.cancel();
-  state.rateGate.close();
+  state.rateGate.clear();
   state.inbound.clientApi = null;
   state.inbound.stats = null;
   state.inbound.steppedDown?.();

@@ -5,7 +5,7 @@ import { changesNothing } from '../../common/api/transactions.js';
 import { contenders } from '../../common/operations/lock-queue.js';
 import { declarationOf } from '../../common/operations/registry.js';
 import type { Answer, Operation, PendingRequest, Request } from '../../transport/ports/client-api.js';
-import { requestBytes, weightOf } from '../../transport/ports/message-size.js';
+import { answerCost, requestBytes, weightOf } from '../../transport/ports/message-size.js';
 import { sourceOf, type TrafficCounter } from './traffic-counter.js';
 
 /** Client libraries, gateways and `top` itself send these unasked. */
@@ -23,13 +23,15 @@ export function countRequest(traffic: TrafficCounter, pending: PendingRequest, a
   const { request } = pending;
   const bytes_in = requestBytes(request);
   const bytes_out = weightOf(answer);
-  const weight = traffic.sample(bytes_in + bytes_out);
+  const bytes_scanned = Math.max(pending.tally?.examined_bytes ?? 0, answerCost(answer)) - bytes_out;
+  const weight = traffic.sample(bytes_in + bytes_out + bytes_scanned);
   if (weight === 0 || pending.principal.type === 'member' || HOUSEKEEPING.has(request.op) || isProbe(request)) return;
   if (!answer.ok && PASSED_ON.some((name) => isError(answer.error, name))) return;
   const load = traffic.loadOf(sourceOf(pending, rangeOf(request)));
   load[isRead(request) ? 'reads' : 'writes'] += weight;
   load.bytes_in += weight * bytes_in;
   load.bytes_out += weight * bytes_out;
+  load.bytes_scanned += weight * bytes_scanned;
   if (!answer.ok && isRefused(answer.error)) load.refusals += weight;
 }
 

@@ -12,7 +12,8 @@ import { cancelCompacted, holdBack, queueWatcher, sendEvents } from './sending.j
 import { enqueue, hasCapacity, isHalfFree } from './served-stream.js';
 import type { Group, Session, WatcherRecord } from './session.js';
 import { continueTransfers, queueTransfer } from './transfers.js';
-import { countEvents } from './watch-traffic.js';
+import { countEvents, countUnsent } from './watch-traffic.js';
+import { newTally } from '../../common/api/cost.js';
 
 /** Starts reads for queued watchers, up to the limit on concurrent reads. */
 export function startReads(hub: Hub): void {
@@ -25,7 +26,8 @@ export function startReads(hub: Hub): void {
     if (hub.reading.size >= limits.watch_reads_max) return;
     hub.behind.delete(watcher);
     if (watcher.state.phase !== 'catchingUp' || watcher.reading) continue;
-    if (hasCapacity(watcher.bundle.session)) startReading(hub, watcher, watcher.state.next);
+    if (hub.rates.holdsBack(watcher)) hub.overRate.add(watcher);
+    else if (hasCapacity(watcher.bundle.session)) startReading(hub, watcher, watcher.state.next);
     else holdBack(watcher, 0);
   }
 }
@@ -33,15 +35,23 @@ export function startReads(hub: Hub): void {
 /** The watchers of a bundle that go on from the same revision share the read, and its response. */
 function startReading(hub: Hub, first: WatcherRecord, next: number): void {
   const { bundle, initial } = first;
-  const isAlike = ({ state, reading, initial: own }: WatcherRecord): boolean =>
-    state.phase === 'catchingUp' && state.next === next && !reading && own === null;
-  const group = { bundle, next, watchers: initial === null ? [...bundle.watchers].filter(isAlike) : [first] };
-  for (const watcher of group.watchers) watcher.reading = true;
+  const isAlike = (other: WatcherRecord): boolean => {
+    const isDue = other.state.phase === 'catchingUp' && other.state.next === next && !other.reading;
+    return isDue && other.initial === null && !hub.rates.holdsBack(other);
+  };
+  const watchers = initial === null ? [...bundle.watchers].filter(isAlike) : [first];
+  const group = { bundle, next, watchers, tally: newTally() };
+  for (const watcher of watchers) {
+    watcher.reading = true;
+    hub.overRate.delete(watcher);
+    hub.rates.chargeFirstRead(watcher);
+  }
   hub.reading.add(group);
-  const request = { ranges: bundle.ranges, bytes_max: limits.watch_read_bytes };
+  const portion = { bytes_max: Math.min(limits.watch_read_bytes, hub.rates.portionOf(first)), tally: group.tally };
+  const request = { ranges: bundle.ranges, ...portion };
   const reading =
     initial === null
-      ? readHistory(hub, bundle, next, first.span)
+      ? readHistory(hub, bundle, next, first.span, portion)
       : hub.ports.kv.page({ ...request, ...initial }).then((page): Reading => ({ type: 'page', page }));
   reportTo(hub, reading, (found) => ({ type: 'read', group, reading: found }));
 }
@@ -51,23 +61,26 @@ export function receiveHistory(hub: Hub, group: Group, reading: Reading): void {
   if (reading.type === 'history' && reading.history.next_sub > 0) {
     // It stays behind, even where the live watchers have not come as far as this revision.
     for (const watcher of openOf(group)) watcher.state = { phase: 'catchingUp', next: reading.history.upTo + 1 };
+    countUnsent(hub, group, []);
     queueTransfer(hub, { ...group, next: reading.history.upTo + 1 });
   } else {
     if (reading.type === 'history') sendHistory(hub, group, reading.history);
+    if (reading.type === 'page' && openOf(group).length === 0) countUnsent(hub, group, []);
     for (const watcher of openOf(group)) {
       if (reading.type === 'compacted') cancelCompacted(hub, watcher);
-      else if (reading.type === 'page') sendPage(hub, watcher, reading.page);
+      else if (reading.type === 'page') sendPage(hub, group, watcher, reading.page);
     }
     endReading(hub, group);
   }
   startReads(hub);
 }
 
-function sendPage(hub: Hub, watcher: WatcherRecord, { kvs, more }: Page): void {
+function sendPage(hub: Hub, group: Group, watcher: WatcherRecord, { kvs, more }: Page): void {
   if (watcher.initial === null) return;
   const { revision } = watcher.initial;
   const events = kvs.map(initialEvent);
   countEvents(hub, watcher.bundle.session, { watch_ids: [watcher.id], events });
+  countUnsent(hub, group, events);
   enqueue(watcher.bundle.session, watchResponse([watcher.id], revision, { initial: true, more, events }));
   watcher.initial = more ? { revision, after: kvs.at(-1)?.key ?? watcher.initial.after } : null;
 }
@@ -78,7 +91,17 @@ function sendHistory(hub: Hub, group: Group, history: History): void {
   const { session, create } = group.bundle;
   const response = responseOf(group, history);
   if (response.events.length > 0 && response.watch_ids.length > 0) sendEvents(hub, session, create, response);
+  countUnsent(hub, group, response.watch_ids.length > 0 ? response.events : []);
   markRead(hub, group, history.upTo);
+}
+
+/** Queues the watchers whose rates have tokens again. */
+export function releaseOverRate(hub: Hub): void {
+  for (const watcher of hub.overRate) {
+    if (hub.rates.holdsBack(watcher)) continue;
+    hub.overRate.delete(watcher);
+    hub.behind.add(watcher);
+  }
 }
 
 /** Queues the lagging watchers of a session, if its window has space again. */

@@ -211,6 +211,10 @@ function sendToBundle(hub: Hub, bundle: Bundle, events: readonly WatchEvent[], u
   const ids: number[] = [];
   for (const watcher of watchers) {
     if (watcher.state.phase !== 'live') continue;
+    if (hub.rates.holdsBack(watcher)) {
+      fallBehind(hub, watcher);
+      continue;
+    }
     const { next } = watcher.state;
     watcher.responded_ms = now;
     if (next <= first) {

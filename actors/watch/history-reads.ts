@@ -15,7 +15,13 @@ export const openOf = ({ watchers }: Group): WatcherRecord[] =>
   watchers.filter(({ state }) => state.phase !== 'closed');
 
 /** Reads from revision `from` on, up to the end of `span` if that lies ahead, and nothing else of its revision. */
-export async function readHistory(hub: Hub, bundle: Bundle, from: number, span: Span | null): Promise<Reading> {
+export async function readHistory(
+  hub: Hub,
+  bundle: Bundle,
+  from: number,
+  span: Span | null,
+  portion?: Pick<HistoryRequest, 'bytes_max' | 'tally'>,
+): Promise<Reading> {
   const history = await hub.ports.kv.history({
     ranges: bundle.ranges,
     from,
@@ -24,6 +30,7 @@ export async function readHistory(hub: Hub, bundle: Bundle, from: number, span: 
     revisions_max: limits.watch_read_revisions,
     in_parts: true,
     ...boundsOf(from, span),
+    ...portion,
   });
   return { type: 'history', history };
 }

@@ -61,6 +61,8 @@ export interface Hub {
   round: number;
   /** Watchers queued for a catch-up read, oldest first. */
   readonly behind: Set<WatcherRecord>;
+  /** Watchers that a rate of the limits file holds back, in the order of their turns. They are catching up. */
+  readonly overRate: Set<WatcherRecord>;
   /** The groups whose reads are in progress. */
   readonly reading: Set<Group>;
   /** In the order of their turns. */

@@ -93,7 +93,7 @@ function createWatcher(hub: Hub, session: Session, create: WatchCreate, principa
   const refused =
     denial(hub.ports.kv, principal, { op: 'watch.create', body: create })?.message ??
     reasonAgainst(hub, session, create) ??
-    hub.rates.refusalOfWatcher(principal, normalize(create.ranges))?.message ??
+    hub.rates.refusalOfWatcher(principal, normalize(create.ranges), beginsInPast(hub, create))?.message ??
     null;
   countCreate(hub, create, principal, refused !== null);
   if (refused !== null) return enqueue(session, refusalOf(create, status.revision, { cancel_reason: refused }));
@@ -110,6 +110,9 @@ function createWatcher(hub: Hub, session: Session, create: WatchCreate, principa
   startReads(hub);
 }
 
+const beginsInPast = (hub: Hub, { initial_state, start_revision }: WatchCreate): boolean =>
+  initial_state || (start_revision > 0 && start_revision <= hub.ports.kv.status.revision);
+
 function addWatcher(
   hub: Hub,
   session: Session,
@@ -125,13 +128,14 @@ function addWatcher(
     principal,
     origin: create.origin,
     bundle,
+    created_revision: hub.ports.kv.status.revision,
     state: create.initial_state ? { phase: 'catchingUp', next: first } : initialState,
     initial: create.initial_state ? { revision: first - 1, after: create.initial_after } : null,
     reading: false,
     span: null,
     responded_ms: hub.ports.clock.now_ms(),
   };
-  hub.rates.addWatcher(watcher);
+  hub.rates.addWatcher(watcher, beginsInPast(hub, create));
   bundle.watchers.add(watcher);
   session.watchers.set(id, watcher);
   if (create.progress_notify) session.notified.add(watcher);

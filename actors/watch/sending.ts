@@ -23,7 +23,9 @@ export function holdBack(watcher: WatcherRecord, delivered: number): void {
 }
 
 export function queueWatcher(hub: Hub, watcher: WatcherRecord): void {
-  if (watcher.state.phase === 'catchingUp' && !watcher.reading) hub.behind.add(watcher);
+  if (watcher.state.phase !== 'catchingUp' || watcher.reading) return;
+  if (hub.rates.holdsBack(watcher)) hub.overRate.add(watcher);
+  else hub.behind.add(watcher);
 }
 
 export const sees = ({ create: { filters } }: Bundle, { type }: StoreEvent): boolean =>
@@ -79,6 +81,7 @@ function removeWatcher(hub: Hub, watcher: WatcherRecord): void {
   session.lagging.delete(watcher);
   session.notified.delete(watcher);
   hub.behind.delete(watcher);
+  hub.overRate.delete(watcher);
   hub.rates.removeWatcher(watcher);
   bundle.watchers.delete(watcher);
   if (bundle.watchers.size > 0) return;

@@ -7,6 +7,7 @@ import type { Principal } from '../../common/api/principal.js';
 import type { LongResponse, WatchStream } from '../../transport/ports/client-api.js';
 import type { Origin } from '../../common/api/origin.js';
 import { newServedStream, type ServedStream } from './served-stream.js';
+import type { Tally } from '../../common/api/cost.js';
 
 /** Watchers of one session with the same ranges and options. They share responses. */
 export interface Bundle {
@@ -30,6 +31,8 @@ export interface WatcherRecord {
   readonly principal: Principal;
   readonly origin: Origin | undefined;
   readonly bundle: Bundle;
+  /** The store's revision when it was created. */
+  readonly created_revision: number;
   state: Watcher;
   /** The part of the initial state that is still to be sent. */
   initial: { readonly revision: number; after: Uint8Array } | null;
@@ -47,6 +50,8 @@ export interface Group {
   /** The revision that they go on from. */
   readonly next: number;
   watchers: readonly WatcherRecord[];
+  /** What their read has examined. */
+  readonly tally: Tally;
 }
 
 /** A large revision on its way to a group (transfers.ts). */

@@ -14,7 +14,7 @@ import { post, postIfOpen, type System } from '../dispatch.js';
 import type { WatchHubMessage } from './messages.js';
 import { answerWaiting, receiveRequest, sendProgress } from './requests.js';
 import { Backlog, type Job } from './backlog.js';
-import { receiveHistory, releaseLagging, startReads } from './catch-up.js';
+import { receiveHistory, releaseLagging, releaseOverRate, startReads } from './catch-up.js';
 import { endPace, mayDeliver, newPace, receivePrevious, receiveWrites } from './delivery.js';
 import { cancelCompacted, cancelDenied, endSession, flushOrEnd } from './sending.js';
 import { noteResponseSent, receivePart } from './transfers.js';
@@ -78,6 +78,7 @@ function newHub({ ports, settings, self, cluster, raft, inbound, header }: Watch
     readingPrevious: false,
     round: 0,
     behind: new Set(),
+    overRate: new Set(),
     reading: new Set(),
     transfers: new Set(),
     readingPart: false,
@@ -216,6 +217,7 @@ function tick(hub: Hub, now_ms: number): void {
     flushOrEnd(hub, session);
   }
   hub.ticked_ms = now_ms;
+  releaseOverRate(hub);
   startReads(hub);
 }
 

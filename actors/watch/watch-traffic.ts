@@ -1,11 +1,12 @@
-/** Adds watchers and their events to the traffic of their clients. */
+/** Counts what watchers cost: in the traffic of their clients, and at the meters of their limits. */
 import type { Principal } from '../../common/api/principal.js';
 import { eventsBytes } from '../../common/api/sizes.js';
-import type { WatchCreate, WatchResponse } from '../../common/api/watch-types.js';
+import type { WatchCreate, WatchEvent, WatchResponse } from '../../common/api/watch-types.js';
 import type { Source } from '../traffic/flow-table.js';
 import { sourceOf } from '../traffic/traffic-counter.js';
 import type { Hub } from './hub-state.js';
-import type { Session, WatcherRecord } from './session.js';
+import type { Group, Session, WatcherRecord } from './session.js';
+import { eventsCost, KEY_COST_BYTES } from '../../common/api/cost.js';
 
 /** Of more watchers than these, a sample is counted: for one response, and for one report. */
 const RECEIVERS_MAX = 4;
@@ -23,10 +24,14 @@ export function countCreate({ traffic }: Hub, create: WatchCreate, principal: Pr
 }
 
 export function countEvents(
-  { traffic }: Hub,
+  { traffic, rates }: Hub,
   session: Session,
   { watch_ids, events }: Pick<WatchResponse, 'watch_ids' | 'events'>,
 ): void {
+  if (rates.limitsWatchers) {
+    const receivers = watch_ids.flatMap((id) => session.watchers.get(id) ?? []);
+    rates.chargeEvents(receivers, events);
+  }
   const bytes = eventsBytes(events);
   const weight = bytes === 0 ? 0 : traffic.sample(bytes * watch_ids.length);
   if (weight === 0) return;
@@ -34,8 +39,31 @@ export function countEvents(
   if (stride > 1) traffic.markEstimated();
   for (let at = traffic.draw() * stride; at < watch_ids.length; at += stride) {
     const watcher = session.watchers.get(watch_ids[Math.floor(at)] as number);
-    if (watcher !== undefined) traffic.loadOf(sourceOfWatcher(watcher)).bytes_out += weight * stride * bytes;
+    if (watcher === undefined) continue;
+    const load = traffic.loadOf(sourceOfWatcher(watcher));
+    load.bytes_out += weight * stride * bytes;
+    load.bytes_scanned += weight * stride * KEY_COST_BYTES * events.length;
   }
+}
+
+/**
+ * Counts what a read of the store has examined and not sent. The limits count it only in the past that the watcher has
+ * requested: one that had to pay for passing over all new writes of other teams might never catch up.
+ */
+export function countUnsent(
+  { traffic, rates }: Hub,
+  { watchers, next, tally }: Group,
+  sent: readonly WatchEvent[],
+): void {
+  const bytes = tally.examined_bytes - eventsCost(sent);
+  if (bytes <= 0) return;
+  for (const watcher of watchers) {
+    const isRequested = watcher.initial !== null || next <= watcher.created_revision;
+    if (isRequested) rates.chargeUnsent(watcher, bytes / watchers.length);
+  }
+  const [first] = watchers;
+  const weight = traffic.sample(bytes);
+  if (first !== undefined && weight > 0) traffic.loadOf(sourceOfWatcher(first)).bytes_scanned += weight * bytes;
 }
 
 export function* sampleWatchers({ sessions, traffic }: Hub): Iterable<readonly [Source, number]> {

@@ -170,7 +170,9 @@ function receiveHeartbeat(
   { header }: WatchMessage,
   heartbeat: NonNullable<WatchMessage['heartbeat']>,
 ): void {
-  markAll(stream, header, header.revision, heartbeat.behind, false);
+  // A member answers a request for progress only when no watcher of the stream is behind, and a limit may hold one
+  // back for long. Until then the heartbeat answers for the others.
+  markAll(stream, header, header.revision, heartbeat.behind, heartbeat.behind.length > 0);
   if (stream.unacknowledged_bytes > 0) acknowledge(stream);
   const { own, members, replica } = stream.connection;
   if (replica !== undefined && !stream.requireLeader)

@@ -10,6 +10,7 @@ const TITLES: Readonly<Record<Figure, string>> = {
   writes: 'WRITES/S',
   bytes_in: 'IN/S',
   bytes_out: 'OUT/S',
+  bytes_scanned: 'SCANNED/S',
   watchers: 'WATCHERS',
   refusals: 'REFUSED/S',
 };

@@ -1,16 +1,25 @@
 /** The figures by which clients' traffic is measured, and their sums. */
 
-export const FIGURES = ['reads', 'writes', 'bytes_in', 'bytes_out', 'watchers', 'refusals'] as const;
+export const FIGURES = ['reads', 'writes', 'bytes_in', 'bytes_out', 'bytes_scanned', 'watchers', 'refusals'] as const;
 export type Figure = (typeof FIGURES)[number];
 export type Load = Record<Figure, number>;
 
-export const noLoad = (): Load => ({ reads: 0, writes: 0, bytes_in: 0, bytes_out: 0, watchers: 0, refusals: 0 });
+export const noLoad = (): Load => ({
+  reads: 0,
+  writes: 0,
+  bytes_in: 0,
+  bytes_out: 0,
+  bytes_scanned: 0,
+  watchers: 0,
+  refusals: 0,
+});
 
 export function addLoad(sum: Load, load: Load, factor = 1): Load {
   sum.reads += factor * load.reads;
   sum.writes += factor * load.writes;
   sum.bytes_in += factor * load.bytes_in;
   sum.bytes_out += factor * load.bytes_out;
+  sum.bytes_scanned += factor * load.bytes_scanned;
   sum.watchers += factor * load.watchers;
   sum.refusals += factor * load.refusals;
   return sum;
@@ -22,15 +31,19 @@ export const totalOf = (loads: readonly Load[]): Load => loads.reduce((sum, load
 export const shareOf = (load: Load, total: Load): number =>
   FIGURES.reduce((most, figure) => Math.max(most, load[figure] / (total[figure] || 1)), 0);
 
+/** The bytes that a load makes the members store, send and examine. The limits of bytes per second count the same. */
+export const bytesOf = (load: Load): number => load.bytes_in + load.bytes_out + load.bytes_scanned;
+
 /** One number by which unlike loads are ranked: a read counts 1, a write 2, and so do 8 kB or 20 watchers. */
-export const costOf = (load: Load): number =>
-  load.reads + 2 * load.writes + (load.bytes_in + load.bytes_out) / 4_000 + load.watchers / 10;
+export const costOf = (load: Load): number => load.reads + 2 * load.writes + bytesOf(load) / 4_000 + load.watchers / 10;
 
 export function groupBy<Item>(items: readonly Item[], nameOf: (item: Item) => string): Map<string, Item[]> {
   const groups = new Map<string, Item[]>();
   for (const item of items) {
     const name = nameOf(item);
-    if (groups.get(name)?.push(item) === undefined) groups.set(name, [item]);
+    const group = groups.get(name);
+    if (group === undefined) groups.set(name, [item]);
+    else group.push(item);
   }
   return groups;
 }

@@ -1,4 +1,4 @@
-/** What a request costs at each meter. Operations that are not named here are never limited. */
+/** What a request costs at each meter before it runs. Operations that are not named here are never limited. */
 import { defaultPut, defaultRange, isHeaderProbe } from '../../common/api/default-requests.js';
 import type { Principal } from '../../common/api/principal.js';
 import { isSingle, toName } from '../../common/api/ranges.js';
@@ -11,13 +11,14 @@ import { EMPTY } from '../../common/base/bytes.js';
 import { contenders } from '../../common/operations/lock-queue.js';
 import type { Request } from '../../common/operations/registry.js';
 import type { Meter, MeterName } from './meter.js';
-import { meterOf, type Meters, type Scope } from './meters.js';
+import { type MeteredScope, meterOf, type Meters } from './meters.js';
 
 /** For `read-bytes-per-second` the amount is the least share of the bucket that is reserved until the answer. */
 export type Costs = Map<Meter, number>;
 
 /** These bound how many reads can run before the first large answer is counted. */
-const [RANGE_SHARE, KEY_SHARE] = [1 / 16, 1 / 256];
+const RANGE_SHARE = 1 / 16;
+const KEY_SHARE = 1 / 256;
 
 const read = ({ key, range_end }: KeyRange): TxnOperation => ({ range: { ...defaultRange(key), range_end } });
 const write = (key: Uint8Array, value: Uint8Array = EMPTY): TxnOperation => ({ put: { ...defaultPut(key), value } });
@@ -41,9 +42,9 @@ export function countedAs(request: Request): TxnOperation | null {
 
 interface Pricing {
   readonly state: AuthState;
-  readonly user: readonly Scope[];
-  readonly prefixes: Meters | null;
   readonly now_ms: number;
+  /** The scopes of the range's prefixes, and that of the user. */
+  scopesOf(range: KeyRange): readonly MeteredScope[];
 }
 
 export function costsOf(
@@ -53,43 +54,70 @@ export function costsOf(
   operation: TxnOperation,
   now_ms: number,
 ): Costs {
+  const user = meters.ofUser(state, by);
   // [safety] A user cannot use up the rate of a prefix to which it has no right.
-  const prefixes = deny(state, by, mayPerform, operation) === null ? meters : null;
-  return addOperation({ state, user: meters.ofUser(state, by), prefixes, now_ms }, new Map(), operation);
-}
-
-function addOperation(pricing: Pricing, costs: Costs, operation: TxnOperation): Costs {
-  if ('txn' in operation) return addTransaction(pricing, costs, operation.txn);
-  const { prefixes, user, now_ms } = pricing;
-  const charge = (scopes: Scope[] = [], count: MeterName, size: MeterName, amount: number): Costs => {
-    scopes.push(...user);
-    for (const scope of scopes) {
-      add(costs, meterOf(scope, count, now_ms), 1);
-      add(costs, meterOf(scope, size, now_ms), amount);
-    }
-    return costs;
-  };
-  if ('range' in operation) {
-    const share = isSingle(operation.range) ? KEY_SHARE : RANGE_SHARE;
-    return charge(prefixes?.ofRange(operation.range), 'reads-per-second', 'read-bytes-per-second', share);
-  }
-  if ('delete' in operation && releasesLock(pricing.state, operation.delete)) return costs;
-  const scopes = 'put' in operation ? prefixes?.ofKey(operation.put.key) : prefixes?.ofRange(operation.delete);
-  const bytes = 'put' in operation ? pairBytes(operation.put) : rangeBytes(operation.delete);
-  return charge(scopes, 'writes-per-second', 'write-bytes-per-second', bytes);
-}
-
-/** Only one branch runs, so each meter counts the more expensive one. */
-function addTransaction(pricing: Pricing, costs: Costs, { compare, success, failure }: TxnRequest): Costs {
-  const ofBranch = (branch: readonly TxnOperation[]): Costs =>
-    branch.reduce<Costs>((sum, operation) => addOperation(pricing, sum, operation), new Map());
-  const most = ofBranch(success.length + failure.length === 0 ? compare.map(read) : success);
-  for (const [meter, amount] of ofBranch(failure)) most.set(meter, Math.max(amount, most.get(meter) ?? 0));
-  for (const [meter, amount] of most) add(costs, meter, amount);
+  const isAllowed = deny(state, by, mayPerform, operation) === null;
+  const scopesOf = (range: KeyRange) => (isAllowed ? [...meters.ofRange(range, by), ...user] : user);
+  const costs: Costs = new Map();
+  addOperation({ state, now_ms, scopesOf }, costs, operation);
   return costs;
 }
 
-const add = (costs: Costs, meter: Meter, amount: number): Costs => costs.set(meter, (costs.get(meter) ?? 0) + amount);
+function addOperation(pricing: Pricing, costs: Costs, operation: TxnOperation): void {
+  if ('txn' in operation) return addTransaction(pricing, costs, operation.txn);
+  if ('delete' in operation && releasesLock(pricing.state, operation.delete)) return;
+  const range = rangeOf(operation);
+  const scopes = pricing.scopesOf(range);
+  const add = (name: MeterName, amount: number): void => addToScopes(costs, scopes, name, amount, pricing.now_ms);
+  if ('range' in operation) {
+    add('reads-per-second', 1);
+    add('read-bytes-per-second', shareOf(range));
+    return;
+  }
+  add('writes-per-second', 1);
+  add('write-bytes-per-second', 'put' in operation ? pairBytes(operation.put) : rangeBytes(range));
+  const { prev_kv } = 'put' in operation ? operation.put : operation.delete;
+  if (prev_kv) add('read-bytes-per-second', shareOf(range));
+}
+
+/** Only one branch runs, so each meter counts the more expensive one. */
+function addTransaction(pricing: Pricing, costs: Costs, { compare, success, failure }: TxnRequest): void {
+  const ofBranch = (branch: readonly TxnOperation[]): Costs => {
+    const sum: Costs = new Map();
+    for (const operation of branch) addOperation(pricing, sum, operation);
+    return sum;
+  };
+  const onlyCompares = success.length + failure.length === 0;
+  const most = ofBranch(onlyCompares ? compare.map(read) : success);
+  for (const [meter, amount] of ofBranch(failure)) most.set(meter, Math.max(amount, most.get(meter) ?? 0));
+  for (const [meter, amount] of most) addToMeter(costs, meter, amount);
+  if (onlyCompares) return;
+  // The key index alone answers any other comparison.
+  for (const costly of compare.filter((each) => !isSingle(each) || each.target === 'value')) {
+    addToScopes(costs, pricing.scopesOf(costly), 'read-bytes-per-second', shareOf(costly), pricing.now_ms);
+  }
+}
+
+function rangeOf(operation: Exclude<TxnOperation, { txn: TxnRequest }>): KeyRange {
+  if ('put' in operation) return { key: operation.put.key, range_end: EMPTY };
+  return 'range' in operation ? operation.range : operation.delete;
+}
+
+const shareOf = (range: KeyRange): number => (isSingle(range) ? KEY_SHARE : RANGE_SHARE);
+
+function addToScopes(
+  costs: Costs,
+  scopes: readonly MeteredScope[],
+  name: MeterName,
+  amount: number,
+  now_ms: number,
+): void {
+  for (const scope of scopes) addToMeter(costs, meterOf(scope, name, now_ms), amount);
+}
+
+function addToMeter(costs: Costs, meter: Meter, amount: number): void {
+  costs.set(meter, (costs.get(meter) ?? 0) + amount);
+}
 
 /** The key of a lock ends with the id of its lease. A refused release would block all other contenders. */
 function releasesLock({ leases }: AuthState, range: KeyRange): boolean {

@@ -6,6 +6,16 @@ import type { LimitUse } from '../../common/fields/usage.js';
 
 export type MeterName = Exclude<LimitName, 'bytes' | 'keys'>;
 
+/** What a rule limits on its own: one prefix, one user, or the ranges that are wider than a prefix. */
+export interface Scope {
+  readonly rule: LimitRule;
+  /** As `usage` and errors show it. Empty for all that share one count. */
+  readonly name: Uint8Array;
+  /** The keys that it pays for begin with this, and match the rule. */
+  readonly prefix: Uint8Array;
+  readonly isWide: boolean;
+}
+
 /** A rate is reported as the average of the last one to two periods. */
 const PERIOD_MS = 2_000;
 const SHOWN_BYTES_MAX = 128;
@@ -17,40 +27,47 @@ export class Meter {
   refused = 0;
   /** The size of the requests that wait for it. */
   waiting_bytes = 0;
+  /** What the last read has cost, which is the estimate for the next. */
   last_answer_bytes: number;
   #refused_ms = 0;
   #error: QuorateError | undefined;
   #tokens: number;
   #filled_ms: number;
   #period_ms: number;
+  /** The use in the period that began at `#period_ms`, and in the one before. */
   #current = 0;
   #previous = 0;
 
   constructor(
-    readonly rule: LimitRule,
-    readonly scope: Uint8Array,
+    readonly scope: Scope,
     readonly name: MeterName,
     now_ms: number,
   ) {
-    this.limit = this.#tokens = this.last_answer_bytes = rule.values[name] ?? Infinity;
-    this.#filled_ms = this.#period_ms = now_ms;
+    this.limit = scope.rule.values[name] ?? Infinity;
+    this.#tokens = this.limit;
+    this.last_answer_bytes = this.limit;
+    this.#filled_ms = now_ms;
+    this.#period_ms = now_ms;
   }
 
   /** One token admits a request of any size, so that a large request cannot starve. The bucket then has a debt. */
   hasTokens(now_ms: number): boolean {
-    this.take(0, now_ms);
-    return this.#tokens > 0 && this.#tokens >= Math.min(1, this.limit);
+    return this.#tokensAt(now_ms) >= 1;
+  }
+
+  charge(amount: number, now_ms: number): void {
+    this.take(amount, now_ms);
+    this.record(amount, now_ms);
   }
 
   /** A negative amount returns tokens. */
   take(amount: number, now_ms: number): void {
-    const { limit } = this;
-    if (limit === Infinity) return;
-    const filled = Math.min(limit, this.#tokens + (limit * (now_ms - this.#filled_ms)) / 1_000);
-    this.#tokens = Math.min(limit, filled - amount);
+    if (this.limit === Infinity) return;
+    this.#tokens = Math.min(this.limit, this.#tokensAt(now_ms) - amount);
     this.#filled_ms = now_ms;
   }
 
+  /** Adds to the use that is reported. */
   record(amount: number, now_ms: number): void {
     const periods = Math.floor((now_ms - this.#period_ms) / PERIOD_MS);
     if (periods > 0) {
@@ -66,7 +83,8 @@ export class Meter {
     this.record(0, now_ms);
     const rate = ((this.#previous + this.#current) * 1_000) / (PERIOD_MS + now_ms - this.#period_ms);
     // A bucket with a debt is at its limit, even if the large request is no longer in the average.
-    const used = name === 'watchers' ? this.open : this.hasTokens(now_ms) || rate > 0 ? rate : limit;
+    const rateOrDebt = this.hasTokens(now_ms) || rate > 0 ? rate : limit;
+    const used = name === 'watchers' ? this.open : rateOrDebt;
     const refused_age_ms = refused === 0 ? -1 : now_ms - this.#refused_ms;
     return { name, used: Math.ceil(used * 10) / 10, limit: limit === Infinity ? -1 : limit, refused, refused_age_ms };
   }
@@ -79,12 +97,19 @@ export class Meter {
   refuse(now_ms: number): QuorateError {
     this.refused++;
     this.#refused_ms = now_ms;
-    return (this.#error ??= this.#newError());
+    this.#error ??= this.#newError();
+    return this.#error;
+  }
+
+  #tokensAt(now_ms: number): number {
+    const { limit } = this;
+    return limit === Infinity ? limit : Math.min(limit, this.#tokens + (limit * (now_ms - this.#filled_ms)) / 1_000);
   }
 
   #newError(): QuorateError {
-    const { rule, name, limit } = this;
-    const scope = toText(this.scope.subarray(0, SHOWN_BYTES_MAX)) ?? '';
+    const { name, limit } = this;
+    const { rule } = this.scope;
+    const scope = toText(this.scope.name.subarray(0, SHOWN_BYTES_MAX)) ?? '';
     const whom =
       scope !== '' && (hasStar(rule) || !rule.pattern.startsWith(scope)) ? ` for ${JSON.stringify(scope)}` : '';
     const which = `the rule of the ${rule.kind} ${JSON.stringify(rule.pattern)}`;

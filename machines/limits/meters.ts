@@ -1,33 +1,37 @@
 /** The meters of one set of rules, and which of them count a user or a range of keys. */
 import { hasStar, type LimitRule, type LimitRules, SCOPES_PER_RULE_MAX } from '../../common/api/limit-rules.js';
 import type { Principal } from '../../common/api/principal.js';
-import { isSingle, spanOf, toName } from '../../common/api/ranges.js';
+import { fromName, isSingle, spanOf, toName } from '../../common/api/ranges.js';
 import type { KeyRange } from '../../common/api/watch-types.js';
 import { type AuthState, deny } from '../../common/auth/rights.js';
 import { EMPTY, fromText } from '../../common/base/bytes.js';
 import type { UsageRow } from '../../common/fields/usage.js';
-import { Meter, type MeterName } from './meter.js';
-import { sharedPrefix, wideRangeRules } from './wide-ranges.js';
+import { Meter, type MeterName, type Scope } from './meter.js';
+import { type Overlap, overlapFinder, sharedPrefix } from './wide-ranges.js';
 
-/** A prefix or a user. */
-export interface Scope {
-  readonly rule: LimitRule;
-  readonly name: Uint8Array;
+export interface MeteredScope extends Scope {
   readonly meters: Map<MeterName, Meter>;
+  /** Watchers have rates of their own, so that a flood of reads does not delay events, nor the reverse. */
+  readonly watchMeters: Map<MeterName, Meter>;
 }
 
-/**
- * Ranges that reach beyond a prefix have meters of their own. So a wider range does not evade the rule, and a tenant
- * and a reader of all keys do not use up each other's rate.
- */
-export const WIDE = fromText('(wider ranges)');
-
-const SCOPE_BYTES_MAX = 1024;
+const WIDE_NAME = '(wider ranges)';
+/** Begins the ids of wide scopes. The id of a prefix has no character above 255. */
+const WIDE_ID = '\u0100';
+const ID_LENGTH_MAX = 1024;
 const SWEEP_MS = 1_000;
 
-export function meterOf({ rule, name: scope, meters }: Scope, name: MeterName, now_ms: number): Meter {
-  let meter = meters.get(name);
-  if (meter === undefined) meters.set(name, (meter = new Meter(rule, scope, name, now_ms)));
+export const meterOf = (scope: MeteredScope, name: MeterName, now_ms: number): Meter =>
+  meterIn(scope.meters, scope, name, now_ms);
+
+export const watchMeterOf = (scope: MeteredScope, name: MeterName, now_ms: number): Meter =>
+  meterIn(scope.watchMeters, scope, name, now_ms);
+
+function meterIn(meters: Map<MeterName, Meter>, scope: Scope, name: MeterName, now_ms: number): Meter {
+  const known = meters.get(name);
+  if (known !== undefined) return known;
+  const meter = new Meter(scope, name, now_ms);
+  meters.set(name, meter);
   return meter;
 }
 
@@ -36,66 +40,92 @@ const limitsLoad = ({ values }: LimitRule): boolean =>
 
 export class Meters {
   readonly isEmpty: boolean;
-  readonly #scopes = new Map<LimitRule, Map<string | typeof WIDE, Scope>>();
-  readonly #wideRules: ReturnType<typeof wideRangeRules>;
+  readonly #scopes = new Map<LimitRule, Map<string, MeteredScope>>();
+  readonly #overlapsOf: ReturnType<typeof overlapFinder>;
   #swept_ms = -Infinity;
 
   constructor(readonly rules: LimitRules) {
     this.isEmpty = rules.prefixes.length + rules.users.size === 0;
-    this.#wideRules = wideRangeRules(rules.prefixes.filter(limitsLoad));
+    this.#overlapsOf = overlapFinder(rules, rules.prefixes.filter(limitsLoad));
   }
 
   /** None for root, and none while authentication is off. */
-  ofUser(state: AuthState, principal: Principal): Scope[] {
+  ofUser(state: AuthState, principal: Principal): MeteredScope[] {
     if (principal.type !== 'user') return [];
     const rule = this.rules.ofUser(principal.name);
     if (rule === undefined || deny(state, principal, 'root', null) !== 'PermissionDenied') return [];
-    return [this.#scope(rule, principal.name, () => fromText(principal.name))];
+    const describe = (): Scope => ({ rule, name: fromText(principal.name), prefix: EMPTY, isWide: false });
+    return [this.#scope(rule, principal.name, describe)];
   }
 
-  ofKey(key: Uint8Array): Scope[] {
+  ofKey(key: Uint8Array): MeteredScope[] {
     return this.rules.ofKey(key).map(({ rule, length }) => {
       const id = hasStar(rule) ? toName(key.subarray(0, length)) : '';
-      return this.#scope(rule, id, () => Uint8Array.from(key.subarray(0, length)));
+      return this.#scope(rule, id, () => {
+        const prefix = Uint8Array.from(key.subarray(0, length));
+        return { rule, name: prefix, prefix, isWide: false };
+      });
     });
   }
 
-  ofRange(range: KeyRange): Scope[] {
+  ofRange(range: KeyRange, principal: Principal): MeteredScope[] {
     if (isSingle(range)) return this.ofKey(range.key);
     const span = spanOf(range);
-    const wide = this.#wideRules(span).map((rule) => this.#scope(rule, WIDE, () => WIDE));
+    const wide = this.#overlapsOf(span).map((overlap) => this.#wideScope(overlap, principal));
     return [...this.ofKey(range.key.subarray(0, sharedPrefix(span).length)), ...wide];
   }
 
+  /** A scope may have several rows, which the caller joins. */
   usage(now_ms: number): UsageRow[] {
-    return [...this.#scopes.values()]
-      .flatMap((scopes) => [...scopes.values()])
-      .map(({ rule, name, meters }) => {
-        const uses = Array.from(meters.values(), (meter) => meter.use(now_ms));
-        return { kind: rule.kind, rule: rule.pattern, scope: name, uses };
-      })
-      .filter(({ scope, uses }) => scope !== WIDE || uses.some(({ used, refused }) => used + refused > 0));
+    const rows: UsageRow[] = [];
+    for (const scopes of this.#scopes.values()) {
+      for (const { rule, name, isWide, meters, watchMeters } of scopes.values()) {
+        for (const group of [meters, watchMeters]) {
+          const uses = Array.from(group.values(), (meter) => meter.use(now_ms));
+          const isShown = isWide ? uses.some(({ used, refused }) => used + refused > 0) : uses.length > 0;
+          if (isShown) rows.push({ kind: rule.kind, rule: rule.pattern, scope: name, uses });
+        }
+      }
+    }
+    return rows;
   }
 
-  /** Forgets the idle tenants of each rule that cannot count any more. */
+  /** Forgets the idle scopes of each rule that cannot count any more. */
   sweep(now_ms: number): void {
     if (now_ms - this.#swept_ms < SWEEP_MS) return;
     this.#swept_ms = now_ms;
     for (const scopes of this.#scopes.values()) {
       if (scopes.size < SCOPES_PER_RULE_MAX) continue;
-      for (const [id, { meters }] of scopes)
-        if ([...meters.values()].every((each) => each.isIdle(now_ms))) scopes.delete(id);
+      for (const [id, { meters, watchMeters }] of scopes) {
+        if ([...meters.values(), ...watchMeters.values()].every((meter) => meter.isIdle(now_ms))) scopes.delete(id);
+      }
     }
   }
 
-  #scope(rule: LimitRule, id: string | typeof WIDE, name: () => Uint8Array): Scope {
-    let scopes = this.#scopes.get(rule);
-    if (scopes === undefined) this.#scopes.set(rule, (scopes = new Map<string | typeof WIDE, Scope>()));
-    let scope = scopes.get(id);
-    if (scope !== undefined) return scope;
-    const hasCapacity = scopes.size < SCOPES_PER_RULE_MAX && id.length <= SCOPE_BYTES_MAX;
-    if (!hasCapacity && id !== '' && id !== WIDE) return this.#scope(rule, '', () => EMPTY);
-    scopes.set(id, (scope = { rule, name: name(), meters: new Map() }));
+  /**
+   * Ranges that reach beyond a prefix have meters of their own, for each directory that they lie in. So a wider range
+   * does not evade the rule, and uses up no other team's rate. Where the directory names no team, the user does.
+   */
+  #wideScope({ rule, directory, namesTeam }: Overlap, principal: Principal): MeteredScope {
+    const user = !namesTeam && principal.type === 'user' ? principal.name : '';
+    return this.#scope(rule, `${WIDE_ID}${directory}${WIDE_ID}${user}`, () => {
+      const name = fromName(namesTeam ? `${directory} ${WIDE_NAME}` : WIDE_NAME);
+      return { rule, name, prefix: fromName(directory), isWide: true };
+    });
+  }
+
+  /** Beyond a rule's capacity, all further scopes share the one with the empty id. */
+  #scope(rule: LimitRule, id: string, describe: () => Scope): MeteredScope {
+    const scopes = this.#scopes.get(rule) ?? new Map<string, MeteredScope>();
+    const known = scopes.get(id);
+    if (known !== undefined) return known;
+    const hasCapacity = scopes.size < SCOPES_PER_RULE_MAX && id.length <= ID_LENGTH_MAX;
+    if (!hasCapacity && id !== '') {
+      return this.#scope(rule, '', () => ({ rule, name: EMPTY, prefix: EMPTY, isWide: false }));
+    }
+    const scope: MeteredScope = { ...describe(), meters: new Map(), watchMeters: new Map() };
+    scopes.set(id, scope);
+    this.#scopes.set(rule, scopes);
     return scope;
   }
 }

@@ -12,6 +12,7 @@ import { rangeAt } from '../read/reads.js';
 import { readRecords } from '../read/records.js';
 import type { StoreState } from '../state/store-state.js';
 import { KV_WEIGHT, weightOfKvs } from '../../common/operations/kv-results.js';
+import { newTally } from '../../common/api/cost.js';
 
 /** What a pair counts for besides its key and value: about what its other fields take in an answer. */
 const ROW_BYTES = 64;
@@ -25,6 +26,8 @@ const GIVEN_UP = new Error('the answer is given up');
 export class AnswerReader {
   isGivenUp = false;
   read_bytes = 0;
+  /** All that the command examines, be it for its answer or for its changes. */
+  readonly tally = newTally();
   /** No more than the result's weight. */
   #weight = 0;
 
@@ -63,6 +66,7 @@ export class AnswerReader {
       return await work({
         state,
         pace: state.pace,
+        tally: this.tally,
         share: { ...UNCOUNTED, takeKeys: take, takeValues: (bytes) => take(0, bytes) },
       });
     } catch (error) {

@@ -17,6 +17,7 @@ import type { AppliedEntry } from '../ports.js';
 import { UNCOUNTED } from '../state/read-budget.js';
 import { clientName, type RequestRecord } from '../tables/request-dedup.js';
 import type { StoreState } from '../state/store-state.js';
+import type { Tally } from '../../common/api/cost.js';
 
 /** A batch ends with the entry at which its answers reach this size, so that they can leave. */
 const ANSWERS_BYTES = 4 * 1024 * 1024;
@@ -49,7 +50,7 @@ export async function applyBatch(
       entry.kind === 'command' ? applyCommand(state, entry.index, decodeCommand(entry.data), answer) : NO_COMMAND;
     if (step instanceof Promise) step = await step;
     // [safety] `pending` is read only now: a flush may have replaced it meanwhile.
-    applied.push(commit(state, entry, step, pending(), observer));
+    applied.push(commit(state, entry, step, answer.tally, pending(), observer));
     answers_bytes += answer.read_bytes;
     if (answer.read_bytes > 0) await state.pace(workOfBytes(answer.read_bytes));
     if (answers_bytes >= ANSWERS_BYTES || pending().bytes > limits.unflushed_bytes_max) break;
@@ -64,6 +65,7 @@ function commit(
   state: StoreState,
   entry: Entry,
   step: Step,
+  { examined_bytes }: Tally,
   pending: Pending,
   observer?: CommandObserver,
 ): AppliedEntry {
@@ -90,7 +92,7 @@ function commit(
   pending.revision = state.overlay.revision;
   pending.compact_revision = state.overlay.compact_revision;
   if (command && executed?.type !== 'error') observer?.({ entry, command, revision: pending.revision, changes });
-  return { index: entry.index, term: entry.term, result, executed, leases };
+  return { index: entry.index, term: entry.term, result, executed, leases, examined_bytes };
 }
 
 /** [safety] Checks for a duplicate request before anything reads the state. */
@@ -100,7 +102,7 @@ function applyCommand(state: StoreState, index: number, command: Command, answer
   const digest = request === null ? 0 : digestOf(operation, command.principal);
   const known = request === null ? null : requests.lookup(request, digest, index, overlay.revision as Revision);
   if (known !== null) return { result: known, record: null };
-  return after(execute({ state, pace, share: UNCOUNTED, answer }, command), (executed): Step => {
+  return after(execute({ state, pace, share: UNCOUNTED, tally: answer.tally, answer }, command), (executed): Step => {
     const result = answer.isGivenUp ? truncated(executed) : executed;
     // The client logs in, and sends the same id again.
     const needsLogin = result.type === 'error' && (result.error === 'InvalidAuthToken' || result.error === 'UserEmpty');

@@ -10,6 +10,7 @@ import { UNCOUNTED } from '../state/read-budget.js';
 import { cachedRecord, visitRecords } from '../read/records.js';
 import { toLatin1 } from '../rows/bytes.js';
 import type { StoreState } from '../state/store-state.js';
+import { newTally } from '../../common/api/cost.js';
 
 /** How far it looks ahead. */
 const KEYS_MAX = 500;
@@ -28,7 +29,7 @@ export async function prefetch(state: StoreState, entries: readonly Entry[], fir
       if (located !== undefined && cachedRecord(state, located) === undefined) absent.push(located);
     }
   }
-  const reading = { state, pace: state.pace, share: UNCOUNTED };
+  const reading = { state, pace: state.pace, share: UNCOUNTED, tally: newTally() };
   await visitRecords(reading, absent, true, (kv, n) => state.cache.set((absent[n] as Located).key, kv));
   return next;
 }

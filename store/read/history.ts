@@ -17,6 +17,7 @@ import { resolveRevision } from './reads.js';
 import { fetchLocations } from './records.js';
 import { eventOfRecord, keyOfRecord, revisionKey } from '../state/revision-record.js';
 import type { StoreState } from '../state/store-state.js';
+import { DELETED_KEY_COST_BYTES, newTally, pairCost, skippedRecordCost, type Tally } from '../../common/api/cost.js';
 
 /** Bytes scanned in one call, whether they match or not. */
 const SCANNED_BYTES_MAX = 4 * 1024 * 1024;
@@ -103,6 +104,7 @@ class Found {
   readonly locations: RevisionLocation[] = [];
   /** The first change that was passed over, if a limit ended the call. */
   stop: RevisionLocation | null = null;
+  readonly tally: Tally;
   private bytes = 0;
   private revisions = 0;
 
@@ -110,7 +112,9 @@ class Found {
     private readonly request: HistoryRequest,
     readonly start: RevisionLocation,
     readonly end: RevisionLocation,
-  ) {}
+  ) {
+    this.tally = request.tally ?? newTally();
+  }
 
   /** Adds the event, unless a limit is reached. */
   take(record: Uint8Array, location: RevisionLocation): boolean {
@@ -125,6 +129,7 @@ class Found {
     events.push(event);
     this.locations.push(location);
     this.bytes += pairBytes(event.kv);
+    this.tally.examined_bytes += pairCost(event.kv);
     this.revisions += Number(begins);
     return true;
   }
@@ -173,7 +178,10 @@ async function scan(state: StoreState, spans: readonly Span[], found: Found): Pr
       inOrder(main, sub);
       scanned += record.length;
       const { key } = keyOfRecord(record);
-      if (!spans.some((span) => key >= span.from && key < span.to)) continue;
+      if (!spans.some((span) => key >= span.from && key < span.to)) {
+        found.tally.examined_bytes += skippedRecordCost(record);
+        continue;
+      }
       if (!found.take(record, { main, sub })) return;
     }
   }
@@ -201,6 +209,7 @@ function makeOrderCheck(state: StoreState, start: RevisionLocation): (main: numb
 export async function readPage(state: StoreState, clock: Clock, request: PageRequest): Promise<Page> {
   const at = resolveRevision(state, request.revision);
   const after = request.after.length === 0 ? '' : `${toLatin1(request.after)}\0`;
+  const { tally = newTally() } = request;
   const kvs: KeyValue[] = [];
   let bytes = 0;
   for (const span of spansAfter(request.ranges, after)) {
@@ -208,7 +217,8 @@ export async function readPage(state: StoreState, clock: Clock, request: PageReq
       const locations: RevisionLocation[] = [];
       next = state.index.visit(next, span.to, RECORDS_PER_FETCH, (_key, history) => {
         const location = locationAt(history, at);
-        if (location !== undefined) locations.push(location);
+        if (location === undefined) tally.examined_bytes += DELETED_KEY_COST_BYTES;
+        else locations.push(location);
       });
       const rows = await fetchLocations(state, locations).catch((error: unknown) => {
         resolveRevision(state, at);
@@ -218,6 +228,7 @@ export async function readPage(state: StoreState, clock: Clock, request: PageReq
         if (bytes >= request.bytes_max) return { kvs, more: true };
         kvs.push(kv);
         bytes += pairBytes(kv);
+        tally.examined_bytes += pairCost(kv);
       }
       if (locations.length === 0) await new Promise<void>((resolve) => clock.soon(resolve));
     }

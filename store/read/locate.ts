@@ -10,12 +10,14 @@ import { type KeyRange, keyRange } from '../state/key-index.js';
 import type { StoreState } from '../state/store-state.js';
 import { type Found, type Located, needsLastRows, needsValues, rowsWanted } from './range.js';
 import { FEW_KEYS, type Share } from '../state/read-budget.js';
+import { DELETED_KEY_COST_BYTES, KEY_COST_BYTES, type Tally } from '../../common/api/cost.js';
 
 /** One read, or one command that is being applied. */
 export interface Reading {
   readonly state: StoreState;
   readonly pace: Pace;
   readonly share: Share;
+  readonly tally: Tally;
 }
 
 const SLICE_KEYS = 2_000;
@@ -52,7 +54,7 @@ interface Scan {
 
 /** Yields the keys that exist, in order. */
 export async function* scanKeys(
-  { state, pace, share }: Reading,
+  { state, pace, share, tally }: Reading,
   range: KeyRange,
   { revision, keys_max = Infinity, backward = false, withMetadata = false }: Scan,
 ): AsyncGenerator<readonly Located[]> {
@@ -68,6 +70,7 @@ export async function* scanKeys(
     const some: Located[] = [];
     const take = (key: string, history?: KeyHistory): void => {
       const located = locateIn(state, key, history, revision, withMetadata);
+      tally.examined_bytes += located === undefined ? DELETED_KEY_COST_BYTES : KEY_COST_BYTES + key.length;
       if (located === undefined) deleted++;
       else some.push(located);
     };
@@ -100,6 +103,7 @@ export async function locate(reading: Reading, request: RangeRequest, revision: 
     const one = locateOne(reading.state, range.from, revision, withMetadata);
     if (one === undefined || keys_max === 0) return { count: Number(one !== undefined), located: [] };
     reading.share.takeKeys(1, one.key.length);
+    reading.tally.examined_bytes += KEY_COST_BYTES + one.key.length;
     return { count: 1, located: [one] };
   }
   const located: Located[] = [];

@@ -33,6 +33,10 @@ export const needsLastRows = (request: RangeRequest): boolean =>
 
 export const needsValues = (request: RangeRequest): boolean => !request.keys_only || request.sort_target === 'value';
 
+/** Whether all keys of the range are examined to choose a few, for which their values are not needed. */
+export const choosesByMetadata = (request: RangeRequest): boolean =>
+  request.limit > 0 && rowsWanted(request) === Infinity && !needsLastRows(request) && request.sort_target !== 'value';
+
 /** Whether every row that is read is also in the answer, as it is read. */
 export const returnsAllRows = (request: RangeRequest): boolean =>
   !isFiltered(request) && (request.sort_target === 'key' || (request.limit <= 0 && !request.keys_only));

@@ -16,11 +16,21 @@ import { type KeyRange, keyRange } from '../state/key-index.js';
 import type { KvStore } from '../ports.js';
 import { allHold } from './compare.js';
 import { locate, locateOne, type Reading } from './locate.js';
-import { finishLongRange, finishRange, needsLastRows, needsValues, rowsWanted } from './range.js';
+import {
+  choosesByMetadata,
+  finishLongRange,
+  finishRange,
+  type Located,
+  needsLastRows,
+  needsValues,
+  returnsAllRows,
+  rowsWanted,
+} from './range.js';
 import { cachedRecord, readRecords, SLICE_RECORDS } from './records.js';
 import type { StoreState } from '../state/store-state.js';
-import { manyFromLatin1 } from '../rows/bytes.js';
+import { manyFromLatin1, toLatin1 } from '../rows/bytes.js';
 import { SHORT_RANGE_KEYS } from '../state/range-cache.js';
+import { KEY_COST_BYTES, newTally, pairCost, type Tally } from '../../common/api/cost.js';
 
 /** The revisions that can be read. */
 interface Revisions {
@@ -42,22 +52,35 @@ export function resolveRevision({ flushed }: Pick<StoreState, 'flushed'>, reques
 }
 
 /** Runs a read within the budget. A compaction that comes meanwhile leaves it its records. */
-async function withReading<T>(state: StoreState, work: (reading: Reading) => Promise<T>): Promise<T> {
+async function withReading<T>(state: StoreState, tally: Tally, work: (reading: Reading) => Promise<T>): Promise<T> {
   const share = state.budget.enter();
   const release = holdLaterSweeps(state);
   try {
-    return await work({ state, pace: state.budget.pace, share });
+    return await work({ state, pace: state.budget.pace, share, tally });
   } finally {
     share.leave();
     release();
   }
 }
 
-export const readRange = (state: StoreState, request: RangeRequest): Promise<RangeResult> =>
-  withReading(state, (reading) => {
+export const readRange = (state: StoreState, request: RangeRequest, tally = newTally()): Promise<RangeResult> =>
+  withReading(state, tally, (reading) => {
     resolveRevision(state, request.revision);
-    return rangeAt(reading, request, state.flushed.revision);
+    return sparingRangeAt(reading, request, state.flushed.revision);
   });
+
+/** Like `rangeAt`, but a read such as "the oldest key" fetches only the values that it returns. */
+async function sparingRangeAt(reading: Reading, request: RangeRequest, current: number): Promise<RangeResult> {
+  if (request.keys_only || !choosesByMetadata(request)) return rangeAt(reading, request, current);
+  const chosen = await rangeAt(reading, { ...request, keys_only: true }, current);
+  const revision = request.revision > 0 ? request.revision : current;
+  const located: Located[] = [];
+  for (const { key } of chosen.kvs) {
+    located.push(locateOne(reading.state, toLatin1(key), revision) as Located);
+    if (located.length % SLICE_RECORDS === 0) await reading.pace(SLICE_RECORDS);
+  }
+  return { ...chosen, kvs: await readRecords(reading, located, true) };
+}
 
 /** `current` is the revision that counts as the latest. The request's own is known to be readable. */
 export async function rangeAt(reading: Reading, request: RangeRequest, current: number): Promise<RangeResult> {
@@ -73,8 +96,8 @@ export async function rangeAt(reading: Reading, request: RangeRequest, current: 
 }
 
 /** A read-only transaction, all of it at one revision. */
-export const readTxn = (state: StoreState, txn: TxnRequest): Promise<TxnResult> =>
-  withReading(state, async (reading) => {
+export const readTxn = (state: StoreState, txn: TxnRequest, tally = newTally()): Promise<TxnResult> =>
+  withReading(state, tally, async (reading) => {
     const { flushed } = state;
     const succeeded = await allHold(reading, txn.compare, flushed.revision);
     const ranges = (succeeded ? txn.success : txn.failure).map((operation) => {
@@ -85,7 +108,7 @@ export const readTxn = (state: StoreState, txn: TxnRequest): Promise<TxnResult> 
     const responses: OperationResult[] = [];
     for (const range of ranges) {
       if (responses.length > 0) await reading.pace(RECORD_WORK);
-      responses.push({ range: await rangeAt(reading, range, flushed.revision) });
+      responses.push({ range: await sparingRangeAt(reading, range, flushed.revision) });
     }
     return { revision: flushed.revision as Revision, succeeded, responses };
   });
@@ -93,7 +116,7 @@ export const readTxn = (state: StoreState, txn: TxnRequest): Promise<TxnResult> 
 export async function readLeaseKeys(state: StoreState, clock: Clock, id: bigint): Promise<readonly Uint8Array[]> {
   // [safety] The lease table shows a command that is half applied.
   while (state.overlay.changes.length > 0 && !state.closed) await pause(clock, 1);
-  return withReading(state, async ({ pace, share }) => {
+  return withReading(state, newTally(), async ({ pace, share }) => {
     const keys: Uint8Array[] = [];
     for (const some of state.leases.keysOf(id)) {
       await pace(some.length);
@@ -112,6 +135,7 @@ export function readCached(
   state: StoreState,
   request: RangeRequest,
   at_least: Index,
+  tally = newTally(),
 ): ReturnType<KvStore['rangeCached']> {
   const isFlushed = at_least <= state.flushed.index;
   const range = keyRange(request.key, request.range_end);
@@ -121,7 +145,7 @@ export function readCached(
   const at = request.revision > 0 ? resolveRevision(state, request.revision) : revision;
   const result = range.single
     ? readCachedKey(state, request, range.from, at, revision)
-    : readCachedRange(state, request, range);
+    : readCachedRange(state, request, range, tally);
   return result && { index: (isFlushed ? state.flushed.index : state.applied_index) as Index, result };
 }
 
@@ -139,7 +163,7 @@ function readCachedKey(
   return kv === undefined ? null : finishRange(request, current as Revision, 1, [kv]);
 }
 
-function readCachedRange(state: StoreState, request: RangeRequest, range: KeyRange): RangeResult | null {
+function readCachedRange(state: StoreState, request: RangeRequest, range: KeyRange, tally: Tally): RangeResult | null {
   const revision = state.flushed.revision as Revision;
   // [safety] The cache has the newest records of the index, which is ahead while a flush is added to it.
   if (resolveRevision(state, request.revision) !== revision || state.index.revision > revision) return null;
@@ -147,5 +171,11 @@ function readCachedRange(state: StoreState, request: RangeRequest, range: KeyRan
   const { count } = state.index.count(range.from, range.to, revision, Infinity);
   const wanted = Math.min(count, rowsWanted(request));
   const rows = wanted <= SHORT_RANGE_KEYS ? state.ranges.rows(range, wanted) : null;
-  return rows && finishRange(request, revision, count, rows);
+  if (rows === null) return null;
+  // The cost of any other read is that of its answer.
+  if (!returnsAllRows(request)) {
+    const isByValue = request.sort_target === 'value';
+    for (const row of rows) tally.examined_bytes += isByValue ? pairCost(row) : KEY_COST_BYTES + row.key.length;
+  }
+  return finishRange(request, revision, count, rows);
 }

@@ -31,7 +31,7 @@ export async function readRecords(
 
 /** In any order; `n` is the record's position in `wanted`. No compaction may sweep them meanwhile. */
 export async function visitRecords(
-  { state, pace, share }: Reading,
+  { state, pace, share, tally }: Reading,
   wanted: readonly Located[],
   withValues: boolean,
   visit: (kv: KeyValue, n: number) => void,
@@ -51,7 +51,10 @@ export async function visitRecords(
       value_bytes += kv?.value.length ?? 0;
     }
     // Rows from memory count too: whether a read is refused must not depend on what is cached.
-    if (withValues) share.takeValues(value_bytes);
+    if (withValues) {
+      tally.examined_bytes += value_bytes;
+      share.takeValues(value_bytes);
+    }
     for (let from = 0; from < absent.length;) {
       const some = absent.slice(from, (from += page));
       const locations = some.map((n) => (wanted[n] as Located).location);
@@ -68,7 +71,9 @@ export async function visitRecords(
       }
       const bytes = records.reduce((sum, kv) => sum + pairBytes(kv), 1);
       page = Math.max(1, Math.min(RECORDS_PER_FETCH, Math.floor((some.length * BYTES_PER_FETCH) / bytes)));
-      if (withValues) share.takeValues(records.reduce((sum, kv) => sum + kv.value.length, 0));
+      const fetched_bytes = records.reduce((sum, kv) => sum + kv.value.length, 0);
+      tally.examined_bytes += fetched_bytes;
+      if (withValues) share.takeValues(fetched_bytes);
       share.reserve(0);
     }
   }

@@ -10,6 +10,7 @@ import { isReadOnly } from '../../common/api/transactions.js';
 import type { Principal } from '../../common/api/principal.js';
 import type { LinkMeters, Refused, Self } from './peers.js';
 import type { Origin } from '../../common/api/origin.js';
+import type { Tally } from '../../common/api/cost.js';
 
 export type { Operation, Request, Result };
 export { isWrite } from '../../common/operations/registry.js';
@@ -36,6 +37,8 @@ export interface PendingRequest<Op extends Operation = Operation> {
   readonly term: Term | null;
   /** The client has seen the state at this log index, so it must not be answered from an older state. */
   readonly after_index?: number;
+  /** What the store has examined for it. */
+  readonly tally?: Tally | undefined;
   /** The batch that it came in. */
   readonly batch?: {
     /** The id of a client that expects its requests to run in order. */

@@ -3,6 +3,7 @@ import type { KeyValue, OperationResult, TxnResult } from '../../common/api/stor
 import { errorOf, type QuorateError } from '../../common/api/errors.js';
 import { eventsBytes, pairBytes, rangeBytes, txnBytes } from '../../common/api/sizes.js';
 import type { Answer, Request } from './client-api.js';
+import { KEY_COST_BYTES } from '../../common/api/cost.js';
 
 /** The error for a request whose keys and values, without their framing, exceed `bytes_max`. */
 export const tooLarge = (request: Request, bytes_max: number): QuorateError | null =>
@@ -30,6 +31,8 @@ export function weightOf(answer: Answer): number {
       return weightOfTxn(result.body);
     case 'kv.history':
       return weightOfAll(result.body.events.map(({ kv }) => kv));
+    case 'election.leader':
+      return pairBytes(result.body.kv);
     case 'lease.timetolive':
       return result.body.keys.reduce((sum, key) => sum + key.length, 0);
     case 'watch.history':
@@ -38,6 +41,9 @@ export function weightOf(answer: Answer): number {
       return 0;
   }
 }
+
+/** What sending the answer costs, in the measure of cost.ts. */
+export const answerCost = (answer: Answer): number => weightOf(answer) + KEY_COST_BYTES * rowsOf(answer);
 
 /** Too many or too large to encode in one turn of the event loop. */
 export const areMany = (kvs: readonly KeyValue[]): boolean =>

@@ -1,7 +1,7 @@
 /** `top`: the clients, prefixes and users that ask most of the cluster right now. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Command } from 'commander';
-import { costOf, FIGURES, type Load } from '../../../common/traffic/load.js';
+import { bytesOf, costOf, FIGURES, type Load } from '../../../common/traffic/load.js';
 import { topNotes, topTables } from '../../../common/tables/top.js';
 import type { Top, TopRow } from '../../../common/traffic/top.js';
 import { defineCommand, type Run } from '../command-context.js';
@@ -25,7 +25,7 @@ const ORDERS = new Map<string, (load: Load) => number>([
   ['load', costOf],
   ['reads', ({ reads }) => reads],
   ['writes', ({ writes }) => writes],
-  ['bytes', ({ bytes_in, bytes_out }) => bytes_in + bytes_out],
+  ['bytes', bytesOf],
   ['watchers', ({ watchers }) => watchers],
   ['refusals', ({ refusals }) => refusals],
 ]);

@@ -6,6 +6,7 @@ import { QuorateError } from '../../../common/api/errors.js';
 import { fromText, prefixEnd, toText } from '../../../common/base/bytes.js';
 import { Meters } from '../../../machines/limits/meters.js';
 import { rulesFrom, start } from './limited-cluster.js';
+import { ANONYMOUS } from '../../../common/api/principal.js';
 
 test('writes over the rate wait, and the rest is refused with the rule and not applied', async (t) => {
   const { client, served, run } = await start(t, { '/t/*/': { 'writes-per-second': 5 } });
@@ -148,13 +149,16 @@ test('a range counts for the prefixes that contain it, and as a wider range for 
   const meters = new Meters(rulesFrom({ '/a/': { watchers: 1 }, '/t/*/logs/': { watchers: 1 } }));
   const of = (from: string, to?: string): string[] =>
     meters
-      .ofRange({ key: fromText(from), range_end: to === undefined ? prefixEnd(fromText(from)) : fromText(to) })
+      .ofRange(
+        { key: fromText(from), range_end: to === undefined ? prefixEnd(fromText(from)) : fromText(to) },
+        ANONYMOUS,
+      )
       .map(({ rule, name }) => `${rule.pattern} ${toText(name)}`);
   const wide = ['/a/ (wider ranges)', '/t/*/logs/ (wider ranges)'];
   assert.deepEqual(
     [of('/a/'), of('/a/x', '/a0'), of('/t/x/logs/')],
     [['/a/ /a/'], ['/a/ /a/'], ['/t/*/logs/ /t/x/logs/']],
   );
-  assert.deepEqual([of('\0', '\0'), of('/a/x', '\0'), of('/t/x/')], [wide, wide, wide.slice(1)]);
+  assert.deepEqual([of('\0', '\0'), of('/a/x', '\0'), of('/t/x/')], [wide, wide, ['/t/*/logs/ /t/x/ (wider ranges)']]);
   assert.deepEqual([of('/b', '/c5'), of('/t/x/data/')], [[], []]);
 });
