@@ -10,13 +10,13 @@ import { ConfigError, required } from '../config/config.js';
 import { withoutLineEnd } from '../config/spellings.js';
 import { pause } from '../process/clock.js';
 import { errorText } from '../process/error-text.js';
+import type { Replica } from './core/replica.js';
 import { replicaOptions, type ReplicaValues } from './options.js';
-import type { LocalCopy } from './router/local-copy.js';
 
 const CHECK_MS = 500;
 const LIST = { op: 'cluster.list', body: { linearizable: false } } as const;
 const ALL_FLAGS = '--user, --password-file and --allow-anonymous-reads';
-/** In the data directory: the cluster had auth enabled. A replica that starts cut off could not ask. */
+/** This file in the data directory says that the cluster had auth enabled. A replica that starts cut off cannot ask. */
 const MARK = 'auth-enabled';
 
 const refusal = (why: string, flags: string): ConfigError =>
@@ -68,12 +68,12 @@ function writeMark(directory: string): void {
 }
 
 /** Rejects once the cluster has auth enabled. A replica without a login then stops following. */
-export async function refuseAuth(copy: LocalCopy, cluster: ClusterPort, directory: string): Promise<never> {
+export async function refuseAuth(replica: Replica, cluster: ClusterPort, directory: string): Promise<never> {
   const requiresLogin = (): Promise<boolean> =>
     cluster
       .request(LIST, { principal: ANONYMOUS, timeout_ms: limits.request_timeout_ms })
       .then(() => false, needsLogin);
-  while (copy.status().state === 'following' || !(await requiresLogin())) await pause(CHECK_MS);
+  while (replica.status().state === 'following' || !(await requiresLogin())) await pause(CHECK_MS);
   writeMark(directory);
   throw refusal('the cluster has auth enabled', ALL_FLAGS);
 }

@@ -42,7 +42,7 @@ interface Setup {
   readonly name: string;
   readonly values: ReplicaValues;
   readonly logger: Logger;
-  /** Has a part closed at the end, before the parts that were opened earlier. */
+  /** Registers a part to be closed at the end. Parts are closed in the reverse order of their opening. */
   readonly keep: <Part extends Closable>(part: Part) => Part;
 }
 
@@ -74,24 +74,28 @@ export async function runReplica(given: Given): Promise<number> {
 async function serveUntilStopped(setup: Setup): Promise<void> {
   const { name, values, logger, keep } = setup;
   const stopped = new Promise<string>(onStop);
-  const [cluster_name, clock] = [values['cluster-name'], realClock];
+  const cluster_name = values['cluster-name'];
+  const clock = realClock;
   const access = { ...natsAccess(values, values.servers), inbox_prefix: values['inbox-prefix'] };
   const directory = prepareDirectory(values['data-dir'] ?? defaultDirectory(name), (text) => logger.warn(text));
   const prefixes = (values.prefix ?? []).map(fromText);
+
   const storage = composeStorage(directory, await loadRocksdb(values['rocksdb-package']));
   const lock = new SocketLock(directory);
   const store = keep(await ReplicaStore.open({ ...storage, lock, clock, cluster_name, prefixes }));
   if (store.lost !== null) logger.warn(`the replica needs a new copy: ${store.lost}`);
   const isNew = store.cluster === null;
+
   const login = checkedLogin(values, directory);
   const dial = () => connectLink(access, clock, `${cluster_name} replica ${name}`);
-  const link = await openLink(dial, store.has_copy, logger);
+  const link = await openLink(dial, store.hasCopy, logger);
   const cluster = keep(await openClusterClient(link, cluster_name, null));
   const stale_reads_ms = values['stale-reads'] ?? 0;
   const afresh = `stop this replica, run mv ${quoted(directory)} ${quoted(`${directory}.old`)}, and start it again`;
   const replica = keep(
     await Replica.start({ name, store, link, cluster_name, prefixes, login, stale_reads_ms, afresh, clock, logger }),
   );
+
   const router = new Router(replica, cluster);
   await openPorts(setup, replica, router);
   const request_bytes_max = values['max-request-bytes'];
@@ -102,6 +106,7 @@ async function serveUntilStopped(setup: Setup): Promise<void> {
     process.stdout.write(`ready: replica ${name} of ${cluster_name}, revision ${store.revision}\n`);
     return notifyReady(logger);
   });
+
   const guards = values['allow-anonymous-reads'] ? [] : [refuseAuth(replica, cluster, directory)];
   logger.info('stopping', { why: await Promise.race([stopped, ...guards]) });
 }
@@ -110,23 +115,31 @@ async function serveUntilStopped(setup: Setup): Promise<void> {
 async function openLink(dial: () => Promise<ClientLink>, hasCopy: boolean, logger: Logger): Promise<ClientLink> {
   const refused = ({ message }: Error) => logger.error('NATS refuses this replica', { reason: message });
   if (!hasCopy) return linkNowOrLater(dial, realClock, refused);
+  // `linkLater` dials at once, and again after each failure. Only the first attempt is awaited.
   let attempt: Promise<ClientLink> | undefined;
-  const link = linkLater(() => (attempt = dial()), realClock, refused);
+  const dialAndNote = (): Promise<ClientLink> => {
+    attempt = dial();
+    return attempt;
+  };
+  const link = linkLater(dialAndNote, realClock, refused);
   await within(FIRST_DIAL_MS, Promise.allSettled([attempt]));
   return link;
 }
 
-/** The ports of the etcd API and of the metrics. */
+/** Opens the port of the metrics, and those of the etcd API if the flags name any. */
 async function openPorts({ values, logger, keep }: Setup, replica: Replica, router: Router): Promise<void> {
-  const [listeners, http] = [etcdApiListeners(values), httpSettings(values)];
+  const listeners = etcdApiListeners(values);
+  const http = httpSettings(values);
   let grpc: EtcdApi['meters'] = [];
   const pages = replicaPages(() => ({ ...replica.status(), counts: router.counts, grpc }));
-  keep(await listen(values['listen-metrics-urls'] ?? [], metricsTls(values, listeners), http, logger)).answer(pages);
+  const metrics = keep(await listen(values['listen-metrics-urls'] ?? [], metricsTls(values, listeners), http, logger));
+  metrics.answer(pages);
   if (listeners === null) return;
   warnOfUnprotectedAccess(listeners, logger);
   // Clients that take their endpoints from the member list must stay at the replica.
   const named = nameGateway(withoutRetriedLeaseReads(router), { urls: advertisedUrls(values), given: true });
   const request_bytes_max = values['max-request-bytes'];
   const settings = { listeners, http, own: null, request_bytes_max, otherwise: () => pages, logger };
-  grpc = keep(await serveEtcdApi(named, settings)).meters;
+  const api = keep(await serveEtcdApi(named, settings));
+  grpc = api.meters;
 }

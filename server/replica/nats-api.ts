@@ -23,14 +23,14 @@ interface NatsApiParts extends Omit<ReplicaApiOptions, 'handlers' | 'cluster' | 
     header(): Header;
     status(): ReplicaStatus;
   };
-  /** It had no copy when it started. */
+  /** The replica has never had a copy. */
   readonly isNew: boolean;
   readonly warn: (message: string) => void;
 }
 
 /**
- * It also resolves if NATS cannot be reached, and then connects later. Throws a ConfigError if a new replica finds its
- * name in use. One that has a copy goes on serving etcd's clients.
+ * If NATS cannot be reached, this resolves too, and connects later. Throws a ConfigError if a new replica finds its
+ * name in use. A replica with a copy then goes on, and serves only etcd's clients.
  */
 export async function serveOverNats(parts: NatsApiParts): Promise<{ close(): Promise<void> }> {
   const { router, replica, clock, warn } = parts;
@@ -82,7 +82,7 @@ export async function serveOverNats(parts: NatsApiParts): Promise<{ close(): Pro
   };
 }
 
-/** A replica has no subjects that lead to these. */
+/** A replica has no subjects that lead to these handlers. */
 const onlyForMembers = {
   inspecting: () => ({ gone: () => undefined }),
   drills: false,
@@ -93,8 +93,14 @@ const onlyForMembers = {
 
 /** As at the leader, a linearizable read sees the writes that its client has sent before it. */
 function requestsTo(router: NatsApiParts['router'], clock: Clock): ClientApiHandlers['received'] {
-  /** Settles when the open writes of a client have their answers. */
-  const writes = new Map<string, Promise<unknown>>();
+  /** By client: settles when all of its open writes have their answers. */
+  const openWrites = new Map<string, Promise<unknown>>();
+  const noteWrite = (client: string, answered: Promise<void>): void => {
+    const all = Promise.all([openWrites.get(client), answered]).then(() => {
+      if (openWrites.get(client) === all) openWrites.delete(client);
+    });
+    openWrites.set(client, all);
+  };
   const run = async (pending: PendingRequest, after: Promise<unknown> | undefined): Promise<Answer> => {
     const { request, principal, origin, id } = pending;
     const deadline_ms = clock.now_ms() + pending.timeout_ms;
@@ -105,16 +111,12 @@ function requestsTo(router: NatsApiParts['router'], clock: Clock): ClientApiHand
   return (requests) => {
     for (const pending of requests) {
       const client = pending.batch?.orderedBy ? toName(pending.batch.orderedBy) : '';
-      const [route, earlier] = [routeOf(pending.request), writes.get(client)];
-      const answered = run(pending, route === 'readIndex' ? earlier : undefined).then(
+      const route = routeOf(pending.request);
+      const answered = run(pending, route === 'readIndex' ? openWrites.get(client) : undefined).then(
         (answer) => pending.answer(answer),
         (error: unknown) => pending.answer({ ok: false, error: asQuorateError(error, 'Internal') }),
       );
-      if (client === '' || route !== 'propose') continue;
-      const all: Promise<unknown> = Promise.all([earlier, answered]).then(
-        () => writes.get(client) === all && writes.delete(client),
-      );
-      writes.set(client, all);
+      if (client !== '' && route === 'propose') noteWrite(client, answered);
     }
   };
 }

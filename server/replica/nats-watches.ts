@@ -36,7 +36,7 @@ export interface WatchSource {
   readonly clock: Clock;
   /** The streams that are open. */
   readonly streams: Set<MergedStream>;
-  /** With the revision and the age of the replica's copy. */
+  /** The header has the revision and the age of the replica's copy. */
   header(): Header;
   isConnected(): boolean;
 }
@@ -54,7 +54,7 @@ export class MergedStream implements WatchListener {
   private readonly served: ServedStream<Watcher>;
   /** The watchers that the window holds back. */
   private readonly paused = new Set<Watcher>();
-  /** The watchers that have not answered the client's request for progress. Null: there is no such request. */
+  /** The watchers that have not answered the client's request for progress. Null while there is no such request. */
   private awaited: Set<Watcher> | null = null;
   private timer: unknown;
 
@@ -65,7 +65,7 @@ export class MergedStream implements WatchListener {
   ) {
     this.served = newServedStream(stream, window_bytes);
     source.streams.add(this);
-    this.timer = source.clock.setTimeout(() => this.beat(), limits.watch_heartbeat_ms);
+    this.timer = source.clock.setTimeout(() => this.sendHeartbeat(), limits.watch_heartbeat_ms);
   }
 
   received(request: WatchRequest, principal: Principal): void {
@@ -75,9 +75,7 @@ export class MergedStream implements WatchListener {
       case 'cancel':
         return this.remove(this.served.watchers.get(request.watch_id), {});
       case 'progress':
-        this.awaited = new Set(this.created());
-        for (const { watch } of this.created()) watch?.requestProgress(0);
-        return this.answerProgress();
+        return this.requestProgress();
       case 'acknowledge':
         acknowledge(this.served, request.number);
         return this.resumePaused();
@@ -95,8 +93,8 @@ export class MergedStream implements WatchListener {
     this.paused.clear();
   }
 
-  end(ended: string): void {
-    sendControl(this.served, this.source.header(), { heartbeat: null, ended });
+  end(reason: string): void {
+    sendControl(this.served, this.source.header(), { heartbeat: null, ended: reason });
     this.gone();
   }
 
@@ -130,13 +128,17 @@ export class MergedStream implements WatchListener {
         this.send(watchResponse(ids, revision, { created: true }));
       },
       fragment: (_revision, events) => watcher.fragments.push(events),
-      dropFragments: () => (watcher.fragments = []),
+      dropFragments: () => {
+        watcher.fragments = [];
+      },
       events: (_header, revision, events) => this.deliver(watcher, watchResponse(ids, revision, { events })),
       response: (_header, response) => this.deliver(watcher, { ...response, watch_ids: ids }),
       progress: (_header, revision, requested) => {
         if (!requested) return this.deliver(watcher, watchResponse(ids, revision));
-        // A passed-on watcher shows its revision only after this call.
-        if (this.awaited?.delete(watcher)) this.source.clock.soon(() => this.answerProgress());
+        if (!this.awaited?.has(watcher)) return;
+        this.awaited.delete(watcher);
+        // A passed-on watcher shows its new revision only after this call has returned.
+        this.source.clock.soon(() => this.answerProgress());
       },
       ended: ({ compact_revision, error }) =>
         this.remove(watcher, compact_revision > 0 ? { compact_revision } : { cancel_reason: error.message }),
@@ -154,15 +156,24 @@ export class MergedStream implements WatchListener {
 
   /* ---- progress ------------------------------------------------------------------------------------------------- */
 
-  private created(): readonly Watcher[] {
+  private requestProgress(): void {
+    this.awaited = new Set(this.createdWatchers());
+    for (const { watch } of this.createdWatchers()) watch?.requestProgress(0);
+    this.answerProgress();
+  }
+
+  private createdWatchers(): readonly Watcher[] {
     return [...this.served.watchers.values()].filter(({ isCreated }) => isCreated);
   }
 
-  /** [safety] The lowest revision that the watchers have reached, because the client resumes each of them after it. */
+  /**
+   * The revision that all watchers have reached, except those in `behind`.
+   * [safety] It is the lowest of their revisions, because the client resumes each of them after it.
+   */
   private reached(): { readonly revision: number; readonly behind: readonly number[] } {
     let { revision } = this.source.header();
     const behind: number[] = [];
-    for (const watcher of this.created()) {
+    for (const watcher of this.createdWatchers()) {
       const own = this.paused.has(watcher) ? undefined : watcher.watch?.revision;
       if (own === undefined) behind.push(watcher.id);
       else revision = Math.min(revision, own);
@@ -178,17 +189,18 @@ export class MergedStream implements WatchListener {
     this.send(watchResponse([NO_WATCH_ID], revision));
   }
 
-  private beat(): void {
+  private sendHeartbeat(): void {
     const { source } = this;
-    this.timer = source.clock.setTimeout(() => this.beat(), limits.watch_heartbeat_ms);
+    this.timer = source.clock.setTimeout(() => this.sendHeartbeat(), limits.watch_heartbeat_ms);
     assumeRead(this.served, limits.watch_heartbeat_ms);
     this.resumePaused();
-    // A watcher that is cut off, or starts in the future, never answers.
+    // A request for progress is answered now: a watcher that is cut off, or starts in the future, would never answer.
     this.awaited?.clear();
     this.answerProgress();
     const { revision, behind } = this.reached();
     const heartbeat = { leader: source.isConnected(), behind };
-    if (!sendControl(this.served, { ...source.header(), revision }, { heartbeat, ended: '' })) this.gone();
+    const isSent = sendControl(this.served, { ...source.header(), revision }, { heartbeat, ended: '' });
+    if (!isSent) this.gone();
   }
 
   /* ---- sending -------------------------------------------------------------------------------------------------- */
@@ -199,7 +211,8 @@ export class MergedStream implements WatchListener {
     if (!served.stream.isOpen) return;
     for (const response of responses) enqueue(served, response);
     const cancel = (watcher: Watcher, cancel_reason: string) => this.remove(watcher, { cancel_reason });
-    if (!flush(served, source.header(), cancel)) this.gone();
+    const isSent = flush(served, source.header(), cancel);
+    if (!isSent) this.gone();
   }
 
   private resumePaused(): void {

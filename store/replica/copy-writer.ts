@@ -25,7 +25,8 @@ export class CopyWriter {
   readonly #positions = new Uint32Array(COUNTERS);
   readonly #records = { records: 0, record_bytes: 0 };
   readonly #pages = { pages: 0, page_bytes: 0 };
-  #last = '';
+  #lastKey = '';
+  /** The keys that `add` was given and has not written. It stays above 0 after a failed write. */
   #unwritten = 0;
 
   constructor(
@@ -56,8 +57,10 @@ export class CopyWriter {
     const entries = kvs.map((kv) => {
       const { mod_revision: main, create_revision: create, version } = kv;
       const key = toLatin1(kv.key);
-      invariant(key > this.#last && main <= this.revision, 'a copy has the keys of one revision, in order', { main });
-      this.#last = key;
+      invariant(key > this.#lastKey && main <= this.revision, 'a copy has the keys of one revision, in order', {
+        main,
+      });
+      this.#lastKey = key;
       const sub = this.#positions[main % COUNTERS] ?? 0;
       this.#positions[main % COUNTERS] = sub + 1;
       const value = encodeRecord({ tombstone: false, kv });
@@ -70,7 +73,8 @@ export class CopyWriter {
     for (const { key, history } of entries) page.add(key, history);
     const value = page.take();
     this.#pages.page_bytes += value.length;
-    writes.push({ type: 'put', key: numberPartKey(pagePrefix, EMPTY_BASE.generation, this.#pages.pages++), value });
+    writes.push({ type: 'put', key: numberPartKey(pagePrefix, EMPTY_BASE.generation, this.#pages.pages), value });
+    this.#pages.pages++;
     return writes;
   }
 }

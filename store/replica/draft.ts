@@ -11,7 +11,7 @@ const AFTER_ALL = Uint8Array.of(2);
 const REVISION_BYTES = 8;
 const PAGE_BYTES = 2 * 1024 * 1024;
 
-/** One call at a time. Nothing is synced, because no draft is used after a restart. */
+/** Calls must not overlap. Nothing is synced, because no draft is used after a restart. */
 export class Draft {
   #engine: Engine | null = null;
 

@@ -11,10 +11,12 @@ import type { KeyRange } from '../../common/api/watch-types.js';
 
 const FORMAT = 1;
 const ADVICE = 'remove the data directory, and the replica copies its keys again';
+/** After a crash, the copy counts as older than it is by this much at most. */
+const CONTACT_SAVE_MS = 5_000;
 
-export interface ReplicaFile {
+export interface FileContent {
   readonly cluster_name: string;
-  /** In hex. Null before the first copy. */
+  /** The cluster's id in hex. Null before the first copy. */
   readonly cluster: string | null;
   /** The state directory of the current copy, with its prefixes in hex and in order. */
   readonly copy: { readonly directory: string; readonly prefixes: readonly string[] } | null;
@@ -28,39 +30,74 @@ export interface ReplicaFile {
   readonly history: { readonly revision: number; readonly bytes: number };
 }
 
-/** The file's content, which changes in memory first. Concurrent saves share a write. */
-export class KeptFile {
-  #current: ReplicaFile;
-  #saved: ReplicaFile;
+/** The content changes in memory first, and `save` writes it. Concurrent saves share a write. */
+export class ReplicaFile {
+  #current: FileContent;
+  #saved: FileContent;
   #isClosed = false;
   readonly #inTurn = makeQueue();
 
   private constructor(
     private readonly disk: Disk,
-    content: ReplicaFile,
+    content: FileContent,
   ) {
     this.#current = content;
     this.#saved = content;
   }
 
-  static async open(disk: Disk, cluster_name: string): Promise<KeptFile> {
-    return new KeptFile(disk, await openReplicaFile(disk, cluster_name));
+  /** Creates the file in a new directory. Refuses a member's directory, and a copy of a cluster of another name. */
+  static async open(disk: Disk, cluster_name: string): Promise<ReplicaFile> {
+    if ((await disk.read(IDENTITY)) || (await disk.read(RESTORING)) || (await disk.list('log')).length > 0) {
+      throw new DirectoryError('this data directory belongs to a member: give the replica a --data-dir of its own');
+    }
+    const bytes = await disk.read(REPLICA_PATH);
+    const file = bytes === undefined ? await create(disk, cluster_name) : parse(toText(bytes) ?? '');
+    if (file.cluster !== null && file.cluster_name !== cluster_name) {
+      throw new DirectoryError(
+        `this data directory has a replica of cluster ${file.cluster_name}, not of ${cluster_name}: start it with ` +
+          `--cluster-name ${file.cluster_name}, or use another --data-dir`,
+      );
+    }
+    return new ReplicaFile(disk, { ...file, cluster_name });
   }
 
-  get current(): ReplicaFile {
+  get current(): FileContent {
     return this.#current;
   }
 
-  change(fields: Partial<ReplicaFile>): void {
+  get contact_ms(): number {
+    return this.#current.contact_ms;
+  }
+
+  /** Why the replica has stopped following the cluster of its copy for good. Empty if it has not. */
+  get halted(): string {
+    return this.#current.halted ?? '';
+  }
+
+  change(fields: Partial<FileContent>): void {
     this.#current = { ...this.#current, ...fields };
   }
 
-  async save(isDue = (saved: ReplicaFile): boolean => this.#current !== saved): Promise<void> {
+  noteHalted(halted: string): Promise<void> {
+    this.change({ halted });
+    return this.save();
+  }
+
+  /** The copy has all that the cluster had at this time. */
+  noteContact(contact_ms: number): void {
+    this.change({ contact_ms });
+    // An earlier time on the disk is safe, so a later one is saved only now and then.
+    const isDue = (saved: FileContent): boolean =>
+      this.contact_ms < saved.contact_ms || this.contact_ms >= saved.contact_ms + CONTACT_SAVE_MS;
+    this.save(isDue).catch(() => undefined);
+  }
+
+  async save(isDue = (saved: FileContent): boolean => this.#current !== saved): Promise<void> {
     if (this.#isClosed) throw new Error('the store was closed');
     await this.#inTurn(async () => {
       if (!isDue(this.#saved)) return;
       const content = this.#current;
-      await writeReplicaFile(this.disk, content);
+      await write(this.disk, content);
       this.#saved = content;
     });
   }
@@ -73,40 +110,26 @@ export class KeptFile {
   }
 }
 
-/** Creates the file in a new directory. */
-async function openReplicaFile(disk: Disk, cluster_name: string): Promise<ReplicaFile> {
-  if ((await disk.read(IDENTITY)) || (await disk.read(RESTORING)) || (await disk.list('log')).length > 0) {
-    throw new DirectoryError('this data directory belongs to a member: give the replica a --data-dir of its own');
-  }
-  const bytes = await disk.read(REPLICA_PATH);
-  const file = bytes === undefined ? await create(disk, cluster_name) : parse(toText(bytes) ?? '');
-  if (file.cluster === null || file.cluster_name === cluster_name) return { ...file, cluster_name };
-  throw new DirectoryError(
-    `this data directory has a replica of cluster ${file.cluster_name}, not of ${cluster_name}: start it with ` +
-      `--cluster-name ${file.cluster_name}, or use another --data-dir`,
-  );
-}
-
-async function writeReplicaFile(disk: Disk, file: ReplicaFile): Promise<void> {
+async function write(disk: Disk, file: FileContent): Promise<void> {
   const text = JSON.stringify({ format: FORMAT, ...file, checksum: crc32c(JSON.stringify(file)) }, null, 2);
   await replaceFile(disk, REPLICA_PATH, text).catch((error: unknown) => {
     throw new DiskError(`${REPLICA_PATH} cannot be written: ${String(error)}`, { cause: error });
   });
 }
 
-async function create(disk: Disk, cluster_name: string): Promise<ReplicaFile> {
+async function create(disk: Disk, cluster_name: string): Promise<FileContent> {
   // [safety] The store may be a member's, or the last copy of a lost cluster.
   if ((await disk.list('store')).length > 0) {
     throw new DamagedError(`${REPLICA_PATH} is missing, but store/ is not empty: if it is a replica's, ${ADVICE}`);
   }
   const file = { cluster_name, cluster: null, copy: null, contact_ms: 0, floor: 0, history: { revision: 0, bytes: 0 } };
-  await writeReplicaFile(disk, file);
+  await write(disk, file);
   return file;
 }
 
-function parse(text: string): ReplicaFile {
+function parse(text: string): FileContent {
   const damaged = new DamagedError(`${REPLICA_PATH} is damaged: ${ADVICE}`);
-  let stored: ReplicaFile & { readonly format: number; readonly checksum: number };
+  let stored: FileContent & { readonly format: number; readonly checksum: number };
   try {
     stored = Object(JSON.parse(text)) as typeof stored;
   } catch {

@@ -1,4 +1,7 @@
-/** A replica's data directory: a revision store with a copy of some prefixes, and what must be known after a crash. */
+/**
+ * A replica's data directory: a revision store with a copy of some prefixes, and replica.json, which names the copy's
+ * state directory. A new state is written beside the one that serves, and takes its place when the file is saved.
+ */
 import { defaultRange } from '../../common/api/default-requests.js';
 import { pairBytes } from '../../common/api/sizes.js';
 import type { KeyValue } from '../../common/api/store-types.js';
@@ -19,7 +22,7 @@ import { StateDirectories } from '../snapshot/state-directories.js';
 import { makeQueue } from '../state/store-state.js';
 import { CopyWriter } from './copy-writer.js';
 import { Draft } from './draft.js';
-import { KeptFile, type ReplicaFile, sharedRanges } from './replica-file.js';
+import { type FileContent, ReplicaFile, sharedRanges } from './replica-file.js';
 
 interface ReplicaStoreOptions {
   readonly disk: Disk;
@@ -34,9 +37,9 @@ interface ReplicaStoreOptions {
 
 /** A new copy, beside the state that serves. */
 interface Copy {
-  /** In key order, across all calls. */
+  /** The keys must ascend, across all calls. */
   add(kvs: readonly KeyValue[]): Promise<void>;
-  /** Makes it the state that serves, atomically and durably. */
+  /** Makes the copy the state that serves, atomically and durably. */
   finish(): Promise<void>;
   /** Does nothing after `finish`. */
   abort(): Promise<void>;
@@ -44,11 +47,9 @@ interface Copy {
 
 /** The empty state that is open while there is no copy. */
 const NO_COPY = 'store/0';
-/** After a crash, the copy counts as older than it is by this much at most. */
-const CONTACT_SAVE_MS = 5_000;
 
 export class ReplicaStore {
-  /** Why a new copy is needed. */
+  /** Why the stored copy cannot go on, and a new one is needed. */
   lost: string | null = null;
   /** The keys of the replica's prefixes. */
   readonly ranges: readonly KeyRange[];
@@ -62,12 +63,14 @@ export class ReplicaStore {
   #cluster: ClusterId | null;
   /** The last change in the copy, once it is known. */
   #newest: KeyValue | undefined;
+  /** The state that `beginCopy` has begun. */
   #unfinished: { readonly directory: string; readonly engine: Engine } | null = null;
+  /** Why the last attempt of `recover` failed, and when the next may begin. */
   #recovery: { readonly error: unknown; readonly retry_ms: number } | null = null;
 
   private constructor(
     private readonly options: ReplicaStoreOptions,
-    private readonly file: KeptFile,
+    readonly file: ReplicaFile,
   ) {
     const { cluster } = file.current;
     this.#store = new MvccStore(options.engines, options.clock);
@@ -86,7 +89,7 @@ export class ReplicaStore {
     });
     await lock.acquire();
     try {
-      const store = new ReplicaStore(options, await KeptFile.open(disk, options.cluster_name));
+      const store = new ReplicaStore(options, await ReplicaFile.open(disk, options.cluster_name));
       await store.#openState();
       return store;
     } catch (error) {
@@ -100,7 +103,10 @@ export class ReplicaStore {
     await this.options.disk.makeDirectory('store');
     await this.#directories.sweep(copy?.directory ?? NO_COPY);
     await this.draft.clear();
-    if (copy === null) return void (await this.#store.reset(NO_COPY));
+    if (copy === null) {
+      await this.#store.reset(NO_COPY);
+      return;
+    }
     try {
       await this.#store.open(copy.directory);
       if (this.#store.copied_revision === undefined) throw new DamagedError(`${copy.directory} is empty`);
@@ -115,7 +121,7 @@ export class ReplicaStore {
     }
   }
 
-  /** For reads only, and only while `has_copy`. It is the same object across copies. */
+  /** The store is for reads only, and only while there is a copy. It stays the same object across copies. */
   get kv(): KvStore {
     return this.#store;
   }
@@ -125,13 +131,13 @@ export class ReplicaStore {
     return this.#held;
   }
 
-  get has_copy(): boolean {
+  get hasCopy(): boolean {
     return this.#held.length > 0;
   }
 
   /** The copy has exactly the replica's prefixes, so it can follow their changes. */
-  get has_all(): boolean {
-    return this.has_copy && this.lost === null;
+  get hasAllPrefixes(): boolean {
+    return this.hasCopy && this.lost === null;
   }
 
   /** The cluster of the last copy. It outlasts damage and a change of prefixes. */
@@ -144,32 +150,11 @@ export class ReplicaStore {
   }
 
   /** The first revision whose events are known. A copy lacks the deletes of its own revision. */
-  get events_from(): number {
+  get eventsFrom(): number {
     return Math.max(this.#store.status.compact_revision, (this.#store.copied_revision ?? 0) + 1);
   }
 
-  get contact_ms(): number {
-    return this.file.current.contact_ms;
-  }
-
-  /** Empty unless the replica has stopped following the cluster of its copy for good. */
-  get halted(): string {
-    return this.file.current.halted ?? '';
-  }
-
-  noteHalted(halted: string): Promise<void> {
-    this.file.change({ halted });
-    return this.file.save();
-  }
-
-  /** The copy has all that the cluster had at this time. */
-  noteContact(contact_ms: number): void {
-    this.file.change({ contact_ms });
-    // An earlier time on the disk is safe.
-    this.file
-      .save((saved) => this.contact_ms < saved.contact_ms || this.contact_ms >= saved.contact_ms + CONTACT_SAVE_MS)
-      .catch(() => undefined);
-  }
+  /* ---- following ------------------------------------------------------------------------------------------------- */
 
   /** What the cluster must have at the copy's revision, if its history is the same. */
   describe(): Promise<Omit<KnownState, 'revision'>> {
@@ -185,6 +170,7 @@ export class ReplicaStore {
     });
   }
 
+  /** Of the keys that exist, the one that was changed last. The search reads no values. */
   async #findNewest(): Promise<KeyValue | undefined> {
     const last = { range_end: NUL, sort_target: 'mod', sort_order: 'descend', keys_only: true, limit: 1 } as const;
     const [found] = (await this.#store.range({ ...defaultRange(NUL), ...last })).kvs;
@@ -194,7 +180,8 @@ export class ReplicaStore {
   /** Writes whole revisions in one synced batch. After a failure, reads go on and writes fail until `recover`. */
   apply(revisions: EventBatch['revisions'], upTo: number): Promise<FlushResult> {
     return this.#inTurn(async () => {
-      // The newest `history_bytes` of events always stay, for watchers that are behind.
+      // Each time `history_bytes` of events have gathered, the ones before them are compacted. So that many always
+      // stay, for watchers that are behind.
       const { history } = this.file.current;
       const isFull = history.bytes >= (this.options.history_bytes ?? limits.replica_history_bytes);
       const next = isFull ? { revision: this.revision, bytes: 0 } : { ...history };
@@ -214,69 +201,71 @@ export class ReplicaStore {
   }
 
   #write(batch: EventBatch): Promise<FlushResult> {
-    invariant(this.has_all, 'events are applied to a copy', { lost: this.lost });
+    invariant(this.hasAllPrefixes, 'events are applied to a copy', { lost: this.lost });
     return this.#store.writeEvents(batch);
   }
 
-  /** An earlier unfinished copy is removed. `replaced` names the cluster whose copy may be given up for another's. */
+  /* ---- a new copy ------------------------------------------------------------------------------------------------ */
+
+  /** Removes an earlier unfinished copy. `replaced` names the cluster whose copy may be given up for another's. */
   beginCopy(cluster: ClusterId, revision: number, replaced?: ClusterId | null): Promise<Copy> {
     return this.#inTurn(async () => {
       this.#requireSuccessor(cluster, revision, replaced);
       await this.#removeOtherStates();
       const directory = await this.#directories.unused();
-      const copy = (this.#unfinished = { directory, engine: await this.options.engines.open(directory) });
+      const copy = { directory, engine: await this.options.engines.open(directory) };
+      this.#unfinished = copy;
       const writer = new CopyWriter(copy.engine, revision);
       const step = (work: () => Promise<void>): Promise<void> =>
         this.#inTurn(() => (this.#unfinished === copy ? work() : Promise.reject(new Error('the copy has ended'))));
+      const finish = async (): Promise<void> => {
+        this.#requireSuccessor(cluster, revision, replaced);
+        await writer.finish(this.#store.unflushed(Infinity).index + 1);
+        await copy.engine.close();
+        this.#unfinished = null;
+        await this.#serveCopy(directory, cluster, revision);
+      };
+      const abort = async (): Promise<void> => {
+        if (this.#unfinished === copy) await this.#dropUnfinished();
+      };
       return {
         add: (kvs) => step(() => writer.add(kvs)),
-        finish: () =>
-          step(async () => {
-            this.#requireSuccessor(cluster, revision, replaced);
-            await writer.finish(this.#store.unflushed(Infinity).index + 1);
-            await copy.engine.close();
-            this.#unfinished = null;
-            const halted = cluster === this.cluster ? this.halted : '';
-            const stored = { directory, prefixes: this.#prefixes };
-            const history = { revision, bytes: 0 };
-            await this.#switchTo(directory, { cluster: hex16(cluster), copy: stored, history, halted, floor: 0 });
-            this.#cluster = cluster;
-            this.#held = this.ranges;
-            this.#newest = undefined;
-            this.lost = null;
-            await this.#sweep();
-          }),
-        abort: () => this.#inTurn(async () => (this.#unfinished === copy ? this.#dropUnfinished() : undefined)),
+        finish: () => step(finish),
+        abort: () => this.#inTurn(abort),
       };
     });
   }
 
+  async #serveCopy(directory: string, cluster: ClusterId, revision: number): Promise<void> {
+    await this.#switchTo(directory, {
+      cluster: hex16(cluster),
+      copy: { directory, prefixes: this.#prefixes },
+      history: { revision, bytes: 0 },
+      halted: cluster === this.cluster ? this.file.halted : '',
+      floor: 0,
+    });
+    this.#cluster = cluster;
+    this.#held = this.ranges;
+    this.#newest = undefined;
+    this.lost = null;
+    await this.#sweep();
+  }
+
   /** [safety] A cluster that was founded empty by mistake must not wipe the copy. */
   #requireSuccessor(cluster: ClusterId, revision: number, replaced: ClusterId | null = null): void {
-    const isNotOlder = !this.has_copy || revision >= this.revision;
+    const isNotOlder = !this.hasCopy || revision >= this.revision;
     const follows = cluster === this.cluster ? isNotOlder : this.cluster === replaced;
     invariant(follows, 'a new copy is of the same cluster, and is not older', { cluster, revision });
   }
 
-  async #switchTo(directory: string, fields: Partial<ReplicaFile>): Promise<void> {
-    const { cluster, copy, history, halted = '' } = this.file.current;
-    await this.options.disk.syncDirectory('store');
-    try {
-      this.file.change(fields);
-      // [safety] The file first: after an answer from the new copy, no restart may return to the old one.
-      await this.file.save();
-      await this.#store.switchTo(directory);
-    } catch (error) {
-      // A state with a failed write may also fail to close, after the new one has taken its place.
-      if (this.#store.directory === directory) return;
-      this.file.change({ cluster, copy, history, halted });
-      throw error;
-    }
-  }
+  /* ---- a disk that has failed ------------------------------------------------------------------------------------ */
 
-  /** After a failure, the next copy or start tries again. */
-  #sweep(): Promise<void> {
-    return this.#directories.sweep(this.#store.directory).catch(() => undefined);
+  /** Gives up a copy that was found to be damaged, also for later starts. */
+  discard(reason: string): Promise<void> {
+    this.lost = `the stored copy is damaged: ${reason}`;
+    this.#held = [];
+    this.file.change({ copy: null });
+    return this.file.save();
   }
 
   /**
@@ -286,7 +275,7 @@ export class ReplicaStore {
   recover(): Promise<void> {
     return this.#inTurn(async () => {
       const { clock } = this.options;
-      if (!this.#store.has_failed || !this.has_all || this.cluster === null) return this.file.save();
+      if (!this.#store.has_failed || !this.hasAllPrefixes || this.cluster === null) return this.file.save();
       const began_ms = clock.now_ms();
       if (this.#recovery !== null && began_ms < this.#recovery.retry_ms) throw this.#recovery.error;
       await this.#rewriteState(this.cluster).catch((error: unknown) => {
@@ -312,9 +301,33 @@ export class ReplicaStore {
     }
   }
 
+  /* ---- state directories ----------------------------------------------------------------------------------------- */
+
+  /** Makes the state in `directory` the one that serves. `fields` say so in the file. */
+  async #switchTo(directory: string, fields: Partial<FileContent>): Promise<void> {
+    const { cluster, copy, history, halted = '' } = this.file.current;
+    await this.options.disk.syncDirectory('store');
+    try {
+      this.file.change(fields);
+      // [safety] The file is saved first: after an answer from the new copy, no restart may return to the old one.
+      await this.file.save();
+      await this.#store.switchTo(directory);
+    } catch (error) {
+      // A state with a failed write may also fail to close, after the new one has taken its place.
+      if (this.#store.directory === directory) return;
+      this.file.change({ cluster, copy, history, halted });
+      throw error;
+    }
+  }
+
+  /** Removes the states that do not serve. If that fails, the next copy or start removes them. */
+  #sweep(): Promise<void> {
+    return this.#directories.sweep(this.#store.directory).catch(() => undefined);
+  }
+
   async #removeOtherStates(): Promise<void> {
     await this.#dropUnfinished();
-    // After a failed switch, the file may name one of them. On a full disk, they must go even if this fails.
+    // After a failed switch, the saved file may name another state. On a full disk, that goes even if the save fails.
     await this.file.save().finally(() => this.#directories.sweep(this.#store.directory));
   }
 
@@ -324,14 +337,6 @@ export class ReplicaStore {
     if (copy === null) return;
     await copy.engine.close().catch(() => undefined);
     await this.options.engines.destroy(copy.directory);
-  }
-
-  /** Gives up a copy that was found to be damaged, also for later starts. */
-  discard(reason: string): Promise<void> {
-    this.lost = `the stored copy is damaged: ${reason}`;
-    this.#held = [];
-    this.file.change({ copy: null });
-    return this.file.save();
   }
 
   close(): Promise<void> {

@@ -1,6 +1,9 @@
 /**
  * A replica's client API on NATS: the members' endpoints below its own root, and its status. It is no NATS service, so
  * a search for members does not find it.
+ *
+ * Only one replica serves under a name. Each sends a claim with its rank to the name's status subject, again and again.
+ * A replica that serves answers the claims of higher ranks, and one whose claim is answered gives the name up.
  */
 import { randomBytes } from 'node:crypto';
 import { type Msg, type NatsConnection, nuid, type Subscription } from 'nats';
@@ -21,17 +24,17 @@ import { ProbedConnection } from './probed-connection.js';
 import { atMost, flushed } from './waiting.js';
 
 const PROBE_MS = 500;
-/** Its NATS server may be at the far end of a slow link. */
+/** The connection counts as lost after this silence. It is long, because the NATS server may be beyond a slow link. */
 const SILENCE_MS = 10_000;
 /** A replica that serves only etcd's clients may lack the permissions for good, and NATS logs each refusal. */
 const DENIED_WAIT_MS = 60_000;
-/** How often it asks whether another replica has its name, and how long it waits for the answer. */
+/** The pause between two claims, and the wait for an answer to one. */
 const NAME_CHECK_MS = 2_000;
 /** [safety] Until two replicas of one name have noticed each other, NATS gives each request to only one of them. */
 const QUEUE = 'replica';
-/** Begins the body of a status request with which a replica asks for others of its name. Its rank follows. */
+/** A claim is a status request whose body is this word and the sender's rank. */
 const CLAIM = 'claim ';
-/** Of a replica that does not serve yet. It sorts after every time. */
+/** A rank begins with the time at which the replica took its name. One without the name has this rank, the highest. */
 const LAST_RANK = '~';
 
 export interface ReplicaApiOptions {
@@ -41,7 +44,7 @@ export interface ReplicaApiOptions {
   readonly clock: Clock;
   readonly request_bytes_max: number;
   readonly handlers: ClientApiHandlers;
-  /** The cluster of its copy; null before it has one. */
+  /** The cluster of the replica's copy; null before it has one. */
   cluster(): ClusterId | null;
   /** The answer to a status request. */
   status(): Uint8Array;
@@ -52,16 +55,17 @@ export interface ReplicaApiOptions {
 export class NatsReplicaApi {
   private readonly root: string;
   private readonly responder: Responder;
-  private timer: unknown = null;
+  private probeTimer: unknown = null;
   private isClosed = false;
-  /** Null while it does not have its name. Of two replicas that serve, the one with the lower rank goes on. */
+  /** Null while the replica does not have its name. */
   private serving: { readonly rank: string; readonly subscriptions: readonly Subscription[] } | null = null;
   private nameCheck = Promise.resolve();
   private nameTimer: unknown = null;
 
   constructor(private readonly options: ReplicaApiOptions) {
     const { cluster_name, connection, clock, handlers, request_bytes_max } = options;
-    const root = (this.root = replicaRoot(cluster_name, options.name));
+    const root = replicaRoot(cluster_name, options.name);
+    this.root = root;
     const name = `${cluster_name} replica ${options.name}`;
     const probe_subject = `${root}.probe.${nuid.next()}`;
     const link = new ProbedConnection({
@@ -98,7 +102,7 @@ export class NatsReplicaApi {
   async close(): Promise<void> {
     const { link, handler, clock } = this.responder;
     this.isClosed = true;
-    clock.clearTimeout(this.timer);
+    clock.clearTimeout(this.probeTimer);
     clock.clearTimeout(this.nameTimer);
     await handler.settled();
     if (link.connected) await atMost(clock, limits.drain_max_ms, Promise.allSettled([link.nats?.flush()]));
@@ -109,7 +113,7 @@ export class NatsReplicaApi {
     if (this.isClosed) return;
     const { link, clock } = this.responder;
     if (!link.isDenied) link.probe();
-    this.timer = clock.setTimeout(() => this.probe(), PROBE_MS);
+    this.probeTimer = clock.setTimeout(() => this.probe(), PROBE_MS);
   }
 
   private attach(nats: NatsConnection): void {
@@ -133,7 +137,7 @@ export class NatsReplicaApi {
       this.serving = { rank: `${Math.floor(clock.wall_ms())} ${nuid.next()}`, subscriptions: this.subscribe(nats) };
       await flushed(nats).catch(() => undefined);
     }
-    // Without the permissions for its subjects, it waits for the next connection.
+    // A replica that lacks the permissions for its subjects claims again on the next connection.
     if (!link.isDenied) this.nameTimer = clock.setTimeout(() => void this.checkName(nats), NAME_CHECK_MS);
   }
 
@@ -147,7 +151,7 @@ export class NatsReplicaApi {
       if (error !== null || message.subject === `${root}.status`) return;
       const cluster = options.cluster();
       if (cluster !== null) responder.handler.serve(cluster);
-      // While it stops, only sessions go on.
+      // A replica that stops takes no new requests. The messages of open sessions still pass.
       receiveAtReplica(responder, this.isClosed ? new Map() : endpoints, message);
     });
     const sendStatus = guarded((error, message) => {
@@ -160,11 +164,12 @@ export class NatsReplicaApi {
     ];
   }
 
-  /** Another replica's claim is answered only if this one comes first. */
   private sendStatus(message: Msg): void {
     const { responder, options, serving } = this;
+    if (serving === null) return;
     const body = toText(message.data) ?? '';
-    if (serving === null || (body.startsWith(CLAIM) && CLAIM + serving.rank >= body)) return;
+    // The claim is this replica's own, or that of a replica that came first.
+    if (body.startsWith(CLAIM) && body <= CLAIM + serving.rank) return;
     if (message.reply && mayAnswer(responder, message)) responder.link.publish(message.reply, options.status());
   }
 }

@@ -3,18 +3,21 @@ import { countingSleep } from '../../../client/internal.js';
 import type { Clock } from '../../../common/base/clock.js';
 import type { ReplicaStore } from '../../../store/replica/replica-store.js';
 
+/** With more probes ahead of the copy, the newest replaces the one before it. */
 const AWAITED_MAX = 64;
-/** The two clocks are not read at the same moment. */
+/** The wall clock and the steady one are not read at the same moment, so a smaller change of the contact is noise. */
 const JITTER_MS = 100;
 
 export class Age {
-  /** [safety] It also runs while the machine sleeps, and no change of the wall clock sets it back. */
+  /** [safety] This clock also runs while the machine sleeps, and no change of the wall clock sets it back. */
   readonly now_ms: () => number;
+  /** The copy has all that the cluster had at this time. */
   #current_ms = -Infinity;
+  /** The probes whose revisions the copy has not reached. */
   #awaited: { readonly revision: number; readonly began_ms: number }[] = [];
 
   constructor(
-    private readonly store: Pick<ReplicaStore, 'has_copy' | 'revision' | 'contact_ms' | 'noteContact'>,
+    private readonly store: ReplicaStore,
     private readonly clock: Pick<Clock, 'now_ms' | 'wall_ms'>,
     /** The copy's revision, while it is known to be of the cluster's history. */
     private readonly checkedRevision: () => number,
@@ -23,14 +26,14 @@ export class Age {
       () => clock.now_ms(),
       () => clock.wall_ms(),
     );
-    const age_ms = clock.wall_ms() - store.contact_ms;
+    const age_ms = clock.wall_ms() - store.file.contact_ms;
     // [safety] A contact in the future means that the clock was set back, by an unknown time.
-    if (store.contact_ms > 0 && age_ms >= 0) this.#current_ms = this.now_ms() - age_ms;
+    if (store.file.contact_ms > 0 && age_ms >= 0) this.#current_ms = this.now_ms() - age_ms;
   }
 
-  /** Null: unknown. */
+  /** Null if the age is unknown. */
   get ms(): number | null {
-    return this.store.has_copy && this.#current_ms > -Infinity ? Math.ceil(this.now_ms() - this.#current_ms) : null;
+    return this.store.hasCopy && this.#current_ms > -Infinity ? Math.ceil(this.now_ms() - this.#current_ms) : null;
   }
 
   noteProbe(revision: number, began_ms: number): void {
@@ -50,11 +53,11 @@ export class Age {
     this.#awaited = this.#awaited.filter(({ revision }) => revision > reached);
   }
 
-  /** Also while cut off, so that the stored time follows a wall clock that is set back. */
+  /** Stores the time of the last contact. It runs while cut off too, to follow a wall clock that is set back. */
   save(): void {
     const { ms } = this;
     if (ms === null) return;
     const contact_ms = Math.max(0, Math.floor(this.clock.wall_ms() - ms));
-    if (Math.abs(contact_ms - this.store.contact_ms) > JITTER_MS) this.store.noteContact(contact_ms);
+    if (Math.abs(contact_ms - this.store.file.contact_ms) > JITTER_MS) this.store.file.noteContact(contact_ms);
   }
 }

@@ -30,15 +30,17 @@ const REPORT_MS = 30_000;
 
 /** Makes one copy. After an outage it goes on at the page where it stopped. */
 export class Copier implements CopyEnds<RangePage> {
-  /** The revision of the new copy is settled, so a later answer is missing from it. */
+  /** The new copy's revision is fixed, so a write that is answered from now on would be missing from it. */
   isFinishing = false;
   /** A write has failed, so the draft is of no use. */
   hasFailed = false;
   readonly #copy: PagedCopy<RangePage>;
   readonly #began_ms: number;
   #reported_ms: number;
-  #range = 0;
+  /** The position in `upstream.ranges` of the range that is being read. */
+  #rangeIndex = 0;
   #keys = 0;
+  /** The last change in the draft. Undefined while the draft is empty. */
   #newest: KeyValue | undefined;
   #feed: Feed | null = null;
   #isInstalled = false;
@@ -56,10 +58,10 @@ export class Copier implements CopyEnds<RangePage> {
   get progress(): CopyProgress {
     const { upstream, clock } = this.parts;
     const elapsed_ms = Math.round(clock.now_ms() - this.#began_ms);
-    return { keys: this.#keys, keys_total: Math.max(this.#keys, upstream.keys), elapsed_ms };
+    return { keys: this.#keys, keys_total: Math.max(this.#keys, upstream.keyCount), elapsed_ms };
   }
 
-  /** One call at a time. Resolves when the new copy serves, with the watcher that goes on from it, if it has one. */
+  /** Resolves when the new copy serves, with the feed that goes on from it, if there is one. Calls must not overlap. */
   async run(signal: AbortSignal): Promise<Feed | null> {
     try {
       if (this.#newest === undefined) await this.parts.store.draft.clear();
@@ -87,7 +89,7 @@ export class Copier implements CopyEnds<RangePage> {
     } finally {
       await copy.abort();
     }
-    // The next copy or start tries again.
+    // A draft that cannot be removed now is removed by the next copy or start.
     await store.draft.clear().catch(() => undefined);
   }
 
@@ -95,13 +97,14 @@ export class Copier implements CopyEnds<RangePage> {
 
   async readPage({ revision, limit, after }: PageRequest, signal: AbortSignal): Promise<RangePage> {
     const { upstream, cluster } = this.parts;
-    const { key = NUL, range_end } = upstream.ranges[this.#range] ?? {};
+    const { key = NUL, range_end } = upstream.ranges[this.#rangeIndex] ?? {};
+    // At the beginning of a range, `after` is the last key of the range before.
     const from = after !== undefined && compareBytes(after, key) >= 0 ? concatBytes([after, NUL]) : key;
     const page = await upstream.range({ key: from, ...(range_end && { range_end }), revision, limit }, signal);
-    // [safety] The next probe decides whether the other cluster may be copied.
+    // [safety] Another cluster has answered. The next probe decides whether that one may be copied.
     if (page.header.cluster_id !== cluster) throw errorOf('NoLeader');
     upstream.probes.noteData();
-    const more = page.more || this.#range + 1 < upstream.ranges.length;
+    const more = page.more || this.#rangeIndex + 1 < upstream.ranges.length;
     return { clusterId: cluster, revision: page.revision, kvs: page.kvs, more, endsRange: !page.more };
   }
 
@@ -109,7 +112,7 @@ export class Copier implements CopyEnds<RangePage> {
     const { clock, logger } = this.parts;
     await this.#store(kvs);
     this.#keys += kvs.length;
-    if (endsRange) this.#range++;
+    if (endsRange) this.#rangeIndex++;
     if (clock.now_ms() - this.#reported_ms < REPORT_MS) return;
     this.#reported_ms = clock.now_ms();
     logger.info('the replica is still copying', { ...this.progress });
@@ -130,7 +133,7 @@ export class Copier implements CopyEnds<RangePage> {
       storeNext: async (wanted, signal) => {
         feed.want(wanted);
         const { revisions, upTo } = await feed.next(signal).catch((error: unknown) => {
-          // A draft is no loss, so it starts over as it does in another cluster.
+          // A history that went back halts a copy that serves. A draft only starts over, as in another cluster.
           throw error instanceof DivergedError ? errorOf('ClusterIDMismatch') : error;
         });
         await this.#store(revisions.flatMap(({ events }) => events.map(({ kv }) => kv)));
@@ -152,13 +155,13 @@ export class Copier implements CopyEnds<RangePage> {
     const { logger, store } = this.parts;
     logger.warn('the copy starts over, because it cannot follow the changes since it began', { reason: String(why) });
     this.isFinishing = false;
-    this.#range = 0;
+    this.#rangeIndex = 0;
     this.#keys = 0;
     this.#newest = undefined;
     await store.draft.clear();
   }
 
-  /** The watcher outlives the draft. */
+  /** Describes the draft to the feed. The feed outlives the draft, and then gets the description of the store. */
   async #describe(): ReturnType<ReplicaStore['describe']> {
     return this.#isInstalled ? this.parts.store.describe() : { newest: this.#newest && [this.#newest] };
   }

@@ -1,6 +1,6 @@
 /**
  * A replica's one watcher at the cluster. It gathers whole revisions while the store writes the ones before.
- * [safety] Whenever it begins at a member, it gives no event until the cluster has shown the copy's history.
+ * [safety] Each time it subscribes, it holds its events back until the cluster has shown the copy's history.
  */
 import { type SharedResponse, type Subscriber, Subscription, unlessAborted } from '../../../client/internal.js';
 import { defaultWatch, isHeaderProbe } from '../../../common/api/default-requests.js';
@@ -15,6 +15,7 @@ import type { Upstream } from './upstream.js';
 
 interface Batch {
   readonly revisions: { readonly revision: Revision; readonly events: StoreEvent[] }[];
+  /** The copy has this revision once the batch is stored. */
   readonly upTo: number;
 }
 
@@ -27,27 +28,32 @@ const REPEAT_AFTER_MS = [4, 16];
 const BEHIND_MS = 2;
 
 export class Feed implements Subscriber {
-  /** `interrupted`: it has lost its member, and begins again when all that had arrived is stored. */
+  /**
+   * `opening`: no member has accepted the subscription yet. `checking`: the histories are being compared.
+   * `interrupted`: the member is lost, and the feed subscribes again when all that had arrived is stored.
+   */
   #phase: 'opening' | 'checking' | 'checked' | 'interrupted' = 'opening';
   #subscription: Subscription;
   #fragments: (readonly WatchEvent[])[] = [];
+  /** The next batch, and its size in memory. */
   #revisions: Batch['revisions'] = [];
   #bytes = 0;
-  /** The revision of the last batch. */
+  /** The revision of the last batch that the caller took. */
   #taken: number;
-  /** The history was checked after the last batch. The next may be empty, and tells the caller so. */
+  /** The history was checked after the last batch. The next batch is given even if empty, so the caller notices. */
   #isNewlyChecked = false;
+  /** The highest revision that the cluster is known to have. */
   #wanted = 0;
   #error: Error | null = null;
   readonly #ended = new AbortController();
   #wake = (): void => undefined;
 
-  /** `known` describes the copy with all batches that were taken. */
+  /** The feed begins after `revision`. `describeCopy` describes the copy with all batches that were taken. */
   constructor(
     private readonly upstream: Upstream,
     private readonly cluster: ClusterId,
     revision: number,
-    private readonly known: () => Promise<Omit<KnownState, 'revision'>>,
+    private readonly describeCopy: () => Promise<Omit<KnownState, 'revision'>>,
   ) {
     this.#taken = revision;
     this.#subscription = this.#subscribe();
@@ -62,11 +68,12 @@ export class Feed implements Subscriber {
     return this.#phase === 'interrupted' || this.#error !== null;
   }
 
+  /** All events up to this revision have arrived. */
   get #upTo(): number {
     return this.#subscription.position.upTo ?? 0;
   }
 
-  /** Waits for events, or for a wanted revision. Call it when the last batch is stored. Throws when it has ended. */
+  /** Waits for events or a wanted revision. The last batch must be stored by now. Throws once the feed has ended. */
   async next(signal: AbortSignal): Promise<Batch> {
     while (!this.#hasBatch) {
       if (this.#error !== null) throw this.#error;
@@ -84,13 +91,18 @@ export class Feed implements Subscriber {
 
   get #hasBatch(): boolean {
     if (this.#phase === 'opening' || this.#phase === 'checking') return false;
-    const wanted = this.#phase === 'interrupted' ? Infinity : this.#wanted;
-    return this.#isNewlyChecked || this.#revisions.length > 0 || Math.min(this.#upTo, wanted) > this.#taken;
+    if (this.#isNewlyChecked || this.#revisions.length > 0) return true;
+    // Progress without events is worth a write only if somebody wants it, or if the feed has to resume from there.
+    return this.#upTo > this.#taken && (this.#wanted > this.#taken || this.#phase === 'interrupted');
   }
 
-  /** The cluster has this revision. If only other keys have changed, no event will say so. */
+  /** Asks for a batch up to this revision of the cluster. If only other keys have changed, no event would bring one. */
   want(revision: number): void {
     this.#wanted = Math.max(this.#wanted, revision);
+    this.#pursueWanted();
+  }
+
+  #pursueWanted(): void {
     if (this.#upTo < this.#wanted) this.#subscription.requestProgress();
     this.#wake();
   }
@@ -119,18 +131,18 @@ export class Feed implements Subscriber {
 
   async #checkHistory(): Promise<void> {
     const subscription = this.#subscription;
-    const known = { revision: this.#taken, ...(await this.known()) };
+    const known = { revision: this.#taken, ...(await this.describeCopy()) };
     const divergence = await findDivergence((request) => this.#readForCheck(request), known);
     if (subscription !== this.#subscription || this.#phase !== 'checking') return;
     if (divergence !== null) throw new DivergedError(divergence);
     this.#phase = 'checked';
     this.#isNewlyChecked = true;
-    this.want(0);
+    this.#pursueWanted();
   }
 
   async #readForCheck(request: RangeRequest): Promise<RangeResult> {
     const { upstream } = this;
-    // Only the refused read is repeated. The reads before it may use up the limit, and would do so every time.
+    // After a refusal by a rate limit, only that read is repeated: the earlier ones would use up the limit each time.
     if (!isHeaderProbe(request)) return upstream.insist(this.#ended.signal, () => upstream.range(request));
     // A member of 0.1.0 may answer a header probe with an old revision, which would halt the replica.
     const { revision } = await upstream.header();
@@ -171,18 +183,19 @@ export class Feed implements Subscriber {
         else this.#revisions.push({ revision: event.kv.mod_revision as Revision, events: [event] });
       }
     }
+    // The store is behind. `next` attaches the subscription again.
     if (this.#bytes > limits.watch_window_bytes_max) this.#subscription.detach();
     this.#wake();
   }
 
   progress(): void {
     this.#wake();
-    if (this.#upTo < this.#wanted) this.upstream.clock.setTimeout(() => this.want(0), BEHIND_MS);
+    if (this.#upTo < this.#wanted) this.upstream.clock.setTimeout(() => this.#pursueWanted(), BEHIND_MS);
   }
 
   connected(): void {}
 
-  /** The subscription would resume by itself, perhaps in another history. */
+  /** [safety] The subscription is ended, because it would resume by itself, perhaps in another history. */
   disconnected(): void {
     if (this.#phase === 'checking') return this.#end(errorOf('LeaderChanged'));
     if (this.#phase !== 'checked') return;

@@ -1,4 +1,4 @@
-/** Runs the node's watch hub on a replica's store. Revisions stand where the hub expects log indexes. */
+/** Serves watches from a replica's copy, with a node's watch hub. Revisions stand where the hub expects log indexes. */
 import { type Actor, createActor } from 'xstate';
 import { Rates } from '../../../actors/limits/rates.js';
 import { TrafficCounter } from '../../../actors/traffic/traffic-counter.js';
@@ -32,6 +32,7 @@ export class LocalWatches {
   /** Started by the first stream, and again after a failure. */
   #hub: Actor<typeof watchHubActor> | null = null;
   readonly #inbound: WatchHubInput['inbound'];
+  /** The last revision that the hub was sent. */
   #revision = 0;
 
   constructor(private readonly parts: Parts) {
@@ -45,12 +46,14 @@ export class LocalWatches {
   }
 
   open(stream: WatchStream, opening: WatchOpening): WatchListener {
-    if (!this.parts.store.has_copy) {
+    if (!this.parts.store.hasCopy) {
       stream.refuse(errorOf('NoLeader'));
       return { received: ignore, gone: ignore };
     }
-    const hub = (this.#hub ??= this.#start());
+    this.#hub ??= this.#start();
+    const hub = this.#hub;
     const from = { stream, principal: ANONYMOUS };
+    // The stream ends with its hub, and sends nothing to a later one.
     const send: typeof hub.send = (message) => {
       if (hub === this.#hub) hub.send(message);
     };
@@ -73,7 +76,7 @@ export class LocalWatches {
     this.#publish(revision, all);
   }
 
-  /** [safety] Each watcher looks in the new copy for what it has missed, and is cancelled as compacted. */
+  /** [safety] A new copy has no history. Each watcher that has missed a revision is cancelled as compacted. */
   copied(): void {
     this.#publish(this.parts.store.revision, []);
   }
@@ -123,7 +126,7 @@ function watchedStore(store: ReplicaStore): WatchedStore {
   const { kv } = store;
   return {
     get status() {
-      return { ...kv.status, compact_revision: store.events_from };
+      return { ...kv.status, compact_revision: store.eventsFrom };
     },
     history: (request) => kv.history(request),
     previous: (events) => kv.previous(events),

@@ -1,6 +1,6 @@
 /**
- * A running replica: it decides when its copy may answer a read, and serves watches from that copy.
- * [safety] While it is cut off, the copy answers every read. So the answer to a write of its keys is given only when
+ * A running replica. Its tracker keeps the copy up to date, and `local-reads.ts` and `local-watches.ts` serve from it.
+ * [safety] While the replica is cut off, the copy answers every read. So a write of its keys is answered only when
  * the copy has that write: a caller then reads its own writes, and a contender sees the holder of a lock.
  */
 import {
@@ -9,33 +9,33 @@ import {
   CompactedWatchError,
   type Connection,
   dialled,
-  onTimeoutOrAbort,
   type StreamPool,
   streamPool,
   subjectRootOf,
   undialled,
 } from '../../../client/internal.js';
-import { detailedError, errorOf, isError, QuorateError } from '../../../common/api/errors.js';
+import { errorOf } from '../../../common/api/errors.js';
 import { ANONYMOUS } from '../../../common/api/principal.js';
 import { contains, overlaps } from '../../../common/api/ranges.js';
 import type { ReplicaStatus } from '../../../common/api/replica-status.js';
 import type { Header } from '../../../common/api/store-types.js';
-import { isSerializable } from '../../../common/api/transactions.js';
 import type { KeyRange, WatchCreate } from '../../../common/api/watch-types.js';
 import { hex16, toHex, toText } from '../../../common/base/bytes.js';
 import { limits } from '../../../common/limits.js';
-import type { ClusterId, Index, MemberId } from '../../../common/raft-types.js';
+import type { ClusterId, MemberId } from '../../../common/raft-types.js';
 import type { Answered, ClusterWatch, WatchListener } from '../../../transport/etcd-api/cluster-port.js';
 import type { Request } from '../../../transport/ports/client-api.js';
 import type { ClientLink } from '../../../transport/ports/link.js';
 import { ownWatches } from '../../cluster-client/own-watches.js';
 import { WatchAdapter } from '../../cluster-client/watch-adapter.js';
+import { cutOff, type LocalAnswer, type Read, readLocally, type ReadParts } from './local-reads.js';
 import { LocalWatches } from './local-watches.js';
 import { Tracker, type TrackerOptions } from './tracker.js';
+import { Waiters, type WaitLimit } from './waiters.js';
 
 interface ReplicaOptions extends TrackerOptions {
   readonly name: string;
-  /** It need not be connected. */
+  /** The link to NATS, which need not be connected yet. */
   readonly link: ClientLink;
   readonly cluster_name: string;
   readonly prefixes: readonly Uint8Array[];
@@ -44,15 +44,9 @@ interface ReplicaOptions extends TrackerOptions {
   readonly watch_progress_ms?: number | undefined;
 }
 
-type Read = Request<'kv.range'> | Request<'kv.txn'>;
-
-interface Patience {
-  readonly timeout_ms?: number | undefined;
-  readonly signal?: AbortSignal | undefined;
-}
-
 const TICK_MS = 100;
 const REQUEST_TIMEOUT_MS = 10_000;
+/** How long a start waits for the cluster's first answer. */
 const FIRST_CONTACT_MS = 1_500;
 
 export class Replica {
@@ -60,8 +54,9 @@ export class Replica {
   readonly #watches: LocalWatches;
   readonly #streams: StreamPool;
   readonly #subscribers = new Set<() => void>();
-  /** Called at each tick, and when the state or the revision changes. */
-  readonly #waiters = new Set<() => void>();
+  /** Woken at each tick, and when the state or the revision changes. */
+  readonly #waiters: Waiters;
+  readonly #readParts: ReadParts;
   /** The cluster whose revisions the local watchers have. */
   #watchedCluster: ClusterId | null;
   #timer: unknown;
@@ -94,40 +89,42 @@ export class Replica {
     // While the link is up, the first reads must not be answered as if it were down.
     const isDown = (): boolean => !link.connected || [...remote.state.queues.values()].some(({ unserved }) => unserved);
     const isKnown = (): boolean => replica.#tracker.state !== 'cutOff' || isDown();
-    await replica.#until(isKnown, { timeout_ms: FIRST_CONTACT_MS }).catch(() => undefined);
+    await replica.#waiters.until(isKnown, { timeout_ms: FIRST_CONTACT_MS }).catch(() => undefined);
     return replica;
   }
 
-  /** `local` carries the watchers of this process to the hub. */
+  /** `remote` leads to the cluster, with the replica's own login. `local` leads to the watch hub in this process. */
   private constructor(
     private readonly options: ReplicaOptions,
     remote: Connection,
     private readonly local: Connection,
   ) {
-    const { store } = options;
+    const { store, clock, stale_reads_ms } = options;
+    const header = (revision: number): Header => this.#headerOfCopy(revision);
     this.#watchedCluster = store.cluster;
-    this.#watches = new LocalWatches({
-      ...options,
-      header: (revision) => this.#headerOfCopy(revision),
-      failed: (error) => this.#tracker.fail(error),
-    });
+    this.#waiters = new Waiters(clock);
+    this.#watches = new LocalWatches({ ...options, header, failed: (error) => this.#tracker.fail(error) });
     this.#tracker = new Tracker(options, remote, {
+      copied: () => {
+        this.#moveWatchersToNewCopy();
+        this.#waiters.wake();
+      },
       written: (flushed) => {
-        if (flushed === null) this.#noteCopy();
-        else this.#watches.written(flushed);
-        this.#wake();
+        this.#watches.written(flushed);
+        this.#waiters.wake();
       },
       stateChanged: () => {
-        if (!store.has_copy) this.#watches.stop();
-        this.#wake();
+        if (!store.hasCopy) this.#watches.stop();
+        this.#waiters.wake();
         for (const subscriber of this.#subscribers) subscriber();
       },
     });
+    this.#readParts = { store, clock, stale_reads_ms, header, tracker: this.#tracker, waiters: this.#waiters };
     this.#streams = streamPool(local);
     this.#tick();
   }
 
-  /** Whether requests may be passed on to the cluster. */
+  /** Whether the replica copies or follows. Only a connected replica passes requests on to the cluster. */
   get isConnected(): boolean {
     return this.#tracker.isConnected;
   }
@@ -144,26 +141,26 @@ export class Replica {
   /** Resolves when there is a copy of all prefixes, or a copy of some and no way to get the others. */
   ready(): Promise<void> {
     const { store } = this.options;
-    return this.#until(() => store.has_all || (store.has_copy && !this.isConnected), {});
+    return this.#waiters.until(() => store.hasAllPrefixes || (store.hasCopy && !this.isConnected));
   }
 
   untilConnected(signal: AbortSignal): Promise<void> {
-    return this.#until(() => this.isConnected, { signal });
+    return this.#waiters.until(() => this.isConnected, { signal });
   }
 
   status(): ReplicaStatus {
     const { name, store, prefixes, stale_reads_ms } = this.options;
     const { state, reason, progress } = this.#tracker;
-    const { has_copy, cluster, kv } = store;
+    const { hasCopy, cluster, kv } = store;
     return {
       name,
       state,
       reason,
       prefixes: prefixes.map((prefix) => toText(prefix) ?? toHex(prefix)),
       cluster_id: cluster === null ? '' : hex16(cluster),
-      has_copy,
-      serves_reads: has_copy,
-      revision: has_copy ? store.revision : 0,
+      has_copy: hasCopy,
+      serves_reads: hasCopy,
+      revision: hasCopy ? store.revision : 0,
       age_ms: this.age_ms,
       stale_reads_ms,
       keys: kv.status.keys,
@@ -178,7 +175,7 @@ export class Replica {
     this.#subscribers.add(subscriber);
   }
 
-  /** Of the cluster that the replica passes requests on to, and while it is cut off, of its copy. */
+  /** The header names the cluster that gets the replica's requests. While cut off, it names that of the copy. */
   header(): Header {
     const { cluster, revision } = this.#tracker;
     if (this.isConnected && cluster !== null) return { ...this.#headerOfCopy(revision || 1), cluster_id: cluster };
@@ -192,88 +189,41 @@ export class Replica {
     return this.options.store.kv.leases.keyFrom(lease, '') !== undefined;
   }
 
-  /* ---- reads ---------------------------------------------------------------------------------------------------- */
-
-  /** A read of keys that the copy holds. Null: the replica is connected, and the cluster has to answer. */
-  async read(request: Read, patience: Patience): Promise<(Answered & { readonly age_ms: number | null }) | null> {
-    const { store, stale_reads_ms } = this.options;
-    const { floor, revision } = this.#tracker;
-    const serializable = request.op === 'kv.range' ? request.body.serializable : isSerializable(request.body);
-    const isRecent = serializable && revision > 0 && revision >= floor;
-    const isCurrent = isRecent || (await this.#catchUp(serializable ? floor : 'current', patience));
-    const { age_ms, isConnected } = this;
-    if (isConnected && !isCurrent) return null;
-    if (!store.has_copy) throw cutOff('has no copy');
-    if (!isCurrent && !serializable && (age_ms ?? Infinity) >= stale_reads_ms)
-      throw cutOff('serves linearizable reads only within --stale-reads');
-    try {
-      const result = await this.#readCopy(request);
-      return { ok: true, header: this.#headerOfCopy(result.body.revision), result, age_ms };
-    } catch (error) {
-      if (!(error instanceof QuorateError)) this.#tracker.fail(error);
-      else if (!isError(error, 'Compacted') && !isError(error, 'FutureRev')) throw error;
-      if (this.isConnected) return null;
-      throw cutOff('cannot read this revision');
-    }
+  /** The copy must hold all keys of the read. Returns null if the cluster has to answer. */
+  read(request: Read, limit: WaitLimit): Promise<LocalAnswer | null> {
+    return readLocally(this.#readParts, request, limit);
   }
 
-  /** [safety] It uses the replica's own login, so it is only for keys that the copy holds. */
+  /* ---- requests that are passed on ------------------------------------------------------------------------------- */
+
+  /** [safety] This read uses the replica's own login, so it is only for keys that the copy holds. */
   readAtCluster(request: Request, signal: AbortSignal): Promise<Answered> {
     return this.#tracker.upstream.read(request, signal);
   }
 
-  async #readCopy({ op, body }: Read) {
-    const { kv } = this.options.store;
-    if (op === 'kv.txn') return { op, body: await kv.read(body) };
-    return { op, body: kv.rangeCached(body, 0 as Index)?.result ?? (await kv.range(body)) };
-  }
-
-  /** Waits for a revision. False: the replica does not follow, or is far behind. */
-  async #catchUp(wanted: number | 'current', patience: Patience): Promise<boolean> {
-    const { clock } = this.options;
-    const tracker = this.#tracker;
-    if (tracker.state !== 'following') return false;
-    let needed = Infinity;
-    let until_ms = Infinity;
-    const known = (wanted === 'current' ? tracker.currentRevision() : Promise.resolve(wanted))
-      .then((revision) => (needed = revision))
-      .finally(() => (until_ms = this.#giveUpAt()))
-      .catch(() => undefined);
-    const isReached = (): boolean => tracker.checkedRevision >= needed;
-    await this.#until(() => isReached() || tracker.state !== 'following' || clock.now_ms() > until_ms, patience, known);
-    return isReached();
-  }
-
-  /** Later than it takes to notice a dead link. */
-  #giveUpAt(): number {
-    return this.options.clock.now_ms() + 1.5 * this.#tracker.probes.patience_ms;
-  }
-
-  /* ---- answers of the cluster ----------------------------------------------------------------------------------- */
-
-  /** Await it before a write is sent. Throws if its answer would have to wait long for a new copy. */
-  async admitWrite(changed: readonly KeyRange[], { signal }: Patience): Promise<void> {
-    const isOpen = (): boolean => this.#tracker.state !== 'copying' || !this.#isInCopy(changed);
-    if (isOpen()) return;
-    await this.#until(isOpen, { timeout_ms: this.#tracker.probes.patience_ms, signal }).catch(() => {
+  /** Resolves when a write of these keys may be sent. Throws if its answer would wait long for a new copy. */
+  async admitWrite(changed: readonly KeyRange[], { signal }: WaitLimit): Promise<void> {
+    const maySend = (): boolean => this.#tracker.state !== 'copying' || !this.#isInCopy(changed);
+    if (maySend()) return;
+    await this.#waiters.until(maySend, { timeout_ms: this.#tracker.probes.patience_ms, signal }).catch(() => {
       throw errorOf('NoLeader');
     });
   }
 
   /**
-   * [safety] Await it before an answer of the cluster is passed on. `changed`: the keys that the request may have
-   * changed. Other answers wait for the copy too, unless it is far behind. Throws if the link fails first.
+   * [safety] Resolves when an answer of the cluster may be passed on, which is when the copy has its revision. A copy
+   * that is far behind is awaited only if it holds a key that the request has `changed`. Throws if the link fails.
    */
-  async awaitCopy(header: Header, changed: readonly KeyRange[], patience: Patience): Promise<void> {
+  async awaitCopy(header: Header, changed: readonly KeyRange[], limit: WaitLimit): Promise<void> {
     const tracker = this.#tracker;
-    const until_ms = tracker.revision < tracker.floor ? -Infinity : this.#giveUpAt();
-    const isFarBehind = (): boolean => tracker.state !== 'following' || this.options.clock.now_ms() > until_ms;
+    const deadline_ms = tracker.revision < tracker.floor ? -Infinity : tracker.probes.catchUpDeadline();
+    const isFarBehind = (): boolean => tracker.state !== 'following' || this.options.clock.now_ms() > deadline_ms;
     const isForeign = (): boolean => header.cluster_id !== tracker.cluster;
     const mayPass = (): boolean =>
       tracker.revision >= header.revision || (this.isConnected && isFarBehind() && !this.#isInCopy(changed));
+    const isDecided = (): boolean => !this.isConnected || isForeign() || mayPass();
     if (!isForeign()) tracker.want(header.revision);
-    while (this.isConnected && !isForeign() && !mayPass())
-      await this.#until(() => !this.isConnected || isForeign() || mayPass(), patience);
+    while (!isDecided()) await this.#waiters.until(isDecided, limit);
     if (isForeign()) throw errorOf('ClusterIDMismatch', true);
     if (!mayPass()) throw cutOff('cannot reach this revision');
     tracker.noteAnswered(header.revision);
@@ -298,19 +248,19 @@ export class Replica {
 
   /** The first revision whose events the copy has. */
   get eventsFrom(): number {
-    return this.options.store.events_from;
+    return this.options.store.eventsFrom;
   }
 
   watch(given: WatchCreate, listener: WatchListener): ClusterWatch {
     const { revision, floor } = this.#tracker;
-    // [safety] "Now" is not before an answer that was passed on.
+    // [safety] A watcher that starts "now" must not get events from before an answer that was passed on.
     const isBehind = given.start_revision === 0 && this.isConnected && revision < floor;
     const create = isBehind ? { ...given, start_revision: floor + 1 } : given;
     return new WatchAdapter(create, () => this.#streams.take(create, false), this.local.state, ANONYMOUS, listener);
   }
 
   /** [safety] A watcher's revision means nothing in another cluster, whose revision may even be lower. */
-  #noteCopy(): void {
+  #moveWatchersToNewCopy(): void {
     const cluster = this.options.store.cluster as ClusterId;
     const isSameCluster = (this.#watchedCluster ?? cluster) === cluster;
     this.#watchedCluster = cluster;
@@ -320,6 +270,8 @@ export class Replica {
     this.#watches.stop();
   }
 
+  /* ---- ticks, headers and the end -------------------------------------------------------------------------------- */
+
   /** Closes the link too. The store stays open. */
   async close(): Promise<void> {
     this.options.clock.clearTimeout(this.#timer);
@@ -328,10 +280,10 @@ export class Replica {
     await Promise.all([this.local.close(), this.#tracker.close()]);
   }
 
-  /** Member, term and index are those of the last probe. */
+  /** A replica has no member id, term or log index, so it gives those of the last probe. */
   #headerOfCopy(revision: number): Header {
     const { cluster } = this.options.store;
-    const probed = this.#tracker.header;
+    const probed = this.#tracker.probedHeader;
     return {
       member_id: 0n as MemberId,
       raft_term: 0,
@@ -343,35 +295,11 @@ export class Replica {
     };
   }
 
-  /** Checks at each change and tick, and when `also` resolves. */
-  #until(holds: () => boolean, { timeout_ms, signal }: Patience, also?: Promise<unknown>): Promise<void> {
-    return new Promise((resolve, reject) => {
-      const check = (): void => {
-        if (!this.#waiters.has(check) || !holds()) return;
-        this.#waiters.delete(check);
-        cancel();
-        resolve();
-      };
-      this.#waiters.add(check);
-      const cancel = onTimeoutOrAbort(this.options.clock, 'a read', { timeoutMs: timeout_ms, signal }, (error) => {
-        this.#waiters.delete(check);
-        reject(signal?.aborted === true ? error : errorOf('Timeout'));
-      });
-      void Promise.resolve(also).then(check);
-    });
-  }
-
-  #wake(): void {
-    for (const check of this.#waiters) check();
-  }
-
   #tick(): void {
     const { clock } = this.options;
     this.#timer = clock.setTimeout(() => this.#tick(), TICK_MS);
     this.#tracker.tick(clock.now_ms());
     this.#watches.tick(clock.now_ms());
-    this.#wake();
+    this.#waiters.wake();
   }
 }
-
-const cutOff = (why: string): QuorateError => detailedError('NoLeader', `the replica is cut off, and ${why}`);

@@ -1,4 +1,4 @@
-/** Runs a replica's chart: probes the cluster, and keeps the store up to date by a copy or by the watcher. */
+/** Runs a replica's chart: probes the cluster, and has the store filled by a copier and kept up to date by a feed. */
 import { type Actor, createActor, fromCallback } from 'xstate';
 import type { Logger } from '../../../actors/ports.js';
 import { REVISION_JUMP } from '../../../actors/succession/successor.js';
@@ -28,8 +28,9 @@ export interface TrackerOptions {
 }
 
 interface Listener {
-  /** Null: a new copy has replaced the state. */
-  written(flushed: FlushResult | null): void;
+  /** A new copy has replaced the store's state. */
+  copied(): void;
+  written(flushed: FlushResult): void;
   stateChanged(): void;
 }
 
@@ -37,25 +38,27 @@ const PROBE_MS = 500;
 const COMPACTION_CHECK_MS = 5_000;
 /** The pause after a refusal of the replica's login, or a failure of the disk. */
 const RETRY_MS = 5_000;
-const CURE = 'It follows a cluster that is restored or forced anew. To give up its copy here instead:';
+const HALT_ADVICE = 'It follows a cluster that is restored or forced anew. To give up its copy here instead:';
 
 export class Tracker {
   readonly age: Age;
   readonly probes: Probes;
   readonly upstream: Upstream;
-  /** Of the last probe. */
-  header: Header | undefined;
+  /** The header of the last probe's answer. */
+  probedHeader: Header | undefined;
   readonly #actor: Actor<typeof replicaMachine>;
   #cluster: ClusterId | null;
   /** The highest revision of `#cluster` in an answer that was passed on. */
   #answered = 0;
   #copier: Copier | null = null;
   #feed: Feed | null = null;
-  /** The work of the last state. That of the next begins when it has ended. */
+  /** The copying or following of the chart's last state. The next state's work begins when this has ended. */
   #work = Promise.resolve();
-  #probeDue_ms = 0;
+  #next_check_ms = 0;
+  /** After a failure, the cluster is not checked again before this time. */
   #retry_ms = 0;
-  #readsWait = false;
+  /** A linearizable read waits for the next probe. */
+  #isProbeAwaited = false;
 
   constructor(
     private readonly options: TrackerOptions,
@@ -71,8 +74,8 @@ export class Tracker {
       copy: this.#task((signal) => this.#copy(signal)),
       follow: this.#task((signal) => this.#follow(signal)),
     };
-    this.#actor = createActor(replicaMachine.provide({ actors }), { input: { hasCopy: store.has_all } }).start();
-    if (store.halted !== '') this.#send({ type: 'wentBack', reason: store.halted });
+    this.#actor = createActor(replicaMachine.provide({ actors }), { input: { hasCopy: store.hasAllPrefixes } }).start();
+    if (store.file.halted !== '') this.#send({ type: 'wentBack', reason: store.file.halted });
   }
 
   get state(): ReplicaState {
@@ -95,10 +98,10 @@ export class Tracker {
   /** The copy's revision in the history of `cluster`, or 0. */
   get revision(): number {
     const { store } = this.options;
-    return store.has_copy && store.cluster === this.#cluster ? store.revision : 0;
+    return store.hasCopy && store.cluster === this.#cluster ? store.revision : 0;
   }
 
-  /** [safety] The same, but 0 while the cluster's history may have gone back unseen. */
+  /** [safety] The copy's revision, but 0 while the cluster's history may have gone back unseen. */
   get checkedRevision(): number {
     return this.#feed?.isChecked ? this.revision : 0;
   }
@@ -118,10 +121,11 @@ export class Tracker {
 
   /** The cluster's revision at a moment after this call. */
   currentRevision(): Promise<number> {
-    this.#readsWait = true;
+    this.#isProbeAwaited = true;
     return this.probes.revision();
   }
 
+  /** Has the copy move on to this revision of the cluster, even if none of its keys has changed. */
   want(revision: number): void {
     this.#feed?.want(revision);
   }
@@ -131,24 +135,21 @@ export class Tracker {
   }
 
   tick(now_ms: number): void {
-    if (this.probes.isSilent() && this.isConnected) this.#send({ type: 'lost', reason: 'the cluster does not answer' });
+    this.probes.tick();
+    if (this.probes.isSilent && this.isConnected) this.#send({ type: 'lost', reason: 'the cluster does not answer' });
     this.want(this.#answered);
     this.age.save();
-    if (now_ms < Math.max(this.#probeDue_ms, this.#retry_ms)) return;
-    this.#probeDue_ms = Infinity;
-    void this.#checkCluster()
-      // The silence decides about a timeout: on a narrow link, data may still arrive.
-      .catch((error: unknown) => (this.isConnected && isError(error, 'Timeout') ? undefined : this.fail(error)))
-      .finally(() => (this.#probeDue_ms = now_ms + PROBE_MS));
+    if (now_ms >= Math.max(this.#next_check_ms, this.#retry_ms)) void this.#checkCluster(now_ms);
   }
 
+  /** Turns a failure of the cluster or of the store into an event of the chart. */
   fail(error: unknown): void {
     if (isCompacted(error)) return this.#send({ type: 'outdated' });
     if (error instanceof DivergedError) return this.#haltForGood(error.message);
     const { store, clock } = this.options;
     if (!(error instanceof QuorateError) || error.code !== 'Unavailable') this.#retry_ms = clock.now_ms() + RETRY_MS;
     if (isError(error, 'ClusterIDMismatch')) this.#retry_ms = 0;
-    // If this cannot be stored, the damage is found again after a restart.
+    // If the discard cannot be saved, the damage is found again after a restart.
     if (error instanceof DamagedError) store.discard(error.message).catch(() => undefined);
     this.#send({ type: 'lost', reason: reasonFor(error) });
   }
@@ -160,14 +161,14 @@ export class Tracker {
   }
 
   #send(event: ReplicaEvent): void {
-    const { value, context, status } = this.#actor.getSnapshot();
-    if (status !== 'active') return;
+    const before = this.#actor.getSnapshot();
+    if (before.status !== 'active') return;
     this.#actor.send(event);
     const { state, reason } = this;
-    if (state === value && reason === context.reason) return;
+    if (state === before.value && reason === before.context.reason) return;
     const { logger, store, afresh } = this.options;
     const { revision } = store;
-    if (state === 'halted') logger.error(`the replica is halted: ${reason}. ${CURE} ${afresh}`, { revision });
+    if (state === 'halted') logger.error(`the replica is halted: ${reason}. ${HALT_ADVICE} ${afresh}`, { revision });
     else if (state === 'cutOff') logger.warn(`the replica is cut off: ${reason}`, { revision });
     else logger.info(`the replica is ${state}`, { revision });
     this.listener.stateChanged();
@@ -175,30 +176,42 @@ export class Tracker {
 
   /* ---- probing -------------------------------------------------------------------------------------------------- */
 
-  async #checkCluster(): Promise<void> {
-    const { store, clock } = this.options;
-    await this.probes.measure();
-    if (this.isConnected || clock.now_ms() < this.#retry_ms) return;
+  async #checkCluster(now_ms: number): Promise<void> {
+    this.#next_check_ms = Infinity;
+    try {
+      await this.probes.measure();
+      if (!this.isConnected && this.options.clock.now_ms() >= this.#retry_ms) await this.#reconnect();
+    } catch (error) {
+      // A timeout alone does not cut the replica off: on a narrow link, data may still arrive. `isSilent` decides.
+      if (!this.isConnected || !isError(error, 'Timeout')) this.fail(error);
+    } finally {
+      this.#next_check_ms = now_ms + PROBE_MS;
+    }
+  }
+
+  async #reconnect(): Promise<void> {
+    const { store } = this.options;
     await this.upstream.checkRights();
     await this.#work;
     await store.recover();
-    if (!store.has_all || store.cluster !== this.#cluster) this.#send({ type: 'outdated' });
+    if (!store.hasAllPrefixes || store.cluster !== this.#cluster) this.#send({ type: 'outdated' });
     this.#send({ type: 'reached' });
   }
 
+  /** Reads the cluster's revision. Throws if the cluster that answers does not have the copy's history. */
   async #probe(): Promise<number> {
     const { cluster, floor } = this;
     const began_ms = this.age.now_ms();
-    const asked = this.upstream.header();
-    if (this.#readsWait) this.#feed?.requestProgressAhead();
-    this.#readsWait = false;
-    const header = await asked;
+    const answer = this.upstream.header();
+    if (this.#isProbeAwaited) this.#feed?.requestProgressAhead();
+    this.#isProbeAwaited = false;
+    const header = await answer;
     this.#cluster ??= header.cluster_id;
     if (header.cluster_id !== this.#cluster) await this.#meetOtherCluster(header);
-    // [safety] The read is linearizable, and `floor` was seen before it began.
+    // [safety] The probe is linearizable, and `floor` was seen before it began.
     else if (cluster === this.#cluster && header.revision < floor) this.#noteWentBack(floor, header.revision);
     if (header.cluster_id !== this.#cluster || this.#hasDiverged) throw errorOf('NoLeader');
-    this.header = header;
+    this.probedHeader = header;
     this.age.noteProbe(header.revision, began_ms);
     this.want(header.revision);
     return header.revision;
@@ -206,10 +219,13 @@ export class Tracker {
 
   get #hasDiverged(): boolean {
     const { store } = this.options;
-    return store.halted !== '' && store.cluster === this.#cluster;
+    return store.file.halted !== '' && store.cluster === this.#cluster;
   }
 
-  /** [safety] A cluster that was founded empty by mistake must not wipe the copy. */
+  /**
+   * Changes to a cluster that was restored or forced anew, and halts at any other.
+   * [safety] A cluster that was founded empty by mistake must not wipe the copy.
+   */
   async #meetOtherCluster({ cluster_id }: Header): Promise<void> {
     const { store } = this.options;
     const own = store.cluster;
@@ -217,16 +233,16 @@ export class Tracker {
       const status = await this.upstream.status();
       if (status.header.cluster_id !== cluster_id) return;
       // A member of 0.2.0 or earlier shows a restore only by the jump of its revision.
-      const isOnPurpose = status.is_successor || status.revision >= REVISION_JUMP;
+      const isSuccessor = status.is_successor || status.revision >= REVISION_JUMP;
       const reason = `cluster ${hex16(cluster_id)} answers, but the copy is of cluster ${hex16(own)}`;
-      if (!isOnPurpose) return this.#send({ type: 'otherCluster', reason });
+      if (!isSuccessor) return this.#send({ type: 'otherCluster', reason });
     }
     // Probes overlap, so another one may have come first.
     if (this.#cluster === cluster_id) return;
     this.#cluster = cluster_id;
     this.#answered = 0;
-    this.header = undefined;
-    if (this.#hasDiverged) this.#send({ type: 'wentBack', reason: store.halted });
+    this.probedHeader = undefined;
+    if (this.#hasDiverged) this.#send({ type: 'wentBack', reason: store.file.halted });
     else this.#send({ type: 'replaced', reason: `it changes to cluster ${hex16(cluster_id)}` });
   }
 
@@ -238,21 +254,26 @@ export class Tracker {
 
   #haltForGood(reason: string): void {
     const { store, logger } = this.options;
-    if (store.halted === '') store.noteHalted(reason).catch((error: unknown) => logger.error(reasonFor(error)));
-    this.#send({ type: 'wentBack', reason: store.halted });
+    if (store.file.halted === '')
+      store.file.noteHalted(reason).catch((error: unknown) => logger.error(reasonFor(error)));
+    this.#send({ type: 'wentBack', reason: store.file.halted });
   }
 
   /* ---- copying and following ------------------------------------------------------------------------------------ */
 
-  /** The actor of a state. The signal aborts when the chart leaves that state. */
+  /** Makes the actor that a state invokes. The signal for `run` aborts when the chart leaves that state. */
   #task(run: (signal: AbortSignal) => Promise<void>) {
     return fromCallback(() => {
       const left = new AbortController();
-      this.#work = this.#work
-        .then(() => (left.signal.aborted ? undefined : run(left.signal)))
-        .catch((error: unknown) =>
-          left.signal.aborted && error instanceof QuorateError ? undefined : this.fail(error),
-        );
+      const { signal } = left;
+      this.#work = this.#work.then(async () => {
+        try {
+          if (!signal.aborted) await run(signal);
+        } catch (error) {
+          // The abort itself causes errors of the client. A failure of the store still counts.
+          if (!signal.aborted || !(error instanceof QuorateError)) this.fail(error);
+        }
+      });
       return () => left.abort();
     });
   }
@@ -264,9 +285,10 @@ export class Tracker {
     this.#copier = null;
     this.#send({ type: 'copied' });
     this.age.noteCopy();
-    this.listener.written(null);
+    this.listener.copied();
   }
 
+  /** The copier that an outage has interrupted, if it can go on, or a new one. */
   #copierFor(cluster: ClusterId): Copier {
     if (this.#copier?.cluster === cluster && !this.#copier.hasFailed) return this.#copier;
     this.#copier?.close();
@@ -277,7 +299,9 @@ export class Tracker {
   async #follow(signal: AbortSignal): Promise<void> {
     this.#copier?.close();
     this.#copier = null;
-    this.#followCompactions(signal).catch((error: unknown) => signal.aborted || this.fail(error));
+    this.#followCompactions(signal).catch((error: unknown) => {
+      if (!signal.aborted) this.fail(error);
+    });
     await this.upstream.insist(signal, () => this.#storeChanges(signal).finally(() => this.#closeFeed()));
   }
 
@@ -285,7 +309,7 @@ export class Tracker {
     const { store } = this.options;
     this.#feed ??= new Feed(this.upstream, store.cluster as ClusterId, store.revision, () => store.describe());
     const feed = this.#feed;
-    feed.want(this.header?.revision ?? 0);
+    feed.want(this.probedHeader?.revision ?? 0);
     for (;;) {
       const { revisions, upTo } = await feed.next(signal);
       const flushed = await store.apply(revisions, upTo);

@@ -21,13 +21,14 @@ import { resultOf } from '../../../transport/etcd-api/service-context.js';
 import type { Request } from '../../../transport/ports/client-api.js';
 import type { Probes } from './probes.js';
 
+/** The pause after a refusal by a rate limit. */
 const OVER_RATE_MS = 1_000;
 
 export class Upstream {
   readonly streams: StreamPool;
   readonly clock: Clock;
-  /** The keys in `ranges` at the last check of the rights. */
-  keys = 0;
+  /** How many keys `checkRights` has last counted in `ranges`. */
+  keyCount = 0;
   #hasRateLimits = false;
 
   constructor(
@@ -56,9 +57,9 @@ export class Upstream {
   }
 
   /**
-   * The header of a linearizable read. A header probe passes all rate limits.
-   * [safety] A member of 0.1.0 may answer it with an old revision, so a key of the prefixes is read until a refusal
-   * shows that the cluster has rate limits, which that version lacks.
+   * The header of a linearizable read. A header probe is best for that, because no rate limit refuses it.
+   * [safety] But a member of 0.1.0 may answer a header probe with an old revision. So a key of the prefixes is read
+   * instead, until a refusal shows that the cluster has rate limits, which that version lacks.
    */
   async header(): Promise<Header> {
     if (this.#hasRateLimits) return (await this.range({ keys_only: true, limit: 1 })).header;
@@ -71,7 +72,7 @@ export class Upstream {
     }
   }
 
-  /** A refusal by a limit of the cluster is no outage, and neither is the loss of one member. */
+  /** Repeats `run` after a refusal by a rate limit and after the loss of one member, because neither is an outage. */
   async insist<T>(signal: AbortSignal, run: () => Promise<T>): Promise<T> {
     const { clock, logger } = this;
     let logged = '';
@@ -89,17 +90,18 @@ export class Upstream {
     }
   }
 
+  /** Throws if the replica's user may not read all of its prefixes. */
   async checkRights(): Promise<void> {
     try {
       const counted = await Promise.all(this.ranges.map((range) => this.range({ ...range, count_only: true })));
-      this.keys = counted.reduce((sum, { count }) => sum + count, 0);
+      this.keyCount = counted.reduce((sum, { count }) => sum + count, 0);
     } catch (error) {
-      // If a right is missing too, the watcher is refused.
+      // A rate limit hides the answer. A missing right then shows when the feed is refused.
       if (!isOverRate(error)) throw error;
     }
   }
 
-  /** The cluster's compact revision if it is above `revision`, or else 0. Only a watcher is told the number. */
+  /** The cluster's compact revision if it is above `revision`, or else 0. A refused read does not name it. */
   async compactedAfter(revision: number, signal: AbortSignal): Promise<number> {
     const key = this.#firstKey;
     const answer = await this.range({ key, revision, count_only: true }, signal).catch((error: unknown) => error);

@@ -9,7 +9,7 @@ import { STORAGE_VERSION } from '../../../common/operations/status.js';
 import type { MemberId } from '../../../common/raft-types.js';
 import type { Answered, ClusterPort } from '../../../transport/etcd-api/cluster-port.js';
 import { version } from '../../process/version.js';
-import type { LocalCopy } from './local-copy.js';
+import type { Replica } from '../core/replica.js';
 
 /** An unknown age is reported as the highest, so that it passes no client's limit. */
 export const withAge = (header: Header, age_ms: number | null): Header => ({
@@ -18,12 +18,12 @@ export const withAge = (header: Header, age_ms: number | null): Header => ({
 });
 
 /** Why the replica is not connected, or null. */
-export const disconnection = ({ state, reason }: ReplicaStatus): string | null =>
-  state === 'cutOff' || state === 'halted'
-    ? `this replica is ${state === 'halted' ? state : 'cut off'}: ${reason}`
-    : null;
+export function disconnection({ state, reason }: ReplicaStatus): string | null {
+  if (state === 'cutOff') return `this replica is cut off: ${reason}`;
+  return state === 'halted' ? `this replica is halted: ${reason}` : null;
+}
 
-/** Why the copy answers no such read now, or null. */
+/** Why the copy cannot answer a read of this kind now, or null. */
 export function obstacleToReads(status: ReplicaStatus, serializable: boolean): string | null {
   const { has_copy, age_ms, stale_reads_ms } = status;
   if (!has_copy) return 'this replica has no copy yet';
@@ -32,29 +32,38 @@ export function obstacleToReads(status: ReplicaStatus, serializable: boolean): s
 }
 
 /** Throws for a request that only the cluster can answer. */
-export function ownAnswer(copy: LocalCopy, { op }: Request): Answered {
+export function ownAnswer(replica: Replica, { op }: Request): Answered {
   // The client goes on without a token, and logs in when the cluster asks for one.
   if (op === 'auth.authenticate') throw errorOf('AuthNotEnabled');
   if (op !== 'maintenance.status' && op !== 'cluster.list') throw errorOf('NoLeader');
-  const status = copy.status();
-  const { name, revision, db_size, age_ms } = status;
-  const own = copy.header();
+  const status = replica.status();
+  const { name, revision, age_ms } = status;
+  const own = replica.header();
+  // A replica that has never reached a member derives an id from its name.
   const id = own.member_id || (BigInt(crc32(fromText(name)) + 1) as MemberId);
   const header = withAge({ ...own, member_id: id }, age_ms);
-  const trouble = disconnection(status);
-  // Calls that require a leader work for as long as default reads do.
-  const hasLeader = trouble === null || obstacleToReads(status, false) === null;
-  const fields =
-    op === 'cluster.list'
-      ? { members: [{ id, name, state: 'voter' }] }
-      : {
-          ...{ name, version, storage_version: STORAGE_VERSION, role: 'replica', revision },
-          ...{ db_size, db_size_in_use: db_size, raft_term: header.raft_term, leader: hasLeader ? id : 0n },
-          errors: trouble === null ? [] : [trouble],
-        };
+  const fields = op === 'cluster.list' ? { members: [{ id, name, state: 'voter' }] } : statusFields(status, header);
   // The decoder gives the other fields their defaults.
   const body = declarationOf(op).response.readResponse(fields, revision);
   return { ok: true, header, result: { op, body } as Result };
+}
+
+function statusFields(status: ReplicaStatus, { member_id, raft_term }: Header) {
+  const trouble = disconnection(status);
+  // Calls that require a leader work for as long as linearizable reads do.
+  const hasLeader = trouble === null || obstacleToReads(status, false) === null;
+  return {
+    name: status.name,
+    version,
+    storage_version: STORAGE_VERSION,
+    role: 'replica',
+    revision: status.revision,
+    db_size: status.db_size,
+    db_size_in_use: status.db_size,
+    raft_term,
+    leader: hasLeader ? member_id : 0n,
+    errors: trouble === null ? [] : [trouble],
+  };
 }
 
 /**

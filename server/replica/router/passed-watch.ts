@@ -3,34 +3,41 @@ import { errorOf, isError, type QuorateError, withoutDetail } from '../../../com
 import type { Header } from '../../../common/api/store-types.js';
 import type { WatchCreate } from '../../../common/api/watch-types.js';
 import type { ClusterWatch, WatchEnd, WatchListener } from '../../../transport/etcd-api/cluster-port.js';
-import type { LocalCopy } from './local-copy.js';
+import type { Replica } from '../core/replica.js';
 
-/** Ends before it is created. */
+/** A watcher that ends before it is created. */
 export function refusedWatch(listener: WatchListener, end: WatchEnd): ClusterWatch {
   let isCancelled = false;
   queueMicrotask(() => {
     if (!isCancelled) listener.ended(end);
   });
+  const cancel = (): void => {
+    isCancelled = true;
+  };
   const nothing = (): void => undefined;
-  return { pause: nothing, resume: nothing, requestProgress: nothing, cancel: () => (isCancelled = true) };
+  return { pause: nothing, resume: nothing, requestProgress: nothing, cancel };
 }
 
 /** Runs one call of the listener. `shown` has the revision that the client learns by it. */
 type Deliver = (call: () => void, shown?: Header) => void;
 
 export class PassedWatch implements ClusterWatch {
+  /** The watcher at the cluster, and after the move the one at the copy. */
   #source: ClusterWatch;
+  /** The calls of the listener that wait for the copy, in their order, and how many they are. */
   #queue = Promise.resolve();
   #queued = 0;
   #isPaused = false;
+  /** Aborts when the watcher at the cluster is cancelled. */
   readonly #over = new AbortController();
   /** The source's revision at the last call that has left the queue. */
   #delivered: number | undefined;
+  /** The argument of a `requestProgress` that has no answer yet. It is repeated after the move. */
   #progressFrom: number | null = null;
 
   /** `movable` has the watchers that wait to move to the copy. */
   constructor(
-    private readonly copy: LocalCopy,
+    private readonly replica: Replica,
     private readonly create: WatchCreate,
     private readonly listener: WatchListener,
     private readonly movable: Set<PassedWatch>,
@@ -65,18 +72,19 @@ export class PassedWatch implements ClusterWatch {
     this.#source.cancel();
   }
 
-  /** Does nothing unless the copy has all events from the watcher's position on. */
+  /** Goes on at the copy, if that has all events from the watcher's position on. */
   moveToCopy(): void {
     const { revision } = this;
     if (revision === undefined || this.#queued > 0 || this.#isPaused || !this.movable.has(this)) return;
     const rest = { ...this.create, initial_state: false, start_revision: revision + 1 };
-    if (!this.copy.canWatch(rest)) return;
+    if (!this.replica.canWatch(rest)) return;
     this.cancel();
     this.listener.dropFragments();
-    this.#source = this.copy.watch(rest, { ...this.#relay((call) => call()), created: () => undefined });
+    this.#source = this.replica.watch(rest, { ...this.#relay((call) => call()), created: () => undefined });
     if (this.#progressFrom !== null) this.#source.requestProgress(this.#progressFrom);
   }
 
+  /** A listener for the source, which hands each call to `deliver`. */
   #relay(deliver: Deliver): WatchListener {
     const { listener } = this;
     const response: WatchListener['response'] = (header, wire) =>
@@ -96,17 +104,18 @@ export class PassedWatch implements ClusterWatch {
     };
   }
 
-  /** The client learns of a revision when the copy has it, so that no read during an outage is older. */
+  /** [safety] The client learns of a revision only when the copy has it, so that no read during an outage is older. */
   #enqueue(call: () => void, shown?: Header): void {
     const { revision } = this.#source;
     const { signal } = this.#over;
     this.#queued++;
-    const reached = Promise.allSettled([shown && this.#awaitCopy(shown)]);
+    const copied = Promise.allSettled([shown && this.#awaitCopy(shown)]);
     this.#queue = this.#queue.then(async () => {
-      const [{ status }] = await reached;
-      if (!signal.aborted && status === 'rejected')
-        this.#end({ compact_revision: 0, error: errorOf('ClusterIDMismatch') });
-      if (!signal.aborted) call();
+      const [{ status }] = await copied;
+      if (!signal.aborted) {
+        if (status === 'fulfilled') call();
+        else this.#end({ compact_revision: 0, error: errorOf('ClusterIDMismatch') });
+      }
       this.#delivered = revision;
       this.#queued--;
       this.moveToCopy();
@@ -117,21 +126,21 @@ export class PassedWatch implements ClusterWatch {
   async #awaitCopy(shown: Header): Promise<void> {
     const { signal } = this.#over;
     try {
-      await this.copy.awaitCopy(shown, [], { signal });
+      await this.replica.awaitCopy(shown, [], { signal });
     } catch (error) {
       if (!isError(withoutDetail(error as QuorateError), 'NoLeader')) throw error;
       // Events may still arrive, as they do if only the replica's disk has failed.
       this.#source.pause();
-      await this.copy.untilConnected(signal);
+      await this.replica.untilConnected(signal);
       if (!this.#isPaused) this.#source.resume();
       await this.#awaitCopy(shown);
     }
   }
 
-  /** In a cluster that has replaced the watcher's, its client has to read again, as after a compaction. */
+  /** A replaced cluster is reported as a compaction, after which every client reads its keys again. */
   #end(end: WatchEnd): void {
     this.cancel();
     if (!isError(end.error, 'ClusterIDMismatch')) return this.listener.ended(end);
-    this.listener.ended({ compact_revision: Math.max(1, this.copy.floor), error: errorOf('Compacted') });
+    this.listener.ended({ compact_revision: Math.max(1, this.replica.floor), error: errorOf('Compacted') });
   }
 }

@@ -3,57 +3,54 @@ import { onAbort, routeFrom, unlessAborted } from '../../../client/internal.js';
 import { isHeaderProbe } from '../../../common/api/default-requests.js';
 import { asQuorateError, errorOf, isRefusal, withoutDetail } from '../../../common/api/errors.js';
 import { MEMBER } from '../../../common/api/principal.js';
+import { forEachOperation } from '../../../common/api/transactions.js';
 import type { KeyRange } from '../../../common/api/watch-types.js';
+import { EMPTY, NUL } from '../../../common/base/bytes.js';
 import { limits } from '../../../common/limits.js';
 import { contenders } from '../../../common/operations/lock-queue.js';
 import { type Request, routeOf, validate } from '../../../common/operations/registry.js';
+import { countedAs } from '../../../machines/limits/costs.js';
 import type { Answered, ClusterPort, RequestOptions } from '../../../transport/etcd-api/cluster-port.js';
 import { linearizable } from '../../../transport/etcd-api/services/fresh-reads.js';
 import type { ClusterClient } from '../../cluster-client/cluster-client.js';
 import { probe } from '../../metrics/health.js';
-import { changedBy, type LocalCopy, readsOnlyHeldKeys } from './local-copy.js';
+import { type Read, readsOnlyHeldKeys } from '../core/local-reads.js';
+import type { Replica } from '../core/replica.js';
 import { ownAnswer, withAge } from './own-answers.js';
 import { PassedWatch, refusedWatch } from './passed-watch.js';
 
-type Read = Request<'kv.range' | 'kv.txn'>;
-
-/** Its methods are properties, because the APIs copy them. */
+/** The port's methods are properties, because the APIs wrap a port by spreading it. */
 export class Router implements ClusterPort {
   readonly counts = { local: 0, passed_on: 0, refused: 0 };
+  /** The passed-on watchers that wait to move to the copy. */
   readonly #movable = new Set<PassedWatch>();
   /** The calls that are under way to the cluster. */
   readonly #passing = new Set<AbortController>();
 
   /** [safety] `cluster` has no login of its own, so each call carries its caller's. */
   constructor(
-    private readonly copy: LocalCopy,
+    private readonly replica: Replica,
     private readonly cluster: ClusterPort & Pick<ClusterClient, 'adopt'>,
   ) {
-    copy.subscribe(() => {
-      if (copy.isConnected) cluster.adopt(copy.header().cluster_id);
-      // [safety] The client would keep these calls, and send them when the link returns.
-      else for (const call of this.#passing) call.abort();
+    replica.subscribe(() => {
+      if (replica.isConnected) cluster.adopt(replica.header().cluster_id);
+      else this.#abortPassing();
       for (const watch of this.#movable) watch.moveToCopy();
     });
   }
 
   readonly request: ClusterPort['request'] = async (request, how) => {
-    const { copy } = this;
-    // The API's own check for a leader must not cost a round trip.
-    if (request.op === 'maintenance.status' && how.principal === MEMBER) return ownAnswer(copy, request);
+    const { replica } = this;
+    // The etcd API asks as MEMBER whether there is a leader. That must not cost a round trip.
+    if (request.op === 'maintenance.status' && how.principal === MEMBER) return ownAnswer(replica, request);
     let route: keyof Router['counts'] = 'refused';
     try {
       const local = await this.#readLocally(request, how);
-      if (local === null && copy.isConnected) {
+      if (local === null && replica.isConnected) {
         route = 'passed_on';
-        return await this.#passOn(request, how, changedBy(request, copy)).catch(async (error: unknown) => {
-          // The link has failed meanwhile, so the copy answers what it can.
-          const instead = copy.isConnected ? null : await this.#readLocally(request, how);
-          if (instead === null) throw error;
-          return instead;
-        });
+        return await this.#passOnOrRead(request, how);
       }
-      const answered = local ?? ownAnswer(copy, request);
+      const answered = local ?? ownAnswer(replica, request);
       route = 'local';
       return answered;
     } finally {
@@ -61,26 +58,26 @@ export class Router implements ClusterPort {
     }
   };
 
-  readonly hasLostLeader = (): Promise<boolean> => Promise.resolve(!this.copy.isConnected);
+  readonly hasLostLeader = (): Promise<boolean> => Promise.resolve(!this.replica.isConnected);
 
   readonly watch: ClusterPort['watch'] = (create, principal, listener) => {
-    const { copy } = this;
-    if (copy.canWatch(create)) return copy.watch(create, listener);
-    if (copy.isConnected) {
+    const { replica } = this;
+    if (replica.canWatch(create)) return replica.watch(create, listener);
+    if (replica.isConnected) {
       const open = (relay: typeof listener) => this.cluster.watch(create, principal, relay);
-      const passed = new PassedWatch(copy, create, listener, this.#movable, open);
+      const passed = new PassedWatch(replica, create, listener, this.#movable, open);
       this.#movable.add(passed);
       return passed;
     }
-    // After a compaction clients read their keys again, which works without the cluster.
-    const compact_revision = create.ranges.every(copy.holds) ? copy.eventsFrom : 0;
+    // The replica is cut off. Told of a compaction, a client reads its keys again, and the copy can answer that.
+    const compact_revision = create.ranges.every(replica.holds) ? replica.eventsFrom : 0;
     return refusedWatch(listener, { compact_revision, error: errorOf(compact_revision ? 'Compacted' : 'NoLeader') });
   };
 
   readonly contend: ClusterPort['contend'] = async (name, lease, value, by) => {
     const queue = [contenders(name)];
-    await this.copy.admitWrite(queue, by);
-    if (!this.copy.isConnected) throw errorOf('NoLeader');
+    await this.replica.admitWrite(queue, by);
+    if (!this.replica.isConnected) throw errorOf('NoLeader');
     try {
       const key = await this.#whileConnected(by.signal, (signal) =>
         unlessAborted(this.cluster.contend(name, lease, value, { ...by, signal }), signal),
@@ -90,67 +87,87 @@ export class Router implements ClusterPort {
       await this.#passOn(read, { ...by, timeout_ms: limits.request_timeout_ms }, queue);
       return key;
     } catch (error) {
-      throw this.copy.isConnected ? error : unknownOutcome();
+      throw this.replica.isConnected ? error : unknownOutcome();
     }
   };
 
   #isHeldRead(request: Request): request is Read {
-    return isRangeOrTxn(request) && readsOnlyHeldKeys(request, this.copy);
+    return isRangeOrTxn(request) && readsOnlyHeldKeys(request, this.replica.holds);
   }
 
-  /** Null: the copy cannot answer this request. */
+  /** Returns null if the copy cannot answer this request. */
   async #readLocally(request: Request, how: RequestOptions): Promise<Answered | null> {
     if (!this.#isHeldRead(request)) return null;
     const invalid = validate(request, limits);
     // The members may allow longer transactions than the default.
-    if (invalid !== null && this.copy.isConnected) return null;
+    if (invalid !== null && this.replica.isConnected) return null;
     if (invalid !== null) throw invalid;
-    const answered = await this.copy.read(request, how).catch((error: unknown) => {
-      // Clients know an error by its exact text. The status has the reason.
+    const answered = await this.replica.read(request, how).catch((error: unknown) => {
+      // Clients know an error by its exact text, so the reason is only in the replica's status.
       throw withoutDetail(asQuorateError(error, 'Internal'));
     });
     return answered && { ...answered, header: withAge(answered.header, answered.age_ms) };
   }
 
+  /** If the link fails while the request is under way, the copy answers what it can. */
+  async #passOnOrRead(request: Request, how: RequestOptions): Promise<Answered> {
+    try {
+      return await this.#passOn(request, how, changedBy(request, this.replica));
+    } catch (error) {
+      const local = this.replica.isConnected ? null : await this.#readLocally(request, how);
+      if (local === null) throw error;
+      return local;
+    }
+  }
+
+  /** Sends a request to the cluster, and holds its answer back until the copy has that answer's revision. */
   async #passOn(request: Request, how: RequestOptions, changed: readonly KeyRange[]): Promise<Answered> {
-    await this.copy.admitWrite(changed, how);
-    const { floor } = this.copy;
+    await this.replica.admitWrite(changed, how);
+    const { floor } = this.replica;
     let answered: Answered;
     try {
       answered = await this.#whileConnected(how.signal, (signal) => this.#send(request, how, signal));
     } catch (thrown) {
       const { code, maybe_applied } = asQuorateError(thrown, 'Internal');
-      if (code !== 'Canceled' || how.signal?.aborted) throw thrown;
+      const wasCutOff = code === 'Canceled' && !how.signal?.aborted;
+      if (!wasCutOff) throw thrown;
       if (maybe_applied) throw unknownOutcome();
-      return ownAnswer(this.copy, request);
+      return ownAnswer(this.replica, request);
     }
-    if (!revealsKeys(request, answered)) return atRevision(answered, this.copy.header().revision);
-    // [safety] The member that answered a serializable read may be behind this replica.
-    if (answered.header.revision < floor && isRangeOrTxn(request) && routeOf(request) === 'local')
-      return this.#passOn(linearizable(request), how, changed);
-    // [safety] The cluster's revision went back, and the replica has not halted yet. A probe shows no key.
-    const showsKeys = request.op === 'kv.txn' || (request.op === 'kv.range' && !isHeaderProbe(request.body));
-    if (answered.header.revision < floor && showsKeys && routeOf(request) === 'readIndex') throw errorOf('NoLeader');
+    if (!revealsKeys(request, answered)) return atRevision(answered, this.replica.header().revision);
+    if (answered.header.revision < floor && isRangeOrTxn(request)) {
+      const route = routeOf(request);
+      // [safety] The member that answered a serializable read is behind this replica.
+      if (route === 'local') return this.#passOn(linearizable(request), how, changed);
+      // [safety] The cluster's revision went back, and the replica has not halted yet. A header probe shows no key.
+      const showsKeys = request.op === 'kv.txn' || !isHeaderProbe(request.body);
+      if (route === 'readIndex' && showsKeys) throw errorOf('NoLeader');
+    }
     try {
-      await this.copy.awaitCopy(answered.header, changed, how);
+      await this.replica.awaitCopy(answered.header, changed, how);
     } catch {
       throw routeFrom(undefined, request).write ? unknownOutcome() : errorOf('NoLeader');
     }
     return answered;
   }
 
-  /** Everybody may read the keys of the copy, also while the cluster has to answer for it. */
+  /** Everybody may read the keys of the copy. So if the cluster refuses such a read, the replica's login repeats it. */
   #send(request: Request, how: RequestOptions, signal: AbortSignal): Promise<Answered> {
     return this.cluster.request(request, { ...how, signal }).catch((error: unknown) => {
-      if (isRefusal(error) && this.#isHeldRead(request)) return this.copy.readAtCluster(request, signal);
+      if (isRefusal(error) && this.#isHeldRead(request)) return this.replica.readAtCluster(request, signal);
       throw error;
     });
+  }
+
+  /** [safety] The cluster's client would keep these calls, and send them when the link returns. */
+  #abortPassing(): void {
+    for (const call of this.#passing) call.abort();
   }
 
   /** The signal for `run` aborts with the caller's, or when the replica is cut off or halts. */
   async #whileConnected<T>(given: AbortSignal | undefined, run: (signal: AbortSignal) => Promise<T>): Promise<T> {
     const call = new AbortController();
-    if (given?.aborted || !this.copy.isConnected) call.abort();
+    if (given?.aborted || !this.replica.isConnected) call.abort();
     const unhook = given && onAbort(given, () => call.abort());
     this.#passing.add(call);
     try {
@@ -165,10 +182,27 @@ export class Router implements ClusterPort {
 /** [safety] `no leader` would tell the client that its write was not applied. */
 const unknownOutcome = (): Error => errorOf('TimeoutDueToConnectionLost', true);
 
-const isRangeOrTxn = (request: Request): request is Request<'kv.range' | 'kv.txn'> =>
-  request.op === 'kv.range' || request.op === 'kv.txn';
+const isRangeOrTxn = (request: Request): request is Read => request.op === 'kv.range' || request.op === 'kv.txn';
 
-/** Clients send the other calls all the time. Their answers need not wait for the copy. */
+const single = (key: Uint8Array): KeyRange => ({ key, range_end: EMPTY });
+
+/** The keys that a request may change. A lock counts as a put at the start of its queue. */
+function changedBy(request: Request, replica: Replica): readonly KeyRange[] {
+  const { op, body } = request;
+  if (op === 'lease.revoke') return replica.holdsKeyOf(body.id) ? [{ key: NUL, range_end: NUL }] : [];
+  if (op === 'lock.unlock') return [single(body.key)];
+  if (op === 'election.resign') return [single(body.leader.key)];
+  const operation = countedAs(request);
+  if (operation === null || op === 'lease.grant') return [];
+  const changed: KeyRange[] = [];
+  forEachOperation({ compare: [], success: [operation], failure: [] }, (each) => {
+    if ('put' in each) changed.push(single(each.put.key));
+    else if ('delete' in each) changed.push(each.delete);
+  });
+  return changed;
+}
+
+/** An answer that says nothing about keys need not wait for the copy. An ended lease says that its keys are gone. */
 function revealsKeys({ op }: Request, answered: Answered): boolean {
   if ('result' in answered && answered.result.op === 'lease.keepalive')
     return answered.result.body.leases.some(({ ttl_ms }) => ttl_ms <= 0);

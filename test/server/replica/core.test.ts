@@ -26,7 +26,7 @@ test('a copy has one revision, and goes on after an outage', async (t) => {
     [await get('/b/k', { revision: copied }), await get('/b/k', { revision: copied - 1 })],
     ['new', 'passed on'],
   );
-  assert.deepEqual([store.events_from, replica.status().keys], [copied + 1, 201]);
+  assert.deepEqual([store.eventsFrom, replica.status().keys], [copied + 1, 201]);
 });
 
 test('a linearizable read never joins a probe that was sent before it', async (t) => {

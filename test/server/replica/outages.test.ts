@@ -70,7 +70,7 @@ test('a first copy has the writes that were passed on while it was made', async 
   site.faults.delay_ms = 100;
   const started = await site.start('copying');
   let acknowledged = '';
-  while (!started.store.has_copy) {
+  while (!started.store.hasCopy) {
     await site.run(started.site.put('/a/1000', `${acknowledged}x`));
     acknowledged += 'x';
   }
@@ -119,7 +119,7 @@ test('a copy that outlasts the history keeps its pages, and ends with the keys o
   faults.delay_ms = SLOW_MS;
   const { store, replica, get } = await site.start('copying');
   const progress: number[] = [];
-  for (let round = 0; !store.has_copy; round++) {
+  for (let round = 0; !store.hasCopy; round++) {
     assert.ok(round < 100, 'the copy ends');
     const kept = await put(`/a/${1000 + round}`, 'new');
     await run(client.kv.delete(`/a/${1020 + round}`).then(() => client.kv.put(`/a/${5900 + round}`, 'new')));

@@ -9,7 +9,7 @@ import { contains } from '../../../common/api/ranges.js';
 import type { Header } from '../../../common/api/store-types.js';
 import { fromText, toText } from '../../../common/base/bytes.js';
 import type { ClusterClient } from '../../../server/cluster-client/cluster-client.js';
-import type { LocalCopy } from '../../../server/replica/router/local-copy.js';
+import type { Replica } from '../../../server/replica/core/replica.js';
 import { Router } from '../../../server/replica/router/router.js';
 import type { Answered, ClusterPort, WatchListener } from '../../../transport/etcd-api/cluster-port.js';
 
@@ -45,8 +45,8 @@ function routed(cluster: Partial<ClusterPort>) {
       seen.push(`local from ${start_revision}`);
       return idle;
     },
-  } satisfies Partial<LocalCopy>;
-  const router = new Router(copy as unknown as LocalCopy, cluster as ClusterClient);
+  } satisfies Partial<Replica>;
+  const router = new Router(copy as unknown as Replica, cluster as ClusterClient);
   const listener: WatchListener = {
     ...{ created: nothing, fragment: nothing, dropFragments: nothing, progress: nothing },
     events: (_header, revision) => void seen.push(`events ${revision}, floor ${store.floor}`),

@@ -42,7 +42,7 @@ async function compare(random: Random, member: KvStore, replica: ReplicaStore): 
       plain(await historyOf(replica.kv, past + 1, range)),
       plain(await historyOf(member, past + 1, range)),
     );
-    await assert.rejects(historyOf(replica.kv, replica.events_from - 1, range), /compacted/);
+    await assert.rejects(historyOf(replica.kv, replica.eventsFrom - 1, range), /compacted/);
   }
 }
 

@@ -88,9 +88,9 @@ test('the old state serves during a copy, and a copy that lacks keys never serve
 
 test('neither another cluster nor an older revision replaces the copy', async () => {
   const { store: first, restart } = await withCopy();
-  await first.noteHalted('another cluster');
+  await first.file.noteHalted('another cluster');
   const store = await restart();
-  assert.equal(store.halted, 'another cluster');
+  assert.equal(store.file.halted, 'another cluster');
   await assert.rejects(store.beginCopy(clusterOf(1n), 20), /same cluster/);
   await assert.rejects(store.beginCopy(CLUSTER, 9), /not older/);
 });
@@ -98,25 +98,25 @@ test('neither another cluster nor an older revision replaces the copy', async ()
 test('the last contact outlasts a crash, and a failed save is repeated', async () => {
   const { store, disk, restart } = await withCopy();
   disk.fail('write', 'ENOSPC');
-  await assert.rejects(store.noteHalted('gone back'), /ENOSPC/);
+  await assert.rejects(store.file.noteHalted('gone back'), /ENOSPC/);
   disk.fail('write', 'ENOSPC');
   await assert.rejects(store.recover(), /ENOSPC/);
   disk.journal.length = 0;
-  for (const contact_ms of [900_000, 1_000_000]) store.noteContact(contact_ms);
+  for (const contact_ms of [900_000, 1_000_000]) store.file.noteContact(contact_ms);
   await store.recover();
   assert.equal(disk.journal.filter((line) => line.startsWith('rename')).length, 1);
-  const { halted, revision, contact_ms } = await restart();
-  assert.deepEqual([halted, revision, contact_ms], ['gone back', 10, 1_000_000]);
+  const { file, revision } = await restart();
+  assert.deepEqual([file.halted, revision, file.contact_ms], ['gone back', 10, 1_000_000]);
 });
 
 test('a cluster that replaces its own may be at an older revision, and ends the halt', async () => {
   const { store, restart } = await withCopy();
-  await store.noteHalted('gone back');
+  await store.file.noteHalted('gone back');
   const copy = await store.beginCopy(clusterOf(1n), 5, CLUSTER);
   await copy.add([pair('c2', 5)]);
   await copy.finish();
   const restarted = await restart();
-  assert.deepEqual([restarted.cluster, restarted.halted, await shown(restarted)], [1n, '', '5 c2']);
+  assert.deepEqual([restarted.cluster, restarted.file.halted, await shown(restarted)], [1n, '', '5 c2']);
 });
 
 test('after a failed write it shows only what is flushed, and writes nothing before it recovers', async () => {
@@ -130,7 +130,7 @@ test('after a failed write it shows only what is flushed, and writes nothing bef
   await store.recover();
   await putAt(store, 12, 'c2');
   const restarted = await restart();
-  assert.deepEqual([await shown(restarted), restarted.events_from], ['12 c1 c2', 11]);
+  assert.deepEqual([await shown(restarted), restarted.eventsFrom], ['12 c1 c2', 11]);
 });
 
 test('history is bounded, also across restarts, and its newest part stays', async () => {
@@ -141,15 +141,15 @@ test('history is bounded, also across restarts, and its newest part stays', asyn
     await putAt(store, revision, `c${revision}`);
     await store.close();
   }
-  assert.equal((await open()).events_from, 40);
+  assert.equal((await open()).eventsFrom, 40);
 });
 
 test('other prefixes need a new copy, and until then the old one holds those that are still wanted', async () => {
   const { restart } = await withCopy();
   const prefixes = ['c', 'e'].map(bytesOf);
   const heldWith = async (...wanted: string[]) => {
-    const { held, has_all } = await restart({ prefixes: wanted.map(bytesOf) });
-    return [has_all, ...held.map(({ key }) => plain(key))];
+    const { held, hasAllPrefixes } = await restart({ prefixes: wanted.map(bytesOf) });
+    return [hasAllPrefixes, ...held.map(({ key }) => plain(key))];
   };
   assert.deepEqual(await heldWith('c', 'e'), [false, 'c']);
   assert.deepEqual(await heldWith(), [false, 'c']);
@@ -157,7 +157,7 @@ test('other prefixes need a new copy, and until then the old one holds those tha
   assert.deepEqual(await heldWith('e'), [false]);
   assert.deepEqual(await heldWith('c'), [true, 'c']);
   await copyAt(await restart({ prefixes }), 10, 'c1', 'e1');
-  assert.equal((await restart({ prefixes: prefixes.toReversed() })).has_all, true);
+  assert.equal((await restart({ prefixes: prefixes.toReversed() })).hasAllPrefixes, true);
 });
 
 test('a missing or discarded copy is not served, and its cluster is remembered', async () => {
@@ -165,11 +165,11 @@ test('a missing or discarded copy is not served, and its cluster is remembered',
   engines.crash();
   await engines.destroy('store/1');
   const store = await restart();
-  assert.deepEqual([store.has_copy, store.cluster], [false, CLUSTER]);
+  assert.deepEqual([store.hasCopy, store.cluster], [false, CLUSTER]);
   await copyAt(store, 20, 'c2');
-  assert.equal(store.has_copy, true);
+  assert.equal(store.hasCopy, true);
   await store.discard('a record is missing');
-  assert.deepEqual([store.has_copy, (await restart()).has_copy], [false, false]);
+  assert.deepEqual([store.hasCopy, (await restart()).hasCopy], [false, false]);
 });
 
 test('a directory of another kind, cluster or format is refused, and so is a damaged replica.json', async () => {
@@ -200,8 +200,8 @@ test('the sample of format 1 opens, for one process at a time', async (t) => {
   const store = await open();
   await assert.rejects(open(), /in use by another process/);
   await store.kv.verify();
-  const { has_copy, cluster, contact_ms, events_from } = store;
-  assert.deepEqual([has_copy, cluster, contact_ms, events_from], [true, CLUSTER, 1_000_000, 11]);
+  const { hasCopy, cluster, file, eventsFrom } = store;
+  assert.deepEqual([hasCopy, cluster, file.contact_ms, eventsFrom], [true, CLUSTER, 1_000_000, 11]);
   assert.equal(await shown(store), '20 c1 c2 c3');
   assert.equal((await historyOf(store.kv, 11)).revisions[0]?.revision, 15);
   await store.close();

@@ -1,0 +1,86 @@
+/**
+ * Answers a read from a replica's copy, or leaves it to the cluster.
+ *
+ *                    connected                                        cut off or halted
+ *     serializable   when the copy has all that its clients saw       at once
+ *     linearizable   when the copy has the revision of a new probe    refused, except within --stale-reads
+ *
+ * A connected replica whose copy does not get there in time leaves the read to the cluster.
+ */
+import { isHeaderProbe } from '../../../common/api/default-requests.js';
+import { detailedError, isError, QuorateError } from '../../../common/api/errors.js';
+import type { Header } from '../../../common/api/store-types.js';
+import { isSerializable } from '../../../common/api/transactions.js';
+import type { KeyRange } from '../../../common/api/watch-types.js';
+import type { Clock } from '../../../common/base/clock.js';
+import type { Index } from '../../../common/raft-types.js';
+import type { KvStore } from '../../../store/ports.js';
+import type { ReplicaStore } from '../../../store/replica/replica-store.js';
+import type { Answered } from '../../../transport/etcd-api/cluster-port.js';
+import type { Request } from '../../../transport/ports/client-api.js';
+import type { Tracker } from './tracker.js';
+import type { Waiters, WaitLimit } from './waiters.js';
+
+export type Read = Request<'kv.range'> | Request<'kv.txn'>;
+export type LocalAnswer = Answered & { readonly age_ms: number | null };
+
+export interface ReadParts {
+  readonly store: ReplicaStore;
+  readonly tracker: Tracker;
+  readonly waiters: Waiters;
+  readonly clock: Clock;
+  readonly stale_reads_ms: number;
+  readonly header: (revision: number) => Header;
+}
+
+export const cutOff = (why: string): QuorateError => detailedError('NoLeader', `the replica is cut off, and ${why}`);
+
+export function readsOnlyHeldKeys({ op, body }: Read, holds: (range: KeyRange) => boolean): boolean {
+  // Clients learn the cluster's log index from a linearizable header probe, so the copy must not answer one.
+  if (op === 'kv.range') return isHeaderProbe(body) ? body.serializable : holds(body);
+  const operations = [...body.success, ...body.failure];
+  return body.compare.every(holds) && operations.every((operation) => 'range' in operation && holds(operation.range));
+}
+
+/** The copy must hold all keys of the read. Returns null if the cluster has to answer. */
+export async function readLocally(parts: ReadParts, request: Read, limit: WaitLimit): Promise<LocalAnswer | null> {
+  const { store, tracker, stale_reads_ms } = parts;
+  const serializable = request.op === 'kv.range' ? request.body.serializable : isSerializable(request.body);
+  const needsNoWait = serializable && tracker.revision > 0 && tracker.revision >= tracker.floor;
+  const isCurrent = needsNoWait || (await catchUp(parts, serializable, limit));
+  if (tracker.isConnected && !isCurrent) return null;
+  if (!store.hasCopy) throw cutOff('has no copy');
+  const age_ms = tracker.age.ms;
+  const isTooOld = !isCurrent && !serializable && (age_ms ?? Infinity) >= stale_reads_ms;
+  if (isTooOld) throw cutOff('serves linearizable reads only within --stale-reads');
+  try {
+    const result = await readStore(store.kv, request);
+    return { ok: true, header: parts.header(result.body.revision), result, age_ms };
+  } catch (error) {
+    if (!(error instanceof QuorateError)) tracker.fail(error);
+    else if (!isError(error, 'Compacted') && !isError(error, 'FutureRev')) throw error;
+    // The store has failed, or lacks a revision that the cluster may have.
+    if (tracker.isConnected) return null;
+    throw cutOff('cannot read this revision');
+  }
+}
+
+/** Waits for the revision that the read must see. Returns false if the replica does not follow, or is far behind. */
+async function catchUp({ tracker, waiters, clock }: ReadParts, serializable: boolean, limit: WaitLimit) {
+  if (tracker.state !== 'following') return false;
+  let needed = Infinity;
+  let deadline_ms = Infinity;
+  const learnRevision = async (): Promise<void> => {
+    needed = serializable ? tracker.floor : await tracker.currentRevision().catch(() => Infinity);
+    deadline_ms = tracker.probes.catchUpDeadline();
+  };
+  const isReached = (): boolean => tracker.checkedRevision >= needed;
+  const isHopeless = (): boolean => tracker.state !== 'following' || clock.now_ms() > deadline_ms;
+  await waiters.until(() => isReached() || isHopeless(), limit, learnRevision());
+  return isReached();
+}
+
+async function readStore(kv: KvStore, { op, body }: Read) {
+  if (op === 'kv.txn') return { op, body: await kv.read(body) };
+  return { op, body: kv.rangeCached(body, 0 as Index)?.result ?? (await kv.range(body)) };
+}
