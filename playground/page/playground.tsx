@@ -1,54 +1,44 @@
-/** The playground's page: the controls and the narration stay on top, and the pictures scroll below them. */
-import { Controls } from './controls.js';
-import { stepText } from './explain.js';
-import { Members } from './members.js';
-import { Network } from './network.js';
-import { Charts, Sequence } from './pictures.js';
+/** The playground's page: the lesson's text, the picture with the reasons for each step, and the panels beside it. */
+import type { CSSProperties } from 'react';
+import { LessonMenu, LessonText, NextButton } from './lesson.js';
+import { Panels } from './panels/panels.js';
+import { arrivalShare } from './picture/geometry.js';
+import { Picture } from './picture/picture.js';
+import { Transport, useKeys } from './transport.js';
 import { type Player, usePlayer } from './use-player.js';
 
-export function Playground({ first }: { readonly first: string | null }) {
-  const player = usePlayer(first);
-  const { step, error, session, at, isPlaying } = player;
-  const isEnd = at > 0 && at === session.steps.length - 1 && step.move.narration !== null;
+export function Playground() {
+  const player = usePlayer();
+  useKeys(player);
+  // The logs change when the picture's messages arrive.
+  const timing = { '--arrival': `${player.motion_ms * arrivalShare}ms` } as CSSProperties;
   return (
-    <>
-      <header>
-        <Controls player={player} />
-        <div className="story" aria-live={isPlaying ? 'off' : 'polite'}>
-          <p className="narration">
-            {step.move.narration ?? 'You control the cluster. Step does the next thing that waits, or lets time pass.'}
-            {isEnd && <b> The scenario ends here.</b>}
-          </p>
-          <p className={error === '' ? 'explanation' : 'trouble'}>{error || stepText(step, session.steps[at - 1])}</p>
-        </div>
-      </header>
-      <main>
-        <div className="halves">
-          <Members player={player} />
-          <Network player={player} />
-          <Sequence player={player} />
-          <Effects player={player} />
-        </div>
-        <Charts player={player} />
-        <a className="licences hint" href="LICENSES.md" target="_blank">
-          Licences
-        </a>
-      </main>
-    </>
+    <div className="course" style={timing}>
+      <LessonMenu player={player} />
+      <LessonText player={player} />
+      <Picture key={player.script.name} player={player} />
+      <Explanation player={player} />
+      <Panels player={player} />
+      <footer>
+        <NextButton player={player} />
+        <Transport player={player} />
+      </footer>
+    </div>
   );
 }
 
-function Effects({ player: { step } }: { readonly player: Player }) {
+function Explanation({ player: { sentences, error, isPlaying, at } }: { readonly player: Player }) {
   return (
-    <section className="panel">
-      <h2>Events and effects of this step</h2>
-      <p className="hint">
-        <code>3/t2</code> means index 3, term 2. <code>-&gt;2</code> sends a message to member 2.
-      </p>
-      <pre className="scroll code" tabIndex={0}>
-        <b>{step.move.command}</b>
-        {step.events.flatMap(({ lines }) => lines.map((line) => `\n${line}`)).join('')}
-      </pre>
+    <section className="reasons" aria-live={isPlaying ? 'off' : 'polite'} tabIndex={0}>
+      <h2>{at === 0 ? 'At the start' : 'What happened, and why'}</h2>
+      {error !== '' && <p className="trouble">{error}</p>}
+      <ul className="explanation">
+        {sentences.map(({ weight, text }) => (
+          <li key={text} data-weight={weight}>
+            {text}
+          </li>
+        ))}
+      </ul>
     </section>
   );
 }

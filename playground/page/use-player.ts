@@ -1,59 +1,131 @@
-/** The state of the page: a session, the step that is shown, and whether it plays by itself. */
-import { useState } from 'react';
-import { parse } from '../player/scenario.js';
+/** The state of the page: a session, the step that is shown, and how far it plays by itself. */
+import { useEffect, useState } from 'react';
+import { prefersReducedMotion } from '../../inspector/page/browser.js';
+import { follow, lastScriptedStep, queryOf, scriptIn, type ScriptName, steps_max } from '../course/address.js';
+import { explain, isRoutine, type Sentence } from '../explain/step.js';
 import { Session, type Step } from '../player/session.js';
-import { defaultScenario, scenarios } from './scenarios.js';
+import { blocksOf, firstLesson } from './catalog.js';
+import { currentQuery, onHistoryMove, pushQuery, replaceQuery } from './host.js';
 
 interface State {
-  readonly name: string;
+  readonly script: ScriptName;
   readonly session: Session;
   readonly at: number;
-  readonly isPlaying: boolean;
+  /** The reader came from the step before, so the picture moves from there. */
+  readonly hasAdvanced: boolean;
+  /** The step at which playing ends. Null while paused. */
+  readonly playsTo: number | null;
   readonly error: string;
 }
 
 export interface Player extends State {
   readonly step: Step;
-  readonly load: (name: string) => void;
+  /** Undefined if the step begins with a new cluster. */
+  readonly before: Step | undefined;
+  readonly sentences: readonly Sentence[];
+  /** The reader has left the script at or before this step. */
+  readonly isOwn: boolean;
+  readonly isPlaying: boolean;
+  readonly speed: number;
+  /** How long the picture moves, and how long the step lasts while playing. */
+  readonly motion_ms: number;
+  readonly step_ms: number;
+  readonly setSpeed: (speed: number) => void;
+  readonly load: (script: ScriptName, at?: number) => void;
   readonly goTo: (at: number) => void;
   readonly act: (command: string) => void;
-  readonly forward: () => void;
+  /** Takes one step, and goes on by itself up to the step `playsTo`. */
+  readonly forward: (playsTo: number | null) => void;
   readonly togglePlaying: () => void;
 }
 
-/** Bounds the memory of a page that is left playing. */
-const steps_max = 5000;
+export const speeds = [0.5, 1, 2, 4];
 
-function loaded(name: string): State {
-  const text = scenarios.get(name);
-  if (text === undefined) {
-    return { ...loaded(defaultScenario), error: `There is no scenario "${name}". Choose a scenario from the list.` };
-  }
-  return { name, session: new Session(parse(text)), at: 0, isPlaying: false, error: '' };
+const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));
+
+function loaded(script: ScriptName, at = 0): State {
+  return { script, session: new Session(blocksOf(script)), at, hasAdvanced: false, playsTo: null, error: '' };
 }
 
-export function usePlayer(first: string | null): Player {
-  const [state, setState] = useState(() => loaded(first ?? defaultScenario));
-  const { session, at, isPlaying } = state;
+/** A faulty address opens its script from the start, or else the first lesson. */
+function opened(): State {
+  const query = new URLSearchParams(currentQuery());
+  let script = firstLesson;
+  try {
+    const state = loaded(scriptIn(query) ?? firstLesson);
+    script = state.script;
+    return { ...state, at: follow(query, state.session) };
+  } catch (error) {
+    return { ...loaded(script), error: `This address cannot be followed: ${messageOf(error)}.` };
+  }
+}
+
+/** Changes the session, so it must not be called while rendering. */
+function afterCommand(state: State, command: string): State {
+  const { session, at } = state;
+  const failed = (error: string): State => ({ ...state, playsTo: null, error });
+  if (at >= steps_max) return failed(`The playground keeps at most ${steps_max} steps. Go back, or start again.`);
+  try {
+    session.act(at, command);
+  } catch (error) {
+    return failed(`The command "${command}" failed: ${messageOf(error)}.`);
+  }
+  const playsTo = state.playsTo === null ? null : Infinity;
+  return { ...state, at: session.steps.length - 1, hasAdvanced: true, playsTo, error: '' };
+}
+
+/** After the last recorded step, the cluster runs on by itself. */
+function afterStep(state: State): State {
+  if (state.at === state.session.steps.length - 1) return afterCommand(state, 'step');
+  const at = state.at + 1;
+  return { ...state, at, hasAdvanced: true, playsTo: at === state.playsTo ? null : state.playsTo, error: '' };
+}
+
+/** At normal speed. Routine passes quickly, and news stays long enough to be read. */
+function paceOf(sentences: readonly Sentence[]) {
+  if (isRoutine(sentences)) return { motion_ms: 700, reading_ms: 50 };
+  const characters = sentences.reduce((sum, { text }) => sum + text.length, 0);
+  return { motion_ms: 1200, reading_ms: Math.min(5000, 20 * characters) };
+}
+
+export function usePlayer(): Player {
+  const [state, setState] = useState(opened);
+  const [speed, setSpeed] = useState(1);
+  const { script, session, at, playsTo, error } = state;
+  const step = session.steps[at] as Step;
+  const before = step.isStart ? undefined : session.steps[at - 1];
+  const sentences = explain(step, before);
+  const { motion_ms, reading_ms } = paceOf(sentences);
+  const query = queryOf(script, session, at);
+  useEffect(() => onHistoryMove(() => setState(opened())), []);
+  useEffect(() => {
+    if (error === '') replaceQuery(query);
+  }, [query, error]);
+  const forward = (to: number | null) => setState(afterStep({ ...state, playsTo: to }));
   const last = session.steps.length - 1;
-  const change = (next: Partial<State>): void => setState({ ...state, error: '', ...next });
-  const fail = (error: string): void => change({ isPlaying: false, error });
-  const act = (command: string): void => {
-    if (at >= steps_max) return fail(`The playground keeps at most ${steps_max} steps. Go back, or press Reset.`);
-    try {
-      session.act(at, command);
-      change({ at: session.steps.length - 1 });
-    } catch (error) {
-      fail(`The command "${command}" failed. ${String(error)}`);
-    }
-  };
+  const isBeforeScriptEnd = at < last && lastScriptedStep(session) === last;
   return {
     ...state,
-    step: session.steps[at] as Step,
-    load: (name) => setState(loaded(name)),
-    goTo: (to) => change({ at: to, isPlaying: false }),
-    act,
-    forward: () => (at === last ? act('step') : change({ at: at + 1, isPlaying: isPlaying && at + 1 < last })),
-    togglePlaying: () => change({ isPlaying: !isPlaying }),
+    step,
+    before,
+    sentences,
+    isOwn: step.move.narration === null,
+    isPlaying: playsTo !== null,
+    speed,
+    motion_ms: state.hasAdvanced && !prefersReducedMotion() ? motion_ms / speed : 0,
+    step_ms: (motion_ms + reading_ms) / speed,
+    setSpeed,
+    load(next, nextAt) {
+      const nextState = loaded(next, nextAt);
+      pushQuery(queryOf(next, nextState.session, nextState.at));
+      setState(nextState);
+    },
+    goTo: (to) => setState({ ...state, at: to, hasAdvanced: false, playsTo: null, error: '' }),
+    act: (command) => setState(afterCommand(state, command)),
+    forward,
+    togglePlaying() {
+      if (playsTo === null) forward(isBeforeScriptEnd ? last : Infinity);
+      else setState({ ...state, playsTo: null });
+    },
   };
 }

@@ -10,81 +10,113 @@ import type {
   MemberId,
   PeerMessage,
   RaftEvent,
+  Index,
   SnapshotMark,
   ProposalId,
 } from '../../common/raft-types.js';
-import { index, memberId, term } from '../../common/raft-types.js';
+import { index, term } from '../../common/raft-types.js';
+import type { RaftContext } from '../../machines/raft/context.js';
 import { playRaft, type RaftMachine } from './raft-actor.js';
-import { MemoryLog } from './memory-log.js';
-import { effectWords, mark, messageWords, stateName } from './format.js';
+import { atBootstrap, MemoryLog } from './memory-log.js';
+import { Network, type Waiting } from './network.js';
+import { effectWords, messageWords, reportWords, stateName } from './format.js';
 
-export const settings = {
+export const defaultSettings = {
   heartbeat_ticks: 2,
   election_ticks: 10,
   log_entries_before_trim: 1000,
   log_entries_kept: 500,
+  /** A node draws its election timeouts from this number times its id. */
+  seed: 7,
 };
 
-export interface Waiting {
-  readonly from: MemberId;
-  readonly to: MemberId;
-  readonly message: PeerMessage;
-}
+export type ChangeType = 'addLearner' | 'addVoter' | 'promote' | 'remove';
 
+/** Work that waits for a node's disk. */
 type Job = EffectOf<'persist'> | EffectOf<'trimLog'> | { readonly type: 'install'; readonly mark: SnapshotMark };
 
 export interface Node {
   readonly id: MemberId;
   log: MemoryLog;
+  /** The last entry that the node has applied. */
   state: SnapshotMark;
   jobs: Job[];
   /** Reports from the node's other actors (applied, snapshots), not yet delivered. */
   reports: RaftEvent[];
+  /** Null while the node is stopped. */
   actor: Actor<RaftMachine> | null;
 }
 
+/** An event that a chart has handled, with the chart's state and context on both sides of it. */
+export interface Handled {
+  readonly by: MemberId;
+  readonly event: RaftEvent;
+  readonly effects: readonly Effect[];
+  /** The first line describes the event, and the others describe its effects. */
+  readonly lines: readonly string[];
+  readonly stateBefore: string;
+  readonly state: string;
+  readonly before: RaftContext;
+  readonly after: RaftContext;
+}
+
 export interface Observer {
-  /** A chart has handled an event. The first line describes the event, and the others describe its effects. */
-  handled(node: Node, event: RaftEvent, lines: readonly string[]): void;
+  handled(handled: Handled): void;
+  lost(envelope: Waiting): void;
   /** One delivery, write or report is complete. The cluster stays usable if this throws. */
   stepped(): void;
 }
 
 export class Cluster {
   readonly nodes = new Map<MemberId, Node>();
-  messages: Waiting[] = [];
-  readonly cut = new Set<MemberId>();
-  /** One side of a partition. These nodes reach only each other. */
-  side: readonly MemberId[] = [];
-  /** `step` passes over these messages. */
-  readonly delayed = new WeakSet<Waiting>();
+  readonly network = new Network(
+    (id) => this.isRunning(id),
+    (envelope) => this.observer?.lost(envelope),
+  );
   /** Every state that some node was in. */
   readonly visited = new Set<string>();
+  /** Every entry that some node has applied. */
+  readonly applied = new Map<Index, Entry>();
   private lines: string[] = [];
+  private effects: Effect[] = [];
+  /** The order in which the nodes' clocks tick next. */
+  private clocks: MemberId[] = [];
   private lastProposal = 0;
   private lastSnapshot = 0;
-
+  /** The error that has stopped a chart. */
   private broken: Error | undefined;
 
   constructor(
     readonly machine: RaftMachine,
-    readonly trim: { before: number; kept: number } = { before: 1000, kept: 500 },
+    readonly settings = defaultSettings,
     private readonly observer?: Observer,
   ) {}
 
-  takeLines(): string {
-    const text = this.lines.join('\n');
-    this.lines = [];
-    return text;
+  /** Longer than any election timeout. */
+  get wait_ticks_max(): number {
+    return 3 * this.settings.election_ticks;
   }
+
+  takeLines(): readonly string[] {
+    return this.lines.splice(0);
+  }
+
+  /** Returns the lines that `run` prints, and leaves them out of the output. */
+  outputOf(run: () => void): readonly string[] {
+    const first = this.lines.length;
+    run();
+    return this.lines.splice(first);
+  }
+
   print(line: string): void {
     this.lines.push(line);
   }
 
   add(id: MemberId, configuration: Configuration, entries: readonly Entry[], hardState: HardState): void {
-    const start = { index: index(0), term: term(0), configuration };
+    const start = atBootstrap(configuration);
     const log = new MemoryLog(start, entries, hardState);
     this.nodes.set(id, { id, log, state: start, jobs: [], reports: [], actor: null });
+    this.clocks.push(id);
     this.start(id);
   }
 
@@ -96,23 +128,26 @@ export class Cluster {
 
   start(id: MemberId): void {
     const node = this.node(id);
+    if (node.actor !== null) throw new Error(`${id} runs: crash it first`);
     const input = {
       self: id,
       hardState: node.log.hardState,
       log: node.log,
       configurations: node.log.configurations,
       flushedIndex: node.state.index,
-      seed: Number(id) * 7,
+      seed: Number(id) * this.settings.seed,
       needsSnapshot: node.log.start.index > node.state.index,
-      settings: { ...settings, log_entries_before_trim: this.trim.before, log_entries_kept: this.trim.kept },
+      settings: this.settings,
     };
-    const failed = (error: Error): void => void (this.broken = error);
+    const failed = (error: Error): void => {
+      this.broken = error;
+    };
     node.actor = playRaft(this.machine, input, (effect) => this.handle(node, effect), failed);
     node.actor.start();
     if (this.broken !== undefined) throw this.broken;
   }
 
-  /** The process dies: what was not written is gone. What is on its way to it may find the next one. */
+  /** The node loses what it has not written. Messages on their way to it may arrive after its restart. */
   crash(id: MemberId): void {
     const node = this.node(id);
     node.actor?.stop();
@@ -129,58 +164,90 @@ export class Cluster {
 
   /** Returns whether the event had effects. */
   send(id: MemberId, event: RaftEvent, words: string): boolean {
-    const { actor } = this.node(id);
+    const { actor, log } = this.node(id);
     if (actor === null) return false;
-    const at = this.lines.length;
+    const firstLine = this.lines.length;
+    const before = actor.getSnapshot();
+    this.print(`${id} ${words}`);
+    this.effects = [];
     actor.send(event);
     if (this.broken !== undefined) throw this.broken;
-    this.visited.add(stateName(actor.getSnapshot().value));
-    this.lines.splice(at, 0, `${id} ${words}`);
-    this.observer?.handled(this.node(id), event, this.lines.slice(at));
-    return this.lines.length > at + 1;
+    const after = actor.getSnapshot();
+    this.visited.add(stateName(after.value));
+    this.observer?.handled({
+      by: id,
+      event,
+      effects: [...this.effects],
+      lines: this.lines.slice(firstLine),
+      stateBefore: stateName(before.value),
+      state: stateName(after.value),
+      before: { ...before.context, log: log.copy() },
+      after: { ...after.context, log: log.copy() },
+    });
+    return this.effects.length > 0;
+  }
+
+  /** Returns whether the tick had effects. */
+  tick(id: MemberId, words = 'tick'): boolean {
+    return this.send(id, { type: 'tick', now_ms: 0 }, words);
+  }
+
+  /**
+   * Time passes at the nodes until one of them acts. Their clocks tick in turn, as real clocks are out of phase. If
+   * they ticked at once, two nodes with the same timeout would always split the vote.
+   */
+  wait(ids: readonly MemberId[]): void {
+    for (let i = 0; i < this.wait_ticks_max; i++) {
+      for (const id of this.clocks.filter((each) => ids.includes(each))) {
+        this.clocks = [...this.clocks.filter((each) => each !== id), id];
+        const hasActed = this.tick(id);
+        if (hasActed) return;
+      }
+    }
   }
 
   propose(id: MemberId, texts: readonly string[], inTerm?: number): void {
     const { actor } = this.node(id);
-    const batch = texts.map((text) => ({
-      id: ++this.lastProposal as ProposalId,
-      data: new TextEncoder().encode(text),
-    }));
+    const batch = texts.map((text) => ({ id: this.nextProposalId(), data: new TextEncoder().encode(text) }));
     const accepted = inTerm === undefined ? actor?.getSnapshot().context.hardState.currentTerm : term(inTerm);
     if (accepted === undefined) return;
     this.send(id, { type: 'propose', term: accepted, batch }, `is proposed ${texts.join(' ')}`);
   }
 
-  change(id: MemberId, type: 'addLearner' | 'addVoter' | 'promote' | 'remove', who: MemberId): void {
+  change(id: MemberId, type: ChangeType, who: MemberId): void {
     const { actor } = this.node(id);
     if (actor === null) return;
     const change =
       type === 'promote' || type === 'remove' ? { type, member: who } : { type, member: { id: who, name: `n${who}` } };
     const inTerm = actor.getSnapshot().context.hardState.currentTerm;
-    const proposal = ++this.lastProposal as ProposalId;
+    const proposal = this.nextProposalId();
     this.send(id, { type: 'proposeConfChange', id: proposal, term: inTerm, change }, `is asked to ${type} ${who}`);
   }
 
-  /** Writes all pending entries of the node at once, and sends the messages that waited for the write. */
-  write(id: MemberId, count = Number.POSITIVE_INFINITY): boolean {
+  private nextProposalId(): ProposalId {
+    this.lastProposal += 1;
+    return this.lastProposal as ProposalId;
+  }
+
+  /** Writes the node's pending entries at once, and sends the messages that waited for the write. */
+  write(id: MemberId, count = Number.POSITIVE_INFINITY): void {
     const node = this.node(id);
-    if (node.jobs.length === 0) return false;
+    if (node.jobs.length === 0) return;
     const jobs = node.jobs.splice(0, count);
-    const own: { message: LogPersisted | PeerMessage }[] = [];
+    const own: (LogPersisted | PeerMessage)[] = [];
     for (const job of jobs) {
       if (job.type === 'trimLog') node.log.trim(job.lastIncluded);
       else if (job.type === 'install') this.install(node, job.mark);
       else {
         node.log.write(job);
         for (const { to, message } of job.messages) {
-          if (to === 'self') own.push({ message });
-          else this.post({ from: id, to, message });
+          if (to === 'self') own.push(message);
+          else this.network.post(id, to, message);
         }
       }
     }
-    for (const { message } of own) this.send(id, message, `receives from itself: ${messageWords(message)}`);
+    for (const message of own) this.send(id, message, `receives from itself: ${messageWords(message)}`);
     this.observer?.stepped();
-    return true;
   }
 
   private install(node: Node, at: SnapshotMark): void {
@@ -189,64 +256,72 @@ export class Cluster {
     node.reports.push({ type: 'snapshot.installed', lastIncluded: at });
   }
 
-  /** The node's other actors report their finished work. */
-  report(id: MemberId): boolean {
-    const { reports } = this.node(id);
-    const report = reports.shift();
-    if (report === undefined) return false;
-    if (report.type === 'snapshot.installed')
-      this.send(id, report, `has installed a snapshot at ${mark(report.lastIncluded)}`);
-    else if (report.type === 'snapshot.prepared') this.send(id, report, `has a snapshot for ${report.to}`);
-    else if (report.type === 'state.flushed') this.send(id, report, `has flushed ${report.index}`);
-    else this.send(id, report, report.type);
+  /** Delivers the oldest report of the node's other actors. */
+  private report(node: Node): void {
+    const report = node.reports.shift();
+    if (report === undefined) return;
+    this.send(node.id, report, reportWords(report));
     this.observer?.stepped();
-    return true;
   }
 
-  /** A message leaves; where a node is cut off or down, it is lost. */
-  private post(envelope: Waiting): void {
-    if (this.connects(envelope.from, envelope.to) && this.nodes.get(envelope.to)?.actor) this.messages.push(envelope);
+  reportAll(id: MemberId): void {
+    const node = this.node(id);
+    while (node.reports.length > 0) this.report(node);
   }
 
-  connects(from: MemberId, to: MemberId): boolean {
-    return !this.cut.has(from) && !this.cut.has(to) && this.side.includes(from) === this.side.includes(to);
+  private isRunning(id: MemberId): boolean {
+    return (this.nodes.get(id)?.actor ?? null) !== null;
   }
 
-  partition(side: readonly MemberId[]): void {
-    this.side = side;
-    this.messages = this.messages.filter(({ from, to }) => this.connects(from, to));
-  }
-
-  isolate(id: MemberId): void {
-    this.cut.add(id);
-    this.messages = this.messages.filter(({ from, to }) => from !== id && to !== id);
-  }
-
-  /** Delivers the first waiting message that matches. */
-  deliver(fits: (envelope: Waiting) => boolean): boolean {
-    const at = this.messages.findIndex((envelope) => fits(envelope) && this.nodes.get(envelope.to)?.actor !== null);
-    const envelope = this.messages[at];
-    if (envelope === undefined) return false;
-    this.messages.splice(at, 1);
+  /** Delivers the first waiting message that fits and whose receiver runs. */
+  deliver(fits: (envelope: Waiting) => boolean): void {
+    const envelope = this.network.take(fits);
+    if (envelope === undefined) return;
     this.send(envelope.to, envelope.message, `receives from ${envelope.from}: ${messageWords(envelope.message)}`);
     this.observer?.stepped();
-    return true;
   }
 
-  /** Completes one write or report, or else delivers the oldest message. Returns false if nothing waits. */
-  step(ids: readonly MemberId[]): boolean {
-    return (
-      ids.some((id) => this.nodes.get(id)?.actor !== null && (this.write(id) || this.report(id))) ||
-      this.deliver((each) => ids.includes(each.from) && ids.includes(each.to) && !this.delayed.has(each))
-    );
+  private firstBusy(ids: readonly MemberId[]): Node | undefined {
+    return ids.map((id) => this.node(id)).find(({ jobs, reports }) => jobs.length > 0 || reports.length > 0);
   }
 
+  /** Completes the node's writes or, if it has none, one report. */
+  private work(node: Node): void {
+    if (node.jobs.length > 0) this.write(node.id);
+    else this.report(node);
+  }
+
+  private finishWork(ids: readonly MemberId[]): void {
+    for (let node = this.firstBusy(ids); node !== undefined; node = this.firstBusy(ids)) this.work(node);
+  }
+
+  /** Whether a message, a write or a report waits for one of the nodes. */
+  hasWork(ids: readonly MemberId[]): boolean {
+    return this.network.dueAt(ids).length > 0 || this.firstBusy(ids) !== undefined;
+  }
+
+  /** The nodes receive all messages on their way to them, and complete their writes. Their answers only leave. */
+  exchange(ids: readonly MemberId[]): void {
+    const due = this.network.dueAt(ids);
+    this.finishWork(ids);
+    this.network.drop((envelope) => due.includes(envelope) && !this.isRunning(envelope.to));
+    for (const envelope of due) this.deliver((each) => each === envelope);
+    this.finishWork(ids);
+  }
+
+  /** Completes the nodes' writes and reports, and delivers the messages among them, until nothing waits. */
   stabilize(ids: readonly MemberId[]): void {
-    for (let step = 0; step < 1000; step++) if (!this.step(ids)) return;
+    for (let step = 0; step < 1000; step++) {
+      const busy = this.firstBusy(ids);
+      const oldest = this.network.dueAt(ids).find(({ from, to }) => ids.includes(from) && this.isRunning(to));
+      if (busy !== undefined) this.work(busy);
+      else if (oldest !== undefined) this.deliver((each) => each === oldest);
+      else return;
+    }
     throw new Error('1000 steps and the cluster is not stable');
   }
 
-  /** What is installed already stays so; what waits for it is given up. */
+  /** Gives up a snapshot that waits to be installed. One that is installed already stays. */
   private abandon(node: Node): void {
     const job = node.jobs.find((each) => each.type === 'install');
     if (job?.type !== 'install') return;
@@ -255,27 +330,32 @@ export class Cluster {
   }
 
   private handle(node: Node, effect: Effect): void {
+    this.effects.push(effect);
     for (const line of effectWords(effect)) this.print(`  ${line}`);
     if (effect.type === 'persist' || effect.type === 'trimLog') node.jobs.push(effect);
     if (effect.type === 'fetchSnapshot') node.jobs.push({ type: 'install', mark: effect.snapshot });
     if (effect.type === 'abandonSnapshot') this.abandon(node);
     if (effect.type === 'send') {
       for (const { to, message } of effect.messages) {
-        if (to !== 'self') this.post({ from: node.id, to, message });
+        if (to !== 'self') this.network.post(node.id, to, message);
       }
     }
-    if (effect.type === 'apply') {
-      for (const entry of effect.entries) {
-        const { configuration } = entry.kind === 'configuration' ? entry : node.state;
-        node.state = { index: entry.index, term: entry.term, configuration };
-      }
-      if (this.trim.before < 1000) node.reports.push({ type: 'state.flushed', index: node.state.index });
-    }
+    if (effect.type === 'apply') this.apply(node, effect.entries);
     if (effect.type === 'prepareSnapshot') {
-      const snapshot = { ...node.state, id: `s${++this.lastSnapshot}`, size_bytes: 1000 };
+      this.lastSnapshot += 1;
+      const snapshot = { ...node.state, id: `s${this.lastSnapshot}`, size_bytes: 1000 };
       node.reports.push({ type: 'snapshot.prepared', to: effect.to, snapshot });
     }
   }
-}
 
-export const asId = (text: string): MemberId => memberId(BigInt(text));
+  private apply(node: Node, entries: readonly Entry[]): void {
+    for (const entry of entries) {
+      const { configuration } = entry.kind === 'configuration' ? entry : node.state;
+      node.state = { index: entry.index, term: entry.term, configuration };
+      this.applied.set(entry.index, entry);
+    }
+    // Only trimming depends on flushes, so other scenarios are spared these reports.
+    const isTrimming = this.settings.log_entries_before_trim < defaultSettings.log_entries_before_trim;
+    if (isTrimming) node.reports.push({ type: 'state.flushed', index: node.state.index });
+  }
+}

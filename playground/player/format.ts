@@ -8,19 +8,23 @@ import type {
   LogPersisted,
   LogPosition,
   PeerMessage,
+  RaftEvent,
 } from '../../common/raft-types.js';
 
+/** `3/t2` is index 3 in term 2. */
 export const mark = ({ index, term }: LogPosition): string => `${index}/t${term}`;
+
+export const textOf = (data: Uint8Array): string => new TextDecoder().decode(data);
 
 export function entryWords(entry: Entry): string {
   if (entry.kind === 'empty') return `${mark(entry)} empty`;
-  if (entry.kind === 'command') return `${mark(entry)} "${new TextDecoder().decode(entry.data)}"`;
+  if (entry.kind === 'command') return `${mark(entry)} "${textOf(entry.data)}"`;
   const { voters, learners } = entry.configuration;
   const names = [...voters.map(({ id }) => `${id}`), ...learners.map(({ id }) => `${id}(learner)`)];
   return `${mark(entry)} members ${names.join(' ')}`;
 }
 
-const entries = (list: readonly Entry[]): string => `[${list.map(entryWords).join(', ')}]`;
+const entriesWords = (entries: readonly Entry[]): string => `[${entries.map(entryWords).join(', ')}]`;
 
 export function messageWords(message: PeerMessage | LogPersisted): string {
   const head = `${message.type} t${message.term}`;
@@ -35,7 +39,7 @@ export function messageWords(message: PeerMessage | LogPersisted): string {
     case 'requestVoteResponse':
       return `${head} ${message.voteGranted ? 'granted' : 'refused'}`;
     case 'appendEntries':
-      return `${head} after ${mark(message.prevLog)} ${entries(message.entries)} commit ${message.leaderCommit}`;
+      return `${head} after ${mark(message.prevLog)} ${entriesWords(message.entries)} commit ${message.leaderCommit}`;
     case 'appendEntriesResponse':
       return `${head} up to ${message.matchIndex}`;
     case 'appendEntriesRejection': {
@@ -61,6 +65,14 @@ export function messageWords(message: PeerMessage | LogPersisted): string {
   }
 }
 
+/** What a node's other actors report to its chart. */
+export function reportWords(report: RaftEvent): string {
+  if (report.type === 'snapshot.installed') return `has installed a snapshot at ${mark(report.lastIncluded)}`;
+  if (report.type === 'snapshot.prepared') return `has a snapshot for ${report.to}`;
+  if (report.type === 'state.flushed') return `has flushed ${report.index}`;
+  return report.type;
+}
+
 const envelopeWords = ({ to, message }: Envelope): string => `->${to} ${messageWords(message)}`;
 
 const hardStateWords = (state: HardState): string =>
@@ -70,16 +82,16 @@ const hardStateWords = (state: HardState): string =>
 export function effectWords(effect: Effect): readonly string[] {
   switch (effect.type) {
     case 'persist': {
-      const what = effect.entries.length === 0 ? '' : ` ${entries(effect.entries)}`;
+      const what = effect.entries.length === 0 ? '' : ` ${entriesWords(effect.entries)}`;
       return [
         `persist ${hardStateWords(effect.hardState)}${what} then`,
-        ...effect.messages.map((l) => `  ${envelopeWords(l)}`),
+        ...effect.messages.map((envelope) => `  ${envelopeWords(envelope)}`),
       ];
     }
     case 'send':
       return effect.messages.map(envelopeWords);
     case 'apply':
-      return [`apply ${entries(effect.entries)}`];
+      return [`apply ${entriesWords(effect.entries)}`];
     case 'confirmAppended':
       return [`confirm proposals ${effect.ids.join(' ')} from ${effect.first}/t${effect.term}`];
     case 'rejectProposals':
@@ -109,5 +121,6 @@ export function effectWords(effect: Effect): readonly string[] {
   }
 }
 
+/** A state with the state inside it, such as `leader.serving`. */
 export const stateName = (value: string | object): string =>
-  typeof value === 'string' ? value : Object.entries(value).join().replace(',', '.');
+  typeof value === 'string' ? value : Object.entries(value).flat().join('.');

@@ -24,6 +24,11 @@ export class MemoryLog implements LogView {
     this.hardState = hardState;
   }
 
+  /** Later writes do not change the copy. */
+  copy(): MemoryLog {
+    return new MemoryLog(this.start, this.entries, this.hardState);
+  }
+
   get last(): Index {
     return index(this.start.index + this.entries.length);
   }

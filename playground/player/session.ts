@@ -1,32 +1,33 @@
-/** Plays a scenario and records each step. A reader can leave the scenario at any step with commands of their own. */
-import type { MemberId, RaftEvent } from '../../common/raft-types.js';
+/** Plays a script and records each step. A reader can leave the script at any step with commands of their own. */
 import { raftChart } from '../../machines/raft/raft.machine.js';
-import { Cluster, type Observer } from './cluster.js';
-import { stateName } from './format.js';
-import { type Block, runCommand, type Scene } from './scenario.js';
+import { type Request, requestsAfter } from './client.js';
+import { Cluster, type Handled, type Observer } from './cluster.js';
+import { runCommand, type Scene } from './commands.js';
+import type { Waiting } from './network.js';
+import type { Block } from './scenario.js';
 import { type ClusterView, viewOf } from './view.js';
 
-export interface Handled {
-  readonly by: MemberId;
-  readonly event: RaftEvent;
-  readonly lines: readonly string[];
-  /** The chart's state after the event. */
-  readonly state: string;
-}
-
 interface Move {
+  /** One command, or several that `; ` joins into one step. */
   readonly command: string;
-  /** The scenario's last comment. Null for a command of the reader. */
+  /** The script's last comment. Null for a command of the reader. */
   readonly narration: string | null;
 }
 
 export interface Step extends ClusterView {
   readonly move: Move;
+  /** The step has made a new cluster, so it does not follow from the step before it. */
+  readonly isStart: boolean;
+  /** Ticks without an effect are left out. */
   readonly events: readonly Handled[];
+  /** The messages that the network has lost in this step. */
+  readonly lost: readonly Waiting[];
+  /** All requests of the client so far. */
+  readonly requests: readonly Request[];
 }
 
-/** These commands take one step for each message or write. Any other command is one step. */
-const stepwise = /^(stabilize|deliver|write|report)\b/;
+/** These commands take one step for each message or write, unless they are joined. Any other command is one step. */
+const stepwise = /^(stabilize|deliver|write|report)\b[^;]*$/;
 /** These commands print what a step's view shows anyway. */
 const printing = /^(status|log|messages)\b/;
 const interruption = new Error('the reader left the command here');
@@ -34,12 +35,13 @@ const interruption = new Error('the reader left the command here');
 export class Session {
   steps: Step[] = [];
   private events: Handled[] = [];
+  private lost: Waiting[] = [];
   private stepped = (): void => undefined;
   private readonly observer: Observer = {
-    handled: ({ id, actor }, event, lines) => {
-      if (event.type === 'tick' && lines.length === 1) return;
-      this.events.push({ by: id, event, lines, state: stateName(actor?.getSnapshot().value ?? '') });
+    handled: (handled) => {
+      if (handled.event.type !== 'tick' || handled.effects.length > 0) this.events.push(handled);
     },
+    lost: (envelope) => this.lost.push(envelope),
     stepped: () => this.stepped(),
   };
   private readonly scene: Scene = { machine: raftChart, cluster: new Cluster(raftChart), observer: this.observer };
@@ -74,23 +76,34 @@ export class Session {
     const lastSteps = new Map(this.steps.slice(0, at + 1).map(({ move }, i) => [move, i]));
     this.steps = [];
     this.events = [];
+    this.lost = [];
     for (const [move, last] of lastSteps) this.run(move, last);
   }
 
+  /** Stops in the middle of a stepwise command when it has recorded `lastStep`. */
   private run(move: Move, lastStep = Infinity): void {
-    const before = this.steps.length;
-    const record = () => this.steps.push({ ...viewOf(this.scene.cluster), move, events: this.events.splice(0) });
+    const stepsBefore = this.steps.length;
     this.stepped = () => {
       if (!stepwise.test(move.command)) return;
-      record();
+      this.record(move);
       if (this.steps.length > lastStep) throw interruption;
     };
     try {
-      runCommand(this.scene, move.command);
+      for (const command of move.command.split('; ')) runCommand(this.scene, command);
     } catch (error) {
       if (error !== interruption) throw error;
     }
     this.scene.cluster.takeLines();
-    if (this.steps.length === before) record();
+    if (this.steps.length === stepsBefore) this.record(move);
+  }
+
+  private record(move: Move): void {
+    const view = viewOf(this.scene.cluster);
+    const isStart = move.command.startsWith('nodes');
+    const events = this.events.splice(0);
+    const lost = this.lost.splice(0);
+    const earlier = isStart ? [] : (this.steps.at(-1)?.requests ?? []);
+    const requests = requestsAfter(earlier, events, view.members);
+    this.steps.push({ ...view, move, isStart, events, lost: isStart ? [] : lost, requests });
   }
 }

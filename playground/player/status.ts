@@ -6,8 +6,9 @@ import { entryWords, mark, stateName } from './format.js';
 export function statusWords({ id, actor }: Node): string {
   if (actor === null) return `${id} is down`;
   const { value, context } = actor.getSnapshot();
-  const { hardState, leader, lastApplied: handed, persistedIndex: durable } = context;
-  const ends = `last ${lastIndex(context)} persisted ${durable} commit ${hardState.commitIndex} applied ${handed}`;
+  const { hardState, leader, lastApplied, persistedIndex } = context;
+  const stored = `last ${lastIndex(context)} persisted ${persistedIndex}`;
+  const ends = `${stored} commit ${hardState.commitIndex} applied ${lastApplied}`;
   const rows = [...context.progress].map(
     ([to, row]) => `\n  ${to} ${row.state} match ${row.matchIndex} next ${row.nextIndex}`,
   );

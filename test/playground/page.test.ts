@@ -4,7 +4,8 @@ import { execFileSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import test from 'node:test';
+import { after, before, describe, test } from 'node:test';
+import type { Browser, BrowserContextOptions, Page } from 'playwright-core';
 import { takePicture } from '../inspector/pictures.js';
 import { findBrowser, startBrowser } from '../process/support/browser.js';
 import { scenarioNames } from '../scenarios/files.js';
@@ -12,58 +13,103 @@ import { scenarioNames } from '../scenarios/files.js';
 const executable = findBrowser();
 const skip = executable === undefined ? 'no Chromium on PATH (apt-get install chromium)' : false;
 
-test('a student follows an election, and then disturbs a write', { skip }, async (t) => {
-  const built = mkdtempSync(join(tmpdir(), 'quorate-playground-'));
-  t.after(() => rmSync(built, { recursive: true }));
-  execFileSync(process.execPath, ['scripts/build-page.mjs', 'playground/page', built]);
-  const browser = await startBrowser(executable ?? '');
-  t.after(() => browser.close());
-  const page = await browser.newPage({ viewport: { width: 1100, height: 1400 } });
-  page.setDefaultTimeout(60_000);
+const press = (page: Page, name: string, within = 'body') =>
+  page.locator(within).getByRole('button', { name, exact: true }).first().click();
+
+const entry = (page: Page, id: number, state: string) =>
+  page.locator(`[data-member="${id}"] [data-state="${state}"]`, { hasText: 'v1' });
+
+describe('the playground', { skip }, () => {
+  let built: string;
+  let browser: Browser;
   const errors: Error[] = [];
-  page.on('pageerror', (error) => errors.push(error));
-  // Every request is answered from the files, so no server is needed.
-  await page
-    .context()
-    .route('**', (route) => route.fulfill({ path: join(built, new URL(route.request().url()).pathname) }));
-  const press = (name: string, within = 'body') =>
-    page.locator(within).getByRole('button', { name, exact: true }).first().click();
-  const entry = (id: number, state: string) =>
-    page.locator(`[data-member="${id}"] [data-state="${state}"]`, { hasText: 'v1' });
+  before(async () => {
+    built = mkdtempSync(join(tmpdir(), 'quorate-playground-'));
+    execFileSync(process.execPath, ['scripts/build-page.mjs', 'playground/page', built]);
+    browser = await startBrowser(executable ?? '');
+  });
+  after(async () => {
+    await browser.close();
+    rmSync(built, { recursive: true });
+    assert.deepEqual(errors, []);
+  });
 
-  await page.goto('http://127.0.0.1/index.html?scenario=election/campaign');
-  await press('Step');
-  await page.locator('[data-state="raft.preCandidate"][data-active="true"]').waitFor();
-  assert.equal(await page.locator('option').count(), scenarioNames().length + 2);
-  await page.getByRole('slider').press('End');
-  await page.locator('[data-state="raft.leader.serving"][data-active="true"]').waitFor();
+  async function open(query: string, options: BrowserContextOptions = {}): Promise<Page> {
+    const page = await browser.newPage({ viewport: { width: 1366, height: 700 }, ...options });
+    page.setDefaultTimeout(60_000);
+    page.on('pageerror', (error) => errors.push(error));
+    // Every request is answered from the files, so no server is needed.
+    await page
+      .context()
+      .route('**', (route) => route.fulfill({ path: join(built, new URL(route.request().url()).pathname) }));
+    await page.goto(`http://127.0.0.1/index.html${query}`);
+    return page;
+  }
 
-  await press('Propose');
-  await press('Stop');
-  await entry(1, 'in memory').waitFor({ state: 'detached' });
-  await press('Back');
-  await entry(1, 'in memory').waitFor();
-  await takePicture(page, 'playground.png');
-  await press('Drop');
-  await press('Delay');
-  await press('Step');
-  await press('Step');
-  await page.getByText('A timer of member 1 expires.').waitFor();
-  await entry(1, 'on disk').waitFor();
-  await press('Deliver');
-  await entry(3, 'in memory').waitFor();
-  await press('Save', '[data-member="3"]');
-  await press('Play');
-  await entry(1, 'committed').waitFor();
+  test('a student follows a lesson, leaves it with a move, and shares the address', async () => {
+    const page = await open('');
+    await page.getByText('This cluster has no leader yet').waitFor();
+    await press(page, '4×');
+    await press(page, 'Next: A timer runs out');
+    await page.getByRole('button', { name: 'Next: The candidate requests votes' }).waitFor();
+    await page.locator('.packet', { hasText: 'yes' }).first().waitFor();
+    await page.waitForURL(/\?lesson=election&step=2$/);
 
-  await page.setViewportSize({ width: 360, height: 740 });
-  await page.emulateMedia({ colorScheme: 'dark' });
-  await page.goto('http://127.0.0.1/index.html?scenario=unknown');
-  await page.getByText('There is no scenario "unknown"').waitFor();
-  await page.getByLabel('Scenario').selectOption('replication/figure-8');
-  for (let i = 0; i < 3; i++) await press('Next part');
-  await page.locator('svg.picture').first().waitFor();
-  assert.equal(await page.evaluate('document.documentElement.scrollWidth'), 360);
-  await takePicture(page, 'playground-phone.png', { fullPage: true, clip: { x: 0, y: 0, width: 360, height: 2000 } });
-  assert.deepEqual(errors, []);
+    await page.keyboard.press('2');
+    await page.keyboard.press('ArrowRight');
+    await entry(page, 1, 'in memory').waitFor();
+    await page.locator('.node').first().click();
+    await press(page, 'Stop', '.selection');
+    await page.waitForURL(/\?lesson=write&step=2&from=1&moves=crash\+1$/);
+    await page.reload();
+    await page.getByText('which its disk had not written yet').waitFor();
+    await page.locator('.client[data-outcome="unknown"]').waitFor();
+    await takePicture(page, 'playground.png');
+    await press(page, 'Back to the lesson');
+    await entry(page, 1, 'in memory').waitFor();
+    await page.goBack();
+    await page.getByText('You control the cluster now').waitFor();
+    await page.close();
+  });
+
+  test("a scenario's address opens, and a student disturbs a write there", async () => {
+    const page = await open('?scenario=election/campaign', { reducedMotion: 'reduce' });
+    await press(page, 'Statechart');
+    await press(page, 'Step');
+    // With reduced motion, the picture does not show the step before while messages arrive.
+    assert.equal(await page.locator('.node[data-role="preCandidate"]').count(), 1);
+    await page.locator('[data-state="raft.preCandidate"][data-active="true"]').waitFor();
+    assert.equal(await page.locator('option:not([hidden])').count(), scenarioNames().length + 2);
+    await page.getByRole('slider').press('End');
+    await page.locator('[data-state="raft.leader.serving"][data-active="true"]').waitFor();
+
+    await press(page, 'Logs');
+    await press(page, 'Propose');
+    await press(page, 'Stop');
+    await entry(page, 1, 'in memory').waitFor({ state: 'detached' });
+    await press(page, 'Back');
+    await entry(page, 1, 'in memory').waitFor();
+    for (const name of ['Messages', 'Drop', 'Delay', 'Step', 'Step']) await press(page, name);
+    await page.getByText('its heartbeat timer of 2 ticks ran out').waitFor();
+    await press(page, 'Deliver');
+    await press(page, 'Logs');
+    await entry(page, 1, 'on disk').waitFor();
+    await entry(page, 3, 'in memory').waitFor();
+    for (const name of ['Messages', 'Save', 'Logs', '4×', 'Play']) await press(page, name);
+    await entry(page, 1, 'committed').waitFor();
+    await page.close();
+  });
+
+  test('a phone shows a faulty address as such, and no panel is wider than the phone', async () => {
+    const page = await open('?scenario=unknown', { viewport: { width: 360, height: 740 }, colorScheme: 'dark' });
+    await page.getByText('there is no scenario "unknown"').waitFor();
+    await page.getByLabel('More scenarios').selectOption('replication/figure-8');
+    await press(page, 'Step');
+    for (const panel of ['Story', 'Messages', 'Trace', 'Logs']) {
+      await press(page, panel);
+      assert.equal(await page.evaluate('document.documentElement.scrollWidth'), 360, panel);
+    }
+    await takePicture(page, 'playground-phone.png', { fullPage: true });
+    await page.close();
+  });
 });

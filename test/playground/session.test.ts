@@ -3,12 +3,9 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { parse, play } from '../../playground/player/scenario.js';
 import { Session } from '../../playground/player/session.js';
+import { newestLeader } from '../../playground/player/view.js';
 import { readScenario, scenarioNames } from '../scenarios/files.js';
-
-function act(session: Session, ...commands: string[]) {
-  for (const command of commands) session.act(session.steps.length - 1, command);
-  return session.steps.at(-1) ?? assert.fail('no step');
-}
+import { act, stepUntil } from './support.js';
 
 test('every scenario shows all its comments, and ends with the terms and commits that its test reaches', () => {
   for (const name of scenarioNames()) {
@@ -45,10 +42,22 @@ test('a command that fails halfway leaves no change', () => {
 
 test('the minority of a partition replicates an entry, cannot commit it, and loses it later', () => {
   const session = new Session(parse('nodes 5\ncampaign 1\nstabilize'));
-  const steps = Array<string>(300).fill('step');
+  const steps = Array<string>(80).fill('step');
   const third = (...commands: string[]) =>
     act(session, ...commands, ...steps).members.map(({ log }) => `${log[2]?.entry.kind} ${log[2]?.state}`);
   const [lost, kept] = ['command on disk', 'empty committed'];
   assert.deepEqual(third('partition 1 2', 'propose 1 x'), [lost, lost, kept, kept, kept]);
   assert.deepEqual(third('partition'), [kept, kept, kept, kept, kept]);
+});
+
+test('a failover is no split vote, also where two members have drawn the same timeout', () => {
+  for (const script of ['nodes 3', 'nodes 5', 'nodes 3 heartbeat=4 seed=168', 'nodes 5 heartbeat=4 seed=168']) {
+    const session = new Session(parse(script));
+    const elect = () => newestLeader(stepUntil(session, (step) => newestLeader(step) !== undefined)) ?? assert.fail();
+    const first = elect();
+    act(session, 'stabilize', `crash ${first.id}`);
+    assert.equal(elect().currentTerm, first.currentTerm + 1, script);
+    const campaigns = session.steps.flatMap(({ members }) => members.filter(({ role }) => role === 'candidate'));
+    assert.equal(new Set(campaigns.map(({ id }) => id)).size, 2, script);
+  }
 });

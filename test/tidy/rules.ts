@@ -104,8 +104,14 @@ export const layers: readonly Layer[] = [
   },
   { prefix: 'playground/player/', imports: ['playground/player/', 'machines/', 'common/'], packages: { xstate: all } },
   {
+    prefix: 'playground/explain/',
+    imports: ['playground/explain/', 'playground/player/', 'machines/', 'common/'],
+    packages: {},
+  },
+  { prefix: 'playground/course/', imports: ['playground/course/', 'playground/player/'], packages: {} },
+  {
     prefix: 'playground/page/',
-    imports: ['playground/', 'inspector/page/', 'machines/', 'common/'],
+    imports: ['playground/', 'docs/raft-step-by-step.md', 'inspector/page/', 'machines/', 'common/'],
     packages: { react: all, 'react-dom': all },
   },
   {

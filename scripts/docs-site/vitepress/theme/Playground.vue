@@ -1,20 +1,22 @@
-<!-- The playground, in a frame because it has the inspector's styles. It gets the page's query and colours. -->
+<!-- The playground, in a frame because it has the inspector's styles. It reads and writes this page's address itself. -->
 <script setup>
 import { useData, withBase } from 'vitepress';
-import { onMounted, onUnmounted, ref, watchEffect } from 'vue';
+import { onMounted, ref, watchEffect } from 'vue';
 
 const { isDark } = useData();
 const address = ref();
 const inner = ref();
 
-// VitePress announces no change of the query, so it is read again after each click and each step in the history.
-const events = ['click', 'popstate'];
-const readQuery = () => setTimeout(() => (address.value = withBase('/play/index.html') + location.search));
+// A frame that had its address from the start could load before `loaded` listens.
 onMounted(() => {
-  readQuery();
-  for (const event of events) addEventListener(event, readQuery);
+  address.value = withBase('/play/index.html');
 });
-onUnmounted(() => events.forEach((event) => removeEventListener(event, readQuery)));
+
+function loaded({ target }) {
+  inner.value = target.contentDocument;
+  // The playground's keys work without a click.
+  target.contentWindow.focus();
+}
 
 watchEffect(() => {
   if (inner.value) inner.value.documentElement.dataset.theme = isDark.value ? 'dark' : 'light';
@@ -23,12 +25,33 @@ watchEffect(() => {
 
 <template>
   <iframe
-    v-if="address"
-    :key="address"
     class="playground"
     title="Raft playground"
     :src="address"
-    :style="{ colorScheme: isDark ? 'dark' : 'light' }"
-    @load="inner = $event.target.contentDocument"
+    :style="{ colorScheme: address && isDark ? 'dark' : 'light' }"
+    @load="loaded"
   />
 </template>
+
+<!-- The frame fills the window below the site's bar, and the page's text follows it. -->
+<style>
+.playground {
+  display: block;
+  width: 100%;
+  height: calc(100dvh - var(--vp-nav-height));
+  margin-bottom: 32px;
+  border: solid var(--vp-c-divider);
+  border-width: 1px 0;
+}
+#app .Layout:has(.playground) :is(.VPDoc, .VPDoc .container, .VPDoc .content, .VPDoc .content-container) {
+  max-width: none;
+  padding: 0;
+}
+#app .Layout:has(.playground) :is(.VPLocalNav, .VPDocFooter) {
+  display: none;
+}
+#app .playground ~ * {
+  width: min(800px, 100% - 48px);
+  margin-inline: auto;
+}
+</style>

@@ -1,0 +1,149 @@
+/** The notes on one event that a chart has handled. They are read from its effects and its context, never guessed. */
+import type { PeerMessage, RaftEvent } from '../../common/raft-types.js';
+import { newerTerm, olderTerm } from '../../machines/raft/election.js';
+import type { Handled } from '../player/cluster.js';
+import { roleNotes, voteRequestNote, voteResponseNotes } from './elections.js';
+import { effectsOf, messagesOf, type Note, quorumText } from './note.js';
+import {
+  appendNote,
+  commitNotes,
+  heartbeatResponseNote,
+  proposalNote,
+  rejectionNote,
+  acknowledgementNotes,
+} from './replication.js';
+
+export const isPeerMessage = (event: RaftEvent): event is PeerMessage => 'from' in event;
+
+export function eventNotes(handled: Handled): readonly Note[] {
+  const role = roleNotes(handled);
+  const cause = role.length === 0 ? termNotes(handled) : [];
+  const own = ownNotes(handled).filter(({ weight }) => role.length === 0 || weight !== 'routine');
+  const commit = commitNotes(handled);
+  // A newer term changes the role before the message is handled. Any other role follows from what was handled.
+  const isRoleFirst = newerTerm(handled.before, handled.event);
+  const notes = isRoleFirst ? [...role, ...cause, ...own, ...commit] : [...own, ...commit, ...role];
+  return [...notes, ...effectNotes(handled)];
+}
+
+function termNotes({ by, event, before, after }: Handled): readonly Note[] {
+  const term = after.hardState.currentTerm;
+  const isNews =
+    isPeerMessage(event) && !['requestVote', 'heartbeat'].includes(event.type) && term > before.hardState.currentTerm;
+  return isNews
+    ? [{ by, weight: 'plain', text: `moved on to term ${term}, which member ${event.from} had reached.` }]
+    : [];
+}
+
+/** What the member did with the event itself. */
+function ownNotes(handled: Handled): readonly Note[] {
+  const { by, event, before, after } = handled;
+  if (isPeerMessage(event) && handled.stateBefore === 'removed') {
+    return [{ by, weight: 'plain', text: `ignored a message of member ${event.from}: it has left the cluster.` }];
+  }
+  if (event.type === 'preVote' || event.type === 'requestVote') return [voteRequestNote(handled, event)];
+  if (isPeerMessage(event) && olderTerm(before, event)) return [olderTermNote(handled, event)];
+  switch (event.type) {
+    case 'tick':
+      return tickNotes(handled);
+    case 'preVoteResponse':
+    case 'requestVoteResponse':
+      return voteResponseNotes(handled, event);
+    case 'propose':
+    case 'proposeConfChange':
+      return [proposalNote(handled, event)];
+    case 'appendEntries':
+      return [appendNote(handled, event)];
+    case 'appendEntriesResponse':
+      return acknowledgementNotes(handled, event);
+    case 'log.persisted':
+      return [{ by, weight: 'routine', text: 'completed a write to its disk.' }];
+    case 'appendEntriesRejection':
+      return [rejectionNote(handled, event)];
+    case 'heartbeat':
+      if (before.leader === after.leader) {
+        return [{ by, weight: 'routine', text: 'heard a heartbeat, and restarted its election timer.' }];
+      }
+      return [
+        {
+          by,
+          weight: 'plain',
+          text: `heard a heartbeat, and recognized member ${event.from} as the leader of term ${event.term}.`,
+        },
+      ];
+    case 'heartbeatResponse':
+      return [heartbeatResponseNote(handled)];
+    case 'clientRead':
+    case 'readIndex':
+      return readNotes(handled);
+    default:
+      return [{ by, weight: 'plain', text: otherText(event) }];
+  }
+}
+
+function olderTermNote(handled: Handled, message: PeerMessage): Note {
+  const { by, before } = handled;
+  const isAnswered = messagesOf(handled).length > 0;
+  const reason = `its term is ${before.hardState.currentTerm}, and the message is of the older term ${message.term}`;
+  if (isAnswered) return { by, weight: 'key', text: `rejected a message of member ${message.from}: ${reason}.` };
+  return { by, weight: 'routine', text: `ignored a message of member ${message.from}: ${reason}.` };
+}
+
+function tickNotes(handled: Handled): readonly Note[] {
+  const { by, before, after } = handled;
+  if (messagesOf(handled).some(({ type }) => type === 'heartbeat')) {
+    const text = `sent heartbeats: its heartbeat timer of ${after.settings.heartbeat_ticks} ticks ran out.`;
+    return [{ by, weight: 'routine', text }];
+  }
+  if (before.leader === null || after.leader !== null) return [];
+  return [{ by, weight: 'routine', text: 'forgot its silent leader, but may not campaign.' }];
+}
+
+function readNotes(handled: Handled): readonly Note[] {
+  const { by, before, after } = handled;
+  const sent = messagesOf(handled).map(({ type }) => type);
+  if (sent.includes('readIndex')) {
+    return [{ by, weight: 'key', text: `asked its leader, member ${after.leader}, how far to apply before it reads.` }];
+  }
+  if (before.isServing) {
+    const quorum = `a quorum (${quorumText(after)})`;
+    const text = `held the read back until ${quorum} answers a new heartbeat: another member may lead by now.`;
+    return [{ by, weight: 'key', text }];
+  }
+  let reason = 'it is not the leader';
+  if (before.leader === null) reason = 'it knows no leader';
+  if (before.leader === by) reason = 'it has not yet committed an entry of its own term';
+  return [{ by, weight: 'key', text: `refused the read: ${reason}.` }];
+}
+
+function otherText(event: RaftEvent): string {
+  if (event.type === 'readIndexResponse') {
+    return `got ${event.index === null ? 'no index' : 'an index'} for its read from member ${event.from}.`;
+  }
+  if (event.type === 'installSnapshot') return `was offered a snapshot up to entry ${event.snapshot.index}.`;
+  if (event.type === 'snapshot.installed') return `installed a snapshot up to entry ${event.lastIncluded.index}.`;
+  if (event.type === 'snapshot.prepared') return `finished a snapshot for member ${event.to}.`;
+  if (event.type === 'state.flushed') return `flushed its store up to entry ${event.index}.`;
+  if (event.type === 'transferLeadership') return 'was asked to hand over the leadership.';
+  if (event.type === 'timeoutNow') return `was asked by member ${event.from} to campaign at once.`;
+  if (event.type === 'leader.gone') return `was told by NATS that member ${event.leader} is gone.`;
+  if (event.type === 'discoverLeader') return 'looked for a leader.';
+  if (event.type === 'link.down') return `lost its ${event.link} connection.`;
+  return `handled the event ${event.type}.`;
+}
+
+function effectNotes(handled: Handled): readonly Note[] {
+  const { by, before, after } = handled;
+  const texts = [
+    ...effectsOf(handled, 'prepareSnapshot').map(
+      ({ to }) => `began a snapshot: its log cannot bring member ${to} up to date.`,
+    ),
+    ...effectsOf(handled, 'trimLog').map(({ lastIncluded }) => `trimmed its log up to entry ${lastIncluded.index}.`),
+  ];
+  if (before.readRound !== null && after.isServing && after.readRound?.round !== before.readRound.round) {
+    texts.push(`heard from a quorum (${quorumText(after)}), so it was still the leader when the read began.`);
+  }
+  if (messagesOf(handled).some(({ type }) => type === 'timeoutNow'))
+    texts.push('asked a successor to campaign at once.');
+  return texts.map((text) => ({ by, weight: 'plain', text }));
+}

@@ -1,0 +1,42 @@
+/** All that a reader can load: the guide's lessons, two new clusters, and the scenarios of the tests. */
+import guide from '../../docs/raft-step-by-step.md?raw';
+import type { ScriptName } from '../course/address.js';
+import { lessonsOf, parseLessonScript } from '../course/lessons.js';
+import { type Block, parse } from '../player/scenario.js';
+
+const lessonFiles = import.meta.glob<string>('../course/scripts/*.txt', {
+  query: '?raw',
+  import: 'default',
+  eager: true,
+});
+const scenarioFiles = import.meta.glob<string>('../../test/scenarios/*/*.txt', {
+  query: '?raw',
+  import: 'default',
+  eager: true,
+});
+
+const newCluster = (size: number): string =>
+  `# This cluster is yours. Play lets it run. Select a member to send it a write, stop it or cut it off.
+# Can you make the cluster lose a write for which the client got its OK? Or elect two leaders in one term?
+nodes ${size} heartbeat=4 seed=168`;
+
+export const lessons = lessonsOf(guide);
+
+export const scenarios: ReadonlyMap<string, string> = new Map([
+  ['new/three-members', newCluster(3)],
+  ['new/five-members', newCluster(5)],
+  ...Object.entries(scenarioFiles).map(([path, text]) => [path.replace(/^.*\/scenarios\/|\.txt$/g, ''), text] as const),
+]);
+
+export const firstLesson: ScriptName = { kind: 'lesson', name: 'election' };
+export const freePlay: ScriptName = { kind: 'scenario', name: 'new/five-members' };
+
+export const isFreePlay = ({ kind, name }: ScriptName): boolean => kind === 'scenario' && name.startsWith('new/');
+
+export const lessonOf = ({ kind, name }: ScriptName) => lessons.find((each) => kind === 'lesson' && each.name === name);
+
+export function blocksOf({ kind, name }: ScriptName): readonly Block[] {
+  const text = kind === 'lesson' ? lessonFiles[`../course/scripts/${name}.txt`] : scenarios.get(name);
+  if (text === undefined) throw new Error(`there is no ${kind} "${name}"`);
+  return kind === 'lesson' ? parseLessonScript(text) : parse(text);
+}

@@ -1,0 +1,140 @@
+/** The choice of a lesson, its text, and the button that leads from one part to the next. */
+import { useEffect, useRef } from 'react';
+import { lastScriptedStep, type ScriptName } from '../course/address.js';
+import type { Lesson } from '../course/lessons.js';
+import { Session } from '../player/session.js';
+import { blocksOf, freePlay, isFreePlay, lessonOf, lessons, scenarios } from './catalog.js';
+import { Markdown } from './markdown.js';
+import type { Player } from './use-player.js';
+
+interface Props {
+  readonly player: Player;
+}
+
+export function LessonMenu({ player: { script, load } }: Props) {
+  const menu = useRef<HTMLElement>(null);
+  useEffect(() => {
+    const current = menu.current?.querySelector<HTMLElement>('[aria-current="true"]');
+    menu.current?.scrollTo({ left: (current?.offsetLeft ?? 0) - 60 });
+  }, [script]);
+  return (
+    <nav className="lessons" aria-label="Lessons" ref={menu}>
+      {lessons.map((lesson, i) => (
+        <button
+          key={lesson.name}
+          aria-current={lesson === lessonOf(script)}
+          onClick={() => load({ kind: 'lesson', name: lesson.name })}
+        >
+          <span className="number">{i + 1}</span> {lesson.title}
+        </button>
+      ))}
+      <button aria-current={isFreePlay(script)} onClick={() => load(freePlay)}>
+        Free play
+      </button>
+      <select
+        aria-label="More scenarios"
+        value=""
+        onChange={({ target }) => load({ kind: 'scenario', name: target.value })}
+      >
+        <option value="" hidden>
+          More scenarios
+        </option>
+        {[...scenarios.keys()].map((name) => (
+          <option key={name}>{name}</option>
+        ))}
+      </select>
+    </nav>
+  );
+}
+
+/** The comment of the script's part that the reader is in, or has left. */
+const narrationOf = ({ session, at }: Player): string =>
+  session.steps[Math.min(at, lastScriptedStep(session))]?.move.narration ?? '';
+
+export function LessonText({ player }: Props) {
+  const { script, session, isOwn, load } = player;
+  const lesson = lessonOf(script);
+  const narration = narrationOf(player);
+  const column = useRef<HTMLElement>(null);
+  useEffect(() => {
+    const part = column.current?.querySelector<HTMLElement>('[aria-current="step"]');
+    const overflow = (part?.offsetTop ?? 0) + (part?.offsetHeight ?? 0) - (column.current?.clientHeight ?? 0);
+    column.current?.scrollTo({ top: Math.min(overflow + 48, part?.offsetTop ?? 0) });
+  }, [script, narration]);
+  return (
+    <section className="lesson" aria-label="Lesson" ref={column}>
+      <h1>{lesson?.title ?? (isFreePlay(script) ? 'Free play' : script.name)}</h1>
+      {lesson === undefined ? <p className="narration">{narration}</p> : <Parts lesson={lesson} player={player} />}
+      {isFreePlay(script) && (
+        <p className="buttons">
+          <button onClick={() => load({ kind: 'scenario', name: 'new/three-members' })}>Three members</button>
+          <button onClick={() => load(freePlay)}>Five members</button>
+        </p>
+      )}
+      {isOwn && !isFreePlay(script) && (
+        <p className="own">
+          You control the cluster now.{' '}
+          <button onClick={() => load(script, lastScriptedStep(session))}>Back to the {script.kind}</button>
+        </p>
+      )}
+    </section>
+  );
+}
+
+function Parts({ lesson, player }: Props & { readonly lesson: Lesson }) {
+  const { script, load } = player;
+  const current = narrationOf(player);
+  // The reader's own moves have replaced the later parts of this session.
+  const open = (heading: string) => {
+    const { steps } = new Session(blocksOf(script));
+    load(
+      script,
+      steps.findIndex(({ move }) => move.narration === heading),
+    );
+  };
+  return (
+    <ol className="parts">
+      {lesson.parts.map(({ heading, markdown }) => (
+        <li key={heading} aria-current={heading === current ? 'step' : undefined}>
+          <h2>
+            <button onClick={() => open(heading)}>{heading === '' ? 'The setting' : heading}</button>
+          </h2>
+          {heading === current && <Markdown text={markdown} />}
+        </li>
+      ))}
+    </ol>
+  );
+}
+
+function scriptAfter(lesson: Lesson): { readonly script: ScriptName; readonly label: string } {
+  const next = lessons[lessons.indexOf(lesson) + 1];
+  if (next === undefined) return { script: freePlay, label: 'On to free play' };
+  return { script: { kind: 'lesson', name: next.name }, label: `Next lesson: ${next.title}` };
+}
+
+/** What a reader who only wants to go on does next. */
+export function nextAction(player: Player): { readonly label: string; readonly run: () => void } {
+  const { script, session, step, at, isPlaying } = player;
+  const lesson = lessonOf(script);
+  const next = session.steps[at + 1]?.move.narration ?? null;
+  if (next === null && lesson !== undefined && !player.isOwn && at === session.steps.length - 1) {
+    const after = scriptAfter(lesson);
+    return { label: after.label, run: () => player.load(after.script) };
+  }
+  if (next === null)
+    return { label: isPlaying ? 'Hold the cluster' : 'Let the cluster run', run: player.togglePlaying };
+  const partEnd = session.steps.findIndex((_, i) => i > at && session.steps[i + 1]?.move.narration !== next);
+  if (next === step.move.narration && isPlaying) return { label: 'Skip ahead', run: () => player.goTo(partEnd) };
+  const run = () => player.forward(partEnd);
+  if (next === step.move.narration) return { label: 'Continue', run };
+  return { label: lesson === undefined ? 'Next part' : `Next: ${next}`, run };
+}
+
+export function NextButton({ player }: Props) {
+  const { label, run } = nextAction(player);
+  return (
+    <button className="next strong" title="Key: N" onClick={run}>
+      {label}
+    </button>
+  );
+}

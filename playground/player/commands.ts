@@ -1,0 +1,247 @@
+/** The commands of scenarios, of lessons and of the playground's buttons. */
+import type { Configuration, Entry, MemberId, ReadId } from '../../common/raft-types.js';
+import { index, memberId, term } from '../../common/raft-types.js';
+import { roleOf } from '../../machines/raft/raft.machine.js';
+import { type ChangeType, Cluster, defaultSettings, type Observer } from './cluster.js';
+import type { Waiting } from './network.js';
+import type { RaftMachine } from './raft-actor.js';
+import { logWords, statusWords } from './status.js';
+
+/** What commands act on. `nodes` replaces the cluster. */
+export interface Scene {
+  readonly observer?: Observer;
+  readonly machine: RaftMachine;
+  cluster: Cluster;
+}
+
+/** A command's arguments: `deliver 2 3 from=1` has the plain words 2 and 3, and the named word `from`. */
+interface Words {
+  readonly plain: readonly string[];
+  readonly named: ReadonlyMap<string, string>;
+}
+
+function wordsOf(command: string): Words {
+  const all = command.split(/\s+/).slice(1);
+  const named = all.filter((word) => word.includes('=')).map((word) => word.split('=') as [string, string]);
+  return { plain: all.filter((word) => !word.includes('=')), named: new Map(named) };
+}
+
+export function runCommand(scene: Scene, command: string): void {
+  const verb = command.split(/\s+/)[0] ?? '';
+  const run = verbs[verb];
+  if (run === undefined) throw new Error(`unknown verb '${verb}'; known: ${Object.keys(verbs).join(', ')}`);
+  run(scene, wordsOf(command));
+}
+
+const asId = (text: string): MemberId => memberId(BigInt(text));
+
+/** The nodes that a command names, or all if it names none. */
+const idsOf = (cluster: Cluster, plain: readonly string[]): readonly MemberId[] =>
+  plain.length === 0 || plain[0] === 'all' ? [...cluster.nodes.keys()] : plain.map(asId);
+
+/** `1,1,4` is a log of three entries with these terms; the first entry names the members. */
+function logOf(terms: string, configuration: Configuration): readonly Entry[] {
+  return terms.split(',').map((word, i): Entry => {
+    const at = { index: index(i + 1), term: term(Number(word)) };
+    if (i === 0) return { ...at, kind: 'configuration', configuration };
+    return { ...at, kind: 'command', data: new TextEncoder().encode(`e${i + 1}`) };
+  });
+}
+
+function addNodes(scene: Scene, { plain, named }: Words): void {
+  const count = Number(plain[0]);
+  const learners = (named.get('learners') ?? '').split(',').filter((id) => id !== '');
+  const outside = (named.get('outside') ?? '').split(',').filter((id) => id !== '');
+  const trim = Number(named.get('trim') ?? defaultSettings.log_entries_before_trim);
+  const settings = {
+    ...defaultSettings,
+    heartbeat_ticks: Number(named.get('heartbeat') ?? defaultSettings.heartbeat_ticks),
+    log_entries_before_trim: trim,
+    log_entries_kept: Number(named.get('kept') ?? Math.floor(trim / 2)),
+    seed: Number(named.get('seed') ?? defaultSettings.seed),
+  };
+  scene.cluster = new Cluster(scene.machine, settings, scene.observer);
+  const ids = Array.from({ length: count }, (_, i) => memberId(BigInt(i + 1)));
+  const member = (id: MemberId) => ({ id, name: `n${id}` });
+  const configuration: Configuration = {
+    voters: ids.filter((id) => !learners.includes(`${id}`) && !outside.includes(`${id}`)).map(member),
+    learners: ids.filter((id) => learners.includes(`${id}`)).map(member),
+  };
+  for (const id of ids) {
+    const log = logOf(named.get(`log${id}`) ?? named.get('log') ?? '1', configuration);
+    const last = log[log.length - 1]?.term ?? 1;
+    const current = term(Number(named.get(`term${id}`) ?? last));
+    scene.cluster.add(id, configuration, log, { currentTerm: current, votedFor: null, commitIndex: index(1) });
+  }
+  scene.cluster.takeLines();
+}
+
+/** `2 3 [from=1] [type=heartbeat]` selects by receiver, and `position=0` by the place among the waiting messages. */
+function messageFilter(cluster: Cluster, { plain, named }: Words): (envelope: Waiting) => boolean {
+  if (named.has('position')) {
+    const chosen = cluster.network.messages[Number(named.get('position'))];
+    return (envelope) => envelope === chosen;
+  }
+  const from = named.get('from');
+  const type = named.get('type');
+  return (envelope) =>
+    plain.includes(`${envelope.to}`) &&
+    (from === undefined || `${envelope.from}` === from) &&
+    (type === undefined || envelope.message.type === type);
+}
+
+function tick({ cluster }: Scene, { plain, named }: Words, defaultTimes = 1): void {
+  const times = Number(named.get('times') ?? defaultTimes);
+  for (let i = 0; i < times; i++) {
+    for (const id of idsOf(cluster, plain)) cluster.tick(id);
+  }
+}
+
+/** Ticks for an election timeout, and prints only the ticks that have effects. */
+function elapse(scene: Scene, words: Words): void {
+  const { cluster } = scene;
+  const lines = cluster.outputOf(() => tick(scene, words, cluster.settings.election_ticks));
+  for (const [i, line] of lines.entries()) {
+    const hasEffects = lines[i + 1]?.startsWith('  ') === true;
+    if (!line.endsWith(' tick') || hasEffects) cluster.print(line);
+  }
+}
+
+/** Ticks one node until its election is due, and prints only the last tick. */
+function campaign({ cluster }: Scene, { plain }: Words): void {
+  const id = asId(plain[0] ?? '');
+  let lines: readonly string[] = [];
+  for (let i = 0; i < cluster.wait_ticks_max; i++) {
+    lines = cluster.outputOf(() => cluster.tick(id, 'election is due'));
+    const snapshot = cluster.node(id).actor?.getSnapshot();
+    if (snapshot !== undefined && !['follower', 'learner'].includes(roleOf(snapshot))) break;
+  }
+  for (const line of lines) cluster.print(line);
+}
+
+const verbs: Readonly<Record<string, (scene: Scene, words: Words) => void>> = {
+  /** nodes 3 [learners=4] [outside=5] [log=1,1,2] [log2=…] [term2=…] [trim=… kept=…] [heartbeat=…] [seed=…] */
+  nodes: addNodes,
+  tick,
+  elapse,
+  campaign,
+  wait({ cluster }, { plain }) {
+    cluster.wait(idsOf(cluster, plain));
+  },
+  /** The messages that are on their way to the nodes arrive. If no message or write waits, time passes. */
+  step({ cluster }, { plain }) {
+    const ids = idsOf(cluster, plain);
+    if (cluster.hasWork(ids)) cluster.exchange(ids);
+    else cluster.wait(ids);
+  },
+  /** Time passes at the first node, while all that are named exchange their messages. */
+  idle({ cluster }, { plain, named }) {
+    for (let i = 0; i < Number(named.get('times')); i++) {
+      cluster.tick(asId(plain[0] ?? ''));
+      cluster.stabilize(idsOf(cluster, plain));
+    }
+  },
+  propose({ cluster }, { plain, named }) {
+    const [id = '', ...texts] = plain;
+    const inTerm = named.get('term');
+    cluster.propose(asId(id), texts, inTerm === undefined ? undefined : Number(inTerm));
+  },
+  write({ cluster }, { plain, named }) {
+    for (const id of idsOf(cluster, plain)) cluster.write(id, Number(named.get('count') ?? Number.POSITIVE_INFINITY));
+  },
+  report({ cluster }, { plain }) {
+    for (const id of idsOf(cluster, plain)) cluster.reportAll(id);
+  },
+  deliver({ cluster }, words) {
+    const fits = messageFilter(cluster, words);
+    const count = Number(words.named.get('count') ?? cluster.network.messages.filter(fits).length);
+    for (let i = 0; i < count; i++) cluster.deliver(fits);
+  },
+  /** Delivers a message and keeps a copy of it waiting. */
+  repeat({ cluster }, words) {
+    const found = cluster.network.messages.find(messageFilter(cluster, words));
+    if (found === undefined) throw new Error('no such message waits');
+    cluster.network.messages.push(found);
+    cluster.deliver(messageFilter(cluster, words));
+  },
+  drop({ cluster }, words) {
+    cluster.network.drop(messageFilter(cluster, words));
+  },
+  /** The messages wait until `deliver` selects them. */
+  delay({ cluster }, words) {
+    for (const envelope of cluster.network.messages.filter(messageFilter(cluster, words)))
+      cluster.network.delayed.add(envelope);
+  },
+  /** The named nodes reach only each other. Without names, the partition ends. */
+  partition({ cluster }, { plain }) {
+    cluster.network.partition(plain.map(asId));
+  },
+  isolate({ cluster }, { plain }) {
+    for (const id of plain) cluster.network.isolate(asId(id));
+  },
+  heal({ cluster }, { plain }) {
+    for (const id of plain) cluster.network.isolated.delete(asId(id));
+  },
+  stabilize({ cluster }, { plain }) {
+    cluster.stabilize(idsOf(cluster, plain));
+  },
+  /** Runs a command and prints none of its output. */
+  quietly(scene, { plain, named }) {
+    const options = [...named].map(([key, value]) => `${key}=${value}`);
+    scene.cluster.outputOf(() => runCommand(scene, [...plain, ...options].join(' ')));
+  },
+  crash({ cluster }, { plain }) {
+    for (const id of plain) cluster.crash(asId(id));
+  },
+  /** What a stopped node has applied is lost; its log is whole. */
+  damage({ cluster }, { plain }) {
+    for (const id of plain) cluster.loseState(asId(id));
+  },
+  restart({ cluster }, { plain }) {
+    for (const id of plain) {
+      cluster.start(asId(id));
+      cluster.print(statusWords(cluster.node(asId(id))));
+    }
+  },
+  status({ cluster }, { plain }) {
+    for (const id of idsOf(cluster, plain)) cluster.print(statusWords(cluster.node(id)));
+  },
+  log({ cluster }, { plain }) {
+    for (const id of idsOf(cluster, plain)) cluster.print(logWords(cluster.node(id)));
+  },
+  messages({ cluster }) {
+    const waiting = cluster.network.messages.map(({ from, to, message }) => `${from}->${to} ${message.type}`);
+    cluster.print(waiting.length === 0 ? 'none' : waiting.join(', '));
+  },
+  read({ cluster }, { plain: [node = '', id = ''] }) {
+    cluster.send(asId(node), { type: 'clientRead', id: Number(id) as ReadId }, `is asked read ${id}`);
+  },
+  transfer({ cluster }, { plain: [node = '', target] }) {
+    const to = target === undefined ? null : asId(target);
+    cluster.send(
+      asId(node),
+      { type: 'transferLeadership', target: to },
+      `is asked to hand over to ${target ?? 'anyone'}`,
+    );
+  },
+  change({ cluster }, { plain: [node = '', type = '', who = ''] }) {
+    cluster.change(asId(node), type as ChangeType, asId(who));
+  },
+  /** The nodes have known no leader since they started. */
+  seek({ cluster }, { plain }) {
+    for (const id of idsOf(cluster, plain)) cluster.send(id, { type: 'discoverLeader' }, 'seeks a leader');
+  },
+  /** gone 2 3 leader=1 [times=…]: NATS tells these nodes that nobody listens at the leader's subject. */
+  gone({ cluster }, { plain, named }) {
+    const leader = asId(named.get('leader') ?? '');
+    for (let i = 0; i < Number(named.get('times') ?? 1); i++) {
+      for (const id of idsOf(cluster, plain)) {
+        const current = cluster.node(id).actor?.getSnapshot().context.hardState.currentTerm ?? term(0);
+        cluster.send(id, { type: 'leader.gone', leader, term: current }, `is told that ${leader} is gone`);
+      }
+    }
+  },
+  silent({ cluster }, { plain: [node = '', link = ''] }) {
+    cluster.send(asId(node), { type: 'link.down', link: link as 'client' }, `finds its ${link} link silent`);
+  },
+};
