@@ -60,6 +60,7 @@ export interface InboundHandlers {
   /** A large write is refused before the quota counts as full. */
   readonly overQuota: LogThrottle<Record<string, number>>;
   readonly prefixFull: LogThrottle<string>;
+  readonly leasesFull: LogThrottle<string>;
 }
 
 interface Misdirected {
@@ -111,6 +112,11 @@ export const newInboundHandlers = (
     clock,
     (error, times) => logger.warn('a write is refused: its prefix is full', { error, times }),
     { quiet_ms: 60_000, kinds_max: 8 },
+  ),
+  leasesFull: createLogThrottle<string>(
+    clock,
+    (error, times) => logger.warn('a lease is refused: there are too many', { error, times }),
+    { quiet_ms: 60_000, kinds_max: 1 },
   ),
   overQuota: createLogThrottle<Record<string, number>>(
     clock,

@@ -341,6 +341,10 @@ export interface MemberUsage {
   readonly digest: string;
   /** Why the member keeps older rules than its file has. Empty if the file is valid. */
   readonly fileError: string;
+  /** A sentence for each rule that limits nothing, or not what it seems to. Only the role root gets them. */
+  readonly idleRules?: readonly string[];
+  /** Why the member has refused a lease in the last minute. Empty if it has not. */
+  readonly leaseRefusal?: string;
   /** The member is still counting bytes and keys. */
   readonly counting: boolean;
   /** The prefixes and users that the caller may see, the fullest first. */

@@ -92,6 +92,8 @@ function outcomeOf(examination: Examination): Outcome {
 const namelessUsage = (usage: Usage): Usage => ({
   ...usage,
   file_error: usage.file_error && 'see its log',
+  idle_rules: usage.idle_rules.map(() => 'quoratectl usage names the rule'),
+  lease_refusal: usage.lease_refusal && 'the cluster has too many leases',
   rows: usage.rows.map((row) => ({ ...row, rule: '', scope: EMPTY })),
 });
 

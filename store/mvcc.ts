@@ -12,7 +12,7 @@ import {
   unflushedAfter,
   writeBatch,
 } from './state/write-batch.js';
-import { applyBatch } from './apply/apply-batch.js';
+import { applyBatch, recordedResult } from './apply/apply-batch.js';
 import { applyEvents, type EventBatch } from './apply/apply-events.js';
 import { errorInCost } from './apply/command-cost.js';
 import { exportState } from './etcd-file/export.js';
@@ -32,6 +32,7 @@ import { verifyState } from './state/verify.js';
 import { makeWaiters } from './state/compaction.js';
 import { SizesOfState } from './state/prefix-scan.js';
 import { EMPTY_MARK } from './state/index-journal.js';
+import { bytesInUse } from './state/usage.js';
 
 export class MvccStore implements KvStore {
   #state: StoreState | null = null;
@@ -111,6 +112,7 @@ export class MvccStore implements KvStore {
   }
 
   readonly hasApplied: KvStore['hasApplied'] = (id) => this.#open().requests.has(id);
+  readonly recordedResult: KvStore['recordedResult'] = (command) => recordedResult(this.#open(), command);
   readonly errorInCost: KvStore['errorInCost'] = (operation) => errorInCost(this.#open(), operation);
 
   async flush(): Promise<FlushResult> {
@@ -166,6 +168,11 @@ export class MvccStore implements KvStore {
 
   get unflushed_bytes(): number {
     return this.#pending.bytes + (this.#writing?.bytes ?? 0);
+  }
+
+  get stored_bytes(): number {
+    const state = this.#open();
+    return Math.min(this.status.db_size, bytesInUse(state) - state.requests.bytes);
   }
 
   get status(): KvStatus {

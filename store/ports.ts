@@ -311,12 +311,16 @@ export interface KvStore {
   errorInCost(operation: CommandBody): QuorateError | null;
   /** Whether the outcome of a write with this id is recorded. */
   hasApplied(id: RequestId): boolean;
+  /** What a repetition of the command would get. Null if it would be carried out. */
+  recordedResult(command: Command): CommandResult | null;
   /** Writes everything applied so far in one synced batch with its applied index. One call at a time. */
   flush(): Promise<FlushResult>;
   /** What the next flushes will return, but only the revisions after `after`. The log has these changes already. */
   unflushed(after: number): FlushResult;
   /** Bytes applied and not yet flushed. */
   readonly unflushed_bytes: number;
+  /** Like `db_size_in_use`, without the remembered answers of writes. */
+  readonly stored_bytes: number;
   readonly status: KvStatus;
   /** The flushed state, durable and visible. Throws QuorateError (Compacted, FutureRev). */
   range(request: RangeRequest, tally?: Tally): Promise<RangeResult>;

@@ -13,6 +13,7 @@ import type { ProposalResult } from '../proposals.js';
 import type { CompactorMessage } from './messages.js';
 import type { NodePorts, NodeSettings } from '../ports.js';
 import { rulesOf } from '../../common/api/limit-rules.js';
+import { logIdleRules } from '../limits/idle-rules.js';
 
 export interface CompactorInput {
   readonly ports: Pick<NodePorts, 'kv' | 'clock' | 'logger' | 'vitals' | 'limits'>;
@@ -23,6 +24,7 @@ export const compactorActor = fromCallback<CompactorMessage, CompactorInput>(({ 
   const { kv, clock, logger } = input.ports;
   const { auto_compaction: mode, quota_bytes } = input.settings;
   const logTroubles = logStorageTroubles(input.ports, input.settings);
+  const logRules = logIdleRules(input.ports);
   let leading: Term | null = null;
   let retention: Retention | null = null;
 
@@ -52,6 +54,8 @@ export const compactorActor = fromCallback<CompactorMessage, CompactorInput>(({ 
     // Followers count too, so that a new leader knows the sizes at once.
     kv.prefixSizes(rulesOf(input.ports));
     logTroubles(message.now_ms);
+    // A follower's state may be too old to judge by.
+    if (leading !== null) logRules(message.now_ms);
     if (leading === null || retention === null) return;
     const [next, revision] = retain(mode, retention, message.now_ms, kv.status.revision);
     retention = next;

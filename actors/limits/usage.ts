@@ -7,30 +7,39 @@ import type { Usage, UsageRow } from '../../common/fields/usage.js';
 import { fullestFirst, joinRows } from '../../common/traffic/usage-rows.js';
 import type { NodePorts, NodeSettings } from '../ports.js';
 import type { Role } from '../../common/raft-types.js';
-import { bytesOfName, idOf, type SizeLimits } from './size-limits.js';
+import { idOf, type Refusals, type SizeLimits } from './size-limits.js';
 import type { Meters } from '../../machines/limits/meters.js';
+import type { LeaseLimit } from './lease-limit.js';
+import { idleRules } from './idle-rules.js';
+import { fromName } from '../../common/api/ranges.js';
 
 export interface UsageSources {
   readonly ports: NodePorts;
   readonly settings: NodeSettings;
-  readonly memberState: { readonly role: Role; readonly sizeLimits: SizeLimits };
+  readonly memberState: { readonly role: Role; readonly sizeLimits: SizeLimits; readonly leaseLimit: LeaseLimit };
   readonly inbound: { readonly rates: { readonly meters: Meters } };
 }
 
 const ROWS_MAX = 2_000;
+const RECENT_MS = 60_000;
 const NEVER_REFUSED = { refused: 0, refused_age_ms: -1 };
 
 export function usageOf(member: UsageSources, principal: Principal): Usage {
   const { ports, settings, memberState } = member;
   const rules = rulesOf(ports);
   const rows = usageRows(member).filter((row) => deny(ports.kv, principal, maySee, row) === null);
-  const error = ports.limits?.error ?? '';
+  const isRoot = deny(ports.kv, principal, 'root', null) === null;
+  // These texts may name the prefixes and users of others.
+  const forRoot = (text: string): string => (isRoot || text === '' ? text : 'only root may see the reason');
+  const { lastRefusal } = memberState.leaseLimit;
+  const isRecent = lastRefusal !== null && ports.clock.now_ms() - lastRefusal.at_ms < RECENT_MS;
   return {
     member: settings.name,
     is_leader: memberState.role === 'leader',
     digest: rules.digest,
-    // The text may name the prefixes of others.
-    file_error: error !== '' && deny(ports.kv, principal, 'root', null) ? 'only root may see the reason' : error,
+    file_error: forRoot(ports.limits?.error ?? ''),
+    idle_rules: isRoot ? idleRules(ports) : [],
+    lease_refusal: forRoot(isRecent ? lastRefusal.reason : ''),
     counting: ports.kv.prefixSizes(rules).counting,
     rows: fullestFirst(rows).slice(0, ROWS_MAX),
     more: Math.max(0, rows.length - ROWS_MAX),
@@ -78,24 +87,18 @@ function sizeRows({ ports, memberState: { sizeLimits } }: UsageSources): UsageRo
       .all()
       .map((size) => [idOf(size.rule, size.prefix), size]),
   );
-  for (const [
-    id,
-    {
-      rule: { pattern },
-      prefix,
-    },
-  ] of sizeLimits.refused) {
+  for (const [id, { rule: refusing, prefix }] of sizeLimits.refused) {
     // A prefix may be refused its first key. Its rule may also have changed since.
-    const rule = byPattern.get(pattern);
-    const applies = prefix === '' || rules.ofKey(bytesOfName(prefix)).some((match) => match.rule === rule);
+    const rule = byPattern.get(refusing.pattern);
+    const applies = prefix === '' || rules.ofKey(fromName(prefix)).some((match) => match.rule === rule);
     if (rule !== undefined && applies && !sizes.has(id)) sizes.set(id, { rule, prefix, bytes: 0, keys: 0 });
   }
-  const refusals = (known?: { count: number; last_ms: number }) =>
+  const refusals = (known?: Refusals) =>
     known ? { refused: known.count, refused_age_ms: ports.clock.now_ms() - known.last_ms } : NEVER_REFUSED;
   return Array.from(sizes, ([id, size]) => ({
     kind: 'prefix',
     rule: size.rule.pattern,
-    scope: bytesOfName(size.prefix),
+    scope: fromName(size.prefix),
     uses: (['bytes', 'keys'] as const).map((name) => ({
       name,
       used: size[name],

@@ -4,10 +4,11 @@ import type { Clock } from '../../common/base/clock.js';
 import type { ArchiveState } from '../archive/archiver.js';
 import type { Tokens } from '../auth/tokens.js';
 import type { NodeSettings, NodePorts } from '../ports.js';
-import { type MemberState, quotaUsed } from '../status/member-state.js';
+import type { MemberState } from '../status/member-state.js';
 import type { InboundHandlers } from '../inbound.js';
 import type { System } from '../dispatch.js';
 import { awaitedLocks } from '../locks/list-locks.js';
+import { quotaUsed } from '../limits/quota.js';
 
 /** A member whose disk stands still must report too, so what needs the disk is left out after this long. */
 const DISK_WAIT_MS = 700;

@@ -2,7 +2,7 @@
 import { fillsQuota } from '../../common/operations/status.js';
 import { diskTrouble } from '../../machines/doctor/resource-rules.js';
 import type { Logger, NodePorts, NodeSettings } from '../ports.js';
-import { quotaUsed } from '../status/member-state.js';
+import { quotaUsed } from '../limits/quota.js';
 
 const CHECK_EVERY_MS = 1_000;
 /** A trouble has ended once it was absent for so long, or a figure near its limit would fill the log. */
@@ -10,7 +10,7 @@ const CALM_MS = 5_000;
 
 /** Returns the function to call at each tick. */
 export function logStorageTroubles(
-  ports: Pick<NodePorts, 'kv' | 'logger' | 'vitals'>,
+  ports: Pick<NodePorts, 'kv' | 'limits' | 'logger' | 'vitals'>,
   { quota_bytes, election_ticks, tick_ms }: NodeSettings,
 ): (now_ms: number) => void {
   const disk = lasting(ports.logger, 'the disk is slow', 'the disk is fast again');

@@ -17,12 +17,15 @@ import { hasTokenEnded } from '../../machines/guard.js';
 const rightsIndex = (state: RequestsState, { principal }: PendingRequest): number =>
   Math.max(indexOf(principal), state.memberState.serving === null ? (statusOf(state)?.commit ?? 0) : state.servingFrom);
 
+export const hasCurrentRights = (state: RequestsState, pending: PendingRequest): boolean =>
+  state.reads.applied >= rightsIndex(state, pending);
+
 /**
  * [safety] A new leader may not have applied a change of rights that its predecessor has acknowledged. An anonymous
  * write need not wait, because nothing is decided about it before it is applied.
  */
 export const needsCurrentRights = (state: RequestsState, pending: PendingRequest, route: Route): boolean =>
-  (route !== 'propose' || pending.principal.type !== 'anonymous') && state.reads.applied < rightsIndex(state, pending);
+  (route !== 'propose' || pending.principal.type !== 'anonymous') && !hasCurrentRights(state, pending);
 
 const admitAgain = ({ system }: RequestsState, pending: PendingRequest): void =>
   postIfOpen(system, 'requests', { type: 'received', requests: [pending] });

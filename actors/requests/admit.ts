@@ -22,7 +22,7 @@ import { type RequestsState, requestsWaiting } from './state.js';
 import { authorOf, errorInFormat } from './log-format.js';
 import { setsPassword } from '../auth/new-passwords.js';
 import { admitWhenApplied, admitWithHash, errorOnArrival, leaseDenial, needsCurrentRights } from './admit-rights.js';
-import type { SizeVerdict } from '../limits/size-limits.js';
+import { checkLimits, type Decision, toLog } from './refused-writes.js';
 
 /** The requests of one client message, in order. */
 export function admitAll(
@@ -99,32 +99,20 @@ function propose(
   const command = { request: pending.id, refused: null, operation, principal: authorOf(state, pending.principal) };
   const data = encodeCommand(command);
   if (data.length > settings.request_bytes_max) throw errorOf('RequestTooLarge');
-  const tooCostly = forbidden ? null : ports.kv.errorInCost(operation);
-  if (tooCostly !== null && pending.id === null) throw tooCostly;
-  const size = forbidden || tooCostly ? null : checkSize(state, pending);
-  // [safety] Every released member knows the names of these errors. The client gets the particulars.
-  const refused = forbidden ?? (tooCostly && 'RequestTooLarge') ?? (size?.error ? 'NoSpace' : null);
-  const detailed = tooCostly ?? size?.error;
-  const term = pending.term ?? memberState.serving ?? memberState.term;
+  const { refused, detailed, release }: Decision =
+    forbidden === null ? checkLimits(state, pending, operation) : { refused: forbidden };
+  if (detailed !== undefined && pending.id === null) throw detailed;
+  const logged = toLog(state, pending, command, data, refused);
   const done = (outcome: ProposalResult): void => {
-    if (size?.error === null) memberState.sizeLimits.hold(size.growth, -1);
-    const answer = outcome.ok ? answerOfEntry(state, pending, outcome.entry) : outcome;
+    release?.();
+    const answer = outcome.ok ? answerOfEntry(state, pending, logged.outcomeOf(outcome.entry)) : outcome;
     if (answer.ok && operation.type.startsWith('auth.')) state.authLog.changed(pending.principal, operation);
     if (!answer.ok && detailed && refused && isError(answer.error, refused)) failures.fail(pending, detailed);
     else answerWrite(state, pending, answer);
   };
-  const entry = refused === null ? data : encodeCommand({ ...command, refused });
+  const term = pending.term ?? memberState.serving ?? memberState.term;
   const gather = pending.id === null ? gatherWrite : gatherOnce(state.repeats);
-  group.last = gather(state.writes, { timeout_ms: pending.timeout_ms, done }, term, entry, now_ms);
-  if (size?.error === null) memberState.sizeLimits.hold(size.growth, 1);
-}
-
-function checkSize({ ports, memberState, inbound }: RequestsState, pending: PendingRequest): SizeVerdict | null {
-  const verdict = memberState.sizeLimits.check(ports, pending);
-  if (!verdict?.error) return verdict;
-  inbound.prefixFull.note(verdict.error.message, verdict.error.message);
-  if (pending.id === null) throw verdict.error;
-  return verdict;
+  group.last = gather(state.writes, { timeout_ms: pending.timeout_ms, done }, term, logged.data, now_ms);
 }
 
 function answerOfEntry(state: RequestsState, { request, tally }: PendingRequest, entry: AppliedEntry): Answer {

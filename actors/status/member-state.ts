@@ -4,6 +4,8 @@ import type { EffectOf, MemberId, Role, Term } from '../../common/raft-types.js'
 import type { NodePorts, NodeSettings } from '../ports.js';
 import type { CatchUp, ClientAddresses } from '../../common/api/members.js';
 import { SizeLimits } from '../limits/size-limits.js';
+import { LeaseLimit } from '../limits/lease-limit.js';
+import { quotaUsed } from '../limits/quota.js';
 
 export interface BackupState {
   /** Why this member's last scheduled backup failed; empty if it did not. */
@@ -38,6 +40,7 @@ export interface MemberState {
   /** When a client last read a snapshot of this member to its end. */
   snapshot_saved_ms: number;
   readonly sizeLimits: SizeLimits;
+  readonly leaseLimit: LeaseLimit;
 }
 
 export const initialState = (): MemberState => ({
@@ -56,6 +59,7 @@ export const initialState = (): MemberState => ({
   backup: null,
   snapshot_saved_ms: -Infinity,
   sizeLimits: new SizeLimits(),
+  leaseLimit: new LeaseLimit(),
 });
 
 export const admissionStateOf = (
@@ -79,9 +83,6 @@ export const admissionStateOf = (
   db_size_in_use: quotaUsed(of.ports),
   quota_bytes: of.settings.quota_bytes,
 });
-
-/** Applied data counts against the quota before it is flushed. Free space does not: the store releases it. */
-export const quotaUsed = ({ kv }: Pick<NodePorts, 'kv'>): number => kv.status.db_size_in_use + kv.unflushed_bytes;
 
 /** Records Raft's status. Returns true if it names a new leader. */
 export function updateLeader(

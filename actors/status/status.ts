@@ -2,7 +2,8 @@
 import { fillsQuota, type StatusResult, STORAGE_VERSION, type VitalSigns } from '../../common/operations/status.js';
 import { type Index, type MemberId, revision } from '../../common/raft-types.js';
 import type { NodePorts, NodeSettings } from '../ports.js';
-import { type MemberState, quotaUsed } from './member-state.js';
+import type { MemberState } from './member-state.js';
+import { quotaUsed } from '../limits/quota.js';
 
 const WITHOUT_NATS =
   'quorate: its connection for clients is lost, or NATS refuses its subscriptions; its log says which';

@@ -23,7 +23,8 @@ export class FlowTable {
     let flow = this.flows.get(name);
     if (flow === undefined) {
       if (this.flows.size >= limits.traffic_flows_max) this.thin(limits.traffic_flows_max / 2);
-      this.flows.set(name, (flow = { source, load: noLoad() }));
+      flow = { source, load: noLoad() };
+      this.flows.set(name, flow);
     }
     return flow.load;
   }
@@ -38,13 +39,18 @@ export class FlowTable {
     const loads = Array.from(this.flows.values(), ({ load }) => load);
     const total = totalOf(loads);
     const scale = size / loads.reduce((sum, load) => sum + shareOf(load, total), 0);
-    let [due, at] = [0, this.draw()];
+    let due = 0;
+    let at = this.draw();
     for (const [name, { load }] of this.flows) {
       const chance = scale * shareOf(load, total);
       if (chance >= 1) continue;
       // One draw in each unit of chance: fixed steps could always miss one of two clients that take turns.
       let hits = 0;
-      for (due += chance; at < due; at = Math.floor(at) + 1 + this.draw()) hits++;
+      due += chance;
+      while (at < due) {
+        hits++;
+        at = Math.floor(at) + 1 + this.draw();
+      }
       if (hits === 0) this.flows.delete(name);
       else addLoad(load, load, hits / chance - 1);
     }

@@ -35,7 +35,10 @@ export class TrafficCounter {
   watchers: (() => Iterable<readonly [source: Source, weight: number]>) | null = null;
   #seed = 1;
   /** A number from 0 to 1. The node's source of randomness is too slow to ask for each request. */
-  readonly draw = (): number => (this.#seed = (Math.imul(this.#seed, 1_664_525) + 1_013_904_223) | 0) / 2 ** 32 + 0.5;
+  readonly draw = (): number => {
+    this.#seed = (Math.imul(this.#seed, 1_664_525) + 1_013_904_223) | 0;
+    return this.#seed / 2 ** 32 + 0.5;
+  };
   #current = new FlowTable(this.draw);
   #previous: FlowTable | null = null;
   #began_ms: number;
@@ -48,7 +51,8 @@ export class TrafficCounter {
   /** For how many of its like a request or response of this size is to be counted. 0: it is not in the sample. */
   sample(bytes: number): number {
     this.#advance();
-    const weight = Math.ceil(++this.#seen / EXACT_MAX / Math.max(1, bytes / LARGE_BYTES));
+    this.#seen++;
+    const weight = Math.ceil(this.#seen / EXACT_MAX / Math.max(1, bytes / LARGE_BYTES));
     if (weight === 1) return 1;
     this.markEstimated();
     return this.draw() * weight < 1 ? weight : 0;

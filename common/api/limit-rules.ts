@@ -44,11 +44,15 @@ export interface PrefixSizeView {
   readonly counting: boolean;
   /** What a put takes beyond its key and value. */
   readonly put_overhead_bytes: number;
+  /** The bytes of all puts that are not compacted, below any prefix or none. Null before the first count has ended. */
+  readonly put_bytes: number | null;
   of(key: Uint8Array): readonly PrefixSize[];
   all(): readonly PrefixSize[];
   /** The key with a character for each byte. */
   nameOf(key: Uint8Array): string;
   exists(name: string): boolean;
+  /** Whether a flushed key begins with this name. */
+  hasKeysBelow(name: string): boolean;
 }
 
 /** The rules that are in force. A changed file makes `rules` another object. */
@@ -67,7 +71,8 @@ interface TrieNode {
   rule: LimitRule | null;
 }
 
-const [STAR, SLASH] = [0x2a, 0x2f];
+const STAR = 0x2a;
+const SLASH = 0x2f;
 const newNode = (): TrieNode => ({ next: new Map(), star: null, rule: null });
 
 export const hasStar = ({ kind, pattern }: LimitRule): boolean =>
@@ -77,6 +82,8 @@ export const hasStar = ({ kind, pattern }: LimitRule): boolean =>
 export class LimitRules {
   readonly prefixes: readonly LimitRule[];
   readonly users: ReadonlyMap<string, LimitRule>;
+  /** Some prefix has a limit of `bytes`. */
+  readonly limitsBytes: boolean;
   readonly #root = newNode();
 
   /** In `given`, Infinity lifts an inherited limit. The digest is empty without a file. */
@@ -91,6 +98,7 @@ export class LimitRules {
     const general = prefixes.filter(hasStar).map((rule) => this.#add(inherit(rule, [])));
     const named = prefixes.filter((rule) => !hasStar(rule));
     this.prefixes = [...general, ...named.map((rule) => this.#add(inherit(rule, this.#replacedBy(rule))))];
+    this.limitsBytes = this.prefixes.some(({ values }) => values.bytes !== undefined);
   }
 
   /** Every rule that limits the key. The cost depends on the key's length, not on the number of rules. */
@@ -102,11 +110,12 @@ export class LimitRules {
     return found.filter(({ rule, length }) => !hasStar(rule) || !isNamed(length));
   }
 
-  /** The caller exempts root. */
+  /** It has a rule for root too, whom the caller must exempt. */
   ofUser(name: string): LimitRule | undefined {
     return this.users.get(name) ?? this.users.get('*');
   }
 
+  /** The rules with `*` that match exactly this rule's prefix. */
   #replacedBy({ pattern }: LimitRule): LimitRule[] {
     const prefix = fromText(pattern);
     return this.ofKey(prefix).flatMap(({ rule, length }) => (length === prefix.length ? [rule] : []));
@@ -115,21 +124,27 @@ export class LimitRules {
   #add(rule: LimitRule): LimitRule {
     let node = this.#root;
     for (const byte of fromText(rule.pattern)) {
-      if (byte !== STAR && !node.next.has(byte)) node.next.set(byte, newNode());
-      node = node.next.get(byte) ?? (node.star ??= newNode());
+      const child: TrieNode = (byte === STAR ? node.star : node.next.get(byte)) ?? newNode();
+      if (byte === STAR) node.star = child;
+      else node.next.set(byte, child);
+      node = child;
     }
-    return (node.rule = rule);
+    node.rule = rule;
+    return rule;
   }
 }
 
+/** Adds the rules that match the key from `start` on. A `*` takes all up to the next slash. */
 function collect(from: TrieNode, key: Uint8Array, start: number, found: PrefixMatch[]): void {
-  let at = start;
-  for (let node: TrieNode | undefined = from; node !== undefined; node = node.next.get(key[at++] as number)) {
+  let node: TrieNode | undefined = from;
+  for (let at = start; node !== undefined; at++) {
     if (node.rule !== null) found.push({ rule: node.rule, length: at });
     if (at === key.length) return;
-    if (node.star === null) continue;
-    const slash = key.indexOf(SLASH, at);
-    if (slash >= 0) collect(node.star, key, slash, found);
+    if (node.star !== null) {
+      const slash = key.indexOf(SLASH, at);
+      if (slash >= 0) collect(node.star, key, slash, found);
+    }
+    node = node.next.get(key[at] as number);
   }
 }
 

@@ -31,6 +31,10 @@ export const usage = message('usage', {
   digest: field.text,
   /** Why the file, as it is now, is not in force. */
   file_error: field.text,
+  /** A sentence for each rule that limits nothing, or not what it seems to. Only for root. */
+  idle_rules: field.texts,
+  /** Why a lease was refused in the last minute. Empty if none was. */
+  lease_refusal: field.text,
   /** The stored bytes are still being counted, and are not limited yet. */
   counting: field.flag,
   /** The fullest first. */

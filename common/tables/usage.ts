@@ -43,6 +43,9 @@ function notesOn(answers: readonly Usage[], isEmpty: boolean): string[] {
   }
   if (!answers.some(({ is_leader }) => is_leader))
     notes.push('These figures are not from the leader, so they lack the writes.');
+  const { idle_rules = [], lease_refusal = '' } = answers.find(({ is_leader }) => is_leader) ?? answers[0] ?? {};
+  notes.push(...idle_rules.map((fault) => `Warning: ${fault}.`));
+  if (lease_refusal !== '') notes.push(`New leases are refused: ${lease_refusal}.`);
   for (const { member, file_error, counting } of answers) {
     if (file_error !== '') notes.push(`${member} keeps its old rules, because its file is invalid: ${file_error}`);
     if (counting) notes.push(`${member} is still counting bytes and keys.`);

@@ -77,7 +77,7 @@ function nameClients(all: readonly Flow[]): TopRow[] {
   });
 }
 
-const clientOf = ({ name, address, connection }: Pick<Flow, 'name' | 'address' | 'connection'>): string =>
+export const clientOf = ({ name, address, connection }: Pick<Flow, 'name' | 'address' | 'connection'>): string =>
   `${name || 'unnamed'}${address && ` at ${address}`}${connection && ` #${connection}`}`;
 
 /** Without process id, port and connection. */

@@ -98,4 +98,31 @@ const invalidFiles: Rule = ({ own }) => {
   ];
 };
 
-export const limitRules: readonly Rule[] = [invalidFiles, unequalFiles, limitReached];
+/** The leader's state is the newest, so a user that was just added is known there. */
+const idleRules: Rule = ({ leader }) => {
+  const faults = leader?.usage?.idle_rules ?? [];
+  if (faults.length === 0) return [];
+  return [
+    warning('limits-file', 'the limits file has rules that do not work as written', {
+      evidence: faults.slice(0, LIMITS_SHOWN),
+      remedy: ['correct them in the --limits-file of every member, which needs no restart; quoratectl usage lists all'],
+    }),
+  ];
+};
+
+const refusedLeases: Rule = ({ leader }) => {
+  const reason = leader?.usage?.lease_refusal;
+  if (!reason) return [];
+  return [
+    warning('limit-reached', 'new leases are refused, because there are too many', {
+      evidence: [reason],
+      remedy: [
+        'stop the program that grants leases and does not revoke them; its leases then end with their TTL',
+        'or restart the members, one at a time, with a larger --quota-backend-bytes, which allows more leases',
+        'a refusal is reported for a minute, even when its cause is gone',
+      ],
+    }),
+  ];
+};
+
+export const limitRules: readonly Rule[] = [invalidFiles, unequalFiles, limitReached, refusedLeases, idleRules];

@@ -6,11 +6,12 @@ import { costOf } from '../../common/traffic/load.js';
 import type { TopRow } from '../../common/traffic/top.js';
 import { type ClusterView, highest, type Reported, type Rule, warning } from './cluster-view.js';
 
-/** Loads in the unit of `costOf`. A lighter one than the first does not explain a slow cluster. */
+/** A lighter load does not explain a slow cluster. Loads are in the unit of `costOf`. */
 const HEAVY_LOAD = 500;
+/** The busiest client is worth a line from this load on, and in a slow cluster from LIGHT_LOAD on. */
 const NOTABLE_LOAD = 100;
 const LIGHT_LOAD = 5;
-/** They are a heavy load even if their events are small. */
+/** So many watchers are a heavy load even if their events are small. */
 const MANY_WATCHERS = 1_000;
 const SLOW_READ_MS = 100;
 const BUSY_LOOP_MS = 50;
@@ -30,7 +31,9 @@ function activityOf(row: TopRow): string {
   const counts = { 'writes/s': row.writes, 'reads/s': row.reads, watchers: row.watchers, 'refused/s': row.refusals };
   const figures = Object.entries(counts).flatMap(([unit, count]) => (count < 1 ? [] : `${Math.round(count)} ${unit}`));
   const sizes = `sends ${sizeText(row.bytes_in)}/s, receives ${sizeText(row.bytes_out)}/s`;
-  return `${who(row)}: ${[...figures, sizes].join(', ')}${where(row)}`;
+  const scansMost = row.bytes_scanned > row.bytes_in + row.bytes_out;
+  const scans = scansMost ? [`makes the members scan ${sizeText(row.bytes_scanned)}/s`] : [];
+  return `${who(row)}: ${[...figures, sizes, ...scans].join(', ')}${where(row)}`;
 }
 
 /** What shows that requests wait. */
@@ -48,7 +51,9 @@ function delaysOf({ own, leader, has_read, read_ms = 0 }: ClusterView): readonly
 function causeOf({ total, clients, users, prefixes }: NonNullable<ClusterView['top']>): string {
   const hasMost = (row: TopRow): boolean => costOf(row) > costOf(total) / 2;
   const share = (row: TopRow): string => `${percent(costOf(row), costOf(total))} of the load`;
-  const [client, user, prefix] = [clients, users, prefixes].map((rows) => rows.find(hasMost));
+  const client = clients.find(hasMost);
+  const user = users.find(hasMost);
+  const prefix = prefixes.find(hasMost);
   if (client) return `${who(client)} causes ${share(client)}${where(client)}`;
   if (user?.user) return `user "${user.user}" causes ${share(user)}${where(user)}`;
   if (prefix?.prefix) return `the clients of "${prefix.prefix}" cause ${share(prefix)}`;
@@ -86,19 +91,13 @@ export const busyClient =
     ];
   };
 
-/** Per second. Reads and refused writes send bytes too, but store none. */
+/** The bytes that a client stores each second. Reads and refused writes send bytes too, but store none. */
 const storedBy = ({ bytes_in, writes, reads, refusals }: TopRow): number =>
   (bytes_in * Math.max(0, writes - refusals)) / (writes + reads || 1);
 
 /** Who still writes to the largest prefix. After that program has stopped, the others' writers must not be blamed. */
-export function mainWriter(
-  { top }: ClusterView,
-  {
-    report: {
-      prefixes: [largest],
-    },
-  }: Reported,
-): readonly string[] {
+export function mainWriter({ top }: ClusterView, { report }: Reported): readonly string[] {
+  const [largest] = report.prefixes;
   const name = largest && toText(largest.prefix);
   const writers = top?.clients.filter(({ writes, prefix }) => writes > 0 && name && prefix.startsWith(name));
   const writer = highest(writers ?? [], ({ bytes_in }) => bytes_in);
@@ -121,7 +120,7 @@ export const fillingUp: Rule = ({ top, leader }) => {
   ];
 };
 
-/** A fact where no client is blamed. In a slow cluster a light load counts too: its few requests may be costly. */
+/** Names the busiest client without blaming it. In a slow cluster a light load counts too. */
 export function busiestClient(view: ClusterView): readonly string[] {
   const least = delaysOf(view).length > 0 ? LIGHT_LOAD : NOTABLE_LOAD;
   const row = view.top?.clients[0];

@@ -39,10 +39,15 @@ export function readLimitsFile(file: string): LimitRules {
   if (Object.values(content).every((section) => section === null)) {
     throw new ConfigError(`${where}: the file is empty; to set no limits, write "prefixes: {}"`);
   }
+  return new LimitRules(rules, digestOf(rules));
+}
+
+/** Members compare their rules by it, so it is the same in every version, and for any order of the rules. */
+function digestOf(rules: readonly LimitRule[]): string {
   const lines = rules.map(({ kind, pattern, values }) =>
     quoted([kind, pattern, LIMIT_NAMES.map((name) => String(values[name]))]),
   );
-  return new LimitRules(rules, createHash('sha256').update(lines.sort().join()).digest('hex').slice(0, 12));
+  return createHash('sha256').update(lines.sort().join()).digest('hex').slice(0, 12);
 }
 
 function entriesOf(where: string, value: unknown): [string, unknown][] {
@@ -74,17 +79,18 @@ function readRule(where: string, kind: LimitRule['kind'], pattern: string, given
   return { kind, pattern, values };
 }
 
-/** Such a rule would match nothing, or not what was meant. */
+/** Why a rule with this name would match nothing, or not what was meant. Null if the name is sound. */
 function faultInPattern(kind: LimitRule['kind'], pattern: string): string | null {
   if (pattern.includes('\uFFFD')) return 'it has characters that are not UTF-8; save the file as UTF-8';
-  if (/^[\s‘’“”„]|\s$|[\u200B\uFEFF]/.test(pattern))
+  if (/^[\s‘’“”„]|\s$|[\u200B\uFEFF]/.test(pattern)) {
     return 'it has a curly quote or an invisible character; remove that';
-  if (kind === 'prefix')
+  }
+  if (kind === 'prefix') {
     return /\*(?!\/)/.test(pattern) ? 'a slash must follow *, as in /tenants/*/; a prefix needs no * at its end' : null;
+  }
   if (pattern === 'root') return 'the rules of users do not apply to root; limit a prefix instead';
-  return pattern === '' || (pattern !== '*' && pattern.includes('*'))
-    ? "it takes a user's whole name, or '*' for every user"
-    : null;
+  const isName = pattern !== '' && !pattern.includes('*');
+  return isName || pattern === '*' ? null : "it takes a user's whole name, or '*' for every user";
 }
 
 function readValue(where: string, isSize: boolean, value: unknown): number {
@@ -100,6 +106,7 @@ function readValue(where: string, isSize: boolean, value: unknown): number {
 export class LimitsFile implements LimitsSource {
   rules: LimitRules;
   error = '';
+  /** The file's inode, size and time of change at the last check, and when it was last read. */
   #seen = '';
   #read = '';
 
@@ -111,12 +118,16 @@ export class LimitsFile implements LimitsSource {
     this.#logRules();
   }
 
-  /** For as long as the process runs. */
+  /** Checks the file every second, for as long as the process runs. */
   follow(): this {
-    // One at a time: calls to a hanging file system would take the threads that the store needs.
-    let running: Promise<void> | null = null;
+    // One check at a time: calls to a hanging file system would take the threads that the store needs.
+    let isChecking = false;
     every(CHECK_INTERVAL_MS, () => {
-      running ??= this.check().finally(() => (running = null));
+      if (isChecking) return;
+      isChecking = true;
+      void this.check().finally(() => {
+        isChecking = false;
+      });
     });
     return this;
   }
@@ -125,12 +136,15 @@ export class LimitsFile implements LimitsSource {
   async check(): Promise<void> {
     const before = this.#seen;
     this.#seen = await stat(this.file).then(({ ino, size, ctimeMs }) => `${ino} ${size} ${ctimeMs}`, String);
-    if (this.#seen !== before || (this.#seen === this.#read && this.error === '')) return;
+    const isChanging = this.#seen !== before;
+    const isInForce = this.#seen === this.#read && this.error === '';
+    if (isChanging || isInForce) return;
     this.#read = this.#seen;
     try {
       const rules = readLimitsFile(this.file);
-      if (rules.digest !== this.rules.digest) this.rules = rules;
-      if (this.rules === rules || this.error !== '') this.#logRules();
+      const isNew = rules.digest !== this.rules.digest;
+      if (isNew) this.rules = rules;
+      if (isNew || this.error !== '') this.#logRules();
       this.error = '';
     } catch (thrown) {
       const error = (thrown as Error).message;

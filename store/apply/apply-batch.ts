@@ -95,6 +95,12 @@ function commit(
   return { index: entry.index, term: entry.term, result, executed, leases, examined_bytes };
 }
 
+export function recordedResult(state: StoreState, { request, operation, principal }: Command): CommandResult | null {
+  if (request === null) return null;
+  const revision = state.overlay.revision as Revision;
+  return state.requests.lookup(request, digestOf(operation, principal), state.applied_index, revision);
+}
+
 /** [safety] Checks for a duplicate request before anything reads the state. */
 function applyCommand(state: StoreState, index: number, command: Command, answer: AnswerReader): Eventually<Step> {
   const { overlay, requests, pace } = state;

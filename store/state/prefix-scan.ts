@@ -45,12 +45,22 @@ export class SizesOfState implements PrefixSizeView {
     return this.state.sizes.isCountDue;
   }
 
+  get put_bytes(): number | null {
+    const { rules, put_bytes } = this.state.sizes.current;
+    return rules.prefixes.length === 0 ? null : put_bytes;
+  }
+
   of(key: Uint8Array) {
     return this.state.sizes.current.of(key);
   }
 
   all() {
     return this.state.sizes.current.all();
+  }
+
+  hasKeysBelow(name: string): boolean {
+    const { index, flushed } = this.state;
+    return index.count(name, name + PAST_LAST_KEY, flushed.revision, Infinity).count > 0;
   }
 
   exists(name: string): boolean {

@@ -18,6 +18,8 @@ export class PrefixCounts {
   readonly #byPattern: ReadonlyMap<string, Counters>;
   /** Prefixes share a counter although many counters are free again. Only a new count can separate them. */
   isCrowded = false;
+  /** Of all keys. Nothing is counted without a rule. */
+  put_bytes = 0;
 
   constructor(public rules: LimitRules) {
     this.#byPattern = new Map(rules.prefixes.map(({ pattern }) => [pattern, new Map() as Counters]));
@@ -44,13 +46,21 @@ export class PrefixCounts {
   addChanges(changes: readonly Change[]): void {
     if (this.#byPattern.size === 0) return;
     for (const { kv, tombstone } of changes) {
-      if (tombstone) this.add(kv.key, ROW_BYTES + recordLayout.tombstone_head + kv.key.length, -1);
-      else this.add(kv.key, PUT_RECORD_BYTES + pairBytes(kv), kv.version === 1 ? 1 : 0);
+      if (tombstone) {
+        this.add(kv.key, ROW_BYTES + recordLayout.tombstone_head + kv.key.length, -1);
+        continue;
+      }
+      const bytes = PUT_RECORD_BYTES + pairBytes(kv);
+      this.put_bytes += bytes;
+      this.add(kv.key, bytes, kv.version === 1 ? 1 : 0);
     }
   }
 
   addRecord(record: Uint8Array, sign: 1 | -1): void {
-    if (this.#byPattern.size > 0) this.add(decodeRecord(record, 0).key, sign * (ROW_BYTES + record.length), 0);
+    if (this.#byPattern.size === 0) return;
+    const bytes = sign * (ROW_BYTES + record.length);
+    if (record[0] === recordLayout.put) this.put_bytes += bytes;
+    this.add(decodeRecord(record, 0).key, bytes, 0);
   }
 
   of(key: Uint8Array): PrefixSize[] {

@@ -31,7 +31,7 @@ const ORDERS = new Map<string, (load: Load) => number>([
 ]);
 const INTERVAL_MIN_MS = 100;
 const INTERVAL_MAX_MS = 3_600_000;
-/** A silent member must not hold up the others' figures for long. */
+/** The part of the command's timeout that a member has to answer, so that a silent one does not hold up the rest. */
 const TIMEOUT_PART = 0.4;
 const CLEAR_SCREEN = '\x1b[H\x1b[J';
 
@@ -108,6 +108,12 @@ const topOutput: Output<Top> = {
 
 /** The first and the last column have names, and the others figures. */
 function aligned(rows: readonly (readonly string[])[]): string[] {
-  const widths = (rows[0] ?? []).map((_, at) => Math.max(...rows.map((row) => row[at]?.length ?? 0))).slice(0, -1);
-  return rows.map((row) => row.map((cell, at) => cell[at === 0 ? 'padEnd' : 'padStart'](widths[at] ?? 0)).join('  '));
+  const [titles = []] = rows;
+  const widths = titles.map((_, column) => Math.max(...rows.map((row) => row[column]?.length ?? 0)));
+  const padded = (cell: string, column: number): string => {
+    const width = widths[column] ?? 0;
+    if (column === titles.length - 1) return cell;
+    return column === 0 ? cell.padEnd(width) : cell.padStart(width);
+  };
+  return rows.map((row) => row.map(padded).join('  '));
 }

@@ -21,10 +21,12 @@ const usage: Run<unknown> = async (context) => {
   if (failed !== undefined) throw failed;
 };
 
-const asOnWire = ({ isLeader, fileError, rows, ...rest }: MemberUsage): Usage => ({
+const asOnWire = ({ isLeader, fileError, idleRules = [], leaseRefusal = '', rows, ...rest }: MemberUsage): Usage => ({
   ...rest,
   is_leader: isLeader,
   file_error: fileError,
+  idle_rules: idleRules,
+  lease_refusal: leaseRefusal,
   rows: rows.map((row) => ({
     ...row,
     uses: row.uses.map(({ refusedAgeMs, ...use }) => ({ ...use, refused_age_ms: refusedAgeMs })),
@@ -41,14 +43,7 @@ const output: Output<readonly Usage[]> = {
     return { titles: columns, rows };
   },
   json: (members) => ({
-    members: members.map(({ member, is_leader, digest, file_error, counting, more }) => ({
-      member,
-      is_leader,
-      digest,
-      file_error,
-      counting,
-      more,
-    })),
+    members: members.map(({ rows: _rows, ...member }) => member),
     rows: clusterRows(members).map((row) => ({ ...row, scope: toText(row.scope) ?? scopeText(row) })),
   }),
 };

@@ -42,7 +42,7 @@ export async function rulesCost(operation: 'put' | 'get', plan: Plan): Promise<n
     gate.pass(pending, exits, clock.now_ms())?.answer(answer);
     if (pending.request.op !== 'kv.put') return;
     const size = sizeLimits.check(ports, pending);
-    if (size?.error === null) for (const sign of [1, -1] as const) sizeLimits.hold(size.growth, sign);
+    if (size?.error === null) size.release();
     for (let member = 0; member < MEMBERS; member++) counts.add(pending.request.body.key, value.length, 0);
   });
   await ports.kv.close();

@@ -11,7 +11,12 @@ const kindsOf = (changes: Changes): string[] => diagnose(examined(changes)).find
 const shop = { name: 'shop', user: 'blue', prefix: Buffer.from('/blue/'), reads: 40, writes: 20 };
 const late = { n1: { event_loop_delay_p50_ms: 200 } };
 
-for (const flood of [{ writes: 5_000 }, { reads: 5, bytes_out: 50 * MiB }, { watchers: 20_000 }]) {
+for (const flood of [
+  { writes: 5_000 },
+  { reads: 5, bytes_out: 50 * MiB },
+  { watchers: 20_000 },
+  { reads: 10, bytes_scanned: 20 * MiB },
+]) {
   test(`a client with ${JSON.stringify(flood)} is named before the symptoms`, () => {
     const changes = { top: { top: topOf(shop, flood) }, vitals: late };
     assert.deepEqual(kindsOf(changes), ['busy-client', 'late-event-loop']);
@@ -78,5 +83,7 @@ test('limits that are not in force everywhere are reported', () => {
   assert.match(withLeader(limited({}, { digest: 'other' })), /different limits/);
   assert.match(withLeader(limited({}, { digest: '' })), /the leader n1 enforces no limits/);
   assert.match(withLeader({ usage: null }), /the leader n1 enforces no limits/);
+  assert.match(withLeader(limited({}, { idle_rules: ['no such user'] })), /rules that do not work as written/);
+  assert.match(withLeader(limited({}, { lease_refusal: 'too many' })), /new leases are refused/);
   assert.match(withLeader(limited({}, { file_error: 'line 3' })), /file of n1 cannot be used/);
 });

@@ -14,5 +14,7 @@ export function topOf(...changes: readonly object[]): Top {
 export function limited(use: object, changes: object = {}): object {
   const uses = [{ name: 'keys', used: 0, limit: 100, refused: 0, refused_age_ms: -1, ...use }];
   const rows = [{ kind: 'prefix', rule: '/red/', scope: prefix, uses }];
-  return { usage: { is_leader: true, digest: 'abc', file_error: '', rows, ...changes } };
+  return {
+    usage: { is_leader: true, digest: 'abc', file_error: '', idle_rules: [], lease_refusal: '', rows, ...changes },
+  };
 }

@@ -1,0 +1,87 @@
+/**
+ * Decides whether the leader refuses a write for its size, and what it then logs. A refusal is logged if the write has
+ * a request id: the write may repeat an applied one, or another attempt may be on its way.
+ */
+import type { ErrorName, QuorateError } from '../../common/api/errors.js';
+import { ANONYMOUS } from '../../common/api/principal.js';
+import { deny } from '../../common/auth/rights.js';
+import { encodeCommand } from '../../common/formats/codec.js';
+import { type Command, type CommandBody, commandOf } from '../../common/operations/commands.js';
+import type { AppliedEntry } from '../../store/ports.js';
+import type { PendingRequest } from '../../transport/ports/client-api.js';
+import { hasCurrentRights } from './admit-rights.js';
+import type { RequestsState } from './state.js';
+
+/** A refused write of more bytes than this is logged without its operation. */
+const SMALL_BYTES = 1024;
+
+/** What is logged in place of a large operation. Every released member applies it as it does any refused command. */
+const STAND_IN: CommandBody = { type: 'txn', txn: { compare: [], success: [], failure: [] } };
+
+export interface Decision {
+  /** The error to log, or null. [safety] Every released member knows the names that are used here. */
+  readonly refused: ErrorName | null;
+  /** The same error with its particulars, for the client. */
+  readonly detailed?: QuorateError;
+  /** To be called when the write has an outcome. */
+  readonly release?: () => void;
+}
+
+/** Checks what applying would cost, and the limits of prefixes and leases. */
+export function checkLimits(state: RequestsState, pending: PendingRequest, operation: CommandBody): Decision {
+  const { ports, settings, memberState } = state;
+  const tooCostly = ports.kv.errorInCost(operation);
+  if (tooCostly !== null) return { refused: 'RequestTooLarge', detailed: tooCostly };
+  const size = memberState.sizeLimits.check(ports, pending);
+  if (size?.error) {
+    state.inbound.prefixFull.note(size.error.message, size.error.message);
+    return { refused: 'NoSpace', detailed: size.error };
+  }
+  const leases = memberState.leaseLimit.check(ports, settings.quota_bytes, pending, operation);
+  if (leases?.error) {
+    size?.release();
+    state.inbound.leasesFull.note('lease', leases.error.message);
+    return { refused: 'NoSpace', detailed: leases.error };
+  }
+  if (size === null && leases === null) return { refused: null };
+  const release = (): void => {
+    size?.release();
+    leases?.release();
+  };
+  return { refused: null, release };
+}
+
+export interface LoggedWrite {
+  readonly data: Uint8Array;
+  /** The applied entry with the result that the client is to get. */
+  readonly outcomeOf: (entry: AppliedEntry) => AppliedEntry;
+}
+
+/** `data` is the encoded `command`, which has no refusal. No follower gets the bytes of a large write that fails. */
+export function toLog(
+  state: RequestsState,
+  pending: PendingRequest,
+  command: Command,
+  data: Uint8Array,
+  refused: ErrorName | null,
+): LoggedWrite {
+  if (data.length <= SMALL_BYTES) {
+    return { data: refused === null ? data : encodeCommand({ ...command, refused }), outcomeOf: unchanged };
+  }
+  const { kv } = state.ports;
+  const { operation, principal = ANONYMOUS } = command;
+  // Applying would check the rights first, but not on the stand-in.
+  const denied = hasCurrentRights(state, pending)
+    ? deny(kv, principal, commandOf(operation.type).needs, operation)
+    : null;
+  const standIn = { ...command, refused: denied ?? refused, operation: STAND_IN };
+  const isRefused = standIn.refused !== null;
+  // [safety] Another attempt of the request may have been logged in the other form. Its recorded result is the outcome.
+  const outcomeOf = (entry: AppliedEntry): AppliedEntry => {
+    if (entry.result?.type !== 'error' || entry.result.error !== 'RequestIdReused') return entry;
+    return { ...entry, result: kv.recordedResult(isRefused ? command : standIn) ?? entry.result };
+  };
+  return { data: isRefused ? encodeCommand(standIn) : data, outcomeOf };
+}
+
+const unchanged = (entry: AppliedEntry): AppliedEntry => entry;
