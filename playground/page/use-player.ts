@@ -81,11 +81,16 @@ function afterStep(state: State): State {
   return { ...state, at, hasAdvanced: true, playsTo: at === state.playsTo ? null : state.playsTo, error: '' };
 }
 
-/** At normal speed. Routine passes quickly, and news stays long enough to be read. */
-function paceOf(sentences: readonly Sentence[]) {
-  if (isRoutine(sentences)) return { motion_ms: 700, reading_ms: 50 };
+/** The most ticks that passed at one member. */
+const ticksBetween = (before: Step | undefined, { members }: Step): number =>
+  Math.max(0, ...members.map(({ ticks }, i) => ticks - (before?.members[i]?.ticks ?? ticks)));
+
+/** At normal speed. Routine passes quickly, timers run down visibly, and news stays long enough to be read. */
+function paceOf(sentences: readonly Sentence[], ticks: number) {
+  const timers_ms = 300 * Math.min(ticks, 14);
+  if (isRoutine(sentences)) return { motion_ms: Math.max(700, timers_ms), reading_ms: 50 };
   const characters = sentences.reduce((sum, { text }) => sum + text.length, 0);
-  return { motion_ms: 1200, reading_ms: Math.min(5000, 20 * characters) };
+  return { motion_ms: Math.max(1200, timers_ms), reading_ms: Math.min(5000, 20 * characters) };
 }
 
 export function usePlayer(): Player {
@@ -95,7 +100,7 @@ export function usePlayer(): Player {
   const step = session.steps[at] as Step;
   const before = step.isStart ? undefined : session.steps[at - 1];
   const sentences = explain(step, before);
-  const { motion_ms, reading_ms } = paceOf(sentences);
+  const { motion_ms, reading_ms } = paceOf(sentences, ticksBetween(before, step));
   const query = queryOf(script, session, at);
   useEffect(() => onHistoryMove(() => setState(opened())), []);
   useEffect(() => {
