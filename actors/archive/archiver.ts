@@ -1,4 +1,7 @@
-/** Archives this member's changes once a second. [safety] No write waits for it, and none of its errors leaves it. */
+/**
+ * Archives this member's changes in rounds, one a second. A round appends the flushed part of the backlog to a file.
+ * [safety] No write of a client waits for the archive, and no error of the archive reaches the node.
+ */
 import type { Clock } from '../../common/base/clock.js';
 import type { Entry } from '../../common/raft-types.js';
 import type { ArchiveWindow } from '../../machines/backup/retention.js';
@@ -10,12 +13,16 @@ import { HistoryStart } from './history-start.js';
 import { Upkeep } from './upkeep.js';
 import type { ArchiveMoment } from '../../store/archive/moment.js';
 
-const WRITE_EVERY_MS = 1_000;
+const ROUND_MS = 1_000;
+/** The store is asked for a flush this long before a round. */
+const FLUSH_AHEAD_MS = 100;
 const UPKEEP_EVERY_MS = 10_000;
+/** A disk operation that takes longer is reported as an error. */
 const STUCK_MS = 5_000;
+/** Clients' requests read the archive too: so many at a time, and each for so long. */
+const READS_MAX = 16;
 const STAMPS_WAIT_MS = 200;
 const REVISION_WAIT_MS = 3_000;
-const STAMP_READS_MAX = 16;
 const CLOSE_WAIT_MS = 2_000;
 
 export interface ArchiveState {
@@ -26,9 +33,9 @@ export interface ArchiveState {
   readonly revision: number;
   /** For how long changes have been overdue. */
   readonly lag_ms: number;
-  /** Of this member's files. */
+  /** The size of this member's files. */
   readonly bytes: number;
-  /** Of this member's directory, with the files of all members that share it. Null until it has been read. */
+  /** What the directory holds, with the files of all members that share it. Null until it has been read. */
   readonly survey: ArchiveSurvey | null;
 }
 
@@ -53,13 +60,15 @@ export class Archiver {
   readonly #errors = { write: '', upkeep: '' };
   /** The last revision that is written or given up; 0 until the directory has been read. */
   #archived = 0;
+  /** The last revision that the store has applied. It may not be flushed yet. */
   #applied = 0;
-  /** A backup is due when auth has been enabled, so that the newest one has it too. Null once it is written. */
+  /** When auth was enabled, until a backup has that: the newest backup must not restore an open cluster. */
   #auth_enabled_ms: number | null = null;
   #behind_since_ms: number | null = null;
   #upkeep_due_ms = -Infinity;
-  #stamp_reads = 0;
+  #openReads = 0;
   #wasFailing = false;
+  /** The next round is at most FLUSH_AHEAD_MS away. */
   #isRoundNear = false;
   #timer: unknown;
 
@@ -74,7 +83,7 @@ export class Archiver {
       this.#applied = applied.revision;
       if (applied.command.operation.type === 'auth.enable') this.#auth_enabled_ms = input.ports.clock.now_ms();
       this.#backlog.add(applied, input.isLate(applied.entry));
-      // After a crash, the store can supply changes of keys, but not those of users.
+      // A change of users is archived at once. After a crash, the store can supply only the changes of keys.
       if (applied.command.operation.type.startsWith('auth.')) this.#prepareRound();
     };
     this.#round();
@@ -103,20 +112,21 @@ export class Archiver {
 
   noteBackup(revision: number, begun_ms: number): void {
     if (begun_ms >= (this.#auth_enabled_ms ?? 0)) this.#auth_enabled_ms = null;
-    this.#upkeep.backed_up = revision;
+    this.#upkeep.backedUp = revision;
     this.#upkeep_due_ms = -Infinity;
   }
 
-  /** The stamps that can be found in a short time. Never rejects. */
+  /* ---- reads for clients ----------------------------------------------------------------------------------------- */
+
+  /** The stamps of these revisions, as far as they can be found in a short time. Never rejects. */
   async stamps(revisions: readonly number[]): Promise<Map<number, Stamp>> {
     const { cluster, ports } = this.input;
     const unwritten = revisions.flatMap((revision) => this.#backlog.stampOf(revision) ?? []);
     const found = new Map(unwritten.map((stamp) => [stamp.revision, stamp]));
     const missing = revisions.filter((revision) => found.get(revision)?.late ?? true);
-    if (missing.length === 0 || this.#stamp_reads >= STAMP_READS_MAX) return found;
-    this.#stamp_reads++;
-    const reading = this.#reader.stamps(cluster, missing).finally(() => this.#stamp_reads--);
-    return new Map([...found, ...((await tryWithin(ports.clock, STAMPS_WAIT_MS, reading)) ?? [])]);
+    if (missing.length === 0 || this.#openReads >= READS_MAX) return found;
+    const written = await tryWithin(ports.clock, STAMPS_WAIT_MS, this.#counted(this.#reader.stamps(cluster, missing)));
+    return new Map([...found, ...(written ?? [])]);
   }
 
   /** Like `Archive.revisionAt`, but it also knows the unwritten revisions up to `latest`. */
@@ -128,20 +138,27 @@ export class Archiver {
       next = stamp;
     }
     const tooSlow = new Error('the archive in --backup-dir responds too slowly; try again, or give a revision');
-    if (this.#stamp_reads >= STAMP_READS_MAX) throw tooSlow;
-    this.#stamp_reads++;
-    const reading = this.#reader.revisionAt(cluster, time_ms).finally(() => this.#stamp_reads--);
-    if (!(await tryWithin(ports.clock, REVISION_WAIT_MS, Promise.allSettled([reading])))) throw tooSlow;
+    if (this.#openReads >= READS_MAX) throw tooSlow;
+    const reading = this.#counted(this.#reader.revisionAt(cluster, time_ms));
+    const settled = await tryWithin(ports.clock, REVISION_WAIT_MS, Promise.allSettled([reading]));
+    if (settled === undefined) throw tooSlow;
     const found = await reading;
     return next?.revision === found.revision + 1 ? { ...found, next: found.next ?? next } : found;
   }
+
+  #counted<T>(reading: Promise<T>): Promise<T> {
+    this.#openReads++;
+    return reading.finally(() => this.#openReads--);
+  }
+
+  /* ---- rounds ---------------------------------------------------------------------------------------------------- */
 
   stop(): void {
     this.input.ports.clock.clearTimeout(this.#timer);
     this.input.ports.kv.observer = undefined;
   }
 
-  /** Call it after `stop`, while the store is open. After a failure of the node, its last changes are not trusted. */
+  /** Writes the rest, unless the node has failed. It runs after `stop`, while the store is still open. */
   async close(isClean: boolean): Promise<void> {
     const { clock, kv } = this.input.ports;
     const writeRest = async (): Promise<void> => {
@@ -161,17 +178,18 @@ export class Archiver {
     this.#logHealth();
     void this.#run('write', () => this.#write()).then(() => this.#keepUp());
     this.#isRoundNear = false;
-    this.#timer = clock.setTimeout(() => this.#prepareRound(), 0.9 * WRITE_EVERY_MS);
+    this.#timer = clock.setTimeout(() => this.#prepareRound(), ROUND_MS - FLUSH_AHEAD_MS);
   }
 
+  /** Has the store flushed, and begins a round shortly afterwards. */
   #prepareRound(): void {
     if (this.#isRoundNear) return;
     const { clock } = this.input.ports;
     this.#isRoundNear = true;
     clock.clearTimeout(this.#timer);
-    // A timer, because this may be called while a command is applied.
+    // The flush is requested in a later turn, because a command may be in the middle of being applied.
     this.#timer = clock.setTimeout(() => {
-      this.#timer = clock.setTimeout(() => this.#round(), 0.1 * WRITE_EVERY_MS);
+      this.#timer = clock.setTimeout(() => this.#round(), FLUSH_AHEAD_MS);
       if (this.#applied > this.#archived) this.input.requestFlush();
     }, 0);
   }
@@ -189,21 +207,22 @@ export class Archiver {
 
   async #keepUp(): Promise<void> {
     const now_ms = this.input.ports.clock.now_ms();
-    if (this.#start !== null || now_ms < this.#upkeep_due_ms || this.#running.has('upkeep') || this.input.isCorrupt())
-      return;
+    const isDue = now_ms >= this.#upkeep_due_ms && !this.#running.has('upkeep');
+    if (!isDue || this.#start !== null || this.input.isCorrupt()) return;
     this.#upkeep_due_ms = now_ms + UPKEEP_EVERY_MS;
     await this.#run('upkeep', () => this.#upkeep.run(this.#archived));
   }
 
-  /** Does nothing while that job is still running. */
+  /** Runs a job and notes its error. Does nothing while that job is still running. */
   async #run(job: Job, work: () => Promise<void>): Promise<void> {
     if (this.#running.has(job)) return;
+    const failure = (error: unknown): string => (error instanceof Error ? error.message : String(error));
     const running = work()
-      .then(
-        () => void (this.#errors[job] = ''),
-        (error: unknown) => void (this.#errors[job] = error instanceof Error ? error.message : String(error)),
-      )
-      .finally(() => this.#running.delete(job));
+      .then(() => '', failure)
+      .then((error) => {
+        this.#errors[job] = error;
+        this.#running.delete(job);
+      });
     this.#running.set(job, running);
     await running;
   }
@@ -243,7 +262,7 @@ export class Archiver {
     try {
       await this.#appender.append(...batch);
     } catch (error) {
-      // [safety] A virtual machine may have been put back with this process in its memory.
+      // [safety] The histories are compared again: a virtual machine may have been put back with this process in it.
       if (error instanceof FileChangedError) this.#start = this.#startAt(this.#archived);
       throw error;
     }
@@ -253,6 +272,7 @@ export class Archiver {
     if (this.input.isCorrupt()) throw new Error('the alarm CORRUPT is raised');
   }
 
+  /** Gives up the revisions that a compaction has taken before they were archived. */
   #skipGap(): void {
     const first = this.#archived + 1;
     const last = this.#backlog.firstAvailable(first) - 1;
@@ -271,7 +291,7 @@ export class Archiver {
   }
 }
 
-/** Undefined if the work fails or takes longer. */
+/** Resolves with undefined if the work fails, or takes longer than `wait_ms`. */
 const tryWithin = <T>(clock: Clock, wait_ms: number, work: Promise<T>): Promise<T | undefined> =>
   new Promise((resolve) => {
     const timer = clock.setTimeout(() => resolve(undefined), wait_ms);

@@ -9,16 +9,17 @@ const CHANGES_MAX = 10_000;
 
 export class AuthBacklog {
   readonly #changes: AuthChange[] = [];
-  /** The state after the last noted change, and the last revision at which the store was seen to have it. */
+  /** The users and roles after the last change that was noted. */
   #noted: { readonly table?: Accounts; readonly rows: Rows; readonly step: number } = {
     rows: new Map(),
     step: FIRST_STEP,
   };
+  /** The last revision at which the store was seen to have the noted users and roles. */
   #seen = Infinity;
 
   constructor(private readonly ports: Pick<NodePorts, 'kv' | 'clock'>) {}
 
-  /** Call it after each command that has changed users or roles. */
+  /** Notes a command that has changed users or roles. */
   add(stamp: Stamp, index: number, operation: CommandBody): void {
     const table = this.ports.kv.auth;
     if (table !== this.#noted.table || this.#changes.length >= CHANGES_MAX) this.observe(stamp.revision);
@@ -33,14 +34,15 @@ export class AuthBacklog {
   observe(revision: number): void {
     const table = this.ports.kv.auth;
     const step = stepOf(table);
-    if (step !== this.#noted.step && this.#changes.length >= CHANGES_MAX) return;
-    if (step !== this.#noted.step) {
+    const hasMissed = step !== this.#noted.step;
+    if (hasMissed) {
+      if (this.#changes.length >= CHANGES_MAX) return;
       const rows = changedRows(new Map(), rowsOf(table));
       const accounts = { from: 0, to: step, rows, since: Math.min(this.#seen, revision) };
       const stamp = { revision, time_ms: Math.floor(this.ports.clock.wall_ms()), late: true };
       this.#changes.push({ ...stamp, index: COPY_INDEX, text: 'copy of all users and roles', accounts });
     }
-    if (step !== this.#noted.step || table !== this.#noted.table) this.#noted = { table, rows: rowsOf(table), step };
+    if (hasMissed || table !== this.#noted.table) this.#noted = { table, rows: rowsOf(table), step };
     this.#seen = revision;
   }
 
@@ -60,7 +62,7 @@ export class AuthBacklog {
   }
 }
 
-/** In the words of quoratectl. [safety] It names the fields to show, so no password hash is among them. */
+/** Describes a change as a command of quoratectl. [safety] Only the listed fields are shown, so no password hash is. */
 function describeAuthChange(change: CommandBody): string {
   const action = change.type
     .replace(/^auth\.(user|role)/, '$1 ')

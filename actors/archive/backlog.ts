@@ -6,12 +6,14 @@ import { encodeRecord } from '../../store/state/revision-record.js';
 import type { NodePorts } from '../ports.js';
 import { AuthBacklog } from './auth-backlog.js';
 
+/** Beyond this size, only the stamps of changes are kept. Beyond STAMPS_MAX, nothing is. */
 const BYTES_MAX = 32 * 1024 * 1024;
 /** What a change takes in memory besides its key and value. */
 const CHANGE_BYTES = 256;
 const STAMPS_MAX = 200_000;
 /** A batch ends with the revision that reaches this size. */
 const BATCH_BYTES = 4 * 1024 * 1024;
+/** The event loop gets a turn after each so many encoded records. */
 const SLICE_RECORDS = 2_000;
 const WHOLE_HISTORY = {
   ranges: [{ key: Uint8Array.of(0), range_end: Uint8Array.of(0) }],
@@ -24,7 +26,7 @@ const WHOLE_HISTORY = {
 interface Waiting {
   readonly stamp: Stamp;
   readonly leases: readonly ArchivedLease[];
-  /** Null if too many bytes were waiting. */
+  /** Null if too many bytes were waiting. The changes are then read from the store. */
   readonly changes: readonly KeyChange[] | null;
   readonly bytes: number;
 }
@@ -34,7 +36,7 @@ export class Backlog {
   readonly #waiting = new Map<number, Waiting>();
   readonly auth: AuthBacklog;
   #bytes = 0;
-  #encoded = 0;
+  #encodedRecords = 0;
 
   constructor(private readonly ports: Pick<NodePorts, 'kv' | 'clock'>) {
     this.auth = new AuthBacklog(ports);
@@ -77,7 +79,8 @@ export class Backlog {
     const inMemory = this.#nextInMemory(first);
     if (inMemory > first) return this.#readStore(first, Math.min(last, inMemory - 1));
     const batch: ArchivedRevision[] = [];
-    for (let revision = first, bytes = 0; revision <= last && bytes < BATCH_BYTES; revision++) {
+    let bytes = 0;
+    for (let revision = first; revision <= last && bytes < BATCH_BYTES; revision++) {
       const waiting = this.#waiting.get(revision);
       if (!waiting?.changes) break;
       batch.push(await this.#encode(waiting, waiting.changes));
@@ -92,6 +95,22 @@ export class Backlog {
   }
 
   async #readStore(first: number, last: number): Promise<readonly ArchivedRevision[]> {
+    const found = await this.#readChanges(first, last);
+    if (first <= this.ports.kv.status.compact_revision) return [];
+    if (!found.has(first)) throw new Error(`the store has no changes of revision ${first}`);
+    // A revision whose stamp was not kept is marked as late. It was made no later than the one that follows.
+    const time_ms = this.stampOf(last + 1)?.time_ms ?? this.#wall_ms();
+    const batch: ArchivedRevision[] = [];
+    for (const [revision, changes] of found) {
+      const stamp = { revision, time_ms, late: true };
+      const known = this.#waiting.get(revision) ?? { stamp, leases: this.#leasesOf(changes) };
+      batch.push(await this.#encode(known, changes));
+    }
+    return batch;
+  }
+
+  /** The changes of one batch, by revision. A first revision that is larger than a batch is read in parts. */
+  async #readChanges(first: number, last: number): Promise<Map<number, KeyChange[]>> {
     const { kv } = this.ports;
     const found = new Map<number, KeyChange[]>();
     let sub = 0;
@@ -105,25 +124,16 @@ export class Backlog {
       }
       sub = part.next_sub;
     } while (sub !== 0);
-    if (first <= kv.status.compact_revision) return [];
-    if (!found.has(first)) throw new Error(`the store has no changes of revision ${first}`);
-    // A revision was made no later than one that follows it.
-    const time_ms = this.stampOf(last + 1)?.time_ms ?? this.#wall_ms();
-    const batch: ArchivedRevision[] = [];
-    for (const [revision, changes] of found) {
-      const stamp = { revision, time_ms, late: true };
-      batch.push(
-        await this.#encode(this.#waiting.get(revision) ?? { stamp, leases: this.#leasesOf(changes) }, changes),
-      );
-    }
-    return batch;
+    return found;
   }
 
   async #encode({ stamp, leases }: Pick<Waiting, 'stamp' | 'leases'>, changes: readonly KeyChange[]) {
     const records: Uint8Array[] = [];
     for (const change of changes) {
       records.push(encodeRecord(change));
-      if (++this.#encoded % SLICE_RECORDS === 0) await new Promise<void>((resolve) => this.ports.clock.soon(resolve));
+      this.#encodedRecords++;
+      if (this.#encodedRecords % SLICE_RECORDS === 0)
+        await new Promise<void>((resolve) => this.ports.clock.soon(resolve));
     }
     return { revision: stamp.revision, time_ms: stamp.time_ms, late: stamp.late, user: stamp.user, leases, records };
   }

@@ -8,7 +8,7 @@ import { nameInFile } from '../../store/member-file-name.js';
 import type { ArchiveSetup } from './appender.js';
 
 export class HistoryStart {
-  /** [safety] Read once: the member must have caught up after this read, and files written later are not moved. */
+  /** [safety] The ends are read once. The member catches up after that read, and files written later are not moved. */
   #ends: ArchiveEnds | undefined;
 
   constructor(
@@ -26,8 +26,8 @@ export class HistoryStart {
     await disk.makeDirectory(directory);
     this.#ends ??= await this.reader.ends(cluster);
     const { members, backups, files, auth_step } = this.#ends;
-    const backed_up = backups.at(-1)?.revision;
-    const known = [...members.values(), { revision: backed_up ?? 0 }];
+    const backedUp = backups.at(-1)?.revision;
+    const known = [...members.values(), { revision: backedUp ?? 0 }];
     const isBehind = known.some(({ revision }) => revision > ports.kv.status.revision);
     if (isBehind || auth_step > stepOf(ports.kv.auth)) {
       try {
@@ -40,7 +40,7 @@ export class HistoryStart {
     for (const each of known) divergence ??= await findDivergence((request) => ports.kv.range(request), each);
     if (divergence === null) {
       // A member without files begins at the newest backup, so that a restore can go on from there.
-      return members.get(nameInFile(member))?.revision ?? Math.min(backed_up ?? Infinity, this.revision);
+      return members.get(nameInFile(member))?.revision ?? Math.min(backedUp ?? Infinity, this.revision);
     }
     const abandoned = await this.#moveAside([...files, ...backups]);
     ports.logger.warn('the archive begins anew, because its files are of an abandoned history', {

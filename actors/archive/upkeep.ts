@@ -10,10 +10,10 @@ const RECHECK_BYTES_PER_MS = 256;
 
 export class Upkeep {
   survey: ArchiveSurvey | null = null;
-  /** Of this member's files. */
+  /** The size of this member's files. */
   bytes = 0;
   /** The revision of a backup that is too new for the last survey, or 0. */
-  backed_up = 0;
+  backedUp = 0;
   /** No restore would reach this revision, now or soon, without another backup. 0 if all is well. */
   #unreachable = 0;
   #recheck_ms = -Infinity;
@@ -34,14 +34,14 @@ export class Upkeep {
   }
 
   get needsBackup(): boolean {
-    return this.#unreachable > this.backed_up;
+    return this.#unreachable > this.backedUp;
   }
 
   /** `archived` is the last revision that this member has written or given up. */
   async run(archived: number): Promise<void> {
     const { member, disk, bytes_max, ports } = this.setup;
     if (!this.needsBackup) this.#unreachable = 0;
-    this.backed_up = 0;
+    this.backedUp = 0;
     const survey = await this.#survey();
     const { files, backups } = survey;
     const own: (FoundFile & { readonly bytes: number })[] = [];

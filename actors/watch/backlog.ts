@@ -13,7 +13,7 @@ export class Backlog {
   private readonly jobs: { readonly job: Job; readonly events: number }[] = [];
   private events = 0;
 
-  /** `later` has `work` called in a later turn. */
+  /** `later` must call `work` in a later turn of the event loop. */
   constructor(private readonly later: () => void) {}
 
   get isEmpty(): boolean {
@@ -25,7 +25,8 @@ export class Backlog {
     const count = writes.reduce((sum, { events }) => sum + events.length, 0);
     const events = Math.min(count, JOB_EVENTS_MAX);
     this.events += events;
-    if (this.jobs.push({ job, events }) === 1) this.work();
+    this.jobs.push({ job, events });
+    if (this.jobs.length === 1) this.work();
   }
 
   work(): void {

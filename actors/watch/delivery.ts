@@ -127,7 +127,9 @@ function readPrevious(hub: Hub): void {
   const wanted = new Set<WatchEvent>();
   for (const { events } of writes) {
     for (const each of events) {
-      hub.previous.index.find(each.event.kv.key, (bundle) => sees(bundle, each.event) && wanted.add(each));
+      hub.previous.index.find(each.event.kv.key, (bundle) => {
+        if (sees(bundle, each.event)) wanted.add(each);
+      });
     }
   }
   // [safety] A watcher that joins from now on reads these from the store: its previous values were not fetched.
@@ -159,7 +161,7 @@ export function receivePrevious(hub: Hub, round: number, writes: readonly Revisi
   else {
     const [{ revision, events }] = taken as [RevisionEvents];
     const changes = events.map(({ event }) => event);
-    // At most a slice, so all steps at once.
+    // The revision has at most one slice of events, so all steps of the job run at once.
     Array.from(divert(hub, [hub.previous], revision, changes));
     moveTo(hub.previous, revision);
   }

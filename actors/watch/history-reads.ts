@@ -10,7 +10,7 @@ import { channelOf, type Hub } from './hub-state.js';
 import { flushOrEnd, queueWatcher, sees } from './sending.js';
 import type { Group, Bundle, Span, WatcherRecord } from './session.js';
 
-/** Those that were not cancelled during the read. */
+/** The watchers of the group that were not cancelled during the read. */
 export const openOf = ({ watchers }: Group): WatcherRecord[] =>
   watchers.filter(({ state }) => state.phase !== 'closed');
 

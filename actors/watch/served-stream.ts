@@ -14,18 +14,21 @@ import type { WatchStream } from '../../transport/ports/client-api.js';
 
 export interface ServedStream<Watcher = unknown> {
   readonly stream: WatchStream;
+  /** So many bytes may be unacknowledged or in the outbox. Beyond that, watchers are held back. */
   readonly window_bytes: number;
   /** If the client sends no acknowledgements, the window empties at a fixed rate. */
   readonly acknowledges: boolean;
   readonly watchers: Map<number, Watcher>;
   outbox: WatchResponse[];
   outbox_bytes: number;
+  /** The number of the last message that was sent. A client takes a gap in the numbers for a lost message. */
   number: number;
-  /** Sent and not acknowledged, oldest first. */
+  /** The messages that are sent and not acknowledged, oldest first. */
   inFlight: { readonly number: number; readonly bytes: number }[];
   in_flight_bytes: number;
   /** A long message is on its way in pieces, and only heartbeats may pass it. */
   blocked: boolean;
+  /** Where the search for a free watch id begins. */
   nextId: number;
 }
 
@@ -70,10 +73,11 @@ const canSend = ({ blocked, stream }: ServedStream): boolean => !blocked && !str
 export const hasCapacity = (served: ServedStream): boolean =>
   served.in_flight_bytes + served.outbox_bytes < served.window_bytes && canSend(served);
 
-/** Half of the window is free: enough to be worth going on. */
+/** Watchers that were held back go on only when half of the window is free, so that they do not stop again at once. */
 export const isHalfFree = (served: ServedStream): boolean =>
   served.in_flight_bytes * 2 <= served.window_bytes && canSend(served);
 
+/** The client has read all messages up to this number. */
 export function acknowledge(served: ServedStream, number: number): void {
   let count = 0;
   for (const message of served.inFlight) {
@@ -84,7 +88,7 @@ export function acknowledge(served: ServedStream, number: number): void {
   served.inFlight.splice(0, count);
 }
 
-/** Takes for read what a client that does not acknowledge can have read in this time. */
+/** Empties the window of a client that does not acknowledge, by what it can have read in this time. */
 export function assumeRead(served: ServedStream, elapsed_ms: number): void {
   if (served.acknowledges) return;
   served.in_flight_bytes = Math.max(0, served.in_flight_bytes - (limits.watch_bytes_per_second * elapsed_ms) / 1_000);
@@ -94,14 +98,6 @@ export function assumeRead(served: ServedStream, elapsed_ms: number): void {
 export function enqueue(served: ServedStream, response: WatchResponse): void {
   served.outbox.push(response);
   served.outbox_bytes += eventsBytes(response.events);
-}
-
-/** Empties the outbox into the responses of each message. */
-function takeOutbox(served: ServedStream): readonly (readonly WatchResponse[])[] {
-  const messages = grouped(served.outbox, ({ events }) => eventsBytes(events), limits.watch_message_bytes);
-  served.outbox = [];
-  served.outbox_bytes = 0;
-  return messages;
 }
 
 export const nextMessage = (
@@ -123,7 +119,7 @@ export function noteSent(served: ServedStream, bytes: number): void {
   if (served.acknowledges) served.inFlight.push({ number: served.number, bytes });
 }
 
-/** Sends a heartbeat or the end of the stream. Neither counts against the window. */
+/** Sends a heartbeat or the end of the stream. Neither counts against the window. Returns false if it is lost. */
 export const sendControl = (
   served: ServedStream,
   header: Header,
@@ -131,8 +127,8 @@ export const sendControl = (
 ): boolean => served.stream.send({ header, number: served.number, responses: [], ...rest }) > 0;
 
 /**
- * Sends the outbox. False: a message was lost, so the stream must end.
- * [safety] A response that cannot be encoded is left out, with all later ones for its watchers, which `cancel` gets.
+ * Sends the outbox. Returns false if a message was lost: the stream must then end.
+ * [safety] If a response cannot be encoded, its watchers are passed to `cancel`, and get no later response.
  */
 export function flush<Watcher>(
   served: ServedStream<Watcher>,
@@ -148,6 +144,7 @@ export function flush<Watcher>(
       noteSent(served, bytes);
       return bytes > 0;
     } catch (error) {
+      // The responses are sent one by one, to find the one that cannot be encoded.
       if (responses.length > 1) return responses.every((response) => send([response]));
       const [{ watch_ids, events }] = responses as [WatchResponse];
       for (const id of watch_ids) {
@@ -155,10 +152,14 @@ export function flush<Watcher>(
         const watcher = served.watchers.get(id);
         if (watcher !== undefined) cancel(watcher, eventsNotEncoded(error).message);
       }
+      // A response without events may be for no watcher that `cancel` could tell, so it counts as lost.
       return events.length > 0;
     }
   };
-  return takeOutbox(served).every(send);
+  const messages = grouped(served.outbox, ({ events }) => eventsBytes(events), limits.watch_message_bytes);
+  served.outbox = [];
+  served.outbox_bytes = 0;
+  return messages.every(send);
 }
 
 function without(response: WatchResponse, failed: ReadonlySet<number>): readonly WatchResponse[] {

@@ -39,31 +39,39 @@ export function continueTransfers(hub: Hub): void {
   for (const transfer of hub.transfers) {
     const { bundle, phase, rest } = transfer;
     if (phase === 'sending') continue;
-    if (transfer.watchers.every(({ state }) => state.phase === 'closed')) end(hub, transfer);
-    else if (phase === 'queued' ? begin(hub, transfer) : transfer.whole !== null || isHalfFree(bundle.session)) {
-      transfer.phase = 'reading';
-      hub.readingPart = true;
-      hub.transfers.delete(transfer);
-      hub.transfers.add(transfer);
-      const turn = new Promise<void>((resolve) => hub.ports.clock.soon(resolve));
-      const reading = turn.then(() => readHistory(hub, bundle, rest.revision, rest));
-      return reportTo(hub, reading, (found) => ({ type: 'partRead', transfer, reading: found }));
+    if (transfer.watchers.every(({ state }) => state.phase === 'closed')) {
+      end(hub, transfer);
+      continue;
     }
+    const mayRead =
+      phase === 'queued' ? mayBegin(hub, transfer) : transfer.whole !== null || isHalfFree(bundle.session);
+    if (!mayRead) continue;
+    if (phase === 'queued') begin(hub, transfer);
+    transfer.phase = 'reading';
+    hub.readingPart = true;
+    // The transfer moves to the end of the line.
+    hub.transfers.delete(transfer);
+    hub.transfers.add(transfer);
+    const turn = new Promise<void>((resolve) => hub.ports.clock.soon(resolve));
+    const reading = turn.then(() => readHistory(hub, bundle, rest.revision, rest));
+    return reportTo(hub, reading, (found) => ({ type: 'partRead', transfer, reading: found }));
   }
 }
 
 /** Memory is bounded because a stream has one transfer at a time, and a member joins one response at a time. */
-function begin(hub: Hub, transfer: Transfer): boolean {
+function mayBegin(hub: Hub, transfer: Transfer): boolean {
   const { session, create } = transfer.bundle;
   if (session.transferring || (hub.joiningResponse && !create.fragment) || !isHalfFree(session)) return false;
   // Watchers that came back together are about to find the same revision, and then share the transfer.
-  if ([...hub.reading].some((group) => areAlike(group, transfer))) return false;
+  return ![...hub.reading].some((group) => areAlike(group, transfer));
+}
+
+function begin(hub: Hub, transfer: Transfer): void {
+  const { session, create } = transfer.bundle;
   session.transferring = true;
-  if (!create.fragment) {
-    hub.joiningResponse = true;
-    transfer.whole = session.stream.beginResponse();
-  }
-  return true;
+  if (create.fragment) return;
+  hub.joiningResponse = true;
+  transfer.whole = session.stream.beginResponse();
 }
 
 function end(hub: Hub, transfer: Transfer): void {
@@ -127,7 +135,7 @@ function add(whole: LongResponse, { events, revision }: WatchResponse): QuorateE
   }
 }
 
-/** The joined response has left; 0 bytes: not all of it. */
+/** The joined response has been sent. `bytes` is 0 if a part of it was lost. */
 export function noteResponseSent(hub: Hub, transfer: Transfer, bytes: number): void {
   const { session } = transfer.bundle;
   session.blocked = false;

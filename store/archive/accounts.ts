@@ -1,10 +1,16 @@
-/** Users and roles in the archive: their changes as rows of the auth table, and their state at a restore's target. */
+/**
+ * Users and roles in the archive, and their state at a restore's target.
+ *
+ * Each state has a number, its step. A change leads from one step to another, and holds the rows of the auth table that
+ * differ. A member that has missed changes writes a copy of all rows, which leads from any step. A restore follows the
+ * changes from its backup's step on. Where one is missing, the users and roles are in doubt until the next copy.
+ */
 import { type Accounts, FIRST_AUTH_REVISION } from '../../common/auth/accounts.js';
 import { type FileAccounts, unlessEmpty } from '../etcd-file/accounts.js';
 import { type AuthRow, decodeRow, encodeRow } from '../tables/auth-table.js';
 import { type AccountRows, ArchiveError, type AuthChange, type RevisionRange } from './types.js';
 
-/** By the names that the auth table gives them. */
+/** The rows of the auth table by their names: `m` for its status, `u` and a user's name, `r` and a role's name. */
 export type Rows = Map<string, AuthRow>;
 
 /** A moment of the archive. Without a time, it is the last moment of that revision. */
@@ -15,7 +21,7 @@ export interface TargetMoment {
   readonly isRevisionsTime?: boolean | undefined;
 }
 
-/** Rises with every change. The auth revision alone does not: `auth enable` leaves it as it is. */
+/** The step rises with every change. The auth revision alone does not: `auth enable` leaves it as it is. */
 export const stepOf = ({ enabled, revision }: Pick<Accounts, 'enabled' | 'revision'>): number =>
   2 * revision + Number(enabled);
 
@@ -28,7 +34,7 @@ export function rowsOf({ enabled, revision, users, roles }: Accounts | FileAccou
   return rows;
 }
 
-/** Users and roles are immutable, so a changed one is another object. */
+/** Rows are compared by identity: users and roles are immutable, so a changed one is another object. */
 export function changedRows(before: Rows, after: Rows): AccountRows['rows'] {
   const changed: [string, string | null][] = [];
   for (const [name, row] of after) if (before.get(name) !== row) changed.push([name, encodeRow(row).toString()]);
@@ -53,7 +59,7 @@ export interface AccountsHistory {
 
 type Recorded = AuthChange & { readonly accounts: AccountRows };
 
-/** In the order of the states to which they lead. */
+/** The changes and copies that have their rows, in the order of the steps to which they lead. */
 const recordedOf = ({ changes }: AccountsHistory): Recorded[] =>
   changes
     .filter((change): change is Recorded => change.accounts !== undefined)
@@ -61,7 +67,10 @@ const recordedOf = ({ changes }: AccountsHistory): Recorded[] =>
     .filter(({ accounts }) => accounts.to > accounts.from)
     .sort((a, b) => a.accounts.to - b.accounts.to || b.accounts.from - a.accounts.from || a.revision - b.revision);
 
-/** The first revision at which the change that is missing before `next` is known to be possible, or Infinity. */
+/** Whether these rows lead from `step` to a later state. */
+const leadsOn = ({ from, to }: AccountRows, step: number): boolean => to > step && (from === step || from === 0);
+
+/** A change before `next` is missing. Returns the first revision at which it may have been made, or Infinity. */
 function missingSince({ backup_revision, damaged_after }: AccountsHistory, next: Recorded): number {
   const since = Math.max(next.accounts.since ?? Infinity, backup_revision);
   return Math.min(since, ...damaged_after.filter((each) => each >= backup_revision));
@@ -71,12 +80,13 @@ function missingSince({ backup_revision, damaged_after }: AccountsHistory, next:
 export function doubtfulRevisions(history: AccountsHistory): (RevisionRange & { readonly known_ms: number })[] {
   const ranges = [];
   let step = stepOf(history.backup);
+  /** Where the present doubt begins. Infinity while there is none. */
   let first = Infinity;
   for (const change of recordedOf(history)) {
     const { from, to } = change.accounts;
     if (to <= step) continue;
     if (from !== step) first = Math.min(first, missingSince(history, change) + 1, change.revision);
-    if (from !== step && from !== 0) continue;
+    if (!leadsOn(change.accounts, step)) continue;
     if (first < change.revision) ranges.push({ first, last: change.revision - 1, known_ms: change.time_ms });
     step = to;
     first = Infinity;
@@ -84,13 +94,16 @@ export function doubtfulRevisions(history: AccountsHistory): (RevisionRange & { 
   return first < Infinity ? [...ranges, { first, last: Infinity, known_ms: Infinity }] : ranges;
 }
 
-/** Null if auth is off, and there are neither users nor roles. [safety] Throws ArchiveError if they are in doubt. */
+/**
+ * The users and roles at the target. Null if there are none, and auth is off.
+ * [safety] Throws ArchiveError if they are in doubt.
+ */
 export function accountsAt(history: AccountsHistory, target: TargetMoment): FileAccounts | null {
   const recorded = recordedOf(history);
   const rows = new Map(changedRows(new Map(), rowsOf(history.backup)));
   let step = stepOf(history.backup);
   for (const { accounts } of recorded.filter((change) => precedes(change, target))) {
-    if (accounts.to <= step || (accounts.from !== 0 && accounts.from !== step)) continue;
+    if (!leadsOn(accounts, step)) continue;
     if (accounts.from === 0) rows.clear();
     for (const [name, row] of accounts.rows) rows.set(name, row);
     step = accounts.to;
@@ -100,7 +113,7 @@ export function accountsAt(history: AccountsHistory, target: TargetMoment): File
   return decodeAccounts(rows);
 }
 
-/** `next` is the first change or copy that the state at `step` lacks. */
+/** Throws if the state at `step` may not be that of the target. `next` is the first change or copy that it lacks. */
 function refuseDoubt(history: AccountsHistory, next: Recorded, step: number, target: TargetMoment): void {
   const refuse = (problem: string, reachable?: number): never => {
     const advice = 'Add the directory of another member, choose another target, or add --discard-auth';
@@ -109,8 +122,8 @@ function refuseDoubt(history: AccountsHistory, next: Recorded, step: number, tar
   const { revision } = target;
   const time_ms = target.isRevisionsTime ? undefined : target.time_ms;
   if (next.accounts.from === step) {
-    const isOpen = time_ms !== undefined && next.late && next.revision === revision;
-    if (isOpen) refuse(`a change of them at revision ${revision} was archived late`, revision);
+    const mayPrecede = time_ms !== undefined && next.late && next.revision === revision;
+    if (mayPrecede) refuse(`a change of them at revision ${revision} was archived late`, revision);
     return;
   }
   // A change is missing. Users from before it are right for its own revision, but not for every time of that revision.
@@ -119,7 +132,7 @@ function refuseDoubt(history: AccountsHistory, next: Recorded, step: number, tar
   const last = isAfterBackup ? revision : revision - 1;
   const first = missingSince(history, next);
   if (first <= last) refuse(`no intact archive file has a change of them after revision ${first}`, first);
-  // The file that had it is gone.
+  // Nothing shows where the change is missing, so a whole file is gone.
   if (precedes(next, target) || next.revision <= last) {
     refuse(`a change of them up to revision ${next.revision} is missing`);
   }

@@ -4,10 +4,8 @@ import { hex16 } from '../../common/base/bytes.js';
 import type { ClusterId } from '../../common/raft-types.js';
 import { nameInFile } from '../member-file-name.js';
 import { coverageOf, keptFrom } from '../../common/archive-coverage.js';
-import type { KnownChange, KnownState } from '../../common/history-check.js';
-import { toLatin1 } from '../rows/bytes.js';
-import { decodeRecord } from '../state/revision-record.js';
-import { type ArchiveDisk, matchesHash, readRevisions } from './file-reader.js';
+import type { KnownState } from '../../common/history-check.js';
+import { type ArchiveDisk, matchesHash, readLastChanges, readStamps } from './file-reader.js';
 import {
   type ArchivedRevision,
   type ArchiveEnds,
@@ -29,7 +27,7 @@ import { isAbandonedName, parseArchiveName, parseBackupName } from './names.js';
 
 interface Walk {
   readonly first: number;
-  /** The archive's end by default. */
+  /** By default, the walk goes to the archive's end. */
   readonly last?: number | undefined;
   /** Called for missing revisions, which are refused by default. */
   readonly onGap?: ((gap: RevisionRange) => void) | undefined;
@@ -37,27 +35,28 @@ interface Walk {
 
 interface SurveyOptions {
   readonly progress?: (done_files: number, total_files: number) => void;
-  /** Otherwise backups count by their names. */
+  /** Checks the backups' hashes. Otherwise a backup counts by its name alone. */
   readonly checksBackups?: boolean;
   /** Reads all files again. Otherwise each block and each backup is checked only once. */
   readonly recheck?: boolean;
 }
 
-/** How much of a member's last file is compared with the store. */
-const END_REVISIONS = 64;
-const END_KEYS = 256;
-
+/** When the cluster's newest file was begun. */
 const newestOf = ({ files, backups }: ClusterFiles): number =>
   [...files, ...backups].reduce((newest, { stamp_ms }) => Math.max(newest, stamp_ms), 0);
 
+/** The highest revision that damage has probably cost, or 0. */
 const lastLost = (summaries: readonly FileSummary[]): number =>
   summaries.reduce((last, { lost }) => Math.max(last, lost), 0);
 
 function append<K, V>(lists: Map<K, V[]>, key: K, value: V): void {
-  if (!lists.get(key)?.push(value)) lists.set(key, [value]);
+  const list = lists.get(key);
+  if (list === undefined) lists.set(key, [value]);
+  else list.push(value);
 }
 
 export class Archive {
+  /** What is known of the archive files and the backups that were read before, by their paths. */
   readonly #summaries = new Map<string, FileSummary>();
   readonly #backups = new Map<string, { readonly bytes: number; readonly isIntact: boolean }>();
 
@@ -66,7 +65,7 @@ export class Archive {
     private readonly directories: readonly string[],
   ) {}
 
-  /** Reads only names. The cluster with the newest file comes last. */
+  /** Lists the files by cluster, and opens none. The cluster with the newest file comes last. */
   async clusters(): Promise<ClusterFiles[]> {
     const files = new Map<ClusterId, FoundFile[]>();
     const backups = new Map<ClusterId, FoundFile[]>();
@@ -103,9 +102,10 @@ export class Archive {
     throw new ArchiveError('cluster', `found ${what} in ${where}: give --cluster-id with ${ids.join(' or ')}`);
   }
 
+  /** What the cluster's files cover, where they have gaps or damage, and how large they are. */
   async survey(cluster: ClusterId, options: SurveyOptions = {}): Promise<ArchiveSurvey> {
     if (options.checksBackups) await this.#checkBackups((await this.#find(cluster)).backups, options);
-    // Listed again, because a backup that its member has removed meanwhile is not damaged.
+    // The files are listed again, because a backup that its member has removed meanwhile is not damaged.
     const { files, backups: named } = await this.#find(cluster);
     const broken = named.filter(({ path }) => this.#backups.get(path)?.isIntact === false);
     const backups = named.filter((backup) => !broken.includes(backup));
@@ -130,7 +130,7 @@ export class Archive {
     };
   }
 
-  /** Reads each member's files from the last one back, until one has a whole revision. */
+  /** How each member's archive ends. Its files are read from the last one back, until one has a whole revision. */
   async ends(cluster: ClusterId): Promise<ArchiveEnds> {
     const found = await this.#find(cluster);
     const members = new Map<string, KnownState>();
@@ -140,7 +140,7 @@ export class Archive {
       const { spans, auth } = await this.#summary(file);
       for (const { accounts } of auth) auth_step = Math.max(auth_step, accounts?.to ?? 0);
       const last = spans.at(-1)?.last;
-      if (last !== undefined) members.set(file.member, await this.#lastChanges(file, last));
+      if (last !== undefined) members.set(file.member, await readLastChanges(this.disk, file, last));
     }
     return { ...found, members, auth_step };
   }
@@ -162,7 +162,7 @@ export class Archive {
     if (expected <= last && last < Infinity) onGap({ first: expected, last });
   }
 
-  /** Refuses a time before the archive, a time in a gap, and a time that the clocks make ambiguous. */
+  /** The revision of a time. Refuses a time before the archive or in a gap, and one that the clocks make ambiguous. */
   async revisionAt(cluster: ClusterId, time_ms: number): Promise<ArchiveMoment> {
     const { files, backups } = await this.#find(cluster);
     const summaries = await this.#summarize(files);
@@ -171,13 +171,14 @@ export class Archive {
     const deciding = summaries.filter((each) => (each.spans.at(-1)?.last ?? 0) >= range.first).map(({ file }) => file);
     const moment = await findMoment(readCopies(this.disk, deciding, range, false), backups, time_ms);
     const lost = { first: moment.revision + 1, last: lastLost(summaries) };
-    const isBeyond = moment.next === undefined && moment.time_ms < time_ms;
-    return isBeyond && lost.first <= lost.last ? refuseGap(lost) : moment;
+    const isAfterEnd = moment.next === undefined && moment.time_ms < time_ms;
+    if (isAfterEnd && lost.first <= lost.last) refuseGap(lost);
+    return moment;
   }
 
   /** A range that includes all revisions and gaps between two times. */
   async rangeAround(cluster: ClusterId, since_ms: number, until_ms: number): Promise<RevisionRange> {
-    const spans = (await this.#summarize((await this.#find(cluster)).files)).flatMap((summary) => summary.spans);
+    const spans = (await this.#summariesOf(cluster)).flatMap((summary) => summary.spans);
     return { first: decidingRange(spans, since_ms - 1).first, last: decidingRange(spans, until_ms).last };
   }
 
@@ -191,15 +192,8 @@ export class Archive {
       for (const [at, file] of files.entries()) {
         // After a failed write, a file may overlap the member's next file.
         const end = files[at + 2]?.revision ?? Infinity;
-        let page: readonly Stamp[] | void = [];
-        for (const revision of wanted.filter((each) => each >= file.revision && each < end)) {
-          if (revision > (page.at(-1)?.revision ?? 0)) {
-            page = (await readRevisions(this.disk, file, revision, false).next()).value;
-          }
-          if (page === undefined) break;
-          const entry = page.find((stamp) => stamp.revision === revision);
-          if (entry !== undefined) append(copies, revision, { file, entry });
-        }
+        const inFile = wanted.filter((revision) => revision >= file.revision && revision < end);
+        for (const entry of await readStamps(this.disk, file, inFile)) append(copies, entry.revision, { file, entry });
       }
     }
     return new Map(Array.from(copies, ([revision, each]) => [revision, mergeStamps(each)]));
@@ -208,13 +202,14 @@ export class Archive {
   /** The changes of users and roles that were made while the store had a revision from `first` to `last`. */
   async authChanges(cluster: ClusterId, first: number, last: number): Promise<AuthChange[]> {
     const copies = new Map<number, Copy<AuthChange>[]>();
-    for (const { file, auth } of await this.#summarize((await this.#find(cluster)).files)) {
+    for (const { file, auth } of await this.#summariesOf(cluster)) {
       for (const entry of auth) {
         const isWanted = entry.index !== COPY_INDEX && entry.revision >= first && entry.revision <= last;
         if (isWanted) append(copies, entry.index, { file, entry });
       }
     }
     const changes = [...copies.values()].map((each) => {
+      // The files of 0.2.0 lack `accounts`.
       const fullest = each.find(({ entry }) => entry.accounts !== undefined) ?? each[0];
       return { ...(fullest?.entry as AuthChange), ...mergeStamps(each) };
     });
@@ -223,7 +218,7 @@ export class Archive {
 
   /** All changes of users and roles, and then the copies of all users and roles. */
   async authHistory(cluster: ClusterId): Promise<AuthChange[]> {
-    const summaries = await this.#summarize((await this.#find(cluster)).files);
+    const summaries = await this.#summariesOf(cluster);
     const copies = summaries.flatMap(({ auth }) => auth.filter(({ index }) => index === COPY_INDEX));
     return [...(await this.authChanges(cluster, 0, Infinity)), ...copies];
   }
@@ -242,10 +237,10 @@ export class Archive {
     }
   }
 
-  /** A span begins no later than the revision after its backup, so that its first time is known exactly. */
+  /** A backup's name gives its time only roughly. The next revision's time is exact, and is taken if it is earlier. */
   async #withExactBegin(cluster: ClusterId, spans: readonly Span[]): Promise<Span[]> {
-    const seconds = spans.filter(({ first, last }) => first < last).map(({ first }) => first + 1);
-    const stamps = await this.stamps(cluster, seconds);
+    const following = spans.filter(({ first, last }) => first < last).map(({ first }) => first + 1);
+    const stamps = await this.stamps(cluster, following);
     return spans.map((span) => {
       const first_ms = Math.min(span.first_ms, stamps.get(span.first + 1)?.time_ms ?? Infinity);
       return { ...span, first_ms };
@@ -261,25 +256,9 @@ export class Archive {
     return paths;
   }
 
-  async #lastChanges(file: FoundFile, revision: number): Promise<KnownState> {
-    const newest = new Map<string, KnownChange>();
-    let previous = 0;
-    for await (const page of readRevisions(this.disk, file, Math.max(1, revision - END_REVISIONS), true)) {
-      // The file may have grown since its end was read.
-      for (const each of page.filter((one) => one.revision <= revision)) {
-        // [safety] Revisions that a compaction or damage has taken may have changed the earlier keys.
-        if (each.revision !== previous + 1) newest.clear();
-        previous = each.revision;
-        for (const record of each.records) {
-          const change = decodeRecord(record, each.revision);
-          const key = toLatin1(change.key);
-          newest.delete(key);
-          newest.set(key, change);
-          if (newest.size > END_KEYS) newest.delete(newest.keys().next().value as string);
-        }
-      }
-    }
-    return { revision, newest: [...newest.values()] };
+  async #summariesOf(cluster: ClusterId): Promise<FileSummary[]> {
+    const { files } = await this.#find(cluster);
+    return this.#summarize(files);
   }
 
   async #summarize(files: readonly FoundFile[], { progress, recheck }: SurveyOptions = {}): Promise<FileSummary[]> {
@@ -295,7 +274,7 @@ export class Archive {
     const bytes = await this.disk.size(file.path);
     const known = this.#summaries.get(file.path);
     const summary = known !== undefined && known.bytes <= bytes && !recheck ? known : new FileSummary(file);
-    // During a second check, other readers keep the first summary.
+    // Concurrent readers share a new summary at once. During a recheck they keep the old one, until the new is whole.
     if (!recheck) this.#summaries.set(file.path, summary);
     await summary.update(this.disk, bytes);
     this.#summaries.set(file.path, summary);

@@ -18,6 +18,7 @@ import type { ArchivedRevision, AuthChange, Stamp } from './types.js';
 export const ARCHIVE_FORMAT = 1;
 /** A block ends with the record that takes its body beyond this size. */
 const BODY_BYTES = 256 * 1024;
+/** The flags of a part. */
 const LATE = 1;
 const CONTINUED = 2;
 
@@ -26,7 +27,7 @@ interface Part extends Stamp {
   /** How many of the revision's records lie in earlier blocks. */
   readonly from: number;
   readonly count: number;
-  /** The next block has more of them. */
+  /** The next block has more records of this revision. */
   readonly continued: boolean;
 }
 
@@ -35,6 +36,7 @@ interface Head {
   readonly revision: number;
   readonly time_ms: number;
   readonly parts: number;
+  /** A part names its user by the position in this list, counted from 1. 0 stands for no user. */
   readonly users: readonly string[];
   readonly auth: readonly AuthChange[];
 }
@@ -48,36 +50,44 @@ export interface Block extends Pick<Head, 'cluster' | 'auth'> {
 export class BlockEncoder {
   readonly #writer = makeWriter();
   #offset = 0;
-  #revision = 0;
+  #lastRevision = 0;
 
   constructor(private readonly cluster: ClusterId) {}
 
   *encode(revisions: Iterable<ArchivedRevision>, auth: readonly AuthChange[] = []): Generator<Buffer> {
-    const body = this.#writer;
     const parts: Part[] = [];
     for (const { revision, time_ms, late, user, records, leases } of revisions) {
-      invariant(revision > this.#revision, 'the revisions of an archive file ascend', { revision });
-      this.#revision = revision;
-      let next = 0;
+      invariant(revision > this.#lastRevision, 'the revisions of an archive file ascend', { revision });
+      this.#lastRevision = revision;
+      let from = 0;
       do {
-        const from = next;
-        const named = from === 0 ? leases : [];
-        body.number(named.length);
-        for (const { id, ttl } of named) {
-          body.latin1(String(id));
-          body.number(ttl);
-        }
-        while (next < records.length && (next === from || body.length < BODY_BYTES)) {
-          body.bytes(records[next++] as Uint8Array);
-        }
-        const continued = next < records.length;
-        parts.push({ revision, time_ms: Math.floor(time_ms), late, user, from, count: next - from, continued });
-        if (body.length >= BODY_BYTES) yield this.#seal(parts.splice(0), []);
-      } while (next < records.length);
+        const count = this.#writeContent(from === 0 ? leases : [], records, from);
+        const continued = from + count < records.length;
+        parts.push({ revision, time_ms: Math.floor(time_ms), late, user, from, count, continued });
+        if (this.#writer.length >= BODY_BYTES) yield this.#seal(parts.splice(0), []);
+        from += count;
+      } while (from < records.length);
     }
     if (parts.length > 0 || auth.length > 0) yield this.#seal(parts, auth);
   }
 
+  /** Adds one part to the body: the records from `from` on, until the body is full. Returns how many they are. */
+  #writeContent(leases: Content['leases'], records: Content['records'], from: number): number {
+    const body = this.#writer;
+    body.number(leases.length);
+    for (const { id, ttl } of leases) {
+      body.latin1(String(id));
+      body.number(ttl);
+    }
+    let next = from;
+    while (next < records.length && (next === from || body.length < BODY_BYTES)) {
+      body.bytes(records[next] as Uint8Array);
+      next++;
+    }
+    return next - from;
+  }
+
+  /** Makes a block of the body that was written so far. */
   #seal(parts: readonly Part[], auth: readonly AuthChange[]): Buffer {
     const writer = this.#writer;
     const body = deflateRawSync(writer.takeView(), { level: 1 });
@@ -105,7 +115,7 @@ export class BlockEncoder {
   }
 }
 
-/** Leaves the body deflated. */
+/** Decodes the head and the parts. The body stays deflated. */
 export function decodeBlock(payload: Uint8Array): Block {
   const reader = new BytesReader(payload);
   const head = JSON.parse(Buffer.from(reader.bytes()).toString()) as Head;
@@ -141,6 +151,7 @@ function readContent(body: BytesReader, count: number): Content {
 
 /** Joins the parts of one file's blocks. [safety] A revision that lacks a part is left out. */
 export class PartJoiner {
+  /** The revision that is being joined, the number of its records so far, and its parts. */
   #revision = 0;
   #count = 0;
   #contents: Content[] = [];
@@ -154,9 +165,10 @@ export class PartJoiner {
     const whole: ArchivedRevision[] = [];
     for (const { revision, time_ms, late, user, from, count, continued } of block.parts) {
       const content = body === undefined ? NO_CONTENT : readContent(body, count);
-      if (from === 0) this.#contents = [content];
-      else if (revision === this.#revision && from === this.#count) this.#contents.push(content);
-      else continue;
+      const followsLastPart = revision === this.#revision && from === this.#count;
+      if (from > 0 && !followsLastPart) continue;
+      if (from === 0) this.#contents = [];
+      this.#contents.push(content);
       this.#revision = revision;
       this.#count = from + count;
       if (continued) continue;

@@ -1,16 +1,22 @@
 /** Reads an archive file or a backup in pieces. Its member may append to the file or remove it meanwhile. */
 import { hex16 } from '../../common/base/bytes.js';
+import type { KnownChange, KnownState } from '../../common/history-check.js';
 import type { Disk } from '../engine/ports.js';
 import { findFrame, FRAME_HEAD, frameAt, payloadOf } from '../log/log-frames.js';
-import { asBuffer } from '../rows/bytes.js';
+import { asBuffer, toLatin1 } from '../rows/bytes.js';
+import { decodeRecord } from '../state/revision-record.js';
 import { ARCHIVE_FORMAT, type Block, decodeBlock, PartJoiner } from './blocks.js';
-import { type ArchivedRevision, ArchiveError, type FoundFile } from './types.js';
+import { type ArchivedRevision, ArchiveError, type FoundFile, type Stamp } from './types.js';
 import { createHash } from 'node:crypto';
 import { HASH_BYTES } from '../etcd-file/layout.js';
 
 export type ArchiveDisk = Pick<Disk, 'list' | 'size' | 'readPart'>;
 
 const READ_BYTES = 128 * 1024;
+const HASH_READ_BYTES = 512 * 1024;
+/** How much of a member's last file is compared with the store. */
+const END_REVISIONS = 64;
+const END_KEYS = 256;
 
 interface PlacedBlock {
   readonly at: number;
@@ -24,26 +30,33 @@ export async function* readBlocks(disk: ArchiveDisk, file: FoundFile, from: numb
   const cluster = hex16(file.cluster);
   let at = from;
   let bytes: Buffer = Buffer.alloc(0);
-  const fill = async (length: number): Promise<boolean> => {
+  /** Reads until `bytes` has this length, unless the file ends before. */
+  const fill = async (length: number): Promise<void> => {
     if (bytes.length < length) bytes = asBuffer(await disk.readPart(file.path, at, length + READ_BYTES));
-    return bytes.length >= length;
   };
-  while (await fill(FRAME_HEAD)) {
-    const frame = frameAt(bytes, 0);
-    let length: number;
-    if (frame?.sequence === at) {
-      if (frame.segment !== ARCHIVE_FORMAT) {
-        const formats = `archive format ${frame.segment}, and this version reads format ${ARCHIVE_FORMAT}`;
-        throw new ArchiveError('format', `${file.path} has ${formats}: use a newer version`);
-      }
-      length = FRAME_HEAD + frame.length;
-      if (!(await fill(length))) return;
-      const payload = payloadOf(bytes, 0, frame);
-      const block = payload && decodeBlock(payload);
-      yield { at, end: at + length, block: block?.cluster === cluster ? block : undefined };
-    } else length = findFrame(bytes, 1, ARCHIVE_FORMAT, at) ?? bytes.length - FRAME_HEAD + 1;
+  const skip = (length: number): void => {
     at += length;
     bytes = bytes.subarray(length);
+  };
+  for (;;) {
+    await fill(FRAME_HEAD);
+    if (bytes.length < FRAME_HEAD) return;
+    const frame = frameAt(bytes, 0);
+    if (frame?.sequence !== at) {
+      skip(findFrame(bytes, 1, ARCHIVE_FORMAT, at) ?? bytes.length - FRAME_HEAD + 1);
+      continue;
+    }
+    if (frame.segment !== ARCHIVE_FORMAT) {
+      const formats = `archive format ${frame.segment}, and this version reads format ${ARCHIVE_FORMAT}`;
+      throw new ArchiveError('format', `${file.path} has ${formats}: use a newer version`);
+    }
+    const length = FRAME_HEAD + frame.length;
+    await fill(length);
+    if (bytes.length < length) return;
+    const payload = payloadOf(bytes, 0, frame);
+    const block = payload && decodeBlock(payload);
+    yield { at, end: at + length, block: block?.cluster === cluster ? block : undefined };
+    skip(length);
   }
 }
 
@@ -80,7 +93,44 @@ export async function* readRevisions(
   }
 }
 
-const HASH_READ_BYTES = 512 * 1024;
+/** The stamps of those of these ascending revisions that the file has. */
+export async function readStamps(disk: ArchiveDisk, file: FoundFile, revisions: readonly number[]): Promise<Stamp[]> {
+  const stamps: Stamp[] = [];
+  let page: readonly Stamp[] = [];
+  for (const revision of revisions) {
+    if (revision > (page.at(-1)?.revision ?? 0)) {
+      const next = await readRevisions(disk, file, revision, false).next();
+      if (next.done) break;
+      page = next.value;
+    }
+    const stamp = page.find((each) => each.revision === revision);
+    if (stamp !== undefined) stamps.push(stamp);
+  }
+  return stamps;
+}
+
+/** The last changes of the keys that changed shortly before `last`, to be compared with a store. */
+export async function readLastChanges(disk: ArchiveDisk, file: FoundFile, last: number): Promise<KnownState> {
+  const newest = new Map<string, KnownChange>();
+  let previous = 0;
+  for await (const page of readRevisions(disk, file, Math.max(1, last - END_REVISIONS), true)) {
+    // The file may have grown since its end was read.
+    for (const { revision, records } of page.filter((each) => each.revision <= last)) {
+      // [safety] Revisions that a compaction or damage has taken may have changed the earlier keys.
+      if (revision !== previous + 1) newest.clear();
+      previous = revision;
+      for (const record of records) {
+        const change = decodeRecord(record, revision);
+        const key = toLatin1(change.key);
+        // The map keeps the keys in the order of their changes, so its first key is the oldest.
+        newest.delete(key);
+        newest.set(key, change);
+        if (newest.size > END_KEYS) newest.delete(newest.keys().next().value as string);
+      }
+    }
+  }
+  return { revision: last, newest: [...newest.values()] };
+}
 
 /** Checks a backup against the SHA-256 at its end. */
 export async function matchesHash(disk: ArchiveDisk, path: string, size: number): Promise<boolean> {

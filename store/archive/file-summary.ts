@@ -25,6 +25,7 @@ export class FileSummary {
   /** The revision that the last damage has probably cost, or 0. */
   lost = 0;
   readonly #joiner = new PartJoiner(false);
+  /** The offset after the last block that was read. */
   #end = 0;
 
   constructor(readonly file: FoundFile) {}

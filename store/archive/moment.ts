@@ -30,6 +30,7 @@ export function decidingRange(spans: readonly TimedSpan[], time_ms: number): Rev
   };
 }
 
+/** `deciding` gives the copies of each revision in the `decidingRange`. */
 export async function findMoment(
   deciding: AsyncIterable<readonly Copy[]>,
   backups: readonly FoundFile[],
@@ -57,7 +58,7 @@ export async function findMoment(
     const choice = `${timeText(time_ms)} may mean revision ${passed - 1} or revision ${found?.revision}`;
     throw new ArchiveError('time', `${choice}, because a clock jumped or was wrong: give a revision`, passed - 1);
   }
-  // Backups tell of revisions that the archive lacks.
+  // A backup shows when the store had its revision, also if the archive lacks that revision.
   let following = next?.revision ?? Infinity;
   for (const { revision, stamp_ms } of backups) {
     const known = found ?? { revision: 0, time_ms: 0 };

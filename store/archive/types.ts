@@ -17,7 +17,7 @@ export interface Stamp {
 
 export interface ArchivedLease {
   readonly id: bigint;
-  /** As granted, rounded up to whole seconds as in a backup. */
+  /** The TTL as granted, rounded up to whole seconds as in a backup. */
   readonly ttl: number;
 }
 
@@ -32,9 +32,9 @@ export interface ArchivedRevision extends Stamp {
 export interface AuthChange extends Stamp {
   /** The log index, which is the same on all members, or `COPY_INDEX`. */
   readonly index: number;
-  /** Such as `user add alice`. It holds no password and no hash. */
+  /** A description, such as `user add alice`. It holds no password and no hash. */
   readonly text: string;
-  /** Version 0.2.0 did not write it. */
+  /** The changed rows. The files of 0.2.0 lack them. */
   readonly accounts?: AccountRows | undefined;
 }
 
@@ -43,12 +43,12 @@ export const COPY_INDEX = 0;
 
 /** Leads from one state of the users and roles to another. States are numbered by `stepOf`. */
 export interface AccountRows {
-  /** 0 for a copy, which replaces any state. */
+  /** The state before the change. It is 0 for a copy, which replaces any state. */
   readonly from: number;
   readonly to: number;
-  /** The name and the JSON of each changed row of the auth table, with password hashes. Null: deleted. */
+  /** The name and the JSON of each changed row of the auth table, with password hashes. A deleted row is null. */
   readonly rows: readonly (readonly [name: string, row: string | null])[];
-  /** Of a copy: the changes that the member has missed were made at this revision or later. */
+  /** Only in a copy. The changes that the member has missed were made at this revision or later. */
   readonly since?: number | undefined;
 }
 
@@ -74,18 +74,19 @@ export interface ClusterFiles {
   readonly backups: readonly FoundFile[];
 }
 
-/** How the files end. */
+/** Where a cluster's archive ends. A starting member compares this with its store. */
 export interface ArchiveEnds extends ClusterFiles {
-  /** By the members' names in the files. */
+  /** The last changes of each member, by its name in the files. */
   readonly members: ReadonlyMap<string, KnownState>;
   /** The last state of users and roles in the newest files, or 0. */
   readonly auth_step: number;
 }
 
-/** Backups that were found damaged are in `damaged`, and not in `backups`. */
+/** What a cluster's files cover. Backups that were found damaged are in `damaged`, and not in `backups`. */
 export interface ArchiveSurvey extends ClusterFiles {
+  /** The size of the archive files. */
   readonly bytes: number;
-  /** Of the backups that were checked. */
+  /** The size of the backups that were checked. */
   readonly backup_bytes: number;
   /** Earlier revisions have expired, even if files of a former member still have some. */
   readonly kept_from: number;
@@ -93,11 +94,11 @@ export interface ArchiveSurvey extends ClusterFiles {
   readonly abandoned: readonly string[];
   /** What at least one member has archived. */
   readonly archived: readonly Span[];
-  /** Each span begins at a backup. */
+  /** What a restore can reach. Each span begins at a backup. */
   readonly restorable: readonly Span[];
   /** The revisions that no restore reaches, except those that have expired. */
   readonly gaps: readonly RevisionRange[];
-  /** An unfinished block at the end of a file is no damage, but zeros are. A damaged backup has the offset 0. */
+  /** Where damage begins; in a backup, at 0. An unfinished block at the end of a file is no damage, but zeros are. */
   readonly damaged: readonly { readonly path: string; readonly at: number }[];
   /** The last revision before each damaged block. */
   readonly damaged_after: readonly number[];
@@ -116,6 +117,7 @@ export class ArchiveError extends Error {
   }
 }
 
+/** Throws for revisions that no intact file has. */
 export function refuseGap(gap: RevisionRange): never {
   const reachable = gap.first - 1;
   const message = `no intact archive file has ${rangeText(gap)}: the last revision within reach is ${reachable}`;

@@ -13,11 +13,14 @@ export class BulkWriter {
     private readonly step: () => void,
   ) {}
 
-  /** True when the batch is full, and should be sent. */
-  add(write: EngineWrite): boolean {
+  /** The batch should be sent. */
+  get isFull(): boolean {
+    return this.#bytes >= BATCH_BYTES;
+  }
+
+  add(write: EngineWrite): void {
     this.#batch.push(write);
     this.#bytes += write.key.length + (write.type === 'put' ? write.value.length : 0);
-    return this.#bytes >= BATCH_BYTES;
   }
 
   /** Starts the write of the batch. Throws if the previous one failed. */

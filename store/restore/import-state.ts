@@ -74,7 +74,10 @@ export async function importState(
     for (const role of auth?.roles ?? []) tables.auth.setRole(role.name, role);
     for (const table of Object.values<ReplicatedTable>(tables)) {
       table.commit(0);
-      for (const write of table.flush(0).writes) if (writer.add(write)) await writer.send();
+      for (const write of table.flush(0).writes) {
+        writer.add(write);
+        if (writer.isFull) await writer.send();
+      }
     }
     const revision = file.revision + revision_jump;
     // [safety] Clients may have seen revisions that the file lacks. None of them is ever given another meaning.
@@ -95,7 +98,7 @@ async function writeHistory(
   file: ImportSource,
 ): Promise<Pick<Mark, 'records' | 'record_bytes'>> {
   const counts = { records: 0, record_bytes: 0 };
-  const add = (kv: KeyValue, sub: number): boolean => {
+  const add = (kv: KeyValue, sub: number): void => {
     const { lease } = kv;
     const renamed = lease === 0n ? kv : { ...kv, lease: leases.get(lease)?.id ?? lease };
     const value = encodeRecord({ tombstone: kv.version === 0, kv: renamed });
@@ -104,7 +107,7 @@ async function writeHistory(
     else if (attached.size > 0) attached.delete(toLatin1(kv.key));
     counts.records++;
     counts.record_bytes += value.length;
-    return writer.add({ type: 'put', key: revisionKey(kv.mod_revision, sub), value });
+    writer.add({ type: 'put', key: revisionKey(kv.mod_revision, sub), value });
   };
   const history = file.history();
   if (Symbol.asyncIterator in history) {
@@ -113,11 +116,15 @@ async function writeHistory(
       for (const kv of kvs) {
         sub = kv.mod_revision === main ? sub + 1 : 0;
         main = kv.mod_revision;
-        if (add(kv, sub)) await writer.send();
+        add(kv, sub);
+        if (writer.isFull) await writer.send();
       }
     }
   } else {
-    while (history.next()) if (add(history.kv, history.sub)) await writer.send();
+    while (history.next()) {
+      add(history.kv, history.sub);
+      if (writer.isFull) await writer.send();
+    }
   }
   await writer.drain();
   return counts;
@@ -126,10 +133,11 @@ async function writeHistory(
 /** Writes the pages of the key index, and attaches the keys to their leases. */
 async function writeKeys({ writer, changes, leases, attached }: Import, engine: Engine) {
   const counts = { keys: 0, pages: 0, page_bytes: 0 };
-  const endPage = (): boolean => {
+  const endPage = (): void => {
     const value = page.take();
+    writer.add({ type: 'put', key: numberPartKey(pagePrefix, EMPTY_BASE.generation, counts.pages), value });
+    counts.pages++;
     counts.page_bytes += value.length;
-    return writer.add({ type: 'put', key: numberPartKey(pagePrefix, EMPTY_BASE.generation, counts.pages++), value });
   };
   const orphans: RevisionLocation[] = [];
   for (const [key, history] of changes.histories()) {
@@ -141,11 +149,16 @@ async function writeKeys({ writer, changes, leases, attached }: Import, engine: 
       if (to === undefined) orphans.push(locationAt(history, Infinity) as RevisionLocation);
       else for (const write of moveWrites(key, { from: 0n, to })) writer.add(write);
     }
-    // `page` is shared within the process, so it is empty whenever this waits.
-    if (page.bytes >= PAGE_BYTES && endPage()) await writer.send();
+    if (page.bytes < PAGE_BYTES) continue;
+    // `page` is shared within the process, so it must be empty before each wait.
+    endPage();
+    if (writer.isFull) await writer.send();
   }
   if (page.bytes > 0) endPage();
-  for (const location of orphans) if (writer.add(await withoutLease(engine, location))) await writer.send();
+  for (const location of orphans) {
+    writer.add(await withoutLease(engine, location));
+    if (writer.isFull) await writer.send();
+  }
   return { ...counts, detached: orphans.length };
 }
 

@@ -15,7 +15,7 @@ import { decodeRecord } from '../state/revision-record.js';
 import { type Imported, importState } from './import-state.js';
 import type { Clock } from '../../common/base/clock.js';
 
-/** For a lease that had ended before a member archived its keys. [safety] A lock needs a lease to expire. */
+/** The TTL of a lease that had ended before its keys were archived. [safety] A lock without a lease never expires. */
 export const UNKNOWN_TTL_MS = 60_000;
 const BATCH_CHANGES = 1_024;
 const BATCH_BYTES = 1024 * 1024;
@@ -30,7 +30,7 @@ export interface PastOptions {
   readonly revision: number;
   /** A backup is read synchronously. With a clock, the event loop gets turns, which signals need. */
   readonly clock?: Clock;
-  /** By default all keys. */
+  /** Chooses the keys. By default, all are included. */
   readonly includes?: (key: Uint8Array) => boolean;
   /** Called often, with the changes read so far. Their total is unknown in the first pass. May throw to cancel. */
   readonly progress?: (done: number, total?: number) => void;
@@ -39,11 +39,11 @@ export interface PastOptions {
 export interface PastState {
   readonly revision: number;
   readonly count: number;
-  /** Only leases with keys, in the order of their ids. So they do not depend on which backup was read. */
+  /** The leases that have keys, in the order of their ids. This list is the same whichever backup was read. */
   readonly leases: readonly Lease[];
-  /** How many of them got UNKNOWN_TTL_MS. */
+  /** How many of the leases got UNKNOWN_TTL_MS. */
   readonly unknown_ttls: number;
-  /** In the order of their last changes. Keys and values are views of larger buffers: copy what you keep. */
+  /** Gives the keys in the order of their last changes. They are views of larger buffers: copy what you keep. */
   keys(): AsyncIterable<readonly KeyValue[]>;
 }
 
@@ -63,11 +63,17 @@ export async function pastState(source: PastSource, options: PastOptions): Promi
     leases: leases.sort((a, b) => (a.id < b.id ? -1 : 1)),
     unknown_ttls: [...ttls.values()].filter((ttl_ms) => ttl_ms === 0).length,
     async *keys() {
-      let [position, found] = [0, 0];
+      let position = 0;
+      let found = 0;
       for await (const changes of changesUpTo(source, options)) {
         const kept: KeyValue[] = [];
-        for (const { kv } of changes) if (position++ === positions[found + kept.length]) kept.push(kv);
-        found += kept.length;
+        for (const { kv } of changes) {
+          if (position === positions[found]) {
+            kept.push(kv);
+            found++;
+          }
+          position++;
+        }
         options.progress?.(position, total);
         yield kept;
         if (found === positions.length) return;
@@ -76,7 +82,10 @@ export async function pastState(source: PastSource, options: PastOptions): Promi
   };
 }
 
-/** A position counts the changes before it. A TTL is 0 if the archive does not have it. */
+/**
+ * The first pass. It numbers all changes from 0, and returns the ascending positions of those that made the keys what
+ * they are. `ttls` has the keys' leases, with 0 for a TTL that the archive lacks.
+ */
 async function findLastChanges(source: PastSource, options: PastOptions) {
   const { includes, progress } = options;
   const live = new Map<string, number>();
@@ -95,35 +104,48 @@ async function findLastChanges(source: PastSource, options: PastOptions) {
     progress?.(total);
   }
   const ttls = new Map<bigint, number>();
-  // In whole seconds, as a backup has them.
+  // The TTLs are rounded up to whole seconds, as a backup has them.
   for (const { id, ttl } of attached.values()) ttls.set(id, Math.max(Math.ceil(ttl) * 1000, ttls.get(id) ?? 0));
   return { positions: Float64Array.from(live.values()).sort(), total, ttls };
 }
 
+/** The backup's changes and then the archive's, in batches. */
 async function* changesUpTo(
   { backup, archived }: PastSource,
   { revision: last, clock }: PastOptions,
 ): AsyncGenerator<readonly PastChange[]> {
-  let batch: PastChange[] = [];
+  const batch: PastChange[] = [];
   let bytes = 0;
-  const fills = (change: PastChange): boolean =>
-    batch.push(change) >= BATCH_CHANGES || (bytes += change.kv.key.length + change.kv.value.length) >= BATCH_BYTES;
-  const take = async (): Promise<PastChange[]> => {
-    const full = batch;
-    [batch, bytes] = [[], 0];
-    if (clock) await new Promise<void>((resolve) => clock.soon(resolve));
-    return full;
+  const add = (change: PastChange): void => {
+    batch.push(change);
+    bytes += change.kv.key.length + change.kv.value.length;
   };
-  for (const cursor = backup.history(); cursor.next();) if (fills({ kv: cursor.kv, leases: [] })) yield take();
+  const isFull = (): boolean => batch.length >= BATCH_CHANGES || bytes >= BATCH_BYTES;
+  const take = async (): Promise<PastChange[]> => {
+    if (clock) await new Promise<void>((resolve) => clock.soon(resolve));
+    bytes = 0;
+    return batch.splice(0);
+  };
+  const cursor = backup.history();
+  while (cursor.next()) {
+    add({ kv: cursor.kv, leases: [] });
+    if (isFull()) yield take();
+  }
   if (last > backup.revision) {
     for await (const { revision, records, leases } of archived({ first: backup.revision + 1, last })) {
-      for (const record of records) if (fills({ kv: decodeRecord(record, revision), leases })) yield take();
+      for (const record of records) {
+        add({ kv: decodeRecord(record, revision), leases });
+        if (isFull()) yield take();
+      }
     }
   }
   yield batch;
 }
 
-/** [safety] The digest covers all that decides the state. Members that read different backups can still agree. */
+/**
+ * Writes the past state into an empty engine.
+ * [safety] Its digest covers all that decides the state, but not the backup: members may have read different ones.
+ */
 export function importPast(
   past: PastState,
   { cluster, auth, jump }: { readonly cluster: ClusterId; readonly auth: FileAccounts | null; readonly jump: number },
