@@ -58,11 +58,11 @@ interface KeeperState {
   readonly renew: Renew;
   readonly kept: Set<KeptLease>;
   timer: unknown;
-  armedFor_ms: number;
+  armed_ms: number;
 }
 
 export function openKeeper(clock: Clock, renew: Renew): Keeper {
-  const state: KeeperState = { clock, renew, kept: new Set(), timer: null, armedFor_ms: Infinity };
+  const state: KeeperState = { clock, renew, kept: new Set(), timer: null, armed_ms: Infinity };
   return {
     keep: (id, options) => keep(state, id, options ?? {}),
     loseAll(reason) {
@@ -125,13 +125,13 @@ function arm(state: KeeperState): void {
 /** Sets the timer to the earliest due time. A timer that fires too early only checks again. */
 function armFor(state: KeeperState, next_ms: number): void {
   const { clock } = state;
-  if (next_ms >= state.armedFor_ms) return;
+  if (next_ms >= state.armed_ms) return;
   if (state.timer !== null) clock.clearTimeout(state.timer);
-  state.armedFor_ms = next_ms;
+  state.armed_ms = next_ms;
   const wait_ms = Math.min(TIMER_MAX_MS, Math.max(0, next_ms - clock.now_ms()));
   state.timer = clock.setTimeout(() => {
     state.timer = null;
-    state.armedFor_ms = Infinity;
+    state.armed_ms = Infinity;
     renewDue(state);
   }, wait_ms);
 }
@@ -202,7 +202,7 @@ function drop(state: KeeperState, lease: KeptLease): void {
   if (state.kept.size > 0 || state.timer === null) return;
   state.clock.clearTimeout(state.timer);
   state.timer = null;
-  state.armedFor_ms = Infinity;
+  state.armed_ms = Infinity;
 }
 
 function lose(state: KeeperState, lease: KeptLease, reason: Error): void {

@@ -26,7 +26,7 @@ export type Succeeded = Extract<Answer, { readonly ok: true }>;
 export interface Call {
   /** Names the call in every attempt: with the client's id it is the request id of a write. */
   readonly number: number;
-  /** Is sent in place of the client's id and `number`. */
+  /** The request id that is sent in place of the client's id and `number`. */
   readonly passedId?: RequestId | undefined;
   readonly request: Request;
   readonly write: boolean;
@@ -48,7 +48,7 @@ export interface Call {
   attempt: Attempt | null;
   /** The member holds that attempt back for a rate limit. It is not late, and does not count as in flight. */
   isHeld?: boolean;
-  /** Each doubles the time that the next may be silent. A lost connection resets the count. */
+  /** Each attempt doubles the time for which the next may be silent. A lost connection resets the count. */
   attempts: number;
   /** [safety] Attempts that may have reached a node: published, and not answered with NATS's "no responders". */
   possibleDeliveries: number;
@@ -94,7 +94,7 @@ export interface SendQueue {
   inPieces: Attempt | undefined;
   /** Time to the first answer, for the last attempt that got one. */
   answered_in_ms: number;
-  notBefore_ms: number;
+  not_before_ms: number;
   /** Consecutive failed attempts. */
   failures: number;
   /** The last attempt got NATS's "no responders". */

@@ -95,7 +95,7 @@ export async function dialled(parts: ConnectionParts): Promise<Connection> {
     connectionMachine.provide({
       actions: {
         sendWaiting: wake,
-        forgetSilence: () => state.members.silentUntil_ms.clear(),
+        forgetSilence: () => state.members.silent_until_ms.clear(),
         endCalls: () => endCalls(state),
       },
     }),
@@ -162,7 +162,7 @@ function sweep(state: ConnectionState): void {
   for (const attempt of state.attempts.values()) if (attempt.overdue_ms <= now) resendOverdue(state, attempt, now);
   if (!state.publishing) return;
   for (const queue of state.queues.values()) {
-    if (queue.waiting.length > 0 && queue.notBefore_ms <= now) return state.wake();
+    if (queue.waiting.length > 0 && queue.not_before_ms <= now) return state.wake();
   }
 }
 

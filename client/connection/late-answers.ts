@@ -13,18 +13,22 @@ import type { Attempt } from './call.js';
 import { probeSubjectOf, repeatAttempt, repeatSentTo } from './receive.js';
 import { type ConnectionState, noteTerm } from './state.js';
 
+/** An answer counts as late after this time. The check runs at the same interval. */
 const LATE_MS = 10;
 /** A node notices a dead leader itself. Its probes only have to find lost messages and a frozen NATS server. */
 const LATE_AT_NODE_MS = 50;
+/** The pause between two probes grows with the wait, up to this time. */
 const PAUSE_MAX_MS = 100;
 /** A probe without an answer for this long casts doubt on the NATS server. */
 export const PROBE_TIMEOUT_MS = 250;
 /** A member answers probes in order. One that is overtaken by a probe sent this much later was lost. */
 const OVERTAKEN_MS = 50;
 
-/** When the unanswered probes of a subject were sent, oldest first, and when the last one was. */
+/** The probes on one subject. */
 interface Probes {
+  /** When those without an answer were sent, oldest first. */
   open: readonly number[];
+  /** When the last one was sent. */
   last_ms: number;
 }
 
@@ -32,7 +36,7 @@ interface Probes {
 export const PROBE_BODY = fromText('{"probe":true}');
 export const PROBE_HEADERS: ReadonlyMap<string, string> = new Map([[headerNames.probe, 'yes']]);
 
-/** Every version answers it from memory, and it needs no right: only its header matters. */
+/** The probe for a late call. Every version answers this read from memory, and to any user. Only the header matters. */
 const HEADER_READ: Request = {
   op: 'kv.range',
   body: rangeRequest(NUL, { limit: 1, keysOnly: true, serializable: true }),
@@ -49,33 +53,35 @@ export function lateAnswerCheck(state: ConnectionState): (now_ms: number) => voi
       const leaderTerm = attempt.queue.destination.type === 'leader' ? state.own?.leaderTerm() : undefined;
       if (leaderTerm === attempt.term && waited_ms < LATE_AT_NODE_MS) continue;
       const subject = probeSubjectOf(state, attempt);
-      if (subject !== undefined) {
-        const probes = bySubject.get(subject) ?? { open: [], last_ms: -Infinity };
-        bySubject.set(subject, probes);
-        if (isOfEarlierTerm(state, attempt)) repeatAttempt(state, attempt);
-        else if (now_ms - probes.last_ms >= pauseAfter(waited_ms)) void probe(state, subject, probes, now_ms);
-      } else if (Math.min(waited_ms, now_ms - suspected_ms) >= PROBE_TIMEOUT_MS && isOpen(attempt)) {
+      if (subject === undefined) {
+        // No probe can find out more, so the NATS server is doubted in its place.
+        if (Math.min(waited_ms, now_ms - suspected_ms) < PROBE_TIMEOUT_MS || !isOpen(attempt)) continue;
         suspected_ms = now_ms;
         state.link.suspect?.();
+      } else if (attempt.term < state.term) {
+        repeatAttempt(state, attempt);
+      } else {
+        const probes = bySubject.get(subject) ?? { open: [], last_ms: -Infinity };
+        bySubject.set(subject, probes);
+        if (now_ms - probes.last_ms >= pauseAfter(waited_ms)) void probe(state, subject, probes, now_ms);
       }
     }
   };
 }
 
+/** The member has said that it holds all open calls of the attempt back for a rate limit. */
 const isHeld = (attempt: Attempt): boolean =>
   attempt.answered && attempt.calls.every((call) => call.settled || (call.attempt === attempt && call.isHeld));
 
 const isOpen = ({ calls }: Attempt): boolean => calls.some((call) => !call.settled);
 
-/** Without a term to compare, the first that is seen counts: otherwise every slow first call would be repeated. */
-const isOfEarlierTerm = ({ term }: ConnectionState, attempt: Attempt): boolean => (attempt.term ||= term) < term;
-
+/** The leader that got these attempts may be gone. */
 function repeatOfEarlierTerms(state: ConnectionState): void {
   for (const attempt of state.attempts.values())
-    if (probeSubjectOf(state, attempt) !== undefined && isOfEarlierTerm(state, attempt)) repeatAttempt(state, attempt);
+    if (attempt.term < state.term && probeSubjectOf(state, attempt) !== undefined) repeatAttempt(state, attempt);
 }
 
-/** The check itself runs every 10 ms, so a pause is counted a little short. */
+/** A pause ends only at the next check, so the longest one is counted short by one interval. */
 const pauseAfter = (waited_ms: number): number => Math.min(PAUSE_MAX_MS - LATE_MS, waited_ms / 4);
 
 async function probe(state: ConnectionState, subject: string, probes: Probes, sent_ms: number): Promise<void> {
@@ -89,12 +95,14 @@ async function probe(state: ConnectionState, subject: string, probes: Probes, se
   probes.last_ms = sent_ms;
   probes.open = [...probes.open, sent_ms];
   try {
-    const header = headerIn((await link.request(subject, body, headers, PROBE_TIMEOUT_MS)).body, batched);
-    if (header === undefined || header.cluster_id !== (state.clusterId ?? header.cluster_id)) return;
+    const answer = await link.request(subject, body, headers, PROBE_TIMEOUT_MS);
+    const header = headerIn(answer.body, batched);
+    if (header === undefined || (state.clusterId !== null && header.cluster_id !== state.clusterId)) return;
     noteTerm(state, header);
     repeatOfEarlierTerms(state);
-    if ((probes.open[0] ?? sent_ms) > sent_ms - OVERTAKEN_MS) return;
-    // The calls may be lost too, as when the member has just left a frozen NATS server.
+    const [oldest_ms = sent_ms] = probes.open;
+    if (sent_ms - oldest_ms < OVERTAKEN_MS) return;
+    // An earlier probe was lost. The calls may be lost too, as when the member has just left a frozen NATS server.
     probes.open = probes.open.filter((each) => each > sent_ms);
     repeatSentTo(state, subject, sent_ms);
   } catch (error) {

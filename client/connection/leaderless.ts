@@ -29,7 +29,7 @@ export async function requestLeaderlessStatus(state: ConnectionState): Promise<S
 
 /** Returns a check to run periodically while calls are open. */
 export function leaderLossCheck(state: ConnectionState): (now_ms: number) => void {
-  let nextCheck_ms = 0;
+  let next_check_ms = 0;
 
   const check = async (): Promise<void> => {
     const status = await requestLeaderlessStatus(state);
@@ -37,13 +37,13 @@ export function leaderLossCheck(state: ConnectionState): (now_ms: number) => voi
     // This member can still serve requests that need no leader.
     if (state.members.names.length === 0) state.members.names = [status.name];
     for (const queue of state.queues.values()) if (waitsForLeader(queue)) endAll(state, queue);
-    nextCheck_ms = 0;
+    next_check_ms = 0;
   };
 
   return (now_ms) => {
-    if (nextCheck_ms > now_ms || ![...state.queues.values()].some(waitsForLeader)) return;
-    nextCheck_ms = Infinity;
-    const again = (): void => void (nextCheck_ms = Math.min(nextCheck_ms, state.clock.now_ms() + RETRY_MS));
+    if (next_check_ms > now_ms || ![...state.queues.values()].some(waitsForLeader)) return;
+    next_check_ms = Infinity;
+    const again = (): void => void (next_check_ms = Math.min(next_check_ms, state.clock.now_ms() + RETRY_MS));
     // Without a responder, or without permission for the check, the calls keep waiting.
     check().then(again, again);
   };

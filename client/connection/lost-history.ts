@@ -60,7 +60,7 @@ function forgetHistory(state: ConnectionState, divergence?: string): void {
   state.highestIndex = 0;
   state.highestRevision = 0;
   state.term = 0;
-  state.indexSeen_ms = -Infinity;
+  state.index_seen_ms = -Infinity;
   const { code, message } = errors.ClusterIDMismatch;
   const options = divergence === undefined ? undefined : { cause: new QuorateError(code, `quorate: ${divergence}`) };
   for (const listener of state.onCutOff) listener(new QuorateError(code, message, false, options));

@@ -12,11 +12,11 @@ const STALE_AFTER_MS = 30_000;
  */
 export function refreshMembers(state: ConnectionState, now_ms: number, principal = state.principal): void {
   const { members } = state;
-  if (state.closed || state.replica !== undefined || members.refreshing || members.staleFrom_ms > now_ms) return;
+  if (state.closed || state.replica !== undefined || members.refreshing || members.stale_from_ms > now_ms) return;
   members.refreshing = true;
   const refreshAfter = (next_ms: number): void => {
     members.refreshing = false;
-    members.staleFrom_ms = state.clock.now_ms() + next_ms;
+    members.stale_from_ms = state.clock.now_ms() + next_ms;
   };
   submit(state, {
     request: { op: 'cluster.list', body: { linearizable: false } },

@@ -7,18 +7,18 @@ export interface KnownMembers {
   readonly preferred: string | undefined;
   names: readonly string[];
   /** When to refresh `names`. */
-  staleFrom_ms: number;
+  stale_from_ms: number;
   refreshing: boolean;
-  readonly silentUntil_ms: Map<string, number>;
+  readonly silent_until_ms: Map<string, number>;
   turn: number;
 }
 
 export const newKnownMembers = (firstTurn: number, preferred?: string): KnownMembers => ({
   preferred,
   names: [],
-  staleFrom_ms: 0,
+  stale_from_ms: 0,
   refreshing: false,
-  silentUntil_ms: new Map(),
+  silent_until_ms: new Map(),
   turn: firstTurn,
 });
 
@@ -27,29 +27,25 @@ export function nextMember(members: KnownMembers, now_ms: number): string | unde
   const { preferred, names } = members;
   if (preferred !== undefined && !isSilent(members, preferred, now_ms)) return preferred;
   for (let i = 0; i < names.length; i++) {
-    const name = names[members.turn++ % names.length];
+    const name = names[members.turn % names.length];
+    members.turn++;
     if (name !== undefined && !isSilent(members, name, now_ms)) return name;
   }
   return undefined;
 }
 
-export function isSilent({ silentUntil_ms }: KnownMembers, name: string, now_ms: number): boolean {
-  const until = silentUntil_ms.get(name);
-  if (until === undefined) return false;
-  if (until > now_ms) return true;
-  silentUntil_ms.delete(name);
-  return false;
-}
+export const isSilent = ({ silent_until_ms }: KnownMembers, name: string, now_ms: number): boolean =>
+  (silent_until_ms.get(name) ?? -Infinity) > now_ms;
 
 /** Skips for a while a member that did not answer in time or has no subscriber. */
 export function markSilent(members: KnownMembers, name: string, now_ms: number): void {
-  members.silentUntil_ms.set(name, now_ms + SILENT_MS);
-  members.staleFrom_ms = Math.min(members.staleFrom_ms, now_ms + SILENT_MS);
+  members.silent_until_ms.set(name, now_ms + SILENT_MS);
+  members.stale_from_ms = Math.min(members.stale_from_ms, now_ms + SILENT_MS);
 }
 
 /** Called when the cluster was replaced. */
 export function forgetMembers(members: KnownMembers): void {
   members.names = [];
-  members.staleFrom_ms = 0;
-  members.silentUntil_ms.clear();
+  members.stale_from_ms = 0;
+  members.silent_until_ms.clear();
 }

@@ -35,12 +35,16 @@ export function receive(state: ConnectionState, attempt: Attempt, message: LinkM
   if (attempt.queue.waiting.length > 0) state.wake();
   try {
     if (message.headers.has(headerNames.error)) {
+      // The message as a whole was refused. An error is decoded in the same way for every operation.
       const refused = decodeAnswer('kv.compact', message.body);
       if (!refused.ok && isForeign(refused.error)) return noteForeign(state, attempt);
-      refuseAll(state, attempt, refused);
+      for (const call of attempt.calls) handleAnswer(state, attempt, call, refused);
       return 'done';
     }
-    if (attempt.queue.destination.type === 'single') return receiveSingle(state, attempt, message.body);
+    if (attempt.queue.destination.type === 'single') {
+      for (const call of attempt.calls) handleAnswer(state, attempt, call, decodeAnswer(call.request.op, message.body));
+      return 'done';
+    }
     const calls = callsByNumber(state, attempt);
     const decoded = decodeBatchAnswers(message.body, (number) => calls.get(number)?.request.op);
     for (const { number, answer } of decoded.answers) handleAnswer(state, attempt, calls.get(number), answer);
@@ -53,7 +57,7 @@ export function receive(state: ConnectionState, attempt: Attempt, message: LinkM
   }
 }
 
-/** By the numbers that the attempt's answers have. */
+/** Finds calls by the numbers in the attempt's answers. A passed-on write has the number of its own client. */
 const callsByNumber = (state: ConnectionState, { calls }: Attempt): { get(number: number): Call | undefined } =>
   calls[0]?.passedId === undefined ? state.calls : new Map(calls.map((call) => [call.passedId?.number, call]));
 
@@ -74,20 +78,10 @@ export function postponeResend(state: ConnectionState, attempt: Attempt): void {
   for (const call of attempt.calls) call.overdue_ms = Math.max(call.overdue_ms, next_ms);
 }
 
-function receiveSingle(state: ConnectionState, attempt: Attempt, body: Uint8Array): 'done' {
-  for (const call of attempt.calls) handleAnswer(state, attempt, call, decodeAnswer(call.request.op, body));
-  return 'done';
-}
-
 /** Another cluster of the same name received the request too. Ours may still answer, unless it was replaced. */
 function noteForeign(state: ConnectionState, attempt: Attempt): 'more' | 'done' {
   for (const call of attempt.calls) call.lastError = errorOf('ClusterIDMismatch');
   return followReplacement(state) ? 'done' : 'more';
-}
-
-/** The message as a whole was refused. */
-function refuseAll(state: ConnectionState, attempt: Attempt, answer: Answer): void {
-  for (const call of attempt.calls) handleAnswer(state, attempt, call, answer);
 }
 
 function handleAnswer(state: ConnectionState, attempt: Attempt, call: Call | undefined, answer: Answer): void {

@@ -105,7 +105,7 @@ export function deadlineError(call: Call, connected: boolean, link: LinkError | 
   return silentMember(member);
 }
 
-/** All of its attempts but one found nobody. They follow each other so quickly that the last may still be open. */
+/** All of the read's attempts but one found nobody. They follow so quickly that the last may still be open. */
 const isUnservedRead = ({ write, queue, attempts, possibleDeliveries }: Call): boolean =>
   !write && queue.unserved && attempts > 1 && possibleDeliveries === 1;
 

@@ -30,7 +30,7 @@ export const newSendQueue = (destination: Destination): SendQueue => ({
   unanswered: [],
   inPieces: undefined,
   answered_in_ms: 0,
-  notBefore_ms: 0,
+  not_before_ms: 0,
   failures: 0,
   unserved: false,
   primer: undefined,
@@ -47,7 +47,7 @@ export const isSendingPieces = ({ inPieces }: SendQueue): boolean => inPieces !=
 
 /** Whether another message may be sent now, given those that are still unanswered. */
 export function maySend(queue: SendQueue, now_ms: number, atOnce = false): boolean {
-  if (queue.notBefore_ms > now_ms || isSendingPieces(queue)) return false;
+  if (queue.not_before_ms > now_ms || isSendingPieces(queue)) return false;
   if (queue.unanswered.length === 0) return true;
   const slow_ms = Math.min(SLOW_MAX_MS, Math.max(SLOW_MIN_MS, SLOW_FACTOR * queue.answered_in_ms));
   queue.unanswered = queue.unanswered.filter((each) => !each.answered && !each.over && now_ms - each.sent_ms < slow_ms);
@@ -80,17 +80,17 @@ export function backOff(queue: SendQueue, now_ms: number, random: Random): void 
   const last = queue.unserved ? unserved_ms : WAIT_LAST_MS;
   const wait = Math.min(last, WAIT_FIRST_MS * 2 ** Math.min(queue.failures, 10));
   queue.failures++;
-  queue.notBefore_ms = now_ms + wait / 2 + random.below(0, Math.ceil(wait / 2) + 1);
+  queue.not_before_ms = now_ms + wait / 2 + random.below(0, Math.ceil(wait / 2) + 1);
 }
 
 /** Holds the queue back while its first calls probe whether the destination serves again. */
 export function awaitProbe(queue: SendQueue, now_ms: number): void {
-  queue.notBefore_ms = now_ms + UNSERVED_WAIT_LAST_MS;
+  queue.not_before_ms = now_ms + UNSERVED_WAIT_LAST_MS;
 }
 
 /** Called on a successful answer. */
 export function resetBackoff(queue: SendQueue): void {
   queue.failures = 0;
-  queue.notBefore_ms = 0;
+  queue.not_before_ms = 0;
   queue.unserved = false;
 }

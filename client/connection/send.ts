@@ -50,7 +50,7 @@ export function sendWaiting(state: ConnectionState): void {
 
 function flushQueue(state: ConnectionState, queue: SendQueue, now_ms: number): void {
   if (queue.destination.type === 'anyMember') refreshMembers(state, now_ms, queue.waiting[0]?.principal);
-  const unprimed = now_ms - state.indexSeen_ms > INDEX_FRESH_MS && queue.waiting.some(isNewWrite);
+  const unprimed = now_ms - state.index_seen_ms > INDEX_FRESH_MS && queue.waiting.some(isNewWrite);
   if (unprimed) queue.primer ??= primer(state, queue);
   const bytes_max = wholeBytes(state.link);
   const most = queue.destination.type === 'single' ? 1 : limits.batch_requests_max;
@@ -60,17 +60,15 @@ function flushQueue(state: ConnectionState, queue: SendQueue, now_ms: number): v
   const loggingIn = state.login?.pending ? state.login.principal : undefined;
   for (const call of takeWaiting(queue)) {
     state.full ||= isFull(state, call, batch.length, bytes);
-    // Once one stays behind, all that were issued after it do.
+    // Once one call stays behind, so do all that were issued after it.
     probed ||= queue.unserved && batch.length > 0 && bytes + call.bytes > PROBE_BYTES;
-    if (state.full || probed || call.principal === loggingIn || (unprimed && call.since < 0 && call !== queue.primer)) {
+    const awaitsPrimer = unprimed && call.since < 0 && call !== queue.primer;
+    if (state.full || probed || awaitsPrimer || call.principal === loggingIn) {
       queue.waiting.push(call);
       continue;
     }
-    if (
-      batch.length === most ||
-      (batch.length > 0 && bytes + call.bytes > bytes_max) ||
-      !mayFollow(batch.at(-1), call)
-    ) {
+    const isBatchFull = batch.length === most || (batch.length > 0 && bytes + call.bytes > bytes_max);
+    if (isBatchFull || !mayFollow(batch.at(-1), call)) {
       sendBatch(state, queue, batch, now_ms);
       batch = [];
       bytes = 0;
@@ -116,7 +114,7 @@ function primer(state: ConnectionState, queue: SendQueue): Call {
     write: false,
     isInternal: true,
     destination: queue.destination,
-    // Its header is open to all.
+    // Only the answer's header is needed, and every user may read that.
     options: { principal: ANONYMOUS },
     succeed: done,
     fail: (error) => {

@@ -52,7 +52,7 @@ export interface ConnectionState extends ServerOptions {
   /** The replica that gets every request that names no member. */
   readonly replica?: string | undefined;
   readonly login: Login | null;
-  /** Of the calls and watchers that name none. */
+  /** The principal of the calls and watchers that name none. */
   principal: Principal;
   readonly timeout_ms: number;
   /** Limit on the unread responses of each watcher. */
@@ -69,7 +69,7 @@ export interface ConnectionState extends ServerOptions {
   search?: { readonly name: string; found: ReadonlySet<string> };
   publishing: boolean;
   closed: boolean;
-  /** Why it is closed, if not by `close`: the link has ended. */
+  /** Set if the connection was closed because its link has ended, and not by `close`. */
   closedBy: QuorateError | undefined;
   readonly timers: Set<unknown>;
   /** NATS permissions forbid batches, so reads are sent one by one. */
@@ -77,7 +77,7 @@ export interface ConnectionState extends ServerOptions {
   lastNumber: number;
   /** [safety] The cluster of the first answer, sent with every request from then on, until it is replaced. */
   clusterId: bigint | null;
-  /** Its `Quorate-Cluster-Id` header. */
+  /** `clusterId` as the value of the header `Quorate-Cluster-Id`, or empty. */
   clusterHeader: string;
   /** When another cluster first and last refused requests that ours has not answered; null: ours answers. */
   refused: { readonly since_ms: number; readonly last_ms: number } | null;
@@ -87,7 +87,7 @@ export interface ConnectionState extends ServerOptions {
   readonly onCutOff: Set<(error: QuorateError) => void>;
   /** The highest log index any answer showed, and when the leader last showed one. */
   highestIndex: number;
-  indexSeen_ms: number;
+  index_seen_ms: number;
   highestRevision: number;
   /** `highestRevision` is being compared with the cluster's revision. */
   isCheckingHistory: boolean;
@@ -155,7 +155,7 @@ export const newConnectionState = ({ credentials, ...parts }: ConnectionParts): 
   replacements: 0,
   onCutOff: new Set(),
   highestIndex: 0,
-  indexSeen_ms: -Infinity,
+  index_seen_ms: -Infinity,
   highestRevision: 0,
   isCheckingHistory: false,
   pacedChecks: Promise.resolve(),
@@ -183,12 +183,15 @@ export function noteAnswer(state: ConnectionState, header: Header, isCurrent: bo
   state.refused = null;
   if (header.raft_index > state.highestIndex && !state.ignoresSeenIndex) state.highestIndex = header.raft_index;
   if (header.revision > state.highestRevision) state.highestRevision = header.revision;
-  if (isCurrent && header.age_ms === undefined) state.indexSeen_ms = state.clock.now_ms();
+  if (isCurrent && header.age_ms === undefined) state.index_seen_ms = state.clock.now_ms();
   noteTerm(state, header);
 }
 
 export function noteTerm(state: ConnectionState, { raft_term }: Header): void {
-  if (raft_term > state.term) state.term = raft_term;
+  if (raft_term <= state.term) return;
+  // An attempt that left before any term was known counts as of the first. Otherwise a slow one would be repeated.
+  for (const attempt of state.attempts.values()) if (attempt.term === 0) attempt.term = raft_term;
+  state.term = raft_term;
 }
 
 export function sendQueueTo(state: ConnectionState, destination: Destination): SendQueue {

@@ -25,7 +25,11 @@ const SPENT = new Error('the budget of comparisons is spent');
 /** Gives equal texts the same number, so that comparing two items costs the same whatever their size. */
 export function makeNumbering(): (text: string) => number {
   const numbers = new Map<string, number>();
-  return (text) => numbers.get(text) ?? numbers.set(text, numbers.size).size - 1;
+  return (text) => {
+    const number = numbers.get(text) ?? numbers.size;
+    numbers.set(text, number);
+    return number;
+  };
 }
 
 /** The shortest edits. Once the budget is spent they are still correct, but may replace items that are equal. */
@@ -46,7 +50,8 @@ export function editsBetween(before: readonly number[], after: readonly number[]
       left.length,
       right.length,
       (l, r) => {
-        if (budget.comparisons-- <= 0) throw SPENT;
+        if (budget.comparisons <= 0) throw SPENT;
+        budget.comparisons--;
         return before[left[l] as number] === after[right[r] as number];
       },
       (count, l, r) => {

@@ -11,8 +11,8 @@ const STAMPS_TIMEOUT_MS = 500;
 const REVISION_TIMEOUT_MS = 5_000;
 const NO_ARCHIVE_MS = 10_000;
 
-/** When each connection last found that no member archives. */
-const foundNoArchive_ms = new WeakMap<Connection, number>();
+/** When each connection last found that no member has an archive. */
+const no_archive_ms = new WeakMap<Connection, number>();
 
 export const isUnknownOperation = (error: unknown): boolean =>
   error instanceof QuorateError && error.message.includes('batch: unknown op');
@@ -93,7 +93,7 @@ export async function completeStamps(
 ): Promise<readonly KeyChange[]> {
   let { events, archived } = page;
   const now_ms = connection.state.clock.now_ms();
-  const isUseless = !archived && now_ms - (foundNoArchive_ms.get(connection) ?? -Infinity) < NO_ARCHIVE_MS;
+  const isUseless = !archived && now_ms - (no_archive_ms.get(connection) ?? -Infinity) < NO_ARCHIVE_MS;
   if (isUseless || events.every(isExact)) return events;
   const body = { key, revision: events[0]?.kv.modRevision ?? 0, limit: events.length };
   const members = await atEachMember(connection, options, STAMPS_TIMEOUT_MS, page.header.memberId);
@@ -106,6 +106,6 @@ export async function completeStamps(
       return isExact(theirs) || own.time === undefined ? theirs : own;
     });
   }
-  if (!archived && pages.length > 0) foundNoArchive_ms.set(connection, now_ms);
+  if (!archived && pages.length > 0) no_archive_ms.set(connection, now_ms);
   return events;
 }

@@ -1,15 +1,52 @@
-/** Compares a key or a prefix with its past, and lists the writes that put it back. */
+/** Plans an undo: compares a key or a prefix with its past, and lists the writes that put it back. */
 import { errors, QuorateError } from '../../common/api/errors.js';
 import { pairBytes } from '../../common/api/sizes.js';
 import { compareBytes, concatBytes, EMPTY, NUL } from '../../common/base/bytes.js';
 import { counted } from '../../common/text/amounts.js';
 import type { OldPair, UndoAction, UndoPlanOptions } from '../history-types.js';
-import type { KeyValue } from '../types.js';
+import type { CallOptions, GetResponse, KeyValue, Kv } from '../types.js';
 import { pairAt } from './reads.js';
-import { paced, type Scope } from './undo-scope.js';
+import { clockOf } from '../clock.js';
+import { isLimitedForNow, pause } from '../connection/wait.js';
+import type { Leases } from '../lease-types.js';
 
+const RETRY_MS = 250;
+
+/** All that the undo of one key needs of a client. */
+export interface UndoClient {
+  readonly kv: Kv;
+  readonly lease: Pick<Leases, 'timeToLive'>;
+}
+
+/** What the planner and the writer of one undo share. */
+export interface Scope {
+  readonly client: UndoClient;
+  readonly key: Uint8Array;
+  /** Undefined for a single key. */
+  readonly rangeEnd: Uint8Array | undefined;
+  readonly options: CallOptions;
+  readonly report: (progress: string) => void;
+}
+
+/**
+ * The undo of a prefix waits for rate limits, so that it does not stop halfway. A request that a rate limit has refused
+ * was not applied, so it is safe to send it again.
+ */
+export async function paced<T>(scope: Scope, request: () => Promise<T>, signal = scope.options.signal): Promise<T> {
+  for (;;) {
+    try {
+      return await request();
+    } catch (error) {
+      if (scope.rangeEnd === undefined || !isLimitedForNow(error)) throw error;
+      scope.report(`waiting: ${(error as Error).message}`);
+      await pause(clockOf(scope.client), RETRY_MS, signal);
+    }
+  }
+}
+
+/** What the undo does with one key. */
 export interface Step extends OldPair {
-  /** The writer changes it where it meets an obstacle. */
+  /** The writer changes the action of a step that it cannot write. */
   action: UndoAction;
   /** The key's mod revision when it was compared; 0 for a missing key. */
   readonly seen: number;
@@ -27,7 +64,7 @@ export const isWrite = ({ action }: Pick<Step, 'action'>): boolean =>
 export const isCompacted = (error: unknown): boolean =>
   error instanceof QuorateError && error.message.startsWith(errors.Compacted.message);
 
-/** The steps hold their values, so a compaction during the writes does no harm. */
+/** Lists the steps back to revision `to`. They hold their values, so a compaction during the writes does no harm. */
 export async function planSteps(
   scope: Scope,
   to: number,
@@ -54,7 +91,7 @@ async function compareWith(scope: Scope, past: Past, givenLease: bigint | undefi
   const isPrefix = scope.rangeEnd !== undefined;
   const leaseIsAlive = new Map<bigint, boolean>();
 
-  /** Undefined if the key is already as it was. A single key is written even then. */
+  /** The step for a key that existed then. A key that is still as it was gets none, unless it is undone alone. */
   const stepBackTo = async (old: OldPair, now: KeyValue | undefined): Promise<Step | undefined> => {
     const isAsItWas = (lease: bigint): boolean =>
       isPrefix && now?.lease === lease && compareBytes(old.value, now.value) === 0;
@@ -66,7 +103,7 @@ async function compareWith(scope: Scope, past: Past, givenLease: bigint | undefi
     if (!isPrefix && givenLease !== undefined) return putWith(givenLease);
     if (!leaseIsAlive.has(old.lease)) leaseIsAlive.set(old.lease, await isAlive(scope, old.lease));
     if (leaseIsAlive.get(old.lease)) return putWith(old.lease);
-    // [safety] Its owner keeps the new lease alive. Without that lease, the key would outlive its owner.
+    // [safety] The old lease has ended. A key with a new lease keeps that, or the key would outlive its owner.
     const isRegisteredAgain = now !== undefined && now.lease !== 0n && now.lease !== givenLease;
     if (isRegisteredAgain) return stepOf('registered_again', { ...now, value: EMPTY }, now);
     if (givenLease !== undefined) return putWith(givenLease);
@@ -84,7 +121,7 @@ async function compareWith(scope: Scope, past: Past, givenLease: bigint | undefi
   return steps;
 }
 
-/** The copies let go of the page that the pair came in. */
+/** Key and value are copied, so that the step does not keep their whole page in memory. */
 const stepOf = (action: UndoAction, { key, value, lease }: OldPair, now: KeyValue | undefined): Step => ({
   action,
   key: new Uint8Array(key),
@@ -93,19 +130,18 @@ const stepOf = (action: UndoAction, { key, value, lease }: OldPair, now: KeyValu
   seen: now?.modRevision ?? 0,
 });
 
-/** With revision 0, each page is the latest, so a compaction does no harm. */
+/** The scope's pairs in key order. With revision 0, each page is read at the latest, so a compaction does no harm. */
 async function* pairsAt(scope: Scope, revision: number): AsyncGenerator<KeyValue, undefined> {
   const { client, rangeEnd, options } = scope;
   let key = scope.key;
   let limit = PAGE_KEYS_MIN;
   for (;;) {
-    const page = await paced(scope, () => client.kv.get(key, { ...options, rangeEnd, revision, limit })).catch(
-      (error: unknown) => {
-        const isTooLarge = error instanceof QuorateError && error.code === 'ResourceExhausted';
-        if (!isTooLarge || limit === 1 || rangeEnd === undefined) throw error;
-      },
-    );
-    if (page === undefined) {
+    let page: GetResponse;
+    try {
+      page = await paced(scope, () => client.kv.get(key, { ...options, rangeEnd, revision, limit }));
+    } catch (error) {
+      const isTooLarge = error instanceof QuorateError && error.code === 'ResourceExhausted';
+      if (!isTooLarge || limit === 1 || rangeEnd === undefined) throw error;
       limit = Math.ceil(limit / 16);
       continue;
     }
@@ -126,10 +162,14 @@ async function* sideBySide(
   const next = async (): Promise<KeyValue | undefined> => (await present.next()).value;
   let now = await next();
   for await (const old of past) {
-    for (; now !== undefined && compareBytes(now.key, old.key) < 0; now = await next()) yield [undefined, now];
+    while (now !== undefined && compareBytes(now.key, old.key) < 0) {
+      yield [undefined, now];
+      now = await next();
+    }
     const exists = now !== undefined && compareBytes(now.key, old.key) === 0;
     yield [old, exists ? now : undefined];
     if (exists) now = await next();
   }
-  for (; now !== undefined; now = await next()) yield [undefined, now];
+  if (now !== undefined) yield [undefined, now];
+  for await (const rest of present) yield [undefined, rest];
 }

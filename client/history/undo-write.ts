@@ -6,14 +6,13 @@ import { canceledError } from '../connection/wait.js';
 import { compare, op } from '../txn.js';
 import type { ResponseHeader } from '../types.js';
 import { noSpaceError } from './undo-capacity.js';
-import type { Step } from './undo-plan.js';
-import { paced, type Scope } from './undo-scope.js';
+import { paced, type Scope, type Step } from './undo-plan.js';
 
 export class UndoWriter {
   /** One for each transaction that has succeeded. */
   readonly headers: ResponseHeader[] = [];
   written = 0;
-  // Both shrink if the members have lower limits.
+  // The limits of a transaction. Both shrink if the members refuse one of this size.
   #keys_max = 128;
   #bytes_max = 512 << 10;
 
@@ -43,24 +42,30 @@ export class UndoWriter {
     const [first] = batch;
     if (first === undefined) return;
     if (signal?.aborted) throw canceledError(signal.reason);
-    const half = Math.ceil(batch.length / 2);
     let obstacle: Step['action'] = 'conflict';
     try {
       const succeeded = await paced(this.scope, () => this.#transact(batch), signal);
       if (succeeded) return;
     } catch (error) {
       if (isError(error, 'LeaseNotFound')) obstacle = 'lease_ended';
-      else if (isNoSpace(error)) {
-        // A deletion frees capacity only for later transactions, so the halves may fit.
-        if (batch.length === 1 || first.action !== 'delete') throw noSpaceError(causeOf(error));
-      } else if (batch.length === 1) throw error;
-      else if (isError(error, 'TooManyOps')) this.#keys_max = half;
-      else if (isError(error, 'RequestTooLarge'))
-        this.#bytes_max = batch.reduce((sum, step) => sum + pairBytes(step), 0) / 2;
-      else throw error;
+      else this.#shrinkOrThrow(batch, error);
     }
+    const half = Math.ceil(batch.length / 2);
     if (batch.length === 1) first.action = obstacle;
     else for (const part of [batch.slice(0, half), batch.slice(half)]) await this.#commit(part, signal);
+  }
+
+  /** Throws, unless the halves of the refused batch may pass. */
+  #shrinkOrThrow(batch: readonly Step[], error: unknown): void {
+    if (isNoSpace(error)) {
+      // A deletion frees capacity only for later transactions, so the halves may fit.
+      if (batch.length > 1 && batch[0]?.action === 'delete') return;
+      throw noSpaceError(causeOf(error));
+    }
+    if (batch.length === 1) throw error;
+    if (isError(error, 'TooManyOps')) this.#keys_max = Math.ceil(batch.length / 2);
+    else if (isError(error, 'RequestTooLarge')) this.#bytes_max = bytesOf(batch) / 2;
+    else throw error;
   }
 
   async #transact(batch: readonly Step[]): Promise<boolean> {
@@ -80,6 +85,8 @@ export class UndoWriter {
     return succeeded;
   }
 }
+
+const bytesOf = (steps: readonly Step[]): number => steps.reduce((sum, step) => sum + pairBytes(step), 0);
 
 const isNoSpace = (error: unknown): error is QuorateError =>
   error instanceof QuorateError && error.message.startsWith(errors.NoSpace.message);

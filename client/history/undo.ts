@@ -10,8 +10,7 @@ import type { Bytes, CallOptions, Client, GetOptions } from '../types.js';
 import { atLeast } from './reads.js';
 import { toRevision } from './times.js';
 import { findShortage } from './undo-capacity.js';
-import { isAlive, isWrite, planSteps } from './undo-plan.js';
-import { paced, type Scope, type UndoClient } from './undo-scope.js';
+import { isAlive, isWrite, paced, planSteps, type Scope, type UndoClient } from './undo-plan.js';
 import { UndoWriter } from './undo-write.js';
 
 const OPTIONS: OptionNames<UndoOptions & CallOptions> = { to: true, seen: true, lease: true, ...CALL_OPTIONS };

@@ -32,7 +32,7 @@ export interface Change<T> {
   /** For a deletion that a read has found, the revision of that read. */
   readonly revision: number;
   readonly before: Decoded<T> | undefined;
-  /** Undefined: deleted. */
+  /** Undefined if the key was deleted. */
   readonly now: Decoded<T> | undefined;
   /** Unknown for a change that a read has found. */
   readonly cause?: EventCause;
@@ -57,7 +57,7 @@ interface Held<T> {
 interface Copy<T> {
   readonly held: Map<string, Held<T>>;
   bytes: number;
-  /** 0 if its history is abandoned. */
+  /** The cluster that the copy was read from. It is set to 0 when that cluster has lost the copy's history. */
   clusterId: bigint;
   /** The copy's watcher compares these with the cluster, to notice a history that went back. */
   last: LastChanges;
@@ -103,7 +103,7 @@ export async function* mirror<T>(client: Client, mirrored: Mirrored<T>): AsyncGe
 
 const revisionOf = <T>(decoded: Decoded<T>): number => (isInvalid(decoded) ? decoded.revision : decoded.modRevision);
 
-/** Values that `known` has are not decoded again. */
+/** Reads a new copy. Values that `known` has are not decoded again. */
 async function readAll<T>(
   client: Client,
   mirrored: Mirrored<T>,
@@ -132,7 +132,8 @@ async function readAll<T>(
       checkSize?.(paged + count, found.bytes + kvs.reduce((sum, kv) => sum + pairBytes(kv), 0));
       paged += kvs.length;
       found.last = withChanges(found.last, kvs);
-      for (const [at, decoded] of (await all(kvs.map(decodeNew))).entries()) hold(found, kvs[at] as KeyValue, decoded);
+      const values = await all(kvs.map(decodeNew));
+      for (const [at, decoded] of values.entries()) hold(found, kvs[at] as KeyValue, decoded);
     },
     latest: async () => {
       const { header } = await insist(() => client.kv.get(key, { prefix, countOnly: true, signal }));
@@ -175,7 +176,7 @@ function changesOf<T>(
   };
 }
 
-/** Undefined deletes the key. Returns what the copy had for it. */
+/** Puts a value into the copy, or deletes the key if there is none. Returns what the copy had for that key. */
 function hold<T>(copy: Copy<T>, kv: KeyValue, decoded: Decoded<T> | undefined): Decoded<T> | undefined {
   const key = decoded?.key ?? keyText(kv.key);
   const before = copy.held.get(key);

@@ -9,7 +9,7 @@ import { isForeign } from '../connection/retry-policy.js';
 import { isCompacted } from '../watch/watcher.js';
 
 export interface PageRequest {
-  /** 0: the latest. */
+  /** The first page is read at revision 0, the latest. */
   readonly revision: number;
   readonly limit: number;
   /** The last key of the page before. */
@@ -25,7 +25,7 @@ export interface Page {
 
 /** A watcher of all the keys that are copied. */
 export interface Changes {
-  /** It has stopped receiving until the next call of `storeNext`. */
+  /** The watcher receives nothing until the next call of `storeNext`. */
   readonly isInterrupted?: boolean;
   /** Stores some whole revisions on the way to `wanted`, and returns the revision that the copy then has. */
   storeNext(wanted: number, signal: AbortSignal): Promise<number>;
@@ -36,35 +36,41 @@ export interface Changes {
 export interface CopyEnds<P extends Page> {
   readPage(request: PageRequest, signal: AbortSignal): Promise<P>;
   storePage(page: P): Promise<void>;
-  /** A linearizable read of the cluster's revision. */
+  /** Reads the cluster's revision, linearizably. */
   latest(signal: AbortSignal): Promise<number>;
+  /** Opens a watcher of the changes after this revision. */
   watchAfter(revision: number): Changes;
-  /** Called when all pages are stored: the revision that the copy must still reach. */
+  /** Called when all pages are stored. Returns the lowest revision at which the copy may end. */
   lastRevision?(): number;
   /** Drops what was stored, because the changes since then are lost. */
   startOver(why: unknown): Promise<void> | void;
 }
 
-/** Few, since the size of the values is not known yet. */
+/** The first page has few keys, because the size of the values is not known yet. */
 const FIRST_PAGE_KEYS = 32;
+const FIRST_PAGE: PageRequest = { revision: 0, limit: FIRST_PAGE_KEYS, after: undefined };
 const PAGE_KEYS_MAX = 16_384;
 const PAGE_BYTES = 2 * 1024 * 1024;
 /** A smaller page is slow because of a rate limit rather than its size, so it does not shrink further. */
 const SMALL_PAGE_BYTES = 64 * 1024;
+/** A page has at most this many times the keys of the page before. */
 const GROWTH_MAX = 4;
 /** A page should not fill a narrow link for longer, because other answers wait behind it. */
 const PAGE_MS = 500;
-/** How long changes gather in the watcher's buffer. */
+/** Changes gather in the watcher's buffer for so long before they are stored. */
 const CHANGES_MS = 5_000;
 
 export class PagedCopy<P extends Page> {
-  #next: PageRequest = { revision: 0, limit: FIRST_PAGE_KEYS, after: undefined };
+  /** The request for the next page. Its revision is that of all that is stored. */
+  #next = FIRST_PAGE;
   #hasAllPages = false;
   #clusterId = 0n;
   #changes: Changes | null = null;
   /** When the changes are stored next. */
   #due_ms = Infinity;
+  /** The copy has taken so long that it moved on from its first revision. */
   #hasMoved = false;
+  /** The shortest time that a page took. It stands for the round trip, which a smaller page would not shorten. */
   #fastest_ms = Infinity;
 
   constructor(
@@ -82,9 +88,10 @@ export class PagedCopy<P extends Page> {
         await this.#moveTo(this.ends.lastRevision?.() ?? 0, signal);
         return this.#next.revision;
       } catch (error) {
-        if (!isCompacted(error) && !isError(error, 'FutureRev') && !isForeign(error)) throw error;
+        const areChangesLost = isCompacted(error) || isError(error, 'FutureRev') || isForeign(error);
+        if (!areChangesLost) throw error;
         this.close();
-        this.#next = { revision: 0, limit: FIRST_PAGE_KEYS, after: undefined };
+        this.#next = FIRST_PAGE;
         this.#hasAllPages = false;
         await this.ends.startOver(error);
       }
@@ -96,6 +103,7 @@ export class PagedCopy<P extends Page> {
     this.#changes = null;
   }
 
+  /** Stores the gathered changes if they are due, and then one page. */
   async #step(signal: AbortSignal): Promise<void> {
     const { revision } = this.#next;
     if (revision > 0) {
@@ -113,7 +121,7 @@ export class PagedCopy<P extends Page> {
     this.#next = { ...this.#next, revision: this.#next.revision || page.revision, after };
   }
 
-  /** Null: the page has to be requested again, at a newer revision or with fewer keys. */
+  /** Returns null if the page has to be requested again, at a newer revision or with fewer keys. */
   async #readPage(signal: AbortSignal): Promise<P | null> {
     const { revision, limit } = this.#next;
     const began_ms = this.clock.now_ms();
@@ -132,10 +140,11 @@ export class PagedCopy<P extends Page> {
     }
   }
 
+  /** Sets the next page's number of keys, so that it stays within PAGE_BYTES and PAGE_MS. */
   #fitLimit({ kvs }: Page, took_ms: number): void {
     this.#fastest_ms = Math.min(this.#fastest_ms, took_ms);
-    // A short page ends a range, and says little about the next.
     const bytes = kvs.reduce((sum, kv) => sum + pairBytes(kv), 0);
+    // A short page ends a range of keys, and says little about the values in the next range.
     const fitting = kvs.length < this.#next.limit ? FIRST_PAGE_KEYS : (kvs.length * PAGE_BYTES) / bytes;
     const growthInTime = PAGE_MS / (took_ms - this.#fastest_ms);
     const growth = Math.min(GROWTH_MAX, Math.max(growthInTime, SMALL_PAGE_BYTES / bytes));
@@ -148,6 +157,7 @@ export class PagedCopy<P extends Page> {
     this.#due_ms = this.clock.now_ms() + CHANGES_MS;
   }
 
+  /** Stores changes until the copy has the revision `wanted`, and the watcher receives again. */
   async #moveTo(wanted: number, signal: AbortSignal): Promise<void> {
     try {
       while (this.#next.revision < wanted || this.#changes?.isInterrupted) {

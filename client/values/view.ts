@@ -78,11 +78,10 @@ export async function openView(client: Client, prefix: Bytes, options: AllOption
   });
   const ended = new AbortController();
   const view = new LiveView(progress, ended, options);
-  if (signal !== undefined)
-    onAbort(
-      ended.signal,
-      onAbort(signal, () => ended.abort(canceledError(signal.reason))),
-    );
+  if (signal !== undefined) {
+    const unhook = onAbort(signal, () => ended.abort(canceledError(signal.reason)));
+    onAbort(ended.signal, unhook);
+  }
   const onWatcher = progress.follow.bind(progress);
   void view.follow(
     mirror(client, { key, prefix: true, decode, signal: ended.signal, checkSize, failsFast: true, onWatcher }),
@@ -150,12 +149,9 @@ class LiveView<T> extends Map<string, T> implements Omit<View<T>, keyof Closing 
 
   async reached(target: Parameters<View<T>['reached']>[0], options: WaitOptions = {}): Promise<void> {
     options = optionsOf('reached', options, WAIT_OPTIONS);
+    const header = typeof target === 'object' && target && 'header' in target ? target.header : target;
     const { revision, clusterId } =
-      typeof target === 'object' && target
-        ? 'header' in target
-          ? target.header
-          : target
-        : { revision: target, clusterId: undefined };
+      typeof header === 'object' && header ? header : { revision: header, clusterId: undefined };
     if (Number.isSafeInteger(revision))
       return this.#progress.reached(revision, options, clusterId).catch(rejectAtCaller);
     throw badRequest(`client: the revision is ${String(revision)}; it must be a whole number, or an awaited response`);

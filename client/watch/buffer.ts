@@ -24,7 +24,7 @@ export interface BufferOwner {
   left(): void;
 }
 
-/** Full beyond `bytes_max`. The watcher then leaves its stream until half of that is read. */
+/** The buffer is full beyond `bytes_max`. The watcher then leaves its stream until half of that is read. */
 export class WatchBuffer implements AsyncIterator<WatchResponse, undefined> {
   /** The revision of the last response that the caller took. */
   delivered = 0;

@@ -67,7 +67,7 @@ export class HistoryGuard {
   /** The cluster's revision when the watcher was created. */
   #createdRevision = 0;
   #checking: AbortController | undefined;
-  /** What the unfinished check compares. */
+  /** What an unfinished check compares. The next check takes it over: later events may be of another history. */
   #unchecked: KnownState | undefined;
 
   constructor(
@@ -106,11 +106,15 @@ export class HistoryGuard {
         await checkHistory(connection, known, options).finally(resolve);
         this.#unchecked = undefined;
       };
-      const compare = (): Promise<void> => retryUntilDone(connection.clock, signal, attempt);
-      // A check that a rate limit refuses is repeated. After any other refusal, the watcher goes on unchecked.
-      compare().catch((error: unknown) => {
-        if (isOverRate(error)) connection.pacedChecks = connection.pacedChecks.then(compare).catch(() => undefined);
-      });
+      const ignore = (): void => undefined;
+      // Checks that a rate limit has refused take turns. Otherwise each would use up what the others need.
+      const queueIfLimited = (error: unknown): void => {
+        if (!isOverRate(error)) throw error;
+        const repeat = (): Promise<void> => retryUntilDone(connection.clock, signal, attempt);
+        connection.pacedChecks = connection.pacedChecks.then(repeat).catch(ignore);
+      };
+      // After any other refusal, the watcher goes on unchecked.
+      retryUntilDone(connection.clock, signal, () => attempt().catch(queueIfLimited)).catch(ignore);
     });
   }
 
@@ -118,6 +122,7 @@ export class HistoryGuard {
     this.#checking?.abort();
   }
 
+  /** What the cluster must have at `position`, if its history is the one that the watcher has seen. */
   #knownAt(position: number): KnownState {
     const { ranges, filters } = this.create;
     // A watcher may start at a revision that does not exist yet, unless its caller has read there.

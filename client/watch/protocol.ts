@@ -39,7 +39,7 @@ export function loseMember(stream: StreamState, reason: string): void {
   if (member !== undefined) markSilent(connection.members, member, now);
   for (const subscription of [...stream.accepted.values()]) subscription.disconnected(reason);
   stream.send({ type: 'lost' });
-  if (stream.requireLeader && now - stream.leaderSeen_ms > LEADERLESS_MS) endAll(stream, errorOf('NoLeader'));
+  if (stream.requireLeader && now - stream.leader_seen_ms > LEADERLESS_MS) endAll(stream, errorOf('NoLeader'));
 }
 
 export function endAll(stream: StreamState, error: QuorateError | null): void {
@@ -178,7 +178,7 @@ function receiveHeartbeat(
   if (replica !== undefined && !stream.requireLeader)
     return stream.accepted.forEach((subscription) => subscription.noteReplica(replica, !heartbeat.leader));
   stream.leaderless = heartbeat.leader ? 0 : stream.leaderless + 1;
-  if (heartbeat.leader) stream.leaderSeen_ms = stream.received_ms;
+  if (heartbeat.leader) stream.leader_seen_ms = stream.received_ms;
   if (stream.leaderless >= LEADERLESS_MAX) loseMember(stream, 'the member hears no leader');
   else if (stream.session?.subject && own?.isReady() && !isSilent(members, own.name, stream.received_ms)) {
     stream.member = undefined;

@@ -17,13 +17,15 @@ export interface StreamState {
   /** Null before the member's first answer. */
   session: WatchSession | null;
   member: string | undefined;
+  /** The number of the member's last message. */
   number: number;
   unacknowledged_bytes: number;
+  /** How many heartbeats in a row have reported no leader. */
   leaderless: number;
   received_ms: number;
   /** When a member last reported having a leader. */
-  leaderSeen_ms: number;
-  /** Of the member's last message. */
+  leader_seen_ms: number;
+  /** The term in the member's last message. */
   term: number;
   /** The request that another member answers when it has a new leader. */
   readonly leaderWait: { request?: LinkStream; turn?: number; term: number; renew_ms: number };
@@ -54,7 +56,7 @@ export const newStream = (
   unacknowledged_bytes: 0,
   leaderless: 0,
   received_ms: 0,
-  leaderSeen_ms: connection.clock.now_ms(),
+  leader_seen_ms: connection.clock.now_ms(),
   term: 0,
   leaderWait: { term: 0, renew_ms: 0 },
   failures: 0,

@@ -65,7 +65,7 @@ export function openWatchStream(connection: ConnectionState, requireLeader: bool
       return stream.subscriptions.size === 0;
     },
     add: (subscription) => {
-      if (stream.subscriptions.size === 0) stream.leaderSeen_ms = connection.clock.now_ms();
+      if (stream.subscriptions.size === 0) stream.leader_seen_ms = connection.clock.now_ms();
       subscription.id = ++stream.lastId;
       stream.subscriptions.set(subscription.id, subscription);
       if (stream.session !== null) sendCreate(stream, subscription);
@@ -172,7 +172,7 @@ function discountStall(stream: StreamState, stalled_ms: number): void {
   if (stalled_ms === 0) return;
   const later = (at_ms: number): number => Math.min(stream.connection.clock.now_ms(), at_ms + stalled_ms);
   stream.received_ms = later(stream.received_ms);
-  stream.leaderSeen_ms = later(stream.leaderSeen_ms);
+  stream.leader_seen_ms = later(stream.leader_seen_ms);
   for (const [id, each] of stream.creating) stream.creating.set(id, { ...each, sent_ms: later(each.sent_ms) });
 }
 

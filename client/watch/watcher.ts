@@ -47,7 +47,7 @@ interface Unchecked {
   readonly responses: WatchResponse[];
 }
 
-/** With more, the watcher leaves its stream until the check has ended. */
+/** With so many unchecked responses, the watcher leaves its stream until the check has ended. */
 const UNCHECKED_MAX = 16;
 
 const DATA = ['response', 'put', 'delete'] as const;

@@ -99,7 +99,7 @@ const isAbortOf = (signal: AbortSignal | undefined, error: unknown): boolean =>
   signal?.aborted === true && (error === signal.reason || (error instanceof Error && error.cause === signal.reason));
 
 /** How long the work may go on without a further renewal. */
-const safeFor_ms = ({ session, remaining_ms }: TimedSession): number => remaining_ms() - session.ttlMs * MARGIN;
+const safe_for_ms = ({ session, remaining_ms }: TimedSession): number => remaining_ms() - session.ttlMs * MARGIN;
 
 /** Queues again on a new lease whenever one is lost, or is in doubt when its turn comes. */
 function awaitHold(client: Client, name: string, options: ExclusivelyOptions): Promise<Hold> {
@@ -119,7 +119,7 @@ async function queueOnce(client: Client, name: string, options: ExclusivelyOptio
   const { session } = timed;
   try {
     const held = await mutexOf(session, name, repeat === true).acquire(wait);
-    if (safeFor_ms(timed) > 0) return { ...timed, held };
+    if (safe_for_ms(timed) > 0) return { ...timed, held };
   } catch (error) {
     if (!isError(error, 'SessionExpired') && !isError(error, 'LeaseNotFound')) {
       const closed = session.close().catch(() => undefined);
@@ -158,7 +158,7 @@ function guardOf(hold: Hold, caller: AbortSignal | undefined) {
   const lose = (error: LockLostError): void => over.abort((lost ??= error));
   const checkTime = (): void => {
     if (timer !== undefined) clock.clearTimeout(timer);
-    const left_ms = safeFor_ms(hold);
+    const left_ms = safe_for_ms(hold);
     if (left_ms > 0) timer = clock.setTimeout(checkTime, Math.ceil(left_ms));
     else lose(new LockLostError(held.key, `its lease of ${session.ttlMs} ms was not renewed in time`));
   };
