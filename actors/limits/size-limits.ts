@@ -109,7 +109,8 @@ function addPut(growths: Map<string, Growth>, view: PrefixSizeView, put: PutRequ
     const growth = growths.get(id) ?? { size, bytes: 0, bytesByKey: new Map<string, number>() };
     const key = view.nameOf(put.key);
     const before = growth.bytesByKey.get(key) ?? 0;
-    const bytes = Math.max(before, view.put_overhead_bytes + pairBytes(put));
+    const kept_bytes = put.ignore_value ? view.valueBytes(key) : 0;
+    const bytes = Math.max(before, view.put_overhead_bytes + pairBytes(put) + kept_bytes);
     growth.bytesByKey.set(key, bytes);
     growth.bytes += bytes - before;
     growths.set(id, growth);

@@ -51,6 +51,8 @@ export interface PrefixSizeView {
   /** The key with a character for each byte. */
   nameOf(key: Uint8Array): string;
   exists(name: string): boolean;
+  /** The size of the key's value if memory has it, and otherwise 0. */
+  valueBytes(name: string): number;
   /** Whether a flushed key begins with this name. */
   hasKeysBelow(name: string): boolean;
 }

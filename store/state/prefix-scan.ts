@@ -5,7 +5,7 @@ import type { PrefixSizeView } from '../../common/api/limit-rules.js';
 import { fromLatin1, toLatin1 } from '../rows/bytes.js';
 import { prefixRange, revisionPrefix } from '../rows/keys.js';
 import { pause } from './compaction.js';
-import { isAliveAt } from './key-history.js';
+import { isAliveAt, locationAt } from './key-history.js';
 import { FIRST_KEY, PAST_LAST_KEY } from './key-index.js';
 import { PrefixCounts, PUT_RECORD_BYTES } from './prefix-sizes.js';
 import type { StoreState } from './store-state.js';
@@ -56,6 +56,15 @@ export class SizesOfState implements PrefixSizeView {
 
   all() {
     return this.state.sizes.current.all();
+  }
+
+  valueBytes(name: string): number {
+    const { overlay, index, cache } = this.state;
+    const change = overlay.changeAt(name, overlay.revision);
+    if (change !== undefined) return change.kv.value.length;
+    const history = index.get(name, overlay.revision);
+    const location = history === undefined ? undefined : locationAt(history, overlay.revision);
+    return location === undefined ? 0 : (cache.get(name, location)?.value.length ?? 0);
   }
 
   hasKeysBelow(name: string): boolean {

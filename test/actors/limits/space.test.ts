@@ -35,6 +35,14 @@ test("a team's long keys, their lease and their deletion leave another team its 
   await assert.rejects(run(client.kv.put('/unlimited', 'x'.repeat(70 * KiB))), /database space exceeded$/);
 });
 
+test('puts that keep a value count it while they are in flight', async (t) => {
+  const { client, run, served } = await startSmall(t);
+  await run(client.kv.put('/t/red/k', 'x'.repeat(30 * KiB)));
+  assert.equal(await served(20, () => client.kv.put('/t/red/k', '', { ignoreValue: true })), 2);
+  await run(client.kv.get('/t/', { prefix: true }));
+  assert.equal(await served(20, () => client.kv.put('/t/red/k', '', { ignoreValue: true })), 0);
+});
+
 test('a program that leaks leases is stopped, and others still get theirs', async (t) => {
   const { client: red, cluster, run, served, open } = await startSmall(t);
   const blue = await open();
