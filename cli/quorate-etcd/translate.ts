@@ -6,7 +6,7 @@ import { nameInFile } from '../../store/member-file-name.js';
 import { collectTexts, ConfigError, type Given } from '../../server/config/config.js';
 import { storedIdentity } from '../../server/options/data-directory.js';
 import { serveOptions } from '../../server/options/node-options.js';
-import { bare, readDuration_ms, readPath, readWhole } from '../../server/config/spellings.js';
+import { bare, readDurationMs, readPath, readWhole } from '../../server/config/spellings.js';
 import { settleClients, settleOrigins, settlePeers } from './addresses.js';
 import { etcdFlags } from './flags.js';
 import { collectSettings, isOn } from './settings.js';
@@ -129,14 +129,14 @@ function settleLimits({ flags, notes }: Draft): void {
     if (number === 0 && from > 0) flags[flag] = '';
     else if (number < from || number > to) replace(flag, String(number < from ? from : to));
   }
-  const progress_ms = readDuration_ms(flags['watch-progress-notify-interval'] ?? '') ?? Infinity;
+  const progress_ms = readDurationMs(flags['watch-progress-notify-interval'] ?? '') ?? Infinity;
   if (progress_ms === 0) flags['watch-progress-notify-interval'] = '';
   else if (progress_ms < limits.watch_progress_ms_min) {
     replace('watch-progress-notify-interval', `${limits.watch_progress_ms_min}ms`);
   }
   // etcd keeps as many revisions as the duration has nanoseconds, and so in effect all.
   const retention = flags['auto-compaction-retention'] ?? '';
-  const isDuration = readWhole(retention) === undefined && readDuration_ms(retention) !== undefined;
+  const isDuration = readWhole(retention) === undefined && readDurationMs(retention) !== undefined;
   if (bare(flags['auto-compaction-mode'] ?? '') !== 'revision' || !isDuration) return;
   flags['auto-compaction-retention'] = '0';
   const advice = 'give a number of revisions, or --auto-compaction-mode periodic';

@@ -6,7 +6,7 @@ import type { Algorithm } from 'fast-jwt';
 import type { Jwt, Logger } from '../../actors/ports.js';
 import { errorText } from '../process/error-text.js';
 import { ConfigError } from '../config/config.js';
-import { bare, readDuration_ms } from '../config/spellings.js';
+import { bare, readDurationMs } from '../config/spellings.js';
 
 const OPTIONS = ['sign-method', 'priv-key', 'pub-key', 'ttl'];
 const METHOD = /^([HRPE]S(256|384|512)|EdDSA)$/;
@@ -33,7 +33,7 @@ export function openJwt(setting: string | undefined, logger: Pick<Logger, 'warn'
     refuse(`sign-method is ${JSON.stringify(method)}: it takes EdDSA, or HS, RS, PS or ES with 256, 384 or 512`);
   }
   const ttl = options.get('ttl') || '5m';
-  const ttl_ms = Math.floor(readDuration_ms(ttl) ?? 0);
+  const ttl_ms = Math.floor(readDurationMs(ttl) ?? 0);
   if (ttl_ms < 1_000 || ttl_ms > TTL_HOURS_MAX * 3_600_000) {
     refuse(`ttl is ${JSON.stringify(ttl)}: it takes a duration from 1s to ${TTL_HOURS_MAX}h, such as 10m`);
   }

@@ -4,7 +4,7 @@ import { isIP, isIPv6 } from 'node:net';
 import { limits } from '../../common/limits.js';
 import { isMemberName, MEMBER_NAME_RULE } from '../../common/api/members.js';
 import { isAddress } from '../../transport/nats/server-urls.js';
-import { bare, readDuration_ms, readPath, readSize_bytes, readTruth, readWhole, withoutLineEnd } from './spellings.js';
+import { bare, readDurationMs, readPath, readSizeBytes, readTruth, readWhole, withoutLineEnd } from './spellings.js';
 
 /** `takes` completes "--flag takes …". `read` gets no empty text, and returns undefined for an invalid one. */
 export interface Kind<T> {
@@ -51,13 +51,13 @@ export const wholeNumber = (from: number, to: number, unit = ''): Bounded => ({
 
 export const milliseconds = (from: number, to: number): Kind<number> => ({
   takes: `${wholeNumber(from, to, 'ms').takes}, or with a unit such as 100ms or 2s`,
-  read: (text) => between(from, to, readWhole(text) ?? readDuration_ms(text)),
+  read: (text) => between(from, to, readWhole(text) ?? readDurationMs(text)),
 });
 
 export const size = (from: number, to: number): Bounded => ({
   range: [from, to],
   takes: `${wholeNumber(from, to, 'bytes').takes}, or with a unit such as 8MiB`,
-  read: (text) => between(from, to, readSize_bytes(text)),
+  read: (text) => between(from, to, readSizeBytes(text)),
 });
 
 export const yesOrNo: Kind<boolean> = {
@@ -154,5 +154,5 @@ export const pageUrl: Kind<string> = {
 /** A duration above 0, in milliseconds. */
 export const duration: Kind<number> = {
   takes: 'a duration above 0 such as 500ms, 2s or 1m',
-  read: (text) => readDuration_ms(text) || undefined,
+  read: (text) => readDurationMs(text) || undefined,
 };

@@ -41,7 +41,7 @@ const units_bytes = new Map([
 ]);
 
 /** `8GiB` and `8Gi` count by 1024, `8GB` and `8G` by 1000; without a unit it is bytes. */
-export function readSize_bytes(text: string): number | undefined {
+export function readSizeBytes(text: string): number | undefined {
   const [, amount, unit = ''] = /^(\d+(?:\.\d+)?) ?([a-z]+)$/i.exec(bare(text)) ?? [];
   if (amount === undefined) return readWhole(text);
   const scale = units_bytes.get(unit.toLowerCase());
@@ -49,7 +49,7 @@ export function readSize_bytes(text: string): number | undefined {
 }
 
 /** Go's notation, and what comes close to it: `90s`, `1h30m`, `1.5h`, `10 min`; the answer is in milliseconds. */
-export function readDuration_ms(text: string): number | undefined {
+export function readDurationMs(text: string): number | undefined {
   const written = bare(text).toLowerCase();
   if (written === '0') return 0;
   const terms = durationTerms(written);

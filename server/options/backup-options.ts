@@ -3,7 +3,7 @@ import { join, resolve, sep } from 'node:path';
 import type { NodeSettings } from '../../actors/ports.js';
 import { ConfigError, type Options, type Values } from '../config/config.js';
 import { type Kind, path, size, wholeNumber } from '../config/flag-types.js';
-import { readDuration_ms } from '../config/spellings.js';
+import { readDurationMs } from '../config/spellings.js';
 
 const INTERVAL_HOURS = 6;
 const KEEP = 8;
@@ -20,7 +20,7 @@ const localPath: Kind<string> = {
 const interval: Kind<number> = {
   takes: 'a duration of at least 1s, such as 30m, 6h or 1d',
   read: (text) => {
-    const interval_ms = readDuration_ms(text) ?? 0;
+    const interval_ms = readDurationMs(text) ?? 0;
     return interval_ms >= 1_000 ? interval_ms : undefined;
   },
 };

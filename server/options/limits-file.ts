@@ -12,7 +12,7 @@ import {
 import { takes } from '../../common/base/suggestions.js';
 import { flagOf, parseConfigFile } from '../config/config-file.js';
 import { ConfigError } from '../config/config.js';
-import { readSize_bytes, readWhole } from '../config/spellings.js';
+import { readSizeBytes, readWhole } from '../config/spellings.js';
 import { every } from '../process/clock.js';
 
 const CHECK_INTERVAL_MS = 1_000;
@@ -96,7 +96,7 @@ function faultInPattern(kind: LimitRule['kind'], pattern: string): string | null
 function readValue(where: string, isSize: boolean, value: unknown): number {
   const text = typeof value === 'string' ? value : '';
   if (text.toLowerCase() === 'unlimited') return Infinity;
-  const number = isSize ? readSize_bytes(text) : readWhole(text);
+  const number = isSize ? readSizeBytes(text) : readWhole(text);
   if (number !== undefined && number >= 0) return number;
   const amount = isSize ? 'a size such as 100MiB' : 'a whole number such as 500';
   throw new ConfigError(`${where}: ${quoted(value ?? '')} is not what it takes: ${amount}, or unlimited`);

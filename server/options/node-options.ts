@@ -21,7 +21,7 @@ import {
   wholeNumber,
   yesOrNo,
 } from '../config/flag-types.js';
-import { readDuration_ms, readTruth, readWhole } from '../config/spellings.js';
+import { readDurationMs, readTruth, readWhole } from '../config/spellings.js';
 import { advertisedUrls } from './listeners.js';
 import { etcdApiOptions } from './etcd-api-options.js';
 import { ownNatsOptions } from './own-nats-options.js';
@@ -223,7 +223,7 @@ function protocolTime(heartbeat_ms: number, election_ms: number) {
 }
 
 function readProgress(text: string): number {
-  const interval_ms = readDuration_ms(text);
+  const interval_ms = readDurationMs(text);
   if (interval_ms !== undefined && interval_ms >= limits.watch_progress_ms_min) return interval_ms;
   throw new ConfigError(
     `--watch-progress-notify-interval: ${JSON.stringify(text)} is not what it takes: a duration such as 10m or 30s, ` +
@@ -232,7 +232,7 @@ function readProgress(text: string): number {
 }
 
 function readHashCheck(text: string): number {
-  const rest_ms = text === '0' ? 0 : readDuration_ms(text);
+  const rest_ms = text === '0' ? 0 : readDurationMs(text);
   if (rest_ms !== undefined) return rest_ms;
   throw new ConfigError(
     `--corrupt-check-time: ${JSON.stringify(text)} is not what it takes: a duration such as 12h or 30m, or 0`,
@@ -244,7 +244,7 @@ function readAutoCompaction(mode: 'periodic' | 'revision', text: string): NodeSe
   if (number === 0) return { mode: 'off' };
   if (mode === 'revision' && number !== undefined) return { mode, retention: number };
   const hour_ms = 3_600_000;
-  const retention_ms = number === undefined ? readDuration_ms(text) : number * hour_ms;
+  const retention_ms = number === undefined ? readDurationMs(text) : number * hour_ms;
   if (mode === 'periodic' && retention_ms === 0) return { mode: 'off' };
   if (mode === 'periodic' && retention_ms !== undefined) return { mode, retention_ms };
   const takes = mode === 'periodic' ? 'a duration such as 90m or 12h, or a number of hours' : 'a number of revisions';

@@ -27,17 +27,17 @@ interface Logins {
 
 export function serverLog(logger: Logger, clock: Clock, logins: Logins): ServerLog {
   const lines: string[] = [];
-  const firstRefused_ms = new Map<string, number>();
+  const first_refused_ms = new Map<string, number>();
   const complaints = createLogThrottle<Complaint>(
     clock,
     ([text, fields], times) => logger.warn(text, { ...fields, ...(times > 1 && { times }) }),
     { quiet_ms: 60_000, kinds_max: KINDS_MAX },
   );
   const isRefusedAgain = (kind: string): boolean => {
-    const since_ms = clock.now_ms() - (firstRefused_ms.get(kind) ?? -Infinity);
+    const since_ms = clock.now_ms() - (first_refused_ms.get(kind) ?? -Infinity);
     if (since_ms <= REFUSED_AGAIN_MS.to) return since_ms >= REFUSED_AGAIN_MS.from;
-    if (firstRefused_ms.size >= KINDS_MAX) firstRefused_ms.clear();
-    firstRefused_ms.set(kind, clock.now_ms());
+    if (first_refused_ms.size >= KINDS_MAX) first_refused_ms.clear();
+    first_refused_ms.set(kind, clock.now_ms());
     return false;
   };
   return {

@@ -1,6 +1,6 @@
 /** The control requests, by path. */
 import { type Kind, oneOf, textSuchAs, token } from '../../server/config/flag-types.js';
-import { readDuration_ms } from '../../server/config/spellings.js';
+import { readDurationMs } from '../../server/config/spellings.js';
 import { YEAR_MS } from '../testing/arguments.js';
 import type { Host } from '../testing/host.js';
 import { RESERVED_NAMES } from '../testing/memory-cluster.js';
@@ -17,7 +17,7 @@ const ENDPOINTS_MAX = 256;
 const span: Kind<number> = {
   takes: 'a duration with a unit, such as 500ms, 15s or 1h30m, from 0 to a year',
   read: (text) => {
-    const span_ms = readDuration_ms(text);
+    const span_ms = readDurationMs(text);
     return span_ms !== undefined && span_ms <= YEAR_MS ? span_ms : undefined;
   },
 };

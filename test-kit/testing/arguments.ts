@@ -2,7 +2,7 @@
 import { inspect } from 'node:util';
 import { ArgumentTypeError } from '../../client/arguments/kinds.js';
 import { type ErrorCode, QuorateError } from '../../common/api/errors.js';
-import { readDuration_ms } from '../../server/config/spellings.js';
+import { readDurationMs } from '../../server/config/spellings.js';
 
 export const YEAR_MS = 365 * 24 * 3_600_000;
 
@@ -14,7 +14,7 @@ export const testError = (code: ErrorCode, text: string, options?: ErrorOptions)
 
 /** In milliseconds. */
 export function durationOf(what: string, value: unknown): number {
-  const span_ms = typeof value === 'string' ? readDuration_ms(value) : value;
+  const span_ms = typeof value === 'string' ? readDurationMs(value) : value;
   if (typeof span_ms === 'number' && span_ms >= 0 && span_ms <= YEAR_MS) return span_ms;
   throw badArgument(
     what,

@@ -2,7 +2,7 @@
 import { InvalidArgumentError, Option } from 'commander';
 import {
   bare,
-  readDuration_ms,
+  readDurationMs,
   readPath,
   readTruth,
   readWhole,
@@ -47,7 +47,7 @@ export const timeFlag = (flag: string, unit_ms: number, help: string): Option =>
     new Option(`${flag} <int>`, help).default(0),
     readCount,
     (text) => {
-      const count = (readDuration_ms(text) ?? Number.NaN) / unit_ms;
+      const count = (readDurationMs(text) ?? Number.NaN) / unit_ms;
       return Number.isInteger(count) ? count : undefined;
     },
     `a whole number of ${unit_ms === 1 ? 'milliseconds' : 'seconds'}, or a duration such as 2s`,
@@ -58,7 +58,7 @@ export const durationFlag = (flag: string, shown: string, help: string): Option 
   valued(
     new Option(`${flag} <duration>`, help).default(parseDuration(shown), shown),
     parseDuration,
-    readDuration_ms,
+    readDurationMs,
     'a duration such as 500ms, 5s or 1m30s',
   );
 

@@ -38,7 +38,7 @@ const del: Run<DelFlags> = async (context, words, flags) => {
   await context.print(delOutput, response);
 };
 
-const warningDelay_ms = 2_000;
+const WARNING_DELAY_MS = 2_000;
 
 export async function delOperation(words: readonly string[], flags: DelFlags, toBytes: ToBytes, terminal: Terminal) {
   const [keyWord, endWord] = words;
@@ -54,7 +54,7 @@ export async function delOperation(words: readonly string[], flags: DelFlags, to
         'Please interrupt the command within next 2 seconds to cancel. ' +
         'You can provide `--range` flag to avoid the delay.\n',
     );
-    await pause(warningDelay_ms);
+    await pause(WARNING_DELAY_MS);
   }
   return { key, options: { ...options, prevKv: flags.prevKv } };
 }

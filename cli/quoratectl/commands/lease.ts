@@ -8,7 +8,7 @@ import type {
   RevokeResponse,
   TimeToLiveResponse,
 } from '../../../client/lease-types.js';
-import { readDuration_ms } from '../../../server/config/spellings.js';
+import { readDurationMs } from '../../../server/config/spellings.js';
 import { parseInt64, toCount } from '../go-format/numbers.js';
 import { quote } from '../go-format/quote.js';
 import {
@@ -50,13 +50,13 @@ export const leaseCommand = (): Command =>
     );
 
 const grant: Run<{ readonly ttlMs: number }> = async (context, words, flags) => {
-  const ttl_ms = grantedTtl_ms(words, flags.ttlMs);
+  const ttl_ms = grantedTtlMs(words, flags.ttlMs);
   const { lease } = await context.client();
   await context.print(grantOutput, await failingAs(exitCodes.error, 'failed to grant lease', lease.grant(ttl_ms)));
 };
 
 /** A TTL of 0 or less asks for the shortest that there is, as with etcd. */
-function grantedTtl_ms(words: readonly string[], flag_ms: number): number {
+function grantedTtlMs(words: readonly string[], flag_ms: number): number {
   const [word] = words;
   if (flag_ms !== 0) {
     if (flag_ms < 0) throw badArguments(`--ttl-ms is ${flag_ms}; it must be a number of milliseconds above 0`);
@@ -69,7 +69,7 @@ function grantedTtl_ms(words: readonly string[], flag_ms: number): number {
   try {
     return Math.max(1, toCount(parseInt64(word, 10) * 1_000n));
   } catch (error) {
-    const ttl_ms = readDuration_ms(word);
+    const ttl_ms = readDurationMs(word);
     if (ttl_ms !== undefined) return Math.max(1, Math.ceil(ttl_ms));
     throw badArguments(`bad TTL (${(error as Error).message}); it takes seconds, or a duration such as 1m30s`);
   }

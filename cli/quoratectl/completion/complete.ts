@@ -5,7 +5,7 @@
 import type { Command } from 'commander';
 import type { Client } from '../../../client/types.js';
 import { within } from '../../../server/process/clock.js';
-import { readDuration_ms } from '../../../server/config/spellings.js';
+import { readDurationMs } from '../../../server/config/spellings.js';
 import type { Globals } from '../globals.js';
 import type { Environment } from '../../../server/config/client-settings.js';
 import { candidatesAt } from './candidates.js';
@@ -20,7 +20,7 @@ const TIMEOUT_MS = 1_000;
 
 /** The variable allows more time for a distant cluster. */
 const timeoutOf = ({ QUORATECTL_COMPLETION_TIMEOUT = '' }: Environment): number =>
-  readDuration_ms(QUORATECTL_COMPLETION_TIMEOUT) || TIMEOUT_MS;
+  readDurationMs(QUORATECTL_COMPLETION_TIMEOUT) || TIMEOUT_MS;
 
 export interface CompletionContext {
   readonly program: Command;

@@ -4,12 +4,12 @@
  */
 import { createInterface } from 'node:readline';
 import { realClock } from '../../../server/process/clock.js';
-import { machineTime_ms, scan, signalAll, untilEnded } from './process-tree.js';
+import { machineTimeMs, scan, signalAll, untilEnded } from './process-tree.js';
 import type { ProcessTree } from './process-tree.js';
 
 export interface GuardOrder {
   readonly tree: ProcessTree;
-  /** When the job is killed, in `machineTime_ms`. */
+  /** When the job is killed, in `machineTimeMs`. */
   readonly kill_ms: number;
   /** How long the job may take to end once quoratectl is gone. */
   readonly grace_ms: number;
@@ -22,7 +22,7 @@ let timer: unknown;
 
 function end(tree: ProcessTree, kill_ms: number): void {
   realClock.clearTimeout(timer);
-  void untilEnded(tree, (pids) => signalAll(machineTime_ms() >= kill_ms ? pids : [], 'SIGKILL'));
+  void untilEnded(tree, (pids) => signalAll(machineTimeMs() >= kill_ms ? pids : [], 'SIGKILL'));
 }
 
 // A signal to all of a service's processes must leave the guard.
@@ -32,10 +32,10 @@ createInterface({ input: process.stdin })
   .on('line', (line) => {
     const { tree, kill_ms } = (order = JSON.parse(line) as GuardOrder);
     realClock.clearTimeout(timer);
-    timer = realClock.setTimeout(() => end(tree, kill_ms), Math.max(0, kill_ms - machineTime_ms()));
+    timer = realClock.setTimeout(() => end(tree, kill_ms), Math.max(0, kill_ms - machineTimeMs()));
   })
   .on('close', () => {
     if (order === undefined) return;
     if (!order.isEnding) signalAll(scan(order.tree), 'SIGTERM');
-    end(order.tree, Math.min(order.kill_ms, machineTime_ms() + order.grace_ms));
+    end(order.tree, Math.min(order.kill_ms, machineTimeMs() + order.grace_ms));
   });

@@ -9,7 +9,7 @@ import type { ChildEnd, ChildRun } from '../terminal/child-process.js';
 import type { Terminal } from '../terminal/terminal.js';
 import type { GuardOrder } from './guard.js';
 import { listProcesses } from './process-table.js';
-import { machineTime_ms, MARK_DESCRIPTOR, scan, signalAll, untilEnded } from './process-tree.js';
+import { machineTimeMs, MARK_DESCRIPTOR, scan, signalAll, untilEnded } from './process-tree.js';
 import type { ProcessTree } from './process-tree.js';
 
 /** Children that drop both marks are found only while their parent runs. */
@@ -18,7 +18,7 @@ const SCAN_MS = 2_000;
 const LINGER_MS = 1_000;
 
 export interface JobTimes {
-  /** When the job is killed unless `extend` moves that, in `machineTime_ms`. */
+  /** When the job is killed unless `extend` moves that, in `machineTimeMs`. */
   readonly deadline_ms: number;
   /** From a signal until the job is killed. */
   readonly grace_ms: number;
@@ -29,7 +29,7 @@ export class Job {
   readonly ended: Promise<ChildEnd>;
   private readonly tree: ProcessTree;
   private signal: NodeJS.Signals | undefined;
-  private graceEnd_ms = Infinity;
+  private grace_end_ms = Infinity;
   private timer: unknown;
 
   /** Rejects, and runs nothing, if the guard cannot be started. */
@@ -72,7 +72,7 @@ export class Job {
     // A repeated signal would hit the steps of a clean-up.
     if (signal !== this.signal) signalAll(scan(this.tree), signal);
     this.signal = signal;
-    this.graceEnd_ms = Math.min(this.graceEnd_ms, machineTime_ms() + grace_ms);
+    this.grace_end_ms = Math.min(this.grace_end_ms, machineTimeMs() + grace_ms);
     this.update();
   }
 
@@ -80,8 +80,8 @@ export class Job {
   private update(): void {
     if (this.guard.killed) return;
     const { tree, times } = this;
-    const kill_ms = Math.min(times.deadline_ms, this.graceEnd_ms);
-    const left_ms = kill_ms - machineTime_ms();
+    const kill_ms = Math.min(times.deadline_ms, this.grace_end_ms);
+    const left_ms = kill_ms - machineTimeMs();
     const pids = scan(tree);
     if (left_ms <= 0) signalAll(pids, 'SIGKILL');
     const order: GuardOrder = { tree, kill_ms, grace_ms: times.grace_ms, isEnding: this.signal === 'SIGTERM' };
@@ -91,10 +91,10 @@ export class Job {
   }
 
   private async endRest(): Promise<void> {
-    const stop_ms = machineTime_ms() + LINGER_MS;
+    const stop_ms = machineTimeMs() + LINGER_MS;
     await untilEnded(this.tree, (pids) => {
-      if (machineTime_ms() >= Math.min(this.times.deadline_ms, this.graceEnd_ms)) return signalAll(pids, 'SIGKILL');
-      if (machineTime_ms() < stop_ms || this.signal === 'SIGTERM') return;
+      if (machineTimeMs() >= Math.min(this.times.deadline_ms, this.grace_end_ms)) return signalAll(pids, 'SIGKILL');
+      if (machineTimeMs() < stop_ms || this.signal === 'SIGTERM') return;
       this.terminal.complain(`Ending the processes that the command has left behind: ${pids.join(', ')}\n`);
       this.stop('SIGTERM');
     });

@@ -4,13 +4,13 @@ import type { Held } from '../cluster/lock-session.js';
 import { CommandFailure, exitCodes } from '../command-error.js';
 import type { Terminal } from '../terminal/terminal.js';
 import { Job, ownProcess } from './job.js';
-import { machineTime_ms } from './process-tree.js';
+import { machineTimeMs } from './process-tree.js';
 
 /** The time to end for a job whose lock may have another holder already. */
 const LOST_GRACE_MS = 500;
 const RETRY_MS = 100;
 
-/** In `machineTime_ms`. */
+/** In `machineTimeMs`. */
 interface LeaseTimes {
   readonly renew_ms: number;
   /** Without a renewal the job gets SIGTERM then, and SIGKILL at `kill_ms`. */
@@ -20,7 +20,7 @@ interface LeaseTimes {
 
 /** Renewals are twice as frequent as the session's, which makes up for stopping before the lease ends. */
 async function renew(held: Held): Promise<LeaseTimes> {
-  const sent_ms = machineTime_ms();
+  const sent_ms = machineTimeMs();
   const ttl_ms = await held.renew();
   return {
     renew_ms: sent_ms + ttl_ms / 6,
@@ -33,7 +33,7 @@ export async function runLocked(terminal: Terminal, held: Held, words: readonly 
   const environment = { ETCD_LOCK_KEY: held.key, ETCD_LOCK_REV: String(held.revision) };
   let times = await renew(held);
   // [safety] A late answer does not show that the lease still lasts.
-  while (machineTime_ms() >= times.stop_ms) times = await renew(held);
+  while (machineTimeMs() >= times.stop_ms) times = await renew(held);
   const job = await Job.start(terminal, { words, environment }, { deadline_ms: times.kill_ms, grace_ms });
   let state: 'running' | 'lost' | 'ended' = 'running';
   const lose = (left_ms: number): void => {
@@ -44,9 +44,9 @@ export async function runLocked(terminal: Terminal, held: Held, words: readonly 
   const timers: Partial<Record<'renew' | 'stop', unknown>> = {};
   const at = (name: keyof typeof timers, time_ms: number, run: () => void): void => {
     realClock.clearTimeout(timers[name]);
-    if (state === 'running') timers[name] = realClock.setTimeout(run, Math.max(0, time_ms - machineTime_ms()));
+    if (state === 'running') timers[name] = realClock.setTimeout(run, Math.max(0, time_ms - machineTimeMs()));
   };
-  const keep = (): void => void renew(held).then(renewed, () => at('renew', machineTime_ms() + RETRY_MS, keep));
+  const keep = (): void => void renew(held).then(renewed, () => at('renew', machineTimeMs() + RETRY_MS, keep));
   const renewed = (next: LeaseTimes): void => {
     if (state !== 'running') return;
     times = next;
@@ -59,7 +59,7 @@ export async function runLocked(terminal: Terminal, held: Held, words: readonly 
   forwardInterruption(terminal.interruption(), job);
   const { code, error } = await job.ended;
   // After a pause of this process, the job's end may be seen before the timer.
-  const isLost = state !== 'running' || machineTime_ms() >= times.kill_ms;
+  const isLost = state !== 'running' || machineTimeMs() >= times.kill_ms;
   state = 'ended';
   for (const timer of Object.values(timers)) realClock.clearTimeout(timer);
   if (isLost) throw new CommandFailure(exitCodes.error, 'session expired');

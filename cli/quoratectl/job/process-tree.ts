@@ -10,7 +10,7 @@ export const MARK_DESCRIPTOR = 19;
 const POLL_MS = 25;
 
 /** The same in all processes of this machine. */
-export const machineTime_ms = (): number => Number(process.hrtime.bigint() / 1_000_000n);
+export const machineTimeMs = (): number => Number(process.hrtime.bigint() / 1_000_000n);
 
 /** What children inherit, and by which they are found once their parent has ended. Few drop both. */
 export interface Marks {

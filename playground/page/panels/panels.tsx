@@ -35,7 +35,7 @@ export function Panels({ player }: Props) {
   );
 }
 
-const storySteps_max = 200;
+const STORY_STEPS_MAX = 200;
 
 /** The reasons of the steps so far, without the routine. */
 function Story({ player: { session, at, goTo } }: Props) {
@@ -43,7 +43,7 @@ function Story({ player: { session, at, goTo } }: Props) {
   useEffect(() => {
     list.current?.parentElement?.scrollTo({ top: list.current.scrollHeight });
   }, [at]);
-  const first = Math.max(0, at - storySteps_max);
+  const first = Math.max(0, at - STORY_STEPS_MAX);
   const told = session.steps.slice(first, at + 1).map((step, i) => ({
     number: first + i,
     sentences: explain(step, session.steps[first + i - 1]),
