@@ -38,7 +38,12 @@ const put = (stored: Stored, key: string, value: string, isLeader: boolean): Pro
 export async function recordCluster(pod: Pod, isLeader: boolean): Promise<void> {
   const cluster = clusterIn(pod.directory);
   if (cluster === undefined) return;
-  await put(pod.kubernetes.kept, CLUSTER, cluster, isLeader);
+  // Any member succeeds the cluster that it was told to replace. If that waited for the leader, uninstalling a moment
+  // after a restore would keep the replaced cluster on record, and the next installation would refuse every volume.
+  await pod.kubernetes.kept.update((found): Changes => {
+    const isFree = !found[CLUSTER] || found[CLUSTER] === pod.replaces;
+    return isLeader || isFree ? { [CLUSTER]: cluster } : {};
+  });
   const state = await put(pod.kubernetes.state, CLUSTER, cluster, isLeader);
   if (state[NO_CLAIMS] !== undefined) await pod.kubernetes.state.update(() => ({ [NO_CLAIMS]: null }));
   await recordNamespace(pod);

@@ -186,6 +186,16 @@ test('restore.replaces works once, and the old data go only with the other aside
   assert.deepEqual(readdirSync(dirname(pod.directory)).sort(), ['q-0', 'q-0.founder', 'q-0.key', 'q-0.owner']);
 });
 
+test('the pods of a restored cluster start after an uninstall, although no leader has recorded it', async (t) => {
+  const { api, emptyPod } = installed(t);
+  await start(withData(emptyPod('q-0')));
+  api.objects.delete(STATE);
+  const restored = withData(emptyPod('q-1'), NEW);
+  await recordCluster({ ...restored, replaces: OLD }, false);
+  api.objects.delete(STATE);
+  assert.equal((await start(restored)).recorded, NEW);
+});
+
 test('a disk of the replaced cluster that comes back keeps its data, although restore is still set', async (t) => {
   const { emptyPod } = installed(t);
   await start(withData(emptyPod('q-0'), NEW));
