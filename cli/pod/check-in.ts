@@ -18,7 +18,7 @@ import { putReplacedBack, setAside, setRemovedAside } from './volume.js';
 interface Place {
   /** The set's pods. */
   readonly names: readonly string[];
-  /** They have yet to found their cluster. */
+  /** The pods have yet to found their cluster. */
   readonly isNew: boolean;
   /** The cluster that Kubernetes has recorded. */
   readonly recorded?: string | undefined;
@@ -79,7 +79,10 @@ async function exchange(pod: Pod, values: PodValues, keyFile: string): Promise<P
   return { names, isNew: role === 'founder', recorded: records.cluster };
 }
 
-/** [safety] Only until a successor is recorded. A disk that comes back later may hold writes that the backup lacks. */
+/**
+ * Sets aside the data of the cluster that a restore replaces.
+ * [safety] Only until a successor is recorded: a disk that comes back later may hold writes that the backup lacks.
+ */
 function setReplacedAside(pod: Pod, values: PodValues): void {
   const { directory, replaces } = pod;
   if (replaces === undefined || replaces !== (clusterIn(directory) ?? ownerOf(pod).cluster)) return;
@@ -119,7 +122,7 @@ async function enterAs(pod: Pod, records: Records): Promise<'member' | 'founder'
   return 'joiner';
 }
 
-/** [safety] Clients would otherwise get answers from two clusters behind one Service. */
+/** [safety] Refuses a volume of another cluster. Clients would get answers from two clusters behind one Service. */
 function requireRecordedCluster(pod: Pod, { state, kept }: Records): void {
   const { cluster } = ownerOf(pod);
   const recorded = [state[CLUSTER], kept[CLUSTER]].filter((each) => each !== undefined);

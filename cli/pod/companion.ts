@@ -62,11 +62,17 @@ export function companionOf(pod: Pod, values: PodValues, credentials: Credential
       void requestPlace(pod, credentials, founders);
       void tendWhileLeading(pod, node);
       void refillRecords(pod, credentials, node);
-      if (hasOwnNats) void untilConnected(node, setup, ports).then(() => (isConnected = true));
+      if (hasOwnNats) {
+        void untilConnected(node, setup, ports).then(() => {
+          isConnected = true;
+        });
+      }
       if (usersFile !== undefined) void setUpUsers(node, setup, usersFile);
     },
     caughtUp: () => void dropAsides(pod),
-    beforeStop: async (node) => void (await Promise.all([pause(UNLIST_MS), within(LEAVE_MS, leave(pod, node))])),
+    beforeStop: async (node) => {
+      await Promise.all([pause(UNLIST_MS), within(LEAVE_MS, leave(pod, node))]);
+    },
   };
 }
 
@@ -80,11 +86,15 @@ async function requestPlace(pod: Pod, credentials: Credentials, founders: number
     await pause(LOOK_EVERY_MS);
     const identity = storedIdentity(directory);
     if (identity === null) continue;
-    if (identity.cluster !== null) return void (await report(null));
-    // It was seen a round ago, so that a first member that is only a moment late does not start again.
+    if (identity.cluster !== null) {
+      await report(null);
+      return;
+    }
+    // The change was seen a round ago, so a first member that is only a moment late does not start again.
     if (change !== undefined) {
       logger.info(`${change}: starting again`);
-      return void process.kill(process.pid, 'SIGTERM');
+      process.kill(process.pid, 'SIGTERM');
+      return;
     }
     // A restored directory joins no cluster.
     const isRestored = identity.restored !== undefined;
@@ -111,7 +121,8 @@ async function tendWhileLeading(pod: Pod, node: RunningNode): Promise<never> {
   await node.serving;
   for (;;) {
     await untilDone(pod.logger, 'the members cannot follow the StatefulSet', async () => {
-      const [status, raft] = [node.own.status(), raftNow(node.system)?.context];
+      const status = node.own.status();
+      const raft = raftNow(node.system)?.context;
       if (status?.isLeader !== true || raft === undefined) return;
       const configuration = activeConfiguration(raft);
       await tendMembers(pod, { cluster: status.cluster, configuration, remove: (id) => remove(node, id) });

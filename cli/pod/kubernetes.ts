@@ -20,7 +20,7 @@ export interface Stored {
 /** A StatefulSet, and the objects that the chart makes for it. */
 export interface Kubernetes {
   replicas(): Promise<number>;
-  /** It ends with the installation. */
+  /** The cluster, its founder and the pods that wait for a place. Uninstalling deletes this ConfigMap. */
   readonly state: Stored;
   /** The cluster and its namespace. Like the claims, it outlives the installation. */
   readonly kept: Stored;
@@ -45,7 +45,7 @@ const FORBIDDEN = 403;
 const NOT_FOUND = 404;
 const CONFLICT = 409;
 
-/** Read for each call, because the kubelet renews the token. */
+/** A file of the service account. It is read for each call, because the kubelet renews the token. */
 const file = (name: string): string => readFileSync(`${ACCOUNT}/${name}`, 'utf8').trim();
 
 export const ownNamespace = (): string => file('namespace');
@@ -58,7 +58,8 @@ export function apiServer({
   return async (group, resource, patch) => {
     const path = `/${group}/namespaces/${ownNamespace()}/${resource}`;
     const headers = { authorization: `Bearer ${file('token')}`, 'content-type': 'application/merge-patch+json' };
-    const [method, signal] = [patch ? 'PATCH' : 'GET', AbortSignal.timeout(TIMEOUT_MS)];
+    const method = patch ? 'PATCH' : 'GET';
+    const signal = AbortSignal.timeout(TIMEOUT_MS);
     const response = await new Promise<IncomingMessage>((resolve, reject) => {
       request({ host, port, path, method, headers, signal, ca: file('ca.crt') }, resolve)
         .on('error', (error) => reject(new Error(`the API server at ${host}:${port}: ${errorText(error)}`)))

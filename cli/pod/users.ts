@@ -23,9 +23,11 @@ export interface Accounts {
 /** Changes only what differs, so a restart ends no tokens. Beside another pod's run it may fail: repeat it. */
 export async function applyAccounts(auth: Auth, accounts: Accounts, kubernetes: Kubernetes): Promise<void> {
   const wanted = { ...accounts.users, [ROOT]: { roles: [ROOT] } };
-  const [users, roles] = [Object.keys(wanted), Object.keys(accounts.roles)];
+  const users = Object.keys(wanted);
+  const roles = Object.keys(accounts.roles);
   const passwords = await passwordsOf(users, accounts, kubernetes);
-  const [{ users: oldUsers }, { roles: oldRoles }] = [await auth.userList(), await auth.roleList()];
+  const { users: oldUsers } = await auth.userList();
+  const { roles: oldRoles } = await auth.roleList();
 
   // The state lists what earlier values have named. What was made by hand stays.
   const state = await kubernetes.state.read();

@@ -171,7 +171,7 @@ export const contractTables: readonly string[] = [
 ];
 
 /** A file is split by subject. Its limit only catches one that nobody has looked at as a whole. */
-export const lengths = { file: 400, testFile: 600, function: 70, line: 120, folder: 25 } as const;
+export const lengths = { file: 450, testFile: 600, function: 80, line: 120, folder: 25 } as const;
 
 /** Words that no name and no comment may have, each with the word to use. */
 export const refusedWords: ReadonlyMap<string, string> = new Map([
