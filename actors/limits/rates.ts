@@ -1,4 +1,8 @@
-/** A member's meters for the rules in force, and what its watchers use of them. Requests and the watch hub share it. */
+/**
+ * A member's meters for the rules in force, and what its watchers use of them. Requests and the watch hub share it.
+ * The read rates pace only the past that a watcher has requested. The limits of writes and of watchers bound new
+ * events, and a watcher that got those more slowly than they are written would fall behind for ever.
+ */
 import { eventsCost } from '../../common/api/cost.js';
 import type { QuorateError } from '../../common/api/errors.js';
 import { rulesOf } from '../../common/api/limit-rules.js';
@@ -6,13 +10,21 @@ import type { Principal } from '../../common/api/principal.js';
 import type { KeyRange, WatchEvent } from '../../common/api/watch-types.js';
 import type { Meter } from '../../machines/limits/meter.js';
 import { meterOf, Meters, watchMeterOf } from '../../machines/limits/meters.js';
+import type { Watcher as WatcherState } from '../../machines/watchers.js';
 import type { NodePorts } from '../ports.js';
 import { costsByKey, pairsOf, paysByKey } from './charges.js';
 
 interface Watcher {
   readonly principal: Principal;
   readonly bundle: { readonly ranges: readonly KeyRange[] };
+  /** The revisions up to this one are the watcher's past. */
+  readonly created_revision: number;
+  readonly state: WatcherState;
+  readonly initial: object | null;
 }
+
+const readsPast = ({ initial, state, created_revision }: Watcher): boolean =>
+  initial !== null || (state.phase !== 'closed' && state.next <= created_revision);
 
 /** The meters of a watcher's user and prefixes. */
 interface WatcherMeters {
@@ -20,16 +32,27 @@ interface WatcherMeters {
   readonly bytes: readonly Meter[];
   /** A watcher that begins in the past counts as one read. Empty once that is paid. */
   reads: readonly Meter[];
+  /** The cost of the new events that it has not reached yet. It gets as much of its past free, so it gains on them. */
+  credit_bytes: number;
+  /** Its last read is paid from the credit. */
+  isOnCredit: boolean;
 }
 
 /** A watcher that is held back gets its events in portions of this share of a second's bytes. */
 const PORTION_SHARE = 1 / 4;
+
+const portionOf = ({ bytes }: WatcherMeters): number =>
+  Math.ceil(PORTION_SHARE * Math.min(...bytes.map(({ limit }) => limit)));
+
+const hasCredit = (meters: WatcherMeters): boolean => meters.credit_bytes > portionOf(meters);
 
 export class Rates {
   /** The open watchers, which are counted again when the rules change. */
   watchers: () => Iterable<Watcher> = () => [];
   #meters: Meters | null = null;
   readonly #counted = new Map<Watcher, WatcherMeters>();
+  /** The meters that a watcher waits for. No other watcher may take their tokens before the next turn. */
+  readonly #awaited = new Set<Meter>();
 
   constructor(
     private readonly ports: Pick<NodePorts, 'clock' | 'kv' | 'limits'>,
@@ -56,13 +79,12 @@ export class Rates {
     return error;
   }
 
-  /** A watcher that a rate of 0 would hold back for ever is refused too. */
+  /** A rate of 0 would hold back the past for ever, so it refuses a watcher that begins there. */
   refusalOfWatcher(principal: Principal, ranges: readonly KeyRange[], beginsInPast: boolean): QuorateError | null {
     const meters = this.#metersOf(principal, ranges, beginsInPast);
     if (meters === null) return null;
-    const full =
-      meters.watchers.find(({ open, limit }) => open >= limit) ??
-      [...meters.bytes, ...meters.reads].find(({ limit }) => limit === 0);
+    const rates = beginsInPast ? [...meters.bytes, ...meters.reads] : [];
+    const full = meters.watchers.find(({ open, limit }) => open >= limit) ?? rates.find(({ limit }) => limit === 0);
     return full === undefined ? null : this.refuse(full);
   }
 
@@ -84,35 +106,50 @@ export class Rates {
 
   /** Whether the watcher must wait for a rate before it is sent more. */
   holdsBack(watcher: Watcher): boolean {
-    const meters = this.#counted.get(watcher);
-    if (meters === undefined) return false;
-    const now_ms = this.ports.clock.now_ms();
-    const isEmpty = (meter: Meter): boolean => !meter.hasTokens(now_ms);
-    return meters.bytes.some(isEmpty) || meters.reads.some(isEmpty);
+    return this.#blockersOf(watcher).length > 0;
   }
 
-  /** The most bytes to read from the store for the watcher at once. */
-  portionOf(watcher: Watcher): number {
-    const limits = this.#counted.get(watcher)?.bytes.map(({ limit }) => limit) ?? [];
-    return Math.ceil(PORTION_SHARE * Math.min(...limits));
+  /** Keeps the tokens that the watcher waits for until `beginTurn`, so that later watchers cannot starve it. */
+  keepTurn(watcher: Watcher): void {
+    for (const meter of this.#blockersOf(watcher)) this.#awaited.add(meter);
   }
 
-  chargeFirstRead(watcher: Watcher): void {
+  beginTurn(): void {
+    this.#awaited.clear();
+  }
+
+  /** The watcher begins a read of the store. Returns the most bytes to read. */
+  beginRead(watcher: Watcher): number {
     const meters = this.#counted.get(watcher);
-    if (meters === undefined) return;
+    if (meters === undefined || !readsPast(watcher)) return Infinity;
     for (const meter of meters.reads) meter.charge(1, this.ports.clock.now_ms());
     meters.reads = [];
+    meters.isOnCredit = hasCredit(meters);
+    return meters.isOnCredit ? meters.credit_bytes : portionOf(meters);
+  }
+
+  /** These new events have passed a watcher that is behind. */
+  credit(watcher: Watcher, events: readonly WatchEvent[]): void {
+    const meters = this.#counted.get(watcher);
+    if (meters !== undefined && readsPast(watcher)) meters.credit_bytes += eventsCost(events);
   }
 
   chargeUnsent(watcher: Watcher, bytes: number): void {
-    for (const meter of this.#counted.get(watcher)?.bytes ?? []) meter.charge(bytes, this.ports.clock.now_ms());
+    const meters = this.#counted.get(watcher);
+    if (meters === undefined) return;
+    if (meters.isOnCredit) meters.credit_bytes -= bytes;
+    else for (const meter of meters.bytes) meter.charge(bytes, this.ports.clock.now_ms());
   }
 
-  /** Each receiver pays for the events. All receivers watch the same ranges. */
+  /** Each receiver pays for events that begin in its past. All receivers watch the same ranges. */
   chargeEvents(receivers: readonly Watcher[], events: readonly WatchEvent[]): void {
+    const first = events[0]?.event.kv.mod_revision ?? Infinity;
     const times = new Map<Meter, number>();
     for (const watcher of receivers) {
-      for (const meter of this.#counted.get(watcher)?.bytes ?? []) times.set(meter, (times.get(meter) ?? 0) + 1);
+      const meters = first <= watcher.created_revision ? this.#counted.get(watcher) : undefined;
+      if (meters === undefined) continue;
+      if (meters.isOnCredit) meters.credit_bytes -= eventsCost(events);
+      else for (const meter of meters.bytes) times.set(meter, (times.get(meter) ?? 0) + 1);
     }
     if (times.size === 0) return;
     const isOneRange = receivers[0]?.bundle.ranges.length === 1;
@@ -120,6 +157,14 @@ export class Rates {
     const own = byKey.length === 0 ? null : costsByKey(rulesOf(this.ports), byKey, [pairsOf(events)]);
     const all = eventsCost(events);
     for (const [meter, count] of times) meter.charge(count * (own?.get(meter) ?? all), this.ports.clock.now_ms());
+  }
+
+  #blockersOf(watcher: Watcher): readonly Meter[] {
+    const meters = this.#counted.get(watcher);
+    if (meters === undefined || !readsPast(watcher)) return [];
+    const now_ms = this.ports.clock.now_ms();
+    const needed = hasCredit(meters) ? meters.reads : [...meters.bytes, ...meters.reads];
+    return needed.filter((meter) => this.#awaited.has(meter) || !meter.hasTokens(now_ms));
   }
 
   /** Null if no rule concerns the watcher. */
@@ -134,6 +179,8 @@ export class Rates {
       watchers: scopes.map((scope) => meterOf(scope, 'watchers', now_ms)),
       bytes: scopes.map((scope) => watchMeterOf(scope, 'read-bytes-per-second', now_ms)),
       reads: beginsInPast ? scopes.map((scope) => watchMeterOf(scope, 'reads-per-second', now_ms)) : [],
+      credit_bytes: 0,
+      isOnCredit: false,
     };
   }
 }

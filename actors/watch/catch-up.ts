@@ -8,7 +8,7 @@ import { postIfOpen } from '../dispatch.js';
 import type { Reading } from './messages.js';
 import { endReading, markRead, openOf, readHistory, reportTo, responseOf } from './history-reads.js';
 import type { Hub } from './hub-state.js';
-import { cancelCompacted, holdBack, queueWatcher, sendEvents } from './sending.js';
+import { cancelCompacted, holdBack, queueWatcher, sendEvents, waitForRate } from './sending.js';
 import { enqueue, hasCapacity, isHalfFree } from './served-stream.js';
 import type { Group, Session, WatcherRecord } from './session.js';
 import { continueTransfers, queueTransfer } from './transfers.js';
@@ -26,7 +26,7 @@ export function startReads(hub: Hub): void {
     if (hub.reading.size >= limits.watch_reads_max) return;
     hub.behind.delete(watcher);
     if (watcher.state.phase !== 'catchingUp' || watcher.reading) continue;
-    if (hub.rates.holdsBack(watcher)) hub.overRate.add(watcher);
+    if (hub.rates.holdsBack(watcher)) waitForRate(hub, watcher);
     else if (hasCapacity(watcher.bundle.session)) startReading(hub, watcher, watcher.state.next);
     else holdBack(watcher, 0);
   }
@@ -41,13 +41,14 @@ function startReading(hub: Hub, first: WatcherRecord, next: number): void {
   };
   const watchers = initial === null ? [...bundle.watchers].filter(isAlike) : [first];
   const group = { bundle, next, watchers, tally: newTally() };
+  let bytes_max: number = limits.watch_read_bytes;
   for (const watcher of watchers) {
     watcher.reading = true;
     hub.overRate.delete(watcher);
-    hub.rates.chargeFirstRead(watcher);
+    bytes_max = Math.min(bytes_max, hub.rates.beginRead(watcher));
   }
   hub.reading.add(group);
-  const portion = { bytes_max: Math.min(limits.watch_read_bytes, hub.rates.portionOf(first)), tally: group.tally };
+  const portion = { bytes_max, tally: group.tally };
   const request = { ranges: bundle.ranges, ...portion };
   const reading =
     initial === null
@@ -95,13 +96,12 @@ function sendHistory(hub: Hub, group: Group, history: History): void {
   markRead(hub, group, history.upTo);
 }
 
-/** Queues the watchers whose rates have tokens again. */
+/** Queues the watchers whose rates have tokens again, in the order in which they began to wait. */
 export function releaseOverRate(hub: Hub): void {
-  for (const watcher of hub.overRate) {
-    if (hub.rates.holdsBack(watcher)) continue;
-    hub.overRate.delete(watcher);
-    hub.behind.add(watcher);
-  }
+  const waiting = [...hub.overRate];
+  hub.overRate.clear();
+  hub.rates.beginTurn();
+  for (const watcher of waiting) queueWatcher(hub, watcher);
 }
 
 /** Queues the lagging watchers of a session, if its window has space again. */

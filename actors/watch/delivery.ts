@@ -212,9 +212,8 @@ function sendToBundle(hub: Hub, bundle: Bundle, events: readonly WatchEvent[], u
   const first = events[0]?.event.kv.mod_revision ?? 0;
   const ids: number[] = [];
   for (const watcher of watchers) {
-    if (watcher.state.phase !== 'live') continue;
-    if (hub.rates.holdsBack(watcher)) {
-      fallBehind(hub, watcher);
+    if (watcher.state.phase !== 'live') {
+      hub.rates.credit(watcher, events);
       continue;
     }
     const { next } = watcher.state;

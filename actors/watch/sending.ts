@@ -24,8 +24,13 @@ export function holdBack(watcher: WatcherRecord, delivered: number): void {
 
 export function queueWatcher(hub: Hub, watcher: WatcherRecord): void {
   if (watcher.state.phase !== 'catchingUp' || watcher.reading) return;
-  if (hub.rates.holdsBack(watcher)) hub.overRate.add(watcher);
+  if (hub.rates.holdsBack(watcher)) waitForRate(hub, watcher);
   else hub.behind.add(watcher);
+}
+
+export function waitForRate(hub: Hub, watcher: WatcherRecord): void {
+  hub.overRate.add(watcher);
+  hub.rates.keepTurn(watcher);
 }
 
 export const sees = ({ create: { filters } }: Bundle, { type }: StoreEvent): boolean =>

@@ -75,24 +75,56 @@ for (const options of [{ initialState: true }, { startRevision: 1 }]) {
   });
 }
 
-test('watchers over the rate get new events late and complete, and hold up nobody else', async (t) => {
+for (const rate of [10_000, 0]) {
+  test(`a read rate of ${rate} holds back no new event`, async (t) => {
+    const { client, cluster, run } = await start(t, { '/t/*/': { 'read-bytes-per-second': rate } });
+    let seen = 0;
+    await run(client.watch('/t/a/', { prefix }).on('put', () => seen++).created);
+    for (let n = 0; n < 10; n++) {
+      await run(client.kv.put(`/t/a/${n}`, 'x'.repeat(20_000)));
+      await cluster.advance(10);
+    }
+    assert.equal(seen, 10);
+  });
+}
+
+test('a watcher in the past gains on writes that are faster than the read rate, and misses none', async (t) => {
   const { client, cluster, run } = await start(t, RATE);
+  const written: string[] = [];
+  const writeForOneSecond = async (): Promise<void> => {
+    for (let n = 0; n < 10; n++) {
+      const key = `/t/a/${written.length}`;
+      written.push(key);
+      await run(client.kv.put(key, 'x'.repeat(10_000)));
+      await cluster.advance(100);
+    }
+  };
+  for (let second = 0; second < 3; second++) await writeForOneSecond();
   const seen: string[] = [];
-  const slow = client.watch('/t/a/', { prefix }).on('put', ({ kv }) => seen.push(toText(kv.key) ?? ''));
-  const other = client.watch('/t/b/', { prefix });
-  await run(Promise.all([slow.created, other.created]));
-  const keys = Array.from({ length: 10 }, (_, n) => `/t/a/${n}`);
-  for (const key of keys) {
-    await run(client.kv.put(key, 'x'.repeat(20_000)));
-    await cluster.advance(10);
-  }
-  await run(client.kv.get('/t/a/missing'));
-  const progress = other[Symbol.asyncIterator]().next();
-  await run(other.requestProgress());
-  await run(progress);
-  assert.equal(seen.length, 1);
-  assert.ok(await cluster.until(() => seen.length === keys.length, 30_000));
-  assert.deepEqual(seen, keys);
+  client.watch('/t/a/', { prefix, startRevision: 1 }).on('put', ({ kv }) => seen.push(toText(kv.key) ?? ''));
+  await writeForOneSecond();
+  assert.ok(seen.length < 15);
+  for (let second = 0; second < 3; second++) await writeForOneSecond();
+  assert.deepEqual(seen, written);
+});
+
+test('a flood of short watchers does not starve one that waits for the same rate', async (t) => {
+  const { client, cluster, run, open } = await start(t, RATE);
+  await run(fill(client, '/t/a/long/', 10, 1_000));
+  await run(client.kv.put('/t/a/short', 'x'.repeat(1_000)));
+  const flood = await open();
+  const openAndClose = async (): Promise<void> => {
+    const watcher = flood.watch('/t/a/short', { initialState: true });
+    await run(watcher.created);
+    await cluster.advance(12);
+    await run(watcher.cancel());
+  };
+  for (let n = 0; n < 20; n++) await openAndClose();
+  let seen = 0;
+  client.watch('/t/a/long/', { prefix, initialState: true }).on('put', () => seen++);
+  const until_ms = cluster.now_ms + 2_000;
+  while (cluster.now_ms < until_ms) await openAndClose();
+  assert.equal(seen, 10);
 });
 
 test("a watcher pays for a search of others' old changes, and top names those who scan", async (t) => {
