@@ -1,4 +1,4 @@
-/** All statecharts of the project, from which docs/reference/diagrams.md is generated. */
+/** The statecharts other than Raft's, from which docs/reference/diagrams.md is generated. */
 import { connectionMachine } from '../../machines/client/connection.machine.js';
 import { contenderMachine } from '../../machines/client/contender.machine.js';
 import { sessionMachine } from '../../machines/client/session.machine.js';
@@ -8,7 +8,7 @@ import { lifecycleMachine } from '../../machines/node-lifecycle.machine.js';
 import { raftChart } from '../../machines/raft/raft.machine.js';
 import { writeBehindMachine } from '../../machines/write-behind.machine.js';
 import { replicaMachine } from '../../machines/replica/replica.machine.js';
-import { type Chart, drawStates } from './mermaid.js';
+import { type Chart, drawLevels } from './mermaid.js';
 import { changeMachine } from '../../machines/members/change.machine.js';
 
 interface Drawn {
@@ -20,13 +20,8 @@ interface Drawn {
 
 const charts: readonly Drawn[] = [
   {
-    source: 'machines/raft/raft.machine.ts',
-    purpose: 'The protocol: a member of the cluster is in one of these states.',
-    root: raftChart.root,
-  },
-  {
     source: 'machines/node-lifecycle.machine.ts',
-    purpose: 'A node, from its start to its end; the child `rooms` holds a member’s actors.',
+    purpose: 'A node, from its start to its end.',
     // Only the shape is drawn, so any machine can stand in for the node's actors.
     root: lifecycleMachine(raftChart).root,
   },
@@ -68,22 +63,12 @@ const charts: readonly Drawn[] = [
   { source: 'machines/client/task.machine.ts', purpose: 'A task of the TaskScheduler.', root: taskMachine.root },
 ];
 
-/** One section a machine: its diagram, and what its states mean. */
+/** One section a machine: its diagrams, and what its states mean. */
 export const drawCharts = (): string =>
   charts
-    .map(({ source, purpose, root }) => {
-      const states = statesIn(root).map(([name, description]) => `- **${name}**: ${description}`);
-      return [`## ${root.key}`, `${purpose} [${source}](../../${source})`, mermaid(root), states.join('\n')].join(
-        '\n\n',
-      );
-    })
+    .flatMap(({ source, purpose, root }) => [
+      `## ${root.key}`,
+      `${purpose} [${source}](../../${source})`,
+      ...drawLevels(root, (state) => `Inside \`${state.key}\`:`),
+    ])
     .join('\n\n');
-
-export const mermaid = (root: Chart): string => `\`\`\`mermaid\n${drawStates(root)}\`\`\``;
-
-function statesIn(chart: Chart): readonly (readonly [string, string])[] {
-  return Object.values(chart.states).flatMap((state) => [
-    ...(state.description === undefined ? [] : [[state.path.join('.'), state.description] as const]),
-    ...statesIn(state),
-  ]);
-}

@@ -1,13 +1,13 @@
 /** `npm run draw`: regenerates the charts, flags, limits, metrics and excerpts in the documents, and asyncapi.json. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
-import { raftChart } from '../../machines/raft/raft.machine.js';
 import { asyncApi } from './asyncapi/document.js';
-import { drawCharts, mermaid } from './charts.js';
+import { drawCharts } from './charts.js';
 import { withExcerpts } from './excerpts.js';
 import { flagTable } from './flag-table.js';
 import { clientLimits, nodeLimits } from './limits-table.js';
 import { metricTable } from './metrics-table.js';
+import { drawRaft } from './raft-chart.js';
 
 interface Drawing {
   /** Without a mark, the drawing is the whole file. */
@@ -17,7 +17,7 @@ interface Drawing {
 }
 
 const drawings: readonly Drawing[] = [
-  { mark: 'raft chart', documents: ['docs/architecture.md'], draw: () => mermaid(raftChart.root) },
+  { mark: 'raft chart', documents: ['docs/architecture.md'], draw: drawRaft },
   { mark: 'machines', documents: ['docs/reference/diagrams.md'], draw: drawCharts },
   { mark: 'flags', documents: ['docs/reference/flags.md'], draw: flagTable },
   { mark: 'metrics', documents: ['docs/reference/metrics.md'], draw: metricTable },

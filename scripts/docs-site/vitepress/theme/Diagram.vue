@@ -1,4 +1,4 @@
-<!-- A Mermaid diagram in the page's colours. It fits the page's width, and a click enlarges it. -->
+<!-- A Mermaid diagram in the page's colours. It shrinks while its text can be read, and a click enlarges it. -->
 <script>
 import { useData, withBase } from 'vitepress';
 import { nextTick, onMounted, ref, watch } from 'vue';
@@ -34,7 +34,12 @@ const isOpen = ref(false);
 async function draw() {
   try {
     const mermaid = await loadMermaid();
-    mermaid.initialize({ startOnLoad: false, suppressErrorRendering: true, theme: isDark.value ? 'dark' : 'neutral' });
+    mermaid.initialize({
+      startOnLoad: false,
+      suppressErrorRendering: true,
+      theme: isDark.value ? 'dark' : 'neutral',
+      sequence: { width: 100, actorMargin: 24, mirrorActors: false },
+    });
     svg.value = (await mermaid.render(`diagram-${++drawn}`, text)).svg;
     width.value = /max-width: ([\d.]+px)/.exec(svg.value)?.[1];
     failure.value = '';
@@ -55,11 +60,11 @@ watch(isDark, draw);
 </script>
 
 <template>
-  <div class="diagram">
+  <div class="diagram" :style="{ '--diagram-width': width }">
     <pre v-if="failure">{{ failure }}</pre>
     <button v-else title="Enlarge the diagram" @click="open" v-html="svg" />
     <dialog ref="dialog" @click="dialog.close()" @close="isOpen = false">
-      <div v-if="isOpen" :style="{ width: `calc(${width} * 0.75)` }" v-html="svg" />
+      <div v-if="isOpen" v-html="svg" />
     </dialog>
   </div>
 </template>
