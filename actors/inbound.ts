@@ -176,10 +176,10 @@ export const clientApiHandlers = (inbound: InboundHandlers): ClientApiHandlers =
     return inbound.inspecting(stream, request, inbound.identify(principal));
   },
   drills: inbound.drills,
-  drill: async (drill, for_ms, principal) => {
+  drill: async (drill, for_ms, principal, member) => {
     if (!inbound.drill) throw errorOf('NoLeader');
     if (!inbound.knowsRights()) throw errorOf('CatchingUp');
-    return inbound.drill(drill, for_ms, inbound.identify(principal));
+    return inbound.drill(drill, for_ms, inbound.identify(principal), member);
   },
   link: (state) => {
     inbound.nats.linkChanged('door', state);

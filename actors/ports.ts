@@ -81,6 +81,8 @@ export interface Faults {
   isolate(for_ms: number): void;
   /** Ends the process at once, without a hand-over. */
   kill(): void;
+  /** Has another member's process started again. Rejects with the reason if that is not possible. */
+  start(member: string): Promise<void>;
 }
 
 /** The node's measurements of itself. */

@@ -21,7 +21,7 @@ interface Failure {
 }
 
 /** Returns the member's response; throws if the member refuses or is absent. */
-export async function requestDrill(
+export function requestDrill(
   link: UserLink,
   cluster: string,
   member: string,
@@ -29,8 +29,30 @@ export async function requestDrill(
   for_ms: number,
 ): Promise<string> {
   const subject = memberSubject(cluster, member, `drill.${drill}`);
-  const body = fromText(JSON.stringify({ for_ms: Math.min(for_ms, limits.drill_ms_max) }));
-  const answer = await link.request(subject, body, NO_HEADERS, DRILL_WITHIN_MS);
+  return sendDrill(link, subject, { for_ms: Math.min(for_ms, limits.drill_ms_max) });
+}
+
+/** A member that has ended can check no rights, so each of `members` is asked in turn to have it started. */
+export async function requestStart(
+  link: UserLink,
+  cluster: string,
+  member: string,
+  members: readonly string[],
+): Promise<string> {
+  const refusals = new Set<string>();
+  for (const other of members.filter((name) => name !== member)) {
+    try {
+      return await sendDrill(link, memberSubject(cluster, other, 'drill.start'), { member });
+    } catch (error) {
+      const isAbsent = error instanceof LinkError && error.reason === 'noResponders';
+      if (!isAbsent) refusals.add(errorText(error));
+    }
+  }
+  throw new Error([...refusals].join('; ') || 'no other member runs with --drill. Start this one from a shell');
+}
+
+async function sendDrill(link: UserLink, subject: string, body: object): Promise<string> {
+  const answer = await link.request(subject, fromText(JSON.stringify(body)), NO_HEADERS, DRILL_WITHIN_MS);
   const response = JSON.parse(toText(answer.body) ?? '{}') as Failure & { readonly said?: string };
   if (response.said === undefined) throw new Error(response.error?.message ?? 'it said nothing');
   return response.said;

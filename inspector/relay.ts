@@ -13,7 +13,7 @@ import type { Examiner } from './examiner.js';
 import type { FeedMessage, PutAnswer, Trouble } from './feed.js';
 import { frameOf, type Known, remember } from './known-actors.js';
 import type { UserLink } from './login.js';
-import { requestDrill, putHello } from './orders.js';
+import { putHello, requestDrill, requestStart } from './orders.js';
 
 export interface Relay {
   /** Whether a page is open; members are inspected and examined only then. */
@@ -107,7 +107,10 @@ export function openRelay(
       ...troubleOf(watch),
       ...examiner.known(),
     ],
-    drill: (member, drill, for_ms) => requestDrill(link, cluster, member, drill, for_ms),
+    drill: (member, drill, for_ms) =>
+      drill === 'start'
+        ? requestStart(link, cluster, member, [...watch.trackedMembers.keys()])
+        : requestDrill(link, cluster, member, drill, for_ms),
     put: () => putHello(link, cluster, clock),
     close: () => {
       watch.closed = true;

@@ -14,7 +14,7 @@ import { raftNow } from '../raft/raft.js';
 /** Lets the answer be sent before the fault begins. */
 const FAULT_DELAY_MS = 50;
 
-export type OrderDrill = (drill: Drill, for_ms: number, principal: Principal) => Promise<string>;
+export type OrderDrill = (drill: Drill, for_ms: number, principal: Principal, member?: string) => Promise<string>;
 
 /** A drill resolves with a description of its effect, or rejects with InvalidArgument if it cannot run here now. */
 export function drillsOf(
@@ -23,7 +23,7 @@ export function drillsOf(
   endInspections: (why: string) => void,
 ): OrderDrill {
   const soon = (work: () => void): void => void clock.setTimeout(work, FAULT_DELAY_MS);
-  return async (drill, for_ms, principal) => {
+  return async (drill, for_ms, principal, member = '') => {
     const denied = denial(kv, principal, { op: `drill.${drill}`, body: null });
     if (denied !== null) throw denied;
     if (faults === null) throw badRequest(`drill.${drill}: this member was not started with --drill`);
@@ -45,6 +45,9 @@ export function drillsOf(
           clock.soon(() => faults.kill());
         });
         return 'its process ends at once, as by kill -9';
+      case 'start':
+        await faults.start(member);
+        return 'quorate up starts it again';
       case 'transfer':
         contextAs('leader', system, drill, 'leads');
         post(system, 'raft', { type: 'transferLeadership', target: null });

@@ -5,8 +5,9 @@ import { hasEnded } from '../../server/process/process-control.js';
 import type { NatsServer } from './nats-server.js';
 import { nodeCommand } from './node-process.js';
 import type { NodeFlags } from './node-process.js';
+import { serveStartRequests } from '../../server/process/start-requests.js';
 import { supervise } from '../../server/process/supervisor.js';
-import type { Ending, Supervised } from '../../server/process/supervisor.js';
+import type { Ending, Plan, Supervised } from '../../server/process/supervisor.js';
 import { NodeLog } from './node-logs.js';
 
 export interface UpOptions {
@@ -33,7 +34,9 @@ export class UpCluster {
   /** The nodes that were started and not removed from the cluster. */
   names: readonly string[] = [];
   private readonly natsServers: Supervised[] = [];
-  private readonly nodes: Supervised[] = [];
+  private readonly nodes = new Map<string, Supervised>();
+  /** The nodes that have ended and are not restarted, each with the plan that ran it. */
+  private readonly leftDown = new Map<string, Plan>();
   /** Resolve when a node serves for the first time, or is left down. */
   private readonly settling: Promise<void>[] = [];
   private readonly warned = new Set<string>();
@@ -70,6 +73,7 @@ export class UpCluster {
         log.served();
         settle();
       });
+      serveStartRequests(child, (name) => this.startOnRequest(name));
       events.launched(own.name, () => !this.stopping && !hasEnded(child));
       return child;
     };
@@ -85,9 +89,22 @@ export class UpCluster {
         this.giveUp(what, ending, command.text);
         return false;
       }
+      if (!this.options.restart) this.leftDown.set(own.name, { launch, ended });
       return this.startAgain(what, pause_ms, command.text);
     };
-    this.nodes.push(supervise({ launch, ended }));
+    this.nodes.set(own.name, supervise({ launch, ended }));
+  }
+
+  /** [safety] The drill `start` can only repeat a command that has run here. Returns why it is refused, or null. */
+  private startOnRequest(name: string): string | null {
+    if (this.stopping) return 'quorate up is stopping';
+    if (!this.names.includes(name)) return `member must be one of the nodes of quorate up: ${this.names.join(', ')}`;
+    const plan = this.leftDown.get(name);
+    if (plan === undefined) return `${name} still runs, or quorate up has printed why it does not start it now`;
+    this.leftDown.delete(name);
+    report(`${name} is started again by a drill`);
+    this.nodes.set(name, supervise(plan));
+    return null;
   }
 
   /** Resolves when each node has served, or is left down. */
@@ -105,7 +122,7 @@ export class UpCluster {
     const advice = isFinal(ending) ? '' : `. Once the cause is mended, start it again:\n  ${command}`;
     report(`${what}. It is not started again${advice}`);
     this.givenUp++;
-    if (this.givenUp < this.nodes.length) return;
+    if (this.givenUp < this.nodes.size) return;
     report('no node can be started: stopping');
     this.end(exitCodes.failed);
   }
@@ -113,7 +130,7 @@ export class UpCluster {
   /** Stops nodes first, so that they can hand over and drain, then NATS. A second call also stops later processes. */
   async stop(): Promise<void> {
     this.stopping = true;
-    await Promise.all(this.nodes.map((node) => node.stop(drain_max_ms)));
+    await Promise.all([...this.nodes.values()].map((node) => node.stop(drain_max_ms)));
     await Promise.all(this.natsServers.map((server) => server.stop(drain_max_ms)));
     this.end(exitCodes.stopped);
   }

@@ -178,8 +178,8 @@ export type InspectionKind = (typeof INSPECTION_KINDS)[number];
 
 /* ---- drills ------------------------------------------------------------------------------------------------------ */
 
-/** The faults that can be injected into a member started with `--drill`. */
-export const DRILLS = ['pause', 'isolate', 'stop', 'transfer', 'campaign', 'kill'] as const;
+/** The faults that can be injected into a member started with `--drill`. `start` undoes another's `stop` or `kill`. */
+export const DRILLS = ['pause', 'isolate', 'stop', 'transfer', 'campaign', 'kill', 'start'] as const;
 export type Drill = (typeof DRILLS)[number];
 
 /** `ended` in the last frame before the drill `kill` ends the process. */

@@ -30,6 +30,7 @@ import { CLIENT_API, type ClientApi } from '../../transport/ports/client-api.js'
 import { PEER_TRANSPORT, type PeerTransport } from '../../transport/ports/peers.js';
 import { realClock, realRandom } from '../process/clock.js';
 import { requestMemoryBytesMax } from '../process/heap.js';
+import { requestStart } from '../process/start-requests.js';
 import { openRuntimeStats } from '../metrics/runtime.js';
 import { openSecrets } from '../auth/secrets.js';
 
@@ -105,7 +106,7 @@ export function composeNode(
     logger,
     vitals: openRuntimeStats(),
     secrets: { ...openSecrets(peerKey, settings.bcrypt_cost), jwt },
-    drill: drill ? { pause, kill, isolate: (for_ms) => peers.isolate(for_ms) } : null,
+    drill: drill ? { pause, kill, start: requestStart, isolate: (for_ms) => peers.isolate(for_ms) } : null,
     archiveDisk: settings.backup_schedule?.archive && archiveDiskAt(settings.backup_schedule.directory),
     backupDirectory:
       settings.backup_schedule && new FileBackupDirectory(settings.backup_schedule.directory, settings.name),

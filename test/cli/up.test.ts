@@ -10,6 +10,7 @@ import { connect as dial } from 'nats';
 import { connect } from '../../client/index.js';
 import { freePorts } from '../process/support/ports.js';
 import { program } from '../../cli/up/node-process.js';
+import { pause } from '../../server/process/clock.js';
 import { endChild, hasEnded } from '../../server/process/process-control.js';
 import { listProcesses } from '../process/support/processes.js';
 import { makeRealDirectory } from '../process/support/real-directory.js';
@@ -157,6 +158,37 @@ test('a node stopped by a drill stays down until the printed command starts it, 
     assert.deepEqual(await ended, { code: 0, signal: null });
   } finally {
     byHand.kill('SIGKILL');
+  }
+});
+
+test('the drill start runs a node of its own again once it has ended, and nothing else', async (t) => {
+  const drilled = startUp(
+    '--data-dir',
+    join(directory, 'again'),
+    '--nats-port',
+    String(port),
+    '--nodes',
+    '2',
+    '--drill',
+  );
+  ups.push(drilled);
+  t.after(() => endChild(drilled.child, 30_000));
+  await drilled.line(/^out ready: /);
+  const nats = await dial({ servers: `nats://127.0.0.1:${port}` });
+  t.after(() => nats.close());
+  const drill = async (subject: string, body: object): Promise<string> =>
+    (await nats.request(`quorate.member.${subject}`, JSON.stringify(body), { timeout: 30_000 })).string();
+  assert.match(await drill('n1.drill.start', { member: 'n2' }), /n2 still runs/);
+  for (const member of ['', 'n3', '../n2', 'n2 --name=n3']) {
+    assert.match(await drill('n1.drill.start', { member }), /must be one of the nodes of quorate up: n1, n2/);
+  }
+  for (const times of [1, 2]) {
+    await drill('n2.drill.kill', {});
+    await drilled.line(/n2 ended: /, times);
+    assert.match(await drill('n1.drill.start', { member: 'n2', flags: '--name=n3' }), /"error".*flags/);
+    assert.match(await drill('n1.drill.start', { member: 'n2' }), /starts it again/);
+    assert.match(await drill('n1.drill.start', { member: 'n2' }), /n2 still runs/);
+    while (!(await drill('n2.maintenance.status', {}).catch(() => '')).includes('"header"')) await pause(50);
   }
 });
 

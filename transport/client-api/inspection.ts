@@ -44,9 +44,9 @@ export function openInspection(options: RequestHandlerOptions, sessions: Session
 
 /** Handles `drill.…`. Throws if the request is invalid. */
 export function runDrill({ handlers }: RequestHandlerOptions, message: RequestMessage, drill: Drill): void {
-  const for_ms = decodeDrill(drill, message.body);
+  const { for_ms, member } = decodeDrill(drill, message.body);
   const encoding = encodingOf(message.body);
-  handlers.drill(drill, for_ms, principalIn(message)).then(
+  handlers.drill(drill, for_ms, principalIn(message), member).then(
     (outcome) => void message.reply(print({ said: outcome }, encoding), NO_HEADERS),
     (error: unknown) => replyError(message, failure(handlers, error), encoding),
   );

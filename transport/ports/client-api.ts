@@ -105,8 +105,11 @@ export interface ClientApiHandlers {
   inspecting(stream: InspectionStream, request: InspectionRequest, principal: Principal): InspectionListener;
   /** Whether drills are enabled. If not, their subjects do not exist. */
   readonly drills: boolean;
-  /** Starts the drill and describes its effect. Rejects with a QuorateError if it is not possible now. */
-  drill(drill: Drill, for_ms: number, principal: Principal): Promise<string>;
+  /**
+   * Starts the drill and describes its effect. Rejects with a QuorateError if it is not possible now.
+   * `member` is the one that the drill `start` starts.
+   */
+  drill(drill: Drill, for_ms: number, principal: Principal, member?: string): Promise<string>;
   /** A client opens a watch stream. Its later requests go to the listener. */
   watching(stream: WatchStream, opening: WatchOpening, principal: Principal): WatchListener;
   /** The requests of one message, in order. */

@@ -9,7 +9,7 @@ import {
 } from '../../common/api/inspection.js';
 import { limits } from '../../common/limits.js';
 import type { Fields, Value } from '../../common/decoding/msgpack-decode.js';
-import { describe, readFields, readInteger, readList } from '../../common/decoding/read-fields.js';
+import { describe, readFields, readInteger, readList, readText } from '../../common/decoding/read-fields.js';
 import { field } from '../../common/fields/field.js';
 import { propertiesOf } from '../../common/fields/message.js';
 import { parse } from './values.js';
@@ -23,11 +23,11 @@ export const inspectionProperties = {
   for_ms: field.integer.schema,
   filter: { type: 'object', properties: filterProperties, additionalProperties: false },
 };
-export const drillProperties = { for_ms: field.integer.schema };
+export const drillProperties = (drill: Drill) =>
+  propertiesOf(drill === 'start' ? { member: field.text } : { for_ms: field.integer });
 
 const FILTER_FIELDS = new Set(Object.keys(filterProperties));
 const INSPECTION_FIELDS = new Set(Object.keys(inspectionProperties));
-const DRILL_FIELDS = new Set(Object.keys(drillProperties));
 
 const USUAL_FOR_MS = 60_000;
 const USUAL_DRILL_MS = 3_000;
@@ -48,11 +48,14 @@ export function decodeInspection(body: Uint8Array): InspectionRequest {
   };
 }
 
-/** Returns the duration. Drills that have none ignore it. */
-export function decodeDrill(drill: Drill, body: Uint8Array): number {
+/** Drills that have no duration ignore `for_ms`. Only `start` has a `member`. */
+export function decodeDrill(drill: Drill, body: Uint8Array): { readonly for_ms: number; readonly member: string } {
   const what = `drill.${drill}`;
-  const fields = readFields(what, parse(what, body), DRILL_FIELDS);
-  return readWithin(what, fields, 'for_ms', limits.drill_ms_max) || USUAL_DRILL_MS;
+  const fields = readFields(what, parse(what, body), new Set(Object.keys(drillProperties(drill))));
+  return {
+    for_ms: readWithin(what, fields, 'for_ms', limits.drill_ms_max) || USUAL_DRILL_MS,
+    member: readText(what, fields, 'member'),
+  };
 }
 
 function readWithin(what: string, fields: Fields, name: string, most: number): number {

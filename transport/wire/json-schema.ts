@@ -1,7 +1,7 @@
 /** The JSON Schema of each endpoint's request, which service discovery shows with the endpoint. */
 import type { Properties } from '../../common/fields/message.js';
 import { declarationOf } from '../../common/operations/registry.js';
-import { type Endpoint, isDrillEndpoint } from '../subjects.js';
+import { drillOf, type Endpoint, isDrillEndpoint } from '../subjects.js';
 import { batchProperties } from './batch.js';
 import { drillProperties, inspectionProperties } from './inspection.js';
 import { openingProperties } from './watch-requests.js';
@@ -21,6 +21,6 @@ export const requestSchema = (endpoint: Endpoint): RequestSchema => ({
 function requestProperties(endpoint: Endpoint): Properties {
   if (endpoint === 'batch' || endpoint === 'batch.read') return batchProperties;
   if (endpoint === 'inspect.start') return inspectionProperties;
-  if (isDrillEndpoint(endpoint)) return drillProperties;
+  if (isDrillEndpoint(endpoint)) return drillProperties(drillOf(endpoint));
   return endpoint === 'watch.create' ? openingProperties : declarationOf(endpoint).request.properties;
 }
