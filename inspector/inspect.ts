@@ -99,14 +99,12 @@ export async function inspect(given: Given): Promise<number> {
   });
   const relay = openRelay(link, cluster, realClock, examiner, broadcast);
   page.open(relay);
-  process.stdout.write(`inspecting cluster ${cluster}: open ${page.url}\n`);
+  const address = keys.token === undefined ? page.url : `${page.url}/#cluster?token=${keys.token}`;
+  const purpose = keys.mode === 'off' ? '' : ' to watch it and browse its keys';
+  process.stdout.write(`inspecting cluster ${cluster}: open ${address}${purpose}\n`);
   if (values.stately !== undefined) {
     const query = new URLSearchParams({ inspector: values.stately });
     process.stdout.write(`in the Stately inspector: open ${page.url}/stately.html?${query.toString()}\n`);
-  }
-  if (keys.mode !== 'off') {
-    const query = keys.token === undefined ? '' : `?token=${keys.token}`;
-    process.stdout.write(`browse its keys: ${page.url}/#keys${query}\n`);
   }
   await new Promise<string>(onStop);
   relay.close();

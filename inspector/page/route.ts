@@ -19,13 +19,15 @@ export function linkTo({ prefix, key }: Omit<Route, 'view'>): string {
 /** The token is moved out of the address, so that a copied link does not pass it on. */
 function readAddress(): void {
   const query = new URLSearchParams(location.hash.replace(/^[^?]*/, ''));
-  route = /^#keys(\?|$)/.test(location.hash)
-    ? { view: 'keys', prefix: query.get('prefix') ?? '', key: query.get('key') ?? '' }
-    : { ...route, view: location.hash === '#clients' ? 'clients' : 'cluster' };
+  const [view] = location.hash.split('?');
+  route =
+    view === '#keys'
+      ? { view: 'keys', prefix: query.get('prefix') ?? '', key: query.get('key') ?? '' }
+      : { ...route, view: view === '#clients' ? 'clients' : 'cluster' };
   const token = query.get('token');
   if (token !== null && /^\w+$/.test(token)) {
     localStorage.setItem('token', token);
-    history.replaceState(null, '', linkTo(route));
+    history.replaceState(null, '', route.view === 'keys' ? linkTo(route) : `#${route.view}`);
   }
   for (const listener of listeners) listener();
 }

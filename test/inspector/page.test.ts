@@ -86,8 +86,8 @@ describe('the page', { skip }, () => {
     const page = await browser.newPage({ viewport, colorScheme: 'light', reducedMotion: 'reduce' });
     page.setDefaultTimeout(wait_ms);
     await page.goto(url);
-    // A busy machine causes warnings, whose findings would move what is measured here.
-    await page.addStyleTag({ content: '[data-verdict="warning"] .findings { display: none }' });
+    // A busy machine causes warnings and elections, which would move what is measured here.
+    await page.addStyleTag({ content: '[data-verdict="warning"] .findings, .election { display: none }' });
     for (const name of cluster.names) await page.locator(`[data-member="${name}"] svg.picture`).waitFor();
     return page;
   }

@@ -144,7 +144,7 @@ describe('a member', () => {
     const names = (branches: ReturnType<typeof actorTree>): unknown =>
       branches.map(({ actor: { name }, children }) => [name, names(children)]);
     assert.deepEqual(names(actorTree(member)), [
-      ['node', [['rooms', [['raft', []]]]]],
+      ['node', [['actors', [['raft', []]]]]],
       ['orphan', []],
     ]);
   });

@@ -93,6 +93,12 @@ function Panel({ title, command, prefix = '', children }: PanelProps) {
   );
 }
 
+/** Whether this is a row of `usage` whose limit is used up. */
+function isAtLimit(columns: ShownTable['columns'], row: readonly string[]): boolean {
+  const share = row[columns.indexOf('SHARE')] ?? '';
+  return columns.includes('ALLOWED') && Number.parseInt(share.replaceAll(',', '')) >= 100;
+}
+
 function Table({ columns, rows }: ShownTable) {
   return (
     <table>
@@ -107,7 +113,7 @@ function Table({ columns, rows }: ShownTable) {
       </thead>
       <tbody>
         {rows.map((row, i) => (
-          <tr key={i}>
+          <tr key={i} data-full={isAtLimit(columns, row)}>
             {row.map((cell, at) => (
               <td key={at}>{cell}</td>
             ))}

@@ -1,5 +1,6 @@
 /** The timeline's curves: the members' summaries over a time range, as SVG paths. */
 import type { MemberHistory, RoleSpan, EventLog } from './event-log.js';
+import { knownMatch } from './member-status.js';
 
 export interface Stretch {
   readonly from_ms: number;
@@ -8,8 +9,8 @@ export interface Stretch {
 export interface Curve {
   readonly member: string;
   readonly path: string;
-  /** At the selected time. */
-  readonly value: number;
+  /** At the selected time. Null: it is not known then. */
+  readonly value: number | null;
 }
 export interface Graph {
   readonly curves: readonly Curve[];
@@ -61,6 +62,7 @@ function lags(history: readonly MemberHistory[], stretch: Stretch): ReadonlyMap<
     for (const { at_ms, summary } of within(summaries, stretch)) {
       // A replacement is listed after the member whose name it has, and takes over its curve.
       for (const [name, match] of new Map(summary.peers.map((peer) => [peer.name, peer.match]))) {
+        if (knownMatch(match) === null) continue;
         const samples = found.get(name) ?? [];
         found.set(name, samples);
         samples.push({ at_ms, value: Math.max(0, summary.last - match) });
@@ -116,7 +118,8 @@ function drawGraph(
   const highest = Math.max(bottom + 1, ...[...all.values()].flatMap((samples) => samples.map(({ value }) => value)));
   const curves = [...all].map(([member, samples]): Curve => {
     const now = samples[firstAfter(samples, at_ms) - 1];
-    return { member, value: now?.value ?? 0, path: pathOf(samples, bottom, highest, stretch, size) };
+    const value = now !== undefined && at_ms - now.at_ms <= gap_ms ? now.value : null;
+    return { member, value, path: pathOf(samples, bottom, highest, stretch, size) };
   });
   return { curves: curves.sort((a, b) => a.member.localeCompare(b.member)), top: highest };
 }

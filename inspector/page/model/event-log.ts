@@ -1,7 +1,7 @@
 /** The event log in plain words (campaigns, new leaders, silent members), and each member's roles over time. */
 import type { Inspected, InspectionFrame, MemberSummaryReport } from '../../../common/api/inspection.js';
 import { topOf } from './chart.js';
-import { createFailoverTimer, type FailoverTimer } from './failover.js';
+import { createFailoverTimer, type Election, type FailoverTimer } from './failover.js';
 import { isRaft } from './member.js';
 import { changesBetween, hasLeft, type ListedMember, type Membership, nextMembership, shortId } from './membership.js';
 
@@ -41,11 +41,15 @@ export interface EventLog {
   of(member: string): MemberHistory;
   readonly members: readonly string[];
   membershipAt(at_ms: number): readonly ListedMember[];
+  /** The last election until then. */
+  electionAt(at_ms: number): Election | undefined;
 }
 
 interface TrackedHistory {
   until_ms: number;
   roles: RoleSpan[];
+  /** The elections that the page saw it win: by the time of each, how long it took, in words. */
+  wins: Map<number, string>;
   summaries: SummaryPoint[];
   /** The session ids of Raft actors, for one run of the member. */
   raft: Set<string>;
@@ -59,6 +63,7 @@ const entries_max = 2_000;
 const unheard = (): TrackedHistory => ({
   until_ms: 0,
   roles: [],
+  wins: new Map(),
   summaries: [],
   raft: new Set(),
   life: '',
@@ -135,7 +140,8 @@ export function createEventLog(): EventLog {
       return entries;
     },
     membershipAt: (at_ms) => memberships.findLast((each) => each.at_ms <= at_ms)?.members ?? [],
-    of: (member) => historyOf(member),
+    electionAt: (at_ms) => lastElection(members, at_ms),
+    of: historyOf,
     get members() {
       return [...members.keys()].sort();
     },
@@ -145,6 +151,7 @@ export function createEventLog(): EventLog {
 function forgetBefore(history: TrackedHistory, before_ms: number): void {
   const first = history.roles.findLastIndex(({ at_ms }) => at_ms <= before_ms);
   history.roles = history.roles.slice(Math.max(0, first));
+  history.wins = new Map([...history.wins].filter(([at_ms]) => at_ms >= before_ms));
   const start = history.summaries.findIndex(({ at_ms }) => at_ms >= before_ms);
   history.summaries = start < 0 ? history.summaries.slice(-1) : history.summaries.slice(start);
 }
@@ -159,9 +166,24 @@ function beginGap(history: TrackedHistory): void {
 function addRole(history: TrackedHistory, role: string, at_ms: number, failover: FailoverTimer): string | undefined {
   if (role === '' || history.roles.at(-1)?.role === role) return undefined;
   // After a silence the role may be unchanged.
-  const isNew = history.roles.findLast((span) => span.role !== '')?.role !== role;
+  const before = history.roles.findLast((span) => span.role !== '')?.role;
   history.roles.push({ at_ms, role, term: termOf(history) });
-  return isNew ? (became[role] ?? `is ${role}`) + (role === 'leader' ? failover.elected(at_ms) : '') : undefined;
+  if (before === role) return undefined;
+  const delay = role === 'leader' ? failover.elected(at_ms) : '';
+  if (role === 'leader' && before === 'candidate') history.wins.set(at_ms, delay);
+  return (became[role] ?? `is ${role}`) + delay;
+}
+
+function lastElection(members: ReadonlyMap<string, TrackedHistory>, until_ms: number): Election | undefined {
+  const leaderships = [...members]
+    .flatMap(([leader, { roles, wins }]) => roles.map((span) => ({ ...span, leader, delay: wins.get(span.at_ms) })))
+    .filter(({ role, at_ms }) => role === 'leader' && at_ms <= until_ms)
+    .sort((a, b) => a.at_ms - b.at_ms);
+  const index = leaderships.findLastIndex(({ delay }) => delay !== undefined);
+  const won = leaderships[index];
+  if (won?.delay === undefined) return undefined;
+  const { at_ms, leader, term, delay } = won;
+  return { at_ms, leader, term, delay, former: leaderships[index - 1]?.leader };
 }
 
 function addMembership(memberships: Membership[], summary: MemberSummaryReport, log: EventLog['note']): void {

@@ -1,6 +1,23 @@
 /** Times a failover for the event log: from the kill of a leader, or from NATS's report of it, to the next leader. */
 import { type Inspected, type InspectionFrame, KILLED } from '../../../common/api/inspection.js';
 
+/** An election that the page saw. */
+export interface Election {
+  readonly at_ms: number;
+  readonly leader: string;
+  readonly term: number;
+  /** The leader before; undefined if the page saw none. */
+  readonly former: string | undefined;
+  /** As `FailoverTimer.elected` returned it. */
+  readonly delay: string;
+}
+
+/** "n1 was elected leader of term 3 in place of n2, 54 ms after the leader was killed." */
+export function electionText({ leader, term, former, delay }: Election): string {
+  const replaced = former === undefined || former === leader ? '' : ` in place of ${former}`;
+  return `${leader} was elected leader of term ${term}${replaced}${delay}.`;
+}
+
 export interface FailoverTimer {
   /** Returns a line for the log if the frame is the last of a member that a drill has killed. */
   ended(frame: InspectionFrame, role: string | undefined): string | undefined;

@@ -28,6 +28,18 @@ export function statusOf(name: string, members: ReadonlyMap<string, Member>, age
   return { kind, role, term, age_ms, successor };
 }
 
+/** Longer than the page's drill that pauses a member. */
+const ended_after_ms = 4_000;
+
+/** Whether its process seems to be gone: it is silent after a last frame, or has been silent for long. */
+export function hasEnded(member: Member | undefined, age_ms = Infinity): boolean {
+  const hasSentLastFrame = member !== undefined && member.ended !== '';
+  return age_ms > (hasSentLastFrame ? member_silent_ms : ended_after_ms);
+}
+
+/** A new leader's `match` is 0 until the member answers. That says nothing about the member's log. */
+export const knownMatch = (match: number): number | null => (match === 0 ? null : match);
+
 /** The one with the highest term, and of two the one that leads. */
 function successorOf(term: number, members: ReadonlyMap<string, Member>): MemberStatus['successor'] {
   const later = [...members.values()]

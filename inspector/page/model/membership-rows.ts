@@ -1,12 +1,12 @@
 /** The rows of the membership table: each id's state, with its progress as the leader reports it. */
 import type { MemberSummaryReport } from '../../../common/api/inspection.js';
 import { grouped } from '../../../common/text/amounts.js';
-import { statusOf } from './member-status.js';
+import { knownMatch, statusOf } from './member-status.js';
 import type { Member } from './member.js';
 import { type ListedMember, shortId } from './membership.js';
 
 export interface MembershipRow extends ListedMember {
-  /** The share of the committed log that a started learner has; null for others, and without a leader. */
+  /** The share of the committed log that a started learner has; null for others, and where no leader knows it. */
   readonly progress: number | null;
   readonly note: string;
 }
@@ -34,7 +34,8 @@ function rowOf(
   const peer = state === 'unstarted' ? undefined : leader?.peers.find((each) => each.id === id);
   const successor = listed.find((each) => each.replaces === id);
   const commit = Math.max(1, leader?.commit ?? 0);
-  const received = peer !== undefined && state !== 'voter' ? Math.min(peer.match, commit) : null;
+  const match = peer !== undefined && state !== 'voter' ? knownMatch(peer.match) : null;
+  const received = match === null ? null : Math.min(match, commit);
   const notes = [
     leader?.id === id && 'leads',
     replaces !== undefined && `replaces ${shortId(replaces)}`,

@@ -1,7 +1,10 @@
 /** The drill buttons: they inject a fault at a member, to show how the protocol reacts. */
 import { useRef, useState } from 'react';
 import type { Drill } from '../../../common/api/inspection.js';
+import { hasEnded } from '../model/member-status.js';
+import { hasLeft } from '../model/membership.js';
 import type { PageStore } from '../store.js';
+import type { View } from '../view.js';
 
 const drills: readonly {
   readonly drill: Drill;
@@ -33,6 +36,32 @@ const drills: readonly {
 ];
 
 const endsProcess = (drill: Drill): drill is 'stop' | 'kill' => drill === 'stop' || drill === 'kill';
+
+/** A member that has ended is started through another one, which must take drills. */
+export function canBeStarted(view: View, name: string): boolean {
+  if (!view.isLive || view.file !== null || view.freshness.state !== 'live') return false;
+  if (hasLeft(view.membership, name) || !hasEnded(view.members.get(name), view.ages_ms.get(name))) return false;
+  return view.heard.some(({ heard, drill }) => heard && drill);
+}
+
+export function StartButton({ store, name }: { readonly store: PageStore; readonly name: string }) {
+  const [notice, setNotice] = useState({ text: '', isOk: true });
+  const start = async (): Promise<void> => {
+    setNotice({ text: 'starting …', isOk: true });
+    const answer = await store.drill(name, 'start', 0);
+    if (!answer.ok) setNotice({ text: `It was not started: ${answer.error}`, isOk: false });
+  };
+  return (
+    <div className="start">
+      <button type="button" className="small strong" data-drill="start" onClick={() => void start()}>
+        Start {name} again
+      </button>{' '}
+      <span className={notice.isOk ? 'hint' : 'hint refused'} role="status">
+        {notice.text}
+      </span>
+    </div>
+  );
+}
 
 export function Drills({ store, name }: { readonly store: PageStore; readonly name: string }) {
   const [notice, setNotice] = useState<{ readonly text: string; readonly isOk: boolean } | null>(null);
@@ -76,10 +105,7 @@ export function Drills({ store, name }: { readonly store: PageStore; readonly na
         <h3>
           {verb} {name}?
         </h3>
-        <p>
-          Its process ends. It comes back only when somebody starts it again; with too few members the cluster stands
-          still.
-        </p>
+        <p>Its process ends, and stays down until you start it again. With too few members the cluster stands still.</p>
         <form method="dialog">
           <button type="submit" autoFocus>
             Let it run

@@ -12,7 +12,7 @@ export function EventList({ store, view }: { readonly store: PageStore; readonly
     .slice(-shown_max)
     .reverse();
   return (
-    <section className="panel" aria-label="What happened">
+    <section id="happened" className="panel" aria-label="What happened">
       <h2>What happened</h2>
       <p className="hint">
         Elections, leaders, silences and membership changes, the newest first. Press a line to look at that moment.

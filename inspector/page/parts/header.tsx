@@ -1,4 +1,4 @@
-/** The page header: the cluster, the selected time, the verdict, gaps in the feed, and the recording's controls. */
+/** The page header: the cluster, the selected time, the verdict, the last election, and the recording's controls. */
 import { useState } from 'react';
 import { sizeText } from '../../../common/text/amounts.js';
 import { linesOf, saveRecording } from '../browser.js';
@@ -7,6 +7,7 @@ import type { View } from '../view.js';
 import type { Freshness } from '../model/freshness.js';
 import { agoText, clockText, missingTexts, timeText } from '../model/format.js';
 import { Names, ThemeButton, Title } from '../title.js';
+import { ElectionLine } from './election.js';
 import { Verdict } from './verdict.js';
 
 interface Props {
@@ -26,6 +27,7 @@ export function Header({ store, view }: Props) {
         <ThemeButton />
       </div>
       <Verdict view={view} />
+      <ElectionLine store={store} view={view} />
       <Gaps view={view} />
     </header>
   );

@@ -3,12 +3,12 @@ import type { MemberSummaryReport } from '../../../common/api/inspection.js';
 import { grouped, sizeText } from '../../../common/text/amounts.js';
 import type { PageStore } from '../store.js';
 import { type Member, raftOf } from '../model/member.js';
-import { type MemberStatus, statusOf } from '../model/member-status.js';
+import { knownMatch, type MemberStatus, statusOf } from '../model/member-status.js';
 import { shortId } from '../model/membership.js';
 import { agoText, timeText } from '../model/format.js';
 import type { View } from '../view.js';
 import { ChartView } from './chart-view.js';
-import { Drills } from './drills.js';
+import { canBeStarted, Drills, StartButton } from './drills.js';
 
 interface Props {
   readonly store: PageStore;
@@ -21,7 +21,6 @@ export function MemberCard({ store, view, name }: Props) {
   const status = statusOf(name, view.members, view.ages_ms.get(name));
   const raft = member === undefined ? undefined : raftOf(member);
   const id = member?.summary?.id;
-  const takesDrills = view.heard.find((each) => each.name === name)?.drill === true;
   return (
     <article
       className={status.kind === 'reporting' ? 'card' : 'card old'}
@@ -42,7 +41,7 @@ export function MemberCard({ store, view, name }: Props) {
       </h3>
       <p className="last-heard">{lastReportText(status)}</p>
       {member?.summary && <Numbers summary={member.summary} />}
-      {takesDrills && view.isLive && view.file === null && <Drills store={store} name={name} />}
+      <Controls store={store} view={view} name={name} />
       {member !== undefined && raft !== undefined ? (
         <>
           <ChartView actor={raft} at_ms={view.at_ms} unfolded={status.role} />
@@ -56,6 +55,12 @@ export function MemberCard({ store, view, name }: Props) {
       {member?.summary && <Progress summary={member.summary} />}
     </article>
   );
+}
+
+function Controls({ store, view, name }: Props) {
+  if (canBeStarted(view, name)) return <StartButton store={store} name={name} />;
+  const takesDrills = view.heard.find((each) => each.name === name)?.drill === true;
+  return takesDrills && view.isLive && view.file === null && <Drills store={store} name={name} />;
 }
 
 /** The card's label and colour. A role is shown only while it is known to hold. */
@@ -123,6 +128,11 @@ function Numbers({ summary }: { readonly summary: MemberSummaryReport }) {
   );
 }
 
+function lagText(confirmed: number | null, last: number): string {
+  if (confirmed === null) return 'not known';
+  return confirmed >= last ? 'has all' : `${grouped(last - confirmed)} behind`;
+}
+
 /** Each follower's progress, as the leader knows it. */
 function Progress({ summary }: { readonly summary: MemberSummaryReport }) {
   if (summary.peers.length === 0) return null;
@@ -131,20 +141,22 @@ function Progress({ summary }: { readonly summary: MemberSummaryReport }) {
       <caption>How far the others are, as this leader knows</caption>
       <tbody>
         {summary.peers.map(({ id, name, state, match, voter }) => {
-          const behind = Math.max(0, summary.last - match);
+          const confirmed = knownMatch(match);
           const hasNamesake = summary.peers.some((peer) => peer.name === name && peer.id !== id);
           return (
             <tr key={id ?? name}>
               <th scope="row">{hasNamesake ? `${name} (${shortId(id ?? '')})` : name}</th>
               <td>
-                <meter
-                  min={0}
-                  max={Math.max(1, summary.last)}
-                  value={match}
-                  aria-label={`${name} has ${match} of ${summary.last} entries`}
-                />
+                {confirmed !== null && (
+                  <meter
+                    min={0}
+                    max={Math.max(1, summary.last)}
+                    value={confirmed}
+                    aria-label={`${name} has ${confirmed} of ${summary.last} entries`}
+                  />
+                )}
               </td>
-              <td>{behind === 0 ? 'has all' : `${grouped(behind)} behind`}</td>
+              <td>{lagText(confirmed, summary.last)}</td>
               <td className="quiet">
                 {state}
                 {voter ? '' : ', no vote'}

@@ -192,7 +192,7 @@ function GraphLane({ name, why, graph, format }: GraphProps) {
         <small>
           {graph.curves.map((curve: Curve, i) => (
             <span key={curve.member} data-curve={i % 5}>
-              {curve.member} {format(curve.value)}{' '}
+              {curve.member} {curve.value === null ? '–' : format(curve.value)}{' '}
             </span>
           ))}
         </small>

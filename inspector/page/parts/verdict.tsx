@@ -1,4 +1,4 @@
-/** The banner with the verdict of `quoratectl doctor`. A trouble has its next step and its evidence in sight. */
+/** The banner with the verdict of `quoratectl doctor`. It opens by itself unless the cluster serves. */
 import { useEffect, useState } from 'react';
 import type { Finding } from '../../../machines/doctor/examination.js';
 import { call } from '../keys/live.js';
@@ -12,7 +12,9 @@ export function Verdict({ view: { file, isLive, health } }: { readonly view: Vie
   if (!isLive) return <NoVerdict text="This is an earlier moment. Go back to live for the verdict." />;
   const troubles = [...health.findings, health.obstacle].flatMap((finding) => finding?.kind ?? []).join();
   if (health.state === 'unknown' && troubles === '') return <NoVerdict text={health.verdict} />;
-  if (choice.troubles !== troubles) choose({ troubles, isOpen: troubles !== '' });
+  // While the cluster serves, the findings would push the members off a laptop's screen.
+  const isUrgent = troubles !== '' && (health.state !== 'warning' || health.obstacle !== null);
+  if (choice.troubles !== troubles) choose({ troubles, isOpen: isUrgent });
   const { isOpen } = choice;
   return (
     <details className="verdict" data-verdict={health.state} open={isOpen}>
@@ -23,7 +25,8 @@ export function Verdict({ view: { file, isLive, health } }: { readonly view: Vie
           choose({ troubles, isOpen: !isOpen });
         }}
       >
-        <b aria-live="polite">{health.verdict}</b> <span className="hint">{isOpen ? 'Hide' : 'Details'}</span>
+        <b aria-live="polite">{health.verdict}</b>{' '}
+        <span className="hint">{isOpen ? 'Hide' : troubles === '' ? 'Details' : 'Next step and evidence'}</span>
       </summary>
       {isOpen && <Findings health={health} />}
     </details>

@@ -43,11 +43,18 @@ test('the tables need the printed link, and show names as text', { skip }, async
   await exclusively(client, `jobs/${MARKUP}`, async () => {
     await page.goto(`${inspecting.url}/#clients`);
     await allShow('Open the “browse its keys” link');
-    await page.goto(await inspecting.keysUrl());
+    await page.goto(inspecting.link);
+    await page.locator('[data-member]').first().waitFor();
+    assert.equal(page.url(), `${inspecting.url}/#cluster`);
+    await page.getByRole('link', { name: 'Keys' }).click();
     await page.getByRole('tree').waitFor();
     await page.getByRole('link', { name: 'Clients' }).click();
     await allShow(MARKUP);
     assert.equal(await page.locator('img').count(), 0);
+    const full = page.locator('tr[data-full="true"]');
+    assert.equal(await full.count(), 0);
+    await client.kv.put(`/teams/${MARKUP}/e`, 'value');
+    await full.getByText('100 %').waitFor();
     await takePicture(page, 'clients.png');
     await page.getByLabel('Prefix of the locks').fill('other/');
     await page.keyboard.press('Enter');

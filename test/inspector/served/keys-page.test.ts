@@ -67,7 +67,8 @@ describe('the key browser', { skip }, () => {
   test('opens with the printed link, whose token leaves the address and outlasts a restart', async () => {
     await visit('app');
     await shows('Keys are not shown here');
-    await page.goto(await inspecting.keysUrl());
+    // Earlier versions printed the link in this form.
+    await page.goto(inspecting.link.replace('#cluster', '#keys'));
     await shows(/124 keys .* read-only/);
     assert.equal(page.url(), `${inspecting.url}/#keys`);
     await restartInspector();

@@ -113,7 +113,7 @@ test('requests with the headers of another site are refused', async () => {
 
 test('without --keys, reading takes the printed token, and nothing can be written', async () => {
   const plain = await inspector();
-  const headers = { 'x-quorate-token': (await plain.keysUrl()).split('token=')[1] };
+  const headers = { 'x-quorate-token': plain.link.split('token=')[1] };
   for (const name of ['status', 'list', 'facts', 'value', 'history', 'oldValue', 'diff'] as const) {
     await assert.rejects(call(plain, name, {}, { 'x-quorate-token': 'wrong' }), /link that quorate inspect printed/);
   }
@@ -132,7 +132,7 @@ test('the page comes with the licences of its libraries', async () => {
 });
 
 test('a link outlasts a restart, and opens no inspector with other rights', async () => {
-  const tokenOf = async (page: Inspecting) => (await page.keysUrl()).split('token=')[1];
+  const tokenOf = (page: Inspecting) => page.link.split('token=')[1];
   const open = (page: Inspecting, token = '') => call(page, 'findings', {}, { 'x-quorate-token': token });
   const [team, again, anonymous, ...others] = await Promise.all([
     inspector('--user', 'team:t'),
@@ -143,7 +143,7 @@ test('a link outlasts a restart, and opens no inspector with other rights', asyn
     inspector('--nats-user', 'reader', '--nats-password', 'p'),
   ]);
   const released = readFileSync(join(cluster.directory, 'quorate', 'inspector-token'), 'utf8').trim();
-  const tokens = [await tokenOf(team), await tokenOf(anonymous), released];
+  const tokens = [tokenOf(team), tokenOf(anonymous), released];
   await open(again, tokens[0]);
   await open(anonymous, released);
   for (const other of others) for (const token of tokens) await assert.rejects(open(other, token), /Open the/);

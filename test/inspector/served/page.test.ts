@@ -92,7 +92,16 @@ describe('the inspector’s page', { skip }, () => {
     const fresh = (await leading.first().getAttribute('data-member')) ?? '';
     assert.notEqual(fresh, old);
     await litIn(fresh, 'raft.leader').waitFor();
+    await page.locator('header .election', { hasText: `was elected leader of term` }).waitFor();
+    await page.locator('[data-verdict="warning"]:not([open])').waitFor();
+    await card(fresh).locator('.progress tr', { hasText: old }).getByText('not known').waitFor();
     await takePicture(page, 'inspector-elected.png');
+    // No quorate up runs these nodes.
+    await page
+      .locator('header')
+      .getByRole('button', { name: `Start ${old} again` })
+      .click();
+    await page.getByText(/It was not started: .*quorate up/).waitFor();
 
     const track = await page.locator('.track').boundingBox();
     assert.ok(track !== null);

@@ -64,7 +64,7 @@ await auth.enable();
 
 test('a confined user browses what it may read, and only with the token', async () => {
   const page = confined;
-  const [, token = ''] = (await page.keysUrl()).split('token=');
+  const [, token = ''] = page.link.split('token=');
   await assert.rejects(call(page, '', 'status', {}), /Open the “browse its keys” link/);
   await assert.rejects(call(page, '', 'findings', {}), /Open the “browse its keys” link/);
   assert.deepEqual(await call(page, token, 'findings', {}), []);

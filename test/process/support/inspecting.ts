@@ -9,8 +9,8 @@ export interface Inspecting {
   readonly url: string;
   /** '' where it was not asked for. */
   readonly statelyUrl: string;
-  /** Waits for the link to the keys, which an inspector that shows none never prints. */
-  keysUrl(): Promise<string>;
+  /** The link as it was printed, with the token if there is one. */
+  readonly link: string;
   /** Such as SIGSTOP, and SIGCONT after it. */
   signal(signal: NodeJS.Signals): void;
   stop(): Promise<unknown>;
@@ -40,10 +40,11 @@ export async function startInspect(address: ClusterAddress, flags: readonly stri
     if (url === undefined) throw new Error('quorate inspect said no address');
     return url;
   };
+  const link = await nextUrl();
   return {
-    url: await nextUrl(),
+    link,
+    url: new URL(link).origin,
     statelyUrl: flags.includes('--stately') ? await nextUrl() : '',
-    keysUrl: nextUrl,
     signal: (signal) => void child.kill(signal),
     stop: () => endChild(child, 10_000),
   };
