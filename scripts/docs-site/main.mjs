@@ -1,10 +1,11 @@
-/** `npm run docs`: builds the manual as a site in site/, and fails on a dead link. */
+/** `npm run docs`: builds the manual as a site in site/, and fails on a dead link or a missed search. */
 import { spawnSync } from 'node:child_process';
 import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Command } from 'commander';
 import { preview } from 'vite';
 import { deadLinks } from './dead-links.mjs';
+import { missedSearches } from './missed-searches.mjs';
 import { readSidebar, writePages } from './pages.mjs';
 
 const here = import.meta.dirname;
@@ -40,6 +41,8 @@ rmSync(work, { recursive: true });
 
 const dead = deadLinks(site, base);
 if (dead.length > 0) fail(`the site has dead links:\n  ${dead.join('\n  ')}`);
+const missed = await missedSearches(site, base, tools);
+if (missed.length > 0) fail(`the site's search misses pages:\n  ${missed.join('\n  ')}`);
 if (serve) {
   const options = { configFile: false, appType: 'mpa', base, build: { outDir: site }, preview: { host: '127.0.0.1' } };
   console.log(`quorate: the manual is at ${(await preview(options)).resolvedUrls.local[0]}`);

@@ -26,7 +26,9 @@ export const miniSearch = {
     // A long table of flags or errors must not lose against a short section that has only one of the words.
     bm25: { k: 1, b: 0.3, d: 1 },
     // Guides and flags come first, then the reference, then the pages about the code.
-    boostDocument: (id) => {
+    boostDocument: (id, term) => {
+      // A flag is looked up in the table of flags, not in the examples that use it.
+      if (term.includes('-') && id.includes('/reference/flags')) return 2.2;
       if (/CHANGELOG|CONTRIBUTING|benchmark|design-decisions|diagrams|raft/.test(id)) return 0.5;
       return /\/(reference|source)\/(?!flags)/.test(id) ? 0.75 : 1;
     },
