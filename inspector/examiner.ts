@@ -1,9 +1,11 @@
-/** Examines the cluster again and again while a page is open, and sends each diagnosis to the feed. */
-import { EMPTY } from '../common/base/bytes.js';
+/**
+ * Runs the checks of `quoratectl doctor` every few seconds while a page is open, and sends each diagnosis to the feed.
+ * The feed needs no login, so these diagnoses name no key, client or user.
+ */
+import { EMPTY, fromText } from '../common/base/bytes.js';
 import type { Usage } from '../common/fields/usage.js';
 import type { Top } from '../common/traffic/top.js';
 import type { Clock } from '../common/base/clock.js';
-import { fromText } from '../common/base/bytes.js';
 import type { ListedLock } from '../common/fields/lock-fields.js';
 import { diagnose } from '../machines/doctor/diagnose.js';
 import type { Examination, Finding, LoggedWarning } from '../machines/doctor/examination.js';
@@ -14,6 +16,7 @@ import { KnownReplicas } from './known-replicas.js';
 /** Between the end of one examination and the start of the next. */
 const PAUSE_MS = 2_000;
 
+/** What one examination yields: the redacted diagnosis for the feed, and the findings with all their names. */
 type Outcome = Omit<DiagnosisMessage, 'kind' | 'age_ms'> & { readonly findings: readonly Finding[] };
 
 export class Examiner {
@@ -29,67 +32,76 @@ export class Examiner {
     private readonly broadcast: (message: DiagnosisMessage) => void,
   ) {}
 
-  watched(anybody: boolean): void {
-    this.isWatched = anybody;
+  /** Call this when the first page opens and when the last one closes. */
+  setWatched(isWatched: boolean): void {
+    this.isWatched = isWatched;
     this.clock.clearTimeout(this.timer);
-    if (!anybody) {
+    if (!isWatched) {
       this.last = null;
       this.replicas.forget();
-    } else if (!this.isExamining) void this.run();
+    } else if (!this.isExamining) {
+      void this.run();
+    }
   }
 
-  /** The last diagnosis, for a page that connects later. */
+  /** The last diagnosis as a message of the feed; none before the first examination has ended. */
   known(): readonly DiagnosisMessage[] {
     if (this.last === null) return [];
     const { diagnosis, error, isRedacted, replicas, began_ms } = this.last;
     return [{ kind: 'diagnosis', diagnosis, error, isRedacted, replicas, age_ms: this.clock.now_ms() - began_ms }];
   }
 
-  /** [safety] These name key prefixes: only for a page that may read keys. */
-  findings(): readonly Finding[] {
+  /** [safety] These findings name prefixes, clients and users. Give them only to a page that may read keys. */
+  unredactedFindings(): readonly Finding[] {
     return this.last?.findings ?? [];
   }
 
   private async run(): Promise<void> {
     const began_ms = this.clock.now_ms();
     this.isExamining = true;
-    const examined = this.examine();
-    const outcome = await examined.then(outcomeOf).catch(failureOf);
-    const answers = (await examined.catch(() => undefined))?.replicas ?? [];
+    const examining = this.examine();
+    const outcome = await examining.then(outcomeOf).catch(failureOf);
+    const examination = await examining.catch(() => undefined);
     this.isExamining = false;
     if (!this.isWatched) return;
-    this.last = { ...outcome, replicas: this.replicas.update(answers, began_ms), began_ms };
+    const replicas = this.replicas.update(examination?.replicas ?? [], began_ms);
+    this.last = { ...outcome, replicas, began_ms };
     for (const message of this.known()) this.broadcast(message);
     this.timer = this.clock.setTimeout(() => void this.run(), PAUSE_MS);
   }
 }
 
-/** What may name a key, client or user is removed before the rules run, so that no rule can pass it on to the feed. */
 function outcomeOf(examination: Examination): Outcome {
-  const answers = examination.answers.map((answer) => ({
-    ...answer,
-    usage: answer.usage && namelessUsage(answer.usage),
-    report: answer.report && {
-      ...answer.report,
-      prefixes: [],
-      awaited_locks: answer.report.awaited_locks.map(withoutNames),
-      warnings: withoutDetails(answer.report.warnings),
-    },
-  }));
-  const local = examination.local && {
-    ...examination.local,
-    end: examination.local.end && { ...examination.local.end, error: '' },
-    warnings: withoutDetails(examination.local.warnings),
-  };
-  const replicas = examination.replicas?.map((replica) => ({ ...replica, prefixes: [], reason: '' }));
-  const top = examination.top && namelessTop(examination.top);
-  const diagnosis = diagnose({ ...examination, answers, local, replicas, top });
+  const diagnosis = diagnose(redacted(examination));
   const { findings } = diagnose(examination);
   const isRedacted = JSON.stringify(findings) !== JSON.stringify(diagnosis.findings);
   return { diagnosis, error: '', isRedacted, findings };
 }
 
-const namelessUsage = (usage: Usage): Usage => ({
+/** [safety] Removes what may name a key, client or user, so that none of doctor's rules can quote it in the feed. */
+function redacted(examination: Examination): Examination {
+  const answers = examination.answers.map((answer) => ({
+    ...answer,
+    usage: answer.usage && redactedUsage(answer.usage),
+    report: answer.report && {
+      ...answer.report,
+      prefixes: [],
+      awaited_locks: answer.report.awaited_locks.map(redactedLock),
+      warnings: redactedWarnings(answer.report.warnings),
+    },
+  }));
+  const local = examination.local && {
+    ...examination.local,
+    end: examination.local.end && { ...examination.local.end, error: '' },
+    warnings: redactedWarnings(examination.local.warnings),
+  };
+  const replicas = examination.replicas?.map((replica) => ({ ...replica, prefixes: [], reason: '' }));
+  const top = examination.top && redactedTop(examination.top);
+  return { ...examination, answers, local, replicas, top };
+}
+
+/** Doctor quotes these texts in its findings, so each is replaced by one that still reads well there. */
+const redactedUsage = (usage: Usage): Usage => ({
   ...usage,
   file_error: usage.file_error && 'see its log',
   idle_rules: usage.idle_rules.map(() => 'quoratectl usage names the rule'),
@@ -97,17 +109,17 @@ const namelessUsage = (usage: Usage): Usage => ({
   rows: usage.rows.map((row) => ({ ...row, rule: '', scope: EMPTY })),
 });
 
-const namelessTop = (top: Top): Top => ({
+const redactedTop = (top: Top): Top => ({
   ...top,
   clients: top.clients.map((row) => ({ ...row, client: '', user: '', prefix: '' })),
   users: [],
   prefixes: [],
 });
 
-const withoutDetails = (warnings: readonly LoggedWarning[]) => warnings.map((each) => ({ ...each, details: '' }));
+const redactedWarnings = (warnings: readonly LoggedWarning[]) => warnings.map((each) => ({ ...each, details: '' }));
 
 const HIDDEN = fromText('(hidden)');
-const withoutNames = (lock: ListedLock): ListedLock => ({ ...lock, name: HIDDEN, key: HIDDEN, host: '', lease: 0n });
+const redactedLock = (lock: ListedLock): ListedLock => ({ ...lock, name: HIDDEN, key: HIDDEN, host: '', lease: 0n });
 
 const failureOf = (error: unknown): Outcome => ({
   diagnosis: null,

@@ -95,7 +95,7 @@ export function openRelay(
   return {
     watched: (anybody) => {
       watch.watched = anybody;
-      examiner.watched(anybody);
+      examiner.setWatched(anybody);
       for (const tracked of watch.trackedMembers.values()) {
         if (anybody) keepInspecting(watch, tracked);
         else forget(tracked);
@@ -114,7 +114,7 @@ export function openRelay(
     put: () => putHello(link, cluster, clock),
     close: () => {
       watch.closed = true;
-      examiner.watched(false);
+      examiner.setWatched(false);
       clock.clearTimeout(looking);
       clock.clearTimeout(beating);
       for (const tracked of watch.trackedMembers.values()) tracked.stop?.();

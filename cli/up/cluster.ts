@@ -64,7 +64,10 @@ export class UpCluster {
     const log = new NodeLog(own.name, join(logs, `${own.name}.log`), showLogs, this.warned);
     let served = false;
     let settle: () => void = () => undefined;
-    this.settling.push(new Promise((resolve) => (settle = resolve)));
+    const settled = new Promise<void>((resolve) => {
+      settle = resolve;
+    });
+    this.settling.push(settled);
     const launch = () => {
       const child = command.launch((line) => {
         log.line(line);

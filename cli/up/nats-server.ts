@@ -52,8 +52,11 @@ export async function startNatsServers(
   }
   for (;;) {
     // From the usual port on, so that it is the same one at the next start.
-    let first = NATS_PORT;
-    const ports = await findFreePorts(count, () => first++);
+    let first = NATS_PORT - 1;
+    const ports = await findFreePorts(count, () => {
+      first += 1;
+      return first;
+    });
     try {
       return await launchServers(program, directory, ports, request_bytes_max);
     } catch (error) {

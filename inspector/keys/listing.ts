@@ -35,7 +35,8 @@ export async function listFolder(get: GetRange, request: ListRequest): Promise<L
   let children = await scan(get, prefix.length, part, backwards);
   // The keys beyond the cursor were deleted: show the nearest page.
   if (children.length === 0 && isInside) children = await scan(get, prefix.length, whole, !backwards);
-  const [first, last] = [children[0], children.at(-1)];
+  const first = children[0];
+  const last = children.at(-1);
   if (first === undefined || last === undefined) return { entries: [], earlier: 0, later: 0, next: '' };
 
   const count = async (start: Uint8Array, end: Uint8Array): Promise<number> =>
@@ -67,7 +68,8 @@ async function scan(get: GetRange, prefixLength: number, range: Range, backwards
     const { kvs, more } = await get(start, { rangeEnd: end, keysOnly: true, limit, sortOrder });
     const known = children.length;
     for (const kv of kvs) {
-      const [child, previous] = [childOf(kv, prefixLength), children.at(-1)];
+      const child = childOf(kv, prefixLength);
+      const previous = children.at(-1);
       if (isFull() || (previous !== undefined && compareBytes(previous.start, child.start) === 0)) continue;
       children.push(child);
       bytes += child.start.length;

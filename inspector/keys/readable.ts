@@ -28,7 +28,10 @@ export class Readable {
     const { auth } = this.client;
     const roles =
       name === undefined ? [ROOT] : await auth.userGet(name, { timeoutMs }).then(({ roles }) => roles, ifGone);
-    if (roles.includes(ROOT)) return void (this.#spans = null);
+    if (roles.includes(ROOT)) {
+      this.#spans = null;
+      return;
+    }
     const found = await Promise.all(roles.map((role) => auth.roleGet(role, { timeoutMs })));
     const granted = found.flatMap(({ perm }) => perm).filter(({ type }) => type !== 'write');
     this.#spans = normalize(granted.map(({ key, rangeEnd }) => ({ key, range_end: rangeEnd }))).map(spanOf);

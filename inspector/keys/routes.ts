@@ -32,7 +32,7 @@ export function keyRoutes(
 ): KeyRoutes {
   const handlers: Handlers = {
     status: async () => ({ ...(await readStatus(readable)), ...names, editable: access.mode === 'edit' }),
-    findings: () => Promise.resolve(examiner.findings()),
+    findings: () => Promise.resolve(examiner.unredactedFindings()),
     list: (_, body) => readListing(readable, body),
     facts: readFacts,
     value: readValue,

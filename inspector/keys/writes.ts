@@ -7,7 +7,8 @@ import { keyText } from './key-text.js';
 import type { WriteOutcome } from './protocol.js';
 
 export function putKey(client: Client, body: JsonBody): Promise<WriteOutcome> {
-  const [key, seen] = [keyIn(body), revisionIn(body, 'seen', 0)];
+  const key = keyIn(body);
+  const seen = revisionIn(body, 'seen', 0);
   return guarded(client, key, seen, op.put(key, valueIn(body), { ignoreLease: seen > 0 }));
 }
 
@@ -17,7 +18,9 @@ export function deleteKey(client: Client, body: JsonBody): Promise<WriteOutcome>
 }
 
 export async function undoKey(client: Client, body: JsonBody): Promise<WriteOutcome> {
-  const [key, to, seen] = [keyIn(body), revisionIn(body, 'to', 1), revisionIn(body, 'seen', 1)];
+  const key = keyIn(body);
+  const to = revisionIn(body, 'to', 1);
+  const seen = revisionIn(body, 'seen', 1);
   try {
     const { header } = await client.kv.undo(key, { to, seen, lease: body['withoutLease'] === true ? 0n : undefined });
     return { written: true, revision: header.revision, key: keyText(key) };

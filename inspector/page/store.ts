@@ -121,7 +121,8 @@ export function createPageStore(fetcher: typeof fetch): PageStore {
 function add(known: Known, frame: InspectionFrame, bytes: number): void {
   known.recording.add(frame, bytes);
   known.eventLog.add(frame);
-  if (++known.frames % forget_every_frames === 0) known.eventLog.forget(known.recording.span.from_ms);
+  known.frames += 1;
+  if (known.frames % forget_every_frames === 0) known.eventLog.forget(known.recording.span.from_ms);
 }
 
 async function readFile(name: string, lines: AsyncIterable<string>): Promise<Known> {

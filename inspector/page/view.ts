@@ -70,11 +70,16 @@ export function createScreen(known: () => Known) {
   };
   const draw = (now_ms: number): void => {
     // A slow machine draws less often, so that it stays responsive.
-    if (now_ms - drawn_ms < Math.max(redraw_ms, took_ms * 3)) return void requestAnimationFrame(draw);
+    if (now_ms - drawn_ms < Math.max(redraw_ms, took_ms * 3)) {
+      requestAnimationFrame(draw);
+      return;
+    }
     isScheduled = false;
     drawn_ms = now_ms;
     show();
-    requestAnimationFrame((after_ms) => (took_ms = after_ms - now_ms));
+    requestAnimationFrame((after_ms) => {
+      took_ms = after_ms - now_ms;
+    });
   };
   return {
     show,

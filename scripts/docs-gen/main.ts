@@ -48,7 +48,8 @@ function withDrawing(text: string, { mark, draw }: Drawing, document: string): s
   if (mark === undefined) return draw();
   const begin = `<!-- ${mark}: drawn by npm run draw -->`;
   const end = `<!-- end of ${mark} -->`;
-  const [from, to] = [text.indexOf(begin), text.indexOf(end)];
+  const from = text.indexOf(begin);
+  const to = text.indexOf(end);
   if (from < 0 || to < from) throw new Error(`${document}: the marks ${begin} and ${end} are missing`);
   return `${text.slice(0, from + begin.length)}\n\n${draw()}\n\n${text.slice(to)}`;
 }

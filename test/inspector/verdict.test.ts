@@ -33,34 +33,34 @@ function startExaminer() {
 
 test('it examines one at a time, only while a page is open, and goes on after a failure', async () => {
   const { examiner, sent, begun, pauses, finish } = startExaminer();
-  for (const anybody of [true, false, true]) examiner.watched(anybody);
+  for (const anybody of [true, false, true]) examiner.setWatched(anybody);
   assert.equal(begun.length, 1);
   await finish(Promise.reject(new Error('torn')));
   assert.deepEqual([sent[0]?.diagnosis, sent[0]?.error, pauses.size], [null, 'the examination failed: torn', 1]);
   for (const run of pauses) run();
-  examiner.watched(false);
+  examiner.setWatched(false);
   await finish(examined({}));
   assert.deepEqual([begun.length, sent.length, pauses.size, examiner.known()], [2, 1, 0, []]);
 });
 
 test('key prefixes stay out of the feed', async () => {
   const { examiner, sent, finish } = startExaminer();
-  examiner.watched(true);
+  examiner.setWatched(true);
   const prefixes = [{ prefix: Buffer.from('payroll/'), bytes: 1 }];
   await finish(examined({ statuses: { n1: { db_size_in_use: 99 * 2 ** 20 } }, reports: { n1: { prefixes } } }));
   assert.deepEqual([sent[0]?.diagnosis?.findings[0]?.kind, sent[0]?.isRedacted], ['quota', true]);
   assert.doesNotMatch(JSON.stringify([sent, examiner.known()]), /payroll/);
-  assert.match(JSON.stringify(examiner.findings()), /payroll/);
+  assert.match(JSON.stringify(examiner.unredactedFindings()), /payroll/);
 });
 
 test('so do the names of busy clients and of limits, while their findings stay', async () => {
   const { examiner, sent, finish } = startExaminer();
-  examiner.watched(true);
+  examiner.setWatched(true);
   const answers = { n1: limited({ used: 90 }, { file_error: '/red/ is wrong' }) };
   await finish(examined({ top: { top: topOf({ writes: 5_000 }), read_ms: 500 }, answers }));
   assert.equal(sent[0]?.diagnosis?.findings.length, 3);
   assert.doesNotMatch(JSON.stringify(sent), /importer|\bred\b/);
-  assert.match(JSON.stringify(examiner.findings()), /importer/);
+  assert.match(JSON.stringify(examiner.unredactedFindings()), /importer/);
 });
 
 interface Seen {

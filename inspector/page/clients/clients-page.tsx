@@ -54,7 +54,9 @@ function useTables(command: Command, prefix: string): Reading<ShownTables> {
     };
     setReading({});
     void poll();
-    return () => void (isOver = true);
+    return () => {
+      isOver = true;
+    };
   }, [command, prefix]);
   return reading;
 }

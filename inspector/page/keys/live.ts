@@ -50,7 +50,9 @@ let isPollDue = false;
 let polls = 0;
 
 /** Shows the user's own write without waiting for the next poll. */
-export const pollNow = (): void => void (isPollDue = true);
+export function pollNow(): void {
+  isPollDue = true;
+}
 
 /** A hidden tab draws no frames, so it does not poll. */
 export async function rest(for_ms: number, isOver = () => isPollDue): Promise<void> {
@@ -67,7 +69,8 @@ export function usePolling(): Reading<Live> {
         isPollDue = false;
         const sent_ms = performance.now();
         const status = await call('status', {});
-        const answer = status.ok ? { ...status, result: { ...status.result, polls: ++polls } } : status;
+        if (status.ok) polls += 1;
+        const answer = status.ok ? { ...status, result: { ...status.result, polls } } : status;
         setReading((before) => updated(before, answer));
         // Waiting for a leader is no load on the cluster.
         const began_ms = status.ok && !status.result.stale ? sent_ms : performance.now();

@@ -48,7 +48,8 @@ export function useRovingFocus(ref: RefObject<HTMLElement | null>): void {
     const tree = ref.current;
     if (tree === null) return undefined;
     let current: HTMLElement | undefined;
-    let [at, hasFocus] = [0, false];
+    let at = 0;
+    let hasFocus = false;
     const settle = (): void => {
       const rows = rowsIn(tree);
       if (!hasFocus) current = rows.find((row) => row.getAttribute('aria-selected') === 'true') ?? current;

@@ -96,7 +96,8 @@ function within<T extends { readonly at_ms: number }>(points: readonly T[], { fr
 }
 
 function firstAfter(points: readonly { readonly at_ms: number }[], at_ms: number): number {
-  let [low, high] = [0, points.length];
+  let low = 0;
+  let high = points.length;
   while (low < high) {
     const middle = (low + high) >> 1;
     if ((points[middle]?.at_ms ?? Infinity) <= at_ms) low = middle + 1;
@@ -132,14 +133,16 @@ function pathOf(
   { width, height }: { readonly width: number; readonly height: number },
 ): string {
   const parts: string[] = [];
-  let [last_x, last_ms] = [-1, -Infinity];
+  let last_x = -1;
+  let last_ms = -Infinity;
   for (const { at_ms, value } of samples) {
     const x = Math.round(positionOf(at_ms, stretch) * width);
     // More than one point for a pixel is not seen.
     if (x === last_x) continue;
     const y = height - 1 - ((value - bottom) / (top - bottom)) * (height - 2);
     parts.push(`${at_ms - last_ms > gap_ms ? 'M' : 'L'}${x} ${y.toFixed(1)}`);
-    [last_x, last_ms] = [x, at_ms];
+    last_x = x;
+    last_ms = at_ms;
   }
   return parts.join('');
 }

@@ -39,8 +39,12 @@ export function createFreshnessTracker(): FreshnessTracker {
       // Frame 0 holds the state from before this page connected.
       if (message.kind === 'frame' && message.frame.number > 0) reported.set(message.frame.member, now_ms);
     },
-    connected: (isConnected) => void (isLost = !isConnected),
-    suspend: () => void (last_ms = null),
+    connected: (isConnected) => {
+      isLost = !isConnected;
+    },
+    suspend: () => {
+      last_ms = null;
+    },
     at(now_ms) {
       const isBroken = isLost || (last_ms !== null && now_ms - last_ms > server_silent_ms);
       // A busy page has messages queued, so the ages in them count, not the time since.

@@ -152,7 +152,7 @@ function roundedPath(points: readonly Point[]): string {
   if (first === undefined) return '';
   const parts = [`M${at(first)}`];
   for (let i = 1; i < points.length; i++) {
-    const [before, here, after] = [points[i - 1], points[i], points[i + 1]];
+    const [before, here, after] = points.slice(i - 1, i + 2);
     if (before === undefined || here === undefined) continue;
     if (after === undefined) {
       parts.push(`L${at(here)}`);
@@ -169,7 +169,7 @@ function middleOf(points: readonly Point[]): Point {
   let best: Point = points[0] ?? { x: 0, y: 0 };
   let longest = -1;
   for (let i = 1; i < points.length; i++) {
-    const [from, to] = [points[i - 1], points[i]];
+    const [from, to] = points.slice(i - 1, i + 1);
     if (from === undefined || to === undefined || distance(from, to) <= longest) continue;
     longest = distance(from, to);
     best = { x: (from.x + to.x) / 2, y: (from.y + to.y) / 2 };

@@ -48,10 +48,11 @@ export function selectMessages(
   let isCut = false;
   for (const frame of newestFirst) {
     if (frame.at_ms < window.from_ms) break;
-    if (looked++ >= frames_max || found.length >= window.most * 2) {
+    if (looked >= frames_max || found.length >= window.most * 2) {
       isCut = true;
       break;
     }
+    looked += 1;
     frame.events.forEach((report, index) => {
       const at_ms = Number(report.createdAt);
       if (at_ms > window.until_ms || at_ms < window.from_ms) return;

@@ -62,7 +62,8 @@ function eventsByMember(newestFirst: Iterable<InspectionFrame>): ReadonlyMap<str
   const byMember = new Map<string, Event[]>();
   let looked = 0;
   for (const { member, events } of newestFirst) {
-    if (looked++ >= frames_max) break;
+    if (looked >= frames_max) break;
+    looked += 1;
     const known = byMember.get(member) ?? [];
     byMember.set(member, known);
     for (const report of [...events].reverse()) known.push({ at_ms: Number(report.createdAt), report });

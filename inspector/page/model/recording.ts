@@ -83,7 +83,9 @@ export function createRecording(bounds: Bounds = usual_bounds): Recording {
         size.bytes -= gone.reduce((sum, each) => sum + each.bytes, 0);
       }
     },
-    skip: (frames) => void (missing.skipped += frames),
+    skip: (frames) => {
+      missing.skipped += frames;
+    },
     now: () => new Map([...reels].map(([name, { now }]) => [name, now])),
     at: (at_ms) =>
       new Map(
@@ -141,7 +143,8 @@ function* newestFirst(reels: readonly Reel[], until_ms: number): Generator<Inspe
     heads.forEach((head, i) => {
       if (head !== undefined && head.at_ms > (heads[best]?.at_ms ?? -1)) best = i;
     });
-    const [frame, cursor] = [heads[best], cursors[best]];
+    const frame = heads[best];
+    const cursor = cursors[best];
     if (frame === undefined || cursor === undefined) return;
     yield frame;
     heads[best] = nextUntil(cursor, Infinity);

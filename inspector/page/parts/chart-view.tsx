@@ -70,11 +70,13 @@ function useDrawn(definition: string | undefined, unfolded: string | undefined):
   useEffect(() => {
     if (definition === undefined) return undefined;
     let isWanted = true;
-    drawChart(definition, unfolded).then(
-      (chart) => isWanted && setDrawn({ of: definition, chart }),
-      () => isWanted && setDrawn({ of: definition, chart: null }),
-    );
-    return () => void (isWanted = false);
+    const show = (chart: DrawnChart | null): void => {
+      if (isWanted) setDrawn({ of: definition, chart });
+    };
+    drawChart(definition, unfolded).then(show, () => show(null));
+    return () => {
+      isWanted = false;
+    };
   }, [definition, unfolded]);
   if (definition === undefined) return null;
   return drawn?.of === definition ? drawn.chart : undefined;

@@ -46,8 +46,12 @@ function Findings({ health: { findings, obstacle, facts, logged = [], isRedacted
   useEffect(() => {
     if (!isRedacted) return undefined;
     let isWanted = true;
-    void call('findings', {}).then((answer) => isWanted && setWithPrefixes(answer.ok ? answer.result : null));
-    return () => void (isWanted = false);
+    void call('findings', {}).then((answer) => {
+      if (isWanted) setWithPrefixes(answer.ok ? answer.result : null);
+    });
+    return () => {
+      isWanted = false;
+    };
   }, [findings, isRedacted]);
   const shown = [...((isRedacted ? withPrefixes : null) ?? findings), ...(obstacle === null ? [] : [obstacle])];
   return (

@@ -1,4 +1,7 @@
-/** All that is sent over NATS for clients: the declared operations, and the messages that have their own codecs. */
+/**
+ * The messages between clients and the cluster, for asyncapi.json. Those of the operations follow from their
+ * declarations. Watches, batches, the event feed and a replica's status have no declaration, and are described here.
+ */
 import { REPLICA_STATES, type ReplicaStatus } from '../../../common/api/replica-status.js';
 import type { WatchRequest, WatchResponse } from '../../../common/api/watch-types.js';
 import { field } from '../../../common/fields/field.js';
@@ -11,14 +14,16 @@ import { batchProperties } from '../../../transport/wire/batch.js';
 import { openingProperties } from '../../../transport/wire/watch-requests.js';
 import { answerMap, exactlyOne, named, requestMap } from './schemas.js';
 
+/** A request with its answer, or a message that goes only one way. Both are given as JSON Schemas. */
 export interface Exchange {
   readonly name: string;
-  /** The default is `{prefix}.NAME`. Null: the subject is the reply subject of another message. */
+  /** The NATS subject, by default `{prefix}.NAME`. Null: it is the reply subject of another message. */
   readonly address?: string | null;
   readonly description: string;
   /** Without a request, the cluster publishes the answer by itself. */
   readonly request?: object;
   readonly answer?: object;
+  /** Whether an answer that is too large is replaced by `{ header, truncated }`, as that of a write is. */
   readonly mayBeTruncated?: boolean;
 }
 
@@ -26,22 +31,22 @@ const { flag, integer, text } = field;
 const integers = field.list(integer);
 const header = named('Header');
 
-const servers = {
+const whoAnswers = {
   leader: 'The leader answers.',
   member: 'Any member that knows a leader answers.',
   named: 'The member in the subject answers.',
 };
 
-const effects = {
+const retryAdvice = {
   read: 'The request changes nothing.',
   idempotent: 'The request is safe to repeat.',
   write: 'A retry needs the headers Quorate-Request and Quorate-Since, or it may be applied twice.',
 };
 
-const declared = ({ name, servedBy, effect, request, response }: Declaration): Exchange => ({
+const exchangeOf = ({ name, servedBy, effect, request, response }: Declaration): Exchange => ({
   name,
   ...(servedBy === 'named' && { address: `{cluster}.member.{member}.${name}` }),
-  description: `${servers[servedBy]} ${effects[effect]}`,
+  description: `${whoAnswers[servedBy]} ${retryAdvice[effect]}`,
   request: requestMap(request.properties),
   answer: answerMap({ header, ...response.properties }),
   mayBeTruncated: effect === 'write',
@@ -64,7 +69,8 @@ const watchResponse = {
   ...presentIf('a watcher with this id was refused', { asked_id: integer }),
 };
 
-const { window_bytes: _ofTheStream, ...createProperties } = openingProperties;
+// A further watcher is created like the first, but the window belongs to the stream and is set only once.
+const { window_bytes: _windowBytes, ...createProperties } = openingProperties;
 
 const watchControls: Record<WatchRequest['type'], JsonSchema> = {
   create: { properties: createProperties },
@@ -97,6 +103,7 @@ const watches: readonly Exchange[] = [
   },
 ];
 
+/** `allowed` are the operations that a batch on this subject may hold. */
 function batch(name: string, allowed: readonly Declaration[]): Exchange {
   const op = field.oneOf(allowed.map((each) => each.name));
   const item = { ...propertiesOf({ number: integer, op, since: integer, token: text }), body: { type: 'object' } };
@@ -120,7 +127,7 @@ function batch(name: string, allowed: readonly Declaration[]): Exchange {
   };
 }
 
-const feed: readonly Exchange[] = [
+const eventFeed: readonly Exchange[] = [
   {
     name: 'events',
     address: '{cluster}.events.{key}',
@@ -140,7 +147,7 @@ const feed: readonly Exchange[] = [
   },
 ];
 
-const replicas: Exchange = {
+const replicaStatus: Exchange = {
   name: 'replicas',
   address: '{cluster}.replicas',
   description: 'Every replica answers with its status. CLUSTER.replica.NAME.status asks one replica.',
@@ -164,7 +171,7 @@ const replicas: Exchange = {
 };
 
 export const exchanges: readonly Exchange[] = [
-  ...declarations.map(declared),
+  ...declarations.map(exchangeOf),
   ...watches,
   batch('batch', declarations),
   batch(
@@ -172,11 +179,11 @@ export const exchanges: readonly Exchange[] = [
     declarations.filter(({ effect }) => effect === 'read'),
   ),
   {
-    ...declared(declarationOf('maintenance.status')),
+    ...exchangeOf(declarationOf('maintenance.status')),
     name: 'leaderless',
     address: '{cluster}.leaderless',
     description: 'A member answers with its status only if it has had no leader for several election timeouts.',
   },
-  replicas,
-  ...feed,
+  replicaStatus,
+  ...eventFeed,
 ];

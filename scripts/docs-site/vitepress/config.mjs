@@ -60,8 +60,8 @@ function renderCode(markdown) {
     const html = fence(tokens, at, options, env, self);
     if (env.frontmatter?.pageClass !== 'source-file') return html;
     // A whole file is passed as data, because Vue is slow to compile its thousands of elements.
-    let line = 0;
-    env.frontmatter.code = html.replaceAll('<span class="line"', (start) => `${start} id="L${++line}"`);
+    const [before, ...lines] = html.split('<span class="line"');
+    env.frontmatter.code = before + lines.map((rest, at) => `<span class="line" id="L${at + 1}"${rest}`).join('');
     return '<div v-html="$frontmatter.code" />';
   };
 }

@@ -40,7 +40,8 @@ async function draw() {
       theme: isDark.value ? 'dark' : 'neutral',
       sequence: { width: 100, actorMargin: 24, mirrorActors: false },
     });
-    svg.value = (await mermaid.render(`diagram-${++drawn}`, text)).svg;
+    drawn += 1;
+    svg.value = (await mermaid.render(`diagram-${drawn}`, text)).svg;
     width.value = /max-width: ([\d.]+px)/.exec(svg.value)?.[1];
     failure.value = '';
   } catch (error) {
