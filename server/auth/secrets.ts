@@ -34,7 +34,9 @@ export function openSecrets(peerKey: Uint8Array | null, cost: number): Secrets {
       const isRight = run({ password, hash }) as Promise<boolean>;
       compared.set(name, isRight);
       const forget = () => compared.delete(name);
-      isRight.then((right) => right || forget(), forget);
+      isRight.then((right) => {
+        if (!right) forget();
+      }, forget);
       return isRight;
     },
   };
@@ -60,7 +62,8 @@ function bcryptQueue(): (job: BcryptJob) => Promise<unknown> {
     new Promise((resolve, reject) => {
       if (waiting.length >= limits.bcrypt_waiting_max) return reject(errorOf('RequestTooManyRequests'));
       waiting.push({ resolve, reject });
-      (worker ??= start()).ref();
+      worker ??= start();
+      worker.ref();
       worker.postMessage(job);
     });
 }

@@ -21,7 +21,8 @@ class Certified {
     const issued = this.node.vouchFor(this.user);
     if (issued === null) return this.#token;
     this.#stale_ms = now_ms + issued.ttl_ms / 2;
-    return (this.#token = issued.token);
+    this.#token = issued.token;
+    return this.#token;
   }
 }
 
@@ -31,7 +32,10 @@ export function certifiedCallers(node: Pick<OwnNode, 'vouchFor'>, clock: Clock):
   return (principal) => {
     if (principal.type !== 'user') return principal;
     let certified = known.get(principal);
-    if (certified === undefined) known.set(principal, (certified = new Certified(principal, node, clock)));
+    if (certified === undefined) {
+      certified = new Certified(principal, node, clock);
+      known.set(principal, certified);
+    }
     return certified;
   };
 }

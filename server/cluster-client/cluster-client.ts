@@ -111,7 +111,11 @@ export function clusterClientOn(connection: Connection, client: Client, options:
     watch: (create, principal, listener) => new WatchAdapter(create, takeStream, state, principal, listener, observe),
     contend: (name, lease, value, by) => contend(clientOf(by), name, lease, value, by.signal),
     adopt: (cluster) => adoptCluster(state, cluster),
-    onReplaced: (listener) => void state.onCutOff.add(() => state.closed || listener()),
+    onReplaced: (listener) => {
+      state.onCutOff.add(() => {
+        if (!state.closed) listener();
+      });
+    },
     close: () => {
       streams.close();
       return client.close();

@@ -1,6 +1,6 @@
 /**
- * The way of a call from a node's etcd API: to that node if it can serve the call, and otherwise over NATS like a call
- * of any client.
+ * Routes a call that has arrived at a node's etcd API: to that node if it can serve the call, and otherwise over NATS
+ * like a call of any client.
  */
 import type { RequestId } from '../../common/api/store-types.js';
 import { errorOf, isError } from '../../common/api/errors.js';
@@ -32,11 +32,12 @@ interface Calls {
   readonly node: OwnNode;
   readonly name: string;
   readonly checkPermission: CheckPermission;
+  /** The principal with which a call can go over NATS. */
   readonly overNats: (principal: Principal) => Principal;
   /** The calls that the node has taken as leader, by number. */
   readonly open: TransientMap<number, (answer: Answer) => void>;
-  /** When an answer over NATS last showed a newer state than those before, and its log index. */
-  shown: { readonly index: number; readonly at_ms: number };
+  /** The highest log index in any answer that came over NATS, and when that answer came. */
+  newestAnswer: { readonly index: number; readonly at_ms: number };
   /** The log index that a serializable read has last waited for in vain. */
   missedIndex: number;
 }
@@ -48,11 +49,12 @@ interface OwnOptions extends RequestOptions {
 /** What became of a call at the node. */
 interface Attempt {
   readonly answer: Answer;
+  /** The id that the call had there, which a retry over NATS must have too. */
   readonly first?: RequestId;
 }
 
-export function ownCalls(parts: Omit<Calls, 'open' | 'shown' | 'missedIndex'>) {
-  const calls: Calls = { ...parts, open: new TransientMap(), shown: { index: 0, at_ms: -Infinity }, missedIndex: 0 };
+export function ownCalls(parts: Omit<Calls, 'open' | 'newestAnswer' | 'missedIndex'>) {
+  const calls: Calls = { ...parts, open: new TransientMap(), newestAnswer: { index: 0, at_ms: -Infinity }, missedIndex: 0 };
   parts.node.onStepDown(() => {
     const open = [...calls.open.values()];
     parts.connection.state.clock.setTimeout(() => {
@@ -67,7 +69,8 @@ function call(calls: Calls, request: Request, options: OwnOptions): Promise<Answ
   const deadline_ms = state.clock.now_ms() + options.timeout_ms;
   const route = routeOf(request);
   const needsLeader = route === 'propose' || route === 'delegate' || route === 'leaderRead';
-  const atNode = options.signal?.aborted ? null : (needsLeader ? atLeader : atMember)(calls, request, options);
+  const tryAtNode = needsLeader ? atLeader : atMember;
+  const atNode = options.signal?.aborted ? null : tryAtNode(calls, request, options);
   if (atNode === null) return forward(calls, request, options, options.timeout_ms);
   return atNode.then((attempt) => {
     if (attempt?.answer.ok === true) {
@@ -85,6 +88,7 @@ function call(calls: Calls, request: Request, options: OwnOptions): Promise<Answ
   });
 }
 
+/** Sends the call over NATS. */
 function forward(
   calls: Calls,
   request: Request,
@@ -94,7 +98,7 @@ function forward(
 ): Promise<Answered> {
   const { connection } = calls;
   const { write, destination } = routeFrom(options.member, request);
-  const rest = {
+  const callOptions = {
     timeoutMs: Math.max(1, left_ms),
     signal: options.signal,
     principal: calls.overNats(options.principal),
@@ -103,13 +107,13 @@ function forward(
   };
   const note = (answer: Answered): Answered => {
     const index = answer.header.raft_index;
-    if (index > calls.shown.index) calls.shown = { index, at_ms: connection.state.clock.now_ms() };
+    if (index > calls.newestAnswer.index) calls.newestAnswer = { index, at_ms: connection.state.clock.now_ms() };
     return answer;
   };
-  return connection.request(request, write, destination, rest, note, first);
+  return connection.request(request, write, destination, callOptions, note, first);
 }
 
-/** Null: the call is not for this node. */
+/** Tries a call that any member can serve. Null: the call names another member, or this node is not running. */
 function atMember(calls: Calls, request: Request, options: RequestOptions): Promise<Attempt> | null {
   const { node, name, connection } = calls;
   const { principal, origin, member = name } = options;
@@ -125,17 +129,20 @@ function atMember(calls: Calls, request: Request, options: RequestOptions): Prom
   return route === 'local' ? readLocally(calls, read) : read(connection.state.highestIndex);
 }
 
+/** Reads at the node once it has applied the log up to `index`. */
 type ReadAfter = (index: number, within_ms?: number) => Promise<Attempt>;
 
 /**
- * As in etcd, a client reads its own writes at the same member, even with a serializable read. But a node without a
- * quorum never catches up, so reads wait only just after such a write, and not again while the node stays behind. They
- * then get the state that it has; the caller knows what its own client has seen.
+ * A serializable read. As in etcd, a client reads its own writes at the same member, so the read waits until this node
+ * has applied the writes that it forwarded. But a node without a quorum never catches up. So a read waits only just
+ * after such a write, and not at all while the node still lacks an index that an earlier read waited for in vain. It
+ * then gets the state that the node has; the caller knows what its own client has seen.
  */
 async function readLocally(calls: Calls, read: ReadAfter): Promise<Attempt> {
-  const { index, at_ms } = calls.shown;
+  const { index, at_ms } = calls.newestAnswer;
   const left_ms = at_ms + READ_TIMEOUT_MS - calls.connection.state.clock.now_ms();
-  if (left_ms > 0 && (calls.node.status()?.commit ?? 0) >= calls.missedIndex) {
+  const keepsUp = (calls.node.status()?.commit ?? 0) >= calls.missedIndex;
+  if (left_ms > 0 && keepsUp) {
     const { answer } = await read(index, left_ms);
     if (answer.ok || !isError(answer.error, 'Timeout')) return { answer };
     calls.missedIndex = index;
@@ -143,7 +150,10 @@ async function readLocally(calls: Calls, read: ReadAfter): Promise<Attempt> {
   return read(0);
 }
 
-/** Null: the node does not lead, or the call is forbidden. NATS then refuses it in its own words. */
+/**
+ * Tries a call that only the leader can serve. Null: this node does not lead, or the NATS permissions forbid the call.
+ * A forbidden call is forwarded too, so that NATS refuses it in its own words.
+ */
 function atLeader(calls: Calls, request: Request, options: RequestOptions): Promise<Attempt | null> | null {
   const { node, name, connection, open } = calls;
   const { state } = connection;
@@ -151,8 +161,10 @@ function atLeader(calls: Calls, request: Request, options: RequestOptions): Prom
   if (status?.isLeader !== true) return null;
   const { write, destination } = routeFrom(options.member, request);
   const verdict = calls.checkPermission(subjectOf(state.cluster, destination, name));
-  if (verdict instanceof Promise)
+  if (verdict instanceof Promise) {
+    // The node may have stopped leading while the permission was checked, so the attempt begins again.
     return verdict.then((refusal) => (refusal === null ? atLeader(calls, request, options) : null));
+  }
   if (verdict !== null) return null;
   pinCluster(state, status.cluster);
   // [safety] A retry over NATS has the same id and the same `since`, so it is applied once.

@@ -79,7 +79,9 @@ function streamTo(
     },
     refuse: (error) => clock.soon(() => refused(error)),
     complain: (error) => clock.soon(() => refused(error)),
-    close: (): void => void (stream.isOpen = false),
+    close: (): void => {
+      stream.isOpen = false;
+    },
   } satisfies WatchStream;
   return stream;
 }

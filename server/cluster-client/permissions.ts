@@ -35,7 +35,10 @@ export function permissionsOf({ link, clock }: Pick<ConnectionState, 'link' | 'c
   };
   return (subject) => {
     let known = subjects.get(subject);
-    if (known === undefined) subjects.set(subject, (known = { verdict: undefined, probed_ms: -Infinity, probe: null }));
+    if (known === undefined) {
+      known = { verdict: undefined, probed_ms: -Infinity, probe: null };
+      subjects.set(subject, known);
+    }
     const age_ms = clock.now_ms() - known.probed_ms;
     if (age_ms < VALID_MS / 2) return known.verdict ?? null;
     known.probe ??= probe(subject, known);

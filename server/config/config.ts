@@ -59,8 +59,9 @@ export function collectTexts(options: Options, given: Given): ReadonlyMap<string
 const isNothing = (text: string): boolean => bare(text) === '';
 
 function textOf(flag: string, { flags, environment }: Given): Sourced | undefined {
-  const [text, variable] = [flags[flag], environmentName(flag)];
+  const text = flags[flag];
   if (text !== undefined) return { text, source: `--${flag}` };
+  const variable = environmentName(flag);
   const set = environment[variable] ?? '';
   return isNothing(set) ? undefined : { text: set, source: `--${flag} (from ${variable})` };
 }

@@ -39,7 +39,10 @@ export function linkLater(dial: Dial, clock: Clock, refused: (reason: LinkError)
         if (closed) await link.close();
       } catch (error) {
         if (!(error instanceof LinkError)) throw error;
-        if (!isAbsence(error) && trouble === undefined) refused((trouble = error));
+        if (!isAbsence(error) && trouble === undefined) {
+          trouble = error;
+          refused(error);
+        }
         await new Promise<void>((resolve) => void clock.setTimeout(resolve, REDIAL_WAIT_MS));
       }
     }
@@ -64,7 +67,10 @@ export function linkLater(dial: Dial, clock: Clock, refused: (reason: LinkError)
       clock.soon(() => {
         if (open) handlers.ended(absent());
       });
-      return { close: () => void (open = false) };
+      const close = (): void => {
+        open = false;
+      };
+      return { close };
     },
     publish: (...sent) => link?.publish(...sent) ?? false,
     close: async () => {

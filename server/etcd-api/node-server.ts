@@ -37,7 +37,9 @@ export async function openNodeEtcdApi(
     request: (pending) => node?.own.request(pending),
     watch: (...opening) => (node as RunningNode).own.watch(...opening),
     vouchFor: (user) => node?.own.vouchFor(user) ?? null,
-    onStepDown: (listener) => void (steppedDown = listener),
+    onStepDown: (listener) => {
+      steppedDown = listener;
+    },
   };
   let start = (): void => undefined;
   const started = new Promise<void>((resolve) => (start = resolve));

@@ -21,8 +21,13 @@ export interface Listener {
 
 /** Answers that the node is starting, until a handler is set. */
 export function startingPages(): { readonly listener: HttpListener; answer(by: HttpListener): void } {
-  let answer: HttpListener = (_, response) => void response.writeHead(503).end('starting\n');
-  return { listener: (request, response) => answer(request, response), answer: (by) => void (answer = by) };
+  let handler: HttpListener = (_, response) => void response.writeHead(503).end('starting\n');
+  return {
+    listener: (request, response) => handler(request, response),
+    answer(by) {
+      handler = by;
+    },
+  };
 }
 
 /** Throws a ConfigError that names what cannot be listened on. */

@@ -14,8 +14,10 @@ const newHistogram = () => createHistogram({ lowest: 1, highest: 3_600_000_000, 
 function recentDurations() {
   const pair = { older: newHistogram(), newer: newHistogram() };
   every(WINDOW_MS, () => {
-    pair.older.reset();
-    [pair.older, pair.newer] = [pair.newer, pair.older];
+    const expired = pair.older;
+    expired.reset();
+    pair.older = pair.newer;
+    pair.newer = expired;
   });
   return {
     record: (took_ms: number): void => {
@@ -93,7 +95,8 @@ function timeWrites(took: Buckets) {
       began_ms = began;
       return () => {
         run.ended_ms = performance.now();
-        run.took_ms[run.writes++ % RUN_WRITES] = run.ended_ms - (began_ms ?? began);
+        run.took_ms[run.writes % RUN_WRITES] = run.ended_ms - (began_ms ?? began);
+        run.writes++;
         began_ms = null;
         const took_ms = run.ended_ms - began;
         count(took, took_ms / 1_000);

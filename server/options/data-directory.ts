@@ -28,17 +28,24 @@ interface PeerKeyFlags {
   readonly 'auto-peer-key': boolean;
 }
 
+/** The flag that gives a command the same peer key, with a space before it. Empty if there is no key. */
+function peerKeyArgument({ 'peer-key-file': keyFile, 'auto-peer-key': drawsKey }: PeerKeyFlags): string {
+  if (keyFile) return ` --peer-key-file ${quoted(resolve(keyFile))}`;
+  return drawsKey ? ' --auto-peer-key' : '';
+}
+
 /** [safety] A node would take etcd's directory for an empty one, and its clients would find all keys gone. */
 export function refuseEtcdDirectory(
   directory: string,
   { name, cluster_name, initial_members }: NodeSettings,
-  { 'peer-key-file': keyFile, 'auto-peer-key': drawsKey }: PeerKeyFlags,
+  keyFlags: PeerKeyFlags,
 ): void {
   const has = (path: string): boolean => existsSync(join(directory, path));
   if (has(PATH) || !(has('member/snap') || has('member/wal'))) return;
-  const [here, aside] = [quoted(directory), quoted(`${directory}.old`)];
+  const here = quoted(directory);
+  const aside = quoted(`${directory}.old`);
   const members = initial_members.length > 0 ? initial_members.join() : 'ALL,MEMBERS';
-  const key = keyFile ? ` --peer-key-file ${quoted(resolve(keyFile))}` : drawsKey ? ' --auto-peer-key' : '';
+  const key = peerKeyArgument(keyFlags);
   throw new ConfigError(
     `--data-dir: ${JSON.stringify(directory)} holds the data of an etcd (member/). ` +
       `To move it, stop all etcd members and run:\n` +

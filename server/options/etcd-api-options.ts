@@ -32,7 +32,7 @@ export const origin: Kind<string> = {
   },
 };
 
-/** Each of these needs `--trusted-ca-file`. */
+/** The flags that check the certificates of clients. Each needs `--trusted-ca-file`. */
 export const CLIENT_CHECK_FLAGS = [
   'client-cert-auth',
   'client-crl-file',
@@ -40,7 +40,7 @@ export const CLIENT_CHECK_FLAGS = [
   'client-cert-allowed-hostname',
 ] as const;
 
-/** The same for all nodes that `quorate up` starts. */
+/** Who may use the etcd API, and how. These name no address, so all nodes that `quorate up` starts can share them. */
 export const etcdApiAccessOptions = {
   'cert-file': { help: 'certificate of the https:// URLs of --listen-client-urls', kind: path },
   'key-file': { help: 'private key file of --cert-file', kind: path },
@@ -81,6 +81,7 @@ export const etcdApiAccessOptions = {
   cors: { help: 'web sites whose pages may use the JSON API (default: none)', kind: listOf(origin, 256, true) },
 } satisfies Options;
 
+/** The flags of a node's etcd API. */
 export const etcdApiOptions = {
   'listen-client-urls': {
     help: 'URLs at which to serve the etcd API, gRPC and JSON on one port (docs/etcd-api.md); default: none',
@@ -97,7 +98,7 @@ export const etcdApiOptions = {
   ...etcdApiAccessOptions,
 } satisfies Options;
 
-/** The same for a gateway, which is no member. */
+/** The flags of a gateway's etcd API. A gateway is no member, so its URLs are not stored in the member list. */
 export const gatewayApiOptions = {
   'listen-client-urls': {
     kind: gatewayUrls,

@@ -17,24 +17,21 @@ import { every } from '../process/clock.js';
 
 const CHECK_INTERVAL_MS = 1_000;
 
-const KINDS = new Map<string, LimitRule['kind']>([
-  ['prefixes', 'prefix'],
-  ['users', 'user'],
-]);
+const SECTIONS = ['prefixes', 'users'] as const;
 
 const quoted = (value: unknown): string => JSON.stringify(value);
 
 /** Throws ConfigError. */
 export function readLimitsFile(file: string): LimitRules {
-  const refusal = (text: string) =>
-    new ConfigError(/alias|UNEXPECTED_TOKEN/i.test(text) ? `${text}; if a name begins with *, put it in quotes` : text);
-  const { content } = parseConfigFile('--limits-file', file, refusal);
+  const { content } = parseConfigFile('--limits-file', file, syntaxError);
   const where = `--limits-file: ${file}`;
-  const rules = settingsIn(where, content, [...KINDS.keys()]).flatMap(([section, given]) =>
-    entriesOf(`${where}: ${section}`, given).map(([pattern, values]) =>
-      readRule(`${where}: ${section}: ${quoted(pattern)}`, KINDS.get(section) as LimitRule['kind'], pattern, values),
-    ),
-  );
+  const rules: LimitRule[] = [];
+  for (const [section, given] of settingsIn(where, content, SECTIONS)) {
+    const kind = section === 'prefixes' ? 'prefix' : 'user';
+    for (const [pattern, values] of entriesOf(`${where}: ${section}`, given)) {
+      rules.push(readRule(`${where}: ${section}: ${quoted(pattern)}`, kind, pattern, values));
+    }
+  }
   // [safety] A file that is being written, or whose disk is full, must not lift all limits.
   if (Object.values(content).every((section) => section === null)) {
     throw new ConfigError(`${where}: the file is empty; to set no limits, write "prefixes: {}"`);
@@ -42,7 +39,13 @@ export function readLimitsFile(file: string): LimitRules {
   return new LimitRules(rules, digestOf(rules));
 }
 
-/** Members compare their rules by it, so it is the same in every version, and for any order of the rules. */
+/** YAML takes a name that begins with `*` for an alias, and its own error does not help with that. */
+function syntaxError(text: string): ConfigError {
+  const mayBeAlias = /alias|UNEXPECTED_TOKEN/i.test(text);
+  return new ConfigError(mayBeAlias ? `${text}; if a name begins with *, put it in quotes` : text);
+}
+
+/** Members compare their rules by this digest, so it is the same in every version, and for any order of the rules. */
 function digestOf(rules: readonly LimitRule[]): string {
   const lines = rules.map(({ kind, pattern, values }) =>
     quoted([kind, pattern, LIMIT_NAMES.map((name) => String(values[name]))]),
@@ -55,6 +58,7 @@ function entriesOf(where: string, value: unknown): [string, unknown][] {
   throw new ConfigError(`${where}: ${quoted(value)} is not what it takes: entries of the form "name: value"`);
 }
 
+/** The entries of a mapping whose keys must be among `names`, each at most once. */
 function settingsIn<Name extends string>(where: string, value: unknown, names: readonly Name[]): [Name, unknown][] {
   const found = new Map<Name, unknown>();
   for (const [key, given] of entriesOf(where, value)) {
@@ -102,12 +106,14 @@ function readValue(where: string, isSize: boolean, value: unknown): number {
   throw new ConfigError(`${where}: ${quoted(value ?? '')} is not what it takes: ${amount}, or unlimited`);
 }
 
-/** Polls, because file events miss a replaced link, which is how Kubernetes updates a ConfigMap. */
+/** The rules in force. The file is polled: file events miss a replaced link, which is how Kubernetes updates it. */
 export class LimitsFile implements LimitsSource {
   rules: LimitRules;
+  /** Why the file was refused when it was last read. Empty if it was valid. */
   error = '';
-  /** The file's inode, size and time of change at the last check, and when it was last read. */
+  /** The file's inode, size and time of change at the last check. */
   #seen = '';
+  /** What `#seen` was when the file was last read. */
   #read = '';
 
   constructor(

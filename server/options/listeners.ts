@@ -5,8 +5,7 @@ import { ConfigError } from '../config/config.js';
 import { hasTls, inListeningOrder, listenAddressOf, socketPathOf } from '../process/listen.js';
 import { tlsProtocol } from '../tls/protocol.js';
 import { CLIENT_CHECK_FLAGS, type EtcdApiValues } from './etcd-api-options.js';
-import { readTlsFiles } from '../tls/tls-files.js';
-import type { ListenerTls } from '../tls/tls-files.js';
+import { type ListenerTls, readTlsFiles } from '../tls/tls-files.js';
 import { isLoopback, isUnspecified } from '../../common/base/hosts.js';
 
 export interface EtcdApiListener {
@@ -14,13 +13,14 @@ export interface EtcdApiListener {
   readonly tls: ListenerTls | null;
   /** The common name of a client's certificate is its user. */
   readonly namesUser: boolean;
-  /** It is not advertised, and gives only the access that the JSON API gives. */
+  /** The URL is one of `--listen-client-http-urls`: not advertised, and with only the access of the JSON API. */
   readonly isForHttp?: boolean;
-  /** The JSON API is off, so it gives no access to the store. */
+  /** The URL is for HTTP while the JSON API is off, so it gives no access to the store. */
   readonly isPagesOnly?: boolean;
 }
 
 const LISTEN_FLAGS = ['listen-client-urls', 'listen-client-http-urls', 'listen-metrics-urls'] as const;
+const TLS_FLAGS = ['cert-file', 'key-file', 'trusted-ca-file', ...CLIENT_CHECK_FLAGS] as const;
 
 export const listenUrls = (values: EtcdApiValues): readonly string[] =>
   LISTEN_FLAGS.flatMap((flag) => values[flag] ?? []);
@@ -32,8 +32,8 @@ export function etcdApiListeners(values: EtcdApiValues): readonly EtcdApiListene
   const { 'listen-client-urls': urls = [], 'listen-client-http-urls': httpUrls = [] } = values;
   const tls = listenerTls(values);
   if (urls.length + httpUrls.length === 0) return null;
-  return [...urls, ...httpUrls].map((url, at) => {
-    const [isSecure, isForHttp] = [hasTls(url), at >= urls.length];
+  const listenerAt = (url: string, isForHttp: boolean): EtcdApiListener => {
+    const isSecure = hasTls(url);
     const isPagesOnly = isForHttp && !values['enable-grpc-gateway'];
     if (!isSecure && !isPagesOnly && !isLocal(url) && !values['insecure-listen']) {
       throw new ConfigError(
@@ -49,10 +49,11 @@ export function etcdApiListeners(values: EtcdApiValues): readonly EtcdApiListene
       namesUser: isSecure && values['client-cert-auth'],
       ...(isForHttp && { isForHttp, isPagesOnly }),
     };
-  });
+  };
+  return [...urls.map((url) => listenerAt(url, false)), ...httpUrls.map((url) => listenerAt(url, true))];
 }
 
-/** Whether its flag has the same address with the other scheme too. */
+/** Whether the listener's flag names the same address twice: with TLS and without. */
 export function hasTwin(one: EtcdApiListener, all: readonly EtcdApiListener[]): boolean {
   if (socketPathOf(one.url) === undefined && listenAddressOf(one.url).port === 0) return false;
   const addressOf = (url: string): string => socketPathOf(url) ?? JSON.stringify(listenAddressOf(url));
@@ -62,7 +63,7 @@ export function hasTwin(one: EtcdApiListener, all: readonly EtcdApiListener[]): 
   );
 }
 
-/** The listeners that get a socket, in order. Twins share that of the one with TLS. */
+/** The listeners that get a socket, in order. Twins share the socket of the one with TLS. */
 export function socketsOf(all: readonly EtcdApiListener[]): readonly EtcdApiListener[] {
   const owners = all.filter((each) => each.tls !== null || !hasTwin(each, all));
   return inListeningOrder(owners, ({ url }) => url);
@@ -85,6 +86,7 @@ export function httpSettings(values: EtcdApiValues): HttpSettings {
 export function advertisedUrls(values: EtcdApiValues): readonly string[] {
   const given = values['advertise-client-urls'];
   const urls = given ?? values['listen-client-urls'] ?? [];
+  // An address such as 0.0.0.0 can be listened on, but not dialled.
   const wrong = urls.find((url) => socketPathOf(url) === undefined && isUnspecified(new URL(url).hostname));
   if (wrong === undefined) return urls;
   if (given === undefined) {
@@ -113,18 +115,20 @@ const withHost = (url: string): string => url.replace(/\/\/.*:/, '//HOST:');
 
 /* ---- TLS ------------------------------------------------------------------------------------------------------- */
 
-/** As in etcd, the metrics URLs have the TLS of the client URLs. A file that is a pipe can be read only once. */
+/**
+ * As in etcd, the metrics URLs have the TLS of the client URLs. What a listener has read is used again, because a file
+ * that is a pipe can be read only once.
+ */
 export const metricsTls = (values: EtcdApiValues, listeners: readonly EtcdApiListener[] | null): ListenerTls | null =>
   listeners?.find(({ tls }) => tls !== null)?.tls ?? listenerTls(values);
 
+/** Reads the certificate of the URLs with TLS. Null: there is no such URL. Refuses flags that would have no effect. */
 function listenerTls(values: EtcdApiValues): ListenerTls | null {
   const urls = values['listen-client-urls'] ?? [];
   const { 'cert-file': certFile, 'key-file': keyFile, 'trusted-ca-file': caFile } = values;
-  const flag = (['cert-file', 'key-file', 'trusted-ca-file', ...CLIENT_CHECK_FLAGS] as const).find(
-    (each) => values[each],
-  );
   const secure = listenUrls(values).find(hasTls);
   if (secure === undefined) {
+    const flag = TLS_FLAGS.find((each) => values[each]);
     if (flag === undefined) return null;
     const what = urls.length === 0 ? 'without --listen-client-urls' : `for ${urls.join(',')}`;
     throw new ConfigError(`--${flag} means nothing ${what}: give --listen-client-urls that begin with https://`);

@@ -24,7 +24,8 @@ const namedUrls: Kind<ReadonlyMap<string, readonly string[]>> = {
       .split(',')
       .filter((each) => each.trim() !== '')) {
       const [, left = '', right = ''] = /^([^=]*)=(.*)$/s.exec(item) ?? [];
-      const [name, url] = [memberName.read(left), peerUrl.read(right)];
+      const name = memberName.read(left);
+      const url = peerUrl.read(right);
       if (name === undefined || url === undefined || all.has(url)) return undefined;
       all.add(url);
       members.set(name, [...(members.get(name) ?? []), url]);
@@ -80,6 +81,5 @@ export function firstMembers(name: string, values: Values<typeof memberOptions>)
 }
 
 export function ownPeerUrls(name: string, values: Values<typeof memberOptions>): readonly string[] {
-  const [advertised, listed] = [values['initial-advertise-peer-urls'], values['initial-cluster']?.get(name)];
-  return advertised ?? listed ?? [];
+  return values['initial-advertise-peer-urls'] ?? values['initial-cluster']?.get(name) ?? [];
 }

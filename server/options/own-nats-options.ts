@@ -150,7 +150,7 @@ function routeTls(values: ServeValues): Pick<OwnNatsPlan, 'routeTls' | 'routeTls
 }
 
 function clientListener(values: ServeValues): OwnNatsPlan['clients'] {
-  const [url, cert_file, key_file] = [values['listen-nats-urls'], values['cert-file'], values['key-file']];
+  const { 'listen-nats-urls': url, 'cert-file': cert_file, 'key-file': key_file } = values;
   if (url === undefined) return null;
   const address = listenAddressOf(url.replace(/^\w+/, 'http'));
   if (/^tls/i.test(url)) {

@@ -5,7 +5,11 @@ import { PATH } from '../../store/identity-format.js';
 import { errorText } from '../process/error-text.js';
 import { quoted } from '../config/spellings.js';
 
-const [OTHERS, GROUP, STICKY, SETGID] = [0o007, 0o070, 0o1000, 0o2000];
+// Bits of a file's mode.
+const OTHERS = 0o007;
+const GROUP = 0o070;
+const STICKY = 0o1000;
+const SETGID = 0o2000;
 
 /** What a node, `quorate up` and a file system make in a data directory. */
 const OWN_FOLDERS = ['store', 'log', 'logs', 'nats', 'fixtures', 'lost+found'];

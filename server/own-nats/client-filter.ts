@@ -6,7 +6,7 @@ import { createHash, timingSafeEqual } from 'node:crypto';
 import { Transform } from 'node:stream';
 import { APP_INBOX, DENIED_QUEUE } from './server-config.js';
 
-/** Of one user: the one that clients give, which follows the peer key, and the one that the server takes. */
+/** A user's two passwords: the one that clients give, which follows the peer key, and the one that the server takes. */
 export interface Passwords {
   readonly shared: () => string;
   readonly direct: string;
@@ -15,7 +15,7 @@ export interface Passwords {
 /** Above the server's own `max_control_line`, so that it is the server that explains a line that is a little long. */
 const LINE_BYTES_MAX = 16 * 1024;
 const CRLF = '\r\n';
-/** As NATS libraries draw it for an inbox. */
+/** The random token of an inbox, as NATS libraries draw it. */
 const RANDOM_TOKEN = /^[A-Za-z\d]{22,}$/;
 
 /**
@@ -49,7 +49,9 @@ function login(json: string, passwords: readonly Passwords[]): string {
  */
 function filterLine(line: string, passwords: readonly Passwords[]): { words: readonly string[]; bytes?: number } {
   const [first = '', ...rest] = line.match(/[^ \t\r]+/g) ?? [];
-  const [verb, subject = '', last = ''] = [first.toUpperCase(), rest[0], rest.at(-1)];
+  const verb = first.toUpperCase();
+  const subject = rest[0] ?? '';
+  const last = rest.at(-1) ?? '';
   if (/^H?PUB$/.test(verb) && /^\d{1,9}$/.test(last)) return { words: [verb, ...rest], bytes: +last + CRLF.length };
   // The server then refuses it in its own words, between two of its messages.
   if (verb === 'SUB' && reachesOthers(subject)) return { words: [verb, subject, DENIED_QUEUE, last] };
@@ -60,12 +62,16 @@ function filterLine(line: string, passwords: readonly Passwords[]): { words: rea
 
 /** Turns the bytes of one client into those for the server. It holds back no more than one line. */
 export function clientFilter(...passwords: readonly Passwords[]): Transform {
-  let [line, message_bytes] = ['', 0];
+  /** The part of a protocol line that has arrived so far. */
+  let line = '';
+  /** How much of a published message is still to come. It is passed on unread. */
+  let message_bytes = 0;
   function* filter(chunk: Buffer): Generator<Buffer> {
     for (let at = 0; at < chunk.length;) {
       if (message_bytes > 0) {
         const part = chunk.subarray(at, at + message_bytes);
-        [at, message_bytes] = [at + part.length, message_bytes - part.length];
+        at += part.length;
+        message_bytes -= part.length;
         yield part;
         continue;
       }
@@ -74,7 +80,9 @@ export function clientFilter(...passwords: readonly Passwords[]): Transform {
       if (line.length > LINE_BYTES_MAX) throw new Error('a protocol line is too long');
       if (end < 0) return;
       const { words, bytes = 0 } = filterLine(line, passwords);
-      [at, line, message_bytes] = [end + 1, '', bytes];
+      at = end + 1;
+      line = '';
+      message_bytes = bytes;
       yield Buffer.from(words.join(' ') + CRLF, 'latin1');
     }
   }

@@ -54,7 +54,8 @@ export class Neighbours {
     // A replacement has this node's name, but other URLs.
     if (name === settings.name && urls.join() === settings.peer_urls.join()) return;
     if (this.#isStranger(greeting)) return this.#keepApart(greeting);
-    const [before, at_ms] = [this.#heard.get(name), realClock.now_ms()];
+    const before = this.#heard.get(name);
+    const at_ms = realClock.now_ms();
     // A node that greets after a silence has a new route.
     const isNew = at_ms - (before?.at_ms ?? -Infinity) > SILENT_MS;
     this.#heard.set(name, { ...greeting, at_ms });
@@ -87,13 +88,17 @@ export class Neighbours {
   /** [safety] The server of an earlier version accepts any password, so it is this one that has to stay away. */
   #keepApart({ name, urls, callers }: Greeting): void {
     const { secrets, routes, logger, dropRoutes } = this.options;
-    if (secrets.key === null) this.#strangers.add(urls.join());
-    else if (callers === undefined && routes.avoid(urls)) {
-      const advice =
-        'upgrade that cluster, and take its address out of this one with `member update` or `member remove`';
-      logger.warn('a peer has drawn another key', { peer: name, urls, do: advice });
-      dropRoutes();
+    if (secrets.key === null) {
+      this.#strangers.add(urls.join());
+      return;
     }
+    const isOfEarlierVersion = callers === undefined;
+    if (!isOfEarlierVersion) return;
+    const isNews = routes.avoid(urls);
+    if (!isNews) return;
+    const advice = 'upgrade that cluster, and take its address out of this one with `member update` or `member remove`';
+    logger.warn('a peer has drawn another key', { peer: name, urls, do: advice });
+    dropRoutes();
   }
 
   /**
@@ -104,7 +109,11 @@ export class Neighbours {
     const until_ms = realClock.now_ms() + ROUTE_MS_MAX;
     this.#heard.clear();
     const awaited = new Set(urls);
-    for (const url of urls) void isListening(url).then((listens) => listens || awaited.delete(url));
+    for (const url of urls) {
+      void isListening(url).then((listens) => {
+        if (!listens) awaited.delete(url);
+      });
+    }
     for (let round = 0; awaited.size > 0 && !isOutdated() && realClock.now_ms() < until_ms; round++) {
       if (round % 5 === 0) this.greet({ wants_reply: true });
       await pause(POLL_MS / 5);

@@ -30,16 +30,19 @@ interface OwnNatsSetup {
   readonly settings: NodeSettings;
   readonly directory: string;
   readonly logger: Logger;
+  /** The path of `nats-server`, if a flag gives it. */
   readonly program: string | undefined;
+  /** The peer URLs of `--initial-cluster`, by member name. */
   readonly initial: ReadonlyMap<string, readonly string[]>;
-  /** Null: the members draw one. */
+  /** Null: no peer key was given, so the members draw one. */
   readonly peerKey: Uint8Array | null;
   readonly mayDial?: ((url: string) => boolean) | undefined;
 }
 
 export interface OwnNats extends Routing {
+  /** How the node connects to its server. */
   readonly access: ConnectionOptions;
-  /** With the peer URLs that this node advertises. */
+  /** The node's settings, completed with the peer URLs that it advertises. */
   readonly settings: NodeSettings;
 }
 
@@ -56,8 +59,9 @@ export async function startOwnNats(setup: OwnNatsSetup): Promise<OwnNats> {
   const urls = [...peer_urls, ...aliases].slice(0, limits.client_urls_max);
   const settings = { ...setup.settings, peer_urls: urls };
   const routes = new Routes(files.routes, { name, urls }, setup.initial, initial_members, setup.mayDial);
-  // A lone founder has nobody to ask, so its server is never without a password.
-  if (secrets.key === null && routes.isEmpty && initial_members.join() === name) secrets.draw();
+  // A lone founder has nobody to ask for the peer key. It draws one now, so its server is never without a password.
+  const isLoneFounder = routes.isEmpty && initial_members.join() === name;
+  if (secrets.key === null && isLoneFounder) secrets.draw();
   const access = {
     servers: [localUrl(config.direct)],
     user: 'node',
@@ -65,11 +69,13 @@ export async function startOwnNats(setup: OwnNatsSetup): Promise<OwnNats> {
     refusal_retries: 3,
   };
   const writeConfig = configWriter(files, config, secrets, routes);
-  // Certificates that are made from the key prove as much as the password, and earlier versions have them too.
+  // Routes need no login if their certificates are made from a given peer key: those prove as much as the password,
+  // and earlier versions have them too.
   const needsLogin = setup.peerKey === null || setup.plan.routeTls !== null;
   const write = (login: RouteLogin): boolean => writeConfig(needsLogin ? login : null);
   const { protocol, routeTlsRead } = setup.plan;
-  // The server reloads all of its files or none, so the clients' renewal may be what the peers' has waited for.
+  // The server reloads all of its files or none. So it also reloads when the certificate for clients is renewed: the
+  // former one may have made it refuse a renewed peer certificate.
   const onRenewed = (): void => routing.reload();
   const clientPort = await openClientPort(config, secrets, logger, { protocol, onRenewed });
   logger.info('starting a NATS server', {
@@ -89,7 +95,10 @@ export async function startOwnNats(setup: OwnNatsSetup): Promise<OwnNats> {
   };
 }
 
-/** [safety] Only the lock's holder may take a running server for one that was left behind. It never releases it. */
+/**
+ * Ends a server that an earlier run of the node left behind. [safety] Only the holder of the directory's lock can know
+ * that no other node uses that server. The lock is held until the process ends.
+ */
 async function takeOver(files: OwnNatsFiles): Promise<void> {
   await new SocketLock(files.directory).acquire().catch((error: unknown) => {
     throw new ConfigError(`--data-dir: ${errorText(error)}`, { cause: error });
@@ -99,11 +108,9 @@ async function takeOver(files: OwnNatsFiles): Promise<void> {
 
 /** Chooses the ports, and writes the certificates. */
 async function layOut(setup: OwnNatsSetup, files: OwnNatsFiles, secrets: Secrets, natsVersion: string) {
-  const { plan, settings, initial, peerKey, logger } = setup;
-  const [clientPort = 0, routePort = 0, directPort = 0] = await freePorts(3, [
-    plan.routes.port,
-    plan.clients?.port ?? 0,
-  ]);
+  const { plan, settings, peerKey, logger } = setup;
+  const givenPorts = [plan.routes.port, plan.clients?.port ?? 0];
+  const [clientPort = 0, routePort = 0, directPort = 0] = await freePorts(3, givenPorts);
   const listen = { ...plan.routes, port: plan.routes.port || routePort };
   const clients = { host: '127.0.0.1', tls: null, ...plan.clients, port: plan.clients?.port || clientPort };
   await checkListenable([
@@ -118,14 +125,9 @@ async function layOut(setup: OwnNatsSetup, files: OwnNatsFiles, secrets: Secrets
         do: 'give all members the same peer key file, or certificates for their peer URLs',
       });
     }
-    // The others dial the listed hosts, which may resolve otherwise there than here.
-    const hosts = [...new Set([...peer_urls, ...(initial.get(settings.name) ?? [])])].map(
-      (url) => listenAddressOf(url).host,
-    );
-    const { ca, cert, key } = routeCertificates(secrets.authoritySeed, hosts);
-    writePrivate(files.tls.ca_file, ca);
-    writePrivate(files.tls.cert_file, cert);
-    writePrivate(files.tls.key_file, key);
+    // The other nodes dial the hosts of `--initial-cluster`, which may resolve differently on their machines.
+    const listed = setup.initial.get(settings.name) ?? [];
+    writeRouteCertificates(files, secrets, [...peer_urls, ...listed]);
   }
   const config: ServerConfig = {
     // Servers of one cluster must differ in name, and a replacement has its predecessor's.
@@ -140,19 +142,28 @@ async function layOut(setup: OwnNatsSetup, files: OwnNatsFiles, secrets: Secrets
     tlsLimits: tlsLimits(plan, natsVersion, logger),
     replica_password: randomBytes(32).toString('hex'),
     node_password: randomBytes(32).toString('hex'),
-    // It is kept, so that a running inspector gets in again after a restart.
+    // This password is kept, so that a running inspector gets in again after a restart.
     direct_password: readDirectPassword(files) ?? randomBytes(32).toString('hex'),
   };
   return { config, peer_urls };
 }
 
+function writeRouteCertificates(files: OwnNatsFiles, secrets: Secrets, urls: readonly string[]): void {
+  const hosts = [...new Set(urls)].map((url) => listenAddressOf(url).host);
+  const { ca, cert, key } = routeCertificates(secrets.authoritySeed, hosts);
+  writePrivate(files.tls.ca_file, ca);
+  writePrivate(files.tls.cert_file, cert);
+  writePrivate(files.tls.key_file, key);
+}
+
 const localUrl = ({ host, port }: ListenAddress): string =>
   `nats://${hostAndPort({ host: isUnspecified(host) ? '127.0.0.1' : host, port })}`;
 
-/** The function that it returns brings the files up to date, and tells whether they have changed. */
+/** Returns a function that brings the server's files up to date, and tells whether its configuration has changed. */
 function configWriter(files: OwnNatsFiles, config: ServerConfig, secrets: Secrets, routes: Routes) {
   let written = '';
   return (login: RouteLogin | null): boolean => {
+    routes.save();
     const text = serverConfig(config, routes.urls(), login);
     if (text === written) return false;
     const { cluster_name } = config;

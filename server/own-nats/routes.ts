@@ -10,7 +10,7 @@ import type { Caller } from './route-login.js';
 
 type UrlsByName = ReadonlyMap<string, readonly string[]>;
 
-/** A node has missed three greetings. */
+/** A node that has been silent for this long has missed three greetings. */
 export const SILENT_MS = 6_000;
 const CALLERS_MAX = 64;
 
@@ -20,15 +20,17 @@ const overlap = (urls: readonly string[], others: readonly string[]): boolean =>
   urls.some((url) => others.map(addressIn).includes(addressIn(url)));
 
 export class Routes {
-  /** What the flags, the last run and the other nodes themselves have said. */
+  /** Peer URLs by node name: from the flags, from the last run, and from the nodes' own greetings. */
   readonly #known: Map<string, readonly string[]>;
-  /** The other members, and whether they are current: a node that joins first sees lists that do not have it. */
+  /** The other members, and whether they are current: a joining node first sees old lists that lack itself. */
   #members: { readonly others: readonly Member[]; readonly isCurrent: boolean } = { others: [], isCurrent: false };
-  readonly #told_ms = new Map<string, number>();
-  /** By their URLs. */
+  /** When a greeting last named each URL. */
+  readonly #greeted_ms = new Map<string, number>();
+  /** The nodes without a peer key that have dialled this one, by their URLs. */
   readonly #callers = new Map<string, Caller>();
   /** Addresses at which another cluster would accept a route. */
   readonly #avoided = new Set<string>();
+  /** The text that was last written to the file. */
   #saved = '';
 
   constructor(
@@ -46,17 +48,19 @@ export class Routes {
   }
 
   /**
-   * A node with the peer key has told its URLs. They replace what was known under its name, unless that was told lately
-   * too: a member and its successor run side by side, and neither may lose its route.
+   * Notes the greeting of a node with the peer key. Its URLs replace those known under its name, except any that were
+   * in a recent greeting too: a member and its successor run side by side, and neither may lose its route.
    */
   heard(name: string, urls: readonly string[], now_ms: number): void {
-    for (const [url, at_ms] of this.#told_ms) if (now_ms - at_ms > SILENT_MS) this.#told_ms.delete(url);
+    for (const [url, at_ms] of this.#greeted_ms) {
+      if (now_ms - at_ms > SILENT_MS) this.#greeted_ms.delete(url);
+    }
     for (const url of urls) {
-      this.#told_ms.set(url, now_ms);
+      this.#greeted_ms.set(url, now_ms);
       this.#callers.delete(url);
       this.#avoided.delete(addressIn(url));
     }
-    const kept = (this.#known.get(name) ?? []).filter((url) => this.#told_ms.has(url));
+    const kept = (this.#known.get(name) ?? []).filter((url) => this.#greeted_ms.has(url));
     this.#known.set(name, [...new Set([...kept, ...urls])]);
   }
 
@@ -65,7 +69,7 @@ export class Routes {
     this.#members = { others, isCurrent: others.length < members.length };
   }
 
-  /** It is dialled back once it is admitted. */
+  /** Notes a node without a peer key that has dialled this one. It is dialled back once `admits` accepts it. */
   called(caller: Caller): void {
     if (this.#callers.size >= CALLERS_MAX) this.#callers.clear();
     this.#callers.set(caller.url, caller);
@@ -88,6 +92,7 @@ export class Routes {
     return this.#listed().length === 0;
   }
 
+  /** Whether one of these URLs is a known address of another node. */
   lists(urls: readonly string[]): boolean {
     return overlap(urls, this.#listed());
   }
@@ -102,11 +107,15 @@ export class Routes {
     return isAnnounced || (isCurrent ? this.lists(urls) : this.firstMembers.includes(name));
   }
 
-  /** The URLs to dial. They are kept for the next start, when no member can be asked for them yet. */
-  urls(): readonly string[] {
+  /** Keeps the other nodes' URLs for the next start, when no member can be asked for them yet. */
+  save(): void {
     const text = `${JSON.stringify(Object.fromEntries(this.#byName()), null, 2)}\n`;
     if (text !== this.#saved) writePrivate(this.file, text, this.#members.isCurrent);
     this.#saved = text;
+  }
+
+  /** The URLs to dial. */
+  urls(): readonly string[] {
     const callers = [...this.#callers.values()].filter(({ name, url }) => this.admits(name, [url]));
     const urls = new Set([...this.#listed(), ...callers.map(({ url }) => url)]);
     return [...urls].filter((url) => !this.#avoided.has(addressIn(url)));
@@ -116,6 +125,7 @@ export class Routes {
     return [...this.#byName().values()].flat();
   }
 
+  /** The URLs of the other nodes. Once the list of members is current, nodes that are not on it are left out. */
   #byName(): UrlsByName {
     const { others, isCurrent } = this.#members;
     const byName = new Map(isCurrent ? [] : this.#known);

@@ -52,7 +52,9 @@ export function startRouting(setup: RoutingSetup): Routing {
   let fail!: (error: Error) => void;
   const failed = new Promise<Error>((resolve) => (fail = resolve));
   const send = (greeting: Greeting): void => greetings?.send(greeting);
-  const routeUp = (): void => void (node && postIfOpen(node.system, 'members', { type: 'routeUp' }));
+  const routeUp = (): void => {
+    if (node !== undefined) postIfOpen(node.system, 'members', { type: 'routeUp' });
+  };
   const dropRoutes = (): void => {
     try {
       write(neighbours.login);
@@ -70,15 +72,20 @@ export function startRouting(setup: RoutingSetup): Routing {
   every(GREET_EVERY_MS, () => neighbours.greet());
   every((settings.election_ticks * settings.tick_ms) / 2, () => {
     server.pinged();
-    void greetings?.ping().then((isAnswered) => isAnswered && server.answered());
+    void greetings?.ping().then((isAnswered) => {
+      if (isAnswered) server.answered();
+    });
     const raft = node && raftNow(node.system)?.context;
     if (raft !== undefined) routes.membersChanged(membersOf(activeConfiguration(raft)), raft.self);
     try {
-      if (write(neighbours.login)) server.reload();
+      const hasChanged = write(neighbours.login);
+      if (hasChanged) server.reload();
     } catch (error) {
       logger.error(NOT_WRITTEN, { error });
     }
   });
+
+  /** Begins again if the server is replaced meanwhile, because the new one has no routes yet. */
   const untilReady = async (): Promise<Uint8Array> => {
     const awaited = restart;
     await Promise.all([awaited, greetings?.close()]);
@@ -97,7 +104,11 @@ export function startRouting(setup: RoutingSetup): Routing {
     ready: untilReady(),
     failed: Promise.race([server.failed, failed]),
     reload: () => server.reload(),
-    follow: (running) => void (node = running),
-    stop: async () => void (await Promise.all([greetings?.close(), server.stop()])),
+    follow(running) {
+      node = running;
+    },
+    async stop() {
+      await Promise.all([greetings?.close(), server.stop()]);
+    },
   };
 }

@@ -23,30 +23,37 @@ const withClientIp = (greeting: string, { remoteAddress = '' }: Socket): string 
   greeting.replace(/"client_ip":"[^"]*"/, `"client_ip":"${remoteAddress.replace(/^::ffff:(?=\d+\.)|%.*/, '')}"`);
 
 export function linkToServer(address: ListenAddress, requests: Duplex, side: ClientSide) {
-  let [sent, retries, isGreeted] = ['', RETRIES, false];
+  /** All that the client has sent, for as long as its login may have to be repeated. */
+  let sent = '';
+  let retriesLeft = RETRIES;
+  /** The client has been given a server's greeting. It gets no second one. */
+  let isGreeted = false;
   const record = (chunk: Buffer): void => {
     sent += chunk.toString('latin1');
     // [safety] A message is never published twice.
     if (sent.length > LOGIN_BYTES_MAX || /^H?PUB /m.test(sent)) endRetries();
   };
   const endRetries = (): void => {
-    [sent, retries] = ['', 0];
+    sent = '';
+    retriesLeft = 0;
     requests.off('data', record);
   };
 
   function dial(): Socket {
     const socket = connect({ ...address, noDelay: true });
-    let [heard, answers] = ['', ''];
+    let received = '';
+    /** What followed the server's greeting. It is held back while it may be a refusal of the login. */
+    let answers = '';
     const read = (chunk: Buffer): void => {
-      heard += chunk.toString('latin1');
-      const end = heard.indexOf(CRLF) + CRLF.length;
+      received += chunk.toString('latin1');
+      const end = received.indexOf(CRLF) + CRLF.length;
       if (end < CRLF.length) return;
       if (!isGreeted) {
         isGreeted = true;
-        side.client().write(withClientIp(heard.slice(0, end), side.client()), 'latin1');
+        side.client().write(withClientIp(received.slice(0, end), side.client()), 'latin1');
         side.onGreeted();
       }
-      answers = heard.slice(end);
+      answers = received.slice(end);
       if (`${REFUSAL}${CRLF}`.startsWith(answers)) return;
       endRetries();
       socket.off('data', read);
@@ -55,19 +62,28 @@ export function linkToServer(address: ListenAddress, requests: Duplex, side: Cli
     };
     const closed = (): void => {
       requests.unpipe(socket);
-      if (isGreeted && !requests.writableEnded && retries-- > 0) return void (server = dial());
+      if (isGreeted && !requests.writableEnded && retriesLeft > 0) {
+        retriesLeft--;
+        server = dial();
+        return;
+      }
       if (side.client().writable) side.client().write(answers, 'latin1');
       side.onClosed();
     };
     socket.write(sent, 'latin1');
     socket.on('data', read).on('close', closed);
-    return requests.pipe(socket.on('error', () => socket.destroy()));
+    socket.on('error', () => socket.destroy());
+    requests.pipe(socket);
+    return socket;
   }
 
   requests.on('data', record);
   let server = dial();
   return {
-    stopAnswers: (): void => void server.unpipe().resume(),
+    stopAnswers(): void {
+      server.unpipe();
+      server.resume();
+    },
     destroy(): void {
       endRetries();
       server.destroy();

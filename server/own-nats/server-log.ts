@@ -20,7 +20,7 @@ export interface ServerLog {
 }
 
 interface Logins {
-  /** Until then it is no trouble that members refuse this node. */
+  /** Until this node has the peer key, it is no trouble that members refuse it. */
   hasKey(): boolean;
   called(caller: Caller): void;
 }
@@ -33,7 +33,8 @@ export function serverLog(logger: Logger, clock: Clock, logins: Logins): ServerL
     ([text, fields], times) => logger.warn(text, { ...fields, ...(times > 1 && { times }) }),
     { quiet_ms: 60_000, kinds_max: KINDS_MAX },
   );
-  const isRefusedAgain = (kind: string): boolean => {
+  /** Records that a certificate was refused, and returns whether the refusal counts by now. */
+  const noteRefusal = (kind: string): boolean => {
     const since_ms = clock.now_ms() - (first_refused_ms.get(kind) ?? -Infinity);
     if (since_ms <= REFUSED_AGAIN_MS.to) return since_ms >= REFUSED_AGAIN_MS.from;
     if (first_refused_ms.size >= KINDS_MAX) first_refused_ms.clear();
@@ -48,13 +49,19 @@ export function serverLog(logger: Logger, clock: Clock, logins: Logins): ServerL
       if (!logins.hasKey() && LOGIN_FAILED.test(raw)) return;
       // An error about the configuration file may quote a password.
       const line = raw.replace(/[\da-f]{64}/g, '…');
-      if (lines.push(line) > LINES_KEPT) lines.shift();
+      lines.push(line);
+      if (lines.length > LINES_KEPT) lines.shift();
       const said = /\[(?:WRN|ERR|FTL)\] (.*)/.exec(line)?.[1] ?? '';
       const complaint = complaintOf(said);
       complaints.tick();
+      if (complaint === null) return;
       // Ports, connection ids and the count differ at each attempt.
       const kind = said.replace(/:\d+|attempt \d+/g, '');
-      if (complaint === null || ([REFUSED, FOREIGN].includes(complaint[0]) && !isRefusedAgain(kind))) return;
+      const [text] = complaint;
+      if (text === REFUSED || text === FOREIGN) {
+        const counts = noteRefusal(kind);
+        if (!counts) return;
+      }
       complaints.note(kind, complaint);
     },
   };

@@ -9,16 +9,21 @@ import type { ServerLog } from './server-log.js';
 import { launchNatsServer } from '../nats-server/launch.js';
 
 const FAILED_STARTS_MAX = 5;
-const SECOND_PAUSE_MS = 250;
+/** The pause after a start that failed. It doubles with each further failure. */
+const FIRST_PAUSE_MS = 250;
+/** For this long, a server that has never answered is taken to be starting, and is not killed. */
 const START_MS_MAX = 10_000;
 const STOP_MS = 1_000;
-/** The server is pinged twice in an election timeout, and is frozen after three without an answer. */
+/** The server is pinged twice in an election timeout, and counts as frozen after three such timeouts. */
 const PINGS_MISSED_MAX = 6;
 
 export interface ServerProcess {
   /** Resolves when the server cannot be started any more. */
   readonly failed: Promise<Error>;
-  /** Replaces a frozen server. It counts pings and not time, so that a stall of the node is not taken for one. */
+  /**
+   * Counts a ping, and replaces the server if too many have gone unanswered. Pings are counted and not time, so that a
+   * stall of the node is not taken for a frozen server.
+   */
   pinged(): void;
   /** The server has served the node, so its start counts as a success. */
   answered(): void;
@@ -29,16 +34,29 @@ export interface ServerProcess {
   stop(): Promise<void>;
 }
 
+/** One process of the server, from its launch to its end. */
+interface Run {
+  readonly child: ChildProcess;
+  readonly launched_ms: number;
+  /** The process has answered the node, and has not ended since. */
+  isUp: boolean;
+  /** A reload was requested before the process was up. */
+  mustReload: boolean;
+  /** `restart` has killed the process, so its end is no failure. */
+  isReplaced: boolean;
+  missedPings: number;
+}
+
 export function runServer(program: string, files: OwnNatsFiles, logger: Logger, log: ServerLog): ServerProcess {
-  let replaced: ChildProcess | undefined;
-  let child: ChildProcess;
-  let [isUp, mustReload, failedStarts, missed, launched_ms] = [false, false, 0, 0, 0];
+  let run: Run;
+  let failedStarts = 0;
   let fail: (error: Error) => void;
   const failed = new Promise<Error>((resolve) => (fail = resolve));
   const supervised = supervise({
     launch: () => {
-      [isUp, mustReload, missed, launched_ms] = [false, false, 0, realClock.now_ms()];
-      child = launchNatsServer(program, files.config, (line) => log.add(line));
+      const launched_ms = realClock.now_ms();
+      const child = launchNatsServer(program, files.config, (line) => log.add(line));
+      run = { child, launched_ms, isUp: false, mustReload: false, isReplaced: false, missedPings: 0 };
       endWithNode(child);
       try {
         writePrivate(files.pid, `${child.pid ?? ''}\n`);
@@ -47,37 +65,46 @@ export function runServer(program: string, files: OwnNatsFiles, logger: Logger, 
       }
       return child;
     },
-    pause_ms: () => (failedStarts === 0 ? 0 : SECOND_PAUSE_MS * 2 ** (failedStarts - 1)),
+    pause_ms: () => (failedStarts === 0 ? 0 : FIRST_PAUSE_MS * 2 ** (failedStarts - 1)),
     ended: ({ code, signal, error }) => {
-      if (child === replaced) return true;
-      failedStarts = isUp ? 0 : failedStarts + 1;
-      isUp = false;
+      if (run.isReplaced) return true;
+      failedStarts = run.isUp ? 0 : failedStarts + 1;
+      run.isUp = false;
       const how = error?.message ?? (signal === null ? `exit code ${code}` : `killed by ${signal}`);
-      if (failedStarts < FAILED_STARTS_MAX) logger.warn('the NATS server has ended, and is started again', { how });
+      const startsAgain = failedStarts < FAILED_STARTS_MAX;
+      if (startsAgain) logger.warn('the NATS server has ended, and is started again', { how });
       else fail(new Error(`the NATS server did not start, ${failedStarts} times in a row (${how}): ${log.last()}`));
-      return failedStarts < FAILED_STARTS_MAX;
+      return startsAgain;
     },
   });
   // Before the server has set up its signals, SIGHUP would end it.
   const reload = (): void => {
-    mustReload = !isUp;
-    if (isUp) child.kill('SIGHUP');
+    run.mustReload = !run.isUp;
+    if (run.isUp) run.child.kill('SIGHUP');
   };
   return {
     failed,
     pinged() {
-      if (++missed <= PINGS_MISSED_MAX || (!isUp && realClock.now_ms() - launched_ms < START_MS_MAX)) return;
-      missed = 0;
-      if (child.kill('SIGKILL')) logger.warn('the NATS server does not answer, and is killed');
+      run.missedPings++;
+      const isStarting = !run.isUp && realClock.now_ms() - run.launched_ms < START_MS_MAX;
+      if (run.missedPings <= PINGS_MISSED_MAX || isStarting) return;
+      run.missedPings = 0;
+      const wasRunning = run.child.kill('SIGKILL');
+      if (wasRunning) logger.warn('the NATS server does not answer, and is killed');
     },
     answered() {
-      [isUp, missed] = [true, 0];
-      if (mustReload) reload();
+      run.isUp = true;
+      run.missedPings = 0;
+      if (run.mustReload) reload();
     },
     reload,
     async restart() {
-      [replaced, isUp] = [child, false];
-      if (!hasEnded(child) && child.kill('SIGKILL')) await new Promise((ended) => child.once('exit', ended));
+      const { child } = run;
+      run.isReplaced = true;
+      run.isUp = false;
+      if (hasEnded(child)) return;
+      const wasRunning = child.kill('SIGKILL');
+      if (wasRunning) await new Promise((ended) => child.once('exit', ended));
     },
     stop: () => supervised.stop(STOP_MS),
   };

@@ -40,7 +40,8 @@ export const hasTls = (url: string): boolean => /^(https|unixs):/i.test(url);
 
 /** Listens on a port or a Unix socket. Returns the URL, with the port that it got in place of 0. */
 export async function listenAtUrl(server: Server, url: string, flag: string): Promise<string> {
-  const [path, what] = [socketPathOf(url), `--${flag}: ${url}`];
+  const what = `--${flag}: ${url}`;
+  const path = socketPathOf(url);
   if (path !== undefined) return listenAtSocket(server, path, what).then(() => url);
   await listenAt(server, listenAddressOf(url), what);
   return url.replace(/:0$/, `:${(server.address() as AddressInfo).port}`);

@@ -13,8 +13,10 @@ import { ConfigError } from '../config/config.js';
 export type LogLevel = 'debug' | 'info' | 'warn' | 'error';
 
 function descriptorOf(output: string): number {
+  if (output === 'stdout') return 1;
+  if (output === 'stderr') return 2;
   try {
-    return output === 'stdout' ? 1 : output === 'stderr' ? 2 : openSync(output, 'a', 0o640);
+    return openSync(output, 'a', 0o640);
   } catch (error) {
     throw new ConfigError(`--log-outputs: ${JSON.stringify(output)} cannot be written: ${errorText(error)}`, {
       cause: error,

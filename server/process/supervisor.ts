@@ -61,8 +61,9 @@ export function supervise(plan: Plan, running = plan.launch(), clock = realClock
   return {
     stop: (timeout_ms) => {
       clock.clearTimeout(timer);
-      // Once: a second SIGTERM would end a node before it has handed over.
-      return (stopping ??= endChild(child, timeout_ms));
+      // The child is signalled only once: a second SIGTERM would end a node before it has handed over.
+      stopping ??= endChild(child, timeout_ms);
+      return stopping;
     },
   };
 }

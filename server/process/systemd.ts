@@ -6,7 +6,8 @@ import { closeSync, write } from 'node:fs';
 import { getSystemErrorName, promisify } from 'node:util';
 import type { Logger } from '../../actors/ports.js';
 
-const [AF_UNIX, SOCK_DGRAM] = [1, 2];
+const AF_UNIX = 1;
+const SOCK_DGRAM = 2;
 
 /** Does nothing unless systemd has named a socket. Never rejects. */
 export async function notifyReady(logger: Pick<Logger, 'warn'>, socket = process.env['NOTIFY_SOCKET']): Promise<void> {

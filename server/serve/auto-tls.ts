@@ -29,7 +29,8 @@ export function withAutoTls(values: ServeValues): ServeValues {
     .map((url) => listenAddressOf(url).host);
   const hosts = [...new Set(['localhost', '127.0.0.1', ...named])].filter((host) => !isUnspecified(host));
   const directory = join(values['data-dir'] ?? defaultDirectory(nodeSettings(values).name), 'fixtures', 'client');
-  const [certFile, keyFile] = [join(directory, 'cert.pem'), join(directory, 'key.pem')];
+  const certFile = join(directory, 'cert.pem');
+  const keyFile = join(directory, 'key.pem');
   if (!isUsable(certFile, keyFile, hosts)) {
     const end = new Date(realClock.wall_ms() + values['self-signed-cert-validity'] * 365 * DAY_MS);
     const { cert, key } = selfSignedCertificate(hosts, end);

@@ -13,6 +13,8 @@ import { plain } from '../process/logger.js';
 const FILE_BYTES = 16_384;
 const STARTS_MAX = 10;
 const WARNINGS_MAX = 12;
+/** Warnings with one text but different details. One text must not crowd out the others. */
+const VARIANTS_MAX = 3;
 const TEXT_MAX = 600;
 const SAVE_AFTER_MS = 200;
 
@@ -21,11 +23,14 @@ type Fields = Parameters<Logger['warn']>[1];
 const textOf = (value: unknown): string =>
   (typeof value === 'string' ? value : (JSON.stringify(value) ?? '')).slice(0, TEXT_MAX);
 
+/** Ports and counts differ each time that a warning is repeated. */
+const withoutNumbers = (details: string): string => details.replace(/\d+|, times: \d+/g, '');
+
 class RunRecord {
   #run: LastRun;
   #isSaving = false;
 
-  /** Without a `file` it is kept only in memory. */
+  /** Without a `file` the record is kept only in memory. */
   constructor(
     private readonly file: string | null,
     before: LastRun,
@@ -39,7 +44,8 @@ class RunRecord {
   /** A logger that also keeps the latest lines that tell of trouble. */
   recording(logger: Logger): Logger {
     const at = (level: keyof Logger) => (text: string, fields: Fields) => {
-      if (level !== 'info' || text.startsWith('waiting ')) this.#note(textOf(text), fields);
+      const isTrouble = level !== 'info' || text.startsWith('waiting ');
+      if (isTrouble) this.#note(textOf(text), fields);
       logger[level](text, fields);
     };
     return { info: at('info'), warn: at('warn'), error: at('error') };
@@ -54,15 +60,16 @@ class RunRecord {
     const { do: advice, ...rest } = plain(fields);
     const details = Object.entries(rest).map(([name, value]) => `${name}: ${textOf(value)}`);
     const warning = { at_ms: realClock.wall_ms(), text, details: textOf(details.join(', ')), advice: textOf(advice) };
-    // Ports and counts differ at each repeat, and one text must not crowd out the others.
-    const gist = (each: typeof warning): string => each.details.replace(/\d+|, times: \d+/g, '');
-    const variants = this.#run.warnings.filter((each) => each.text === text && gist(each) !== gist(warning)).slice(-2);
-    const others = this.#run.warnings.filter((each) => each.text !== text || variants.includes(each));
-    this.#run = { ...this.#run, warnings: [...others, warning].slice(-WARNINGS_MAX) };
+    // A warning that is repeated replaces its earlier entry.
+    const gist = withoutNumbers(warning.details);
+    const variants = this.#run.warnings.filter((each) => each.text === text && withoutNumbers(each.details) !== gist);
+    const latestVariants = variants.slice(-(VARIANTS_MAX - 1));
+    const kept = this.#run.warnings.filter((each) => each.text !== text || latestVariants.includes(each));
+    this.#run = { ...this.#run, warnings: [...kept, warning].slice(-WARNINGS_MAX) };
     this.#saveSoon();
   }
 
-  /** A disk that stands still must not hold up the event loop. */
+  /** Writes in the background, because a disk that stands still must not hold up the event loop. */
   #saveSoon(): void {
     const { file } = this;
     if (this.#isSaving || file === null) return;
@@ -88,6 +95,7 @@ class RunRecord {
   }
 }
 
+/** The content of the file, padded to its size. The oldest warnings are dropped until the rest fits. */
 function bytesOf(run: LastRun): Buffer {
   const text = JSON.stringify(run);
   if (Buffer.byteLength(text) > FILE_BYTES && run.warnings.length > 0)
@@ -97,35 +105,43 @@ function bytesOf(run: LastRun): Buffer {
   return bytes;
 }
 
-/** A process runs one node. */
+/** The record of this process, which runs one node. */
 let current: RunRecord | undefined;
 
-/** A second process on the directory leaves the file to the first. */
+/** Begins the record of this process. If another node runs in the directory, the file is left to that one. */
 export async function recordStart(directory: string, node: Partial<LastRun> = {}): Promise<RunRecord> {
   const file = (await isRunningIn(directory)) ? null : lastRunFile(directory);
-  return (current = new RunRecord(file, { ...(readLastRun(directory) ?? NO_RUN), ...node }));
+  const before = readLastRun(directory) ?? NO_RUN;
+  current = new RunRecord(file, { ...before, ...node });
+  return current;
 }
 
-/** Returns the exit code. */
+/** Records how the process ends, and returns the exit code. */
 export function recordEnd(exit_code: number, error = ''): number {
   current?.end(exit_code, error);
   return exit_code;
 }
 
 /**
- * For an error that may have come before the settings were understood. The directory is then taken from the words as
- * they stand, or from its `variable`, and is written to only if a node has used it.
+ * Records an error that may have come before the settings were understood. The data directory is then taken from the
+ * `words` of the command line or from the environment's `variable`, and is written to only if a node has used it.
  */
 export async function recordFailure(
   { words, variable }: { readonly words: readonly string[]; readonly variable: string | undefined },
   exit_code: number,
   error: string,
 ): Promise<void> {
-  const flagged = words.map((word, at) => /^--?data-dir(?:=(.*)\0|\0(.*))/s.exec(`${word}\0${words[at + 1] ?? ''}`));
-  const [, attached, next] = flagged.findLast((found) => found !== null) ?? [];
-  const directory = attached ?? next ?? variable;
+  const directory = dataDirectoryIn(words) ?? variable;
   const isUsed = directory && [lastRunFile(directory), join(directory, PATH)].some((file) => existsSync(file));
   if (current === undefined && isUsed) await recordStart(directory);
   // The value of a mistyped flag may be a secret.
   recordEnd(exit_code, error.replace(/(unknown option '[^=']*)=.*'/s, "$1'"));
+}
+
+/** The value of the last `--data-dir=PATH` or `--data-dir PATH`. */
+function dataDirectoryIn(words: readonly string[]): string | undefined {
+  const at = words.findLastIndex((word) => /^--?data-dir(=|$)/.test(word));
+  const flag = words[at];
+  if (flag === undefined) return undefined;
+  return flag.includes('=') ? flag.slice(flag.indexOf('=') + 1) : (words[at + 1] ?? '');
 }

@@ -90,7 +90,8 @@ export async function serve(given: Given, compose = composeNode, companion?: Com
   const record = await recordStart(directory, { name: flagged.name, cluster_name: flagged.cluster_name, servers });
   // The warnings above come at every start, and explain no trouble.
   logger = record.recording(logger);
-  const [program, initial] = [values['nats-server-path'], values['initial-cluster'] ?? new Map<string, string[]>()];
+  const program = values['nats-server-path'];
+  const initial = values['initial-cluster'] ?? new Map<string, string[]>();
   const peering = { initial, peerKey: givenKey, mayDial: companion?.mayDial };
   const own = plan && (await startOwnNats({ plan, settings: flagged, directory, logger, program, ...peering }));
   try {
@@ -98,7 +99,8 @@ export async function serve(given: Given, compose = composeNode, companion?: Com
     const peerKey = own === null ? givenKey : await Promise.race([stopped, own.failed, own.ready]);
     if (peerKey === undefined) return recordEnd(exitCodes.stopped);
     if (peerKey instanceof Error) return endedBy(peerKey, logger);
-    const [access, settings] = [own?.access ?? outside, own?.settings ?? flagged];
+    const access = own?.access ?? outside;
+    const settings = own?.settings ?? flagged;
     const setup = { directory, rocksdb, access, peerKey, jwt, settings, logger, drill: values.drill };
     const host = { ...hostFacts(directory, values, apiListeners ?? []), warnings: record.warnings };
     return await runNode({ ...compose(setup), host, limits }, setup, { values, apiListeners, own, stopped, companion });

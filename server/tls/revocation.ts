@@ -8,7 +8,13 @@ interface DerValue {
   readonly content: Buffer;
 }
 
-const [INTEGER, SEQUENCE, VERSION, TIMES] = [0x02, 0x30, 0xa0, [0x17, 0x18]];
+// Tags of DER values.
+const INTEGER = 0x02;
+const SEQUENCE = 0x30;
+const VERSION = 0xa0;
+/** UTCTime and GeneralizedTime. */
+const TIMES = [0x17, 0x18];
+
 const PEM_LIST = /-----BEGIN X509 CRL-----([^-]*)/g;
 
 function valuesIn(outer: Pick<DerValue, 'content'> | undefined): DerValue[] {

@@ -152,7 +152,8 @@ function followTlsFiles(first: ListenerTls, renew: RenewTls, logger: Logger) {
   return async (): Promise<void> => {
     const read = await readChanged();
     if (read !== undefined && JSON.stringify(read) !== JSON.stringify(tls)) {
-      [tls, dates] = [read, authorityDates(read)];
+      dates = authorityDates(read);
+      tls = read;
       logger.info('the renewed TLS files are in use', {
         certificate: tls.settings.certFile,
         expires: parsed(tls.cert.toString())?.validTo,
@@ -181,8 +182,9 @@ function changeReader(files: TlsSettings, logger: Logger): () => Promise<Listene
       failures = 0;
       return tls;
     } catch (error) {
+      failures++;
       // A certificate and its key are replaced one after the other, so the first failure is no news.
-      if (++failures === 2) logger.warn('the TLS files are not usable; the former stay in use', { reason: error });
+      if (failures === 2) logger.warn('the TLS files are not usable; the former stay in use', { reason: error });
       return undefined;
     }
   };

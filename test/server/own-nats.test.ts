@@ -116,6 +116,7 @@ test('routes follow the members, announced ones too, and are there at the next s
   routes.heard('stranger', ['https://e:1'], 0);
   const expected = ['https://c:1', 'https://moved:1', 'https://d:1'];
   assert.deepEqual(routes.urls(), expected);
+  routes.save();
   assert.deepEqual(routesIn(path).urls(), expected);
 });
 
