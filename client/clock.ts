@@ -78,8 +78,9 @@ function timestampsOf(clock: Clock): Timestamps {
 }
 
 /** Registers a client's clock, so that recipes built on the client use it too. */
-export const keepClockOf = (client: object, clock: Clock): void =>
-  void Object.assign(client, { [CLOCK]: clock, [TIMESTAMPS]: timestampsOf(clock) });
+export function keepClockOf(client: object, clock: Clock): void {
+  Object.assign(client, { [CLOCK]: clock, [TIMESTAMPS]: timestampsOf(clock) });
+}
 
 export const clockOf = (client: object): Clock => (client as { [CLOCK]?: Clock })[CLOCK] ?? clientClock;
 
@@ -88,5 +89,6 @@ export function nextTimestamp(client: object): bigint {
   const clock = clockOf(client);
   const timestamps = (client as { [TIMESTAMPS]?: Timestamps })[TIMESTAMPS] ?? timestampsOf(clock);
   const now = BigInt(Math.trunc(clock.wall_ms())) * 1_000_000n;
-  return (timestamps.last = now > timestamps.last ? now : timestamps.last + 1n);
+  timestamps.last = now > timestamps.last ? now : timestamps.last + 1n;
+  return timestamps.last;
 }

@@ -25,8 +25,9 @@ export const namespaceOf = (prefix: Uint8Array): Namespace => ({ ...addingPrefix
 /** On a namespace's client, where both packages find it. */
 const PREFIX = Symbol.for('quorate.namespace');
 
-export const keepNamespacePrefixOf = (client: object, prefix: Uint8Array): void =>
-  void Object.assign(client, { [PREFIX]: prefix });
+export function keepNamespacePrefixOf(client: object, prefix: Uint8Array): void {
+  Object.assign(client, { [PREFIX]: prefix });
+}
 
 /** Empty for a client that is no namespace. */
 export const namespacePrefixOf = (client: object): Uint8Array => (client as { [PREFIX]?: Uint8Array })[PREFIX] ?? EMPTY;

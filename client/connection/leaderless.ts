@@ -43,7 +43,9 @@ export function leaderLossCheck(state: ConnectionState): (now_ms: number) => voi
   return (now_ms) => {
     if (next_check_ms > now_ms || ![...state.queues.values()].some(waitsForLeader)) return;
     next_check_ms = Infinity;
-    const again = (): void => void (next_check_ms = Math.min(next_check_ms, state.clock.now_ms() + RETRY_MS));
+    const again = (): void => {
+      next_check_ms = Math.min(next_check_ms, state.clock.now_ms() + RETRY_MS);
+    };
     // Without a responder, or without permission for the check, the calls keep waiting.
     check().then(again, again);
   };

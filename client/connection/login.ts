@@ -12,23 +12,32 @@ const LOGIN_TIMEOUT_MS_MIN = 5_000;
 /** A call or a watcher that is still refused after so many logins gets the refusal. */
 const LOGINS_MAX = 3;
 
-/** Notes that a call or a watcher was refused for its token. False: further logins would not help. */
-export function mayLogInAgain(login: Login, refused: { loginsBefore: number }): boolean {
-  if (refused.loginsBefore < 0) refused.loginsBefore = login.completed;
-  return login.completed - refused.loginsBefore < LOGINS_MAX;
+/** A call or a watcher. */
+interface Refusable {
+  /** How many logins were completed when its token was first refused; -1 until then. */
+  loginsBefore: number;
 }
+
+export function noteRefusedToken(login: Login, refused: Refusable): void {
+  if (refused.loginsBefore < 0) refused.loginsBefore = login.completed;
+}
+
+/** False: so many logins have not helped this call or watcher that a further one would not either. */
+export const mayLogInAgain = (login: Login, refused: Refusable): boolean =>
+  login.completed - refused.loginsBefore < LOGINS_MAX;
 
 /**
  * Starts a login, unless one is under way. Resolves with the cluster's refusal, which has also failed the calls that
  * waited. Null: they go on, with a new token or, if auth is disabled or the cluster is away, without one.
  */
 export function logIn(state: ConnectionState, login: Login): Promise<QuorateError | null> {
-  return (login.pending ??= fetchToken(state, login).then((refusal) => {
+  login.pending ??= fetchToken(state, login).then((refusal) => {
     login.pending = null;
     if (refusal !== null) failWaiting(state, login, refusal);
     state.wake();
     return refusal;
-  }));
+  });
+  return login.pending;
 }
 
 async function fetchToken(state: ConnectionState, login: Login): Promise<QuorateError | null> {

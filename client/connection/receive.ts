@@ -9,7 +9,7 @@ import type { Attempt, Call, Succeeded } from './call.js';
 import { doubtHistory, followReplacement } from './lost-history.js';
 import { rootOf, unbatchedDestination } from './destination.js';
 import { refusalIn } from './large-request.js';
-import { errorFor, logIn, mayLogInAgain } from './login.js';
+import { errorFor, logIn, mayLogInAgain, noteRefusedToken } from './login.js';
 import { markSilent, nextMember } from './members.js';
 import { awaitsOutcome, deniedError, isForeign, isOutcome, outcomeError, refusedUnsent } from './retry-policy.js';
 import { backOff, noteAnswered, resetBackoff, stopAwaiting } from './send-queue.js';
@@ -121,8 +121,10 @@ function accept(state: ConnectionState, attempt: Attempt, call: Call, answer: Su
 /** [safety] The call keeps its request id, because an earlier attempt may have been applied. */
 function handleRefusedToken(state: ConnectionState, attempt: Attempt, call: Call, error: QuorateError): void {
   const { login } = state;
-  if (login?.principal !== call.principal || !mayLogInAgain(login, call) || hasEmptyName(call))
-    return fail(state, call, outcomeError(call, errorFor(call.principal, error)));
+  const giveUp = (): void => fail(state, call, outcomeError(call, errorFor(call.principal, error)));
+  if (login?.principal !== call.principal) return giveUp();
+  noteRefusedToken(login, call);
+  if (!mayLogInAgain(login, call) || hasEmptyName(call)) return giveUp();
   if (call.attempt !== attempt) return;
   if (!error.maybe_applied) call.possibleDeliveries--;
   call.lastError = error;

@@ -45,12 +45,18 @@ export function enqueue(queue: SendQueue, call: Call): void {
 /** Later calls must not overtake a request in pieces, so they wait until its last piece is sent, or it has failed. */
 export const isSendingPieces = ({ inPieces }: SendQueue): boolean => inPieces !== undefined && !inPieces.failureNoted;
 
-/** Whether another message may be sent now, given those that are still unanswered. */
-export function maySend(queue: SendQueue, now_ms: number, atOnce = false): boolean {
-  if (queue.not_before_ms > now_ms || isSendingPieces(queue)) return false;
-  if (queue.unanswered.length === 0) return true;
+export const isPaused = (queue: SendQueue, now_ms: number): boolean =>
+  queue.not_before_ms > now_ms || isSendingPieces(queue);
+
+/** The next message need not wait for attempts that have ended, or that take much longer than the last answer did. */
+export function pruneUnanswered(queue: SendQueue, now_ms: number): void {
+  if (queue.unanswered.length === 0) return;
   const slow_ms = Math.min(SLOW_MAX_MS, Math.max(SLOW_MIN_MS, SLOW_FACTOR * queue.answered_in_ms));
   queue.unanswered = queue.unanswered.filter((each) => !each.answered && !each.over && now_ms - each.sent_ms < slow_ms);
+}
+
+/** Whether another message may be sent, given those that are still unanswered. */
+export function maySend(queue: SendQueue, atOnce = false): boolean {
   const [first, second] = queue.unanswered;
   if (first === undefined || atOnce) return true;
   if (second !== undefined) return false;

@@ -15,7 +15,16 @@ import { refreshMembers } from './member-discovery.js';
 import { nextMember } from './members.js';
 import { endAttempt, postponeResend, receive, receivePart } from './receive.js';
 import { deniedError, isContested, refusedUnsent } from './retry-policy.js';
-import { awaitProbe, backOff, enqueue, isSendingPieces, maySend, noteSent } from './send-queue.js';
+import {
+  awaitProbe,
+  backOff,
+  enqueue,
+  isPaused,
+  isSendingPieces,
+  maySend,
+  noteSent,
+  pruneUnanswered,
+} from './send-queue.js';
 import { bounds, type ConnectionState, fail, markInFlight } from './state.js';
 import { submit } from './submit.js';
 import { tokenToSend } from './login.js';
@@ -44,7 +53,9 @@ export function sendWaiting(state: ConnectionState): void {
   state.full = false;
   const now = state.clock.now_ms();
   for (const queue of state.queues.values()) {
-    if (queue.waiting.length > 0 && maySend(queue, now, state.sendsAtOnce)) flushQueue(state, queue, now);
+    if (queue.waiting.length === 0 || isPaused(queue, now)) continue;
+    pruneUnanswered(queue, now);
+    if (maySend(queue, state.sendsAtOnce)) flushQueue(state, queue, now);
   }
 }
 

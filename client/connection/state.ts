@@ -169,13 +169,21 @@ export const newConnectionState = ({ credentials, ...parts }: ConnectionParts): 
 
 /** Returns the cluster that requests name, which is this one if they named none so far. */
 export function pinCluster(state: ConnectionState, cluster: ClusterId): bigint {
-  if (state.clusterId === null) state.clusterHeader = formatClusterId(cluster);
-  return (state.clusterId ??= cluster);
+  if (state.clusterId === null) {
+    state.clusterId = cluster;
+    state.clusterHeader = formatClusterId(cluster);
+  }
+  return state.clusterId;
+}
+
+export function takeCallNumber(state: ConnectionState): number {
+  state.lastNumber++;
+  return state.lastNumber;
 }
 
 /** The id for a write that is first attempted elsewhere than over this connection. */
 export function newRequestId(state: ConnectionState, since: number): RequestId {
-  return { client: state.client, number: ++state.lastNumber, since };
+  return { client: state.client, number: takeCallNumber(state), since };
 }
 
 /** Later answers must not be older than this one. `isCurrent`: it came from the leader, or by a read index. */
@@ -264,7 +272,8 @@ const ignore = (): void => undefined;
 export function succeed(state: ConnectionState, call: Call, answer: Succeeded): void {
   release(state, call);
   call.succeed(answer);
-  call.succeed = call.fail = ignore;
+  call.succeed = ignore;
+  call.fail = ignore;
 }
 
 export function fail(state: ConnectionState, call: Call, error: QuorateError): void {

@@ -7,7 +7,7 @@ import { onAbort } from './wait.js';
 import { type Call, type RequestOptions, type Succeeded, UNTIL_OUTCOME } from './call.js';
 import type { Destination } from './destination.js';
 import { abortError } from './retry-policy.js';
-import { type ConnectionState, admit, fail, requireCapacity, sendQueueTo } from './state.js';
+import { type ConnectionState, admit, fail, requireCapacity, sendQueueTo, takeCallNumber } from './state.js';
 
 /** Upper bound on the wire size of the field names and numbers of one request or operation. */
 const FRAME_BYTES = 192;
@@ -36,7 +36,7 @@ export function submit(state: ConnectionState, submission: Submission): Call {
   const { attempted } = submission;
   const passedId = submission.options?.passedId;
   const call: Call = {
-    number: attempted?.number ?? ++state.lastNumber,
+    number: attempted?.number ?? takeCallNumber(state),
     passedId,
     request: submission.request,
     write: submission.write,

@@ -14,7 +14,8 @@ interface Comparison {
 
 /** Undefined unless both texts are JSON objects or arrays, and the changes are of a size that can be listed. */
 export function diffJson(beforeText: string, afterText: string): FieldChange[] | undefined {
-  const [before, after] = [compactJson(beforeText), compactJson(afterText)];
+  const before = compactJson(beforeText);
+  const after = compactJson(afterText);
   if (before === undefined || after === undefined) return undefined;
   const numberOf = makeNumbering();
   const comparison: Comparison = { changes: [], budget: newBudget(), pathCharacters: 0 };

@@ -11,7 +11,8 @@ export function diffValues(before: Bytes | null, after: Bytes | null): Differenc
   const beforeBytes = before === null ? EMPTY : toBytes('the value before', before);
   const afterBytes = after === null ? EMPTY : toBytes('the value after', after);
   if ((before === null) === (after === null) && compareBytes(beforeBytes, afterBytes) === 0) return { kind: 'same' };
-  const [beforeText, afterText] = [textOfValue(beforeBytes), textOfValue(afterBytes)];
+  const beforeText = textOfValue(beforeBytes);
+  const afterText = textOfValue(afterBytes);
   if (beforeText === undefined || afterText === undefined) {
     return { kind: 'binary', changes: diffBytes(beforeBytes, afterBytes) };
   }
@@ -27,7 +28,8 @@ export const textOfValue = (value: Uint8Array): string | undefined => (value.inc
 const CONTEXT_LINES = 3;
 
 function diffLines(beforeText: string, afterText: string): Hunk[] {
-  const [before, after] = [linesOf(beforeText), linesOf(afterText)];
+  const before = linesOf(beforeText);
+  const after = linesOf(afterText);
   const numberOf = makeNumbering();
   const edits = editsBetween(before.map(numberOf), after.map(numberOf), newBudget());
   const hunks: Hunk[] = [];

@@ -35,7 +35,8 @@ export function makeNumbering(): (text: string) => number {
 /** The shortest edits. Once the budget is spent they are still correct, but may replace items that are equal. */
 export function editsBetween(before: readonly number[], after: readonly number[], budget: Budget): Edit[] {
   const edits: Edit[] = [];
-  let [nextBefore, nextAfter] = [0, 0];
+  let nextBefore = 0;
+  let nextAfter = 0;
   const keep = (inBefore: number, inAfter: number): void => {
     if (inBefore > nextBefore || inAfter > nextAfter) {
       edits.push({ before: nextBefore, after: nextAfter, removed: inBefore - nextBefore, added: inAfter - nextAfter });
@@ -44,7 +45,8 @@ export function editsBetween(before: readonly number[], after: readonly number[]
     nextAfter = inAfter + 1;
   };
   // An item that only one list has cannot be kept. Leaving those out makes most large changes cheap.
-  const [left, right] = [indexesOfShared(before, after), indexesOfShared(after, before)];
+  const left = indexesOfShared(before, after);
+  const right = indexesOfShared(after, before);
   try {
     diffSequences(
       left.length,

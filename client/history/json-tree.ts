@@ -26,13 +26,17 @@ export function compactJson(text: string): string | undefined {
   if (!isJsonContainer(text)) return undefined;
   let kept = '';
   let from = 0;
-  for (let at = 0, nodes = 0; at < text.length; at++) {
+  let nodes = 0;
+  for (let at = 0; at < text.length; at++) {
     const character = text.charAt(at);
     if (character === '"') at = closingQuote(text, at);
     else if (character <= ' ') {
       kept += text.slice(from, at);
       from = at + 1;
-    } else if ('[{,:'.includes(character) && ++nodes > NODES_MAX) return undefined;
+    } else if ('[{,:'.includes(character)) {
+      nodes++;
+      if (nodes > NODES_MAX) return undefined;
+    }
   }
   return kept + text.slice(from);
 }
@@ -61,19 +65,22 @@ function readNode(reader: Reader, depth: number): JsonNode {
 }
 
 function readContainer(reader: Reader, depth: number): JsonNode {
-  const from = reader.at++;
+  const from = reader.at;
+  reader.at++; // the opening bracket
   // In an object, names and values take turns.
   const parts: JsonNode[] = [];
   while (!']}'.includes(reader.text.charAt(reader.at))) {
-    if (parts.length > 0) reader.at++;
+    if (parts.length > 0) reader.at++; // a comma or a colon
     parts.push(readNode(reader, depth + 1));
   }
-  const text = reader.text.slice(from, ++reader.at);
+  reader.at++; // the closing bracket
+  const text = reader.text.slice(from, reader.at);
   if (text.startsWith('[')) return { id: reader.numberOf(`a${parts.map(({ id }) => id).join()}`), text, items: parts };
   const fields = new Map<string, JsonNode>();
   const pairs: string[] = [];
   for (let n = 0; n < parts.length; n += 2) {
-    const [name, value] = [parts[n] as JsonNode, parts[n + 1] as JsonNode];
+    const name = parts[n] as JsonNode;
+    const value = parts[n + 1] as JsonNode;
     fields.set(stringOf(name.text), value);
     pairs.push(`${name.id}:${value.id}`);
   }
@@ -86,7 +93,8 @@ const stringOf = (quoted: string): string =>
 
 /** The position of the separator or bracket that follows the value at `from`. */
 function valueEnd(text: string, from: number): number {
-  for (let at = from, depth = 0; ; at++) {
+  let depth = 0;
+  for (let at = from; ; at++) {
     const character = text.charAt(at);
     if (depth === 0 && ',:]}'.includes(character)) return at;
     if (character === '"') at = closingQuote(text, at);

@@ -7,13 +7,17 @@ import type { KeyChange, Moment, RevisionAtResponse } from '../history-types.js'
 import { call } from '../operation-call.js';
 import type { CallOptions, Kv } from '../types.js';
 
+/** How long another member is given for the stamps of a page: the times and authors of its changes. */
 const STAMPS_TIMEOUT_MS = 500;
+/** How long another member is given to find the revision at a time. */
 const REVISION_TIMEOUT_MS = 5_000;
+/** Once it is found that no member has an archive, the members are not asked for stamps for this long. */
 const NO_ARCHIVE_MS = 10_000;
 
 /** When each connection last found that no member has an archive. */
 const no_archive_ms = new WeakMap<Connection, number>();
 
+/** Whether the member is of a version that does not have the operation. */
 export const isUnknownOperation = (error: unknown): boolean =>
   error instanceof QuorateError && error.message.includes('batch: unknown op');
 
@@ -40,6 +44,7 @@ async function atEachMember(connection: Connection, given: CallOptions, timeout_
   return members.map(({ name }) => ({ ...options, member: name }));
 }
 
+/** The revision that the store had at a moment. */
 export async function revisionAt(
   connection: Connection,
   moment: Moment,
@@ -53,23 +58,25 @@ export async function revisionAt(
   try {
     return await request(given);
   } catch (error) {
-    const isLocal = isUnknownOperation(error) || (error as QuorateError).code === 'FailedPrecondition';
-    if (!isLocal || isRefusal(error)) throw error;
+    const othersMayKnow = isUnknownOperation(error) || (error as QuorateError).code === 'FailedPrecondition';
+    if (!othersMayKnow || isRefusal(error)) throw error;
     const members = await atEachMember(connection, { ...given }, REVISION_TIMEOUT_MS);
     return Promise.any(members.map(request)).catch(({ errors }: { errors: QuorateError[] }) => {
+      // The error of a member that has an archive tells more than that of one without.
       const failures = [error as QuorateError, ...errors].filter((each) => !lacksArchive(each));
       throw failures.find(({ code }) => code === 'FailedPrecondition') ?? failures[0] ?? noArchive();
     });
   }
 }
 
-/** A string of digits is a mistyped revision, and is refused as one. */
+/** Whether `at` names a time. A string of digits does not: it is a mistyped revision, and is refused as one. */
 export const isMoment = (at: number | Moment | undefined): at is Moment =>
   at instanceof Date || (typeof at === 'string' && /\D/.test(at));
 
 export const toRevision = async (kv: Kv, at: number | Moment, options: CallOptions): Promise<number> =>
   isMoment(at) ? (await kv.revisionAt(at, options)).revision : at;
 
+/** One page of a key's changes, with the stamps that the answering member has. */
 export async function readPage(
   connection: Connection,
   body: { readonly key: Uint8Array; readonly revision: number; readonly limit: number },
@@ -84,6 +91,12 @@ export async function readPage(
 
 const isExact = ({ time, late }: KeyChange): boolean => time !== undefined && late !== true;
 
+/** Of two members' records of one change, the one with the better stamp: exact, then late, then none. */
+function betterStamped(own: KeyChange, theirs: KeyChange | undefined): KeyChange {
+  if (isExact(own) || theirs?.kv.modRevision !== own.kv.modRevision) return own;
+  return isExact(theirs) || own.time === undefined ? theirs : own;
+}
+
 /** The page's changes, with the times and authors that only other members have. A member that fails is skipped. */
 export async function completeStamps(
   connection: Connection,
@@ -93,18 +106,15 @@ export async function completeStamps(
 ): Promise<readonly KeyChange[]> {
   let { events, archived } = page;
   const now_ms = connection.state.clock.now_ms();
-  const isUseless = !archived && now_ms - (no_archive_ms.get(connection) ?? -Infinity) < NO_ARCHIVE_MS;
-  if (isUseless || events.every(isExact)) return events;
+  const noneHasArchive = !archived && now_ms - (no_archive_ms.get(connection) ?? -Infinity) < NO_ARCHIVE_MS;
+  if (noneHasArchive || events.every(isExact)) return events;
   const body = { key, revision: events[0]?.kv.modRevision ?? 0, limit: events.length };
   const members = await atEachMember(connection, options, STAMPS_TIMEOUT_MS, page.header.memberId);
   const pages = await Promise.all(members.map((at) => readPage(connection, body, at).catch(() => undefined)));
   for (const other of pages) {
+    // A member that did not answer may have an archive.
     archived ||= other?.archived ?? true;
-    events = events.map((own, n) => {
-      const theirs = other?.events[n];
-      if (isExact(own) || theirs?.kv.modRevision !== own.kv.modRevision) return own;
-      return isExact(theirs) || own.time === undefined ? theirs : own;
-    });
+    events = events.map((own, n) => betterStamped(own, other?.events[n]));
   }
   if (!archived && pages.length > 0) no_archive_ms.set(connection, now_ms);
   return events;

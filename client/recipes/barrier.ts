@@ -31,7 +31,9 @@ export function createBarrier(client: Client, key: string): Barrier {
       );
       if (!succeeded) throw new QuorateError('FailedPrecondition', `quorate: the barrier ${key} stands already`);
     },
-    release: async (options) => void (await withinLimits(client, () => client.kv.delete(key, options), options)),
+    release: async (options) => {
+      await withinLimits(client, () => client.kv.delete(key, options), options);
+    },
     wait: async (given) => {
       const options = optionsOf('barrier.wait', given, WAIT_OPTIONS);
       const clock = clockOf(client);

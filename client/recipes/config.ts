@@ -92,7 +92,8 @@ export async function openConfig<T>(
   /** A saved configuration arrives twice, from `save` and from the watch, in either order. */
   const accept = (next: typeof good, clusterId: bigint): void => {
     if (clusterId === clusterOfGood && next.modRevision <= good.modRevision) return;
-    [good, clusterOfGood] = [next, clusterId];
+    good = next;
+    clusterOfGood = clusterId;
     try {
       if (!signal.aborted) options.onChange?.(next.value);
     } catch (error) {

@@ -46,7 +46,8 @@ export async function openPresence(
   let tenure: Tenure;
   const arrive = async (): Promise<void> => {
     const session = await openSession(client, { ttlMs, inspect });
-    const own = (tenure = { session, exists: false });
+    const own: Tenure = { session, exists: false };
+    tenure = own;
     try {
       // `leave` may have been called while the session opened.
       if (gone.signal.aborted) return await session.close();

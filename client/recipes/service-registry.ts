@@ -75,7 +75,8 @@ export function createServiceRegistry(client: Client, service: string, options: 
       for await (const { changes } of mirror(client, { key: prefix, prefix: true, decode, signal })) {
         for (const { key, now } of changes) {
           const endpoint = validOnly(now, options)?.value;
-          if (endpoints.delete(key) || endpoint !== undefined) isDue = true;
+          const wasListed = endpoints.delete(key);
+          if (wasListed || endpoint !== undefined) isDue = true;
           if (endpoint !== undefined) endpoints.set(key, endpoint);
         }
         if (isDue) yield [...endpoints.values()].sort((a, b) => (a.id < b.id ? -1 : 1));

@@ -76,7 +76,11 @@ export async function openTimedSession(client: Client, options: Omit<SessionOpti
   const clock = clockOf(client);
   const sent_ms = clock.now_ms();
   let renewed: Partial<TimedKeepAlive> | undefined;
-  const session = await startSession(client, options, (renewals) => renewals.onRenewed(() => (renewed = renewals)));
+  const session = await startSession(client, options, (renewals) => {
+    renewals.onRenewed(() => {
+      renewed = renewals;
+    });
+  });
   return { session, remaining_ms: () => renewed?.remaining_ms ?? sent_ms + session.ttlMs - clock.now_ms() };
 }
 

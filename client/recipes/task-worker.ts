@@ -66,7 +66,8 @@ export async function workOn(
   checkOptions('work', options, OPTIONS);
   checkFunction('the option run of work', (options as Partial<WorkerOptions> | undefined)?.run);
   const signal = options.signal === undefined ? session.signal : AbortSignal.any([session.signal, options.signal]);
-  const [recordKeys, claimKeys] = [recordKey(prefix, ''), claimKey(prefix, '')];
+  const recordKeys = recordKey(prefix, '');
+  const claimKeys = claimKey(prefix, '');
   const decodeTask = taskDecoder(prefix);
   const decode: Decode<Task | null> = (bytes, key) =>
     key.startsWith(recordKeys) ? decodeTask(bytes, key) : { value: null };

@@ -41,9 +41,11 @@ export class ViewProgress {
     this.watcher = watcher;
     this.doubt();
     watcher?.on('connected', () => void this.confirm()).on('disconnected', () => this.doubt());
-    // Its outage may last for days, so the view opens as a stale one.
-    watcher?.on('disconnected', (reason) => void (reason === REPLICA_CUT_OFF && this.open()));
-    // The same holds at the limit of watchers, where the view is read again and again instead.
+    // A replica may be cut off for days, so the view opens as a stale one.
+    watcher?.on('disconnected', (reason) => {
+      if (reason === REPLICA_CUT_OFF) this.open();
+    });
+    // It also opens as a stale one at the limit of watchers, where it is read again and again instead of watched.
     watcher?.created.catch((error: unknown) => {
       if (isLimitedForNow(error)) this.open();
     });
@@ -54,7 +56,8 @@ export class ViewProgress {
       // The restore may have undone the writes that these wait for.
       for (const waiter of this.waiters)
         if (waiter.clusterId === this.clusterId) waiter.end(errorOf('ClusterIDMismatch'));
-      [this.revision, this.clusterId] = [0, clusterId];
+      this.revision = 0;
+      this.clusterId = clusterId;
     }
     this.revision = Math.max(this.revision, revision);
     for (const waiter of this.waiters) if (waiter.revision <= revision) waiter.end();
@@ -107,15 +110,19 @@ export class ViewProgress {
   /** A member that accepts the watcher may be behind, or have no leader. Only the cluster's revision shows that. */
   private async confirm(): Promise<void> {
     this.doubt();
-    const { signal } = (this.confirming = new AbortController());
+    this.confirming = new AbortController();
+    const { signal } = this.confirming;
     try {
       await this.reached(await this.latest(signal), { signal });
       if (signal.aborted || this.over !== undefined) return;
       this.isCurrent = true;
       this.open();
     } catch {
-      // An error that lasts ends the watcher too, and with it the view.
-      if (!signal.aborted) this.clock.setTimeout(() => void (signal.aborted || this.confirm()), CONFIRM_AGAIN_MS);
+      if (signal.aborted) return;
+      // The retries need no limit: an error that lasts ends the watcher too, and with it the view.
+      this.clock.setTimeout(() => {
+        if (!signal.aborted) void this.confirm();
+      }, CONFIRM_AGAIN_MS);
     }
   }
 }

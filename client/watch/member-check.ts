@@ -45,7 +45,9 @@ function awaitNextLeader(stream: StreamState, now_ms: number): void {
   if (others.length === 0) return;
   // Clients begin at different members, so that the requests are spread.
   leaderWait.turn ??= members.turn;
-  const subject = memberSubject(connection.cluster, others[leaderWait.turn++ % others.length] ?? '', 'watch.create');
+  const member = others[leaderWait.turn % others.length] ?? '';
+  leaderWait.turn++;
+  const subject = memberSubject(connection.cluster, member, 'watch.create');
   leaderWait.request?.close();
   leaderWait.renew_ms = now_ms + limits.leader_wait_ms;
   leaderWait.term = stream.term;

@@ -10,7 +10,7 @@ import { followReplacement } from '../connection/lost-history.js';
 import { isSilent, markSilent } from '../connection/members.js';
 import { isForeign } from '../connection/retry-policy.js';
 import type { WatchSession } from '../connection/server-options.js';
-import { errorFor, logIn, mayLogInAgain, tokenToSend } from '../connection/login.js';
+import { errorFor, logIn, mayLogInAgain, noteRefusedToken, tokenToSend } from '../connection/login.js';
 import type { StreamState } from './stream-state.js';
 import { SharedResponse, type Subscription } from './subscription.js';
 import { writeOrigins } from '../../transport/wire/origins.js';
@@ -70,8 +70,10 @@ const LEADERLESS_MAX = 2;
 export function receiveEncoded(stream: StreamState, { reply, body }: LinkMessage): void {
   const { session } = stream;
   // [safety] An opening request delivered twice creates two streams, each with its own numbering: use only one.
-  if (reply !== undefined && session !== null && reply !== session.subject)
-    return void sessionAt(stream, reply).send({ type: 'end' }, ANONYMOUS);
+  if (reply !== undefined && session !== null && reply !== session.subject) {
+    sessionAt(stream, reply).send({ type: 'end' }, ANONYMOUS);
+    return;
+  }
   let message: WatchMessage;
   try {
     message = decodeWatchMessage(body);
@@ -146,7 +148,10 @@ function receiveCreated(stream: StreamState, header: WatchMessage['header'], res
   const subscription = stream.creating.get(id)?.subscription;
   stream.creating.delete(id);
   if (subscription === undefined) return;
-  if (stream.subscriptions.get(id) !== subscription) return void sendRequest(stream, { type: 'cancel', watch_id: id });
+  if (stream.subscriptions.get(id) !== subscription) {
+    sendRequest(stream, { type: 'cancel', watch_id: id });
+    return;
+  }
   if (response.canceled) return cancelled(stream, subscription, response);
   stream.accepted.set(id, subscription);
   subscription.created(header, response.revision);
@@ -211,8 +216,9 @@ function cancelled(stream: StreamState, subscription: Subscription, response: Wa
     return setTimer(connection, createAgain, RETRY_MS);
   }
   const { login } = connection;
-  if (login?.principal !== principal || !needsLogin(error) || !mayLogInAgain(login, subscription))
-    return subscription.end(error);
+  if (login?.principal !== principal || !needsLogin(error)) return subscription.end(error);
+  noteRefusedToken(login, subscription);
+  if (!mayLogInAgain(login, subscription)) return subscription.end(error);
   if (!response.created) subscription.disconnected(error.message);
   const { completed } = login;
   void logIn(connection, login).then((refusal) => {

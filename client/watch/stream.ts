@@ -66,7 +66,8 @@ export function openWatchStream(connection: ConnectionState, requireLeader: bool
     },
     add: (subscription) => {
       if (stream.subscriptions.size === 0) stream.leader_seen_ms = connection.clock.now_ms();
-      subscription.id = ++stream.lastId;
+      stream.lastId++;
+      subscription.id = stream.lastId;
       stream.subscriptions.set(subscription.id, subscription);
       if (stream.session !== null) sendCreate(stream, subscription);
       else stream.send({ type: 'wanted' });
@@ -120,9 +121,15 @@ function open(stream: StreamState): void {
 
 function openAtOwn(stream: StreamState, own: OwnMember, opening: WatchOpening, principal: Principal): LinkStream {
   const link: LinkStream = own.openStream(opening, principal, {
-    message: (...received) => void (stream.link === link && receive(stream, ...received)),
-    refused: (error) => void (stream.link === link && refused(stream, error)),
-    ended: (error) => void (stream.link === link && handleLinkError(stream, error)),
+    message: (...received) => {
+      if (stream.link === link) receive(stream, ...received);
+    },
+    refused: (error) => {
+      if (stream.link === link) refused(stream, error);
+    },
+    ended: (error) => {
+      if (stream.link === link) handleLinkError(stream, error);
+    },
   });
   return link;
 }
@@ -142,8 +149,12 @@ function openOverNats(stream: StreamState, opening: WatchOpening, principal: Pri
   if (opening.create.origin !== undefined) headers.set(headerNames.origins, writeOrigins([opening.create]));
   const body = encodeOpening(opening, 'msgpack', tokenToSend(principal));
   const link: LinkStream = openStream(connection.link, { subject, body, headers }, OPENING_MS, {
-    message: (message) => void (stream.link === link && receiveEncoded(stream, message)),
-    ended: (error) => void (stream.link === link && handleLinkError(stream, error)),
+    message: (message) => {
+      if (stream.link === link) receiveEncoded(stream, message);
+    },
+    ended: (error) => {
+      if (stream.link === link) handleLinkError(stream, error);
+    },
   });
   return link;
 }

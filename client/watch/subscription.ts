@@ -32,7 +32,8 @@ export class SharedResponse {
   ) {}
 
   toPublic(): WatchResponse {
-    return (this.converted ??= toWatchResponse(this.header, this.wire));
+    this.converted ??= toWatchResponse(this.header, this.wire);
+    return this.converted;
   }
 }
 
@@ -234,8 +235,10 @@ const afterMark = (position: ResumePosition, revision: number): ResumePosition =
 /** The last position made. The watchers of a stream mostly reach the same one, and share the object. */
 let latest: ResumePosition = { upTo: 0, initial: null };
 
-const after = (revision: number): ResumePosition =>
-  latest.upTo === revision ? latest : (latest = { upTo: revision, initial: null });
+function after(revision: number): ResumePosition {
+  if (latest.upTo !== revision) latest = { upTo: revision, initial: null };
+  return latest;
+}
 
 /** The position after a complete response. */
 function afterResponse(position: ResumePosition, response: WireResponse): ResumePosition {

@@ -83,7 +83,10 @@ class WatcherState implements Subscriber, BufferOwner {
     if (checksHistory(connection)) this.guard = new HistoryGuard(create, connection, principal, before);
     this.subscription = new Subscription(this, create, takeStream, connection, principal);
     this.buffer = new WatchBuffer(connection.watch_buffer_bytes, this);
-    this.begun = new Promise((resolve, reject) => ([this.begin, this.refuse] = [resolve, reject]));
+    this.begun = new Promise((resolve, reject) => {
+      this.begin = resolve;
+      this.refuse = reject;
+    });
     // A caller that does not await it gets the failure from the iterator or the `error` event.
     this.begun.catch(() => undefined);
   }
@@ -98,7 +101,8 @@ class WatcherState implements Subscriber, BufferOwner {
   }
 
   fragment(response: SharedResponse): void {
-    (this.fragments ??= []).push(response.toPublic());
+    this.fragments ??= [];
+    this.fragments.push(response.toPublic());
   }
 
   dropFragments(): void {
@@ -121,7 +125,10 @@ class WatcherState implements Subscriber, BufferOwner {
     const { phase, position } = this;
     this.phase = 'connected';
     const resumes = phase === 'disconnected' || (phase === 'new' && this.isReadOld());
-    if (resumes && this.guard !== undefined) return void this.resumeAfterCheck(this.guard, member);
+    if (resumes && this.guard !== undefined) {
+      void this.resumeAfterCheck(this.guard, member);
+      return;
+    }
     // The watcher has left its stream by itself, for lack of a reader. Its events need not wait.
     if (phase === 'connected') void this.guard?.check(position);
     this.emitter.emit('connected', member);
@@ -131,7 +138,8 @@ class WatcherState implements Subscriber, BufferOwner {
   private async resumeAfterCheck(guard: HistoryGuard, member: string): Promise<void> {
     this.unchecked ??= { position: this.position, responses: [] };
     const { position, responses } = this.unchecked;
-    const check = ++this.checks;
+    this.checks++;
+    const check = this.checks;
     await guard.check(position);
     if (this.over || check !== this.checks) return;
     this.unchecked = null;

@@ -54,7 +54,12 @@ interface Attempt {
 }
 
 export function ownCalls(parts: Omit<Calls, 'open' | 'newestAnswer' | 'missedIndex'>) {
-  const calls: Calls = { ...parts, open: new TransientMap(), newestAnswer: { index: 0, at_ms: -Infinity }, missedIndex: 0 };
+  const calls: Calls = {
+    ...parts,
+    open: new TransientMap(),
+    newestAnswer: { index: 0, at_ms: -Infinity },
+    missedIndex: 0,
+  };
   parts.node.onStepDown(() => {
     const open = [...calls.open.values()];
     parts.connection.state.clock.setTimeout(() => {

@@ -145,10 +145,12 @@ function membershipOf(parts: ContenderParts, actor: Chart, pending: PendingCalls
   actor.subscribe(leaveIfIdle);
   return {
     leaveIfIdle,
-    /** Undefined if it need not wait for another contender of its session. */
+    /** Resolves when this contender's turn has come. Undefined if no other contender of its session is ahead of it. */
     awaitOwnTurn(patient: boolean): Promise<void> | undefined {
       followSession();
-      if (turns === undefined || session.signal.aborted || turns.join(taker)) return undefined;
+      if (turns === undefined || session.signal.aborted) return undefined;
+      const isFirst = turns.join(taker);
+      if (isFirst) return undefined;
       if (!patient && turns.isContested(taker)) pending.contending?.reject(heldError());
       return new Promise((resolve) => (begin = resolve));
     },
@@ -200,7 +202,8 @@ export function createContender(parts: ContenderParts): Contender {
     } catch (error) {
       return rejectAtCaller(error);
     } finally {
-      pending.contending = giveUp = undefined;
+      pending.contending = undefined;
+      giveUp = undefined;
       unhook();
       membership.leaveIfIdle();
     }

@@ -119,7 +119,9 @@ function electionBy(session: Session, prefix: string, contender: Contender, camp
       contender.depose();
       throw errorOf('ElectionNotLeader');
     },
-    resign: async () => void (await contender.leave()),
+    resign: async () => {
+      await contender.leave();
+    },
     leader: (options) => leaderOf(client, prefix, options),
     observe: (options) => observeLeader(client, prefix, optionsOf('observe', options, SIGNAL_OPTION).signal),
     isLeader: () => {

@@ -155,7 +155,10 @@ function guardOf(hold: Hold, caller: AbortSignal | undefined) {
   const over = new AbortController();
   let lost: LockLostError | undefined;
   let timer: unknown;
-  const lose = (error: LockLostError): void => over.abort((lost ??= error));
+  const lose = (error: LockLostError): void => {
+    lost ??= error;
+    over.abort(lost);
+  };
   const checkTime = (): void => {
     if (timer !== undefined) clock.clearTimeout(timer);
     const left_ms = safe_for_ms(hold);

@@ -31,7 +31,7 @@ export interface Turns {
 /** On the session, where another copy of this package finds it too. */
 const TURNS = Symbol.for('quorate.turns');
 
-/** By full key. A key without contenders has no entry. */
+/** The contenders of one session, by the full key of their lock. A key without contenders has no entry. */
 type Queues = Map<string, Set<TurnTaker>>;
 
 /** Gives a new session its queues, so that copies of the session share them. */
@@ -39,8 +39,15 @@ export const withTurns = <T extends object>(session: T): T => Object.assign(sess
 
 const firstOf = (queue: ReadonlySet<TurnTaker> | undefined): TurnTaker | undefined => queue?.values().next().value;
 
+/** A session that was not made by `withTurns` gets its queues here. */
+function queuesOf(session: object): Queues {
+  const holder = session as { [TURNS]?: Queues };
+  holder[TURNS] ??= new Map();
+  return holder[TURNS];
+}
+
 export function turnsAt(session: { readonly client: Client }, key: string): Turns {
-  const queues = ((session as { [TURNS]?: Queues })[TURNS] ??= new Map<string, Set<TurnTaker>>());
+  const queues = queuesOf(session);
   const name = toHex(namespacePrefixOf(session.client)) + toHex(bytesOf(key));
   return {
     isContested(taker) {
@@ -49,7 +56,8 @@ export function turnsAt(session: { readonly client: Client }, key: string): Turn
     },
     join(taker) {
       const queue = queues.get(name) ?? new Set();
-      queues.set(name, queue.add(taker));
+      queue.add(taker);
+      queues.set(name, queue);
       return firstOf(queue) === taker;
     },
     takeOver(taker, position) {
