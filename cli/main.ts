@@ -142,7 +142,8 @@ async function main(): Promise<void> {
   try {
     await runProgram(process.argv.slice(2));
   } catch (error) {
-    const code = (process.exitCode = report(error));
+    const code = report(error);
+    process.exitCode = code;
     if (process.argv[2] === 'serve' && code !== exitCodes.stopped) {
       const { recordFailure } = await import('../server/serve/run-record.js');
       await recordFailure({ words: process.argv, variable: process.env['QUORATE_DATA_DIR'] }, code, errorText(error));

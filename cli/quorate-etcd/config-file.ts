@@ -45,9 +45,11 @@ export function readEtcdFile(given: string, notes: Note[]): Settings {
   const unknown: string[] = [];
   for (const leaf of readLeaves(file, notes)) {
     checkShape(leaf, file);
-    const [name, text, source] = [flagAt(leaf.path), leaf.text, `${keyOf(leaf)} in ${file}`];
+    const { text } = leaf;
+    const name = flagAt(leaf.path);
     if (name === undefined && !isSection(leaf.path)) unknown.push(keyOf(leaf));
     if (name === undefined || text === undefined || text === '') continue;
+    const source = `${keyOf(leaf)} in ${file}`;
     if (text.includes('\uFFFD')) {
       throw new ConfigError(`${source}: has characters that are not UTF-8: save the file as UTF-8`);
     }
@@ -64,7 +66,8 @@ const prefixOf = (section: readonly string[]): string | undefined => SECTIONS.ge
 const isSection = (path: readonly string[]): boolean => prefixOf(path) !== undefined;
 
 function flagAt(path: readonly string[]): string | undefined {
-  const [prefix, key] = [prefixOf(path.slice(0, -1)), flagOf(path.at(-1) ?? '')];
+  const prefix = prefixOf(path.slice(0, -1));
+  const key = flagOf(path.at(-1) ?? '');
   if (prefix === undefined && path.length > 1) return undefined;
   const name = prefix === undefined ? key : (FLAG_OF_KEY.get(prefix + key) ?? prefix + key);
   return etcdFlags.has(name) && name !== 'config-file' ? name : undefined;

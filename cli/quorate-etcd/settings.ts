@@ -22,7 +22,11 @@ export function readCommandLine(words: readonly string[]): Settings {
     }
     const flag = etcdFlags.get(name);
     if (flag === undefined) throw new ConfigError(`flag provided but not defined: -${name} (--help lists the flags)`);
-    const text = attached ?? (flag.isSwitch ? 'true' : words[++at]);
+    let text = attached ?? (flag.isSwitch ? 'true' : undefined);
+    if (text === undefined) {
+      at++;
+      text = words[at];
+    }
     if (text === undefined) throw new ConfigError(`flag needs an argument: -${name}`);
     // [safety] `--client-cert-auth=$UNSET` must not mean false.
     if (GUARDING_SWITCH.test(name) && bare(text) === '')

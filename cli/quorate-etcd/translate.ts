@@ -68,7 +68,8 @@ function settleMember(draft: Draft): void {
   flags['data-dir'] ??= `${nameInFile(bare(flags['name'] ?? 'default'))}.etcd`;
   const stored = storedIdentity(readPath(flags['data-dir']));
   if (stored !== null) keepStoredName(draft, stored);
-  const name = bare((flags['name'] ??= stored?.name ?? 'default'));
+  flags['name'] ??= stored?.name ?? 'default';
+  const name = bare(flags['name']);
   if (stored !== null) flags['cluster-name'] ??= stored.cluster_name;
   const cluster = stored?.cluster ?? null;
   if (cluster !== null && listedNames(flags)?.includes(name) === false) flags['initial-cluster-state'] = 'existing';
@@ -125,7 +126,8 @@ function settleLimits({ flags, notes }: Draft): void {
   for (const flag of BOUNDED) {
     const text = bare(flags[flag] ?? '');
     if (!/^-?\d+$/.test(text)) continue;
-    const [number, [from, to]] = [Number(text), serveOptions[flag].kind.range];
+    const number = Number(text);
+    const [from, to] = serveOptions[flag].kind.range;
     if (number === 0 && from > 0) flags[flag] = '';
     else if (number < from || number > to) replace(flag, String(number < from ? from : to));
   }

@@ -37,7 +37,8 @@ export function readLeaves(file: string, notes: Note[]): readonly Leaf[] {
       found.set(key, leaves);
     };
     for (const pair of section.items) {
-      const [name, value] = [resolved(pair.key), resolved(pair.value)];
+      const name = resolved(pair.key);
+      const value = resolved(pair.value);
       const key = isScalar(name) ? (name.source ?? '') : String(name);
       if (key !== '<<') {
         put(key, leavesOf(value, [...above, key]));

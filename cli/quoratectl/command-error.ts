@@ -27,7 +27,7 @@ export class CommandFailure extends Error {
 /** A command that is missing an argument or has one too many. */
 export const badArguments = (message: string): CommandFailure => new CommandFailure(exitCodes.badArguments, message);
 
-/** The same, with what the command takes and a correct example. */
+/** Like `badArguments`, with what the command takes and a correct example. */
 export const wrongWords = (message: string, takes: string, example: string): CommandFailure =>
   badArguments(`${message}; it takes ${takes}, for example: quoratectl ${example}`);
 

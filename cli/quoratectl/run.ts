@@ -91,9 +91,12 @@ function openContext(
   const globals = line.flags as Globals;
   let connecting: Promise<Connection> | undefined;
   let asking: Promise<Login> | undefined;
-  const login = (): Promise<Login> => (asking ??= completeLogin(globals, terminal, ''));
+  const login = (): Promise<Login> => {
+    asking ??= completeLogin(globals, terminal, '');
+    return asking;
+  };
   const connectOnce = async (): Promise<Connection> => {
-    format();
+    format(); // throws if --write-out is wrong
     if (globals.debug) showSettings(program, globals, terminal);
     return connect({ ...globals, ...(await login()) });
   };
@@ -109,7 +112,10 @@ function openContext(
     format,
     login,
     connect,
-    client: () => (connecting ??= connectOnce()),
+    client: () => {
+      connecting ??= connectOnce();
+      return connecting;
+    },
     printer,
     print: async (output, result) => (await printer(output))(result),
   };
@@ -131,7 +137,9 @@ function report(
 ): number {
   if (error instanceof SilentFailure) return error.exitCode;
   const message = error instanceof Error ? error.message : String(error);
-  const reason = absent === undefined ? explanationOf(error, firstGlobals) : message === absent ? '' : `: ${absent}`;
+  let reason = '';
+  if (absent === undefined) reason = explanationOf(error, firstGlobals);
+  else if (message !== absent) reason = `: ${absent}`;
   terminal.complain(`Error: ${message}${reason}\n`);
   // etcdctl logs in while it connects.
   if (isError(error, 'AuthFailed')) return exitCodes.badConnection;

@@ -6,7 +6,10 @@ import { ArchiveError, type ArchiveSurvey, type AuthChange, COPY_INDEX } from '.
 import type { OpenPast } from '../../store/restore/open-past.js';
 import type { Target } from './target.js';
 
-/** [safety] Changes of users make no revision, so a backup of the target's revision may have later ones. */
+/**
+ * The backups from which the target can be restored. [safety] A change of users makes no revision, so a backup of the
+ * target's own revision may hold changes that came after the target's time.
+ */
 export function backupsFor({ backups }: ArchiveSurvey, changes: readonly AuthChange[], target: TargetMoment) {
   const { revision, time_ms = Infinity } = target;
   if (changes.every((change) => change.revision !== revision || precedes(change, target))) return backups;
@@ -21,7 +24,10 @@ export function backupsFor({ backups }: ArchiveSurvey, changes: readonly AuthCha
   );
 }
 
-/** `changes` are all that the archive has, with its copies. */
+/**
+ * The users and roles at the target, and notes for the operator. `changes` are all changes of users that the archive
+ * has, and its whole copies of the users.
+ */
 export function pastAccounts(
   { damaged_after }: ArchiveSurvey,
   changes: readonly AuthChange[],
@@ -33,7 +39,7 @@ export function pastAccounts(
   const auth = accountsAt(history, target);
   const earlier = changes.filter((change) => precedes(change, target));
   const copies = earlier.filter(({ index }) => index === COPY_INDEX);
-  // Version 0.2.0 has archived only the text of a change.
+  // Version 0.2.0 has archived only the text of a change. Such a change is lost, unless the backup or a copy has it.
   const lacking = earlier.filter(
     (change) =>
       change.accounts === undefined &&
@@ -42,14 +48,14 @@ export function pastAccounts(
   );
   const ofRevision = earlier.filter(({ revision, accounts }) => revision === target.revision && accounts !== undefined);
   const undone = changes.filter((change) => !precedes(change, target));
-  const open = auth?.enabled ? '' : ' (authentication is DISABLED: every client may read and write)';
+  const ifOpen = auth?.enabled ? '' : ' (authentication is DISABLED: every client may read and write)';
   const advice = 'Repeat those that you need, before clients connect';
   const notes = [
     ...listChanges(
-      `an earlier version has archived changes of users that cannot be restored${open}. ${advice}`,
+      `an earlier version has archived changes of users that cannot be restored${ifOpen}. ${advice}`,
       lacking,
     ),
-    ...listChanges(`later changes of users and roles are undone${open}. ${advice}`, undone),
+    ...listChanges(`later changes of users and roles are undone${ifOpen}. ${advice}`, undone),
   ];
   if (target.isGivenRevision) {
     const included = `changes of users and roles between revision ${target.revision} and the next are included`;

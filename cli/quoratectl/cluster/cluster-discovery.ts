@@ -61,8 +61,13 @@ export function searchCluster({
       // Only a member refuses a user.
       isAboutRights,
     );
+  const findOthers = async (): Promise<readonly string[] | undefined> => {
+    if ((await isAnswered()) || isOver) return undefined;
+    link ??= dial();
+    return othersThan(cluster, await link);
+  };
   const look = async (): Promise<void> => {
-    const others = (await isAnswered()) || isOver ? undefined : await othersThan(cluster, await (link ??= dial()));
+    const others = await findOthers();
     if (others === undefined) {
       suspicion = undefined;
       return stop();
@@ -81,8 +86,13 @@ export function searchCluster({
     if (isOver || isLooking) return;
     isLooking = true;
     look()
-      .catch(() => (isOver = true)) // if the search is not allowed, the command's own error is shown
-      .finally(() => (isLooking = false));
+      .catch(() => {
+        // If the search is not allowed, the command's own error is shown.
+        isOver = true;
+      })
+      .finally(() => {
+        isLooking = false;
+      });
   });
   return { suspected, known, suspicion: () => suspicion, stop };
 }

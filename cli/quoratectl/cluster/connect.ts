@@ -53,10 +53,10 @@ export interface Connection extends Client {
 export async function connectCluster(globals: Globals): Promise<Connection> {
   const options = checkedOptions(globals);
   let link: ClientLink | undefined;
-  const connection = await connectionOver(
-    options,
-    async (clock) => (link = await dial(options, globals.dialTimeout, clock)),
-  ).catch((error: unknown) => {
+  const connection = await connectionOver(options, async (clock) => {
+    link = await dial(options, globals.dialTimeout, clock);
+    return link;
+  }).catch((error: unknown) => {
     // Once the link is open, only the login can fail.
     throw link === undefined ? noConnection(globals, error) : error;
   });

@@ -1,6 +1,6 @@
 /** Checks the flags that name a user of the cluster, and asks for a missing password. */
 import { isJwt, isOwnToken } from '../../../common/auth/tokens.js';
-import { type Globals } from '../globals.js';
+import type { Globals } from '../globals.js';
 import { loginOf } from '../../../server/config/client-settings.js';
 import { badArguments } from '../command-error.js';
 import type { Terminal } from '../terminal/terminal.js';
@@ -9,7 +9,7 @@ export type Login = Pick<Globals, 'user' | 'password' | 'asNatsUser' | 'authJwtT
 
 export const NO_LOGIN: Login = { user: '', password: '', asNatsUser: '', authJwtToken: '' };
 
-/** `side` is what the flags' names begin with. */
+/** `side` is what the flags' names begin with: `dest-` for the destination of `make-mirror`. */
 export async function completeLogin(given: Login, terminal: Terminal, side: '' | 'dest-'): Promise<Login> {
   const { asNatsUser, authJwtToken } = given;
   if (authJwtToken !== '' && (given.user !== '' || asNatsUser !== ''))

@@ -1,6 +1,6 @@
 /** `context save | select | unselect | ls | show | rm | edit`: named settings, as the NATS command line has them. */
 import { resolve } from 'node:path';
-import type { Command } from 'commander';
+import type { Command, Option } from 'commander';
 import { lackOf, savedContexts } from '../settings/context-files.js';
 import type { Contexts } from '../settings/context-files.js';
 import { badArguments, CommandFailure, exitCodes, wrongWords } from '../command-error.js';
@@ -79,18 +79,19 @@ const save: Run<SaveFlags> = async (context, words, { description, select: isSel
   await showContext(context, name);
 };
 
-/** A relative path would mean another file elsewhere. */
+/** The flags of this command line that a context can keep. */
 function givenSettings({ program, settings }: CommandContext): Settings {
   const flags = contextFlags();
   const options = program.options.filter((option) => flags.includes(option.name()) && settings.has(option.name()));
-  return new Map(
-    options.map((option) => {
-      const text = settings.get(option.name()) ?? '';
-      const read: unknown = option.parseArg?.(text, undefined) ?? text;
-      if (typeof read !== 'string') return [option.name(), text.trim()];
-      return [option.name(), takesFile(option) && read !== '' ? resolve(read) : text === '' ? '' : read];
-    }),
-  );
+  return new Map(options.map((option) => [option.name(), textToKeep(option, settings.get(option.name()) ?? '')]));
+}
+
+/** A path is made absolute, because a relative one would mean another file in another directory. */
+function textToKeep(option: Option, text: string): string {
+  const read: unknown = option.parseArg?.(text, undefined) ?? text;
+  if (typeof read !== 'string') return text.trim();
+  if (takesFile(option) && read !== '') return resolve(read);
+  return text === '' ? '' : read;
 }
 
 const select: Run<unknown> = async (context, words) => {

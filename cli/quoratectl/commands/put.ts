@@ -67,9 +67,11 @@ export function putOperation(words: readonly string[], flags: PutFlags, toBytes:
   }
   checkTtl(flags);
   if (valueWord === undefined && !flags.ignoreValue && read.length === 0) throw noValue();
+  const key = toBytes(keyWord);
+  const value = valueWord === undefined ? read : toBytes(valueWord);
   return {
-    key: toBytes(keyWord),
-    value: flags.ignoreValue ? EMPTY : valueWord === undefined ? read : toBytes(valueWord),
+    key,
+    value: flags.ignoreValue ? EMPTY : value,
     options: {
       lease: leaseOf(flags.lease),
       prevKv: flags.prevKv,

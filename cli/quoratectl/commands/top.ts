@@ -21,7 +21,10 @@ const description = `Adds up what all members have served in the last 5 to 10 se
 In a terminal it refreshes until Ctrl-C. In a pipe, and with -w json, it prints once.
 While authentication is enabled, only the role root sees the requests of other users.`;
 
-const ORDERS = new Map<string, (load: Load) => number>([
+/** The figure by which rows are sorted, the largest first. */
+type Order = (load: Load) => number;
+
+const ORDERS = new Map<string, Order>([
   ['load', costOf],
   ['reads', ({ reads }) => reads],
   ['writes', ({ writes }) => writes],
@@ -29,6 +32,7 @@ const ORDERS = new Map<string, (load: Load) => number>([
   ['watchers', ({ watchers }) => watchers],
   ['refusals', ({ refusals }) => refusals],
 ]);
+const ORDER_NAMES = [...ORDERS.keys()];
 const INTERVAL_MIN_MS = 100;
 const INTERVAL_MAX_MS = 3_600_000;
 /** The part of the command's timeout that a member has to answer, so that a silent one does not hold up the rest. */
@@ -40,7 +44,7 @@ export const topCommand = (): Command =>
     .summary(description)
     .addOption(boolFlag('--once', false, 'print once, also in a terminal'))
     .addOption(durationFlag('--interval', '2s', 'time between refreshes'))
-    .addOption(choiceFlag('--sort', 'load', `order of the rows: ${[...ORDERS.keys()].join(', ')}`, [...ORDERS.keys()]))
+    .addOption(choiceFlag('--sort', 'load', `order of the rows: ${ORDER_NAMES.join(', ')}`, ORDER_NAMES))
     .addOption(countFlag('--limit', 'most rows of each table; 0 for all').default(8));
 
 const top: Run<Flags> = async (context, words, flags) => {
@@ -48,17 +52,24 @@ const top: Run<Flags> = async (context, words, flags) => {
   const { terminal, globals } = context;
   const format = context.format();
   if (format !== 'simple' && format !== 'json') throw unsupportedFormat(format);
-  const arrange = arrangement(flags);
+  const order = orderOf(flags.sort);
+  checkRanges(flags);
   const client = await context.client();
   const print = await context.printer(topOutput);
   let members = await endpoints(context, 'status');
-  const fetch = async (): Promise<Top> => arrange(await client.top(members, globals.commandTimeout * TIMEOUT_PART));
-  if (flags.once || format === 'json' || terminal.columns === undefined) {
+  const fetch = async (): Promise<Top> => {
+    const found = await client.top(members, globals.commandTimeout * TIMEOUT_PART);
+    return ranked(found, order, flags.limit);
+  };
+
+  const isInPipe = terminal.columns === undefined;
+  if (flags.once || format === 'json' || isInPipe) {
     const found = await fetch();
     print(found);
     if (found.members.length === 0) throw new SilentFailure(exitCodes.error);
     return;
   }
+
   const signal = terminal.interruption();
   while (!signal.aborted) {
     const found = await fetch();
@@ -66,25 +77,28 @@ const top: Run<Flags> = async (context, words, flags) => {
     print(found);
     terminal.flush();
     await sleep(flags.interval, undefined, { signal }).catch(() => undefined);
+    // Members come and go. While they cannot be listed, the last list is used.
     if (!signal.aborted) members = await endpoints(context, 'status').catch(() => members);
   }
 };
 
-/** Checks the flags, and returns what sorts and cuts the rankings. */
-function arrangement({ sort, limit, interval }: Flags): (found: Top) => Top {
+function orderOf(sort: string): Order {
   const order = ORDERS.get(sort.trim().toLowerCase());
-  if (order === undefined)
-    throw badArguments(`--sort is ${JSON.stringify(sort)}; it takes ${[...ORDERS.keys()].join(', ')}`);
+  if (order !== undefined) return order;
+  throw badArguments(`--sort is ${JSON.stringify(sort)}; it takes ${ORDER_NAMES.join(', ')}`);
+}
+
+function checkRanges({ limit, interval }: Flags): void {
   if (limit < 0) throw badArguments(`--limit is ${limit}; it must be 0 or more`);
-  if (interval < INTERVAL_MIN_MS || interval > INTERVAL_MAX_MS)
+  if (interval < INTERVAL_MIN_MS || interval > INTERVAL_MAX_MS) {
     throw badArguments(`--interval is ${interval} ms; it must be from 100ms to 1h`);
+  }
+}
+
+/** Sorts each table, and keeps its first `limit` rows, or all if that is 0. */
+function ranked(found: Top, order: Order, limit: number): Top {
   const first = (rows: readonly TopRow[]) => [...rows].sort((a, b) => order(b) - order(a)).slice(0, limit || Infinity);
-  return (found) => ({
-    ...found,
-    users: first(found.users),
-    clients: first(found.clients),
-    prefixes: first(found.prefixes),
-  });
+  return { ...found, users: first(found.users), clients: first(found.clients), prefixes: first(found.prefixes) };
 }
 
 const rounded = (load: Load) => ({
@@ -106,7 +120,7 @@ const topOutput: Output<Top> = {
   }),
 };
 
-/** The first and the last column have names, and the others figures. */
+/** The first and the last column hold names, and are aligned left. The others hold figures, and are aligned right. */
 function aligned(rows: readonly (readonly string[])[]): string[] {
   const [titles = []] = rows;
   const widths = titles.map((_, column) => Math.max(...rows.map((row) => row[column]?.length ?? 0)));

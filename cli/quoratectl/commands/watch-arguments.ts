@@ -22,7 +22,8 @@ export interface WatchTarget {
 const variables = { key: variableOf('watch-key'), rangeEnd: variableOf('watch-range-end') };
 
 export function targetOf(environment: Readonly<Record<string, string | undefined>>): WatchTarget {
-  const [key, rangeEnd] = [environment[variables.key] ?? '', environment[variables.rangeEnd] ?? ''];
+  const key = environment[variables.key] ?? '';
+  const rangeEnd = environment[variables.rangeEnd] ?? '';
   if (key === '' && rangeEnd !== '') {
     throw badArguments(`${variables.key} is empty but got ${variables.rangeEnd}=${quoteText(rangeEnd)}`);
   }

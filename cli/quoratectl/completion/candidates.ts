@@ -149,7 +149,8 @@ async function changeCandidates(
   return members
     .filter(({ isLearner }) => isLearner || source === 'anyMember')
     .map((member) => {
-      const [word, id] = [nameOrId(member, members), member.id.toString(16)];
+      const word = nameOrId(member, members);
+      const id = member.id.toString(16);
       return word !== id && word.startsWith(typed)
         ? { text: word, description: id }
         : { text: id, description: knownName(member) };

@@ -56,11 +56,12 @@ async function candidatesFor(words: readonly string[], typed: string, context: C
   let connecting: Promise<Client> | undefined;
   const client = async (): Promise<Client> => {
     const settings = settingsBeside(program, environment, position.command, position.flags);
-    return (connecting ??= context.connect({
+    connecting ??= context.connect({
       ...(flagValues(program, new Map([...settings, ...position.flags])) as Globals),
       dialTimeout: timeout_ms,
       commandTimeout: timeout_ms,
-    }));
+    });
+    return connecting;
   };
   try {
     return (await within(timeout_ms, candidatesAt(position, typed, { environment, client }))) ?? [];

@@ -34,10 +34,14 @@ export function positionAfter(program: Command, words: readonly string[]): Curso
     }
     const { option, value } = flagIn(command, word);
     if (option === undefined) continue;
-    if (value === undefined && !standsAlone(option) && at === words.length - 1) {
-      return { command, given, isAfterDash: false, option, flags };
+    if (value !== undefined || standsAlone(option)) {
+      flags.set(option.name(), value ?? 'true');
+      continue;
     }
-    flags.set(option.name(), value ?? (standsAlone(option) ? 'true' : (words[++at] ?? '')));
+    // The flag's value is the next word, which may be the one at the cursor.
+    if (at === words.length - 1) return { command, given, isAfterDash: false, option, flags };
+    at++;
+    flags.set(option.name(), words[at] ?? '');
   }
   return { command, given, isAfterDash: false, option: undefined, flags };
 }

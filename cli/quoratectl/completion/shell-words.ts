@@ -25,12 +25,16 @@ export function readTypedLine(line: string, breaks: string, isFish = false): Typ
   let current = '';
   let isWord = false;
   let quote: Quote = '';
-  let [broken, opened] = [0, 0];
+  // Positions in `current`: after the last of the `breaks`, and where the last quote was opened.
+  let broken = 0;
+  let opened = 0;
   let isRedirected = false;
   const end = (): void => {
     if (isWord && !isRedirected) words.push(current);
     if (isWord) isRedirected = false;
-    [current, isWord, broken] = ['', false, 0];
+    current = '';
+    isWord = false;
+    broken = 0;
   };
   const characters = [...line];
   const escapes = isFish ? escapableInFish : escapable;
@@ -39,7 +43,9 @@ export function readTypedLine(line: string, breaks: string, isFish = false): Typ
     const next = characters[at + 1];
     if (character === quote) quote = '';
     else if (quote === '' && (character === '"' || character === "'")) {
-      [quote, opened, isWord] = [character, current.length, true];
+      quote = character;
+      opened = current.length;
+      isWord = true;
     } else if (quote === '' && /\s/.test(character)) end();
     else if (quote === '' && /[<>]/.test(character)) {
       end();

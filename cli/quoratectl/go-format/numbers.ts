@@ -18,7 +18,7 @@ const wellFormed = { 0: /^([0-9]+|0x[0-9a-f]+|0o[0-7]+|0b[01]+)$/i, 10: /^[0-9]+
 /** A signed 64-bit number; base 0 takes the base from a 0x, 0o or 0b in front, and allows `_` between digits. */
 export function parseInt64(text: string, base: 0 | 10 | 16): bigint {
   const [, sign = '', unsigned = ''] = /^([+-]?)(.*)$/s.exec(text) ?? [];
-  const digits = base === 0 ? withBase(unsigned) : base === 16 ? `0x${unsigned}` : unsigned;
+  const digits = literalOf(unsigned, base);
   if (!wellFormed[base].test(digits)) throw syntaxError('ParseInt', text);
   const value = sign === '-' ? -BigInt(digits) : BigInt(digits);
   if (value < int64.min || value > int64.max) {
@@ -35,16 +35,17 @@ export function parseHexUint64(text: string): bigint {
   return value;
 }
 
-/** Go reads a leading 0 as octal. */
-function withBase(unsigned: string): string {
+/** The number as `BigInt` reads it. Where the base is not given, Go takes a leading 0 for octal. */
+function literalOf(unsigned: string, base: 0 | 10 | 16): string {
+  if (base === 10) return unsigned;
+  if (base === 16) return `0x${unsigned}`;
   const plain = /^(0[xob])?_?[0-9a-f]+(_[0-9a-f]+)*$/i.test(unsigned) ? unsigned.replaceAll('_', '') : unsigned;
   return /^0[0-9]+$/.test(plain) ? `0o${plain.slice(1)}` : plain;
 }
 
 /** Revisions and counts are clamped to the largest safe integer, which no store reaches. */
 export function toCount(value: bigint): number {
-  const largest = BigInt(Number.MAX_SAFE_INTEGER);
-  return Number(value > largest ? largest : value < -largest ? -largest : value);
+  return Math.max(Number.MIN_SAFE_INTEGER, Math.min(Number(value), Number.MAX_SAFE_INTEGER));
 }
 
 export function parseBool(text: string): boolean {

@@ -48,11 +48,17 @@ function quoteCharacter(character: string): string {
   return code < 0x10000 ? escapeHex(code, 'u', 4) : escapeHex(code, 'U', 8);
 }
 
+/** How many bytes a character outside ASCII has in UTF-8, by its first byte. */
+function sequenceLength(first: number): number {
+  if (first >= 0xf0) return 4;
+  return first >= 0xe0 ? 3 : 2;
+}
+
 /** The character that begins here, or undefined when the bytes are not UTF-8. */
 function characterAt(bytes: Uint8Array, at: number): string | undefined {
   const first = bytes[at] ?? 0;
   if (first < 0x80) return String.fromCharCode(first);
-  const length = first >= 0xf0 ? 4 : first >= 0xe0 ? 3 : 2;
+  const length = sequenceLength(first);
   if (at + length > bytes.length) return undefined;
   try {
     return decoder.decode(bytes.subarray(at, at + length));

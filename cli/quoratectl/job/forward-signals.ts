@@ -14,8 +14,12 @@ function forward(signal: NodeJS.Signals): void {
 export async function runForwardingSignals(terminal: Terminal, program: ChildRun): Promise<ChildEnd> {
   if (!process.listeners('SIGTERM').includes(forward)) process.on('SIGTERM', forward).on('SIGHUP', forward);
   let started = 0;
+  const onStart = (pid: number): void => {
+    started = pid;
+    running.add(pid);
+  };
   try {
-    return await terminal.run({ ...program, onStart: (pid) => running.add((started = pid)) });
+    return await terminal.run({ ...program, onStart });
   } finally {
     running.delete(started);
   }

@@ -30,7 +30,8 @@ for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal
 
 createInterface({ input: process.stdin })
   .on('line', (line) => {
-    const { tree, kill_ms } = (order = JSON.parse(line) as GuardOrder);
+    order = JSON.parse(line) as GuardOrder;
+    const { tree, kill_ms } = order;
     realClock.clearTimeout(timer);
     timer = realClock.setTimeout(() => end(tree, kill_ms), Math.max(0, kill_ms - machineTimeMs()));
   })

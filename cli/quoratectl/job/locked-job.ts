@@ -46,7 +46,10 @@ export async function runLocked(terminal: Terminal, held: Held, words: readonly 
     realClock.clearTimeout(timers[name]);
     if (state === 'running') timers[name] = realClock.setTimeout(run, Math.max(0, time_ms - machineTimeMs()));
   };
-  const keep = (): void => void renew(held).then(renewed, () => at('renew', machineTimeMs() + RETRY_MS, keep));
+  const keep = (): void => {
+    const retry = (): void => at('renew', machineTimeMs() + RETRY_MS, keep);
+    renew(held).then(renewed, retry);
+  };
   const renewed = (next: LeaseTimes): void => {
     if (state !== 'running') return;
     times = next;

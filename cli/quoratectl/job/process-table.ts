@@ -27,7 +27,8 @@ function fromProc(): readonly ProcessEntry[] {
     const stat = read('stat');
     // The fields of proc_pid_stat(5) after the program's name, which may hold spaces and brackets.
     const [state, parent, group, , , foregroundGroup, ...rest] = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
-    const [threads, started] = [Number(rest[11]), Number(rest[13])];
+    const threads = Number(rest[11]);
+    const started = Number(rest[13]);
     if (stat === '' || (state === 'Z' && threads <= 1)) return [];
     const isForeground = group === foregroundGroup;
     return { pid, parent: Number(parent), started, isForeground, environment: () => read('environ') };

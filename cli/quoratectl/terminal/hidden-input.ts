@@ -2,7 +2,9 @@
 import type { ReadStream } from 'node:tty';
 import { exitCodes, SilentFailure } from '../command-error.js';
 
-const [CTRL_C, CTRL_D, CTRL_U] = ['\x03', '\x04', '\x15'];
+const CTRL_C = '\x03';
+const CTRL_D = '\x04';
+const CTRL_U = '\x15';
 const ERASE = ['\x7f', '\b'];
 
 /** Raw mode turns the terminal's line editing off with its echo, so the usual keys are handled here. */

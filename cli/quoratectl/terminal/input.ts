@@ -21,7 +21,8 @@ export async function readText(input: Input): Promise<string> {
 
 /** More than any request may be. */
 const INPUT_BYTES_MAX = 64 * 1024 * 1024;
-const [LF, CR] = [0x0a, 0x0d];
+const LF = 0x0a;
+const CR = 0x0d;
 
 export function createInput(next: () => Promise<Buffer | undefined>): Input {
   /** Input that is read but not consumed; joined on demand. */

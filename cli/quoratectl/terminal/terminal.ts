@@ -55,8 +55,10 @@ export function processTerminal(): Terminal & { close(): void } {
       flush();
       return runChild(child, 'inherit');
     },
-    /* An open standard input would keep the process alive. */
-    close: () => void (stdin === undefined || process.stdin.destroy()),
+    close: () => {
+      // An open standard input would keep the process alive.
+      if (stdin !== undefined) process.stdin.destroy();
+    },
     complain: (text) => {
       flush();
       process.stderr.write(text);
@@ -67,7 +69,10 @@ export function processTerminal(): Terminal & { close(): void } {
         flush();
       };
       try {
-        if (process.stdin.isTTY) return await (readHidden ??= hiddenInput(process.stdin, next))(() => show(prompt));
+        if (process.stdin.isTTY) {
+          readHidden ??= hiddenInput(process.stdin, next);
+          return await readHidden(() => show(prompt));
+        }
         show(prompt);
         return await readText(input);
       } finally {

@@ -39,21 +39,24 @@ export const list: Run<ListFlags> = async (context, words, flags) => {
   const { archive, surveys, progress } = await openArchive(context, 'list', words, flags.clusterId);
   const print = await context.printer(listOutput);
   terminal.exitWhenOutputCloses(exitCodes.success);
-  let [read, listed] = [0, 0];
+  let read = 0;
+  let listed = 0;
   for (const survey of surveys) {
     if (surveys.length > 1) terminal.complain(`Cluster ${hex16(survey.cluster)}:\n`);
     for await (const change of changesOf(archive, survey, filter, terminal)) {
       const { revision, time_ms } = change.stamp;
-      if (++read % FLUSH_REVISIONS === 0) {
+      read++;
+      if (read % FLUSH_REVISIONS === 0) {
         terminal.flush();
         progress('revision', revision, survey.archived.at(-1)?.last ?? revision);
       }
       if (time_ms < filter.since_ms || time_ms > filter.until_ms) continue;
       if ((user !== '' && change.stamp.user !== user) || (filter.prefix !== '' && change.events.length === 0)) continue;
-      if (++listed > limit && limit > 0) {
+      if (limit > 0 && listed >= limit) {
         return terminal.complain(`There are more changes: continue with --since ${revision}\n`);
       }
       print(change);
+      listed++;
     }
   }
   if (listed === 0) terminal.complain('No archived change matches\n');

@@ -82,7 +82,8 @@ function rangeIn(words: readonly string[], { prefix, fromKey }: RangeFlags) {
   if (prefix && fromKey) throw badArguments('--from-key and --prefix flags are mutually exclusive');
   if (more.length > 0) throw badArguments(`${quoteText(more[0] ?? '')} follows the endkey; give one range at a time`);
   if (prefix) return { key, rangeEnd: first === '' ? NUL : prefixEnd(key) };
-  return { key, rangeEnd: fromKey ? NUL : end === undefined ? EMPTY : fromText(end) };
+  if (fromKey) return { key, rangeEnd: NUL };
+  return { key, rangeEnd: end === undefined ? EMPTY : fromText(end) };
 }
 
 const grant: Run<RangeFlags> = async (context, [name = '', given = '', ...keys], flags) => {

@@ -42,12 +42,19 @@ export async function checkDatascale(context: CommandContext, flags: CheckFlags)
   let written = 0;
   const bar = showProgress(terminal, load.keys, () => written);
   const prefix = fromText(flags.prefix);
+  const takeTurn = async (): Promise<boolean> => {
+    begun++;
+    return begun <= load.keys;
+  };
+  const countWrite = (): void => {
+    written++;
+  };
   const report = await runLoad(
     writers,
-    async () => begun++ < load.keys,
+    takeTurn,
     () => randomKey(prefix, PAIR_BYTES / 2),
     new Uint8Array(PAIR_BYTES / 2),
-    () => void written++,
+    countWrite,
   );
   bar.finish();
   const after = await memoryOf(context, member, 'after');

@@ -18,12 +18,13 @@ export type Pace = () => Promise<boolean>;
 
 const DIALLED_TOGETHER = 50;
 
-/** As many connections as there are writers, as etcdctl has them. */
+/** Opens a connection for each writer, as etcdctl does. */
 export async function connectWriters(context: CommandContext, count: number): Promise<Client[]> {
   const writers: Client[] = [];
   while (writers.length < count) {
     const next = Math.min(DIALLED_TOGETHER, count - writers.length);
-    writers.push(...(await Promise.all(Array.from({ length: next }, () => context.connect(context.globals)))));
+    const connecting = Array.from({ length: next }, () => context.connect(context.globals));
+    writers.push(...(await Promise.all(connecting)));
   }
   return writers;
 }

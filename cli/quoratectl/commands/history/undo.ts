@@ -10,7 +10,7 @@ import { leaseHex } from '../../output/format-lease.js';
 import { type Output, unsupportedFormat } from '../../output/printer.js';
 import { progressLines } from '../../output/progress.js';
 import { field, headerFields, headerShape, idText } from '../../output/response-parts.js';
-import { defineCommand, type Run } from '../../command-context.js';
+import { type CommandContext, defineCommand, type Run } from '../../command-context.js';
 import { badArguments, CommandFailure, exitCodes, wrongWords } from '../../command-error.js';
 import { boolFlag, countFlag, fileFlag, nameFlag } from '../../command-line/flags.js';
 import { leaseOf } from '../put.js';
@@ -46,6 +46,7 @@ export const undoCommand = (): Command =>
     .addOption(countFlag('--seen', 'refuse if the key has changed since this revision (default: the latest)'))
     .addOption(nameFlag('--lease', '', 'lease ID (in hexadecimal) to attach, 0 for none (default: the one it had)'));
 
+/** The revision or the time to go back to. */
 function targetOf({ to, toTime }: UndoFlags): number | Date {
   if (typeof to === 'number') refuseNegative({ to });
   if (toTime === '') {
@@ -60,25 +61,38 @@ function targetOf({ to, toTime }: UndoFlags): number | Date {
   }
 }
 
+/** A variable that a script has left unset must not turn a guard off, or make the prefix match every key. */
+function refuseEmptyValues({ settings }: CommandContext, key: Uint8Array, { seen, dryRun, prefix }: UndoFlags): void {
+  if (seen === 0 && settings.has('seen')) {
+    throw wrongWords('--seen is empty or 0', 'the newest revision that you saw', 'undo foo --to 42 --seen 45');
+  }
+  if (!dryRun && settings.get('dry-run')?.trim() === '') {
+    throw badArguments('--dry-run is empty; it takes true or false');
+  }
+  if (prefix && key.length === 0) {
+    throw wrongWords('the prefix is empty', 'at least one character', 'undo --prefix /app/ --to 42');
+  }
+}
+
+/** The backup directory of `--from`, if one is given. Its code is loaded only then. */
+async function openBackups(context: CommandContext, key: Uint8Array, { from, prefix }: UndoFlags) {
+  if (from === '') return undefined;
+  const { openDirectory } = await import('./undo-archive.js');
+  return openDirectory(context, from, key, prefix);
+}
+
 const undo: Run<UndoFlags> = async (context, words, flags) => {
-  const { seen, lease, prefix, dryRun, yes, from } = flags;
+  const { seen, lease, prefix, dryRun, yes } = flags;
   const key = keyOf('undo', words, '--to 42');
   const target = targetOf(flags);
   refuseNegative({ seen });
-  // An unset variable in a script must not turn the guard off.
-  if (seen === 0 && context.settings.has('seen')) {
-    throw wrongWords('--seen is empty or 0', 'the newest revision that you saw', 'undo foo --to 42 --seen 45');
-  }
-  if (!dryRun && context.settings.get('dry-run')?.trim() === '')
-    throw badArguments('--dry-run is empty; it takes true or false');
-  if (prefix && key.length === 0)
-    throw wrongWords('the prefix is empty', 'at least one character', 'undo --prefix /app/ --to 42');
+  refuseEmptyValues(context, key, flags);
   const chosenLease = lease === '' ? undefined : leaseOf(lease);
   const format = context.format();
-  // Before the write, so that a command that fails has changed nothing.
+  // The format is checked before the write, so that a command that fails has changed nothing.
   if (!(format in undoOutput)) throw unsupportedFormat(format);
-  const directory =
-    from === '' ? undefined : await (await import('./undo-archive.js')).openDirectory(context, from, key, prefix);
+
+  const directory = await openBackups(context, key, flags);
   const to = await (directory && target instanceof Date ? directory.revisionAt(target) : revisionOf(context, target));
   const options = { to, seen: seen || undefined, lease: chosenLease };
   if (prefix || dryRun || directory) {
@@ -86,8 +100,11 @@ const undo: Run<UndoFlags> = async (context, words, flags) => {
     const readCompacted = directory?.pairsAt;
     return undoPlanned(context, { ...options, key, prefix, dryRun, yes, onProgress, readCompacted });
   }
-  const response = await (await context.client()).kv.undo(key, options).catch((error: unknown) => {
+
+  const client = await context.client();
+  const response = await client.kv.undo(key, options).catch((error: unknown) => {
     if (!(error instanceof QuorateError) || error.code !== 'NotFound' || lease !== '') throw error;
+    // The lease that the key had then is gone, so the user has to choose another.
     const advice = error.message.includes(REGISTERED_AGAIN) ? '--lease ID' : '--lease ID or --lease 0';
     throw new CommandFailure(exitCodes.error, `${error.message}: ${advice}`);
   });

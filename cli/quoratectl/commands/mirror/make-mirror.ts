@@ -93,7 +93,7 @@ const makeMirror: Run<WithTime<MirrorFlags>> = async (context, words, typed) => 
   }
   if (flags.maxTxnOps < 1) throw badArguments(`--max-txn-ops is ${flags.maxTxnOps}; it must be above 0`);
   const from = fromText(flags.prefix);
-  const to = fromText(flags.noDestPrefix ? '' : flags.destPrefix === '' ? flags.prefix : flags.destPrefix);
+  const to = fromText(flags.noDestPrefix ? '' : flags.destPrefix || flags.prefix);
   const source = await context.client();
   const destination = await connectDestination(context, flags);
   await refuseItself(source, destination, from, to);

@@ -32,9 +32,11 @@ export async function saveSnapshot(context: CommandContext, path: string, serial
       if (!(error instanceof QuorateError)) throw error;
       const failed = attempt.member;
       if (failed === undefined) throw serializable ? error : withQuorumHint(error);
-      if (member !== undefined || avoid.includes(failed) || avoid.push(failed) === ATTEMPTS_MAX) {
+      const isLastAttempt = avoid.length + 1 === ATTEMPTS_MAX;
+      if (member !== undefined || avoid.includes(failed) || isLastAttempt) {
         throw new CommandFailure(exitCodes.error, `saving from ${failed} failed: ${error.message}`, { cause: error });
       }
+      avoid.push(failed);
       terminal.complain(`Saving from ${failed} failed (${error.message}). Starting again\n`);
     }
   }
