@@ -12,7 +12,10 @@ const watcher = client.watch(key, { startRevision: header.revision + 1 });
 const keepAlive = client.lease.keepAlive(lease.id, { ttlMs: lease.ttlMs });
 await new Promise<void>((resolve) => {
   let renewals = 0;
-  keepAlive.onRenewed(() => ++renewals === 3 && resolve());
+  keepAlive.onRenewed(() => {
+    renewals++;
+    if (renewals === 3) resolve();
+  });
 });
 print(`renewed three times: the key says ${await client.text.get(key)}`);
 

@@ -43,7 +43,8 @@ function startMember({ id, name }: Member) {
 }
 
 const running = new Map(voters.map((member) => [member.id, startMember(member)]));
-let [now_ms, proposals] = [0, 0];
+let now_ms = 0;
+let proposals = 0;
 
 /** Moves the time, and delivers all messages. A message to a stopped member is lost. */
 function tick(): void {
@@ -59,7 +60,8 @@ function write(command: string) {
   if (leader === undefined) return write(command);
   const { currentTerm } = leader.actor.getSnapshot().context.hardState;
   console.log(`${leader.name} leads in term ${currentTerm}`);
-  const batch = [{ id: ++proposals as ProposalId, data: new TextEncoder().encode(command) }];
+  proposals++;
+  const batch = [{ id: proposals as ProposalId, data: new TextEncoder().encode(command) }];
   leader.actor.send({ type: 'propose', term: currentTerm, batch });
   tick();
   return leader;

@@ -50,14 +50,20 @@ export class KeptLeases {
     return this.#kept.has(id);
   }
 
-  /** Clients begin and end their keep-alives in the background, after the call that the test has made returned. */
-  isUndecided(): boolean {
+  /** Stops waiting for the keep-alives of new leases whose clients have had the time to begin one. */
+  forgetUnrenewed(): void {
     const now_ms = realClock.now_ms();
     const renewing = new Set([...this.#streams.keys()].map(({ connection }) => connection));
     for (const [id, { granted_ms, connection }] of this.#recent) {
-      if (now_ms < granted_ms + (renewing.has(connection) ? FIRST_RENEWAL_MS : OPEN_STREAM_MS)) return true;
+      if (now_ms < granted_ms + (renewing.has(connection) ? FIRST_RENEWAL_MS : OPEN_STREAM_MS)) return;
       this.#recent.delete(id);
     }
+  }
+
+  /** Clients begin and end their keep-alives in the background, after the call that the test has made returned. */
+  isUndecided(): boolean {
+    if (this.#recent.size > 0) return true;
+    const now_ms = realClock.now_ms();
     return [...this.#streams.values()].some((first_ms) => first_ms !== null && now_ms < first_ms + CLOSE_STREAM_MS);
   }
 
@@ -129,7 +135,8 @@ export class KeptLeases {
   }
 
   #noteRenewal(stream: Streaming, response: Message): void {
-    const [id, ttl_ms] = [idOf(response), 1_000 * (response['TTL'] as number)];
+    const id = idOf(response);
+    const ttl_ms = 1_000 * (response['TTL'] as number);
     this.#recent.delete(id);
     if (!this.#streams.has(stream)) return;
     this.#streams.set(stream, this.#streams.get(stream) ?? realClock.now_ms());
@@ -140,7 +147,8 @@ export class KeptLeases {
   #release(stream: Streaming): void {
     this.#streams.delete(stream);
     for (const [id, { streams, isOrdered }] of this.#kept) {
-      if (streams.delete(stream) && streams.size === 0 && !isOrdered) this.abandon(id);
+      const wasRenewedHere = streams.delete(stream);
+      if (wasRenewedHere && streams.size === 0 && !isOrdered) this.abandon(id);
     }
   }
 }

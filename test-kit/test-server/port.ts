@@ -26,7 +26,10 @@ export async function openPort(hosts: Hosts, port: number, what: string): Promis
   const sockets = new Map<Socket, Server>();
   let current: Server | undefined;
   const listener = createServer({ noDelay: true }, (socket) => {
-    if (current === undefined) return void socket.destroy();
+    if (current === undefined) {
+      socket.destroy();
+      return;
+    }
     sockets.set(socket, current);
     socket.once('close', () => sockets.delete(socket));
     current.emit('connection', socket);

@@ -138,11 +138,13 @@ export class ServedCluster {
   /** What clients sent before a control request comes before it, and so do their first renewals. */
   async #awaitClients(): Promise<void> {
     const end_ms = realClock.now_ms() + UNDECIDED_MS_MAX;
-    const isUndecided = (): boolean => [...this.endpoints.values()].some(({ leases }) => leases.isUndecided());
-    await this.#flush();
-    while (isUndecided() && realClock.now_ms() < end_ms) {
-      await pause(UNDECIDED_POLL_MS);
+    for (;;) {
       await this.#flush();
+      const endpoints = [...this.endpoints.values()];
+      for (const { leases } of endpoints) leases.forgetUnrenewed();
+      const isUndecided = endpoints.some(({ leases }) => leases.isUndecided());
+      if (!isUndecided || realClock.now_ms() >= end_ms) break;
+      await pause(UNDECIDED_POLL_MS);
     }
     if (this.#isClosed) throw closedError();
   }

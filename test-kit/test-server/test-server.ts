@@ -53,11 +53,12 @@ function resettableCluster(values: TestServerValues, first: number, port: Port):
     // The same seed would repeat the lease ids, which a client left over from the last test could then renew or revoke.
     reset: ({ members = values.members, seed = (lastSeed + 1) % (SEED_MAX + 1) }) => {
       lastSeed = seed;
-      return (current = current.then(async (old) => {
+      current = current.then(async (old) => {
         const next = await start(members, seed, port);
         await old.close();
         return next;
-      }));
+      });
+      return current;
     },
   };
 }

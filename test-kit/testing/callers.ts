@@ -58,7 +58,8 @@ export class Callers {
     if (this.#lastRound === scheduler.rounds) return 0;
     this.#lastRound = scheduler.rounds;
     if (this.#instant.at_ms !== now_ms) this.#instant = { at_ms: now_ms, sinceTrip: this.#trips };
-    const longAgo = ++this.#trips - CALLS_PER_INSTANT_MAX;
+    this.#trips++;
+    const longAgo = this.#trips - CALLS_PER_INSTANT_MAX;
     if (this.#instant.sinceTrip > longAgo) return 0;
     const [oldest] = this.#active();
     const [goal] = scheduler.goals;

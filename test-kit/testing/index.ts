@@ -90,11 +90,16 @@ class RunningCluster implements TestCluster {
       username: 'string',
       userPassword: 'string',
     });
-    const name = options.name ?? `client ${++this.#clientCount}`;
+    const name = options.name ?? this.#takeClientName();
     const hosted = await openTestClient(this.#core, this.#callers, { ...options, name });
     this.#clients.set(clockOf(hosted.client), hosted);
     if (this.#closed !== undefined) await hosted.client.close();
     return hosted.client;
+  }
+
+  #takeClientName(): string {
+    this.#clientCount++;
+    return `client ${this.#clientCount}`;
   }
 
   advance(duration: Duration): Promise<void> {
@@ -162,7 +167,8 @@ class RunningCluster implements TestCluster {
   }
 
   close(): Promise<void> {
-    return (this.#closed ??= this.#close());
+    this.#closed ??= this.#close();
+    return this.#closed;
   }
 
   [Symbol.asyncDispose](): Promise<void> {

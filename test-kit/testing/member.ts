@@ -133,7 +133,8 @@ export class Member extends Host {
     this.#revisionAtKill = this.highestRevision;
     void this.#ports?.peers.close();
     void this.#ports?.clientApi.close();
-    this.node = this.#ports = null;
+    this.#ports = null;
+    this.node = null;
     this.#disk.losePower({ ...this.scheduler.world.chance, happens: () => false });
     this.#engines.crash();
   }
@@ -202,7 +203,13 @@ export class Member extends Host {
       random,
       logger,
       vitals: { ...stillVitals, counts: newCounts() },
-      secrets: { ...instantSecrets, signerFor: (cluster) => (this.sign = instantSecrets.signerFor(cluster)) },
+      secrets: {
+        ...instantSecrets,
+        signerFor: (cluster) => {
+          this.sign = instantSecrets.signerFor(cluster);
+          return this.sign;
+        },
+      },
       drill: null,
       limits: this.parts.limits,
     };

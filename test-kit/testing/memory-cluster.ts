@@ -93,7 +93,11 @@ export class MemoryCluster {
 
   async elect(): Promise<void> {
     let serving = 0;
-    for (const { node } of this.members) void node?.serving.then(() => serving++);
+    for (const { node } of this.members) {
+      void node?.serving.then(() => {
+        serving++;
+      });
+    }
     if (!(await this.until(() => serving === this.members.length, START_MS_MAX))) {
       throw testError('Internal', `no leader was elected (seed ${this.scheduler.world.seed})`);
     }

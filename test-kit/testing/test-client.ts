@@ -91,7 +91,8 @@ function withAwaitedCalls(
   return {
     ...connection,
     request: async (request, write, destination, options, read) => {
-      if (connection.state.closed && ++closedCalls > CLOSED_CALLS_MAX) return new Promise(() => undefined);
+      if (connection.state.closed) closedCalls++;
+      if (closedCalls > CLOSED_CALLS_MAX) return new Promise(() => undefined);
       const wait = callers.begin(host, request.op);
       let succeeded = false;
       try {

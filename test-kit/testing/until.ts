@@ -22,7 +22,11 @@ export async function until(
   }
   const check = isPromise(awaited) ? outcomeOf(awaited) : polled(cluster, awaited as () => unknown);
   let outcome = check();
-  if (outcome === undefined) await cluster.until(() => (outcome = check()) !== undefined, within_ms);
+  const checkAgain = (): boolean => {
+    outcome = check();
+    return outcome !== undefined;
+  };
+  if (outcome === undefined) await cluster.until(checkAgain, within_ms);
   if (outcome !== undefined) {
     if ('error' in outcome) throw outcome.error;
     return outcome.value;

@@ -66,7 +66,8 @@ export function createDirectories(): Directories {
       }
     },
     rename(from, to) {
-      const [source, target] = [clean(from), clean(to)];
+      const source = clean(from);
+      const target = clean(to);
       if (!now.has(source)) throw Object.assign(new Error(`ENOENT: rename '${from}'`), { code: 'ENOENT' });
       change([parentOf(source), parentOf(target)], (names) => move(names, source, target));
     },

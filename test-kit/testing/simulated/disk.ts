@@ -104,7 +104,8 @@ function operate<T>(
   if (land !== undefined) inFlight.add(land);
   return new Promise<T>((resolve, reject) => {
     const complete = (): void => {
-      if (!device.queued.delete(complete) || incarnation.state === 'over') return;
+      const wasQueued = device.queued.delete(complete);
+      if (!wasQueued || incarnation.state === 'over') return;
       if (land !== undefined) inFlight.delete(land);
       try {
         const result = happen();

@@ -33,7 +33,11 @@ export function createIncarnation(world: World): Incarnation {
     else if (state === 'paused') waiting.push(fn);
   };
   const reachAfter = (delay_ms: number, fn: () => void): Timer => {
-    const timer = world.after(delay_ms, () => reach(() => timer.cancelled || fn()));
+    // A timer that fell due during a pause may be cancelled before its turn comes.
+    const unlessCancelled = (): void => {
+      if (!timer.cancelled) fn();
+    };
+    const timer = world.after(delay_ms, () => reach(unlessCancelled));
     return timer;
   };
   return {

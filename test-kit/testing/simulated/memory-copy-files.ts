@@ -28,13 +28,17 @@ export class MemoryCopyFiles implements CopyFiles {
         await this.before('read', into.length);
         into.set(content.subarray(at, at + into.length));
       },
-      sync: async () => void (await this.before('sync', 0)),
+      sync: async () => {
+        await this.before('sync', 0);
+      },
       free_bytes: async () => this.free_bytes - content.length,
       publish: async () => {
         await this.before('publish', 0);
         this.published.set(path, content);
       },
-      close: async () => void this.open--,
+      close: async () => {
+        this.open--;
+      },
     };
   }
 }

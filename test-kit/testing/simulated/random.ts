@@ -52,7 +52,9 @@ export function createChance(seed: number): Chance {
       const result = [...list];
       for (let i = result.length - 1; i > 0; i--) {
         const j = below(0, i + 1);
-        [result[i], result[j]] = [result[j] as (typeof list)[number], result[i] as (typeof list)[number]];
+        const picked = result[j] as (typeof list)[number];
+        result[j] = result[i] as (typeof list)[number];
+        result[i] = picked;
       }
       return result;
     },

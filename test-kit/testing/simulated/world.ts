@@ -48,7 +48,8 @@ export function createWorld(seed: number, onScheduled?: () => void): World {
     chance: createChance(seed),
     now_ms: () => now,
     after(delay_ms, run) {
-      const due: Due = { at_ms: now + Math.max(0, delay_ms), sequence: sequence++, run, cancelled: false };
+      const due: Due = { at_ms: now + Math.max(0, delay_ms), sequence, run, cancelled: false };
+      sequence++;
       insert(queue, due);
       // While time stands still, cancelled timers never reach the front. A sorted list is a heap.
       if (queue.length >= purgeAt) {
@@ -62,7 +63,9 @@ export function createWorld(seed: number, onScheduled?: () => void): World {
       while (queue[0]?.cancelled === true) takeFirst(queue);
       return queue[0]?.at_ms ?? Infinity;
     },
-    moveTo: (at_ms) => void (now = at_ms),
+    moveTo(at_ms) {
+      now = at_ms;
+    },
     step(until_ms) {
       for (;;) {
         const due = queue[0];
