@@ -1,4 +1,4 @@
-/** The notes on what differs between two steps without any chart's word: crashes, the network, logs and the client. */
+/** The notes that come from comparing a step with the one before: on crashes, the network, logs and the client. */
 import type { Entry } from '../../common/raft-types.js';
 import { listed } from '../../common/text/amounts.js';
 import type { Request } from '../player/client.js';
@@ -9,9 +9,10 @@ import { entriesText, membersText, type Note } from './note.js';
 
 export function memberNotes(now: MemberView, before: MemberView): readonly Note[] {
   const texts: string[] = [];
-  if (now.role === 'stopped' && before.role !== 'stopped') texts.push('stopped. Only its disk remains.');
-  if (now.role !== 'stopped' && before.role === 'stopped')
-    texts.push('restarted with the term, vote and log on its disk.');
+  const isStopped = now.role === 'stopped';
+  const wasStopped = before.role === 'stopped';
+  if (isStopped && !wasStopped) texts.push('stopped. Only its disk remains.');
+  if (!isStopped && wasStopped) texts.push('restarted with the term, vote and log on its disk.');
   if (now.isIsolated && !before.isIsolated) texts.push('lost every connection, and got no warning of that.');
   if (!now.isIsolated && before.isIsolated) texts.push('got its connections back.');
   if (now.appliedIndex < before.appliedIndex) texts.push('lost its store, but kept its log.');
@@ -72,7 +73,10 @@ export function networkNotes(step: Step, before: Step): readonly Note[] {
   return notes;
 }
 
-/** A command may let time pass at some members only. A difference of one tick comes from ticking in turn. */
+/**
+ * Names the members at which no time has passed while it did at others. A difference of one tick does not count,
+ * because the clocks tick in turn.
+ */
 export function clockNotes(step: Step, before: Step): readonly Note[] {
   const running = step.members.filter(({ role }) => role !== 'stopped');
   const passed = ({ id, ticks }: MemberView) => ticks - (before.members.find((each) => each.id === id)?.ticks ?? 0);
@@ -81,11 +85,12 @@ export function clockNotes(step: Step, before: Step): readonly Note[] {
   return [{ weight: 'aside', text: `Meanwhile, time stood still for ${membersText(still)}.` }];
 }
 
-/** A request that is rejected at once is explained by its member. */
+/** The client's requests that have ended in this step. One that is rejected at once has a note of its member instead. */
 export function clientNotes(step: Step, before: Step): readonly Note[] {
   return step.requests.flatMap((request, i): Note[] => {
     const earlier = before.requests[i];
-    const isNews = request.outcome !== (earlier?.outcome ?? 'failed') && request.outcome !== 'waiting';
+    const isRejectedAtOnce = earlier === undefined && request.outcome === 'failed';
+    const isNews = request.outcome !== 'waiting' && request.outcome !== earlier?.outcome && !isRejectedAtOnce;
     return isNews ? [{ weight: 'key', text: outcomeText(request) }] : [];
   });
 }

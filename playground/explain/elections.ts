@@ -6,12 +6,13 @@ import { lastPosition } from '../../machines/raft/unstable-log.js';
 import type { Handled } from '../player/cluster.js';
 import { membersText, messagesOf, type Note, positionText, quorumText, voterIds } from './note.js';
 
+/** The role is the first part of a state's name. */
 const roleIn = (state: string): string => state.split('.')[0] ?? '';
 
 const votersWho = ({ after }: Handled, haveGranted: boolean) =>
   voterIds(after).filter((id) => after.votes.get(id) === haveGranted);
 
-/** The chart records the cause of each role that it takes. */
+/** A note if the member has taken a new role or begun a new campaign, with the cause that its chart has recorded. */
 export function roleNotes(handled: Handled): readonly Note[] {
   const { by, before, after } = handled;
   const hasNewRole = roleIn(handled.state) !== roleIn(handled.stateBefore);
@@ -128,7 +129,7 @@ function refusalText({ by, before, after }: Handled, request: VoteRequest): stri
   );
 }
 
-/** An answer that ends the campaign is explained by the new role. */
+/** The count of votes after an answer. An answer that ends the campaign is explained by `roleNotes` instead. */
 export function voteResponseNotes(
   handled: Handled,
   response: EventOf<'preVoteResponse' | 'requestVoteResponse'>,

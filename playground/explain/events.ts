@@ -3,7 +3,7 @@ import type { PeerMessage, RaftEvent } from '../../common/raft-types.js';
 import { newerTerm, olderTerm } from '../../machines/raft/election.js';
 import type { Handled } from '../player/cluster.js';
 import { roleNotes, voteRequestNote, voteResponseNotes } from './elections.js';
-import { effectsOf, messagesOf, type Note, quorumText } from './note.js';
+import { effectsOf, hasSent, messagesOf, type Note, quorumText } from './note.js';
 import {
   appendNote,
   commitNotes,
@@ -17,27 +17,28 @@ export const isPeerMessage = (event: RaftEvent): event is PeerMessage => 'from' 
 
 export function eventNotes(handled: Handled): readonly Note[] {
   const role = roleNotes(handled);
-  const cause = role.length === 0 ? termNotes(handled) : [];
-  const own = ownNotes(handled).filter(({ weight }) => role.length === 0 || weight !== 'routine');
+  const keepsRole = role.length === 0;
+  // The note on a new role names the term too, and makes routine notes needless.
+  const term = keepsRole ? termNotes(handled) : [];
+  const own = ownNotes(handled).filter(({ weight }) => keepsRole || weight !== 'routine');
   const commit = commitNotes(handled);
   // A newer term changes the role before the message is handled. Any other role follows from what was handled.
   const isRoleFirst = newerTerm(handled.before, handled.event);
-  const notes = isRoleFirst ? [...role, ...cause, ...own, ...commit] : [...own, ...commit, ...role];
+  const notes = isRoleFirst ? [...role, ...term, ...own, ...commit] : [...own, ...commit, ...role];
   return [...notes, ...effectNotes(handled)];
 }
 
+/** A note if a message has raised the member's term. A vote request and a heartbeat have notes of their own. */
 function termNotes({ by, event, before, after }: Handled): readonly Note[] {
+  if (!isPeerMessage(event) || event.type === 'requestVote' || event.type === 'heartbeat') return [];
   const term = after.hardState.currentTerm;
-  const isNews =
-    isPeerMessage(event) && !['requestVote', 'heartbeat'].includes(event.type) && term > before.hardState.currentTerm;
-  return isNews
-    ? [{ by, weight: 'plain', text: `moved on to term ${term}, which member ${event.from} had reached.` }]
-    : [];
+  if (term <= before.hardState.currentTerm) return [];
+  return [{ by, weight: 'plain', text: `moved on to term ${term}, which member ${event.from} had reached.` }];
 }
 
 /** What the member did with the event itself. */
 function ownNotes(handled: Handled): readonly Note[] {
-  const { by, event, before, after } = handled;
+  const { by, event, before } = handled;
   if (isPeerMessage(event) && handled.stateBefore === 'removed') {
     return [{ by, weight: 'plain', text: `ignored a message of member ${event.from}: it has left the cluster.` }];
   }
@@ -61,16 +62,7 @@ function ownNotes(handled: Handled): readonly Note[] {
     case 'appendEntriesRejection':
       return [rejectionNote(handled, event)];
     case 'heartbeat':
-      if (before.leader === after.leader) {
-        return [{ by, weight: 'routine', text: 'heard a heartbeat, and restarted its election timer.' }];
-      }
-      return [
-        {
-          by,
-          weight: 'plain',
-          text: `heard a heartbeat, and recognized member ${event.from} as the leader of term ${event.term}.`,
-        },
-      ];
+      return [heartbeatNote(handled, event)];
     case 'heartbeatResponse':
       return [heartbeatResponseNote(handled)];
     case 'clientRead':
@@ -89,9 +81,17 @@ function olderTermNote(handled: Handled, message: PeerMessage): Note {
   return { by, weight: 'routine', text: `ignored a message of member ${message.from}: ${reason}.` };
 }
 
+function heartbeatNote({ by, before, after }: Handled, { from, term }: PeerMessage): Note {
+  if (before.leader === after.leader) {
+    return { by, weight: 'routine', text: 'heard a heartbeat, and restarted its election timer.' };
+  }
+  const text = `heard a heartbeat, and recognized member ${from} as the leader of term ${term}.`;
+  return { by, weight: 'plain', text };
+}
+
 function tickNotes(handled: Handled): readonly Note[] {
   const { by, before, after } = handled;
-  if (messagesOf(handled).some(({ type }) => type === 'heartbeat')) {
+  if (hasSent(handled, 'heartbeat')) {
     const text = `sent heartbeats: its heartbeat timer of ${after.settings.heartbeat_ticks} ticks ran out.`;
     return [{ by, weight: 'routine', text }];
   }
@@ -101,8 +101,7 @@ function tickNotes(handled: Handled): readonly Note[] {
 
 function readNotes(handled: Handled): readonly Note[] {
   const { by, before, after } = handled;
-  const sent = messagesOf(handled).map(({ type }) => type);
-  if (sent.includes('readIndex')) {
+  if (hasSent(handled, 'readIndex')) {
     return [{ by, weight: 'key', text: `asked its leader, member ${after.leader}, how far to apply before it reads.` }];
   }
   if (before.isServing) {
@@ -132,6 +131,7 @@ function otherText(event: RaftEvent): string {
   return `handled the event ${event.type}.`;
 }
 
+/** What any event may lead to: a snapshot, a trimmed log, a confirmed read, or a handover. */
 function effectNotes(handled: Handled): readonly Note[] {
   const { by, before, after } = handled;
   const texts = [
@@ -140,10 +140,10 @@ function effectNotes(handled: Handled): readonly Note[] {
     ),
     ...effectsOf(handled, 'trimLog').map(({ lastIncluded }) => `trimmed its log up to entry ${lastIncluded.index}.`),
   ];
-  if (before.readRound !== null && after.isServing && after.readRound?.round !== before.readRound.round) {
+  const hasReadRoundEnded = before.readRound !== null && after.readRound?.round !== before.readRound.round;
+  if (hasReadRoundEnded && after.isServing) {
     texts.push(`heard from a quorum (${quorumText(after)}), so it was still the leader when the read began.`);
   }
-  if (messagesOf(handled).some(({ type }) => type === 'timeoutNow'))
-    texts.push('asked a successor to campaign at once.');
+  if (hasSent(handled, 'timeoutNow')) texts.push('asked a successor to campaign at once.');
   return texts.map((text) => ({ by, weight: 'plain', text }));
 }

@@ -1,5 +1,13 @@
 /** A note is one thing that happened in a step, with its reason. These are the words that all notes share. */
-import type { Configuration, Effect, EffectOf, Entry, LogPosition, MemberId } from '../../common/raft-types.js';
+import type {
+  Configuration,
+  Effect,
+  EffectOf,
+  Entry,
+  LogPosition,
+  MemberId,
+  PeerMessage,
+} from '../../common/raft-types.js';
 import { listed, plural } from '../../common/text/amounts.js';
 import type { RaftContext } from '../../machines/raft/context.js';
 import { activeConfiguration } from '../../machines/raft/membership.js';
@@ -9,8 +17,10 @@ import { textOf } from '../player/format.js';
 
 export interface Note {
   /**
-   * `routine` is left out beside any news. `aside` is no news, but is shown beside it. A crowded step keeps only `key`,
-   * and `loss`, which tells of an entry that is gone.
+   * Decides which notes of a step are shown:
+   * - `routine`, such as a heartbeat: only if the step has nothing but routine notes and asides.
+   * - `aside` and `plain`: unless the step has too many sentences.
+   * - `key`, and `loss`, which tells of an entry that is gone: always.
    */
   readonly weight: 'routine' | 'aside' | 'plain' | 'key' | 'loss';
   /**
@@ -66,3 +76,6 @@ export const effectsOf = <T extends Effect['type']>({ effects }: Handled, type: 
 /** The messages that the member has sent, at once or after a write to its disk. */
 export const messagesOf = ({ effects }: Handled) =>
   effects.flatMap((effect) => ('messages' in effect ? effect.messages : [])).map(({ message }) => message);
+
+export const hasSent = (handled: Handled, type: PeerMessage['type']): boolean =>
+  messagesOf(handled).some((message) => message.type === type);

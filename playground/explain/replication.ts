@@ -10,6 +10,7 @@ import {
   configurationText,
   effectsOf,
   entriesText,
+  hasSent,
   membersText,
   messagesOf,
   type Note,
@@ -100,6 +101,7 @@ export function acknowledgementNotes(
   if (commitIndex > before.hardState.commitIndex) return [];
   if (after.leader !== by) return [{ by, weight: 'routine', text: 'ignored an acknowledgement: it no longer leads.' }];
   const held = quorumMatch(after);
+  // A quorum has an entry that is not committed, so the entry is of an earlier term (Figure 8 of the Raft paper).
   if (held > commitIndex) {
     const text =
       `did not commit ${entriesText(entriesBetween(after, held - 1, held))}, although ` +
@@ -127,13 +129,11 @@ export function rejectionNote(handled: Handled, { from }: EventOf<'appendEntries
 
 export function heartbeatResponseNote(handled: Handled): Note {
   const { by } = handled;
-  const again = messagesOf(handled).some((message) => message.type === 'appendEntries');
-  if (!again) return { by, weight: 'routine', text: 'received the answers to its heartbeat.' };
-  return {
-    by,
-    weight: 'plain',
-    text: 'heard from a follower that had not acknowledged all entries, and sent them again.',
-  };
+  if (!hasSent(handled, 'appendEntries')) {
+    return { by, weight: 'routine', text: 'received the answers to its heartbeat.' };
+  }
+  const text = 'heard from a follower that had not acknowledged all entries, and sent them again.';
+  return { by, weight: 'plain', text };
 }
 
 export function commitNotes(handled: Handled): readonly Note[] {
@@ -141,7 +141,8 @@ export function commitNotes(handled: Handled): readonly Note[] {
   const { commitIndex } = after.hardState;
   const entries = entriesBetween(after, before.hardState.commitIndex, commitIndex);
   if (entries.length === 0) return [];
-  if (before.leader !== by || !['appendEntriesResponse', 'log.persisted'].includes(handled.event.type)) {
+  const isAcknowledgement = handled.event.type === 'appendEntriesResponse' || handled.event.type === 'log.persisted';
+  if (before.leader !== by || !isAcknowledgement) {
     const text = `learned that the leader has committed ${entriesText(entries)}.`;
     return [{ by, weight: 'plain', text }];
   }

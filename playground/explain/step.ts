@@ -17,7 +17,7 @@ import { capitalized, membersText, type Note } from './note.js';
 export type Sentence = Pick<Note, 'weight' | 'text'>;
 
 /** A step with more sentences than this keeps only the weighty ones. */
-const sentences_max = 4;
+const SENTENCES_MAX = 4;
 
 export function explain(step: Step, before: Step | undefined): readonly Sentence[] {
   if (before === undefined || step.isStart) return [{ weight: 'plain', text: startText(step) }];
@@ -33,7 +33,7 @@ export function explain(step: Step, before: Step | undefined): readonly Sentence
     ...networkNotes(step, before),
     ...clockNotes(step, before),
   ];
-  const sentences = weightiest(shared(lastOnEachTopic(notes)));
+  const sentences = weightiest(sentencesOf(lastOnEachTopic(notes)));
   if (sentences.length > 0) return sentences;
   const hasTimePassed = step.members.some(({ ticks }, i) => ticks !== before.members[i]?.ticks);
   return [{ weight: 'routine', text: hasTimePassed ? 'Time passed, and no member acted.' : 'Nothing changed.' }];
@@ -50,7 +50,7 @@ function startText(step: Step): string {
   return `Member ${id} leads term ${currentTerm}, and has committed the log up to entry ${commitIndex}.`;
 }
 
-/** A key note is never replaced: it tells of a change that later notes take for granted. */
+/** Keeps each member's last note on a topic, and all key notes: those tell of changes that later notes build on. */
 const lastOnEachTopic = (notes: readonly Note[]): readonly Note[] =>
   notes.filter(({ by, topic, weight }, i) => {
     if (topic === undefined || weight === 'key') return true;
@@ -58,10 +58,11 @@ const lastOnEachTopic = (notes: readonly Note[]): readonly Note[] =>
   });
 
 /** One sentence for each text, with all members of which it is true. */
-function shared(notes: readonly Note[]): readonly Sentence[] {
+function sentencesOf(notes: readonly Note[]): readonly Sentence[] {
   const groups = new Map<string, { readonly note: Note; readonly ids: Set<MemberId> }>();
   for (const note of notes) {
-    const key = /\bit(self)?\b/i.test(note.text) ? `${note.by} ${note.text}` : note.text;
+    const fitsOnlyOneMember = /\bit(self)?\b/i.test(note.text);
+    const key = fitsOnlyOneMember ? `${note.by} ${note.text}` : note.text;
     const group = groups.get(key) ?? { note, ids: new Set() };
     if (note.by !== undefined) group.ids.add(note.by);
     groups.set(key, group);
@@ -77,5 +78,5 @@ function weightiest(sentences: readonly Sentence[]): readonly Sentence[] {
   if (isRoutine(sentences)) return sentences;
   const news = sentences.filter(({ weight }) => weight !== 'routine');
   const weighty = news.filter(({ weight }) => weight === 'key' || weight === 'loss');
-  return news.length > sentences_max && weighty.length > 0 ? weighty : news;
+  return news.length > SENTENCES_MAX && weighty.length > 0 ? weighty : news;
 }

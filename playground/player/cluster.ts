@@ -32,6 +32,9 @@ export const defaultSettings = {
 
 export type ChangeType = 'addLearner' | 'addVoter' | 'promote' | 'remove';
 
+/** A cluster that is not stable after so many deliveries and writes is taken to be in a loop. */
+const STABILIZE_STEPS_MAX = 1000;
+
 /** Work that waits for a node's disk. */
 type Job = EffectOf<'persist'> | EffectOf<'trimLog'> | { readonly type: 'install'; readonly mark: SnapshotMark };
 
@@ -77,7 +80,9 @@ export class Cluster {
   readonly visited = new Set<string>();
   /** Every entry that some node has applied. */
   readonly applied = new Map<Index, Entry>();
+  /** The output that has not been taken yet. */
   private lines: string[] = [];
+  /** The effects of the event that is being handled. */
   private effects: Effect[] = [];
   /** The order in which the nodes' clocks tick next. */
   private clocks: MemberId[] = [];
@@ -92,7 +97,7 @@ export class Cluster {
     private readonly observer?: Observer,
   ) {}
 
-  /** Longer than any election timeout. */
+  /** How many ticks a command waits at most for a node to act. It is longer than any election timeout. */
   get wait_ticks_max(): number {
     return 3 * this.settings.election_ticks;
   }
@@ -142,7 +147,7 @@ export class Cluster {
     const failed = (error: Error): void => {
       this.broken = error;
     };
-    node.actor = playRaft(this.machine, input, (effect) => this.handle(node, effect), failed);
+    node.actor = playRaft(this.machine, input, (effect) => this.carryOut(node, effect), failed);
     node.actor.start();
     if (this.broken !== undefined) throw this.broken;
   }
@@ -156,13 +161,14 @@ export class Cluster {
     node.reports = [];
   }
 
+  /** A stopped node loses all that it has applied, and keeps its log. */
   loseState(id: MemberId): void {
     const node = this.node(id);
     if (node.actor !== null) throw new Error(`${id} runs: crash it first`);
     node.state = { ...node.state, index: index(0), term: term(0) };
   }
 
-  /** Returns whether the event had effects. */
+  /** Hands an event to a node's chart, and prints it as `words`. Returns whether the event had effects. */
   send(id: MemberId, event: RaftEvent, words: string): boolean {
     const { actor, log } = this.node(id);
     if (actor === null) return false;
@@ -209,11 +215,12 @@ export class Cluster {
   propose(id: MemberId, texts: readonly string[], inTerm?: number): void {
     const { actor } = this.node(id);
     const batch = texts.map((text) => ({ id: this.nextProposalId(), data: new TextEncoder().encode(text) }));
-    const accepted = inTerm === undefined ? actor?.getSnapshot().context.hardState.currentTerm : term(inTerm);
-    if (accepted === undefined) return;
-    this.send(id, { type: 'propose', term: accepted, batch }, `is proposed ${texts.join(' ')}`);
+    if (actor === null) return;
+    const { currentTerm } = actor.getSnapshot().context.hardState;
+    this.send(id, { type: 'propose', term: term(inTerm ?? currentTerm), batch }, `is proposed ${texts.join(' ')}`);
   }
 
+  /** Proposes to the node `id` a change of membership that concerns the node `who`. */
   change(id: MemberId, type: ChangeType, who: MemberId): void {
     const { actor } = this.node(id);
     if (actor === null) return;
@@ -229,7 +236,7 @@ export class Cluster {
     return this.lastProposal as ProposalId;
   }
 
-  /** Writes the node's pending entries at once, and sends the messages that waited for the write. */
+  /** Completes the first `count` jobs of the node's disk at once, and sends the messages that waited for them. */
   write(id: MemberId, count = Number.POSITIVE_INFINITY): void {
     const node = this.node(id);
     if (node.jobs.length === 0) return;
@@ -300,7 +307,7 @@ export class Cluster {
     return this.network.dueAt(ids).length > 0 || this.firstBusy(ids) !== undefined;
   }
 
-  /** The nodes receive all messages on their way to them, and complete their writes. Their answers only leave. */
+  /** The nodes receive all messages on their way to them, and complete their writes. Their answers stay on the way. */
   exchange(ids: readonly MemberId[]): void {
     const due = this.network.dueAt(ids);
     this.finishWork(ids);
@@ -311,41 +318,59 @@ export class Cluster {
 
   /** Completes the nodes' writes and reports, and delivers the messages among them, until nothing waits. */
   stabilize(ids: readonly MemberId[]): void {
-    for (let step = 0; step < 1000; step++) {
+    for (let step = 0; step < STABILIZE_STEPS_MAX; step++) {
       const busy = this.firstBusy(ids);
       const oldest = this.network.dueAt(ids).find(({ from, to }) => ids.includes(from) && this.isRunning(to));
       if (busy !== undefined) this.work(busy);
       else if (oldest !== undefined) this.deliver((each) => each === oldest);
       else return;
     }
-    throw new Error('1000 steps and the cluster is not stable');
+    throw new Error(`${STABILIZE_STEPS_MAX} steps and the cluster is not stable`);
   }
 
   /** Gives up a snapshot that waits to be installed. One that is installed already stays. */
-  private abandon(node: Node): void {
+  private abandonSnapshot(node: Node): void {
     const job = node.jobs.find((each) => each.type === 'install');
     if (job?.type !== 'install') return;
     node.jobs = node.jobs.filter((each) => each !== job);
     node.reports.push({ type: 'snapshot.failed', index: job.mark.index, reason: 'given up' });
   }
 
-  private handle(node: Node, effect: Effect): void {
+  /** Does in memory what a node's other actors would do with an effect of its chart. */
+  private carryOut(node: Node, effect: Effect): void {
     this.effects.push(effect);
     for (const line of effectWords(effect)) this.print(`  ${line}`);
-    if (effect.type === 'persist' || effect.type === 'trimLog') node.jobs.push(effect);
-    if (effect.type === 'fetchSnapshot') node.jobs.push({ type: 'install', mark: effect.snapshot });
-    if (effect.type === 'abandonSnapshot') this.abandon(node);
-    if (effect.type === 'send') {
-      for (const { to, message } of effect.messages) {
-        if (to !== 'self') this.network.post(node.id, to, message);
-      }
+    switch (effect.type) {
+      case 'persist':
+      case 'trimLog':
+        node.jobs.push(effect);
+        break;
+      case 'send':
+        for (const { to, message } of effect.messages) {
+          if (to !== 'self') this.network.post(node.id, to, message);
+        }
+        break;
+      case 'apply':
+        this.apply(node, effect.entries);
+        break;
+      case 'prepareSnapshot':
+        this.prepareSnapshot(node, effect.to);
+        break;
+      case 'fetchSnapshot':
+        node.jobs.push({ type: 'install', mark: effect.snapshot });
+        break;
+      case 'abandonSnapshot':
+        this.abandonSnapshot(node);
+        break;
+      default:
+      // The other effects are only printed.
     }
-    if (effect.type === 'apply') this.apply(node, effect.entries);
-    if (effect.type === 'prepareSnapshot') {
-      this.lastSnapshot += 1;
-      const snapshot = { ...node.state, id: `s${this.lastSnapshot}`, size_bytes: 1000 };
-      node.reports.push({ type: 'snapshot.prepared', to: effect.to, snapshot });
-    }
+  }
+
+  private prepareSnapshot(node: Node, to: MemberId): void {
+    this.lastSnapshot += 1;
+    const snapshot = { ...node.state, id: `s${this.lastSnapshot}`, size_bytes: 1000 };
+    node.reports.push({ type: 'snapshot.prepared', to, snapshot });
   }
 
   private apply(node: Node, entries: readonly Entry[]): void {

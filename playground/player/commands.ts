@@ -7,7 +7,7 @@ import type { Waiting } from './network.js';
 import type { RaftMachine } from './raft-actor.js';
 import { logWords, statusWords } from './status.js';
 
-/** What commands act on. `nodes` replaces the cluster. */
+/** What commands act on. The command `nodes` replaces the cluster. */
 export interface Scene {
   readonly observer?: Observer;
   readonly machine: RaftMachine;
@@ -20,17 +20,16 @@ interface Words {
   readonly named: ReadonlyMap<string, string>;
 }
 
-function wordsOf(command: string): Words {
-  const all = command.split(/\s+/).slice(1);
+function wordsOf(all: readonly string[]): Words {
   const named = all.filter((word) => word.includes('=')).map((word) => word.split('=') as [string, string]);
   return { plain: all.filter((word) => !word.includes('=')), named: new Map(named) };
 }
 
 export function runCommand(scene: Scene, command: string): void {
-  const verb = command.split(/\s+/)[0] ?? '';
+  const [verb = '', ...words] = command.split(/\s+/);
   const run = verbs[verb];
   if (run === undefined) throw new Error(`unknown verb '${verb}'; known: ${Object.keys(verbs).join(', ')}`);
-  run(scene, wordsOf(command));
+  run(scene, wordsOf(words));
 }
 
 const asId = (text: string): MemberId => memberId(BigInt(text));
@@ -50,8 +49,8 @@ function logOf(terms: string, configuration: Configuration): readonly Entry[] {
 
 function addNodes(scene: Scene, { plain, named }: Words): void {
   const count = Number(plain[0]);
-  const learners = (named.get('learners') ?? '').split(',').filter((id) => id !== '');
-  const outside = (named.get('outside') ?? '').split(',').filter((id) => id !== '');
+  const learners = named.get('learners')?.split(',') ?? [];
+  const outside = named.get('outside')?.split(',') ?? [];
   const trim = Number(named.get('trim') ?? defaultSettings.log_entries_before_trim);
   const settings = {
     ...defaultSettings,
@@ -69,10 +68,11 @@ function addNodes(scene: Scene, { plain, named }: Words): void {
   };
   for (const id of ids) {
     const log = logOf(named.get(`log${id}`) ?? named.get('log') ?? '1', configuration);
-    const last = log[log.length - 1]?.term ?? 1;
-    const current = term(Number(named.get(`term${id}`) ?? last));
-    scene.cluster.add(id, configuration, log, { currentTerm: current, votedFor: null, commitIndex: index(1) });
+    const lastTerm = log.at(-1)?.term ?? 1;
+    const currentTerm = term(Number(named.get(`term${id}`) ?? lastTerm));
+    scene.cluster.add(id, configuration, log, { currentTerm, votedFor: null, commitIndex: index(1) });
   }
+  // What the nodes print as they start is no part of the output.
   scene.cluster.takeLines();
 }
 
@@ -102,6 +102,7 @@ function elapse(scene: Scene, words: Words): void {
   const { cluster } = scene;
   const lines = cluster.outputOf(() => tick(scene, words, cluster.settings.election_ticks));
   for (const [i, line] of lines.entries()) {
+    // Effects are printed indented, below their event.
     const hasEffects = lines[i + 1]?.startsWith('  ') === true;
     if (!line.endsWith(' tick') || hasEffects) cluster.print(line);
   }
@@ -167,10 +168,10 @@ const verbs: Readonly<Record<string, (scene: Scene, words: Words) => void>> = {
   drop({ cluster }, words) {
     cluster.network.drop(messageFilter(cluster, words));
   },
-  /** The messages wait until `deliver` selects them. */
+  /** Holds the chosen messages back until `deliver` selects them. */
   delay({ cluster }, words) {
-    for (const envelope of cluster.network.messages.filter(messageFilter(cluster, words)))
-      cluster.network.delayed.add(envelope);
+    const chosen = cluster.network.messages.filter(messageFilter(cluster, words));
+    for (const envelope of chosen) cluster.network.delayed.add(envelope);
   },
   /** The named nodes reach only each other. Without names, the partition ends. */
   partition({ cluster }, { plain }) {
@@ -213,6 +214,7 @@ const verbs: Readonly<Record<string, (scene: Scene, words: Words) => void>> = {
     const waiting = cluster.network.messages.map(({ from, to, message }) => `${from}->${to} ${message.type}`);
     cluster.print(waiting.length === 0 ? 'none' : waiting.join(', '));
   },
+  /** read 2 7: a client asks node 2 for a linearizable read, which gets the id 7. */
   read({ cluster }, { plain: [node = '', id = ''] }) {
     cluster.send(asId(node), { type: 'clientRead', id: Number(id) as ReadId }, `is asked read ${id}`);
   },
@@ -224,10 +226,11 @@ const verbs: Readonly<Record<string, (scene: Scene, words: Words) => void>> = {
       `is asked to hand over to ${target ?? 'anyone'}`,
     );
   },
+  /** change 1 addLearner 4: node 1 is asked to add node 4. */
   change({ cluster }, { plain: [node = '', type = '', who = ''] }) {
     cluster.change(asId(node), type as ChangeType, asId(who));
   },
-  /** The nodes have known no leader since they started. */
+  /** The nodes look for a leader, as they do when they have known none since they started. */
   seek({ cluster }, { plain }) {
     for (const id of idsOf(cluster, plain)) cluster.send(id, { type: 'discoverLeader' }, 'seeks a leader');
   },
@@ -241,6 +244,7 @@ const verbs: Readonly<Record<string, (scene: Scene, words: Words) => void>> = {
       }
     }
   },
+  /** silent 1 client: the node finds that its link of this name is down. */
   silent({ cluster }, { plain: [node = '', link = ''] }) {
     cluster.send(asId(node), { type: 'link.down', link: link as 'client' }, `finds its ${link} link silent`);
   },

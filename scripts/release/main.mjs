@@ -12,7 +12,7 @@ import { requireTracked } from './tracked.mjs';
 
 const { version } = project;
 
-/** In the order of building. `from` is the part that one is made of. */
+/** The parts of a release, in the order of building. A part needs `programs` on PATH, and is made of the part `from`. */
 const parts = {
   packages: { programs: ['go'], build: buildPackages },
   tarballs: {
@@ -35,17 +35,16 @@ function main() {
     },
   });
   if (values.help) return console.log(usage);
-  const arches = among(architectures, values.arch.split(','));
-  const withSources = (name) => (name === undefined ? [] : [...withSources(parts[name].from), name]);
-  // Version 0.2.0 called the tarballs `archives`.
-  const chosen = positionals.map((name) => (name === 'archives' ? 'tarballs' : name));
-  const names = new Set(
-    chosen.length > 0 ? among(Object.keys(parts), chosen).flatMap(withSources) : Object.keys(parts),
-  );
-  if (names.has('image') && !arches.includes(process.arch))
+  const arches = values.arch.split(',');
+  refuseUnknown(arches, architectures);
+  const names = partsToBuild(positionals);
+  if (names.includes('image') && !arches.includes(process.arch)) {
     throw new Error(`the image is built for this machine, so --arch must include ${process.arch}`);
+  }
+  // Without --base, the image's base system is built here too.
   if (values.base === undefined) parts.image.programs.push('mmdebstrap');
-  checkPrograms([...names]);
+  checkPrograms(names);
+
   mkdirSync(releaseFolder, { recursive: true });
   rmSync(join(releaseFolder, 'SHA256SUMS'), { force: true });
   for (const name of names) {
@@ -55,20 +54,34 @@ function main() {
   writeChecksums();
 }
 
-function among(known, given) {
+/** The parts that the words name, each after those that it is made of. Without words, all parts. */
+function partsToBuild(words) {
+  if (words.length === 0) return Object.keys(parts);
+  // Version 0.2.0 called the tarballs `archives`.
+  const chosen = words.map((word) => (word === 'archives' ? 'tarballs' : word));
+  refuseUnknown(chosen, Object.keys(parts));
+  return [...new Set(chosen.flatMap(withSources))];
+}
+
+function withSources(name) {
+  const { from } = parts[name];
+  return from === undefined ? [name] : [...withSources(from), name];
+}
+
+function refuseUnknown(given, known) {
   const unknown = given.find((word) => !known.includes(word));
   if (unknown !== undefined) throw new Error(`${JSON.stringify(unknown)} is none of ${known.join(', ')}`);
-  return given;
 }
+
+const isMissing = (program) => spawnSync(program, ['--help']).error !== undefined;
 
 function checkPrograms(names) {
   const missing = names.flatMap((name) =>
-    parts[name].programs
-      .filter((program) => spawnSync(program, ['--help']).error)
-      .map((program) => `${program} (for the ${name})`),
+    parts[name].programs.filter(isMissing).map((program) => `${program} (for the ${name})`),
   );
-  if (missing.length > 0)
+  if (missing.length > 0) {
     throw new Error(`not on PATH: ${missing.join(', ')}. Install what is missing, or choose parts:\n  ${usage}`);
+  }
 }
 
 function buildPackages({ arches }) {
@@ -90,11 +103,12 @@ function buildChart() {
   const described = parse(run('helm', ['show', 'chart', chart]));
   const odd = ['version', 'appVersion'].find((field) => described[field] !== version);
   if (odd) throw new Error(`${chart}/Chart.yaml has the ${odd} ${described[odd]}, but package.json has ${version}`);
-  // Helm's name for the file is that of the npm package.
+  // Helm gives its file the same name as the npm package has, so it is made elsewhere and renamed.
   inTemporaryFolder((folder) => {
+    const packaged = join(folder, `quorate-${version}.tgz`);
     run('helm', ['package', chart, '--destination', folder]);
-    requireTracked(join(folder, `quorate-${version}.tgz`), join(root, chart));
-    copyFileSync(join(folder, `quorate-${version}.tgz`), join(releaseFolder, `quorate-${version}-chart.tgz`));
+    requireTracked(packaged, join(root, chart));
+    copyFileSync(packaged, join(releaseFolder, `quorate-${version}-chart.tgz`));
   });
 }
 
