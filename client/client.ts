@@ -54,7 +54,7 @@ export function connectionOver(
 
 /** `background` carries the calls that no caller waits for. A test cluster observes the others, and the watches. */
 export function clientOn(connection: Connection, background = connection, watches = watchesOf(connection)): Client {
-  const { leases, close } = leasesOf(connection, background);
+  const { leases, close: closeLeases } = leasesOf(connection, background);
   const calls: Omit<Client, keyof Closing> = {
     ...withValues({ kv: kvOf(connection), watch: (key, options) => watches.watch(key, options) }),
     lease: leases,
@@ -64,11 +64,12 @@ export function clientOn(connection: Connection, background = connection, watche
     namespace: (prefix) => within(toBytes('the prefix', prefix)),
     close: () => {
       watches.close();
-      close();
+      closeLeases();
       return connection.close();
     },
   };
   const client: Client = disposable(calls, () => client.close());
+  /** The client of a namespace. It shares the connection, so closing it does nothing. */
   const within = (prefix: Uint8Array): Client => {
     const namespace = namespaceOf(prefix);
     const inside = connectionWithin(connection, namespace);

@@ -107,7 +107,7 @@ export function unlessAborted<T>(promise: Promise<T>, signal: AbortSignal): Prom
   });
 }
 
-/** A rate or the number of watchers is used up, so nothing was applied. A limit of 0 never frees up. */
+/** Whether a limit that will free up has refused the request: a rate or a number of watchers, unless it is 0. */
 export const isLimitedForNow = (error: unknown): boolean =>
   isOverRate(error) && !/" allows 0 /.test((error as Error).message);
 

@@ -5,7 +5,10 @@ import { listenAddressOf } from '../process/listen.js';
 
 const LOOKUP_MS_MAX = 2_000;
 
-/** [safety] A URL that leads elsewhere is no alias: it may be that of a predecessor with this node's name. */
+/**
+ * The `listed` URLs that lead to the same address as an `advertised` one. [safety] A URL that leads elsewhere is no
+ * alias: it may be that of a predecessor with this node's name.
+ */
 export async function aliasesOf(advertised: readonly string[], listed: readonly string[]): Promise<readonly string[]> {
   const others = listed.filter((url) => !advertised.includes(url));
   if (others.length === 0) return [];

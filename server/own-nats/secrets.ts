@@ -7,7 +7,7 @@ import { writePrivate } from './files.js';
 export class Secrets {
   #key: Uint8Array | null;
   #drawn: string | null = null;
-  /** For as long as there is no key to derive a password from. */
+  /** Stands in for the key until there is one, so that the passwords cannot be guessed meanwhile. */
   readonly #placeholder = randomBytes(32);
 
   /** `given` is the operator's key. Without one the members draw a key, which is kept in `file`. */
@@ -20,12 +20,12 @@ export class Secrets {
     if (given === null && existsSync(file)) this.#read();
   }
 
-  /** Null until the members have drawn it. */
+  /** The peer key. Null if none was given and the members have not drawn one yet. */
   get key(): Uint8Array | null {
     return this.#key;
   }
 
-  /** What to hand to a new member. [safety] Null with the operator's key, which is never sent. */
+  /** The drawn key as text, to hand to a new member. [safety] Null with the operator's key, which is never sent. */
   get drawn(): string | null {
     return this.#drawn;
   }
@@ -48,7 +48,10 @@ export class Secrets {
     return this.#key && this.#derive(this.#key, 'route password').toString('hex');
   }
 
-  /** A drawn key travels over routes. Their authority is then one that anybody can derive, and TLS only encrypts. */
+  /**
+   * The seed of the authority that signs the routes' certificates. A drawn key cannot be used for it, because that key
+   * travels over the routes. Without a given key anybody can derive the authority, and TLS only encrypts.
+   */
   get authoritySeed(): Uint8Array {
     return this.#derive(this.given, 'routes');
   }

@@ -40,8 +40,9 @@ export interface Election extends Closing {
 }
 
 /**
- * A key without a lease would block the election for ever. [safety] One that is named after a lease and was rewritten
- * still counts: an editor may have saved a leader's key without its lease.
+ * Whether a key takes part in the election. One without a lease does not, since it would block the election for ever.
+ * [safety] But it does if it is named after a lease and was rewritten: an editor may have saved a leader's key without
+ * its lease.
  */
 const isCandidate = ({ key, lease, version }: KeyValue): boolean =>
   lease !== 0n || (version > 1 && /\/-?[0-9a-f]{1,16}$/.test(textOf(key)));
@@ -162,6 +163,7 @@ export async function* observeLeader(client: Client, prefix: string, signal?: Ab
       }
     } catch (error) {
       if (!isForeign(error)) throw error;
+      // Another cluster has replaced this one, and its revisions cannot be compared with the last.
       last = undefined;
     }
   }

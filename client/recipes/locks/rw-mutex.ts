@@ -28,6 +28,7 @@ export function createRwMutex(session: Session, prefix: string, options: RecipeO
   };
 }
 
+/** The lock for reading or for writing. It waits for the earlier keys that begin with `rivals`. */
 function side(session: Session, prefix: string, mode: string, rivals: string, options: RecipeOptions): Lock {
   return lockBy(session, () => {
     let own: UniqueKey | undefined;
@@ -36,8 +37,9 @@ function side(session: Session, prefix: string, mode: string, rivals: string, op
       id: `${mode} mutex ${prefix}`,
       inspect: options.inspect,
       claim: async (signal) => {
-        const held = own !== undefined && (await isThere(session.client, own, signal)) ? own : undefined;
-        own = held ?? (await putUniqueOf(session, `${prefix}/${mode}`, ownerRecord(false), signal));
+        // A key of an earlier claim keeps its place in the queue.
+        const kept = own !== undefined && (await isThere(session.client, own, signal)) ? own : undefined;
+        own = kept ?? (await putUniqueOf(session, `${prefix}/${mode}`, ownerRecord(false), signal));
         const { kv: last } = await lastBefore(session.client, rivals, own.revision, signal);
         return { ...own, first: last === undefined };
       },

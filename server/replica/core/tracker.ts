@@ -56,7 +56,7 @@ export class Tracker {
   #work = Promise.resolve();
   #next_check_ms = 0;
   /** After a failure, the cluster is not checked again before this time. */
-  #retry_ms = 0;
+  #not_before_ms = 0;
   /** A linearizable read waits for the next probe. */
   #isProbeAwaited = false;
 
@@ -139,7 +139,7 @@ export class Tracker {
     if (this.probes.isSilent && this.isConnected) this.#send({ type: 'lost', reason: 'the cluster does not answer' });
     this.want(this.#answered);
     this.age.save();
-    if (now_ms >= Math.max(this.#next_check_ms, this.#retry_ms)) void this.#checkCluster(now_ms);
+    if (now_ms >= Math.max(this.#next_check_ms, this.#not_before_ms)) void this.#checkCluster(now_ms);
   }
 
   /** Turns a failure of the cluster or of the store into an event of the chart. */
@@ -147,8 +147,9 @@ export class Tracker {
     if (isCompacted(error)) return this.#send({ type: 'outdated' });
     if (error instanceof DivergedError) return this.#haltForGood(error.message);
     const { store, clock } = this.options;
-    if (!(error instanceof QuorateError) || error.code !== 'Unavailable') this.#retry_ms = clock.now_ms() + RETRY_MS;
-    if (isError(error, 'ClusterIDMismatch')) this.#retry_ms = 0;
+    if (!(error instanceof QuorateError) || error.code !== 'Unavailable')
+      this.#not_before_ms = clock.now_ms() + RETRY_MS;
+    if (isError(error, 'ClusterIDMismatch')) this.#not_before_ms = 0;
     // If the discard cannot be saved, the damage is found again after a restart.
     if (error instanceof DamagedError) store.discard(error.message).catch(() => undefined);
     this.#send({ type: 'lost', reason: reasonFor(error) });
@@ -180,7 +181,7 @@ export class Tracker {
     this.#next_check_ms = Infinity;
     try {
       await this.probes.measure();
-      if (!this.isConnected && this.options.clock.now_ms() >= this.#retry_ms) await this.#reconnect();
+      if (!this.isConnected && this.options.clock.now_ms() >= this.#not_before_ms) await this.#reconnect();
     } catch (error) {
       // A timeout alone does not cut the replica off: on a narrow link, data may still arrive. `isSilent` decides.
       if (!this.isConnected || !isError(error, 'Timeout')) this.fail(error);
