@@ -90,7 +90,7 @@ export interface UndoOptions {
 
 /** The result of `kv.undo`. */
 export interface UndoResponse {
-  /** Its revision is that of the write. */
+  /** The header's revision is that of the write. */
   readonly header: ResponseHeader;
   /** `none`: the key did not exist then and does not now, so nothing was written. */
   readonly action: 'put' | 'delete' | 'none';
@@ -141,7 +141,7 @@ export interface UndoPlan {
   write(options?: Pick<CallOptions, 'signal'>): Promise<void>;
 }
 
-/** Its texts are as stored: escape them before they are shown. */
+/** How two values differ. The texts are as stored: escape them before they are shown. */
 export type Difference =
   | { readonly kind: 'same' }
   /** Without changes, the values differ only in white space, escapes or the order of fields. */
@@ -176,7 +176,7 @@ export interface HunkLine {
 
 /** A run of bytes that differs between two binary values. */
 export interface ByteChange {
-  /** The same in both values. */
+  /** Where the change begins, which is the same in both values. */
   readonly offset: number;
   readonly before: Uint8Array;
   readonly after: Uint8Array;

@@ -129,9 +129,9 @@ export interface Member {
 
 /** How far a learner has caught up. */
 export interface MemberProgress {
-  /** It does not answer the leader, fetches a snapshot, or receives the log. */
+  /** The member does not answer the leader, fetches a snapshot, or receives the log. */
   readonly phase: 'silent' | 'snapshot' | 'log';
-  /** It holds the log up to `matchIndex`, of the `commitIndex` entries that are committed. */
+  /** The member holds the log up to `matchIndex`, of the `commitIndex` entries that are committed. */
   readonly matchIndex: number;
   readonly commitIndex: number;
 }
@@ -141,7 +141,7 @@ export interface NewMember {
   readonly name?: string | undefined;
   /** Without a name, the node that may join has one of these URLs, or is named as the first label of its host. */
   readonly peerUrls?: readonly string[] | undefined;
-  /** It stays a learner until `memberPromote`. Otherwise it becomes a voter once it has caught up. */
+  /** The member stays a learner until `memberPromote`. Otherwise it becomes a voter once it has caught up. */
   readonly isLearner?: boolean | undefined;
 }
 

@@ -68,9 +68,9 @@ export interface WatcherEvents {
   connected: (member: string) => void;
   /** The watcher has lost its member, and looks for another. */
   disconnected: (reason: string) => void;
-  /** It ended by itself: compacted, refused, or no leader. */
+  /** The watcher ended by itself: compacted, refused, or no leader. */
   error: (error: Error) => void;
-  /** It ended. */
+  /** The watcher ended. */
   end: () => void;
 }
 

@@ -35,7 +35,8 @@ export function bindPrebuilds(folder) {
   let bound = false;
   for (const machine of readdirSync(prebuilds).filter((name) => name.startsWith('linux-'))) {
     for (const name of readdirSync(join(prebuilds, machine)).filter((each) => each.endsWith('.node'))) {
-      if (bindLocally(join(prebuilds, machine, name)) && machine === `linux-${process.arch}`) bound = true;
+      const isMarked = bindLocally(join(prebuilds, machine, name));
+      if (isMarked && machine === `linux-${process.arch}`) bound = true;
     }
   }
   return bound;

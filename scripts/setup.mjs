@@ -167,7 +167,8 @@ function loads(script) {
 /** A copy in the clone comes first: it needs no root, and changes nothing in the system. */
 async function installNatsServer() {
   if (process.env.QUORATE_SETUP_NATS === 'no' || hasCurrentCopy() || which('nats-server')) return;
-  if (makeCopy(which, report)) return;
+  const hasCopy = makeCopy(which, report);
+  if (hasCopy) return;
   const otherWays =
     'Or install Go (https://go.dev/dl), with which it is built here without root.\n' +
     'Or put nats-server 2.9 or newer on PATH: https://github.com/nats-io/nats-server/releases';

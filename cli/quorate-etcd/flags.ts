@@ -1,9 +1,9 @@
 /** Every flag of etcd 3.4 to 3.7, and what becomes of it here. */
 
 export type Fate =
-  /** It becomes the flag `to` of `quorate serve`. */
+  /** etcd's flag becomes the flag `to` of `quorate serve`. */
   | { readonly is: 'passed'; readonly to: string }
-  /** The translation reads it, and `how` says to what end. */
+  /** The translation reads the flag, and `how` says to what end. */
   | { readonly is: 'read'; readonly how: string }
   /** The log says so at `level`: a warning where etcd would do something that an operator may rely on. */
   | { readonly is: 'ignored'; readonly why: string; readonly level: 'info' | 'warn' }
@@ -12,7 +12,7 @@ export type Fate =
 
 export interface EtcdFlag {
   readonly fate: Fate;
-  /** It takes a value only after `=`. */
+  /** The flag takes a value only after `=`. */
   readonly isSwitch: boolean;
 }
 

@@ -10,7 +10,7 @@ const clusterId: Kind<ClusterId> = {
   read: (text) => (/^[0-9a-f]{1,16}$/i.test(text) ? (BigInt(`0x${text}`) as ClusterId) : undefined),
 };
 
-/** These need a directory of backups. */
+/** The flags that choose the moment to restore. They need a directory of backups. */
 export const targetOptions = {
   'to-revision': {
     help: 'restore the state as of this revision (default: the last in the archive)',

@@ -7,7 +7,7 @@ import type { ClientLink } from '../../transport/ports/link.js';
 import type { Request } from '../../transport/ports/client-api.js';
 import { rejectAtCaller } from './caller-stack.js';
 import type { RequestOptions, Succeeded } from './call.js';
-import { checkReplaced } from './lost-history.js';
+import { resetIfReplaced } from './lost-history.js';
 import { clusterSearch, explainAbsence } from './cluster-search.js';
 import { type Destination, unbatchedDestination } from './destination.js';
 import { lateAnswerCheck } from './late-answers.js';
@@ -157,7 +157,7 @@ function endCalls(state: ConnectionState): void {
 /** Checks deadlines, unanswered attempts, and queues whose backoff is over. */
 function sweep(state: ConnectionState): void {
   const now = state.clock.now_ms();
-  checkReplaced(state, now);
+  resetIfReplaced(state, now);
   if (state.earliest_ms <= now) endOverdueCalls(state, now);
   for (const attempt of state.attempts.values()) if (attempt.overdue_ms <= now) resendOverdue(state, attempt, now);
   if (!state.publishing) return;

@@ -53,7 +53,7 @@ export function leaderLossCheck(state: ConnectionState): (now_ms: number) => voi
 
 const mayEnd = (call: Call): boolean => !call.settled && !awaitsOutcome(call);
 
-/** Its calls wait for a leader, and the NATS server says that there is none. */
+/** Whether the queue's calls wait for a leader, and the NATS server says that there is none. */
 const waitsForLeader = ({ destination, unserved, waiting }: SendQueue): boolean =>
   unserved &&
   waiting.some(mayEnd) &&

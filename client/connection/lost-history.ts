@@ -26,11 +26,14 @@ export function followReplacement(state: ConnectionState): boolean {
   if (state.own !== undefined) return false;
   const now = state.clock.now_ms();
   state.refused = { since_ms: state.refused?.since_ms ?? now, last_ms: now };
-  return checkReplaced(state, now);
+  return resetIfReplaced(state, now);
 }
 
-/** Also runs between refusals, so that open calls need not wait for the next one. */
-export function checkReplaced(state: ConnectionState, now_ms: number): boolean {
+/**
+ * Resets the connection if another cluster has refused it for long enough, and returns whether it did. This also runs
+ * between refusals, so that open calls need not wait for the next one.
+ */
+export function resetIfReplaced(state: ConnectionState, now_ms: number): boolean {
   const { refused } = state;
   if (refused === null || now_ms - refused.since_ms < REPLACED_AFTER_MS) return false;
   if (now_ms - refused.last_ms >= REPLACED_AFTER_MS) return false;

@@ -81,7 +81,8 @@ export function postponeResend(state: ConnectionState, attempt: Attempt): void {
 /** Another cluster of the same name received the request too. Ours may still answer, unless it was replaced. */
 function noteForeign(state: ConnectionState, attempt: Attempt): 'more' | 'done' {
   for (const call of attempt.calls) call.lastError = errorOf('ClusterIDMismatch');
-  return followReplacement(state) ? 'done' : 'more';
+  const isReplaced = followReplacement(state);
+  return isReplaced ? 'done' : 'more';
 }
 
 function handleAnswer(state: ConnectionState, attempt: Attempt, call: Call | undefined, answer: Answer): void {
@@ -105,7 +106,8 @@ function handleCutOff(state: ConnectionState, attempt: Attempt, call: Call, erro
 }
 
 function accept(state: ConnectionState, attempt: Attempt, call: Call, answer: Succeeded): void {
-  if (pinCluster(state, answer.header.cluster_id) !== answer.header.cluster_id) {
+  const ownCluster = pinCluster(state, answer.header.cluster_id);
+  if (answer.header.cluster_id !== ownCluster) {
     // [safety] An answer from another cluster of the same name does not settle the call.
     call.lastError = errorOf('ClusterIDMismatch');
     followReplacement(state);

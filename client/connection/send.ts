@@ -39,7 +39,7 @@ const ANY_MEMBER_ATTEMPT_MS = 300;
  * up. These cost a member little, so their first attempts follow each other quickly.
  */
 const CHEAP_OPERATIONS: ReadonlySet<string> = new Set(['cluster.list', 'maintenance.status', 'auth.renew']);
-/** These wait by nature. A second attempt at a lock would queue with a second lease. */
+/** Operations that wait by nature. A second attempt at a lock would queue with a second lease. */
 const WAITING_OPERATIONS: ReadonlySet<string> = new Set(['lock.lock', 'election.campaign']);
 const QUICK_ATTEMPTS = 10;
 const QUICK_ATTEMPT_MS = 200;

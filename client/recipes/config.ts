@@ -62,7 +62,7 @@ export function openConfig<Input, T>(
   schema: Schema<Input, T>,
   options?: ConfigOptions<NoInfer<T>>,
 ): Promise<Config<T, Input>>;
-/** The same with a function that validates, which may be async. */
+/** Opens a configuration with a function that validates, which may be async. */
 export function openConfig<T>(
   client: Client,
   key: string,

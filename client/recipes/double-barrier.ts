@@ -82,7 +82,7 @@ export function createDoubleBarrier(session: Session, key: string, count: number
   };
 }
 
-/** Also aborts the wait when the session ends. */
+/** The caller's options, with a signal that also aborts when the session ends. */
 function bounded(session: Session, options: WaitOptions): WaitOptions {
   const { signal, timeoutMs } = optionsOf('a double barrier', options, WAIT_OPTIONS);
   return { timeoutMs, signal: signal === undefined ? session.signal : AbortSignal.any([session.signal, signal]) };

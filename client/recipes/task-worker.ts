@@ -111,7 +111,8 @@ async function attempt(session: Session, prefix: string, seen: Entry<Task>, opti
   const key = claimKey(prefix, task.name);
   const record = async (held: TaskClaim, outcome: TaskOutcome) => {
     const now = ended(task, outcome);
-    return (await retry(() => writeAs(client, prefix, now, held, op.delete(key)))) ? now.state : null;
+    const isWritten = await retry(() => writeAs(client, prefix, now, held, op.delete(key)));
+    return isWritten ? now.state : null;
   };
   const provided = taskMachine.provide({
     actors: {

@@ -21,7 +21,7 @@ export function awaitDeletion(
   return firstEvent(client, key, { startRevision, filters: ['noput'], signal, ...before });
 }
 
-/** The same for a put, to the key or to any that begins with it. */
+/** Like `awaitDeletion`, but for a put, to the key or to any that begins with it. */
 export async function awaitPut(
   client: Client,
   key: Bytes,

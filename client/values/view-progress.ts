@@ -45,7 +45,7 @@ export class ViewProgress {
     watcher?.on('disconnected', (reason) => {
       if (reason === REPLICA_CUT_OFF) this.open();
     });
-    // It also opens as a stale one at the limit of watchers, where it is read again and again instead of watched.
+    // At the limit of watchers the view opens as a stale one too, and is read again and again instead of watched.
     watcher?.created.catch((error: unknown) => {
       if (isLimitedForNow(error)) this.open();
     });

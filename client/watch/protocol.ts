@@ -114,7 +114,10 @@ export function receive(stream: StreamState, message: WatchMessage, bytes: numbe
 
 /** An error about the watcher itself ends it, since every member would refuse it. */
 export function refused(stream: StreamState, error: unknown): void {
-  if (isForeign(error) && followReplacement(stream.connection)) return;
+  if (isForeign(error)) {
+    const isReplaced = followReplacement(stream.connection);
+    if (isReplaced) return;
+  }
   const final = error instanceof QuorateError && FINAL.has(error.code);
   const [first] = stream.creating.values();
   if (final) first?.subscription.end(error);

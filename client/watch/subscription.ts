@@ -78,7 +78,7 @@ export class Subscription {
     private readonly create: WatchCreate,
     private readonly takeStream: (create: WatchCreate) => WatchStream,
     private readonly connection: ConnectionState,
-    /** Its token is read anew whenever the watcher is created at a member. */
+    /** The principal's token is read anew whenever the watcher is created at a member. */
     readonly principal: Principal,
   ) {
     this.replacements = connection.replacements;
@@ -177,7 +177,7 @@ export class Subscription {
     this.subscriber.progress(header, this.position.upTo ?? 0, requested);
   }
 
-  /** It stays on the stream of a replica that is cut off, but its subscriber must know that events are late. */
+  /** A subscription stays at a replica that is cut off, but its subscriber must know that events are late. */
   noteReplica(replica: string, isCutOff: boolean): void {
     if (isCutOff === this.isCutOff) return;
     this.isCutOff = isCutOff;

@@ -41,7 +41,7 @@ function pack(platform, destination) {
   }
 }
 
-/** It has no `bin`, which would clash with a nats-server that is installed already. */
+/** The package.json for a platform. It has no `bin`, which would clash with a nats-server that is installed already. */
 function manifest(platform) {
   const { version } = JSON.parse(readFileSync(new URL('../../package.json', import.meta.url), 'utf8'));
   const [os, cpu] = platform.split('-');

@@ -13,7 +13,7 @@ export interface ScriptName {
 }
 
 /** Bounds the memory of a page that is left playing, and the work that an address can cause. */
-export const steps_max = 2000;
+export const STEPS_MAX = 2000;
 
 /** What the playground's buttons can do. An address may ask for nothing else. */
 const allowedMoves = [
@@ -56,7 +56,7 @@ function unpacked(text: string): readonly string[] {
   for (const run of text.split('.')) {
     const [, move = run, count = '1'] = /^(.*)\*(\d+)$/.exec(run) ?? [];
     if (!allowedMoves.some((pattern) => pattern.test(move))) throw new Error(`"${move}" is no move of the playground`);
-    if (moves.length + Number(count) > steps_max) throw new Error(`it has more than ${steps_max} moves`);
+    if (moves.length + Number(count) > STEPS_MAX) throw new Error(`it has more than ${STEPS_MAX} moves`);
     moves.push(...Array<string>(Number(count)).fill(move));
   }
   return moves;

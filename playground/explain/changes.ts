@@ -85,7 +85,7 @@ export function clockNotes(step: Step, before: Step): readonly Note[] {
   return [{ weight: 'aside', text: `Meanwhile, time stood still for ${membersText(still)}.` }];
 }
 
-/** The client's requests that have ended in this step. One that is rejected at once has a note of its member instead. */
+/** The client's requests that have ended in this step. One that is rejected at once is explained by its member. */
 export function clientNotes(step: Step, before: Step): readonly Note[] {
   return step.requests.flatMap((request, i): Note[] => {
     const earlier = before.requests[i];

@@ -1,7 +1,7 @@
 /** The state of the page: a session, the step that is shown, and how far it plays by itself. */
 import { useEffect, useState } from 'react';
 import { prefersReducedMotion } from '../../inspector/page/browser.js';
-import { follow, lastScriptedStep, queryOf, scriptIn, type ScriptName, steps_max } from '../course/address.js';
+import { follow, lastScriptedStep, queryOf, scriptIn, type ScriptName, STEPS_MAX } from '../course/address.js';
 import { explain, isRoutine, type Sentence } from '../explain/step.js';
 import { Session, type Step } from '../player/session.js';
 import { blocksOf, firstLesson } from './catalog.js';
@@ -64,7 +64,7 @@ function opened(): State {
 function afterCommand(state: State, command: string): State {
   const { session, at } = state;
   const failed = (error: string): State => ({ ...state, playsTo: null, error });
-  if (at >= steps_max) return failed(`The playground keeps at most ${steps_max} steps. Go back, or start again.`);
+  if (at >= STEPS_MAX) return failed(`The playground keeps at most ${STEPS_MAX} steps. Go back, or start again.`);
   try {
     session.act(at, command);
   } catch (error) {

@@ -13,7 +13,14 @@ const loads = () => spawnSync('node-gyp-build-test', { stdio: 'ignore', shell: t
 /** There Quorate runs on @harperfast/rocksdb-js, which comes compiled. */
 const hasOtherPackage = process.platform === 'linux' && process.arch === 'arm64';
 
-if (!hasOtherPackage && !(bindPrebuilds(process.cwd()) && loads())) {
+/** Marks the ready-made binaries, and returns whether one of them works here. */
+function tryPrebuilds() {
+  const isBound = bindPrebuilds(process.cwd());
+  return isBound && loads();
+}
+
+const hasBinary = hasOtherPackage ? true : tryPrebuilds();
+if (!hasBinary) {
   const compiler = process.env.npm_config_node_gyp;
   if (compiler === undefined) {
     process.stderr.write('node-gyp: to be run by npm, which brings the real one\n');

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { root, run } from './tools.mjs';
 
 const debianNames = { x64: 'amd64', arm64: 'arm64' };
-/** Its libatomic asks for no newer glibc than Node.js does. */
+/** Debian 12, whose libatomic asks for no newer glibc than Node.js does. */
 const debianSource =
   'deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] http://deb.debian.org/debian bookworm main\n';
 

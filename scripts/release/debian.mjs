@@ -5,18 +5,18 @@ import { root, run } from './tools.mjs';
 
 const suite = 'trixie';
 /** An older one may lack security updates. */
-const age_max_ms = 24 * 3_600_000;
+const AGE_MAX_MS = 24 * 3_600_000;
 
 /** Returns the path of a tar file of its root, with these packages added. */
 export function debianRoot(packages = []) {
   const path = join(root, `.cache/debian/${[suite, ...packages].join('+')}.tar`);
-  if (statSync(path, { throwIfNoEntry: false })?.mtimeMs > Date.now() - age_max_ms) return path;
+  if (statSync(path, { throwIfNoEntry: false })?.mtimeMs > Date.now() - AGE_MAX_MS) return path;
   mkdirSync(dirname(path), { recursive: true });
   const flags = [
     '--variant=minbase',
     '--format=tar',
     ...packages.map((name) => `--include=${name}`),
-    // They are copies of this machine's.
+    // These two files would be copies of the building machine's.
     '--customize-hook=truncate --size=0 "$1/etc/hostname" "$1/etc/resolv.conf"',
   ];
   const sources = [

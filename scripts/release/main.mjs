@@ -12,7 +12,7 @@ import { requireTracked } from './tracked.mjs';
 
 const { version } = project;
 
-/** The parts of a release, in the order of building. A part needs `programs` on PATH, and is made of the part `from`. */
+/** The parts of a release, in the order of building. Each needs `programs` on PATH, and is made of the part `from`. */
 const parts = {
   packages: { programs: ['go'], build: buildPackages },
   tarballs: {

@@ -47,7 +47,7 @@ export interface EtcdApiSettings {
 }
 
 export interface EtcdApi {
-  /** Its client URLs, in the order of the settings, with the ports that it got for 0. */
+  /** The API's client URLs, in the order of the settings, with the ports that it got for 0. */
   readonly urls: readonly string[];
   readonly meters: readonly MethodMeters[];
   /** Takes no more calls, and resolves when those that were open are answered, or were given enough time. */

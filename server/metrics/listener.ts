@@ -40,7 +40,9 @@ export async function listen(
   const pages = startingPages();
   const answer: HttpListener = (request, response) => {
     // Probes name a pod's address, which no whitelist can know.
-    if (namesOwnHost(access, request) || admitHost(access, request, response)) pages.listener(request, response);
+    if (namesOwnHost(access, request)) return pages.listener(request, response);
+    const isAdmitted = admitHost(access, request, response);
+    if (isAdmitted) pages.listener(request, response);
   };
   const servers: Server[] = [];
   const close = async (): Promise<void> => {

@@ -4,7 +4,7 @@ import { readFile } from 'node:fs/promises';
 import { createInterface } from 'node:readline';
 import { commandLineOf, endProcess, isAlive } from '../process/process-control.js';
 
-const leftover_max_ms = 1_000;
+const LEFTOVER_MAX_MS = 1_000;
 
 /** For the few messages of one cluster, several threads wake each other up more than they help. */
 const serverEnvironment = { GOMAXPROCS: '1', ...process.env };
@@ -24,5 +24,5 @@ export function launchNatsServer(program: string, config: string, onLine?: (line
 export async function endLeftover(pidFile: string, config: string): Promise<void> {
   const pid = Number(await readFile(pidFile, 'utf8').catch(() => ''));
   if (!(pid > 0) || !isAlive(pid) || !commandLineOf(pid).includes(config)) return;
-  await endProcess(pid, leftover_max_ms);
+  await endProcess(pid, LEFTOVER_MAX_MS);
 }

@@ -26,7 +26,7 @@ export function readPeerKey(file: string | undefined, settings: NodeSettings, lo
   return null;
 }
 
-/** The same key, for a program that is no member. Throws ConfigError. */
+/** The peer key in a file, for a program that is no member. Throws ConfigError. */
 export const peerKeyIn = (file: string, cluster: string): Uint8Array => keyOf(readSecret(file), cluster);
 
 const keyOf = (secret: string, cluster: string): Uint8Array =>

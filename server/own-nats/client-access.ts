@@ -7,7 +7,10 @@ import type { Settings } from '../config/client-settings.js';
 /** Makes the error with which the calling program refuses a flag. */
 type Refusal = (message: string) => Error;
 
-/** It also names the server itself, which answers while its node is frozen, unless another way in is `given`. */
+/**
+ * The client settings for the NATS server of the node in `directory`. Unless another way in is `given`, they also name
+ * the server's direct port, which answers while its node is frozen.
+ */
 export function readOwnServer(directory: string, given: Settings, refusal: Refusal): Settings {
   const { url, cluster_name, user, password, inbox_prefix, direct_url } = accessIn(directory, refusal);
   const isDirect = direct_url !== undefined && !given.has('servers') && !given.has('nats-password');

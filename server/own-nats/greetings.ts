@@ -12,15 +12,15 @@ import { greetingsSubject } from '../../transport/subjects.js';
 export interface Greeting {
   readonly name: string;
   readonly urls: readonly string[];
-  /** It has no peer key yet. */
+  /** The sender has no peer key yet. */
   readonly wants_key: boolean;
-  /** Tells which key it has drawn or was handed. */
+  /** Tells which key the sender has drawn or was handed. */
   readonly key_id: string | null;
   /** Always true. Otherwise a lone member of an earlier version ends when another cluster greets it. */
   readonly is_alone: boolean;
   /** The ids of the nodes without a key that have dialled it. Versions whose routes take no password leave it out. */
   readonly callers?: readonly string[];
-  /** It asks the others to greet at once. */
+  /** The sender asks the others to greet at once. */
   readonly wants_reply: boolean;
   /** The peer key, and the name of the node that it is meant for. */
   readonly key?: { readonly to: string; readonly secret: string };

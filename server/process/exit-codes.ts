@@ -21,7 +21,7 @@ export function exitCodeOf(error: unknown): number {
   return exitCodes.failed;
 }
 
-/** Its data are damaged, or older than what the other members know of it: a restart alone makes it worse. */
+/** The node's data are damaged, or older than what the other members know of it: a restart alone makes it worse. */
 const mustNotReturn = (error: unknown): boolean =>
   error instanceof DamagedError || error instanceof LostDataError || error instanceof SupersededError;
 

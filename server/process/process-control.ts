@@ -66,10 +66,11 @@ const KILLED_WAIT_MS = 5_000;
 
 /** Asks the process to end, kills it after `timeout_ms`, and waits until it is gone. */
 export async function endProcess(pid: number, timeout_ms: number): Promise<void> {
-  if (!(await endsOn('SIGTERM', pid, timeout_ms))) await endsOn('SIGKILL', pid, KILLED_WAIT_MS);
+  await signalAndWait('SIGTERM', pid, timeout_ms);
+  if (isAlive(pid)) await signalAndWait('SIGKILL', pid, KILLED_WAIT_MS);
 }
 
-async function endsOn(signal: NodeJS.Signals, pid: number, timeout_ms: number): Promise<boolean> {
+async function signalAndWait(signal: NodeJS.Signals, pid: number, timeout_ms: number): Promise<void> {
   const deadline_ms = performance.now() + timeout_ms;
   try {
     process.kill(pid, signal);
@@ -77,12 +78,11 @@ async function endsOn(signal: NodeJS.Signals, pid: number, timeout_ms: number): 
     if (isAlive(pid)) throw error;
   }
   while (isAlive(pid) && performance.now() < deadline_ms) await pause(20);
-  return !isAlive(pid);
 }
 
 export const hasEnded = (child: ChildProcess): boolean => child.exitCode !== null || child.signalCode !== null;
 
-/** The same for a child process, whose exit is an event. */
+/** Like `endProcess`, for a child process, whose exit is an event. */
 export async function endChild(child: ChildProcess, timeout_ms: number): Promise<void> {
   if (hasEnded(child) || child.pid === undefined) return;
   const ended = new Promise<true>((resolve) => child.once('exit', () => resolve(true)));

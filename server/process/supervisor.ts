@@ -11,7 +11,7 @@ const SOUND_AFTER_MS = 60_000;
 export interface Ending {
   readonly code: number | null;
   readonly signal: NodeJS.Signals | null;
-  /** It could not be started at all. */
+  /** Why the process could not be started at all. */
   readonly error?: Error;
 }
 
@@ -20,7 +20,7 @@ const endOf = (child: ChildProcess): Promise<Ending> =>
   new Promise((resolve) => {
     if (hasEnded(child)) resolve({ code: child.exitCode, signal: child.signalCode });
     child.once('exit', (code, signal) => resolve({ code, signal }));
-    // Also emitted where a signal could not be sent to a process that runs.
+    // `error` is also emitted where a signal could not be sent to a process that runs.
     child.on('error', (error) => {
       if (child.pid === undefined) resolve({ code: null, signal: null, error });
     });
@@ -28,14 +28,17 @@ const endOf = (child: ChildProcess): Promise<Ending> =>
 
 export interface Plan {
   readonly launch: () => ChildProcess;
-  /** Whether it is to be started again, `pause_ms` from now; `times`: how often in a row it ended too soon. */
+  /**
+   * Called when the process has ended. Returns whether it is to be started again, `pause_ms` from now. `times` is how
+   * often in a row it has ended too soon.
+   */
   ended(ending: Ending, pause_ms: number, times: number): boolean;
   /** Replaces the usual pause. It is asked after `ended`. */
   readonly pause_ms?: () => number;
 }
 
 export interface Supervised {
-  /** Ends it for good. */
+  /** Ends the process for good. */
   stop(timeout_ms: number): Promise<void>;
 }
 
@@ -51,7 +54,8 @@ export function supervise(plan: Plan, running = plan.launch(), clock = realClock
     if (stopping !== undefined) return;
     times = clock.now_ms() - began_ms < SOUND_AFTER_MS ? times + 1 : 1;
     const pause_ms = Math.min(LONGEST_PAUSE_MS, FIRST_PAUSE_MS * 2 ** (times - 1));
-    if (!plan.ended(ending, pause_ms, times)) return;
+    const startsAgain = plan.ended(ending, pause_ms, times);
+    if (!startsAgain) return;
     timer = clock.setTimeout(() => {
       child = plan.launch();
       void watch();

@@ -9,7 +9,7 @@ type Node = Pick<RunningNode, 'serving' | 'request' | 'isLearner'>;
 
 const BETWEEN_MS = 20;
 
-/** Also waits while NATS refuses a subscription. Never resolves if the node ends first. */
+/** Resolves when the node has caught up and NATS refuses none of its subscriptions. Never, if the node ends first. */
 export async function untilCaughtUp(
   node: Node,
   ports: NodePorts,

@@ -164,7 +164,10 @@ function followTlsFiles(first: ListenerTls, renew: RenewTls, logger: Logger) {
   };
 }
 
-/** It compares content, so it does not matter whether a file was overwritten, or it or a link above it replaced. */
+/**
+ * Returns a function that reads the files if they have changed. It compares content, so it does not matter whether a
+ * file was overwritten, or it or a link above it replaced.
+ */
 function changeReader(files: TlsSettings, logger: Logger): () => Promise<ListenerTls | undefined> {
   // A pipe, as of `<(command)`, can be read only once.
   const paths = [files.certFile, files.keyFile, files.caFile, files.crlFile].filter((path) => path !== undefined);

@@ -98,7 +98,8 @@ export class MemoryCluster {
         serving++;
       });
     }
-    if (!(await this.until(() => serving === this.members.length, START_MS_MAX))) {
+    const allServe = await this.until(() => serving === this.members.length, START_MS_MAX);
+    if (!allServe) {
       throw testError('Internal', `no leader was elected (seed ${this.scheduler.world.seed})`);
     }
     await this.advance(0);

@@ -101,7 +101,11 @@ export class Scheduler {
   #runDue(): boolean {
     const now_ms = this.world.now_ms();
     let steps = 0;
-    while (steps < STEPS_PER_ROUND && this.world.step(now_ms)) steps++;
+    while (steps < STEPS_PER_ROUND) {
+      const hasRun = this.world.step(now_ms);
+      if (!hasRun) break;
+      steps++;
+    }
     return steps > 0;
   }
 

@@ -1,7 +1,7 @@
 /** How a member is named on the command line. */
 import type { Member } from '../../../client/types.js';
 
-/** Its name or, until it has started, the name that it was added with. Empty if it was added by peer URLs alone. */
+/** A member's name or, until it has started, the name that it was added with. Empty if it was added without one. */
 export const knownName = ({ name, announcedName = '' }: Member): string => name || announcedName;
 
 /** The word that names this member and no other. */

@@ -53,7 +53,7 @@ export const timeFlag = (flag: string, unit_ms: number, help: string): Option =>
     `a whole number of ${unit_ms === 1 ? 'milliseconds' : 'seconds'}, or a duration such as 2s`,
   );
 
-/** Its value is in milliseconds; `shown` is the default as Go writes it. */
+/** A flag whose value is read as milliseconds; `shown` is the default as Go writes it. */
 export const durationFlag = (flag: string, shown: string, help: string): Option =>
   valued(
     new Option(`${flag} <duration>`, help).default(parseDuration(shown), shown),

@@ -120,7 +120,7 @@ const edit: Run<unknown> = async (context, words) => {
   if (!contexts.names().includes(name)) contexts.read(name); // the error lists the contexts
   const { VISUAL = '', EDITOR = '' } = context.environment;
   const editor = VISUAL || EDITOR || 'vi';
-  // It may be more than a program's name: `code --wait`.
+  // A shell runs the editor, because the variable may hold more than a program's name: `code --wait`.
   const line = ['sh', '-c', `${editor} "$1"`, 'sh', contexts.fileOf(name)];
   const { error } = await context.terminal.run({ words: line, environment: {}, readsInput: true });
   if (error !== '') throw new CommandFailure(exitCodes.error, `${editor}: ${error}; VISUAL or EDITOR names another`);

@@ -8,7 +8,7 @@ export class ParseError extends Error {
 }
 
 const int64 = { min: -(2n ** 63n), max: 2n ** 63n - 1n } as const;
-const uint64_max = 2n ** 64n - 1n;
+const UINT64_MAX = 2n ** 64n - 1n;
 
 const syntaxError = (verb: string, text: string): ParseError =>
   new ParseError(`strconv.${verb}: parsing ${quoteText(text)}: invalid syntax`);
@@ -31,7 +31,7 @@ export function parseInt64(text: string, base: 0 | 10 | 16): bigint {
 export function parseHexUint64(text: string): bigint {
   if (!/^[0-9a-f]+$/i.test(text)) throw syntaxError('ParseUint', text);
   const value = BigInt(`0x${text}`);
-  if (value > uint64_max) throw new ParseError(`strconv.ParseUint: parsing ${quoteText(text)}: value out of range`);
+  if (value > UINT64_MAX) throw new ParseError(`strconv.ParseUint: parsing ${quoteText(text)}: value out of range`);
   return value;
 }
 

@@ -9,7 +9,7 @@ import { listProcesses, openFileOf } from './process-table.js';
 export const MARK_DESCRIPTOR = 19;
 const POLL_MS = 25;
 
-/** The same in all processes of this machine. */
+/** A monotonic time that is the same in all processes of this machine. */
 export const machineTimeMs = (): number => Number(process.hrtime.bigint() / 1_000_000n);
 
 /** What children inherit, and by which they are found once their parent has ended. Few drop both. */
@@ -52,7 +52,7 @@ export function signalAll(pids: readonly number[], signal: NodeJS.Signals): void
     try {
       process.kill(pid, signal);
     } catch {
-      // It has ended, or it is another user's and can only be waited for.
+      // The process has ended, or it is another user's and can only be waited for.
     }
   }
 }

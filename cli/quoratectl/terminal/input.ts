@@ -52,18 +52,22 @@ export function createInput(next: () => Promise<Buffer | undefined>): Input {
     }
     return true;
   };
+  const readToEnd = async (): Promise<void> => {
+    let hasMore = true;
+    while (hasMore) hasMore = await readMore();
+  };
   /** Lines are UTF-8 without a byte order mark. UTF-16 input is never interactive, so it can be read to its end. */
   const begin = async (): Promise<void> => {
     isBegun = true;
     if (read_bytes === 0) await readMore();
     if (encodingOf(pending()) !== 'utf-8') {
-      while (await readMore());
+      await readToEnd();
       keep(Buffer.from(textOfFile(pending())));
     } else if (pending().subarray(0, 3).toString() === '\uFEFF') keep(pending().subarray(3));
   };
   return {
     async readAll() {
-      while (await readMore());
+      await readToEnd();
       const all = pending();
       keep(Buffer.alloc(0));
       return all;
@@ -71,7 +75,9 @@ export function createInput(next: () => Promise<Buffer | undefined>): Input {
     async readLine() {
       if (!isBegun) await begin();
       let end = pending().indexOf(LF);
-      while (end < 0 && (await readMore())) {
+      while (end < 0) {
+        const hasMore = await readMore();
+        if (!hasMore) break;
         const at = read.at(-1)?.indexOf(LF) ?? -1;
         if (at >= 0) end = pending().indexOf(LF);
       }

@@ -43,7 +43,7 @@ export interface ContenderParts {
 }
 
 export interface Contender {
-  /** Its current or last position in the queue; undefined after it has left. */
+  /** The contender's current or last position in the queue; undefined after it has left. */
   readonly position: QueuePosition | undefined;
   /** First in the queue, as far as this process knows. */
   readonly held: boolean;

@@ -65,7 +65,8 @@ export async function claim<Key extends Bytes>(
   for (;;) {
     const { found, ...claimed } = await putOrFind(contestant, queue, key, value, signal, options);
     if (found === undefined || !claimed.position.first || isWonBy(found, contestant.lease, value)) return claimed;
-    if (await winFound(contestant, claimed.position, value, signal)) return claimed;
+    const hasWon = await winFound(contestant, claimed.position, value, signal);
+    if (hasWon) return claimed;
   }
 }
 

@@ -115,7 +115,8 @@ export function lockBy(session: Session, newContender: () => Contender): Lock {
     lock: (options = {}) => contend(true, options),
     tryLock: (options = {}) => contend(false, options),
     unlock: async () => {
-      if (!(await contender.leave())) throw errorOf('LockReleased');
+      const hasLeft = await contender.leave();
+      if (!hasLeft) throw errorOf('LockReleased');
     },
     isOwner: () => isStill(positionOf(contender)),
   };

@@ -77,5 +77,6 @@ async function claimTick(client: Client, key: string, start_ms: number, { signal
   // An attempt that timed out must not overwrite the record of a later tick.
   const record = op.txn([compare.modRevision(key).equals(last?.modRevision ?? 0)], [op.put(key, String(start_ms))]);
   const commit = () => client.kv.txn().if(isOwner()).then(record).commit({ signal });
-  return (await retryUntilDone(clockOf(client), signal, commit)).succeeded ? 'claimed' : 'deposed';
+  const { succeeded } = await retryUntilDone(clockOf(client), signal, commit);
+  return succeeded ? 'claimed' : 'deposed';
 }

@@ -12,7 +12,7 @@ import type { Client } from '../../types.js';
 export interface TurnTaker {
   /** False while it only withdraws its key. */
   isWanted(): boolean;
-  /** It is now first of its session. */
+  /** Called when this contender has become the first of its session. */
   begin(): void;
   /** Another contender has resumed this position. */
   handOver(position: QueuePosition): void;

@@ -12,14 +12,14 @@ import { isPeerMessage } from '../../explain/events.js';
 import type { Player } from '../use-player.js';
 
 /** The inspector's pictures count time. At this pace a transition stays lit for two steps. */
-const step_ms = 2000;
-const whenText = (at_ms: number): string => `step ${at_ms / step_ms}`;
-const messages_max = 200;
+const STEP_MS = 2000;
+const whenText = (at_ms: number): string => `step ${at_ms / STEP_MS}`;
+const MESSAGES_MAX = 200;
 const definition = JSON.stringify(raftChart.config);
 
 /** The steps up to the one that is shown, with their times. A scenario may start a new cluster on its way. */
 function pastOf({ session, at }: Player): readonly { readonly step: Step; readonly at_ms: number }[] {
-  const past = session.steps.slice(0, at + 1).map((step, i) => ({ step, at_ms: i * step_ms }));
+  const past = session.steps.slice(0, at + 1).map((step, i) => ({ step, at_ms: i * STEP_MS }));
   return past.slice(past.findLastIndex(({ step }) => step.isStart));
 }
 
@@ -59,11 +59,11 @@ function Sequence({ player }: { readonly player: Player }) {
       <p className="hint">The delivered messages. Select one to go back to its step.</p>
       <div className="scroll" ref={box} tabIndex={0}>
         <SequencePicture
-          messages={messages.slice(-messages_max)}
+          messages={messages.slice(-MESSAGES_MAX)}
           columns={player.step.members.map(({ id }) => `${id}`)}
           width={width}
-          chosen={messages.findLast(({ at_ms }) => at_ms === player.at * step_ms)?.key}
-          choose={({ at_ms }) => player.goTo(at_ms / step_ms)}
+          chosen={messages.findLast(({ at_ms }) => at_ms === player.at * STEP_MS)?.key}
+          choose={({ at_ms }) => player.goTo(at_ms / STEP_MS)}
           whenText={whenText}
         />
       </div>
@@ -90,7 +90,7 @@ export function Chart({ player }: { readonly player: Player }) {
       </div>
       <ChartView
         actor={{ definition, value: member.chartState, taken: transitionsOf(player, member.id) }}
-        at_ms={player.at * step_ms}
+        at_ms={player.at * STEP_MS}
         unfolded={member.role}
         whenText={whenText}
       />

@@ -67,9 +67,9 @@ function nameIn(words: readonly string[], command: string): string {
 async function readNewPassword({ terminal }: CommandContext, name: string, interactive: boolean): Promise<string> {
   const password = await terminal.readSecret(interactive ? `Password of ${name}: ` : '');
   if (password === '') throw badArguments('empty password');
-  if (interactive && password !== (await terminal.readSecret(`Type password of ${name} again for confirmation: `))) {
-    throw badArguments('given passwords are different');
-  }
+  if (!interactive) return password;
+  const repeated = await terminal.readSecret(`Type password of ${name} again for confirmation: `);
+  if (repeated !== password) throw badArguments('given passwords are different');
   return password;
 }
 

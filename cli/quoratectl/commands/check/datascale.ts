@@ -59,7 +59,8 @@ export async function checkDatascale(context: CommandContext, flags: CheckFlags)
   bar.finish();
   const after = await memoryOf(context, member, 'after');
   await cleanUp(client, terminal, flags);
-  if (!printErrors(terminal, report)) throw new SilentFailure(exitCodes.error);
+  printErrors(terminal, report);
+  if (report.errors.size > 0) throw new SilentFailure(exitCodes.error);
   terminal.out(`PASS: Approximate system memory used : ${((after - before) / MIB).toFixed(2)} MB.\n`);
 }
 

@@ -48,7 +48,7 @@ const RESTORE_VALUES = [
 ];
 const RESTORE_SWITCHES = ['--mark-compacted', '--skip-hash-check'];
 
-/** It accepts the flags of a restore, so that a complete command line also gets the pointer. */
+/** Only points to `quorate restore`. It accepts the flags of a restore, so that a full command line gets that too. */
 function restoreCommand(): Command {
   const command = defineCommand('restore', 'Use "quorate restore" on the machine of each member', restore);
   const help = 'see: quorate restore --help';
