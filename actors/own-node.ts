@@ -21,6 +21,8 @@ export function ownNodeOf({ clientApi, clock }: NodePorts, inbound: InboundHandl
       return handlers.watching(...opening);
     },
     vouchFor: (user) => inbound.vouchFor(user),
-    onStepDown: (listener) => void (inbound.steppedDown = listener),
+    onStepDown: (listener) => {
+      inbound.steppedDown = listener;
+    },
   };
 }

@@ -26,11 +26,12 @@ export async function recover(ports: NodePorts, settings: NodeSettings, damage: 
     throw new DamagedError('the log holds nothing, but identity.json says that this node is a member of a cluster');
   }
   const { member_id: own, restored } = identity;
-  const { applied, state } = restored
-    ? { applied: await openRestored(ports, log, restored), state: log }
-    : damage instanceof DamagedStateError
-      ? await replaceState(ports, own, log, damage.message)
-      : await openState(ports, own, log);
+  const open = async (): Promise<Opened> => {
+    if (restored) return { applied: await openRestored(ports, log, restored), state: log };
+    if (damage instanceof DamagedStateError) return replaceState(ports, own, log, damage.message);
+    return openState(ports, own, log);
+  };
+  const { applied, state } = await open();
   if (applied > ports.log.last) {
     throw new DamagedError(
       `the state has applied entry ${String(applied)}, but the log ends at ${String(ports.log.last)}: ` +

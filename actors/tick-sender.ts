@@ -65,7 +65,9 @@ export const tickerActor = fromCallback<Tick, TickerInput>(({ input, system }) =
     const tick: Tick = { type: 'tick', now_ms: clock.now_ms() };
     const isFlushDue = mayFlush() && barrier.hasUnflushed();
     if (isFlushDue) flush_tick = ticks;
-    for (const address of receiversOf(input, ticks++, isFlushDue)) {
+    const receivers = receiversOf(input, ticks, isFlushDue);
+    ticks++;
+    for (const address of receivers) {
       if (address !== false && !stopped) post(system, address, tick);
     }
   };

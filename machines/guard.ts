@@ -60,6 +60,10 @@ export function takesOverLease(state: AuthState, principal: Principal, command: 
     return deny(state, userBy('certificate', grantor), (key, { has }) => has('write', single(key)), put.key) !== null;
   };
   let found = command.type === 'put' && takesOver(command.put);
-  if (command.type === 'txn') forEachOperation(command.txn, (each) => (found ||= 'put' in each && takesOver(each.put)));
+  if (command.type === 'txn') {
+    forEachOperation(command.txn, (each) => {
+      found ||= 'put' in each && takesOver(each.put);
+    });
+  }
   return found && deny(state, principal, 'root', null) === 'PermissionDenied';
 }

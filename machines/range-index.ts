@@ -3,7 +3,7 @@
  * for ranges.
  */
 import type { KeyRange } from '../common/api/watch-types.js';
-import { isSingle, type Span, spanOf, toName } from '../common/api/ranges.js';
+import { compareNames, isSingle, type Span, spanOf, toName } from '../common/api/ranges.js';
 
 interface Interval<Item> extends Span {
   readonly items: Set<Item>;
@@ -36,14 +36,16 @@ function makeIntervalTree<Item>(): IntervalTree<Item> {
   const measure = (low: number, high: number): string => {
     if (low >= high) return '';
     const middle = (low + high) >> 1;
-    const [left, right] = [measure(low, middle), measure(middle + 1, high)];
+    const left = measure(low, middle);
+    const right = measure(middle + 1, high);
     let end = (tree[middle] as Interval<Item>).to;
     if (left > end) end = left;
     if (right > end) end = right;
-    return (ends[middle] = end);
+    ends[middle] = end;
+    return end;
   };
   const rebuild = (): void => {
-    tree = [...intervals.values()].sort((a, b) => (a.from < b.from ? -1 : a.from > b.from ? 1 : 0));
+    tree = [...intervals.values()].sort((a, b) => compareNames(a.from, b.from));
     ends = new Array<string>(tree.length);
     loose = [];
     measure(0, tree.length);
@@ -65,7 +67,10 @@ function makeIntervalTree<Item>(): IntervalTree<Item> {
     add: (range, item) => {
       const span = spanOf(range);
       const known = intervals.get(nameOf(span));
-      if (known !== undefined) return void known.items.add(item);
+      if (known !== undefined) {
+        known.items.add(item);
+        return;
+      }
       const made = { ...span, items: new Set([item]) };
       intervals.set(nameOf(span), made);
       loose.push(made);
@@ -115,7 +120,8 @@ export function makeRangeIndex<Item>(): RangeIndex<Item> {
       if (!isSingle(range)) return tree.remove(range, item);
       const name = toName(range.key);
       const items = singles.get(name);
-      const isLast = items instanceof Set ? items.delete(item) && items.size === 0 : items?.[0] === item;
+      if (items instanceof Set) items.delete(item);
+      const isLast = items instanceof Set ? items.size === 0 : items?.[0] === item;
       if (isLast) singles.delete(name);
     },
     find: (key, visitor) => {

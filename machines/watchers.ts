@@ -38,8 +38,10 @@ export const hasBegun = (watcher: Watcher, published: number): boolean =>
   watcher.phase === 'live' && watcher.next <= published + 1;
 
 /** The last revision that a watcher has seen. A live one has seen every write, even those that did not match it. */
-const positionOf = (watcher: Watcher, published: number): number =>
-  watcher.phase === 'closed' ? 0 : watcher.phase === 'live' ? Math.max(watcher.next - 1, published) : watcher.next - 1;
+function positionOf(watcher: Watcher, published: number): number {
+  if (watcher.phase === 'closed') return 0;
+  return watcher.phase === 'live' ? Math.max(watcher.next - 1, published) : watcher.next - 1;
+}
 
 export function advance(watcher: Watcher, event: WatcherEvent): Watcher {
   if (watcher.phase === 'closed') return watcher;

@@ -31,16 +31,20 @@ export class ApplyDemand {
 
   /** After a repair, the actors start again on another state. */
   reset(): void {
-    this.applied = this.#lastDeferred = index(0);
-    this.#entries = this.#bytes = 0;
+    this.applied = index(0);
+    this.#lastDeferred = index(0);
+    this.#resetCounts();
   }
 
-  /** Whether these jobs may wait. If not, the caller applies them now, behind the deferred ones. */
-  defers(jobs: readonly ApplyJob[], isAllowed: boolean): boolean {
+  /** Returns true if these jobs may wait. If not, the caller applies them now, behind the deferred ones. */
+  tryToDefer(jobs: readonly ApplyJob[], isAllowed: boolean): boolean {
     const isUnneeded = isAllowed && this.#promptTicks === 0 && this.isIdleFollower() && !this.isWatched();
     const [job] = jobs;
-    if (isUnneeded && jobs.length === 1 && job?.type === 'apply' && this.#add(job.entries)) return true;
-    this.#entries = this.#bytes = 0;
+    if (isUnneeded && jobs.length === 1 && job?.type === 'apply') {
+      const isDeferred = this.#tryToAdd(job.entries);
+      if (isDeferred) return true;
+    }
+    this.#resetCounts();
     return false;
   }
 
@@ -60,7 +64,12 @@ export class ApplyDemand {
     if (this.#entries > 0) postIfOpen(system, 'apply', { type: 'add', items: [] });
   }
 
-  #add(entries: readonly Entry[]): boolean {
+  #resetCounts(): void {
+    this.#entries = 0;
+    this.#bytes = 0;
+  }
+
+  #tryToAdd(entries: readonly Entry[]): boolean {
     this.#entries += entries.length;
     if (this.#entries > DEFERRED_ENTRIES_MAX) return false;
     for (const entry of entries) {

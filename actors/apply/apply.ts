@@ -81,7 +81,7 @@ export const applyActor = (
   return groupCommitActor<ApplyJob, Applied>({
     groupSize,
     // Readers wait for deferred entries, so those must not have to wait for a slow disk.
-    defers: (jobs) => demand.defers(jobs, kv.unflushed_bytes < limits.unflushed_bytes_before_flush),
+    defers: (jobs) => demand.tryToDefer(jobs, kv.unflushed_bytes < limits.unflushed_bytes_before_flush),
     write: async (jobs) => {
       const [first] = jobs;
       if (first?.type === 'switch') {

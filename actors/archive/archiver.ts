@@ -148,7 +148,9 @@ export class Archiver {
 
   #counted<T>(reading: Promise<T>): Promise<T> {
     this.#openReads++;
-    return reading.finally(() => this.#openReads--);
+    return reading.finally(() => {
+      this.#openReads--;
+    });
   }
 
   /* ---- rounds ---------------------------------------------------------------------------------------------------- */

@@ -1,4 +1,4 @@
-/** Tells whether this member may apply an entry long after its commit. Its time then counts as "at the latest". */
+/** Tells whether this member may apply an entry long after its commit. The entry's time is then only an upper bound. */
 import type { EffectOf, Entry } from '../../common/raft-types.js';
 import { limits } from '../../common/limits.js';
 import type { NodePorts } from '../ports.js';
@@ -32,15 +32,20 @@ export class Lateness {
   tick(): void {
     const { clock } = this.ports;
     if (this.#hasStalled()) this.#isCurrent = false;
-    const begun_ms = (this.#ticked_ms = clock.now_ms());
+    const begun_ms = clock.now_ms();
+    this.#ticked_ms = begun_ms;
     const status = this.#status;
     // A learner serves no linearizable reads, so it never knows that it is current.
     if (this.#isCurrent || this.#isChecking || status?.role !== 'follower' || status.leader === null) return;
     this.#isChecking = true;
     void this.catchUp()
-      .then(() => (this.#isCurrent = status === this.#status && clock.now_ms() - begun_ms < DELAY_MS_MAX))
+      .then(() => {
+        this.#isCurrent = status === this.#status && clock.now_ms() - begun_ms < DELAY_MS_MAX;
+      })
       .catch(() => undefined)
-      .finally(() => (this.#isChecking = false));
+      .finally(() => {
+        this.#isChecking = false;
+      });
   }
 
   #hasStalled(): boolean {

@@ -28,7 +28,9 @@ export class SerialDisk implements Disk {
       this.#begun_ms = this.clock.now_ms();
       return work(this.disk);
     });
-    const ended = (): void => void (this.#begun_ms = null);
+    const ended = (): void => {
+      this.#begun_ms = null;
+    };
     this.#last = result.then(ended, ended);
     return result;
   }

@@ -43,7 +43,9 @@ async function writeFile(ports: CopyPorts, path: string, signal: AbortSignal): P
   const file = await ports.copyFiles.part(path);
   try {
     let taken_ms: number | undefined;
-    const result = await copyState(ports, file, signal, () => (taken_ms ??= ports.clock.wall_ms()));
+    const result = await copyState(ports, file, signal, () => {
+      taken_ms ??= ports.clock.wall_ms();
+    });
     signal.throwIfAborted();
     await file.publish();
     return { ...result, taken_ms: taken_ms ?? ports.clock.wall_ms() };

@@ -17,7 +17,8 @@ export async function copyState(
 ): Promise<ExportResult> {
   await checkSpace(file, 0, 0);
   signal.throwIfAborted();
-  const [paceWrite, paceRead] = [createPace(ports, 'write'), createPace(ports, 'read')];
+  const paceWrite = createPace(ports, 'write');
+  const paceRead = createPace(ports, 'read');
   const writer = backgroundWriter(file);
   try {
     return await ports.kv.exportEtcdFile({
@@ -89,8 +90,12 @@ async function checkSpace(file: CopyFile, bytes: number, at: number): Promise<vo
 export function asCopyError(error: unknown): QuorateError {
   if (error instanceof QuorateError) return error;
   const text = `quorate: the snapshot failed: ${error instanceof Error ? error.message : String(error)}`;
-  const code = isDiskFull(error) ? 'ResourceExhausted' : error instanceof DamagedError ? 'DataLoss' : 'Aborted';
-  return new QuorateError(code, text, false, { cause: error });
+  return new QuorateError(codeOfFailure(error), text, false, { cause: error });
+}
+
+function codeOfFailure(error: unknown): QuorateError['code'] {
+  if (isDiskFull(error)) return 'ResourceExhausted';
+  return error instanceof DamagedError ? 'DataLoss' : 'Aborted';
 }
 
 /** Not `Unavailable`, which a client would retry at this member. */

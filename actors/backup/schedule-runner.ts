@@ -2,7 +2,7 @@
 import {
   initialSchedule,
   type Newest,
-  newestAge_ms,
+  ageOfNewest,
   reportOf,
   type Schedule,
   type ScheduleEvent,
@@ -52,11 +52,12 @@ export class ScheduleRunner {
   #step(event: ScheduleEvent): void {
     const now_ms = this.input.ports.clock.now_ms();
     const before = this.#schedule;
-    const schedule = (this.#schedule = stepSchedule(this.input, before, event, now_ms));
+    const schedule = stepSchedule(this.input, before, event, now_ms);
+    this.#schedule = schedule;
     const hasChanged = schedule.phase !== before.phase || event.type === 'succeeded' || event.type === 'failed';
     if (this.input.signal.aborted || (!hasChanged && now_ms - this.#published_ms < this.input.period_ms)) return;
     this.#published_ms = now_ms;
-    this.input.publish(reportOf(schedule, now_ms), { error: this.#error, age_ms: newestAge_ms(schedule, now_ms) });
+    this.input.publish(reportOf(schedule, now_ms), { error: this.#error, age_ms: ageOfNewest(schedule, now_ms) });
   }
 
   /** [safety] No error of a backup leaves this method: it would end the node. */

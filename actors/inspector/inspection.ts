@@ -132,7 +132,8 @@ function frame(view: View): ReturnType<Inspection['frame']> {
   const { parts, events } = view;
   const boxes = view.mailboxes.take();
   if (boxes.length > 0) events.push({ type: 'quorate.mailboxes', createdAt: createdAt(view), boxes });
-  const summary = view.frames++ % SUMMARY_EVERY_FRAMES === 0 ? parts.summary(view.requests) : null;
+  const summary = view.frames % SUMMARY_EVERY_FRAMES === 0 ? parts.summary(view.requests) : null;
+  view.frames++;
   if (summary !== null) events.push({ type: 'quorate.standing', createdAt: createdAt(view), ...summary });
   view.events = [];
   return { events, untold: view.budget.renew() };
@@ -171,13 +172,17 @@ function observeMessage(
   view.following = null;
   // About ten actors receive twenty ticks a second, so ticks are only counted.
   if (event.type === 'tick') return;
-  if (wants(view, target, 'event') && budget.take(`${target.sessionId} ${event.type}`)) {
-    view.following = target;
-    view.inspector.event(target, redact(event), source === null ? {} : { source });
+  if (wants(view, target, 'event')) {
+    const isInBudget = budget.take(`${target.sessionId} ${event.type}`);
+    if (isInBudget) {
+      view.following = target;
+      view.inspector.event(target, redact(event), source === null ? {} : { source });
+    }
   }
   if (!parts.request.filter.kinds.includes('letter')) return;
   for (const { way, peer, message } of peerMessagesOf(parts.self, target.systemId, event)) {
-    if (!budget.take(`${way} ${peer} ${message.type}`)) continue;
+    const isInBudget = budget.take(`${way} ${peer} ${message.type}`);
+    if (!isInBudget) continue;
     view.events.push({
       type: 'quorate.letter',
       createdAt: createdAt(view),
@@ -210,9 +215,12 @@ function observeSnapshot(view: View, actor: InspectedActor, event: { readonly ty
   view.mailboxes.handled(actor);
   if (!isMachine(actor) || !wants(view, actor, 'snapshot')) return;
   const value = JSON.stringify(actor.getSnapshot().value);
-  if (value === view.values.get(actor)) return void view.changed.set(actor, event);
-  view.values.set(actor, value);
-  reportSnapshot(view, actor, event);
+  if (value === view.values.get(actor)) {
+    view.changed.set(actor, event);
+  } else {
+    view.values.set(actor, value);
+    reportSnapshot(view, actor, event);
+  }
 }
 
 function reportSnapshot(view: View, actor: InspectedActor, { type }: { readonly type: string }): void {

@@ -26,7 +26,8 @@ export function renewAll(state: LeaseTickerState, ids: readonly bigint[], reply:
   const toClear: bigint[] = [];
   let open = 1;
   const close = (): void => {
-    if (--open === 0) reply.resolve({ leases });
+    open--;
+    if (open === 0) reply.resolve({ leases });
   };
   ids.forEach((id, n) => {
     const renewed = (): void => {

@@ -60,11 +60,16 @@ export const groupCommitActor = <Item, Written>({
             throw new Error(`gather: more than ${items_max} items wait to be written`);
           }
           waiting = waiting.length === 0 ? message.items : [...waiting, ...message.items];
-          if (writing === null && defers?.(message.items) !== true && waiting.length > 0) begin(waiting);
+          if (writing === null) {
+            const isDeferred = defers?.(message.items) ?? false;
+            if (!isDeferred && waiting.length > 0) begin(waiting);
+          }
           return;
         case 'written': {
-          const [items, next] = [writing ?? [], leftOver?.(message.outcome).concat(waiting) ?? waiting];
-          [writing, waiting] = [null, []];
+          const items = writing ?? [];
+          const next = leftOver?.(message.outcome).concat(waiting) ?? waiting;
+          writing = null;
+          waiting = [];
           written(system, items, message.outcome);
           if (next.length > 0) begin(next);
           return;

@@ -61,16 +61,20 @@ export function attemptJoin(
   let keyDiffers = false;
   return {
     round: () => {
-      const round = rounds++;
+      const round = rounds;
+      rounds++;
       if (round < 0 || round % ROUNDS_BETWEEN_REQUESTS !== 0) return;
       peers.sendMembership(joinRequest(settings, null));
-      if (++unanswered <= UNANSWERED_MAX) return;
+      unanswered++;
+      if (unanswered <= UNANSWERED_MAX) return;
       // [safety] Anybody can send an unverified answer. At worst it ends a node that has no data and founds nothing.
       if (keyDiffers && !mayBootstrap) settle(new JoinRefusedError(WRONG_KEY));
       else if (keyDiffers) waiting.note('key', WRONG_KEY);
       else if (!mayBootstrap) waiting.note('silence', noAnswer);
     },
-    wrongKey: () => void (keyDiffers = true),
+    wrongKey: () => {
+      keyDiffers = true;
+    },
     receive: (message) => {
       if (!('to' in message) || message.to !== own) return;
       unanswered = 0;

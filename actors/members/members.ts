@@ -120,7 +120,8 @@ function tick(state: MembersState, now_ms: number): void {
   state.nameGuard.tick(raft);
   expireCallers(state, now_ms);
   requestWhileLeaderless(state, raft);
-  if (++state.ticks % REPEAT_TICKS === 0) sendRepeated(state, raft);
+  state.ticks++;
+  if (state.ticks % REPEAT_TICKS === 0) sendRepeated(state, raft);
   if (state.serving === null) return;
   advanceMembers(state, raft);
   driveChanges(state, raft);
@@ -128,8 +129,12 @@ function tick(state: MembersState, now_ms: number): void {
 
 /** [safety] No leader contacts a removed member, so one that missed its removal has to ask. */
 function requestWhileLeaderless(state: MembersState, raft: RaftContext): void {
-  if (raft.leader !== null) state.leaderless_ticks = 0;
-  else if (++state.leaderless_ticks % state.settings.election_ticks === 0) {
+  if (raft.leader !== null) {
+    state.leaderless_ticks = 0;
+    return;
+  }
+  state.leaderless_ticks++;
+  if (state.leaderless_ticks % state.settings.election_ticks === 0) {
     state.ports.peers.sendMembership(joinRequest(state.settings, state.cluster));
   }
 }

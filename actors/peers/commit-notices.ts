@@ -72,7 +72,7 @@ export interface Notices {
 
 export function holdNotices(clock: Clock, send: (envelopes: readonly Outgoing[]) => void): Notices {
   const held = new Map<MemberId, Outgoing>();
-  const watchingUntil_ms = new Map<MemberId, number>();
+  const watching_until_ms = new Map<MemberId, number>();
   const isRepeatedAck = repeatedAcks(clock);
   let timer: unknown = null;
 
@@ -85,7 +85,7 @@ export function holdNotices(clock: Clock, send: (envelopes: readonly Outgoing[])
     const envelopes = members.flatMap(take);
     if (envelopes.length > 0) send(envelopes);
   };
-  const isWatching = (member: MemberId): boolean => clock.now_ms() < (watchingUntil_ms.get(member) ?? -Infinity);
+  const isWatching = (member: MemberId): boolean => clock.now_ms() < (watching_until_ms.get(member) ?? -Infinity);
   const hold = (notice: Outgoing): void => {
     held.set(notice.to, notice);
     timer ??= clock.setTimeout(() => {
@@ -113,7 +113,7 @@ export function holdNotices(clock: Clock, send: (envelopes: readonly Outgoing[])
       return leaving;
     },
     markWatching: (member) => {
-      watchingUntil_ms.set(member, clock.now_ms() + 2 * WATCHING_INTERVAL_MS);
+      watching_until_ms.set(member, clock.now_ms() + 2 * WATCHING_INTERVAL_MS);
       release([member]);
     },
     close: () => clock.clearTimeout(timer),

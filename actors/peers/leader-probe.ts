@@ -29,8 +29,8 @@ export class LeaderProbe {
   #timer: unknown = null;
   /** Each voter's last request for a vote or pre-vote. Raft ignores them while it has a leader. */
   readonly #voteRequests = new Map<MemberId, { readonly message: PeerMessage; readonly at_ms: number }>();
-  readonly #heartbeatInterval_ms: number;
-  readonly #electionTimeout_ms: number;
+  readonly #heartbeat_interval_ms: number;
+  readonly #election_timeout_ms: number;
 
   constructor(
     private readonly clock: Clock,
@@ -38,8 +38,8 @@ export class LeaderProbe {
     { tick_ms, heartbeat_ticks, election_ticks }: Pick<NodeSettings, 'tick_ms' | 'heartbeat_ticks' | 'election_ticks'>,
     private readonly toRaft: (event: RaftEvent) => void,
   ) {
-    this.#heartbeatInterval_ms = heartbeat_ticks * tick_ms;
-    this.#electionTimeout_ms = election_ticks * tick_ms;
+    this.#heartbeat_interval_ms = heartbeat_ticks * tick_ms;
+    this.#election_timeout_ms = election_ticks * tick_ms;
   }
 
   statusChanged({ role, leader, term }: EffectOf<'reportStatus'>): void {
@@ -47,7 +47,8 @@ export class LeaderProbe {
     this.close();
     if (role !== 'follower' || leader === null) return;
     this.#target = { leader, term };
-    this.#heard_ms = this.#heartbeat_ms = this.clock.now_ms();
+    this.#heard_ms = this.clock.now_ms();
+    this.#heartbeat_ms = this.#heard_ms;
   }
 
   received(message: PeerMessage): void {
@@ -61,7 +62,7 @@ export class LeaderProbe {
 
   /** A late heartbeat is noticed at a tick, because a timer of its own would wake an idle member. */
   tick(now_ms: number): void {
-    const isLate = now_ms - this.#heartbeat_ms > this.#heartbeatInterval_ms + limits.leader_probe_ms;
+    const isLate = now_ms - this.#heartbeat_ms > this.#heartbeat_interval_ms + limits.leader_probe_ms;
     if (isLate && this.#timer === null) this.#probeIfSilent();
   }
 
@@ -79,7 +80,8 @@ export class LeaderProbe {
 
   close(): void {
     this.clock.clearTimeout(this.#timer);
-    this.#timer = this.#target = null;
+    this.#timer = null;
+    this.#target = null;
     this.#outdated = this.#sent;
     this.#voteRequests.clear();
   }
@@ -99,7 +101,7 @@ export class LeaderProbe {
   }
 
   #isRecent(at_ms: number): boolean {
-    return this.clock.now_ms() - at_ms < this.#heartbeatInterval_ms;
+    return this.clock.now_ms() - at_ms < this.#heartbeat_interval_ms;
   }
 
   #checkAfter(delay_ms: number): void {
@@ -119,8 +121,9 @@ export class LeaderProbe {
   /** Probes repeat, as the first ones reach a process that is still ending. After an election timeout none helps. */
   #probe(): void {
     const silent_ms = this.clock.now_ms() - this.#heard_ms;
-    if (this.#target === null || silent_ms > this.#electionTimeout_ms) return;
-    this.peers.probeMember(this.#target.leader, ++this.#sent);
-    this.#checkAfter((silent_ms < 2 * this.#heartbeatInterval_ms ? 1 : 2) * limits.leader_probe_ms);
+    if (this.#target === null || silent_ms > this.#election_timeout_ms) return;
+    this.#sent++;
+    this.peers.probeMember(this.#target.leader, this.#sent);
+    this.#checkAfter((silent_ms < 2 * this.#heartbeat_interval_ms ? 1 : 2) * limits.leader_probe_ms);
   }
 }

@@ -82,19 +82,23 @@ export const peersActor = fromCallback<PeersMessage, PeersInput>(({ receive, inp
       case 'removed':
         known.removed = new Set(message.ids);
         return;
-      case 'tick':
+      case 'tick': {
         inbound.nats.tick();
         clientUrls.tick(message.now_ms);
         leaderProbe.tick(message.now_ms);
-        if (ticks++ % settings.heartbeat_ticks !== 0) return;
+        const isProbeDue = ticks % settings.heartbeat_ticks === 0;
+        ticks++;
+        if (!isProbeDue) return;
         ports.peers.probe();
         observer.tick();
         if (!hadLeader) post(system, 'raft', { type: 'discoverLeader' });
+      }
     }
   });
 
   return () => {
-    inbound.peers = inbound.observed = null;
+    inbound.peers = null;
+    inbound.observed = null;
     notices.close();
     leaderProbe.close();
   };

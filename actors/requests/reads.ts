@@ -68,8 +68,10 @@ export function readsWaiting({ inFlight, gathered, waiting, serving }: Reads): n
 }
 
 /** [safety] A member that began empty passes through states from before its time, in which auth may be off. */
-export const isAdmitted = (reads: Reads): boolean =>
-  (reads.wasAdmitted ||= reads.of.ports.kv.hasAdmitted(reads.of.self.member.id));
+export function checkAdmitted(reads: Reads): boolean {
+  reads.wasAdmitted ||= reads.of.ports.kv.hasAdmitted(reads.of.self.member.id);
+  return reads.wasAdmitted;
+}
 
 export function addRead(
   reads: Reads,
@@ -80,7 +82,10 @@ export function addRead(
 ): void {
   const read: PendingRead = { pending, deadline_ms: now_ms + pending.timeout_ms, after: group.last, index: index(0) };
   const current = Math.max(reads.applied, reads.of.inbound.demand.request(reads.of.system));
-  if (route === 'readIndex') return void reads.gathered.push(read);
+  if (route === 'readIndex') {
+    reads.gathered.push(read);
+    return;
+  }
   serveWhenReached(reads, read, localIndex(reads, pending, current));
   if (read.index > current) postIfOpen(reads.of.system, 'peers', { type: 'waiting' });
 }
@@ -108,7 +113,8 @@ export function takeReads(reads: Reads, now_ms: number, writesWait: boolean): Re
   const batch = all.filter((read) => !stays(read));
   reads.gathered = all.filter(stays);
   if (batch.length === 0) return null;
-  const id = reads.nextId++ as ReadId;
+  const id = reads.nextId as ReadId;
+  reads.nextId++;
   reads.inFlight.set(id, batch);
   return id;
 }
@@ -189,15 +195,13 @@ function tryToServe(reads: Reads, read: PendingRead): boolean {
   if (read.index > reads.applied) return false;
   const { request, principal } = read.pending;
   try {
-    if (!isAdmitted(reads) && !withoutState.has(request.op)) return false;
+    if (!checkAdmitted(reads) && !withoutState.has(request.op)) return false;
     const denied = denial(reads.of.ports.kv, principal, request);
     if (denied !== null && !(request.op === 'kv.range' && isHeaderProbe(request.body))) throw denied;
-    const cached =
-      denied !== null
-        ? headerOnly(reads)
-        : request.op === 'kv.range'
-          ? reads.of.ports.kv.rangeCached(request.body, read.index, read.pending.tally)
-          : null;
+    let cached = denied === null ? null : headerOnly(reads);
+    if (denied === null && request.op === 'kv.range') {
+      cached = reads.of.ports.kv.rangeCached(request.body, read.index, read.pending.tally);
+    }
     if (cached !== null) {
       noteShown(reads, cached.index, cached.result.revision);
       answerAt(reads, read, cached.index, { op: 'kv.range', body: cached.result });
@@ -226,7 +230,9 @@ function serve(reads: Reads, read: PendingRead): void {
   if (!(result instanceof Promise)) return answerAt(reads, read, at, result);
   reads.serving++;
   result
-    .finally(() => reads.serving--)
+    .finally(() => {
+      reads.serving--;
+    })
     .then((fetched) => answerAt(reads, read, at, fetched))
     .catch((error: unknown) => reads.of.failures.fail(read.pending, error));
 }

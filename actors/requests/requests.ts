@@ -15,7 +15,7 @@ import type { RequestsMessage } from './messages.js';
 import type { RequestsInput } from './input.js';
 import {
   expireReads,
-  isAdmitted,
+  checkAdmitted,
   isReadIndexDue,
   noteShown,
   openReads,
@@ -25,7 +25,7 @@ import {
   takeReads,
   cancelReads,
 } from './reads.js';
-import { updateLeader, missesLeader, initialState } from '../status/member-state.js';
+import { countLeaderlessTick, initialState, updateLeader } from '../status/member-state.js';
 import { beginTransfers, expireTransfers, noteLeader, openTransfers } from './transfers.js';
 import {
   answerWrites,
@@ -96,7 +96,7 @@ export const requestsActor = fromCallback<RequestsMessage, RequestsInput>((actor
   };
   input.inbound.formatNeeded = () => formatNeeded(state);
   // Auth cannot be enabled without a peer key.
-  input.inbound.knowsRights = () => !tokens.canSign || (isAdmitted(reads) && reads.applied >= input.committed);
+  input.inbound.knowsRights = () => !tokens.canSign || (checkAdmitted(reads) && reads.applied >= input.committed);
   input.inbound.demand.isIdleFollower = () => isIdleFollower(state);
   input.inbound.demand.isAwaited = (index) => writes.appended.get(index) !== undefined;
   input.inbound.stats = () =>
@@ -250,8 +250,10 @@ function flush(state: RequestsState, roundDue: boolean, readIndexDue: boolean): 
 }
 
 function tick(state: RequestsState, now_ms: number): void {
-  if (state.ticks++ % state.settings.heartbeat_ticks === 0) state.ports.clientApi.probe();
-  state.ports.clientApi.missLeader(missesLeader(state.memberState, state.settings) && !state.memberState.draining);
+  if (state.ticks % state.settings.heartbeat_ticks === 0) state.ports.clientApi.probe();
+  state.ticks++;
+  const missesLeader = countLeaderlessTick(state.memberState, state.settings);
+  state.ports.clientApi.missLeader(missesLeader && !state.memberState.draining);
   // A round in flight may never complete, so gathered requests wait for it no longer than a tick.
   if (state.writes.gathered.length + state.reads.gathered.length > 0) flush(state, true, true);
   expireWrites(state.writes, now_ms);
@@ -265,7 +267,9 @@ function tick(state: RequestsState, now_ms: number): void {
 
 /** Waits until leadership is handed over (or cannot be) and every answer is out. */
 function drain(state: RequestsState): void {
-  const handedOver = state.memberState.serving === null || ++state.drainTicks > limits.transfer_ticks_max;
+  const isLeading = state.memberState.serving !== null;
+  if (isLeading) state.drainTicks++;
+  const handedOver = !isLeading || state.drainTicks > limits.transfer_ticks_max;
   if (!handedOver || requestsWaiting(state) > 0) return;
   state.drained = true;
   const { system } = state;

@@ -39,7 +39,8 @@ export class RoundDelay {
       waiting.isOver = true;
       this.onOver();
     }, this.#delay_ms);
-    const waiting = (this.#waiting = { timer, gathered, isOver: false as boolean });
+    const waiting = { timer, gathered, isOver: false };
+    this.#waiting = waiting;
     return false;
   }
 

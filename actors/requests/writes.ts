@@ -61,7 +61,8 @@ export function gatherWrite(
   data: Uint8Array,
   now_ms: number,
 ): PendingWrite {
-  const id = writes.next++ as ProposalId;
+  const id = writes.next as ProposalId;
+  writes.next++;
   const write: PendingWrite = { writer, id, term, data, deadline_ms: now_ms + writer.timeout_ms, index: null };
   writes.gathered.push(write);
   writes.bytes += data.length;

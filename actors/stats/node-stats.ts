@@ -60,6 +60,10 @@ export function nodeStatsOf(of: {
   const { id } = of.self.member;
   const status = statusOf(of);
   let rows: readonly UsageRow[] | undefined;
+  const rowsOnce = (): readonly UsageRow[] => {
+    rows ??= usageRows(of);
+    return rows;
+  };
   return {
     status,
     member: id,
@@ -73,7 +77,7 @@ export function nodeStatsOf(of: {
     partners: partnersOf(of.memberState, id),
     backup: of.memberState.backup,
     archive: of.inbound.archive?.state(),
-    limits: of.ports.limits && { error: of.ports.limits.error, rows: () => (rows ??= usageRows(of)) },
+    limits: of.ports.limits && { error: of.ports.limits.error, rows: rowsOnce },
     ...(of.inbound.watches?.() ?? noWatchers),
   };
 }

@@ -107,13 +107,13 @@ export function updateLeader(
 /** As in etcd, this many election timeouts without a leader mean a lost quorum rather than an election. */
 const elections_missed = 3;
 
-/** Counts a tick. Returns true once the member has had no leader for longer than an election takes. */
-export const missesLeader = (
+/** Returns true once the member has had no leader for longer than an election takes. */
+export function countLeaderlessTick(
   memberState: MemberState,
   { election_ticks }: Pick<NodeSettings, 'election_ticks'>,
-): boolean =>
-  memberState.raftStatus?.leader === null &&
-  memberState.role !== 'removed' &&
-  memberState.role !== 'learner' &&
-  !memberState.joining &&
-  ++memberState.leaderless_ticks >= elections_missed * election_ticks;
+): boolean {
+  const { raftStatus, role, joining } = memberState;
+  if (raftStatus?.leader !== null || role === 'removed' || role === 'learner' || joining) return false;
+  memberState.leaderless_ticks++;
+  return memberState.leaderless_ticks >= elections_missed * election_ticks;
+}

@@ -16,7 +16,8 @@ import type { NodePorts, NodeSettings } from '../ports.js';
 export class ReplacedError extends NameInUseError {}
 
 export function yieldError(reason: ReasonToYield, own: ClusterId, other: ClusterId, from: Member): NameInUseError {
-  const [ours, theirs] = [`cluster ${hex16(own)}`, `cluster ${hex16(other)}`];
+  const ours = `cluster ${hex16(own)}`;
+  const theirs = `cluster ${hex16(other)}`;
   const join = 'start this node with --join on an empty directory';
   switch (reason) {
     case 'replaced':
@@ -82,13 +83,16 @@ export function guardName(
       }
       if (raft.leader === null) leaderless_ticks++;
       else if (own.has_leader) leaderless_ticks = 0;
-      if (contested_ticks > 0 && --contested_ticks === 0) {
+      const contestEnds = contested_ticks === 1;
+      if (contested_ticks > 0) contested_ticks--;
+      if (contestEnds) {
         clientApi.requireClusterId(false);
         logger.info('the other cluster of this name no longer serves: all requests are accepted again');
       }
       const hasGainedLeader = !own.has_leader && unsettled_ticks === 1;
       // Every conflict that ends a member involves a lone cluster or a successor, so others look only during a contest.
-      const isDue = ticks++ % election_ticks === 0 && (own.lone || isSuccessor || contested_ticks > 0);
+      const isDue = ticks % election_ticks === 0 && (own.lone || isSuccessor || contested_ticks > 0);
+      ticks++;
       if (hasGainedLeader || isDue) claim();
     },
     receive(from, other) {

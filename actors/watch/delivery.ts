@@ -233,8 +233,8 @@ function sendToBundle(hub: Hub, bundle: Bundle, events: readonly WatchEvent[], u
 /** Sending to thousands of watchers is costly, so the next delivery waits a little, and carries more. */
 export const newPace = (): WatchPace => ({ receivers: 0, since_ms: -Infinity, timer: null });
 
-/** Whether the next delivery may begin. If not, the hub is sent `rested` when it may. */
-export function mayDeliver({ pace, ports, system }: Hub): boolean {
+/** Returns true if the next delivery may begin. If not, it has the hub sent `rested` when it may. */
+export function requestDelivery({ pace, ports, system }: Hub): boolean {
   if (pace.timer !== null) return false;
   const rest_ms = Math.min(pace.receivers * limits.watch_rest_each_ms, limits.watch_rest_ms_max);
   const left_ms = pace.since_ms + rest_ms - ports.clock.now_ms();

@@ -53,7 +53,8 @@ export const eventFeedActor = fromCallback<EventFeedMessage, EventFeedInput>(
           if (settings.event_feed) term = message.term;
           return beginIfDue();
         case 'stopServing':
-          state = term = null;
+          state = null;
+          term = null;
           return;
         case 'flushed':
           applied = message.flushed.index;

@@ -21,7 +21,7 @@ export interface Channel {
   settled: number;
 }
 
-/** Decides how long the next delivery waits (`mayDeliver`). */
+/** Decides how long the next delivery waits (`requestDelivery`). */
 export interface WatchPace {
   /** How many watchers were sent the last delivery. */
   receivers: number;

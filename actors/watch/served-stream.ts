@@ -63,7 +63,9 @@ export const refusalOf = ({ watch_id }: WatchCreate, revision: number, why: Part
 export function assignId(served: ServedStream, { watch_id }: WatchCreate): number {
   if (watch_id !== 0) return watch_id;
   while (served.watchers.has(served.nextId)) served.nextId++;
-  return served.nextId++;
+  const id = served.nextId;
+  served.nextId++;
+  return id;
 }
 
 /* ---- the window and the outbox --------------------------------------------------------------------------------- */

@@ -15,7 +15,7 @@ import type { WatchHubMessage } from './messages.js';
 import { answerWaiting, receiveRequest, sendProgress } from './requests.js';
 import { Backlog, type Job } from './backlog.js';
 import { receiveHistory, releaseLagging, releaseOverRate, startReads } from './catch-up.js';
-import { endPace, mayDeliver, newPace, receivePrevious, receiveWrites } from './delivery.js';
+import { endPace, newPace, receivePrevious, receiveWrites, requestDelivery } from './delivery.js';
 import { cancelCompacted, cancelDenied, endSession, flushOrEnd } from './sending.js';
 import { noteResponseSent, receivePart } from './transfers.js';
 import { assumeRead, sendControl, enqueue } from './served-stream.js';
@@ -165,7 +165,9 @@ function* flushed(hub: Hub, result: FlushResult): Job {
 
 /** Delivers what is applied and not flushed: from memory if it can, or else by requesting the flush. */
 function deliverApplied(hub: Hub): void {
-  if (!isWatched(hub) || !hub.backlog.isEmpty || hub.applied <= indexNow(hub) || !mayDeliver(hub)) return;
+  if (!isWatched(hub) || !hub.backlog.isEmpty || hub.applied <= indexNow(hub)) return;
+  const mayBegin = requestDelivery(hub);
+  if (!mayBegin) return;
   if (needsStore(hub)) {
     hub.pace.since_ms = hub.ports.clock.now_ms();
     return post(hub.system, 'state', { type: 'flushRequested' });

@@ -25,14 +25,14 @@ export interface LimitRule {
 
 export interface PrefixMatch {
   readonly rule: LimitRule;
-  /** So many bytes of the key are the prefix. A rule with `*` limits each such prefix on its own. */
+  /** The length of the matched prefix of the key, in bytes. A rule with `*` limits each such prefix on its own. */
   readonly length: number;
 }
 
 /** What is stored below a prefix. The bytes include old revisions. */
 export interface PrefixSize {
   readonly rule: LimitRule;
-  /** A character for each byte. Empty for the prefixes that share one count. */
+  /** A character for each byte. Empty for the prefixes beyond `SCOPES_PER_RULE_MAX`, which share one count. */
   readonly prefix: string;
   readonly bytes: number;
   readonly keys: number;
@@ -40,15 +40,16 @@ export interface PrefixSize {
 
 /** The sizes of a store's applied state, flushed or not. */
 export interface PrefixSizeView {
-  /** Until a count ends, the sizes are those of the earlier rules, or there are none. */
+  /** Whether the store is counting its keys. Until it ends, the sizes are those of earlier rules, or there are none. */
   readonly counting: boolean;
   /** What a put takes beyond its key and value. */
   readonly put_overhead_bytes: number;
   /** The bytes of all puts that are not compacted, below any prefix or none. Null before the first count has ended. */
   readonly put_bytes: number | null;
+  /** The sizes of the limited prefixes that the key is below. */
   of(key: Uint8Array): readonly PrefixSize[];
   all(): readonly PrefixSize[];
-  /** The key with a character for each byte. */
+  /** The key as a text with a character for each byte, which the methods below take. */
   nameOf(key: Uint8Array): string;
   exists(name: string): boolean;
   /** The size of the key's value if memory has it, and otherwise 0. */
@@ -64,9 +65,10 @@ export interface LimitsSource {
   readonly error: string;
 }
 
-/** A rule with `*` counts so many prefixes or users one by one. All further ones share one count. */
+/** A rule with `*` counts this many prefixes or users one by one. All further ones share one count. */
 export const SCOPES_PER_RULE_MAX = 10_000;
 
+/** The patterns of the prefix rules form a tree, with an edge for each byte. */
 interface TrieNode {
   readonly next: Map<number, TrieNode>;
   star: TrieNode | null;
@@ -88,7 +90,7 @@ export class LimitRules {
   readonly limitsBytes: boolean;
   readonly #root = newNode();
 
-  /** In `given`, Infinity lifts an inherited limit. The digest is empty without a file. */
+  /** A value of Infinity in `given` lifts an inherited limit. `digest` identifies the file, and is empty without one. */
   constructor(
     given: readonly LimitRule[],
     readonly digest = '',
@@ -97,9 +99,16 @@ export class LimitRules {
     const everyUser = users.filter(hasStar);
     this.users = new Map(users.map((rule) => [rule.pattern, inherit(rule, everyUser)]));
     const prefixes = given.filter(({ kind }) => kind === 'prefix');
-    const general = prefixes.filter(hasStar).map((rule) => this.#add(inherit(rule, [])));
-    const named = prefixes.filter((rule) => !hasStar(rule));
-    this.prefixes = [...general, ...named.map((rule) => this.#add(inherit(rule, this.#replacedBy(rule))))];
+    const general = prefixes.filter(hasStar).map((rule) => inherit(rule, []));
+    for (const rule of general) this.#add(rule);
+    // The rules with `*` must be in the tree by now, because `#replacedBy` looks them up there.
+    const named: LimitRule[] = [];
+    for (const own of prefixes.filter((rule) => !hasStar(rule))) {
+      const rule = inherit(own, this.#replacedBy(own));
+      this.#add(rule);
+      named.push(rule);
+    }
+    this.prefixes = [...general, ...named];
     this.limitsBytes = this.prefixes.some(({ values }) => values.bytes !== undefined);
   }
 
@@ -112,7 +121,7 @@ export class LimitRules {
     return found.filter(({ rule, length }) => !hasStar(rule) || !isNamed(length));
   }
 
-  /** It has a rule for root too, whom the caller must exempt. */
+  /** The user's own rule, or else the rule for `*`. Root gets one too: the caller must exempt root. */
   ofUser(name: string): LimitRule | undefined {
     return this.users.get(name) ?? this.users.get('*');
   }
@@ -123,7 +132,7 @@ export class LimitRules {
     return this.ofKey(prefix).flatMap(({ rule, length }) => (length === prefix.length ? [rule] : []));
   }
 
-  #add(rule: LimitRule): LimitRule {
+  #add(rule: LimitRule): void {
     let node = this.#root;
     for (const byte of fromText(rule.pattern)) {
       const child: TrieNode = (byte === STAR ? node.star : node.next.get(byte)) ?? newNode();
@@ -132,7 +141,6 @@ export class LimitRules {
       node = child;
     }
     node.rule = rule;
-    return rule;
   }
 }
 
@@ -150,6 +158,7 @@ function collect(from: TrieNode, key: Uint8Array, start: number, found: PrefixMa
   }
 }
 
+/** Fills in each value that the rule lacks with the lowest of the `general` rules. */
 function inherit(rule: LimitRule, general: readonly LimitRule[]): LimitRule {
   const values: { [Name in LimitName]?: number } = {};
   for (const name of LIMIT_NAMES) {

@@ -11,7 +11,8 @@ export interface LockKey {
 export function readLockKey(key: string, lease: bigint): LockKey | undefined {
   const slash = key.lastIndexOf('/');
   if (slash < 0 || lease === 0n) return undefined;
-  const [name, last] = [key.slice(0, slash), key.slice(slash + 1)];
+  const name = key.slice(0, slash);
+  const last = key.slice(slash + 1);
   if (/^-?[0-9a-f]{1,16}$/.test(last)) {
     const is_certain = last === lease.toString(16) || last === BigInt.asUintN(64, lease).toString(16);
     return { name, mode: 'lock', is_certain };

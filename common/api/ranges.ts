@@ -29,6 +29,12 @@ export function spanOf({ key, range_end }: KeyRange): Span {
   return { from, to: isNul(range_end) ? AFTER_ALL : toName(range_end) };
 }
 
+/** Orders keys that have a character for each byte, as `toName` gives them. */
+export function compareNames(a: string, b: string): number {
+  if (a < b) return -1;
+  return a > b ? 1 : 0;
+}
+
 /** The same keys as ranges in order, none of which touches another. */
 export function normalize(ranges: readonly KeyRange[]): readonly KeyRange[] {
   if (ranges.length <= 1) return ranges;
@@ -36,7 +42,8 @@ export function normalize(ranges: readonly KeyRange[]): readonly KeyRange[] {
   const merged = sorted.slice(0, 1);
   for (const range of sorted.slice(1)) {
     const last = merged.at(-1) as KeyRange;
-    const [span, next] = [spanOf(last), spanOf(range)];
+    const span = spanOf(last);
+    const next = spanOf(range);
     if (next.from > span.to || (next.from === span.to && isSingle(last) && isSingle(range))) merged.push(range);
     else if (next.to > span.to) merged[merged.length - 1] = { key: last.key, range_end: endOf(range) };
   }

@@ -46,6 +46,8 @@ export function forEachOperation(
 
 export function sortedPutKeys(txn: TxnRequest): readonly Uint8Array[] {
   const keys: Uint8Array[] = [];
-  forEachOperation(txn, (operation) => 'put' in operation && keys.push(operation.put.key));
+  forEachOperation(txn, (operation) => {
+    if ('put' in operation) keys.push(operation.put.key);
+  });
   return keys.sort(compareBytes);
 }

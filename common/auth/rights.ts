@@ -87,8 +87,10 @@ function grantsOf({ generation, roles: all }: Accounts, user: User): Grants {
   if (known?.generation === generation) return known;
   const roles = user.roles.map((name) => all.get(name));
   if (known?.roles.every((role, at) => role === roles[at])) return Object.assign(known, { generation });
-  const [isRoot, isNatsUser] = [user.roles.includes(ROOT), user.roles.includes(NATS_ROLE)];
-  const [read, write] = isRoot ? [[], []] : [spansOf(roles, 'read'), spansOf(roles, 'write')];
+  const isRoot = user.roles.includes(ROOT);
+  const isNatsUser = user.roles.includes(NATS_ROLE);
+  const read = isRoot ? [] : spansOf(roles, 'read');
+  const write = isRoot ? [] : spansOf(roles, 'write');
   const grants = { generation, roles, isRoot, isNatsUser, read, write };
   merged.set(user, grants);
   return grants;
@@ -114,7 +116,8 @@ function covers(spans: readonly Span[], range: KeyRange): boolean {
 }
 
 function spanWith(spans: readonly Span[], key: string): Span | undefined {
-  let [low, high] = [0, spans.length];
+  let low = 0;
+  let high = spans.length;
   while (low < high) {
     const middle = (low + high) >>> 1;
     if ((spans[middle] as Span).from <= key) low = middle + 1;

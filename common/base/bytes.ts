@@ -41,7 +41,8 @@ export function compareBytes(a: Uint8Array, b: Uint8Array): number {
 
 /** How many of the sorted keys are below `key`. */
 export function countBelow(keys: readonly Uint8Array[], key: Uint8Array): number {
-  let [low, high] = [0, keys.length];
+  let low = 0;
+  let high = keys.length;
   while (low < high) {
     const middle = (low + high) >>> 1;
     if (compareBytes(keys[middle] as Uint8Array, key) < 0) low = middle + 1;

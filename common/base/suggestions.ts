@@ -38,7 +38,8 @@ function editDistance(from: string, to: string): number {
     const row = [line];
     rows.push(row);
     for (let column = 1; column <= to.length; column++) {
-      const [one, other] = [from[line - 1], to[column - 1]];
+      const one = from[line - 1];
+      const other = to[column - 1];
       const isSwapped = one === to[column - 2] && from[line - 2] === other;
       row.push(
         Math.min(

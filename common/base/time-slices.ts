@@ -10,21 +10,25 @@ export type TakeTurn = () => Promise<void>;
 
 export function makeTurns(clock: Clock): TakeTurn {
   let last = Promise.resolve();
-  return () => (last = last.then(() => new Promise((resolve) => clock.soon(resolve))));
+  return () => {
+    last = last.then(() => new Promise((resolve) => clock.soon(resolve)));
+    return last;
+  };
 }
 
 const SLICE_MS = 4;
 const SLICE_STEPS = 8;
 
 /**
- * The same for one job of many small steps. It yields only after several of them, because each turn also runs all other
- * waiting work.
+ * Shares the event loop during one job of many small steps. It yields only after several of them, because each turn
+ * also runs all other waiting work.
  */
 export function makeSlices(clock: Clock, takeTurn: TakeTurn): TakeTurn {
   let steps = SLICE_STEPS;
   let began_ms = 0;
   return async () => {
-    if (++steps < SLICE_STEPS && clock.now_ms() - began_ms < SLICE_MS) return;
+    steps++;
+    if (steps < SLICE_STEPS && clock.now_ms() - began_ms < SLICE_MS) return;
     await takeTurn();
     steps = 0;
     began_ms = clock.now_ms();
@@ -32,8 +36,8 @@ export function makeSlices(clock: Clock, takeTurn: TakeTurn): TakeTurn {
 }
 
 /**
- * The same for work that is counted, in keys looked at. It is called before the work, and resolves at once until all of
- * its callers together have done a turn's share.
+ * Shares the event loop during work that is counted, in keys looked at. It is called before the work, and gives nothing
+ * to wait for until all of its callers together have done a turn's share.
  */
 export type Pace = (keys: number) => Promise<void> | undefined;
 
@@ -47,10 +51,14 @@ export function makePace(clock: Clock): Pace {
   let done = 0;
   let turn: Promise<void> | null = null;
   const pace: Pace = (keys) => {
-    if (done < limits.keys_per_turn_max) return void (done += keys);
+    if (done < limits.keys_per_turn_max) {
+      done += keys;
+      return undefined;
+    }
     turn ??= new Promise((resolve) =>
       clock.soon(() => {
-        [done, turn] = [0, null];
+        done = 0;
+        turn = null;
         resolve();
       }),
     );

@@ -25,7 +25,10 @@ export class TransientMap<Key, Value> {
   }
 
   delete(key: Key): void {
-    if (!this.#map.delete(key) || ++this.#deletions < DELETIONS_MIN + 2 * this.#map.size) return;
+    const wasPresent = this.#map.delete(key);
+    if (!wasPresent) return;
+    this.#deletions++;
+    if (this.#deletions < DELETIONS_MIN + 2 * this.#map.size) return;
     this.#map = new Map(this.#map);
     this.#deletions = 0;
   }

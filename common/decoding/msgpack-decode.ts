@@ -24,7 +24,8 @@ let view = new DataView(buffer);
 let at = 0;
 let depth = 0;
 let wide: Wide = 'short';
-let [values_seen, values_max] = [0, Infinity];
+let values_seen = 0;
+let values_max = Infinity;
 
 /** How a 64-bit integer is decoded: as a number where that is exact, or always as a bigint. */
 type Wide = 'short' | 'bigint';
@@ -171,8 +172,10 @@ function readMap(length: number): Fields {
 /** A container cannot hold more values than bytes are left: nothing is allocated on a forged length. */
 function enter(length: number, bytes_each: number): void {
   if (length * bytes_each > bytes.length - at) throw new MalformedError('the message ends in the middle of a value');
-  if ((values_seen += length || 1) > values_max) throw tooManyValues(values_max);
-  if (++depth > DEPTH_MAX) throw new MalformedError(`nested deeper than ${DEPTH_MAX}`);
+  values_seen += length || 1;
+  if (values_seen > values_max) throw tooManyValues(values_max);
+  depth++;
+  if (depth > DEPTH_MAX) throw new MalformedError(`nested deeper than ${DEPTH_MAX}`);
 }
 
 /** Names of fields, operations and members repeat: the last one seen in each slot is kept, with its bytes. */

@@ -11,7 +11,8 @@ const SECOND_MS = 1000;
 
 /** `ttl_ms`, or `ttl` in seconds. The leader raises a TTL that is too small, or negative, when it grants the lease. */
 export function readTtl(what: string, body: Fields): number {
-  const [seconds, ttl_ms] = [readInteger(what, body, 'ttl'), readInteger(what, body, 'ttl_ms')];
+  const seconds = readInteger(what, body, 'ttl');
+  const ttl_ms = readInteger(what, body, 'ttl_ms');
   if (seconds !== 0 && ttl_ms !== 0) throw badRequest(`${what}: ttl and ttl_ms are given; it must be one of them`);
   return Math.max(0, ttl_ms, Math.min(seconds * SECOND_MS, Number.MAX_SAFE_INTEGER));
 }

@@ -23,8 +23,10 @@ const PEER_VERSION = 1;
  */
 const encoder = new Encoder({ useBigInt64: true, maxDepth: 256 });
 
-/** Commands live as long as the log has them; encoded entries are sent and forgotten. */
-const [kept, transient] = [new Slab(), new Slab()];
+/** For commands, which live as long as the log has them. */
+const kept = new Slab();
+/** For encoded entries, which are sent and forgotten. */
+const transient = new Slab();
 
 /**
  * MessagePack: Uint8Array as bin, bigint as 64 bits, number as short as it goes. A fresh array that the caller owns.

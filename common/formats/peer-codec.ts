@@ -114,7 +114,8 @@ export function messageFromTuple(value: unknown, decodeEntry: (bytes: Uint8Array
     case 'preVote':
     case 'requestVote': {
       body(type === 'preVote' ? 2 : 3);
-      const [lastLog, campaign] = [positionFromTuple(a, `${type}.lastLog`), count(b, `${type}.campaign`)];
+      const lastLog = positionFromTuple(a, `${type}.lastLog`);
+      const campaign = count(b, `${type}.campaign`);
       if (type === 'preVote') return { type, from, term, lastLog, campaign };
       return { type, from, term, lastLog, campaign, leaderTransfer: flag(c, `${type}.leaderTransfer`) };
     }
@@ -133,7 +134,8 @@ export function messageFromTuple(value: unknown, decodeEntry: (bytes: Uint8Array
       return { type, from, term, matchIndex: indexOf(a, `${type}.matchIndex`) };
     case 'appendEntriesRejection': {
       body(3);
-      const [prevLogIndex, hint] = [indexOf(a, `${type}.prevLogIndex`), positionFromTuple(b, `${type}.hint`)];
+      const prevLogIndex = indexOf(a, `${type}.prevLogIndex`);
+      const hint = positionFromTuple(b, `${type}.hint`);
       return { type, from, term, prevLogIndex, hint, needsSnapshot: flag(c, `${type}.needsSnapshot`) };
     }
     case 'heartbeat': {

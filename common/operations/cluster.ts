@@ -26,7 +26,9 @@ const member = field.map('member', {
 });
 const members = field.list(member);
 
-const name = checked(field.text, (given) => void (given === '' || checkMemberName(given)));
+const name = checked(field.text, (given) => {
+  if (given !== '') checkMemberName(given);
+});
 
 /** A member is given by its id or by its name. */
 const target = { id: field.memberId, name };

@@ -42,7 +42,10 @@ export async function openDownload(send: SendRequest, options: DownloadOptions):
   const begun = await beginAtBestMember(send, options);
   const { id, member } = begun;
   let ending: Promise<void> | undefined;
-  const end = (): Promise<void> => (ending ??= endQuietly(send, begun));
+  const end = (): Promise<void> => {
+    ending ??= endQuietly(send, begun);
+    return ending;
+  };
   const read = (offset: number, limit: number): Promise<Part> => send('snapshot.read', { id, offset, limit }, member);
   try {
     options.progress?.(member, { phase: 'waiting', done_bytes: 0, total_bytes: 0 });

@@ -1,12 +1,14 @@
 /** Reads times as people type them, and prints them. A time without a zone is in the zone of this process. */
 import { DAY_MS, durationTerms, HOUR_MS, MINUTE_MS, SECOND_MS, unit_ms } from './durations.js';
 
+// The parts of a moment in lower case, such as "2026-12-25", "2:05 pm" and "europe/berlin". Each may be left out.
 const DAY = String.raw`(?<day>today|yesterday|tomorrow|\d{4}[-/]\d\d?[-/]\d\d?)`;
 const CLOCK = String.raw`(?<hour>\d\d?)(?::(?<minute>\d\d)(?::(?<second>\d\d)(?:[.,](?<fraction>\d+))?)?|(?= ?[ap]m))`;
 const ZONE = String.raw`(?<zone>(?:utc|gmt)?[+-]\d\d?(?::?\d\d)?|[a-z][\w/+-]*)`;
 const MOMENT = new RegExp(
   `^(?:${DAY}(?!\\d))?(?:(?:^|t|,? | at )${CLOCK}(?: ?(?<half>[ap]m)(?![a-y]))?)?(?: ?${ZONE})?$`,
 );
+const WORDS_LENGTH_MAX = 100;
 const NOT_A_TIME = 'is not a time. Examples: 14:05, "2h ago", "yesterday 14:05", 2026-12-25T14:05:11Z';
 
 /** The text names no moment, or more than one. */
@@ -14,6 +16,7 @@ export class MomentError extends Error {}
 
 /** How far a zone's clocks are ahead of UTC at a moment, in milliseconds. */
 type Zone = (time_ms: number) => number;
+/** The named groups of `MOMENT`. */
 type Parts = Partial<Record<string, string>>;
 type Refuse = (problem: string) => never;
 
@@ -35,18 +38,21 @@ export function parseMoment(text: string, now_ms: number, { future = false } = {
   };
   const words = text.trim().toLowerCase().replace(/\s+/g, ' ');
   if (words === 'now') return now_ms;
-  if (words.length > 100) refuse(NOT_A_TIME);
-  if (words.endsWith('ago') && /\d\s*M(?![A-Za-z])/.test(text)) {
+  if (words.length > WORDS_LENGTH_MAX) refuse(NOT_A_TIME);
+  const isAge = words.endsWith('ago');
+  if (isAge && /\d\s*M(?![A-Za-z])/.test(text)) {
     refuse('is ambiguous: M may be months. Write minutes as m, and a month as 30d');
   }
-  const time_ms = words.endsWith('ago') ? now_ms - age_ms(words, refuse) : absolute(words, now_ms, refuse);
+  const time_ms = isAge ? now_ms - parseAge(words, refuse) : parseAbsolute(words, now_ms, refuse);
   if (time_ms < 0) refuse('is before 1970');
   if (time_ms <= now_ms || future) return time_ms;
-  const hint = /^\d\d?\D/.test(words) ? `. For the day before, write "yesterday ${text.trim()}"` : '';
+  const beginsWithHour = /^\d\d?\D/.test(words);
+  const hint = beginsWithHour ? `. For the day before, write "yesterday ${text.trim()}"` : '';
   return refuse(`is in the future: it means ${momentText(time_ms)}, and now it is ${momentText(now_ms)}${hint}`);
 }
 
-function age_ms(words: string, refuse: Refuse): number {
+/** The milliseconds of "2h ago" or "an hour ago". */
+function parseAge(words: string, refuse: Refuse): number {
   const span = words.replace(/[ -]?ago$/, '').replace(/^an? /, '1 ');
   let sum_ms = 0;
   for (const { amount, unit } of durationTerms(span) ?? refuse(NOT_A_TIME)) {
@@ -55,7 +61,8 @@ function age_ms(words: string, refuse: Refuse): number {
   return Math.round(sum_ms);
 }
 
-function absolute(words: string, now_ms: number, refuse: Refuse): number {
+function parseAbsolute(words: string, now_ms: number, refuse: Refuse): number {
+  // Seconds since 1970, as `date` takes them. The exponent avoids the rounding of a multiplication.
   if (/^@\d{1,11}(\.\d+)?$/.test(words)) return Math.floor(Number(`${words.slice(1)}e3`));
   if (/^-?([\d.]+[smhdw])+$/.test(words)) refuse(`is a duration. Write "${words.replace('-', '')} ago"`);
   if (/^\d\d?[-/.]\d/.test(words)) refuse('is ambiguous. Write a date as 2026-12-25, and a time as 14:05');
@@ -63,7 +70,12 @@ function absolute(words: string, now_ms: number, refuse: Refuse): number {
   if (parts.day === undefined && parts.hour === undefined) refuse(NOT_A_TIME);
   if (parts.hour === undefined && /^[+-]/.test(parts.zone ?? '')) refuse(NOT_A_TIME);
   const zone = zoneOf(parts.zone, refuse);
-  const wall_ms = dayStart_ms(parts.day ?? 'today', now_ms + zone(now_ms), refuse) + timeOfDay_ms(parts, refuse);
+  const day_ms = startOfDay(parts.day ?? 'today', now_ms + zone(now_ms), refuse);
+  return whenClocksShow(day_ms + timeOfDay(parts, refuse), zone, refuse);
+}
+
+/** The one moment at which the zone's clocks show `wall_ms`, which counts from 1970 on those clocks. */
+function whenClocksShow(wall_ms: number, zone: Zone, refuse: Refuse): number {
   // When the clocks change, they show some times twice and others never.
   const offsets = new Set([zone(wall_ms - DAY_MS), zone(wall_ms + DAY_MS)]);
   const [first, second] = [...offsets].map((offset) => wall_ms - offset).filter((at) => at + zone(at) === wall_ms);
@@ -72,7 +84,8 @@ function absolute(words: string, now_ms: number, refuse: Refuse): number {
   return refuse(`is ambiguous: the clocks were set back. Write "${momentText(first)}" or "${momentText(second)}"`);
 }
 
-function dayStart_ms(day: string, local_now_ms: number, refuse: Refuse): number {
+/** Midnight of that day, in milliseconds since 1970 on the zone's clocks. */
+function startOfDay(day: string, local_now_ms: number, refuse: Refuse): number {
   const near = ['yesterday', 'today', 'tomorrow'].indexOf(day);
   if (near >= 0) return (Math.floor(local_now_ms / DAY_MS) + near - 1) * DAY_MS;
   const [year = 0, month = 0, date = 0] = day.split(/[-/]/).map(Number);
@@ -82,30 +95,35 @@ function dayStart_ms(day: string, local_now_ms: number, refuse: Refuse): number 
   return start.getTime();
 }
 
-function timeOfDay_ms(parts: Parts, refuse: Refuse): number {
-  const [hour = 0, minute = 0, second = 0] = [parts.hour, parts.minute, parts.second].map((part) => Number(part ?? 0));
+/** Milliseconds since midnight. */
+function timeOfDay(parts: Parts, refuse: Refuse): number {
+  const hour = Number(parts.hour ?? 0);
+  const minute = Number(parts.minute ?? 0);
+  const second = Number(parts.second ?? 0);
   const { half, fraction = '' } = parts;
   if (hour > (half === undefined ? 23 : 12) || minute > 59 || second > 59) refuse('has a time that does not exist');
   const hours = half === undefined ? hour : (hour % 12) + (half === 'pm' ? 12 : 0);
-  return hours * HOUR_MS + minute * MINUTE_MS + second * SECOND_MS + Number(fraction.padEnd(3, '0').slice(0, 3));
+  const fraction_ms = Number(fraction.padEnd(3, '0').slice(0, 3));
+  return hours * HOUR_MS + minute * MINUTE_MS + second * SECOND_MS + fraction_ms;
 }
 
 function zoneOf(name: string | undefined, refuse: Refuse): Zone {
   if (name === undefined) return (time_ms) => -new Date(time_ms).getTimezoneOffset() * MINUTE_MS;
-  const offset = offset_ms(name);
+  const offset = parseOffset(name);
   if (offset !== undefined) return () => offset;
   const unknown = 'has an unknown or ambiguous time zone. Write the zone as Z, +01:00 or Europe/Berlin';
   // Abbreviations such as CST and IST stand for several zones.
   if (!name.includes('/')) refuse(unknown);
   try {
     const format = new Intl.DateTimeFormat('en-US', { timeZone: name, timeZoneName: 'longOffset' });
-    return (time_ms) => offset_ms(format.format(time_ms).toLowerCase().replace(/.*\s/, '')) ?? refuse(unknown);
+    return (time_ms) => parseOffset(format.format(time_ms).toLowerCase().replace(/.*\s/, '')) ?? refuse(unknown);
   } catch {
     return refuse(unknown);
   }
 }
 
-function offset_ms(zone: string): number | undefined {
+/** The milliseconds of "z", "+01:00" or "gmt-5". Undefined for anything else, such as the name of a place. */
+function parseOffset(zone: string): number | undefined {
   if (['z', 'utc', 'gmt'].includes(zone)) return 0;
   const [, sign, hours, minutes = 0] = /^(?:utc|gmt)?([+-])(\d\d?)(?::?([0-5]\d))?$/.exec(zone) ?? [];
   if (sign === undefined || Number(hours) > 14) return undefined;

@@ -90,7 +90,7 @@ function nextPhase(rules: ScheduleRules, schedule: Schedule, now_ms: number, isU
     return waited_ms >= Math.min(RETRY_MS * 2 ** (failures - 1), RETRY_MS_MAX, rules.interval_ms) ? 'writing' : 'idle';
   }
   if (isUrgent) return 'writing';
-  if (newestAge_ms(schedule, now_ms) < rules.interval_ms) return 'idle';
+  if (ageOfNewest(schedule, now_ms) < rules.interval_ms) return 'idle';
   const hasSettled = phase === 'volunteering' && waited_ms >= SETTLE_PERIODS * rules.period_ms;
   return hasSettled && !givesWay(rules, schedule, now_ms) ? 'writing' : 'volunteering';
 }
@@ -115,8 +115,8 @@ export const reportOf = ({ phase, role, newest, failures }: Schedule, now_ms: nu
   stamp_ms: newest?.stamp_ms ?? 0,
 });
 
-/** The age of the newest backup of all members; Infinity if none is known. */
-export const newestAge_ms = ({ newest, others }: Schedule, now_ms: number): number =>
+/** The age of the newest backup of all members, in milliseconds; Infinity if none is known. */
+export const ageOfNewest = ({ newest, others }: Schedule, now_ms: number): number =>
   Math.min(
     newest === null ? Infinity : now_ms - newest.begun_ms,
     ...Array.from(others.values(), ({ age_ms, received_ms }) => (age_ms ?? Infinity) + now_ms - received_ms),

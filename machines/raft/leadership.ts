@@ -103,7 +103,10 @@ function bestSuccessor(c: RaftContext): MemberId | undefined {
   let match = -1;
   for (const [id, progress] of c.progress) {
     if (!isVoter(c, id) || !isRecentlyActive(c, id, c.ticks) || progress.state === 'snapshot') continue;
-    if (progress.matchIndex > match) [best, match] = [id, progress.matchIndex];
+    if (progress.matchIndex > match) {
+      best = id;
+      match = progress.matchIndex;
+    }
   }
   return best;
 }
