@@ -34,8 +34,10 @@ export function formatIdentity({
   restored,
 }: StoredIdentity): string {
   const isRestored = restored !== undefined || lineage.restored === true || next?.lineage.restored === true;
+  const hasPredecessor = next !== null || lineage.predecessors.length > 0;
+  const unrestoredFormat = hasPredecessor ? 2 : 1;
   const fields = {
-    format: isRestored ? FORMAT : next === null && lineage.predecessors.length === 0 ? 1 : 2,
+    format: isRestored ? FORMAT : unrestoredFormat,
     member_id: hex16(member_id),
     name,
     cluster_name,

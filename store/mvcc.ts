@@ -131,7 +131,8 @@ export class MvccStore implements KvStore {
   async writeEvents(batch: EventBatch): Promise<FlushResult> {
     if (this.#failure !== null) throw this.#failure;
     const pending = await applyEvents(this.#open(), batch).catch((error: unknown) => {
-      throw (this.#failure = asError(error));
+      this.#failure = asError(error);
+      throw this.#failure;
     });
     this.#pending = pending ?? emptyPending();
     return this.flush();
@@ -149,7 +150,8 @@ export class MvccStore implements KvStore {
   async #writeBatch(state: StoreState, pending: Pending): Promise<FlushResult> {
     const batch = await writeBatch(state, pending).catch((error: unknown) => {
       // [safety] A failed sync is never tried again: what the disk holds now is not known.
-      throw (this.#failure = asError(error));
+      this.#failure = asError(error);
+      throw this.#failure;
     });
     this.#backgroundWork.grown_bytes += batch.mark.record_bytes - state.flushed.record_bytes + batch.journal_bytes;
     return makeVisible(state, pending, batch);

@@ -40,7 +40,8 @@ export async function applyBatch(
   observer?: CommandObserver,
 ): Promise<readonly AppliedEntry[]> {
   const applied: AppliedEntry[] = [];
-  let [answers_bytes, prefetched] = [0, 0];
+  let answers_bytes = 0;
+  let prefetched = 0;
   for (const entry of entries) {
     const { fetch_count } = state;
     const answer = new AnswerReader(state, isAwaited(entry.index));
@@ -87,7 +88,8 @@ function commit(
   }
   // A short command may change many keys, or keep a large value.
   if (entry.kind === 'command') pending.bytes += Math.max(entry.data.length, bytes);
-  state.applied_index = pending.index = entry.index;
+  state.applied_index = entry.index;
+  pending.index = entry.index;
   pending.term = entry.term;
   pending.revision = state.overlay.revision;
   pending.compact_revision = state.overlay.compact_revision;

@@ -29,10 +29,12 @@ export async function applyEvents(state: StoreState, batch: EventBatch): Promise
     }
     for (const change of overlay.commit()) pending.changes.push(change);
   }
-  const revision = (overlay.revision = Math.max(overlay.revision, batch.upTo));
+  const revision = Math.max(overlay.revision, batch.upTo);
+  overlay.revision = revision;
   const compact_revision = Math.max(flushed.compact_revision, Math.min(batch.compact_revision, revision));
   if (revision === flushed.revision && compact_revision === flushed.compact_revision) return null;
   overlay.compact_revision = compact_revision;
   // A replica has no log, so its index counts batches.
-  return { ...pending, index: ++state.applied_index, revision, compact_revision };
+  state.applied_index++;
+  return { ...pending, index: state.applied_index, revision, compact_revision };
 }

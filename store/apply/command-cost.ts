@@ -96,7 +96,8 @@ class Estimate {
   }
 
   #putsIn({ key, range_end }: KeyRange): number {
-    const puts = (this.#puts ??= this.txn === null ? [] : sortedPutKeys(this.txn));
+    this.#puts ??= this.txn === null ? [] : sortedPutKeys(this.txn);
+    const puts = this.#puts;
     return Math.max(0, (isNul(range_end) ? puts.length : countBelow(puts, range_end)) - countBelow(puts, key));
   }
 

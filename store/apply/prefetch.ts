@@ -19,11 +19,13 @@ const ENTRY_BYTES_MAX = 256 * 1024;
 /** Looks at the entries from position `first` on. Returns the position of the first that it left out. */
 export async function prefetch(state: StoreState, entries: readonly Entry[], first: number): Promise<number> {
   const absent: Located[] = [];
-  let [next, bytes] = [first, 0];
+  let next = first;
+  let bytes = 0;
   for (; next < entries.length && absent.length < KEYS_MAX; next++) {
     const entry = entries[next] as Entry;
     if (entry.kind !== 'command') continue;
-    if ((bytes += entry.data.length) > ENTRY_BYTES_MAX) break;
+    bytes += entry.data.length;
+    if (bytes > ENTRY_BYTES_MAX) break;
     for (const key of keysRead(decodeCommand(entry.data).operation).slice(0, KEYS_MAX)) {
       const located = locateOne(state, toLatin1(key), Infinity);
       if (located !== undefined && cachedRecord(state, located) === undefined) absent.push(located);

@@ -17,7 +17,7 @@ export type Rows = Map<string, AuthRow>;
 export interface TargetMoment {
   readonly revision: number;
   readonly time_ms?: number | undefined;
-  /** The revision was made at that very time, so no change of users came between them. */
+  /** The target's time is that of its revision, so no change of users came between the two. */
   readonly isRevisionsTime?: boolean | undefined;
 }
 
@@ -48,7 +48,7 @@ export const precedes = (change: AuthChange, { revision, time_ms = Infinity }: T
 /** What the archive knows of the users and roles after a backup. */
 export interface AccountsHistory {
   readonly backup_revision: number;
-  /** The backup was taken by this time. */
+  /** The latest time at which the backup may have been taken. */
   readonly backup_ms: number;
   readonly backup: FileAccounts;
   /** Changes and whole copies, in any order. */
@@ -59,7 +59,7 @@ export interface AccountsHistory {
 
 type Recorded = AuthChange & { readonly accounts: AccountRows };
 
-/** The changes and copies that have their rows, in the order of the steps to which they lead. */
+/** The changes and copies that have their rows, ordered by the step to which they lead. A copy comes after its change. */
 const recordedOf = ({ changes }: AccountsHistory): Recorded[] =>
   changes
     .filter((change): change is Recorded => change.accounts !== undefined)
@@ -67,7 +67,7 @@ const recordedOf = ({ changes }: AccountsHistory): Recorded[] =>
     .filter(({ accounts }) => accounts.to > accounts.from)
     .sort((a, b) => a.accounts.to - b.accounts.to || b.accounts.from - a.accounts.from || a.revision - b.revision);
 
-/** Whether these rows lead from `step` to a later state. */
+/** Whether these rows lead from `step` to a later state. A copy has 0 as its `from`. */
 const leadsOn = ({ from, to }: AccountRows, step: number): boolean => to > step && (from === step || from === 0);
 
 /** A change before `next` is missing. Returns the first revision at which it may have been made, or Infinity. */
@@ -100,6 +100,7 @@ export function doubtfulRevisions(history: AccountsHistory): (RevisionRange & { 
  */
 export function accountsAt(history: AccountsHistory, target: TargetMoment): FileAccounts | null {
   const recorded = recordedOf(history);
+  // All of the backup's rows, encoded as a change has them.
   const rows = new Map(changedRows(new Map(), rowsOf(history.backup)));
   let step = stepOf(history.backup);
   for (const { accounts } of recorded.filter((change) => precedes(change, target))) {
@@ -129,6 +130,7 @@ function refuseDoubt(history: AccountsHistory, next: Recorded, step: number, tar
   // A change is missing. Users from before it are right for its own revision, but not for every time of that revision.
   const { backup_revision, backup_ms } = history;
   const isAfterBackup = time_ms !== undefined && (time_ms > backup_ms || revision > backup_revision);
+  /** The last revision at which a missing change would belong to the target. */
   const last = isAfterBackup ? revision : revision - 1;
   const first = missingSince(history, next);
   if (first <= last) refuse(`no intact archive file has a change of them after revision ${first}`, first);

@@ -33,8 +33,10 @@ interface Part extends Stamp {
 
 interface Head {
   readonly cluster: string;
+  /** The first revision and the earliest time of the block's parts. */
   readonly revision: number;
   readonly time_ms: number;
+  /** The number of parts. */
   readonly parts: number;
   /** A part names its user by the position in this list, counted from 1. 0 stands for no user. */
   readonly users: readonly string[];
@@ -45,6 +47,8 @@ export interface Block extends Pick<Head, 'cluster' | 'auth'> {
   readonly parts: readonly Part[];
   readonly body: Uint8Array;
 }
+type Content = Pick<ArchivedRevision, 'records' | 'leases'>;
+const NO_CONTENT: Content = { records: [], leases: [] };
 
 /** Makes the blocks of one new file. All of them must be written, in their order. */
 export class BlockEncoder {
@@ -55,7 +59,7 @@ export class BlockEncoder {
   constructor(private readonly cluster: ClusterId) {}
 
   *encode(revisions: Iterable<ArchivedRevision>, auth: readonly AuthChange[] = []): Generator<Buffer> {
-    const parts: Part[] = [];
+    let parts: Part[] = [];
     for (const { revision, time_ms, late, user, records, leases } of revisions) {
       invariant(revision > this.#lastRevision, 'the revisions of an archive file ascend', { revision });
       this.#lastRevision = revision;
@@ -64,7 +68,10 @@ export class BlockEncoder {
         const count = this.#writeContent(from === 0 ? leases : [], records, from);
         const continued = from + count < records.length;
         parts.push({ revision, time_ms: Math.floor(time_ms), late, user, from, count, continued });
-        if (this.#writer.length >= BODY_BYTES) yield this.#seal(parts.splice(0), []);
+        if (this.#writer.length >= BODY_BYTES) {
+          yield this.#seal(parts, []);
+          parts = [];
+        }
         from += count;
       } while (from < records.length);
     }
@@ -125,26 +132,25 @@ export function decodeBlock(payload: Uint8Array): Block {
     const revision = head.revision + reader.number();
     const time_ms = head.time_ms + reader.number();
     const flags = reader.number();
-    parts.push({
-      revision,
-      time_ms,
-      late: (flags & LATE) !== 0,
-      continued: (flags & CONTINUED) !== 0,
-      user: users[reader.number()],
-      from: reader.number(),
-      count: reader.number(),
-    });
+    const user = users[reader.number()];
+    const from = reader.number();
+    const count = reader.number();
+    const late = (flags & LATE) !== 0;
+    const continued = (flags & CONTINUED) !== 0;
+    parts.push({ revision, time_ms, late, continued, user, from, count });
   }
   return { cluster: head.cluster, auth: head.auth, parts, body: payload.subarray(reader.at) };
 }
 
-type Content = Pick<ArchivedRevision, 'records' | 'leases'>;
-const NO_CONTENT: Content = { records: [], leases: [] };
-
 function readContent(body: BytesReader, count: number): Content {
   const leases = [];
   const records = [];
-  for (let left = body.number(); left > 0; left--) leases.push({ id: BigInt(body.latin1()), ttl: body.number() });
+  const lease_count = body.number();
+  while (leases.length < lease_count) {
+    const id = BigInt(body.latin1());
+    const ttl = body.number();
+    leases.push({ id, ttl });
+  }
   while (records.length < count) records.push(body.bytes());
   return { records, leases };
 }

@@ -38,8 +38,10 @@ export async function findMoment(
 ): Promise<ArchiveMoment> {
   let found: ArchiveMoment | undefined;
   let next: Stamp | undefined;
-  /** The first revision that follows the time by some clock, and the latest time of all that do. */
-  let [passed, passed_ms] = [Infinity, -Infinity];
+  /** The first revision that follows `time_ms` by some member's clock. */
+  let passed = Infinity;
+  /** The latest time of all revisions that follow `time_ms` by some member's clock. */
+  let passed_ms = -Infinity;
   let ambiguous = false;
   for await (const copies of deciding) {
     const source = timeSource(copies);
@@ -50,7 +52,8 @@ export async function findMoment(
     }
     if (source.entry.time_ms > time_ms) next ??= mergeStamps(copies);
     else {
-      [found, next] = [source.entry, undefined];
+      found = source.entry;
+      next = undefined;
       ambiguous ||= passed_ms > found.time_ms + STEP_BACK_MS;
     }
   }

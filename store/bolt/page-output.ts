@@ -24,7 +24,8 @@ export class PageOutput {
   allocate(kind: number, entries: number, size: number): number {
     const at = this.length;
     const span = wholePages(size);
-    const bytes = (this.bytes = withCapacity(this.bytes, at, at + span));
+    this.bytes = withCapacity(this.bytes, at, at + span);
+    const { bytes } = this;
     writeUint64(bytes, at, this.pages);
     bytes.writeUInt16LE(kind, at + 8);
     bytes.writeUInt16LE(entries, at + 10);

@@ -131,7 +131,8 @@ export class BoltReader {
       if (bytes <= loaded.length) return loaded;
       if (bytes > span * page_bytes) refuse(`needs ${bytes} bytes and has ${span * page_bytes}`);
       if (bytes > LOADED_BYTES_MAX) refuse(`needs ${bytes} bytes, above the limit of ${LOADED_BYTES_MAX}`);
-      return (loaded = this.source.read(number * page_bytes, bytes));
+      loaded = this.source.read(number * page_bytes, bytes);
+      return loaded;
     };
   }
 }

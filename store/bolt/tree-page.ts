@@ -32,7 +32,8 @@ export function decodeTreePage(load: (bytes: number) => Buffer, entryFlags: numb
   let end = PAGE_HEAD + entries * ENTRY_BYTES;
   const table = load(end);
   const bounds = [end];
-  for (let n = 0, entry = PAGE_HEAD; n < entries; n++, entry += ENTRY_BYTES) {
+  for (let n = 0; n < entries; n++) {
+    const entry = PAGE_HEAD + n * ENTRY_BYTES;
     if (isLeaf && table.readUInt32LE(entry) !== entryFlags) {
       refuse(`has flags ${table.readUInt32LE(entry)} in entry ${n}, not ${entryFlags}`);
     }

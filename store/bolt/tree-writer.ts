@@ -62,7 +62,8 @@ export class TreeWriter {
       this.bytes.copyWithin(0, at, at + length);
     }
     this.#keyLengths[this.#entries] = key_length;
-    this.#valueLengths[this.#entries++] = value_length;
+    this.#valueLengths[this.#entries] = value_length;
+    this.#entries++;
     this.#used += length;
   }
 
@@ -112,10 +113,11 @@ export class TreeWriter {
   }
 
   #fillLeaf(target: Buffer, at: number): void {
-    let entry = at + PAGE_HEAD;
-    let data = entry + this.#entries * ENTRY_BYTES;
+    const table = at + PAGE_HEAD;
+    let data = table + this.#entries * ENTRY_BYTES;
     this.bytes.copy(target, data, 0, this.#used);
-    for (let n = 0; n < this.#entries; n++, entry += ENTRY_BYTES) {
+    for (let n = 0; n < this.#entries; n++) {
+      const entry = table + n * ENTRY_BYTES;
       const key_length = this.#keyLengths[n] as number;
       const value_length = this.#valueLengths[n] as number;
       target.writeUInt32LE(this.entryFlags, entry);
@@ -127,7 +129,8 @@ export class TreeWriter {
   }
 
   #addChild(height: number, child: Child): void {
-    const level = (this.#levels[height] ??= { children: [], size: PAGE_HEAD });
+    const level = this.#levels[height] ?? { children: [], size: PAGE_HEAD };
+    this.#levels[height] = level;
     const { children } = level;
     children.push(child);
     level.size += ENTRY_BYTES + child.key.length;

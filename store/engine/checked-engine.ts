@@ -142,9 +142,10 @@ function withoutChecksum(key: Uint8Array, row: Uint8Array): Uint8Array {
 const smallRows = new ChecksumBatch();
 
 function pairsOf(rows: readonly EnginePair[]): readonly EnginePair[] {
-  const pairs = mapRows(rows, (key, row) =>
-    smallRows.add(key, row) ? row.subarray(0, row.length - CHECKSUM_BYTES) : withoutChecksum(key, row),
-  );
+  const pairs = mapRows(rows, (key, row) => {
+    const isBatched = smallRows.add(key, row);
+    return isBatched ? row.subarray(0, row.length - CHECKSUM_BYTES) : withoutChecksum(key, row);
+  });
   // [safety] A batch that fails is checked row by row, which names the damaged one.
   return smallRows.verify() ? pairs : mapRows(rows, withoutChecksum);
 }

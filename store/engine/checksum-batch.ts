@@ -24,7 +24,8 @@ export class ChecksumBatch {
     if (this.#length + size > this.#bytes.length) this.#isIntact = this.verify();
     this.#bytes.set(key, this.#length);
     this.#bytes.set(row, this.#length + key.length);
-    const at = (this.#length += size) - CHECKSUM_BYTES;
+    this.#length += size;
+    const at = this.#length - CHECKSUM_BYTES;
     this.#view.setInt32(at, this.#view.getInt32(at) ^ RESET, true);
     return true;
   }

@@ -42,7 +42,12 @@ export async function openChecksums(directory: string): Promise<FileChecksums> {
   }
   let updating: Promise<void> | null = null;
   return {
-    update: () => (updating ??= takeIn(directory, known).finally(() => (updating = null))),
+    update() {
+      updating ??= takeIn(directory, known).finally(() => {
+        updating = null;
+      });
+      return updating;
+    },
   };
 }
 

@@ -106,7 +106,10 @@ class HandleFile implements DiskFile {
     if (!WRITES_THROUGH) return this.write(bytes, at).then(() => this.sync());
     if (this.#through !== null) return this.#writeBy(this.#through, bytes, at);
     const opened = open(this.fullPath, constants.O_WRONLY | constants.O_DSYNC);
-    return opened.then((handle) => this.#writeBy((this.#through = handle), bytes, at));
+    return opened.then((handle) => {
+      this.#through = handle;
+      return this.#writeBy(handle, bytes, at);
+    });
   }
 
   #writeBy(handle: FileHandle, bytes: Uint8Array, at: number): Promise<void> {

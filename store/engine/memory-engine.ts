@@ -128,7 +128,9 @@ class MemoryEngine implements Engine {
 
   async size_bytes(): Promise<number> {
     let bytes = 0;
-    this.files.tree.forEachPair((key, value) => void (bytes += key.length + value.length));
+    this.files.tree.forEachPair((key, value) => {
+      bytes += key.length + value.length;
+    });
     return bytes;
   }
 

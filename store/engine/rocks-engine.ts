@@ -135,7 +135,8 @@ async function copyFiles(from: string, to: string): Promise<void> {
   await mkdir(to, { recursive: true, mode: 0o700 });
   for (const entry of await readdir(from, { withFileTypes: true })) {
     if (!entry.isFile()) continue;
-    const [source, copy] = [join(from, entry.name), join(to, entry.name)];
+    const source = join(from, entry.name);
+    const copy = join(to, entry.name);
     if (entry.name.endsWith('.sst')) await link(source, copy);
     else await copyFile(source, copy);
   }
@@ -189,7 +190,8 @@ class RocksEngine implements Engine {
       const text = `quorate: rewriting the store needs ${needed_bytes} bytes of free disk space, and there are`;
       throw new QuorateError('ResourceExhausted', `${text} ${bavail * bsize}`);
     }
-    await (this.#reclaiming = call('reclaim', () => this.db.compact()));
+    this.#reclaiming = call('reclaim', () => this.db.compact());
+    await this.#reclaiming;
   }
 
   async close(): Promise<void> {

@@ -74,8 +74,8 @@ export function putChange(tree: TreeWriter, row: Uint8Array, record: Uint8Array)
     bytes[start + 9 + i] = i < 4 ? 0 : (row[5 + i] as number);
   }
   bytes[start + 8] = SEPARATOR;
-  let message = start + REVISION_KEY_BYTES;
-  if (!isPut) bytes[message++] = TOMBSTONE_MARK;
+  if (!isPut) bytes[start + REVISION_KEY_BYTES] = TOMBSTONE_MARK;
+  const message = start + REVISION_KEY_BYTES + (isPut ? 0 : 1);
 
   let at = moveField(bytes, message, kvTags.key, key, value);
   if (isPut) {

@@ -47,7 +47,8 @@ export class HistoryCursor {
     while (this.#findEntry()) {
       const key = this.#bounds[this.#at] as number;
       const value = this.#bounds[this.#at + 1] as number;
-      const end = this.#bounds[(this.#at += 2)] as number;
+      const end = this.#bounds[this.#at + 2] as number;
+      this.#at += 2;
       this.#readKey(key, value);
       if (end > value || this.tombstone) {
         this.#readRecord(value, end);
@@ -88,7 +89,8 @@ export class HistoryCursor {
     fields.begin(this.bytes, start, end);
     this.key_start = fields.span(kvTags.key);
     this.key_end = fields.at;
-    const create = (this.create_revision = fields.number(kvTags.create));
+    const create = fields.number(kvTags.create);
+    this.create_revision = create;
     const mod = fields.number(kvTags.mod);
     this.version = fields.number(kvTags.version);
     this.value_start = fields.span(kvTags.value);

@@ -27,7 +27,9 @@ export class LiveKeys {
     second = ((second | USED) & ~LIVE) | (isLive ? LIVE : 0);
     const before = this.#swap(first, second);
     this.count += (second & LIVE) - (before & LIVE);
-    if (before === 0 && ++this.#used > (this.#table.length / 2) * LOAD_MAX) this.#grow();
+    if (before !== 0) return;
+    this.#used++;
+    if (this.#used > (this.#table.length / 2) * LOAD_MAX) this.#grow();
   }
 
   /** Stores a fingerprint, and returns the second word that its slot had. */

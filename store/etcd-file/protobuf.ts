@@ -5,17 +5,18 @@ const VARINT_BYTES_MAX = 10;
 /** Writes a 64-bit field from its unsigned halves, and returns where it ends. */
 export function writeField(bytes: Buffer, start: number, tag: number, high: number, low: number): number {
   if (high === 0 && low === 0) return start;
-  let at = start;
+  bytes[start] = tag;
+  let at = start + 1;
   let upper = high;
   let lower = low;
-  bytes[at++] = tag;
   while (upper !== 0 || lower > 0x7f) {
-    bytes[at++] = (lower & 0x7f) | 0x80;
+    bytes[at] = (lower & 0x7f) | 0x80;
+    at++;
     lower = ((lower >>> 7) | (upper << 25)) >>> 0;
     upper >>>= 7;
   }
-  bytes[at++] = lower;
-  return at;
+  bytes[at] = lower;
+  return at + 1;
 }
 
 /** Reads the fields of a message in the order of their numbers, as etcd writes them. Check `isWhole` afterwards. */
@@ -70,9 +71,12 @@ export class FieldReader {
   #varint(tag: number): number {
     const bytes = this.#bytes;
     if (this.at >= this.#end || bytes[this.at] !== tag) return 0;
-    const end = Math.min(this.#end, ++this.at + VARINT_BYTES_MAX);
-    for (let value = 0, scale = 1; this.at < end; scale *= 0x80) {
-      const byte = bytes[this.at++] as number;
+    this.at++;
+    const end = Math.min(this.#end, this.at + VARINT_BYTES_MAX);
+    let value = 0;
+    for (let scale = 1; this.at < end; scale *= 0x80) {
+      const byte = bytes[this.at] as number;
+      this.at++;
       value += (byte & 0x7f) * scale;
       if (byte < 0x80) return value;
     }

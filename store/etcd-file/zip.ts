@@ -30,16 +30,19 @@ export function zipEntries(source: BoltSource): readonly ZipEntry[] {
   const tail = read(size - tail_bytes, tail_bytes);
   const end = tail.lastIndexOf(END);
   if (end < LOCATOR_BYTES || end + END_BYTES > tail.length) damaged();
-  let [count, at] = [tail.readUInt16LE(end + 10), tail.readUInt32LE(end + 16)];
+  let count = tail.readUInt16LE(end + 10);
+  let at = tail.readUInt32LE(end + 16);
   if (tail.readUInt32LE(end - LOCATOR_BYTES) === LOCATOR) {
     const end64 = read(long(tail, end - LOCATOR_BYTES + 8), 56);
-    [count, at] = [long(end64, 32), long(end64, 48)];
+    count = long(end64, 32);
+    at = long(end64, 48);
   }
   if (count > ENTRIES_MAX) refuse(`is a zip archive of ${count} files: unpack the snapshot`);
   return Array.from({ length: count }, () => {
     const head = read(at, ENTRY_BYTES);
     if (head.readUInt32LE(0) !== ENTRY) damaged();
-    const [flags, method] = [head.readUInt16LE(8), head.readUInt16LE(10)];
+    const flags = head.readUInt16LE(8);
+    const method = head.readUInt16LE(10);
     if (flags & 1 || (method !== 0 && method !== 8)) refuse('is encrypted, or packed in an unusual way: unpack it');
     const name = read(at + ENTRY_BYTES, head.readUInt16LE(28));
     const extra = read(at + ENTRY_BYTES + name.length, head.readUInt16LE(30));

@@ -52,11 +52,15 @@ export function termAt(content: LogContent, at: Index): Term | undefined {
 
 /** Entries in [from, to], cut after the first with which the bytes pass `bytes_max`. */
 export function sliceOf(content: LogContent, from: Index, to: Index, bytes_max: number): readonly Entry[] {
-  const [begin, end] = [Math.max(0, from - content.first), Math.max(0, to + 1 - content.first)];
+  const begin = Math.max(0, from - content.first);
+  const end = Math.max(0, to + 1 - content.first);
   const entries = content.entries.slice(begin, end);
   let bytes = 0;
-  const cut = entries.findIndex((entry) => (bytes += encodedEntryBytes(entry)) > bytes_max);
-  return cut === -1 ? entries : entries.slice(0, cut + 1);
+  for (let n = 0; n < entries.length; n++) {
+    bytes += encodedEntryBytes(entries[n] as Entry);
+    if (bytes > bytes_max) return entries.slice(0, n + 1);
+  }
+  return entries;
 }
 
 export function applyRecord(content: LogContent, record: LogRecord): void {

@@ -142,7 +142,8 @@ export class RaftLog implements LogStore {
    * and no sync is tried again.
    */
   async #inTurn<T>(what: string, work: () => Promise<T>): Promise<T> {
-    if (this.#operations++ > 0) await new Promise<void>((resolve) => this.#waiting.push(resolve));
+    this.#operations++;
+    if (this.#operations > 1) await new Promise<void>((resolve) => this.#waiting.push(resolve));
     try {
       if (this.#failure === null) return await work();
     } catch (error) {

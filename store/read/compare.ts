@@ -56,7 +56,9 @@ function holdsForAll(reading: Reading, compare: Compare, located: readonly Locat
   const { target, result, mod_revision } = compare;
   if (target === 'mod') return located.every(({ location }) => isOf(result, location.main - mod_revision));
   let all = true;
-  const visit = (kv: KeyValue): boolean => (all &&= isOf(result, signOf(compare, kv)));
+  const visit = (kv: KeyValue): void => {
+    all &&= isOf(result, signOf(compare, kv));
+  };
   return visitRecords(reading, located, target === 'value', visit).then(() => all);
 }
 

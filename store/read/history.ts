@@ -36,10 +36,13 @@ async function readRest(state: StoreState, request: HistoryRequest, first: Histo
   const events: WatchEvent[] = [];
   const share = state.budget.enter();
   try {
-    for (let part = first, bytes = 0; ;) {
+    let part = first;
+    let bytes = 0;
+    for (;;) {
       const some = part.revisions[0]?.events ?? [];
       const more = eventsBytes(some);
-      if ((bytes += more) > limits.read_bytes_max) throw revisionTooLarge(from, limits.read_bytes_max, ADVICE);
+      bytes += more;
+      if (bytes > limits.read_bytes_max) throw revisionTooLarge(from, limits.read_bytes_max, ADVICE);
       share.takeKeys(some.length * (request.prev_kv ? 2 : 1), 0);
       share.takeValues(more);
       for (const event of some) events.push(event);
@@ -158,7 +161,8 @@ async function collectFromIndex(state: StoreState, spans: readonly Span[], found
         if (location.main <= state.flushed.compact_revision) continue;
         throw new DamagedStateError(`store: the record of revision ${location.main}.${location.sub} is missing`);
       }
-      if (!found.take(record, location)) return;
+      const wantsMore = found.take(record, location);
+      if (!wantsMore) return;
     }
   }
 }
@@ -169,11 +173,16 @@ async function scan(state: StoreState, spans: readonly Span[], found: Found): Pr
   let scanned = 0;
   let last = start.main;
   const inOrder = makeOrderCheck(state, start);
-  const [from, to] = [revisionKey(start.main, start.sub), revisionKey(end.main, end.sub)];
+  const from = revisionKey(start.main, start.sub);
+  const to = revisionKey(end.main, end.sub);
   for await (const page of state.engine.iterate(from, to, PAGE_BYTES)) {
     for (const [stored, record] of page) {
-      const [main, sub] = [numberOfKey(stored), partOfKey(stored)];
-      if (main !== last && scanned >= SCANNED_BYTES_MAX) return void (found.stop = { main, sub });
+      const main = numberOfKey(stored);
+      const sub = partOfKey(stored);
+      if (main !== last && scanned >= SCANNED_BYTES_MAX) {
+        found.stop = { main, sub };
+        return;
+      }
       last = main;
       inOrder(main, sub);
       scanned += record.length;
@@ -182,7 +191,8 @@ async function scan(state: StoreState, spans: readonly Span[], found: Found): Pr
         found.tally.examined_bytes += skippedRecordCost(record);
         continue;
       }
-      if (!found.take(record, { main, sub })) return;
+      const wantsMore = found.take(record, { main, sub });
+      if (!wantsMore) return;
     }
   }
 }
@@ -195,13 +205,15 @@ function makeOrderCheck(state: StoreState, start: RevisionLocation): (main: numb
   const { compact_revision } = state.flushed;
   const hasGaps = state.base.copied_revision !== undefined;
   // Revision 1 is the empty store; of the compacted revision itself some records may be gone.
-  let [main, sub] = [Math.max(start.main - Number(start.sub === 0), compact_revision, 1), start.sub - 1];
+  let main = Math.max(start.main - Number(start.sub === 0), compact_revision, 1);
+  let sub = start.sub - 1;
   return (nextMain, nextSub) => {
     if (nextMain <= compact_revision) return;
     const follows = nextSub === 0 ? hasGaps || nextMain === main + 1 : nextMain === main && nextSub === sub + 1;
     if (!follows)
       throw new DamagedStateError(`store: records between ${main}.${sub} and ${nextMain}.${nextSub} are missing`);
-    [main, sub] = [nextMain, nextSub];
+    main = nextMain;
+    sub = nextSub;
   };
 }
 

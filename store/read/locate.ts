@@ -61,7 +61,8 @@ export async function* scanKeys(
   const { index } = state;
   const changed = revision > state.flushed.revision ? await state.overlay.sortedKeys(pace) : null;
   let { from, to } = range;
-  let [wanted, deleted] = [keys_max, 0];
+  let wanted = keys_max;
+  let deleted = 0;
   for (let most = FEW_KEYS + 1; wanted > 0 && from < to; most = Math.min(8 * most, SLICE_KEYS)) {
     // Deleted keys are visited too, so the steps grow with their number.
     const step = Math.min(most, wanted + deleted);
@@ -77,15 +78,21 @@ export async function* scanKeys(
     const next = backward
       ? index.visitBackward(from, to, step, take, revision)
       : index.visit(from, to, step, take, revision);
-    const [low, high] = backward ? [next ?? from, to] : [from, next ?? to];
+    // This step has covered the keys from `low` up to `high`.
+    const low = backward ? (next ?? from) : from;
+    const high = backward ? to : (next ?? to);
     const indexed = some.length;
-    const unflushed = changed?.forRange(low, high, false, (key) => void (index.has(key) || take(key))) ?? 0;
+    const takeIfNew = (key: string): void => {
+      if (!index.has(key)) take(key);
+    };
+    const unflushed = changed?.forRange(low, high, false, takeIfNew) ?? 0;
     if (some.length > indexed) some.sort((a, b) => (a.key < b.key === backward ? 1 : -1));
     if (some.length > wanted) some.length = wanted;
     share.takeKeys(some.length, keyBytesOf(some));
     if (unflushed > 0) await pace(unflushed);
     wanted -= some.length;
-    [from, to] = backward ? [from, low] : [high, to];
+    if (backward) to = low;
+    else from = high;
     if (some.length > 0) yield some;
   }
 }

@@ -112,10 +112,13 @@ function* merge<T>(
   slice: number,
 ): Generator<undefined, T[]> {
   const merged: T[] = [];
-  let [a, b] = [0, 0];
+  let a = 0;
+  let b = 0;
   while (a < first.length || b < second.length) {
     const takeFirst = b >= second.length || (a < first.length && order(first[a] as T, second[b] as T) <= 0);
-    merged.push((takeFirst ? first[a++] : second[b++]) as T);
+    merged.push((takeFirst ? first[a] : second[b]) as T);
+    if (takeFirst) a++;
+    else b++;
     if (merged.length % (8 * slice) === 0) yield;
   }
   return merged;

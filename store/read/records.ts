@@ -25,7 +25,9 @@ export async function readRecords(
   withValues: boolean,
 ): Promise<readonly KeyValue[]> {
   const rows = new Array<KeyValue>(wanted.length);
-  await visitRecords(reading, wanted, withValues, (kv, n) => (rows[n] = kv));
+  await visitRecords(reading, wanted, withValues, (kv, n) => {
+    rows[n] = kv;
+  });
   return rows;
 }
 
@@ -56,13 +58,14 @@ export async function visitRecords(
       share.takeValues(value_bytes);
     }
     for (let from = 0; from < absent.length;) {
-      const some = absent.slice(from, (from += page));
+      const some = absent.slice(from, from + page);
+      from += page;
       const locations = some.map((n) => (wanted[n] as Located).location);
       while (share.isBlocked) await share.released();
       share.reserve(Math.min(some.length, FEW_KEYS) * limits.request_bytes_max);
       const records = await (isFew ? fetchShared : fetchLocations)(state, locations);
       state.fetch_count++;
-      fillsCache ??= state.cache.admits(wanted.length);
+      fillsCache ??= state.cache.noteMiss(wanted.length);
       for (const [at, kv] of records.entries()) {
         const n = some[at] as number;
         // A key is a view of its record, which would be kept with it.

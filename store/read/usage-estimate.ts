@@ -60,7 +60,8 @@ async function estimate({ index, flushed, engine }: StoreState): Promise<UsageEs
     stride *
     records *
     (read.records > 0 ? ROW_BYTES + read.bytes / read.records : total_bytes / (flushed.records || 1));
-  const [old, current] = [strata.filter(({ isOld }) => isOld), strata.filter(({ isOld }) => !isOld)];
+  const old = strata.filter(({ isOld }) => isOld);
+  const current = strata.filter(({ isOld }) => !isOld);
   const old_sampled = stride * sum(old, ({ records }) => records);
   // The sample may miss a few keys that have most of the history. That is then what the current records leave.
   const history_bytes =
@@ -116,9 +117,15 @@ function stratumOf(prefix: string, group: readonly Sample[], isOld: boolean): St
   const countIn = isOld ? oldIn : currentIn;
   const records = sum(group, ({ history }) => countIn(history));
   const keyAt = (share: number): Uint8Array => {
-    let left = Math.floor(share * records);
-    const { history } = group.find((sample) => (left -= countIn(sample.history)) < 0) as Sample;
-    const { main, sub } = locationAtNumber(history, isOld ? oldIn(history) + left : oldIn(history));
+    let rank = Math.floor(share * records);
+    let at = 0;
+    while (rank >= countIn((group[at] as Sample).history)) {
+      rank -= countIn((group[at] as Sample).history);
+      at++;
+    }
+    const { history } = group[at] as Sample;
+    // The old records of a key come first, and then the current one.
+    const { main, sub } = locationAtNumber(history, isOld ? rank : oldIn(history));
     return revisionKey(main, sub);
   };
   return { prefix, isOld, records, keyAt, read: { records: 0, bytes: 0 } };
@@ -158,7 +165,9 @@ function groupBy<T>(items: readonly T[], nameOf: (item: T) => string): ReadonlyM
   const groups = new Map<string, T[]>();
   for (const item of items) {
     const name = nameOf(item);
-    if (groups.get(name)?.push(item) === undefined) groups.set(name, [item]);
+    const group = groups.get(name);
+    if (group === undefined) groups.set(name, [item]);
+    else group.push(item);
   }
   return groups;
 }

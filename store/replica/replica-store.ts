@@ -1,6 +1,6 @@
 /**
- * A replica's data directory: a revision store with a copy of some prefixes, and replica.json, which names the copy's
- * state directory. A new state is written beside the one that serves, and takes its place when the file is saved.
+ * A replica's data directory: a revision store with a copy of some prefixes. It follows the cluster's changes, or is
+ * replaced by a new copy. replica-file.ts has what is saved about the copy, and replica-states.ts its directories.
  */
 import { defaultRange } from '../../common/api/default-requests.js';
 import { pairBytes } from '../../common/api/sizes.js';
@@ -14,15 +14,15 @@ import { limits } from '../../common/limits.js';
 import type { ClusterId } from '../../common/raft-types.js';
 import type { EventBatch } from '../apply/apply-events.js';
 import type { DirectoryLock } from '../engine/directory-lock.js';
-import type { Disk, Engine, EngineFactory } from '../engine/ports.js';
+import type { Disk, EngineFactory } from '../engine/ports.js';
 import { DamagedError, DirectoryError } from '../errors.js';
 import { MvccStore } from '../mvcc.js';
-import type { FlushResult, KvStore, SnapshotSink } from '../ports.js';
-import { StateDirectories } from '../snapshot/state-directories.js';
+import type { FlushResult, KvStore } from '../ports.js';
 import { makeQueue } from '../state/store-state.js';
 import { CopyWriter } from './copy-writer.js';
 import { Draft } from './draft.js';
-import { type FileContent, ReplicaFile, sharedRanges } from './replica-file.js';
+import { ReplicaFile, sharedRanges } from './replica-file.js';
+import { ReplicaStates } from './replica-states.js';
 
 interface ReplicaStoreOptions {
   readonly disk: Disk;
@@ -55,7 +55,7 @@ export class ReplicaStore {
   readonly ranges: readonly KeyRange[];
   readonly draft: Draft;
   readonly #store: MvccStore;
-  readonly #directories: StateDirectories;
+  readonly #states: ReplicaStates;
   readonly #prefixes: readonly string[];
   /** Changes of the state take turns. */
   readonly #inTurn = makeQueue();
@@ -63,8 +63,6 @@ export class ReplicaStore {
   #cluster: ClusterId | null;
   /** The last change in the copy, once it is known. */
   #newest: KeyValue | undefined;
-  /** The state that `beginCopy` has begun. */
-  #unfinished: { readonly directory: string; readonly engine: Engine } | null = null;
   /** Why the last attempt of `recover` failed, and when the next may begin. */
   #recovery: { readonly error: unknown; readonly retry_ms: number } | null = null;
 
@@ -74,7 +72,7 @@ export class ReplicaStore {
   ) {
     const { cluster } = file.current;
     this.#store = new MvccStore(options.engines, options.clock);
-    this.#directories = new StateDirectories(options.disk, options.engines);
+    this.#states = new ReplicaStates(options, this.#store, file);
     this.#prefixes = [...new Set(options.prefixes.map(toHex))].sort();
     this.#cluster = cluster === null ? null : (BigInt(`0x${cluster}`) as ClusterId);
     this.ranges = sharedRanges(this.#prefixes);
@@ -100,8 +98,7 @@ export class ReplicaStore {
 
   async #openState(): Promise<void> {
     const { copy } = this.file.current;
-    await this.options.disk.makeDirectory('store');
-    await this.#directories.sweep(copy?.directory ?? NO_COPY);
+    await this.#states.keepOnly(copy?.directory ?? NO_COPY);
     await this.draft.clear();
     if (copy === null) {
       await this.#store.reset(NO_COPY);
@@ -180,8 +177,8 @@ export class ReplicaStore {
   /** Writes whole revisions in one synced batch. After a failure, reads go on and writes fail until `recover`. */
   apply(revisions: EventBatch['revisions'], upTo: number): Promise<FlushResult> {
     return this.#inTurn(async () => {
-      // Each time `history_bytes` of events have gathered, the ones before them are compacted. So that many always
-      // stay, for watchers that are behind.
+      // Each time `history_bytes` of events have gathered, the events before them are compacted. So at least that
+      // many bytes of events always stay, for watchers that are behind.
       const { history } = this.file.current;
       const isFull = history.bytes >= (this.options.history_bytes ?? limits.replica_history_bytes);
       const next = isFull ? { revision: this.revision, bytes: 0 } : { ...history };
@@ -211,22 +208,20 @@ export class ReplicaStore {
   beginCopy(cluster: ClusterId, revision: number, replaced?: ClusterId | null): Promise<Copy> {
     return this.#inTurn(async () => {
       this.#requireSuccessor(cluster, revision, replaced);
-      await this.#removeOtherStates();
-      const directory = await this.#directories.unused();
-      const copy = { directory, engine: await this.options.engines.open(directory) };
-      this.#unfinished = copy;
-      const writer = new CopyWriter(copy.engine, revision);
+      const state = await this.#states.begin();
+      const writer = new CopyWriter(state.engine, revision);
       const step = (work: () => Promise<void>): Promise<void> =>
-        this.#inTurn(() => (this.#unfinished === copy ? work() : Promise.reject(new Error('the copy has ended'))));
+        this.#inTurn(() =>
+          this.#states.isUnfinished(state) ? work() : Promise.reject(new Error('the copy has ended')),
+        );
       const finish = async (): Promise<void> => {
         this.#requireSuccessor(cluster, revision, replaced);
         await writer.finish(this.#store.unflushed(Infinity).index + 1);
-        await copy.engine.close();
-        this.#unfinished = null;
-        await this.#serveCopy(directory, cluster, revision);
+        await this.#states.finish(state);
+        await this.#serveCopy(state.directory, cluster, revision);
       };
       const abort = async (): Promise<void> => {
-        if (this.#unfinished === copy) await this.#dropUnfinished();
+        if (this.#states.isUnfinished(state)) await this.#states.dropUnfinished();
       };
       return {
         add: (kvs) => step(() => writer.add(kvs)),
@@ -237,7 +232,7 @@ export class ReplicaStore {
   }
 
   async #serveCopy(directory: string, cluster: ClusterId, revision: number): Promise<void> {
-    await this.#switchTo(directory, {
+    await this.#states.switchTo(directory, {
       cluster: hex16(cluster),
       copy: { directory, prefixes: this.#prefixes },
       history: { revision, bytes: 0 },
@@ -248,7 +243,7 @@ export class ReplicaStore {
     this.#held = this.ranges;
     this.#newest = undefined;
     this.lost = null;
-    await this.#sweep();
+    await this.#states.sweep();
   }
 
   /** [safety] A cluster that was founded empty by mistake must not wipe the copy. */
@@ -278,7 +273,7 @@ export class ReplicaStore {
       if (!this.#store.has_failed || !this.hasAllPrefixes || this.cluster === null) return this.file.save();
       const began_ms = clock.now_ms();
       if (this.#recovery !== null && began_ms < this.#recovery.retry_ms) throw this.#recovery.error;
-      await this.#rewriteState(this.cluster).catch((error: unknown) => {
+      await this.#states.rewrite(this.cluster, this.#prefixes).catch((error: unknown) => {
         // An attempt may fill the disk, so attempts take a tenth of the time at most.
         this.#recovery = { error, retry_ms: began_ms + 10 * (clock.now_ms() - began_ms) };
         throw error;
@@ -286,65 +281,12 @@ export class ReplicaStore {
     });
   }
 
-  async #rewriteState(cluster: ClusterId): Promise<void> {
-    await this.#removeOtherStates();
-    const source = await this.#store.snapshot(cluster, this.options.cluster_name);
-    let sink: SnapshotSink | undefined;
-    try {
-      sink = await this.#directories.receive();
-      for (let piece = await source.next(); piece !== null; piece = await source.next()) await sink.add(piece);
-      const { stateDirectory: directory } = await sink.finish();
-      await this.#switchTo(directory, { copy: { directory, prefixes: this.#prefixes } });
-      await this.#sweep();
-    } finally {
-      await Promise.allSettled([source.close(), sink?.abort()]);
-    }
-  }
-
-  /* ---- state directories ----------------------------------------------------------------------------------------- */
-
-  /** Makes the state in `directory` the one that serves. `fields` say so in the file. */
-  async #switchTo(directory: string, fields: Partial<FileContent>): Promise<void> {
-    const { cluster, copy, history, halted = '' } = this.file.current;
-    await this.options.disk.syncDirectory('store');
-    try {
-      this.file.change(fields);
-      // [safety] The file is saved first: after an answer from the new copy, no restart may return to the old one.
-      await this.file.save();
-      await this.#store.switchTo(directory);
-    } catch (error) {
-      // A state with a failed write may also fail to close, after the new one has taken its place.
-      if (this.#store.directory === directory) return;
-      this.file.change({ cluster, copy, history, halted });
-      throw error;
-    }
-  }
-
-  /** Removes the states that do not serve. If that fails, the next copy or start removes them. */
-  #sweep(): Promise<void> {
-    return this.#directories.sweep(this.#store.directory).catch(() => undefined);
-  }
-
-  async #removeOtherStates(): Promise<void> {
-    await this.#dropUnfinished();
-    // After a failed switch, the saved file may name another state. On a full disk, that goes even if the save fails.
-    await this.file.save().finally(() => this.#directories.sweep(this.#store.directory));
-  }
-
-  async #dropUnfinished(): Promise<void> {
-    const copy = this.#unfinished;
-    this.#unfinished = null;
-    if (copy === null) return;
-    await copy.engine.close().catch(() => undefined);
-    await this.options.engines.destroy(copy.directory);
-  }
-
   close(): Promise<void> {
     return this.#inTurn(async () => {
       await this.file.close();
       try {
         await this.draft.clear();
-        await this.#dropUnfinished();
+        await this.#states.dropUnfinished();
         await this.#store.close();
       } finally {
         await this.options.lock.release();

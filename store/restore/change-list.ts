@@ -7,7 +7,11 @@ import { BadFileError } from '../bolt/format.js';
 import { append, type KeyHistory } from '../state/key-history.js';
 
 /** The columns of a change. A tombstone has version 0. */
-const [MAIN, SUB, CREATE, VERSION, COLUMNS] = [0, 1, 2, 3, 4];
+const MAIN = 0;
+const SUB = 1;
+const CREATE = 2;
+const VERSION = 3;
+const COLUMNS = 4;
 /** Up to this many changes are sorted by insertion. */
 const FEW = 16;
 /** Longer than any key. Infinity would make V8 compute offsets as floats. */
@@ -27,15 +31,18 @@ export class ChangeList {
 
   add({ key, mod_revision, create_revision, version }: KeyValue, sub: number): void {
     const row = this.#count * COLUMNS;
-    let at = this.#start(this.#count++);
-    this.#reserve(at + key.length);
-    const [keys, rows] = [this.#keys, this.#rows];
-    for (let from = 0; from < key.length; from++) keys[at++] = key[from] as number;
+    const start = this.#start(this.#count);
+    const end = start + key.length;
+    this.#count++;
+    this.#reserve(end);
+    const keys = this.#keys;
+    const rows = this.#rows;
+    for (let n = 0; n < key.length; n++) keys[start + n] = key[n] as number;
     rows[row + MAIN] = mod_revision;
     rows[row + SUB] = sub;
     rows[row + CREATE] = create_revision;
     rows[row + VERSION] = version;
-    this.#starts[this.#count] = at;
+    this.#starts[this.#count] = end;
   }
 
   *histories(): Iterable<readonly [key: string, history: KeyHistory]> {
@@ -132,7 +139,8 @@ export class ChangeList {
     const places = new Array<number>(257).fill(0);
     for (let at = from; at < to; at++) (places[this.#digit(order[at] as number, depth)] as number)++;
     const parts: Span[] = [];
-    for (let digit = 0, place = from; place < to; digit++) {
+    let place = from;
+    for (let digit = 0; place < to; digit++) {
       const count = places[digit] as number;
       if (digit > 0 && count > 1) parts.push([place, place + count, depth + 1]);
       places[digit] = place;
@@ -140,7 +148,10 @@ export class ChangeList {
     }
     for (let at = from; at < to; at++) {
       const change = order[at] as number;
-      spare[(places[this.#digit(change, depth)] as number)++] = change;
+      const digit = this.#digit(change, depth);
+      const target = places[digit] as number;
+      spare[target] = change;
+      places[digit] = target + 1;
     }
     order.set(spare.subarray(from, to), from);
     return parts;

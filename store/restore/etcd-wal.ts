@@ -12,7 +12,9 @@ import { DamagedError } from '../errors.js';
 
 const ENTRY_RECORD = 2n;
 /** Fields of InternalRaftRequest. Requests of the v2 store have no header. */
-const [HEADER, LEASE_GRANT, LEASE_REVOKE] = [100, 8, 9];
+const HEADER = 100;
+const LEASE_GRANT = 8;
+const LEASE_REVOKE = 9;
 /** Put, delete, transaction, and enabling auth. */
 const WRITES = [4, 5, 6, 1000];
 
@@ -90,15 +92,18 @@ function fieldsOf(bytes: Buffer): Fields {
   const fields = new Map<number, bigint | Buffer>();
   let at = 0;
   const varint = (): bigint => {
-    for (let value = 0n, shift = 0n; shift < 70n; shift += 7n) {
-      const byte = bytes.readUInt8(at++);
+    let value = 0n;
+    for (let shift = 0n; shift < 70n; shift += 7n) {
+      const byte = bytes.readUInt8(at);
+      at++;
       value |= BigInt(byte & 0x7f) << shift;
       if (byte < 0x80) return value;
     }
     throw new RangeError('a number is too long');
   };
   while (at < bytes.length) {
-    const [tag, number] = [Number(varint()), varint()];
+    const tag = Number(varint());
+    const number = varint();
     if (tag < 8 || (tag % 8 !== 0 && tag % 8 !== 2)) throw new RangeError('a field is of an unknown type');
     const value = tag % 8 === 0 ? number : sliceOf(bytes, at, Number(number));
     if (typeof value !== 'bigint') at += value.length;

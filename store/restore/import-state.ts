@@ -111,7 +111,8 @@ async function writeHistory(
   };
   const history = file.history();
   if (Symbol.asyncIterator in history) {
-    let [main, sub] = [0, 0];
+    let main = 0;
+    let sub = 0;
     for await (const kvs of history) {
       for (const kv of kvs) {
         sub = kv.mod_revision === main ? sub + 1 : 0;

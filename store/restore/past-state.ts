@@ -5,6 +5,7 @@
 import { createHash } from 'node:crypto';
 import type { Lease } from '../../common/api/leases.js';
 import type { KeyValue } from '../../common/api/store-types.js';
+import type { Clock } from '../../common/base/clock.js';
 import type { ClusterId } from '../../common/raft-types.js';
 import type { ArchivedLease, ArchivedRevision, RevisionRange } from '../archive/types.js';
 import type { Engine } from '../engine/ports.js';
@@ -13,7 +14,6 @@ import type { EtcdContents } from '../etcd-file/contents.js';
 import { toLatin1 } from '../rows/bytes.js';
 import { decodeRecord } from '../state/revision-record.js';
 import { type Imported, importState } from './import-state.js';
-import type { Clock } from '../../common/base/clock.js';
 
 /** The TTL of a lease that had ended before its keys were archived. [safety] A lock without a lease never expires. */
 export const UNKNOWN_TTL_MS = 60_000;
@@ -47,10 +47,20 @@ export interface PastState {
   keys(): AsyncIterable<readonly KeyValue[]>;
 }
 
-/** A deletion has version 0. */
+/** A put or, with version 0, a deletion. `leases` are those that were archived with its revision. */
 interface PastChange {
   readonly kv: KeyValue;
   readonly leases: readonly ArchivedLease[];
+}
+
+/** The result of the first pass, which numbers all changes from 0. */
+interface LastChanges {
+  /** The ascending numbers of the changes that made the keys what they are. */
+  readonly positions: Float64Array;
+  /** The number of all changes. */
+  readonly total: number;
+  /** The TTLs of the keys' leases in milliseconds, with 0 for one that the archive lacks. */
+  readonly ttls: Map<bigint, number>;
 }
 
 export async function pastState(source: PastSource, options: PastOptions): Promise<PastState> {
@@ -82,18 +92,15 @@ export async function pastState(source: PastSource, options: PastOptions): Promi
   };
 }
 
-/**
- * The first pass. It numbers all changes from 0, and returns the ascending positions of those that made the keys what
- * they are. `ttls` has the keys' leases, with 0 for a TTL that the archive lacks.
- */
-async function findLastChanges(source: PastSource, options: PastOptions) {
+async function findLastChanges(source: PastSource, options: PastOptions): Promise<LastChanges> {
   const { includes, progress } = options;
   const live = new Map<string, number>();
   const attached = new Map<string, ArchivedLease>();
   let total = 0;
   for await (const changes of changesUpTo(source, options)) {
     for (const { kv, leases } of changes) {
-      const position = total++;
+      const position = total;
+      total++;
       if (includes?.(kv.key) === false) continue;
       const key = toLatin1(kv.key);
       if (kv.version === 0) live.delete(key);

@@ -30,7 +30,11 @@ export function manyFromLatin1(texts: readonly string[]): readonly Uint8Array[] 
   const all = fromLatin1(texts.join(''));
   if (texts.length === 1) return [all];
   let at = 0;
-  return texts.map(({ length }) => all.subarray(at, (at += length)));
+  return texts.map(({ length }) => {
+    const view = all.subarray(at, at + length);
+    at += length;
+    return view;
+  });
 }
 
 /** The same memory seen as a Buffer. */

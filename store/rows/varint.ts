@@ -13,7 +13,8 @@ export function writeVarint(bytes: Uint8Array, from: number, value: number): num
   let at = from;
   let rest = value;
   while (rest >= 0x80) {
-    bytes[at++] = (rest & 0x7f) | 0x80;
+    bytes[at] = (rest & 0x7f) | 0x80;
+    at++;
     rest = rest < 0x8000_0000 ? rest >>> 7 : Math.floor(rest / 0x80);
   }
   bytes[at] = rest;
@@ -25,8 +26,10 @@ export function readVarint(bytes: Uint8Array, from: number): number {
   let at = from;
   let byte = bytes[at] as number;
   let value = byte & 0x7f;
-  for (let scale = 1; byte >= 0x80;) {
-    byte = bytes[++at] as number;
+  let scale = 1;
+  while (byte >= 0x80) {
+    at++;
+    byte = bytes[at] as number;
     scale *= 0x80;
     value += (byte & 0x7f) * scale;
   }

@@ -107,12 +107,14 @@ export class StreamReader {
     let at = 0;
     this.#wanted = PAIR_HEAD;
     while (at + PAIR_HEAD <= content.length) {
-      const [key, value] = [content.readUInt32BE(at), content.readUInt32BE(at + 4)];
-      const end = at + PAIR_HEAD + key + value;
+      const key_length = content.readUInt32BE(at);
+      const value_length = content.readUInt32BE(at + 4);
+      const key_start = at + PAIR_HEAD;
+      const value_start = key_start + key_length;
+      const end = value_start + value_length;
       this.#wanted = end - at;
       if (end > content.length) break;
-      const keyEnd = at + PAIR_HEAD + key;
-      pairs.push([view(at + PAIR_HEAD, key), view(keyEnd, value)]);
+      pairs.push([view(key_start, key_length), view(value_start, value_length)]);
       this.#wanted = PAIR_HEAD;
       at = end;
     }

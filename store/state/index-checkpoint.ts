@@ -39,7 +39,8 @@ export async function checkpointIndex(state: StoreState, clock: Clock): Promise<
       }
       const value = page.take();
       page_bytes += value.length;
-      const key = numberPartKey(pagePrefix, generation, pages++);
+      const key = numberPartKey(pagePrefix, generation, pages);
+      pages++;
       await state.engine.write([{ type: 'put', key, value }], false);
       return following;
     });

@@ -85,12 +85,17 @@ export class Leaf {
   /** Changes that were overwritten at or before revision `since` may be left out. */
   historyAt(slot: number, since = 0): KeyHistory {
     const bytes = this.#bytes;
-    let at = this.#keyEnd(slot);
-    const length = bytes[at++] as number;
+    const keyEnd = this.#keyEnd(slot);
+    const length = bytes[keyEnd] as number;
+    let at = keyEnd + 1;
     if (length === 1) return readVarint(bytes, at);
     if (length === 0 && since === 0) return this.#long[slot] as KeyHistory;
     const history = new Array<number>(length === 0 ? NEWEST_NUMBERS : length);
-    for (let n = 0; n < history.length; n++) at += varintBytes((history[n] = readVarint(bytes, at)));
+    for (let n = 0; n < history.length; n++) {
+      const number = readVarint(bytes, at);
+      history[n] = number;
+      at += varintBytes(number);
+    }
     return length > 0 || newestMain(history) <= since ? history : (this.#long[slot] as KeyHistory);
   }
 
@@ -127,7 +132,8 @@ export class Leaf {
   /** Moves the later keys to a new leaf: half of them, or few if `added` suggests that keys arrive in order. */
   split(added: string): { readonly bound: string; readonly right: Leaf } {
     const slot = Math.floor(this.length * (this.slotFrom(added) === this.length - 1 ? 0.875 : 0.5));
-    const [from, to] = [this.#start(slot), this.#start(this.length)];
+    const from = this.#start(slot);
+    const to = this.#start(this.length);
     const right = new Leaf();
     if (to - from > BUFFER_BYTES) right.#reallocate(to - from);
     this.#bytes.copy(right.#bytes, 0, from, to);
@@ -136,14 +142,16 @@ export class Leaf {
     for (let n = 0; n < right.length; n++) right.#count(right.historyAt(n));
     this.#starts = this.#starts.slice(0, slot + 1);
     this.alive -= right.alive;
-    this.counted = this.records = null;
+    this.counted = null;
+    this.records = null;
     if (this.#bytes.length > BUFFER_BYTES) this.#reallocate(Math.max(BUFFER_BYTES, from));
     return { bound: this.boundTo(right), right };
   }
 
   /** The shortest key that is above all keys here and not above any of the next leaf. */
   boundTo(next: Leaf): string {
-    const [last, first] = [this.keyAt(this.length - 1), next.keyAt(0)];
+    const last = this.keyAt(this.length - 1);
+    const first = next.keyAt(0);
     let shared = 0;
     while (shared < last.length && last.charCodeAt(shared) === first.charCodeAt(shared)) shared++;
     // Not `first.slice`, whose result would keep the whole key in memory.
@@ -190,15 +198,17 @@ export class Leaf {
   }
 
   #write(slot: number, key: string, history: KeyHistory): void {
-    const isLong = typeof history !== 'number' && history.length > PACKED_NUMBERS_MAX;
-    const numbers = typeof history === 'number' ? [history] : isLong ? newestOnly(history) : history;
+    const all = typeof history === 'number' ? [history] : history;
+    const isLong = all.length > PACKED_NUMBERS_MAX;
+    const numbers = isLong ? newestOnly(all) : all;
     const { length } = numbers;
     let size = varintBytes(key.length) + key.length + 1;
     for (let n = 0; n < length; n++) size += varintBytes(numbers[n] as number);
     this.#resize(slot, size);
     const bytes = this.#bytes;
-    let at = writeLatin1(bytes, writeVarint(bytes, this.#start(slot), key.length), key);
-    bytes[at++] = isLong ? 0 : length;
+    const keyEnd = writeLatin1(bytes, writeVarint(bytes, this.#start(slot), key.length), key);
+    bytes[keyEnd] = isLong ? 0 : length;
+    let at = keyEnd + 1;
     for (let n = 0; n < length; n++) at = writeVarint(bytes, at, numbers[n] as number);
     if (isLong) this.#long[slot] = history;
     else if (slot < this.#long.length) this.#long[slot] = undefined;

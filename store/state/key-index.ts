@@ -211,7 +211,10 @@ export function makeIndexLoader(): { readonly add: Visitor; finish(): KeyIndex }
   const leaves = [leaf];
   return {
     add(key, history) {
-      if (leaf.fill > LOAD_FACTOR) leaves.push((leaf = new Leaf()));
+      if (leaf.fill > LOAD_FACTOR) {
+        leaf = new Leaf();
+        leaves.push(leaf);
+      }
       leaf.insert(leaf.length, key, history);
     },
     finish() {

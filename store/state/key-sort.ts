@@ -45,7 +45,8 @@ function skipSharedBytes(bytes: Uint8Array, keys: Uint32Array, from: number): nu
 function sortByByte(bytes: Uint8Array, keys: Uint32Array, depth: number, spare: Uint32Array, ends: Uint32Array): void {
   ends.fill(0);
   for (let n = 0; n < keys.length; n++) (ends[bucketOf(bytes, keys[n] as number, depth)] as number)++;
-  for (let bucket = 0, before = 0; bucket < BUCKETS; bucket++) {
+  let before = 0;
+  for (let bucket = 0; bucket < BUCKETS; bucket++) {
     const size = ends[bucket] as number;
     ends[bucket] = before;
     before += size;
@@ -53,7 +54,10 @@ function sortByByte(bytes: Uint8Array, keys: Uint32Array, depth: number, spare: 
   spare.set(keys);
   for (let n = 0; n < keys.length; n++) {
     const start = spare[n] as number;
-    keys[(ends[bucketOf(bytes, start, depth)] as number)++] = start;
+    const bucket = bucketOf(bytes, start, depth);
+    const target = ends[bucket] as number;
+    keys[target] = start;
+    ends[bucket] = target + 1;
   }
 }
 

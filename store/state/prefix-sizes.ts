@@ -34,7 +34,10 @@ export class PrefixCounts {
       const counters = this.#byPattern.get(rule.pattern) as Counters;
       const prefix = counterName(counters, key, length);
       let counter = counters.get(prefix);
-      if (counter === undefined) counters.set(prefix, (counter = { bytes: 0, keys: 0 }));
+      if (counter === undefined) {
+        counter = { bytes: 0, keys: 0 };
+        counters.set(prefix, counter);
+      }
       counter.bytes += bytes;
       counter.keys += keys;
       if (bytes >= 0 || counter.bytes > 0) continue;

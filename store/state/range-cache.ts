@@ -32,13 +32,16 @@ export class RangeCache {
   rows({ from, to }: KeyRange, wanted: number): readonly KeyValue[] | null {
     if (this.#bytes > this.bytes_max) this.#empty();
     const rows: KeyValue[] = [];
-    let [keys, bytes] = [0, 0];
+    let keys = 0;
+    let bytes = 0;
     this.index.visitLeaves(from, to, (leaf, first, end) => {
       for (let slot = first; slot < end && rows.length < wanted; slot++) {
         const kv = leaf.records?.[slot] ?? this.#keep(leaf, slot);
-        if (kv === undefined || ++keys > SHORT_RANGE_KEYS) return false;
+        keys++;
+        if (kv === undefined || keys > SHORT_RANGE_KEYS) return false;
         if (kv === null) continue;
-        if ((bytes += pairBytes(kv)) > SHORT_RANGE_BYTES) return false;
+        bytes += pairBytes(kv);
+        if (bytes > SHORT_RANGE_BYTES) return false;
         rows.push(kv);
       }
       return rows.length < wanted;
@@ -58,7 +61,9 @@ export class RangeCache {
       this.#bytes += SLOT_BYTES * leaf.length;
     }
     this.#bytes += pairBytes(kv) + RECORD_OVERHEAD;
-    return (leaf.records[slot] = copyOf(kv, this.#slab));
+    const copy = copyOf(kv, this.#slab);
+    leaf.records[slot] = copy;
+    return copy;
   }
 
   #empty(): void {

@@ -65,7 +65,10 @@ const oldestIn = ({ shares }: Pool): CountedShare | undefined => shares.values()
 /** Not all of them, which would take quadratic time: each that goes on wakes others later. */
 function wakeSome(pool: Pool): void {
   const woken = [oldestIn(pool)];
-  for (const share of pool.waiting.keys()) if (woken.push(share) > WOKEN_AT_ONCE) break;
+  for (const share of pool.waiting.keys()) {
+    woken.push(share);
+    if (woken.length > WOKEN_AT_ONCE) break;
+  }
   for (const share of woken as CountedShare[]) {
     pool.waiting.get(share)?.();
     pool.waiting.delete(share);

@@ -57,7 +57,8 @@ export function withNewIds(leases: Iterable<Lease>, seed: string): ReadonlyMap<b
   for (const [id, { ttl_ms }] of byOldId) {
     while (byOldId.has(next)) next++;
     // The full TTL, because a renewal may be among the lost entries.
-    byOldId.set(id, { id: next++, ttl_ms, remaining_ms: 0 });
+    byOldId.set(id, { id: next, ttl_ms, remaining_ms: 0 });
+    next++;
   }
   return byOldId;
 }

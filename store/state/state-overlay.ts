@@ -85,10 +85,12 @@ export class StateOverlay {
 
   /** Also moves the key to its new lease, if that differs, and records the move in the change (B-51). */
   #add(key: string, kv: KeyValue, cause: DeleteCause | undefined): void {
-    const [from, to] = [this.leases.leaseOf(key), kv.lease];
+    const from = this.leases.leaseOf(key);
+    const to = kv.lease;
     if (from !== to) this.leases.move(key, to);
     const moved = from === to ? undefined : { from, to };
-    const [main, sub] = [this.revision + 1, this.changes.length];
+    const main = this.revision + 1;
+    const sub = this.changes.length;
     const change: Change = { key, main, sub, tombstone: cause !== undefined, kv, cause, moved };
     this.changes.push(change);
     const known = this.#byKey.get(key);

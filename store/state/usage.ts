@@ -25,9 +25,12 @@ export async function measureRecords(
   visit: (record: Uint8Array) => void,
 ): Promise<RecordCounts> {
   const counts = { records: 0, record_bytes: 0 };
-  for (let at = 0, portion = FIRST_READ_ROWS; at < keys.length;) {
+  let portion = FIRST_READ_ROWS;
+  for (let at = 0; at < keys.length;) {
+    const records = await engine.getMany(keys.slice(at, at + portion));
+    at += portion;
     let largest = 1;
-    for (const record of await engine.getMany(keys.slice(at, (at += portion)))) {
+    for (const record of records) {
       if (record === undefined) continue;
       visit(record);
       counts.records++;

@@ -15,8 +15,8 @@ const ADMITTED_EVERY = 7;
 
 export interface ValueCache {
   get(key: string, location: RevisionLocation): KeyValue | undefined;
-  /** Whether a read of so many rows should keep those that it missed. */
-  admits(rows: number): boolean;
+  /** Counts a read of this many rows that has missed some. Returns true if it should keep those. */
+  noteMiss(rows: number): boolean;
   /** Keeps a record that was read, unless a newer one is kept. */
   set(key: string, kv: KeyValue): void;
   /** Keeps a record that was just written. */
@@ -65,7 +65,12 @@ export function makeValueCache(bytes_max: number): ValueCache {
       // A key has one record a revision; one of another revision is of no use here.
       return kv?.mod_revision === location.main ? kv : undefined;
     },
-    admits: (rows) => rows <= FEW_ROWS || (rows <= ROWS_MAX && ++missed_ranges % ADMITTED_EVERY === 0),
+    noteMiss(rows) {
+      if (rows <= FEW_ROWS) return true;
+      if (rows > ROWS_MAX) return false;
+      missed_ranges++;
+      return missed_ranges % ADMITTED_EVERY === 0;
+    },
     setNewest: keep,
     set(key, kv) {
       const known = young.get(key) ?? old.get(key);

@@ -38,10 +38,13 @@ export const emptyPending = (): Pending => ({
 const SLICE_WORK = 2_500;
 
 async function* slicesOf({ pace }: StoreState, changes: readonly Change[]): AsyncGenerator<readonly Change[]> {
-  for (let [from, to] = [0, 0]; from < changes.length; from = to) {
+  let to = 0;
+  while (to < changes.length) {
+    const from = to;
     let work = 0;
     while (to < changes.length && work < SLICE_WORK) {
-      work += RECORD_WORK + workOfBytes(pairBytes((changes[to++] as Change).kv));
+      work += RECORD_WORK + workOfBytes(pairBytes((changes[to] as Change).kv));
+      to++;
     }
     await pace(work);
     yield from === 0 && to === changes.length ? changes : changes.slice(from, to);

@@ -55,7 +55,10 @@ export class AuthNotesTable implements ReplicatedTable, AuthNotes {
   #set(name: string, text: string | undefined): void {
     const bytesOf = (row?: string): number => (row === undefined ? 0 : name.length + row.length + ROW_BYTES);
     this.bytes += bytesOf(text) - bytesOf(this.#rows.get(name));
-    if (text === undefined) return void this.#rows.delete(name);
+    if (text === undefined) {
+      this.#rows.delete(name);
+      return;
+    }
     this.#rows.set(name, text);
     if (name === 'd') this.disabled = JSON.parse(text) as AuthNotes['disabled'];
   }

@@ -71,7 +71,8 @@ export class AuthTable implements ReplicatedTable, WritableAccounts {
   }
 
   async load(engine: Engine, index: number): Promise<void> {
-    this.#sum.from = this.#sum.to = index;
+    this.#sum.from = index;
+    this.#sum.to = index;
     for await (const rows of engine.iterate(...prefixRange(authPrefix), PAGE_BYTES)) {
       for (const [key, value] of rows) {
         const name = Buffer.from(key).toString('utf8', 1);
@@ -104,7 +105,8 @@ export class AuthTable implements ReplicatedTable, WritableAccounts {
   }
 
   #change(name: string, row: AuthRow | null): void {
-    (this.#changed ??= new Map()).set(name, row);
+    this.#changed ??= new Map();
+    this.#changed.set(name, row);
     this.#set(name, row);
   }
 
@@ -137,7 +139,8 @@ export function encodeRow(row: AuthRow): Buffer {
 
 /** `row` is the key without the table's prefix. */
 export function decodeRow(row: string, value: Uint8Array): AuthRow {
-  const [name, values] = [row.slice(1), JSON.parse(Buffer.from(value).toString()) as unknown];
+  const name = row.slice(1);
+  const values: unknown = JSON.parse(Buffer.from(value).toString());
   if (row === 'm') {
     const [enabled, revision] = values as [boolean, number];
     return { enabled, revision };

@@ -18,7 +18,8 @@ export class ClientRequests<Request extends { readonly number: number }> {
   get(number: number): Request | undefined {
     const late = this.#late?.get(number);
     if (late !== undefined || number > this.#highest) return late;
-    let [low, high] = [this.#first, this.#rising.length - 1];
+    let low = this.#first;
+    let high = this.#rising.length - 1;
     while (low < high) {
       const middle = (low + high) >>> 1;
       if ((this.#rising[middle] as Request).number < number) low = middle + 1;
@@ -29,14 +30,22 @@ export class ClientRequests<Request extends { readonly number: number }> {
   }
 
   add(request: Request): void {
-    if (request.number > this.#highest && this.#late?.has(request.number) !== true) this.#rising.push(request);
-    else (this.#late ??= new Map()).set(request.number, request);
+    if (request.number > this.#highest && this.#late?.has(request.number) !== true) {
+      this.#rising.push(request);
+    } else {
+      this.#late ??= new Map();
+      this.#late.set(request.number, request);
+    }
   }
 
   /** `request` must be the oldest. */
   remove(request: Request): void {
-    if (this.#rising[this.#first] === request) this.#rising[this.#first++] = undefined;
-    else if (this.#late?.get(request.number) === request) this.#late.delete(request.number);
+    if (this.#rising[this.#first] === request) {
+      this.#rising[this.#first] = undefined;
+      this.#first++;
+    } else if (this.#late?.get(request.number) === request) {
+      this.#late.delete(request.number);
+    }
     if (2 * this.#first <= this.#rising.length) return;
     this.#rising = this.#rising.slice(this.#first);
     this.#first = 0;

@@ -6,6 +6,7 @@
  */
 import SortedBTree from 'sorted-btree';
 import type { Lease } from '../../common/api/leases.js';
+import { compareNames } from '../../common/api/ranges.js';
 import { invariant } from '../../common/base/invariant.js';
 import { asBuffer, fromLatin1, readLatin1 } from '../rows/bytes.js';
 import { attachmentPrefix, leaseKey, leasePrefix, prefixRange } from '../rows/keys.js';
@@ -23,14 +24,14 @@ export interface Move {
 // The package is CommonJS: its class is the `default` of what Node gives as default.
 const BTree = SortedBTree.default;
 type Tree<Key, Value> = InstanceType<typeof BTree<Key, Value>>;
-const order = (a: string, b: string): number => (a < b ? -1 : a > b ? 1 : 0);
 
 const SLICE_KEYS = 1_000;
 
 function* slicesOf(keys: Iterable<string>): Iterable<readonly string[]> {
   let slice: string[] = [];
   for (const key of keys) {
-    if (slice.push(key) < SLICE_KEYS) continue;
+    slice.push(key);
+    if (slice.length < SLICE_KEYS) continue;
     yield slice;
     slice = [];
   }
@@ -91,12 +92,15 @@ export class LeaseTable implements ReplicatedTable {
       if (keys?.size === 0) this.#byLease.delete(from);
       if (to === 0n) this.locks.detach(key, from);
     }
-    if (to === 0n) return void this.#byKey.delete(key);
+    if (to === 0n) {
+      this.#byKey.delete(key);
+      return;
+    }
     this.#key_bytes += key.length;
     this.#byKey.set(key, to);
     this.locks.attach(key, to, this.get(to)?.ttl_ms, is_loaded);
     const keys = this.#byLease.get(to);
-    if (keys === undefined) this.#byLease.set(to, new BTree([[key, undefined]], order));
+    if (keys === undefined) this.#byLease.set(to, new BTree([[key, undefined]], compareNames));
     else keys.set(key, undefined);
   }
 
@@ -119,7 +123,10 @@ export class LeaseTable implements ReplicatedTable {
     const entries = this.#unflushed.splice(0, this.#unflushed.findLastIndex((each) => each.index <= index) + 1);
     const changes = entries.flatMap((each) => each.changes);
     const growth = changes.reduce((sum, { before, after }) => sum + Number(!before) - Number(!after), 0);
-    return { writes: changes.map(leaseWrite), done: () => void (this.flushed_size += growth) };
+    const done = (): void => {
+      this.flushed_size += growth;
+    };
+    return { writes: changes.map(leaseWrite), done };
   }
 
   hashed(engine: Engine): readonly Pages[] {
@@ -153,7 +160,8 @@ function decodeLease([key, row]: EnginePair): Lease {
     key: key.length,
     row: row.length,
   });
-  const [id, numbers] = [new DataView(key.buffer, key.byteOffset), new DataView(row.buffer, row.byteOffset)];
+  const id = new DataView(key.buffer, key.byteOffset);
+  const numbers = new DataView(row.buffer, row.byteOffset);
   return {
     id: id.getBigInt64(1),
     ttl_ms: Number(numbers.getBigUint64(0)),

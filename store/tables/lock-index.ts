@@ -29,7 +29,8 @@ export class LockIndex {
     let queue = this.#queues.get(found.name);
     if (queue === undefined) {
       if (!found.is_certain && ttl_ms !== WAITING_TTL_MS) return;
-      this.#queues.set(found.name, (queue = { keys: new Map(), passed_ms: this.now_ms() }));
+      queue = { keys: new Map(), passed_ms: this.now_ms() };
+      this.#queues.set(found.name, queue);
     }
     if (!queue.keys.has(key)) queue.keys.set(key, { queued_ms: this.now_ms(), is_loaded });
   }

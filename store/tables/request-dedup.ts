@@ -37,7 +37,8 @@ let lastClient = '';
 export function clientName(client: Uint8Array): string {
   let isSame = client.length === lastClient.length;
   for (let at = 0; isSame && at < client.length; at++) isSame = client[at] === lastClient.charCodeAt(at);
-  return isSame ? lastClient : (lastClient = toLatin1(client));
+  if (!isSame) lastClient = toLatin1(client);
+  return lastClient;
 }
 
 /** What `encodeRecords` makes of the numbers and lengths of a usual record. */
@@ -76,7 +77,10 @@ export class RequestTable implements ReplicatedTable {
 
   add(record: RequestRecord): void {
     let numbers = this.#clients.get(record.client);
-    if (numbers === undefined) this.#clients.set(record.client, (numbers = new ClientRequests()));
+    if (numbers === undefined) {
+      numbers = new ClientRequests();
+      this.#clients.set(record.client, numbers);
+    }
     numbers.add(record);
     this.#order.push(record);
     this.#record_bytes += storedBytes(record);
@@ -122,12 +126,15 @@ export class RequestTable implements ReplicatedTable {
   }
 
   #forget(oldest: number): void {
-    for (let record; (record = this.#order[this.#dropped]) !== undefined && record.index <= oldest;) {
+    for (;;) {
+      const record = this.#order[this.#dropped];
+      if (record === undefined || record.index > oldest) break;
       const numbers = this.#clients.get(record.client);
       numbers?.remove(record);
       if (numbers?.isEmpty) this.#clients.delete(record.client);
       this.#record_bytes -= storedBytes(record);
-      this.#order[this.#dropped++] = undefined;
+      this.#order[this.#dropped] = undefined;
+      this.#dropped++;
     }
     if (this.#dropped < 1024 || this.#dropped < this.#order.length / 2) return;
     this.#order = this.#order.slice(this.#dropped);
