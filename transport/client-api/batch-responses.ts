@@ -54,7 +54,8 @@ export class BatchAnswers {
 
   /** Announces that a request waits for a rate limit, so that the client neither waits for it nor sends it again. */
   hold(number: number): void {
-    if (this.held.push(number) > 1) return;
+    this.held.push(number);
+    if (this.held.length > 1) return;
     this.outbound.clock.soon(() => {
       if (this.left > 0) this.message.reply(encodeHeld(this.held.splice(0), this.encoding), NO_HEADERS);
     });
@@ -144,7 +145,10 @@ export class BatchAnswers {
   private addLarge({ number, answer }: BatchAnswer, weight: number): void {
     const without = { number, answer: withoutResult(answer) };
     const isTruncated = 'truncated' in answer;
-    const done = () => (this.sentDone = this.left === 0 && this.in_flight === 1 && this.ready.length === 0);
+    const done = (): boolean => {
+      this.sentDone = this.left === 0 && this.in_flight === 1 && this.ready.length === 0;
+      return this.sentDone;
+    };
     this.sendLarge({
       body: lateBatchAnswer({ number, answer }, done),
       weight,

@@ -35,6 +35,8 @@ export function createClientApiCounter(): ClientApiCounter {
   return {
     meters,
     answered: (kind, took_ms, ok) => count(ok ? servedOf(kind).ok : servedOf(kind).failed, took_ms / 1_000),
-    streamOpened: () => void meters.streams_opened++,
+    streamOpened: () => {
+      meters.streams_opened++;
+    },
   };
 }

@@ -98,8 +98,12 @@ export function createRequestHandler(options: RequestHandlerOptions): RequestHan
   return {
     sessions,
     leaderWaiters: state.leaderWaiters,
-    serve: (cluster) => void (state.cluster = cluster),
-    requireClusterId: (required) => void (state.requiresClusterId = required),
+    serve: (cluster) => {
+      state.cluster = cluster;
+    },
+    requireClusterId: (required) => {
+      state.requiresClusterId = required;
+    },
     receive: (message) => receive(state, message, false),
     receiveAtSession: (name, message) => receiveAtSession(state, name, message),
     settled: () => state.open.settled(),
@@ -127,7 +131,11 @@ function receive(state: HandlerState, message: RequestMessage, joined: boolean):
 }
 
 function answerProbe({ leaderWaiters }: HandlerState, message: RequestMessage): void {
-  if (message.header(headerNames.nextLeader) === '' || !leaderWaiters.add(message)) message.reply(EMPTY, new Map());
+  if (message.header(headerNames.nextLeader) !== '') {
+    const isWaiting = leaderWaiters.add(message);
+    if (isWaiting) return;
+  }
+  message.reply(EMPTY, new Map());
 }
 
 function refuse(state: HandlerState, message: RequestMessage, thrown: unknown): void {

@@ -32,7 +32,8 @@ export function createRequestMemory(request_memory_bytes_max?: number): RequestM
       let left = requests.length;
       if (left > 0) held += bytes;
       return () => {
-        if (--left > 0) return false;
+        left--;
+        if (left > 0) return false;
         held -= bytes;
         release();
         return true;

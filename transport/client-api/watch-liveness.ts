@@ -31,7 +31,9 @@ export class Liveness {
 
   /** Counts a heartbeat that is due. Returns why the stream ends instead, or null. */
   heartbeat(): string | null {
+    if (!this.answers) return null;
+    this.unanswered++;
     const most = limits.watch_heartbeats_unanswered_max;
-    return this.answers && ++this.unanswered > most ? `the client has not answered ${most} heartbeats` : null;
+    return this.unanswered > most ? `the client has not answered ${most} heartbeats` : null;
   }
 }

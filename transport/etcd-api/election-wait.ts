@@ -29,6 +29,7 @@ export function leaderCheck(statusOf: StatusOf, clock: Clock): (timeout_ms: numb
     const { leader, leader_lost, raft_term } = await statusOf(timeout_ms);
     if (leader !== 0n) return true;
     if (!leader_lost || raft_term === waitedInTerm || timeout_ms < ELECTION_MS) return false;
-    return (waiting ??= awaitLeader(raft_term));
+    waiting ??= awaitLeader(raft_term);
+    return waiting;
   };
 }

@@ -20,8 +20,9 @@ type Method = GrpcMethod<Connection>;
 /** By path. Long responses are encoded in turns. */
 export function grpcMethods(services: readonly Service[], pacer: Pacer, logins: Logins): Map<string, Method> {
   const methodOf = (service: Service, schema: MethodSchema): Method => {
-    const [unary, stream] = [service.unary[schema.name], service.streams[schema.name]];
+    const unary = service.unary[schema.name];
     if (unary !== undefined) return unaryMethod(unary, schema, pacer, logins);
+    const stream = service.streams[schema.name];
     invariant(stream !== undefined, 'every method of the schema is served', { path: schema.path });
     const kind = schema.requestStream ? 'bidiStream' : 'serverStream';
     return { kind, open: (call) => openStream(stream, schema, call, logins) };
@@ -37,7 +38,9 @@ function unaryMethod(method: UnaryMethod, { request, response }: MethodSchema, p
       if (!hasValidVersion(call)) throw errorOf('InvalidClientAPIVersion');
       const message = await method(decoded as never, new GrpcCaller(call, logins));
       if (isLong(message)) {
-        await pacer.holding(message, async () => void call.sendParts(await writeLong(response, message, pacer.turn)));
+        await pacer.holding(message, async () => {
+          call.sendParts(await writeLong(response, message, pacer.turn));
+        });
       } else {
         if (pacer.isSpent) await pacer.turn();
         const bytes = encodeMessage(response, message);

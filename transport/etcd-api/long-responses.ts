@@ -85,7 +85,9 @@ function* encodeList(type: protobuf.Type, field: protobuf.Field, list: LongList)
   const parts: Uint8Array[] = [];
   for (let index = 0; index < list.length;) {
     if (list.holdsLists || isLargePair(list.at(index))) {
-      for (const part of yield* encodeInner(field, list.at(index++) as Message)) parts.push(part);
+      const inner = yield* encodeInner(field, list.at(index) as Message);
+      for (const part of inner) parts.push(part);
+      index++;
       yield;
       continue;
     }

@@ -39,4 +39,6 @@ function countValues(outermost: protobuf.Type, bytes: Buffer): number {
   return values;
 }
 
-const [VARINT, LENGTH_DELIMITED] = [0, 2];
+/** The wire types of protobuf. */
+const VARINT = 0;
+const LENGTH_DELIMITED = 2;

@@ -33,7 +33,8 @@ class BufferWriter {
       return bytes;
     } finally {
       this.buffer = this.scratch;
-      this.at = this.depth = 0;
+      this.at = 0;
+      this.depth = 0;
     }
   }
 
@@ -71,17 +72,22 @@ class BufferWriter {
 
   /** Begins a nested message, behind a gap for its length. */
   fork(): this {
-    this.at += this.gaps[this.depth] ??= 1;
-    this.starts[this.depth++] = this.at;
+    const gap = this.gaps[this.depth] ?? 1;
+    this.gaps[this.depth] = gap;
+    this.at += gap;
+    this.starts[this.depth] = this.at;
+    this.depth++;
     return this;
   }
 
   /** Ends a nested message, and moves it if its length does not fill the gap exactly. */
   ldelim(): this {
-    const start = this.starts[--this.depth] as number;
+    this.depth--;
+    const start = this.starts[this.depth] as number;
     const gap = this.gaps[this.depth] as number;
     const length = this.at - start;
-    const needed = (this.gaps[this.depth] = varintBytes(length));
+    const needed = varintBytes(length);
+    this.gaps[this.depth] = needed;
     this.reserve(VARINT_BYTES_MAX);
     if (needed !== gap) this.buffer.copyWithin(start - gap + needed, start, this.at);
     this.at = start - gap;
@@ -96,7 +102,8 @@ class BufferWriter {
     const { buffer } = this;
     let { at } = this;
     while (high !== 0 || (low & ~0x7f) !== 0) {
-      buffer[at++] = low | 0x80;
+      buffer[at] = low | 0x80;
+      at++;
       low = (low >>> 7) | (high << 25);
       high >>>= 7;
     }

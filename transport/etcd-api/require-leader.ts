@@ -81,8 +81,12 @@ function guardStreams(
   const poll = async (isFirst = false): Promise<void> => {
     judge(await knowsLeader(isFirst));
     polling = open.size > 0;
-    if (polling) clock.setTimeout(() => void poll(), POLL_MS);
-    else misses = silences = 0;
+    if (polling) {
+      clock.setTimeout(() => void poll(), POLL_MS);
+    } else {
+      misses = 0;
+      silences = 0;
+    }
   };
 
   return (streaming, listener) => {

@@ -16,14 +16,18 @@ function root(): protobuf.Root {
   made.resolvePath = (_, target) => folder + target;
   made.loadSync(['rpc.proto', 'lock.proto', 'election.proto', 'health.proto'], { keepCase: true });
   made.resolveAll();
-  return (loaded = made);
+  loaded = made;
+  return made;
 }
 
 const types = new Map<string, protobuf.Type>();
 
 export function messageType(name: string): protobuf.Type {
   let type = types.get(name);
-  if (type === undefined) types.set(name, (type = root().lookupType(name)));
+  if (type === undefined) {
+    type = root().lookupType(name);
+    types.set(name, type);
+  }
   return type;
 }
 

@@ -60,7 +60,8 @@ export function createServiceContext(options: ServiceContextOptions): ServiceCon
   let own: bigint | null = null;
   const name = member ?? undefined;
   const latest = { header: NONE };
-  const [clusterId, memberId] = [cachedFromId(), cachedFromId()];
+  const clusterId = cachedFromId();
+  const memberId = cachedFromId();
   const send = async (request: Request, timeout_ms: number, caller?: Caller): Promise<Answered> => {
     const principal = caller?.principal ?? MEMBER;
     const origin = caller?.connection.origin;
@@ -138,15 +139,23 @@ function sharedCheck(check: ServiceContext['checkLeader']): ServiceContext['chec
   let shared: Promise<void> | null = null;
   return (timeout_ms) => {
     if (timeout_ms < LEADER_CHECK_MS) return check(timeout_ms);
-    if (shared === null) queueMicrotask(() => (shared = null));
-    return (shared ??= check(LEADER_CHECK_MS));
+    if (shared === null) {
+      queueMicrotask(() => {
+        shared = null;
+      });
+      shared = check(LEADER_CHECK_MS);
+    }
+    return shared;
   };
 }
 
 /** Converts an id only when it differs from the last one: arithmetic on bigints is slow. */
 function cachedFromId(): (id: bigint) => Int64 {
   let last = { id: 0n, converted: fromId(0n) };
-  return (id) => (id === last.id ? last : (last = { id, converted: fromId(id) })).converted;
+  return (id) => {
+    if (id !== last.id) last = { id, converted: fromId(id) };
+    return last.converted;
+  };
 }
 
 type ResultOf<Op extends Result['op']> = Extract<Result, { readonly op: Op }>['body'];

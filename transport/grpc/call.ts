@@ -224,7 +224,8 @@ export class Call<Peer> implements GrpcCall<Peer>, StreamHandler, Expiring {
     this.context.deadlines.remove(this);
     if (status !== null) this.stream.end(this.hasResponded ? trailersOf(status) : trailersOnly(status));
     const { listener } = this;
-    this.listener = this.request = null;
+    this.listener = null;
+    this.request = null;
     if (state === 'aborted') this.controller?.abort();
     try {
       listener?.closed();

@@ -15,14 +15,14 @@ const TIMER_MS_MAX = 1_000;
 export class Deadlines {
   private readonly heap: Expiring[] = [];
   private timer: unknown;
-  private timerDue_ms = Infinity;
+  private timer_due_ms = Infinity;
 
   constructor(private readonly clock: Clock) {}
 
   add(call: Expiring): void {
     this.heap.push(call);
     this.sift(call, this.heap.length - 1);
-    if (call.deadline_ms < this.timerDue_ms) this.arm(call.deadline_ms);
+    if (call.deadline_ms < this.timer_due_ms) this.arm(call.deadline_ms);
   }
 
   remove(call: Expiring): void {
@@ -34,17 +34,18 @@ export class Deadlines {
 
   private arm(deadline_ms: number): void {
     const now_ms = this.clock.now_ms();
-    this.timerDue_ms = Math.min(deadline_ms, now_ms + TIMER_MS_MAX);
+    this.timer_due_ms = Math.min(deadline_ms, now_ms + TIMER_MS_MAX);
     this.clock.clearTimeout(this.timer);
-    this.timer = this.clock.setTimeout(() => this.expireDue(), Math.max(1, Math.ceil(this.timerDue_ms - now_ms)));
+    this.timer = this.clock.setTimeout(() => this.expireDue(), Math.max(1, Math.ceil(this.timer_due_ms - now_ms)));
   }
 
   private expireDue(): void {
-    this.timerDue_ms = Infinity;
+    this.timer_due_ms = Infinity;
     const now_ms = this.clock.now_ms();
     let count = 0;
     for (let first = this.heap[0]; first !== undefined; first = this.heap[0]) {
-      if (first.deadline_ms > now_ms || count++ === http2Limits.aborts_per_turn) return this.arm(first.deadline_ms);
+      if (first.deadline_ms > now_ms || count === http2Limits.aborts_per_turn) return this.arm(first.deadline_ms);
+      count++;
       this.remove(first);
       first.expire();
     }

@@ -49,14 +49,16 @@ export class MessageReader {
     this.at = Math.min(chunk.length, start + this.length - (this.gathered?.length ?? 0));
     if (this.at - start === this.length) return this.complete(chunk.subarray(start, this.at));
     // It grows with what arrives: announcing a large message reserves nothing.
-    (this.gathered ??= new GrowingBuffer(this.length)).append(chunk, start, this.at);
+    this.gathered ??= new GrowingBuffer(this.length);
+    this.gathered.append(chunk, start, this.at);
     return this.missing_bytes === 0 ? this.complete(this.gathered.bytes) : null;
   }
 
   private readPrefix(chunk: Buffer): boolean {
     for (; this.prefix_bytes < PREFIX_BYTES; this.prefix_bytes++) {
       if (this.at === chunk.length) return false;
-      const byte = chunk[this.at++] ?? 0;
+      const byte = chunk[this.at] ?? 0;
+      this.at++;
       if (this.prefix_bytes === 0) this.format = byte;
       else this.length = 256 * this.length + byte;
     }
@@ -68,7 +70,8 @@ export class MessageReader {
   }
 
   private complete(message: Buffer): Buffer {
-    this.prefix_bytes = this.length = 0;
+    this.prefix_bytes = 0;
+    this.length = 0;
     this.gathered = null;
     return this.wasCompressed ? decompress(message, this.bytes_max) : message;
   }

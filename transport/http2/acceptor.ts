@@ -76,7 +76,10 @@ class BoundedAcceptor implements Acceptor {
   listener(tls: ServerTls | null, accept: Accept, isTlsOptional = false): Server {
     const secure = tls === null ? null : this.tlsServer(tls, accept);
     const server = createServer(SOCKETS, (socket) => {
-      if (this.connections >= this.connections_max) return void socket.destroy();
+      if (this.connections >= this.connections_max) {
+        socket.destroy();
+        return;
+      }
       this.connections++;
       socket.on('error', () => socket.destroy());
       socket.once('close', () => {
@@ -119,7 +122,10 @@ class BoundedAcceptor implements Acceptor {
     const timer = this.clock.setTimeout(() => socket.destroy(), this.limits.handshake_ms);
     this.waiting.set(socket, timer);
     socket.once('readable', () => {
-      if (socket.readableLength === 0) return void socket.destroy();
+      if (socket.readableLength === 0) {
+        socket.destroy();
+        return;
+      }
       const isPlain = acceptPlain !== null && peekByte(socket) !== TLS_HANDSHAKE;
       this.ready.set(socket, isPlain ? acceptPlain : () => secure.emit('connection', socket));
       this.beginHandshakesSoon();
@@ -135,7 +141,8 @@ class BoundedAcceptor implements Acceptor {
     this.isTurnDue = false;
     let begun = 0;
     for (const [socket, takeOver] of this.ready) {
-      if (begun++ === this.limits.handshakes_per_turn) return this.beginHandshakesSoon();
+      if (begun === this.limits.handshakes_per_turn) return this.beginHandshakesSoon();
+      begun++;
       this.endWait(socket);
       if (!socket.destroyed) takeOver(socket);
     }

@@ -15,7 +15,8 @@ export class Budget {
   /** Adds the amount if both bounds allow it. A negative amount always fits. */
   take(amount: number): boolean {
     if (amount > 0 && this.used + amount > this.max) return false;
-    if (this.parent !== null && !this.parent.take(amount)) return false;
+    const fitsParent = this.parent?.take(amount) ?? true;
+    if (!fitsParent) return false;
     this.used += amount;
     return true;
   }

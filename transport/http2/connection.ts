@@ -50,7 +50,7 @@ export class Connection implements FrameSink, SenderEvents, StreamsOwner {
   private received_ms: number;
   private pinged_ms: number | null = null;
   /** When a sweep first found the preface or the current header block unfinished. */
-  private headersBegan_ms: number | null = null;
+  private headers_began_ms: number | null = null;
 
   constructor(
     private readonly socket: Duplex,
@@ -114,14 +114,14 @@ export class Connection implements FrameSink, SenderEvents, StreamsOwner {
   private receiveHeaders(frame: Frame): void {
     const list = this.blocks.add(frame);
     if (list === null) return;
-    this.headersBegan_ms = null;
+    this.headers_began_ms = null;
     this.streams.receiveHeaders(frame.id, list, this.blocks.endsStream);
   }
 
   private receiveSettings({ flags, bytes, from, to }: Frame): void {
     if (flags & Flag.ACK) return;
     this.hasSettings = true;
-    this.headersBegan_ms = null;
+    this.headers_began_ms = null;
     let { initialWindow } = this.sender;
     for (let at = from; at < to; at += 6) {
       const setting = bytes.readUInt16BE(at);
@@ -153,8 +153,9 @@ export class Connection implements FrameSink, SenderEvents, StreamsOwner {
     if (this.state === 'closed') return;
     const { swept_ms, limits } = this.context;
     const isWithinHeaders = !this.hasSettings || this.blocks.isOpen || this.reader.isWithinHeaders;
-    if (!isWithinHeaders || this.isCongested) this.headersBegan_ms = null;
-    else if (swept_ms - (this.headersBegan_ms ??= swept_ms) >= limits.header_ms) {
+    if (!isWithinHeaders || this.isCongested) this.headers_began_ms = null;
+    else this.headers_began_ms ??= swept_ms;
+    if (this.headers_began_ms !== null && swept_ms - this.headers_began_ms >= limits.header_ms) {
       return this.closeWith(Code.ENHANCE_YOUR_CALM, `a preface or header block may take ${limits.header_ms} ms`);
     }
     if (this.pinged_ms !== null && swept_ms - this.pinged_ms >= limits.ping_ms) return this.destroy();

@@ -60,7 +60,8 @@ function requireLength(frame: Frame, isRight: boolean, right: string): void {
 export function stripPadding(frame: Frame): void {
   if (!(frame.flags & Flag.PADDED)) return;
   requireLength(frame, frame.to > frame.from, 'at least 1 with PADDED');
-  const padding = frame.bytes.readUInt8(frame.from++);
+  const padding = frame.bytes.readUInt8(frame.from);
+  frame.from++;
   const left = frame.to - frame.from;
   if (padding > left) throw protocolError(`${nameOf(frame)} has ${padding} bytes of padding; at most ${left} fit`);
   frame.to -= padding;

@@ -66,8 +66,16 @@ export class FrameReader {
     const start_ms = clock.now_ms() - this.spent_ms;
     try {
       while (!this.isStopped) {
-        if (this.spent_ms >= limits.read_slice_ms || this.sink.isCongested) return void this.socket.pause();
-        if (!this.runDeferred() && !this.readFrame()) return void this.socket.resume();
+        if (this.spent_ms >= limits.read_slice_ms || this.sink.isCongested) {
+          this.socket.pause();
+          return;
+        }
+        let hasWorked = this.runDeferred();
+        if (!hasWorked) hasWorked = this.readFrame();
+        if (!hasWorked) {
+          this.socket.resume();
+          return;
+        }
         this.spent_ms = clock.now_ms() - start_ms;
         this.awaitTurn();
       }

@@ -58,13 +58,13 @@ export class HeaderBlocks {
   /** A block cannot be skipped, so one that exceeds a bound ends the connection. */
   private gather(block: OpenBlock, { bytes, from, to }: Frame): void {
     const { header_frames_max } = this.limits;
-    if (++block.frames > header_frames_max) {
+    block.frames++;
+    if (block.frames > header_frames_max) {
       throw new ConnectionError(Code.ENHANCE_YOUR_CALM, `a header block may have ${header_frames_max} frames`);
     }
     block.gathered.append(bytes, from, to);
-    if (!this.unfinished.take(block.gathered.capacity - block.held_bytes)) {
-      throw new ConnectionError(Code.ENHANCE_YOUR_CALM, 'too many bytes of requests are unfinished');
-    }
+    const fits = this.unfinished.take(block.gathered.capacity - block.held_bytes);
+    if (!fits) throw new ConnectionError(Code.ENHANCE_YOUR_CALM, 'too many bytes of requests are unfinished');
     block.held_bytes = block.gathered.capacity;
   }
 }

@@ -61,7 +61,8 @@ export class ReceiveWindows {
     if (window.expected_bytes === 0) return;
     this.waiting.delete(window);
     this.granted_bytes -= window.granted_bytes;
-    window.expected_bytes = window.granted_bytes = 0;
+    window.expected_bytes = 0;
+    window.granted_bytes = 0;
     this.grant();
   }
 

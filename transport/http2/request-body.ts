@@ -48,14 +48,16 @@ export class RequestBody {
   /** `frame_bytes` includes padding. */
   receive(chunk: Buffer, frame_bytes: number, isLast: boolean): void {
     if (this.isComplete) return this.owner.fail(Code.STREAM_CLOSED);
-    if (!this.host.windows.consume(this.window, frame_bytes)) return this.owner.fail(Code.FLOW_CONTROL_ERROR);
+    const fitsWindow = this.host.windows.consume(this.window, frame_bytes);
+    if (!fitsWindow) return this.owner.fail(Code.FLOW_CONTROL_ERROR);
     this.isComplete = isLast;
     this.received_bytes += chunk.length;
     const missing = this.contentLength === null ? 0 : this.contentLength - this.received_bytes;
     if (missing < 0 || (isLast && missing > 0)) return this.owner.fail(Code.PROTOCOL_ERROR);
     if (this.owner.handler === null) return;
     if (!this.isPaused && !this.isResuming) return this.deliver(chunk);
-    (this.backlog ??= new GrowingBuffer()).append(chunk);
+    this.backlog ??= new GrowingBuffer();
+    this.backlog.append(chunk);
     this.countBacklog();
   }
 
@@ -71,9 +73,9 @@ export class RequestBody {
   }
 
   hold(bytes: number): boolean {
-    if (!this.host.unfinished.take(bytes - this.handler_bytes)) return false;
-    this.handler_bytes = bytes;
-    return true;
+    const fits = this.host.unfinished.take(bytes - this.handler_bytes);
+    if (fits) this.handler_bytes = bytes;
+    return fits;
   }
 
   expect(bytes: number): void {
@@ -83,8 +85,10 @@ export class RequestBody {
   discard(): void {
     this.host.windows.settle(this.window);
     this.host.unfinished.add(0 - this.handler_bytes - this.backlog_bytes);
-    this.handler_bytes = this.backlog_bytes = 0;
-    this.putBack = this.backlog = null;
+    this.handler_bytes = 0;
+    this.backlog_bytes = 0;
+    this.putBack = null;
+    this.backlog = null;
   }
 
   private catchUpLater(): void {
@@ -115,7 +119,8 @@ export class RequestBody {
 
   private countBacklog(): void {
     const bytes = (this.putBack?.buffer.byteLength ?? 0) + (this.backlog?.capacity ?? 0);
-    if (this.host.unfinished.take(bytes - this.backlog_bytes)) this.backlog_bytes = bytes;
+    const fits = this.host.unfinished.take(bytes - this.backlog_bytes);
+    if (fits) this.backlog_bytes = bytes;
     // [safety] Not REFUSED_STREAM: the handler may have acted on earlier messages.
     else this.owner.fail(Code.ENHANCE_YOUR_CALM);
   }

@@ -13,13 +13,13 @@ const COLON = 0x3a;
 
 export const isPseudo = ({ name }: DecodedField): boolean => name.charCodeAt(0) === COLON;
 
-function isWellFormed(field: DecodedField): boolean {
-  const { name, value } = field;
-  return (field.isChecked ||=
+function isWellFormed({ name, value }: DecodedField): boolean {
+  return (
     NAME.test(name) &&
     !FORBIDDEN_IN_VALUE.test(value) &&
     !HTTP1_ONLY.has(name) &&
-    (name !== 'te' || value === 'trailers'));
+    (name !== 'te' || value === 'trailers')
+  );
 }
 
 export const areTrailers = (fields: readonly DecodedField[]): boolean =>
@@ -27,16 +27,22 @@ export const areTrailers = (fields: readonly DecodedField[]): boolean =>
 
 /** Null if the request is malformed. */
 export function readHead(fields: readonly DecodedField[]): CheckedHead | null {
-  let method: string | undefined, scheme: string | undefined, path: string | undefined, authority: string | undefined;
+  let method: string | undefined;
+  let scheme: string | undefined;
+  let path: string | undefined;
+  let authority: string | undefined;
   let contentLength: number | null = null;
   let hasRegular = false;
   for (const field of fields) {
-    if (!isWellFormed(field)) return null;
+    field.isChecked ||= isWellFormed(field);
+    if (!field.isChecked) return null;
     const { name, value } = field;
     if (!isPseudo(field)) {
       hasRegular = true;
       if (name !== 'content-length') continue;
-      if (!/^\d{1,15}$/.test(value) || (contentLength ??= Number(value)) !== Number(value)) return null;
+      if (!/^\d{1,15}$/.test(value)) return null;
+      contentLength ??= Number(value);
+      if (contentLength !== Number(value)) return null;
     } else if (hasRegular) return null;
     else if (name === ':method' && method === undefined) method = value;
     else if (name === ':scheme' && scheme === undefined) scheme = value;

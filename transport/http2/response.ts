@@ -48,7 +48,8 @@ export class PendingResponse {
       this.offset += length;
       if (this.offset < chunk.length) break;
       this.memory.release(chunk);
-      this.chunks[this.first++] = EMPTY;
+      this.chunks[this.first] = EMPTY;
+      this.first++;
       this.offset = 0;
     }
     if (this.first > 16 && 2 * this.first > this.chunks.length) {
@@ -65,6 +66,8 @@ export class PendingResponse {
     this.unsent.add(-this.held_bytes);
     for (const chunk of this.chunks.slice(this.first)) this.memory.release(chunk);
     this.chunks = [];
-    this.first = this.offset = this.body_bytes = 0;
+    this.first = 0;
+    this.offset = 0;
+    this.body_bytes = 0;
   }
 }

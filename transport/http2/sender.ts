@@ -113,7 +113,10 @@ export class Sender {
     const { writer } = this.context;
     writer.begin();
     let taken = 0;
-    while (taken < this.control.length && !writer.isFull) writer.append(this.control[taken++] ?? EMPTY);
+    while (taken < this.control.length && !writer.isFull) {
+      writer.append(this.control[taken] ?? EMPTY);
+      taken++;
+    }
     if (taken > 0) this.control = this.control.slice(taken);
     for (const stream of this.starved) {
       if (writer.isFull || this.window === 0) break;
@@ -136,7 +139,10 @@ export class Sender {
     if (response.headers !== null) this.writeHeaders(id, response.headers, 0);
     response.headers = null;
     const allowed = Math.max(0, Math.min(response.body_bytes, FRAME_BYTES_MAX, this.initialWindow + response.credit));
-    if (allowed > 0 && this.window === 0) return void this.starved.add(stream);
+    if (allowed > 0 && this.window === 0) {
+      this.starved.add(stream);
+      return;
+    }
     if (this.starved.size > 0) this.starved.delete(stream);
     const bytes = Math.min(allowed, this.window);
     const isLast = response.isEnded && bytes === response.body_bytes;

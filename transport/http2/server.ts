@@ -57,7 +57,10 @@ class Server implements Http2Server, ServerContext {
   }
 
   serve(socket: Duplex, router: Router): void {
-    if (this.isClosing || socket.destroyed) return void socket.destroy();
+    if (this.isClosing || socket.destroyed) {
+      socket.destroy();
+      return;
+    }
     const connection = new Connection(socket, this, router);
     if (this.connections.size === 0) this.sweepLater();
     this.connections.add(connection);
@@ -98,7 +101,8 @@ class Server implements Http2Server, ServerContext {
   private abortSome(): void {
     let count = 0;
     for (const abort of this.aborts) {
-      if (count++ === this.limits.aborts_per_turn) return this.clock.soon(() => this.abortSome());
+      if (count === this.limits.aborts_per_turn) return this.clock.soon(() => this.abortSome());
+      count++;
       abort();
       this.aborts.delete(abort);
     }

@@ -98,7 +98,8 @@ export class Stream implements Http2Stream, SendingStream {
   }
 
   retain(): boolean {
-    return (this.isRetained ||= !this.isClosed && this.host.calls.take(1));
+    if (!this.isRetained && !this.isClosed) this.isRetained = this.host.calls.take(1);
+    return this.isRetained;
   }
 
   release(): void {

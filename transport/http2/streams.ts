@@ -122,7 +122,8 @@ export class Streams implements StreamHost {
     const head = isTooLarge ? NO_HEAD : readHead(list.fields);
     if (head === null) return this.reject(id, Code.PROTOCOL_ERROR);
     const head_bytes = STREAM_OVERHEAD + (isTooLarge ? 0 : list.bytes);
-    if (!this.heads.take(head_bytes)) return this.reject(id, Code.REFUSED_STREAM);
+    const fits = this.heads.take(head_bytes);
+    if (!fits) return this.reject(id, Code.REFUSED_STREAM);
     const stream = new Stream(this, id, head, head_bytes);
     this.open.set(id, stream);
     // Before the router runs: it may act, and then throw.

@@ -40,7 +40,10 @@ export class MemoryClientApi extends BaseClientApi<Opened> implements ClientApi 
       handlers,
       clock,
       request_bytes_max,
-      sessionName: () => `${self.epoch}-${(this.sessions += 1)}`,
+      sessionName: () => {
+        this.sessions += 1;
+        return `${self.epoch}-${this.sessions}`;
+      },
       maxPayload: () => max_payload,
       unsentBytes: () => 0,
     });

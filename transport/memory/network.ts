@@ -109,9 +109,12 @@ export class MemoryNetwork {
   subscribe(subscription: Subscription): () => void {
     const { subject } = subscription;
     const subscriptions = this.bySubject.get(subject) ?? new Set();
-    this.bySubject.set(subject, subscriptions.add(subscription));
+    subscriptions.add(subscription);
+    this.bySubject.set(subject, subscriptions);
     return () => {
-      if (subscriptions.delete(subscription) && subscriptions.size === 0) this.bySubject.delete(subject);
+      if (!subscriptions.has(subscription)) return;
+      subscriptions.delete(subscription);
+      if (subscriptions.size === 0) this.bySubject.delete(subject);
     };
   }
 
@@ -124,7 +127,8 @@ export class MemoryNetwork {
       else group.push(each);
     }
     for (const group of groups.values()) {
-      const chosen = group[this.turn++ % group.length];
+      const chosen = group[this.turn % group.length];
+      this.turn++;
       if (chosen === undefined) continue;
       const message: MemoryMessage = { from, to: chosen.name, channel: 'request', bytes: request.body };
       this.schedule(message, () => chosen.receive(request));

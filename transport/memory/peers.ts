@@ -51,7 +51,8 @@ export class MemoryPeers extends PeerProtocol {
   protected async disconnect(): Promise<void> {
     for (const stop of this.stops) stop();
     for (const selfProbe of this.selfProbes) selfProbe.close();
-    [this.stops, this.selfProbes] = [[], []];
+    this.stops = [];
+    this.selfProbes = [];
   }
 
   protected publish(self: Self, subject: string, route: Route, pack: Pack, probe?: number): boolean {

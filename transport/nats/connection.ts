@@ -53,9 +53,11 @@ export const diallerOf = (nats: NatsConnection): Dialler => diallers.get(nats) a
 /** The connection's server as `host:port`, by the name under which it was configured or discovered. */
 export const serverOf = (nats: NatsConnection | null): string => (nats && diallerOf(nats).server?.name) ?? '';
 
-/** Tells the pool of the servers that the connection's own announces. */
+/** Tells the pool of the other servers that the connection's server announces. */
 async function followServers(nats: NatsConnection, pool: ServerPool): Promise<void> {
-  const update = (): void => void (pool.discovered = nats.info?.connect_urls?.filter(isAddress) ?? pool.discovered);
+  const update = (): void => {
+    pool.discovered = nats.info?.connect_urls?.filter(isAddress) ?? pool.discovered;
+  };
   update();
   for await (const { type } of nats.status()) if (type === Events.Update || type === Events.Reconnect) update();
 }

@@ -27,7 +27,9 @@ export class CredentialsCheck {
     const { interruptions, nats } = this.link;
     if (this.last?.interruptions === interruptions) {
       const { verdict, waiting } = this.last;
-      return verdict === null ? void waiting.push(use) : use(verdict);
+      if (verdict === null) waiting.push(use);
+      else use(verdict);
+      return;
     }
     const check = { interruptions, verdict: null as Verdict, waiting: [use] };
     this.last = check;

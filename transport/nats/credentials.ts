@@ -141,11 +141,15 @@ function wrongTls({ ca_file, cert_file, key_file }: TlsFiles, names: AccessNames
   const read = <T>(file: string | undefined, name: string, takes: string, make: (pem: string) => T) => {
     const content = file === undefined ? undefined : contentOf(file, name);
     if (content === undefined) return undefined;
-    if ('wrong' in content) return void wrong.push(content.wrong);
+    if ('wrong' in content) {
+      wrong.push(content.wrong);
+      return undefined;
+    }
     try {
       return make(pemOf(content.bytes));
     } catch {
-      return void wrong.push(`${name}: "${file}" is not what it takes: ${takes}`);
+      wrong.push(`${name}: "${file}" is not what it takes: ${takes}`);
+      return undefined;
     }
   };
   const certificate = (pem: string): X509Certificate => new X509Certificate(pem);

@@ -25,7 +25,9 @@ export class Dialler {
   }
 
   async dial(signal: AbortSignal): Promise<Reached> {
-    const guessFailed = (error: unknown): void => void (this.certificateError = error);
+    const guessFailed = (error: unknown): void => {
+      this.certificateError = error;
+    };
     const reached = await this.pool.dial({ tls: this.#tls, signal, guessFailed });
     this.certificateError = undefined;
     this.server = reached.server;

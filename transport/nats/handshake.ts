@@ -69,7 +69,9 @@ function readGreeting(socket: Socket, wait_ms: number): Promise<Buffer | null> {
       socket.pause().setTimeout(0).off('data', read).off('timeout', silent).off('error', reject).off('close', closed);
       resolve(greeting);
     };
-    const silent = (): void => void (received.length === 0 && finish(null));
+    const silent = (): void => {
+      if (received.length === 0) finish(null);
+    };
     const read = (bytes: Buffer): void => {
       received = Buffer.concat([received, bytes]);
       if (received.includes('\r\n') || received.length > BYTES_MAX) finish(received);

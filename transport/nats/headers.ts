@@ -32,7 +32,8 @@ export function headersOf(message: Msg): MsgHdrs | undefined {
 export function headerReader(message: Msg): (name: string) => string {
   let headers: ReadonlyMap<string, readonly string[]> | undefined;
   return (name) => {
-    const values = (headers ??= new Map(headersOf(message))).get(name) ?? [];
+    headers ??= new Map(headersOf(message));
+    const values = headers.get(name) ?? [];
     if (values.length > 1) throw badRequest(`header ${name} is given ${values.length} times; it must be given once`);
     return values[0] ?? '';
   };

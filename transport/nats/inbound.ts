@@ -75,7 +75,8 @@ export function receiveAtService(receiver: Receiver, service: Service, message: 
   // The leader's wildcards cover some subjects of all members, whose queue group receives the request too.
   const shared = asUser === null ? MEMBER_ENDPOINTS : SHARED_FOR_USERS;
   if (service.plan.term !== null && !service.endpoints.has(subject) && endpointAt(self, subject, shared)) return;
-  if (!mayAnswer(receiver, message)) return;
+  const isAdmitted = admitReply(receiver, message);
+  if (!isAdmitted) return;
   if (asUser === null) serve(receiver, service, message, { subject, root: self.cluster_name });
   else receiveFromUser(receiver, service, message, asUser.user, subject);
 }
@@ -83,7 +84,8 @@ export function receiveAtService(receiver: Receiver, service: Service, message: 
 /** A replica has no terms, and no subjects for NATS users. */
 export function receiveAtReplica(replica: Responder, endpoints: Service['endpoints'], message: Msg): void {
   const target = { subject: message.subject, root: replica.self.cluster_name };
-  if (mayAnswer(replica, message)) serve(replica, { plan: { term: null }, endpoints }, message, target);
+  const isAdmitted = admitReply(replica, message);
+  if (isAdmitted) serve(replica, { plan: { term: null }, endpoints }, message, target);
 }
 
 const endpointAt = (
@@ -146,7 +148,9 @@ function serve(receiver: Responder, { plan, endpoints }: Served, message: Msg, t
 export function receiveDiscovery(receiver: Receiver, services: Iterable<Service>, message: Msg): void {
   const { handlers, handler, link } = receiver;
   const { subject, reply = '' } = message;
-  if (reply === '' || !mayAnswer(receiver, message)) return;
+  if (reply === '') return;
+  const isAdmitted = admitReply(receiver, message);
+  if (!isAdmitted) return;
   const statistics = { member: () => handlers.stats(), errors: handler.errors.bind(handler) };
   try {
     for (const service of services) {
@@ -162,7 +166,7 @@ export function receiveDiscovery(receiver: Receiver, services: Iterable<Service>
  * Drops a request whose reply subject would make this node publish where the client itself may not, or write a line at
  * which the server closes the connection.
  */
-export function mayAnswer(receiver: Responder, { subject, reply = '' }: Msg): boolean {
+export function admitReply(receiver: Responder, { subject, reply = '' }: Msg): boolean {
   const { cluster_name } = receiver.self;
   const isAllowed =
     takesAnswers(cluster_name, reply) || (subject.startsWith('$SRV.INFO') && isDiscoveryInbox(cluster_name, reply));

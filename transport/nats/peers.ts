@@ -70,14 +70,13 @@ export class NatsPeers extends PeerProtocol {
 
   probe(): void {
     for (const channel of CHANNELS) this.connections?.[channel].probe();
-    this.connectedFor_ms();
+    this.noteReconnect();
   }
 
-  /** How long the control connection has been up. A reconnect counts from the first call after it. */
-  private connectedFor_ms(): number {
+  /** The control connection counts as up since the first call after its last reconnect. */
+  private noteReconnect(): void {
     const reconnects = this.connections?.control.meters.reconnects ?? 0;
     if (reconnects !== this.control.reconnects) this.control = { reconnects, since_ms: this.clock.now_ms() };
-    return this.clock.now_ms() - this.control.since_ms;
   }
 
   protected get links(): PeerMeters['links'] {
@@ -120,7 +119,9 @@ export class NatsPeers extends PeerProtocol {
     for (const route of JOIN_ROUTES) subscribe(joinSubject(self.cluster_name, route), route);
     connection.subscribe(`${this.replyPrefix}*`, {
       callback: guarded((error, message) => {
-        if (error !== null || !isNoResponders(message) || this.connectedFor_ms() < ROUTES_UP_MS) return;
+        if (error !== null || !isNoResponders(message)) return;
+        this.noteReconnect();
+        if (this.clock.now_ms() - this.control.since_ms < ROUTES_UP_MS) return;
         handlers.noResponders?.(Number(message.subject.slice(this.replyPrefix.length)));
       }),
     });

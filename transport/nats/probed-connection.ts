@@ -125,7 +125,10 @@ export class ProbedConnection {
   probe(): void {
     if (this.closed) return;
     const hasStalled = this.probes?.noteStall() === true;
-    if (!this.silent && this.probes?.mayRest() === true) return;
+    if (!this.silent) {
+      const rests = this.probes?.tryToRest() ?? false;
+      if (rests) return;
+    }
     if (this.online) this.probes?.checkIfLate();
     if (!hasStalled && this.probes?.isOverdue() === false) return this.sendProbe();
     // After a stall, read pending input first: the probes may be in it, and writing to a connection that the server has
@@ -170,7 +173,10 @@ export class ProbedConnection {
   }
 
   private use(connection: NatsConnection): void {
-    if (this.closed) return void connection.close();
+    if (this.closed) {
+      void connection.close();
+      return;
+    }
     const before = this.connection;
     this.noteSlowness();
     this.connection = connection;
@@ -181,7 +187,9 @@ export class ProbedConnection {
     void before?.close();
     if (this.breaks > 0) this.reconnects++;
     connection.subscribe(this.options.probe_subject, {
-      callback: (error, { data }) => void (error === null && this.connection === connection && this.receive(data)),
+      callback: (error, { data }) => {
+        if (error === null && this.connection === connection) this.receive(data);
+      },
     });
     this.options.attach(connection);
     void this.followStatus(connection);
@@ -204,7 +212,10 @@ export class ProbedConnection {
     for await (const status of connection.status()) {
       if (this.connection !== connection) return;
       if (status.type === Events.Disconnect) this.fallOffline();
-      if (status.type === Events.Reconnect) [this.online, this.reconnects] = [!this.closed, this.reconnects + 1];
+      if (status.type === Events.Reconnect) {
+        this.online = !this.closed;
+        this.reconnects++;
+      }
       this.handleRefusal(connection, status);
     }
     if (this.connection === connection) this.online = false;

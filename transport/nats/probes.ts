@@ -46,7 +46,8 @@ export class Probes {
     private readonly clock: Clock,
     private readonly silence_ms: number,
   ) {
-    this.awaited_ms = this.returned_ms = clock.now_ms();
+    this.returned_ms = clock.now_ms();
+    this.awaited_ms = this.returned_ms;
     this.check = new ServerCheck(connection, clock);
     this.stalled_ms = stallMeter(clock, GAP_SHARE_MAX * silence_ms);
   }
@@ -58,8 +59,8 @@ export class Probes {
     return stalled_ms > 0;
   }
 
-  /** Whether the next probe can be left out. If so, the time until now does not count as silence. */
-  mayRest(): boolean {
+  /** Returns true if the next probe can be left out. The time until now then does not count as silence. */
+  tryToRest(): boolean {
     const now_ms = this.clock.now_ms();
     if (this.in_flight.length > 0 || this.unsent_bytes >= BEHIND_BYTES) return false;
     if (now_ms - this.returned_ms >= REST_SHARE * this.silence_ms) return false;
@@ -103,7 +104,8 @@ export class Probes {
   returned(mark: Uint8Array): void {
     if (mark.length === 8) this.passed = new DataView(mark.buffer, mark.byteOffset).getFloat64(0);
     this.in_flight.shift();
-    this.awaited_ms = this.returned_ms = this.clock.now_ms();
+    this.returned_ms = this.clock.now_ms();
+    this.awaited_ms = this.returned_ms;
   }
 
   /** Bytes received, partial messages included. nats.js's socket is private, and changes at each reconnect. */
@@ -128,6 +130,7 @@ export class Probes {
   fellBehind(): boolean {
     if (this.was_behind) return false;
     const since = Math.min(this.resumed_at, ...this.in_flight.slice(0, 1));
-    return (this.was_behind = (this.socket?.bytesRead ?? 0) - since >= BEHIND_BYTES);
+    this.was_behind = (this.socket?.bytesRead ?? 0) - since >= BEHIND_BYTES;
+    return this.was_behind;
   }
 }

@@ -2,8 +2,9 @@
  * A replica's client API on NATS: the members' endpoints below its own root, and its status. It is no NATS service, so
  * a search for members does not find it.
  *
- * Only one replica serves under a name. Each sends a claim with its rank to the name's status subject, again and again.
- * A replica that serves answers the claims of higher ranks, and one whose claim is answered gives the name up.
+ * Only one replica serves under a name: the one that took it first, which has the lowest rank. Each replica sends a
+ * claim with its rank to the name's status subject, again and again. A replica that serves answers only the claims of
+ * higher ranks, and one whose claim is answered gives the name up.
  */
 import { randomBytes } from 'node:crypto';
 import { type Msg, type NatsConnection, nuid, type Subscription } from 'nats';
@@ -18,7 +19,7 @@ import { clusterSubject, LEADER_ENDPOINTS, MEMBER_ENDPOINTS, replicaRoot, replic
 import { serverOf } from './connection.js';
 import { ControlLine } from './control-line.js';
 import type { ConnectionOptions } from './credentials.js';
-import { mayAnswer, receiveAtReplica, type Responder } from './inbound.js';
+import { admitReply, receiveAtReplica, type Responder } from './inbound.js';
 import { guarded } from './messages.js';
 import { ProbedConnection } from './probed-connection.js';
 import { atMost, flushed } from './waiting.js';
@@ -26,7 +27,7 @@ import { atMost, flushed } from './waiting.js';
 const PROBE_MS = 500;
 /** The connection counts as lost after this silence. It is long, because the NATS server may be beyond a slow link. */
 const SILENCE_MS = 10_000;
-/** A replica that serves only etcd's clients may lack the permissions for good, and NATS logs each refusal. */
+/** The wait after NATS denies a subject. A replica for etcd's clients may never get it, and NATS logs each refusal. */
 const DENIED_WAIT_MS = 60_000;
 /** The pause between two claims, and the wait for an answer to one. */
 const NAME_CHECK_MS = 2_000;
@@ -59,6 +60,7 @@ export class NatsReplicaApi {
   private isClosed = false;
   /** Null while the replica does not have its name. */
   private serving: { readonly rank: string; readonly subscriptions: readonly Subscription[] } | null = null;
+  /** The first check of the name on the present connection. */
   private nameCheck = Promise.resolve();
   private nameTimer: unknown = null;
 
@@ -134,7 +136,8 @@ export class NatsReplicaApi {
       this.serving = null;
       this.options.nameTaken();
     } else if (this.serving === null) {
-      this.serving = { rank: `${Math.floor(clock.wall_ms())} ${nuid.next()}`, subscriptions: this.subscribe(nats) };
+      const rank = `${Math.floor(clock.wall_ms())} ${nuid.next()}`;
+      this.serving = { rank, subscriptions: this.subscribe(nats) };
       await flushed(nats).catch(() => undefined);
     }
     // A replica that lacks the permissions for its subjects claims again on the next connection.
@@ -147,7 +150,7 @@ export class NatsReplicaApi {
     const endpoints = new Map(
       served.map((endpoint) => [clusterSubject(root, endpoint), { endpoint, tally: newTally() }]),
     );
-    const callback = guarded((error, message) => {
+    const receiveRequest = guarded((error, message) => {
       if (error !== null || message.subject === `${root}.status`) return;
       const cluster = options.cluster();
       if (cluster !== null) responder.handler.serve(cluster);
@@ -158,7 +161,7 @@ export class NatsReplicaApi {
       if (error === null) this.sendStatus(message);
     });
     return [
-      nats.subscribe(`${root}.>`, { callback, queue: QUEUE }),
+      nats.subscribe(`${root}.>`, { callback: receiveRequest, queue: QUEUE }),
       nats.subscribe(`${root}.status`, { callback: sendStatus }),
       nats.subscribe(replicasSubject(options.cluster_name), { callback: sendStatus }),
     ];
@@ -170,7 +173,9 @@ export class NatsReplicaApi {
     const body = toText(message.data) ?? '';
     // The claim is this replica's own, or that of a replica that came first.
     if (body.startsWith(CLAIM) && body <= CLAIM + serving.rank) return;
-    if (message.reply && mayAnswer(responder, message)) responder.link.publish(message.reply, options.status());
+    if (!message.reply) return;
+    const isAdmitted = admitReply(responder, message);
+    if (isAdmitted) responder.link.publish(message.reply, options.status());
   }
 }
 

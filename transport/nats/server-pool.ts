@@ -89,11 +89,17 @@ export class ServerPool {
   }
 
   tryLast({ name, address }: Server): void {
-    for (const key of [name, address]) this.#setRank(key, ++this.#moves);
+    for (const key of [name, address]) {
+      this.#moves++;
+      this.#setRank(key, this.#moves);
+    }
   }
 
   #tryFirst({ name, address }: Server): void {
-    for (const key of [name, address]) this.#setRank(key, -++this.#moves);
+    for (const key of [name, address]) {
+      this.#moves++;
+      this.#setRank(key, -this.#moves);
+    }
   }
 
   async #dialName(name: string, signal: AbortSignal, greet: Greet, except = ''): Promise<Reached> {

@@ -20,7 +20,8 @@ export function readAddress(server: string): Address | undefined {
     return undefined;
   }
   try {
-    const [user, secret] = [decodeURIComponent(username), decodeURIComponent(password)];
+    const user = decodeURIComponent(username);
+    const secret = decodeURIComponent(password);
     const isLocal = isLoopback(hostname);
     return { bare: `${protocol}//${host}`, tls: protocol === 'tls:', user, password: secret, isLocal };
   } catch {

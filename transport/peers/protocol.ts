@@ -57,7 +57,7 @@ interface Running {
 /** An adapter adds the connections, and carries the bytes. */
 export abstract class PeerProtocol implements PeerTransport {
   private running: Running | null = null;
-  private isolatedUntil_ms = 0;
+  private isolated_until_ms = 0;
   /** The subjects of each member, filled as they are used. */
   private subjects = new Map<MemberId | string, Partial<Record<Route, string>>>();
 
@@ -78,7 +78,8 @@ export abstract class PeerProtocol implements PeerTransport {
     const { key, clock } = this;
     checkName('cluster name', self.cluster_name);
     checkName('member name', self.member.name);
-    const [auth, pack] = [createFrameAuth(self, key), createFramePacker(self.member.id, self.epoch, key)];
+    const auth = createFrameAuth(self, key);
+    const pack = createFramePacker(self.member.id, self.epoch, key);
     this.running = { self, handlers, auth, pack, counter: createPeerCounter(clock), pulls: createPendingPulls(clock) };
     await this.connect(self, handlers);
   }
@@ -89,7 +90,7 @@ export abstract class PeerProtocol implements PeerTransport {
   }
 
   isolate(for_ms: number): void {
-    this.isolatedUntil_ms = this.clock.now_ms() + for_ms;
+    this.isolated_until_ms = this.clock.now_ms() + for_ms;
   }
 
   get meters(): PeerMeters {
@@ -185,7 +186,8 @@ export abstract class PeerProtocol implements PeerTransport {
       case 'backup':
         return handlers.backupReport?.(opened.from, opened.report);
       case 'pull':
-        return void this.answerPull(opened.from, opened.pull);
+        void this.answerPull(opened.from, opened.pull);
+        return;
       case 'piece':
         return pulls.answer(opened.from, opened.piece);
       case 'dropped':
@@ -216,13 +218,14 @@ export abstract class PeerProtocol implements PeerTransport {
     if (this.isIsolated) return;
     const { self, counter, pack } = this.opened;
     const known = this.subjects.get(to) ?? {};
-    const subject = (known[route] ??= frameSubject(self.cluster_name, to, route));
+    known[route] ??= frameSubject(self.cluster_name, to, route);
+    const subject = known[route];
     const left = this.publish(self, subject, route, (most) => pack(whole, most), probe);
     if (typeof to !== 'string') counter.sent(to, frameIn(whole).length, messages, left);
   }
 
   private get isIsolated(): boolean {
-    return this.isolatedUntil_ms > 0 && this.clock.now_ms() < this.isolatedUntil_ms;
+    return this.isolated_until_ms > 0 && this.clock.now_ms() < this.isolated_until_ms;
   }
 
   private get opened(): Running {

@@ -26,7 +26,8 @@ export function createPendingPulls(clock: Clock) {
     /** Rejects with `late` when no answer comes in time. */
     request: (to: MemberId, late: string, send: (question: number) => void) =>
       new Promise<Uint8Array | null>((resolve, reject) => {
-        const question = ++last_number;
+        last_number++;
+        const question = last_number;
         const fail = () => take(question)?.reject(new LinkError('timeout', late));
         open.set(question, { to, timer: clock.setTimeout(fail, PULL_TIMEOUT_MS), resolve, reject });
         send(question);

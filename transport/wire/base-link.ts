@@ -60,7 +60,7 @@ export abstract class BaseLink implements ClientLink {
   ): Promise<void> {
     return new Promise((resolve, reject) => {
       if (!this.connected) return reject(this.offlineError());
-      const token = (++this.last_token).toString(36);
+      const token = this.nextToken();
       const late = () =>
         this.end(token)?.reject(new LinkError('timeout', `no answer from ${subject} in ${timeout_ms} ms`));
       const timer = this.clock.setTimeout(late, timeout_ms);
@@ -77,7 +77,7 @@ export abstract class BaseLink implements ClientLink {
     headers: ReadonlyMap<string, string>,
     handlers: StreamHandlers,
   ): LinkStream {
-    const token = (++this.last_token).toString(36);
+    const token = this.nextToken();
     this.waiting.set(token, {
       subject,
       timer: undefined,
@@ -106,6 +106,11 @@ export abstract class BaseLink implements ClientLink {
     if (whole === undefined) waiting.onPart?.();
     else if (waiting.onAnswer(whole) === 'done') this.end(token)?.resolve();
     return true;
+  }
+
+  private nextToken(): string {
+    this.last_token++;
+    return this.last_token.toString(36);
   }
 
   protected end(token: string): PendingAnswer | undefined {

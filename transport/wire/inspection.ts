@@ -91,7 +91,8 @@ export function createFrameWriter(): (
     const { events, ...rest } = frame;
     const messages: string[][] = [[]];
     const wanted = Math.min(limits.inspection_frame_bytes, bytes_max);
-    let [bytes, untold] = [0, frame.untold];
+    let bytes = 0;
+    let { untold } = frame;
     for (const event of events) {
       const text = JSON.stringify(event);
       const length = utf8.encode(text).length + ','.length;

@@ -17,7 +17,8 @@ export function writeOrigins(requests: readonly { readonly origin?: Origin | und
   if (requests.every(({ origin }) => origin === first)) return first === undefined ? '' : `1,${first}`;
   const list_max = Math.min(BYTES_MAX, free_bytes + ORIGIN_MAX) - requests.length;
   const numbers = new Map<Origin | undefined, number>([[undefined, 0]]);
-  let [order, list] = ['', ''];
+  let order = '';
+  let list = '';
   for (const { origin } of requests) {
     if (!numbers.has(origin) && numbers.size <= ORIGINS_MAX && list.length + (origin?.length ?? 0) < list_max) {
       numbers.set(origin, numbers.size);

@@ -33,7 +33,9 @@ export function* encodeInSlices(
   for (const bytes of encodeValue(fields as Fields, encoding === 'json' ? json : messagePack)) {
     parts.add(bytes);
     if (parts.bytes > bytes_max) return null;
-    if (bytes.length > SMALL || ++small % ITEMS === 0) yield;
+    const isSmall = bytes.length <= SMALL;
+    if (isSmall) small++;
+    if (!isSmall || small % ITEMS === 0) yield;
   }
   return parts.finish();
 }
@@ -150,12 +152,18 @@ function* encodeMap(map: Fields, format: Format): Generator<Uint8Array> {
 
 function* encodeList(list: LongList, format: Format): Generator<Uint8Array> {
   yield format.list(list.length);
-  for (let position = 0; position < list.length;) {
+  let position = 0;
+  const takeItem = (): ReturnType<LongList['at']> => {
+    const item = list.at(position);
+    position++;
+    return item;
+  };
+  while (position < list.length) {
     if (position > 0) yield format.between;
-    if (list.holdsLists) yield* encodeValue(list.at(position++), format);
+    if (list.holdsLists) yield* encodeValue(takeItem(), format);
     else {
       const last = Math.min(list.length, position + ITEMS);
-      yield format.some(() => (position < last ? list.at(position++) : undefined));
+      yield format.some(() => (position < last ? takeItem() : undefined));
     }
   }
   yield format.listEnd;

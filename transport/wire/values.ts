@@ -46,7 +46,12 @@ function syntaxErrorIn(bytes: Uint8Array, error: unknown): string {
   return isSecret ? 'it has an unexpected character, which is not shown because it may be of a secret' : text;
 }
 
-const [QUOTE, BACKSLASH, COMMA, LIST, MAP] = [0x22, 0x5c, 0x2c, 0x5b, 0x7b];
+/** The characters `"`, `\`, `,`, `[` and `{` of JSON. */
+const QUOTE = 0x22;
+const BACKSLASH = 0x5c;
+const COMMA = 0x2c;
+const LIST = 0x5b;
+const MAP = 0x7b;
 
 /** Whether the JSON has more fields and list items: each follows a bracket or a comma outside of any text. */
 export function hasMoreValues(bytes: Uint8Array, values_max: number): boolean {

@@ -16,17 +16,17 @@ export const waitingLogin =
   (logIn: UnaryMethod, context: Pick<ServiceContext, 'knowsLeader'>, clock: Clock): UnaryMethod =>
   async (message, caller) => {
     const deadline_ms = clock.now_ms() + caller.remaining_ms;
-    let leaderSeen_ms = clock.now_ms();
+    let leader_seen_ms = clock.now_ms();
     for (;;) {
       try {
         return await logIn(message, caller);
       } catch (error) {
         if (!isTransient(error) || (caller.requireLeader && isError(error, 'NoLeader'))) throw error;
-        if (await context.knowsLeader(LEADER_CHECK_MS).catch(() => false)) leaderSeen_ms = clock.now_ms();
+        if (await context.knowsLeader(LEADER_CHECK_MS).catch(() => false)) leader_seen_ms = clock.now_ms();
         await new Promise<void>((resolve) => clock.setTimeout(resolve, RETRY_MS));
         if (caller.signal.aborted || clock.now_ms() >= deadline_ms) throw error;
         // Go's client drops the code of an error whose whole text it knows, and then ends its watches for good.
-        if (deadline_ms === Infinity && clock.now_ms() - leaderSeen_ms >= LEADERLESS_MS)
+        if (deadline_ms === Infinity && clock.now_ms() - leader_seen_ms >= LEADERLESS_MS)
           throw new QuorateError('Unavailable', `${error.message}; a login needs a leader: try again`);
       }
     }

@@ -37,9 +37,12 @@ export class Login {
 
   constructor(server: Server, given: string) {
     this.#server = server;
-    this.token = this.#given = given;
+    this.token = given;
+    this.#given = given;
     this.#used_ms = server.clock.now_ms();
-    this.#ready = this.#renew().then(() => void (this.#ready = null));
+    this.#ready = this.#renew().then(() => {
+      this.#ready = null;
+    });
   }
 
   /** The first renewal, while it is under way. Calls wait for it: the client's token may be valid elsewhere only. */
@@ -108,7 +111,10 @@ export class Login {
       next_ms = Math.min(RETRY_MS, this.#ttl_ms / 8 || RETRY_MS);
     }
     if (!this.#isKept) return;
-    this.#timer = clock.setTimeout(() => (this.#isIdle(clock.now_ms()) ? this.end() : void this.#renew()), next_ms);
+    this.#timer = clock.setTimeout(() => {
+      if (this.#isIdle(clock.now_ms())) this.end();
+      else void this.#renew();
+    }, next_ms);
     if (this.#holds > 0 || this.#ready !== null) this.use();
   }
 }
@@ -125,8 +131,13 @@ const BEARER = 'Bearer ';
 function makeSpace(logins: Map<string, Login>, capacity: number): boolean {
   if (logins.size < capacity) return true;
   const [[token, oldest]] = logins as Iterable<[string, Login]> as [[string, Login]];
-  if (!oldest.isHeld) oldest.end();
-  else if (logins.delete(token)) logins.set(token, oldest);
+  if (oldest.isHeld) {
+    // It moves to the end, so that the next call tries another.
+    logins.delete(token);
+    logins.set(token, oldest);
+  } else {
+    oldest.end();
+  }
   return logins.size < capacity;
 }
 

@@ -29,5 +29,8 @@ const listingForCertified =
       return list(request, callAs(MEMBER, caller));
     });
 
-export const admitProbes = (method: UnaryMethod, name: string): UnaryMethod =>
-  name === 'Range' ? denyingHealth(method) : name === 'MemberList' ? listingForCertified(method) : method;
+export function admitProbes(method: UnaryMethod, name: string): UnaryMethod {
+  if (name === 'Range') return denyingHealth(method);
+  if (name === 'MemberList') return listingForCertified(method);
+  return method;
+}

@@ -42,7 +42,11 @@ export function createGateway(gateway: Gateway): HttpRoutes {
   const byPath = new Map(http.servesJson ? routes().map((route) => [route.path, route]) : []);
   return (request, response, connection) => {
     if (!admitHost(http, request, response)) return;
-    if (addCorsHeaders(http, request, response) && request.method === 'OPTIONS') return void response.end();
+    const hasCorsHeaders = addCorsHeaders(http, request, response);
+    if (hasCorsHeaders && request.method === 'OPTIONS') {
+      response.end();
+      return;
+    }
     // An endpoint that ends with a slash makes paths begin with two. etcd redirects those requests.
     request.url = (request.url ?? '').replace(/^[^?]+/, (given) => given.replace(/\/{2,}/g, '/'));
     const [path = ''] = request.url.split('?');

@@ -13,14 +13,17 @@ export function routeStream(
   socket: Socket,
   connection: Connection,
 ): StreamHandler {
-  const [request, response] = [new StreamRequest(stream, socket), new StreamResponse(stream)];
+  const request = new StreamRequest(stream, socket);
+  const response = new StreamResponse(stream);
   response.on('error', () => stream.abort());
   // [safety] A body that was cut off has no end, so it is never taken for a whole request.
   response.on('close', () => request.destroy());
   routes(request, response, connection);
   return {
     received: (chunk) => {
-      if (!request.destroyed && !request.push(chunk)) stream.pause();
+      if (request.destroyed) return;
+      const wantsMore = request.push(chunk);
+      if (!wantsMore) stream.pause();
     },
     finished: () => void request.push(null),
     drained: () => response.drained(),

@@ -46,8 +46,12 @@ const camelCased = new Map<string, string>();
 
 function valueOf({ name }: Field, given: Readonly<Record<string, unknown>>, path: string): unknown {
   let other = camelCased.get(name);
-  if (other === undefined) camelCased.set(name, (other = protobuf.util.camelCase(name)));
-  const [value, alias] = [given[name], other === name ? undefined : given[other]];
+  if (other === undefined) {
+    other = protobuf.util.camelCase(name);
+    camelCased.set(name, other);
+  }
+  const value = given[name];
+  const alias = other === name ? undefined : given[other];
   if (value === undefined || alias === undefined) return value ?? alias;
   throw badRequest(`${pathTo(path, name)} is given twice, the second time as ${other}; give one of them`);
 }
@@ -121,8 +125,11 @@ const SHOWN_MAX = 64;
 const wrong = (at: string, value: unknown, takes: string) => {
   // Each part takes a character at least, so what is shown is among the first. The rest may be nested without end.
   let parts = 0;
-  const shown = (_: string, part: unknown): unknown =>
-    parts++ > SHOWN_MAX ? null : typeof part === 'bigint' ? String(part) : part;
+  const shown = (_: string, part: unknown): unknown => {
+    if (parts > SHOWN_MAX) return null;
+    parts++;
+    return typeof part === 'bigint' ? String(part) : part;
+  };
   const given = SECRET_FIELD.test(at) ? 'something else' : JSON.stringify(value, shown).slice(0, SHOWN_MAX);
   return badRequest(at === '' ? `${given} given; it must be ${takes}` : `${at} is ${given}; it must be ${takes}`);
 };

@@ -21,16 +21,18 @@ export function createJsonCutter(bytes_max: number): JsonCutter {
   let quoted = false;
   /** Advances one character; true if that ends an object. */
   const step = (): boolean => {
-    const character = held[at++];
+    const character = held[at];
+    at++;
     if (quoted) {
       if (character === '\\') at++;
       else if (character === '"') quoted = false;
       return false;
     }
+    const closes = character === '}' || character === ']';
     if (character === '"') quoted = true;
     else if (character === '{' || character === '[') depth++;
-    else if (character === '}' || character === ']') return --depth <= 0;
-    return false;
+    else if (closes) depth--;
+    return closes && depth <= 0;
   };
   const cut = (): unknown => {
     const text = held.slice(0, at);

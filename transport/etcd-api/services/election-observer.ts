@@ -69,8 +69,11 @@ export function observe(context: ServiceContext, streaming: Streaming): StreamLi
       dropFragments: () => undefined,
       events: () => void lookAgain(name),
       progress: () => undefined,
-      // After a compaction, read the state again and watch from there.
-      ended: ({ compact_revision, error }) => (compact_revision > 0 ? void follow(name).catch(end) : end(error)),
+      ended: ({ compact_revision, error }) => {
+        // After a compaction, read the state again and watch from there.
+        if (compact_revision > 0) follow(name).catch(end);
+        else end(error);
+      },
     });
     cancel = () => watch.cancel();
   };

@@ -108,7 +108,10 @@ function keepAlive(context: ServiceContext, streaming: Streaming): StreamListene
         turn.end();
       };
       renew(message).then(
-        (renewed) => answer(() => (full = !streaming.send(renewed))),
+        (renewed) =>
+          answer(() => {
+            full = !streaming.send(renewed);
+          }),
         (error: unknown) => answer(() => streaming.end(asQuorateError(error))),
       );
     },

@@ -19,7 +19,8 @@ export function addFragment(
 ): void {
   const { memory, sender, holds } = stream;
   if (watcher.arriving === null && sender.unsent_bytes > UNSENT_BYTES_MAX) return pause(stream, watcher);
-  const hold = (watcher.arriving ??= memory.hold(events));
+  watcher.arriving ??= memory.hold(events);
+  const hold = watcher.arriving;
   holds.add(hold);
   memory.add(hold, events);
   const most = limits.etcd_api_revision_bytes_max;
@@ -35,7 +36,9 @@ export function dropFragments(stream: Stream, watcher: WatcherRecord): void {
 }
 
 export function release({ holds, memory }: Stream, hold: Hold): void {
-  if (holds.delete(hold)) memory.release(hold);
+  if (!holds.has(hold)) return;
+  holds.delete(hold);
+  memory.release(hold);
 }
 
 export function sendEvents(

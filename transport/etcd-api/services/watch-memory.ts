@@ -52,7 +52,8 @@ export class WatchMemory {
   }
 
   release({ revision }: Hold): void {
-    if (--revision.holders > 0) return;
+    revision.holders--;
+    if (revision.holders > 0) return;
     this.bytes -= revision.bytes;
     if (this.bytes > limits.etcd_api_revisions_held_bytes) return;
     const waiting = [...this.waiting.values()];

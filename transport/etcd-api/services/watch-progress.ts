@@ -9,7 +9,10 @@ import { endIfDone, type Progress, sendResponse, type Stream, type WatcherRecord
 /** One response for all watchers of the stream, once each has delivered everything up to its revision. */
 export function requestProgress(stream: Stream): void {
   const watchers = [...stream.watchers.values()];
-  if (watchers.length === 0) return void sendRevision(stream);
+  if (watchers.length === 0) {
+    void sendRevision(stream);
+    return;
+  }
   const progress = { awaited: new Set<WatcherRecord>(), revision: Infinity };
   stream.progress = progress;
   for (const watcher of watchers) awaitProgress(stream, progress, watcher);
@@ -42,7 +45,8 @@ async function sendRevision(stream: Stream): Promise<void> {
 
 export function noteProgress(stream: Stream, watcher: WatcherRecord, header: Header, revision: number): void {
   const { progress } = stream;
-  if (progress === null || !progress.awaited.delete(watcher)) return;
+  if (!progress?.awaited.has(watcher)) return;
+  progress.awaited.delete(watcher);
   progress.revision = Math.min(progress.revision, revision);
   if (progress.awaited.size > 0) return;
   // Later events were sent in the meantime, and progress must not go backwards.

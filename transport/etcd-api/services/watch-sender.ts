@@ -58,7 +58,10 @@ export class WatchSender {
       this.unsent_bytes += bytesOf(response);
       this.queue.push(() => this.stepsOf(response));
     }
-    this.queue.push(() => (sent(), []));
+    this.queue.push(() => {
+      sent();
+      return [];
+    });
     if (isFirst) this.sendQueue().catch((error: unknown) => this.streaming.end(asQuorateError(error)));
   }
 

@@ -104,9 +104,13 @@ export function endIfDone({ finished, watchers, leaving, revisionsAwaited, strea
 /** Counts up, skipping ids that the client chose. */
 export function unusedId(stream: Stream): number {
   while (stream.watchers.has(stream.nextId)) stream.nextId++;
-  return stream.nextId++;
+  const id = stream.nextId;
+  stream.nextId++;
+  return id;
 }
 
 export function resume(stream: Stream, watcher: WatcherRecord): void {
-  if (!stream.sender.full && stream.paused.delete(watcher)) watcher.watch.resume();
+  if (stream.sender.full || !stream.paused.has(watcher)) return;
+  stream.paused.delete(watcher);
+  watcher.watch.resume();
 }

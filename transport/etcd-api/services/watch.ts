@@ -230,5 +230,7 @@ function drop(stream: Stream, watcher: WatcherRecord): void {
   stream.paused.delete(watcher);
   stream.memory.waiting.delete(watcher);
   const { progress } = stream;
-  if (progress?.awaited.delete(watcher) === true && progress.awaited.size === 0) requestProgress(stream);
+  if (!progress?.awaited.has(watcher)) return;
+  progress.awaited.delete(watcher);
+  if (progress.awaited.size === 0) requestProgress(stream);
 }

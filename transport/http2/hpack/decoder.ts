@@ -97,7 +97,9 @@ export class HpackDecoder {
 
   private readByte(): number {
     if (this.at === this.end) throw invalid('the header block ends within a field');
-    return this.block[this.at++] ?? 0;
+    const byte = this.block[this.at] ?? 0;
+    this.at++;
+    return byte;
   }
 
   private lookUp(index: number): DecodedField {
@@ -112,7 +114,8 @@ export class HpackDecoder {
   private insert(field: DecodedField): DecodedField {
     this.evictTo(this.table_bytes_max - field.bytes);
     if (field.bytes > this.table_bytes_max) return field;
-    this.entries[(this.oldest + this.count++) % ENTRIES_MAX] = field;
+    this.entries[(this.oldest + this.count) % ENTRIES_MAX] = field;
+    this.count++;
     this.table_bytes += field.bytes;
     return field;
   }

@@ -11,12 +11,21 @@ const SHORTEST_CODE_BITS = 5;
 function buildTree(): Int16Array {
   const tree = new Int16Array(2 * STATES);
   const symbols = HUFFMAN_LENGTHS.map((bits, symbol) => ({ bits, symbol })).sort((a, b) => a.bits - b.bits);
-  let [code, previousBits, states] = [-1, 0, 1];
+  let code = -1;
+  let previousBits = 0;
+  let states = 1;
   for (const { bits, symbol } of symbols) {
     code = (code + 1) << (bits - previousBits);
     previousBits = bits;
     let state = 0;
-    for (let bit = bits - 1; bit > 0; bit--) state = tree[2 * state + ((code >> bit) & 1)] ||= states++;
+    for (let bit = bits - 1; bit > 0; bit--) {
+      const edge = 2 * state + ((code >> bit) & 1);
+      if (tree[edge] === 0) {
+        tree[edge] = states;
+        states++;
+      }
+      state = tree[edge] ?? 0;
+    }
     tree[2 * state + (code & 1)] = ~symbol;
   }
   return tree;
@@ -36,9 +45,18 @@ const steps = Int32Array.from({ length: 16 * STATES }, (_, index) => {
   return 256 * symbol + state;
 });
 
-/** A string may end with up to seven bits of padding, all ones. */
-const mayEnd = new Uint8Array(STATES);
-for (let bits = 0, state = 0; bits < 8; bits++, state = tree[2 * state + 1] ?? 0) mayEnd[state] = 1;
+/** The states in which a string may end: it may have up to seven bits of padding, all ones. */
+function buildEnds(): Uint8Array {
+  const ends = new Uint8Array(STATES);
+  let state = 0;
+  for (let bits = 0; bits < 8; bits++) {
+    ends[state] = 1;
+    state = tree[2 * state + 1] ?? 0;
+  }
+  return ends;
+}
+
+const mayEnd = buildEnds();
 
 const scratch = Buffer.allocUnsafeSlow(4_096);
 
@@ -52,8 +70,11 @@ export function decodeHuffman(bytes: Buffer, from: number, to: number): string {
       const step = steps[16 * state + (((bytes[at] ?? 0) >> shift) & 15)] ?? 0;
       const symbol = step >> 8;
       state = step & 255;
-      if (symbol < EOS) text[length++] = symbol;
-      else if (symbol === EOS) throw new ConnectionError(Code.COMPRESSION_ERROR, 'a string must not contain EOS');
+      if (symbol === EOS) throw new ConnectionError(Code.COMPRESSION_ERROR, 'a string must not contain EOS');
+      if (symbol < EOS) {
+        text[length] = symbol;
+        length++;
+      }
     }
   }
   if (!mayEnd[state]) throw new ConnectionError(Code.COMPRESSION_ERROR, "a string's padding must be up to 7 ones");

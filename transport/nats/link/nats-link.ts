@@ -202,10 +202,14 @@ export class NatsLink extends BaseLink {
     if (refusal?.subscription === '') return this.handleSubscriptionLimit();
     if (refusal === undefined || refusal.subscription !== undefined) return;
     const denied = refusal.publish !== undefined;
-    if (denied && refusal.publish === this.acknowledged) return void (this.acknowledged = null);
+    if (denied && refusal.publish === this.acknowledged) {
+      this.acknowledged = null;
+      return;
+    }
     const error = new LinkError(denied ? 'denied' : 'refused', `quorate: ${refusal.text}`);
+    const hasRejected = denied ? this.rejectAll(error, refusal.publish) : false;
     // On the program's connection, a refused message may be the program's own.
-    if (!denied || this.rejectAll(error, refusal.publish) || this.dialled !== undefined) this.trouble = error;
+    if (!denied || hasRejected || this.dialled !== undefined) this.trouble = error;
   }
 
   protected offlineError(): LinkError {
