@@ -8,7 +8,7 @@ import { declarationOf, type Operation, type Request } from '../common/operation
 /** The member's state when a request arrives. */
 export interface AdmissionState {
   readonly role: Role;
-  /** It is on its way to becoming a voter, and its state may still be empty. */
+  /** The member is on its way to becoming a voter, and its state may still be empty. */
   readonly joining: boolean;
   readonly leader: MemberId | null;
   /** The term this member serves as leader, or null. */

@@ -20,6 +20,7 @@ interface Download {
 
 export class Downloads {
   readonly #byId = new Map<string, Download>();
+  /** The reads that are under way. */
   #reads = 0;
 
   constructor(
@@ -44,10 +45,8 @@ export class Downloads {
     download.copy ??= this.#nextCopy();
     this.#reads++;
     try {
-      const part = await download.copy.read(
-        offset,
-        Math.min(limit || DEFAULT_READ_BYTES, limits.backup_read_bytes_max),
-      );
+      const length = Math.min(limit || DEFAULT_READ_BYTES, limits.backup_read_bytes_max);
+      const part = await download.copy.read(offset, length);
       await download.pace(part.data.length);
       return part;
     } finally {

@@ -7,9 +7,9 @@ import type { LogThrottle } from '../stats/log-throttle.js';
 import type { AuthLog } from '../auth/auth-log.js';
 
 export interface Failures {
-  /** Answers with the error. [safety] A damaged store or a failing disk is no fault of it, and ends the node. */
+  /** Answers with the error. [safety] A damaged store or a failing disk ends the node instead. */
   fail(pending: PendingRequest, error: unknown): void;
-  /** `pending.answer`, which never throws. */
+  /** Like `pending.answer`, but never throws. */
   answer(pending: PendingRequest, answer: Answer): void;
 }
 

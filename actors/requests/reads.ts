@@ -198,10 +198,7 @@ function tryToServe(reads: Reads, read: PendingRead): boolean {
     if (!checkAdmitted(reads) && !withoutState.has(request.op)) return false;
     const denied = denial(reads.of.ports.kv, principal, request);
     if (denied !== null && !(request.op === 'kv.range' && isHeaderProbe(request.body))) throw denied;
-    let cached = denied === null ? null : headerOnly(reads);
-    if (denied === null && request.op === 'kv.range') {
-      cached = reads.of.ports.kv.rangeCached(request.body, read.index, read.pending.tally);
-    }
+    const cached = denied === null ? fromCache(reads, read) : headerOnly(reads);
     if (cached !== null) {
       noteShown(reads, cached.index, cached.result.revision);
       answerAt(reads, read, cached.index, { op: 'kv.range', body: cached.result });
@@ -222,6 +219,11 @@ function headerOnly({ of }: Reads) {
 function answerAt(reads: Reads, read: PendingRead, at: Index, result: Result): void {
   countRead(reads.of.ports.vitals.counts, result);
   reads.of.failures.answer(read.pending, { ok: true, header: headerAt(reads, at, result), result });
+}
+
+/** The result of a range that memory has, or null. */
+function fromCache({ of }: Reads, { pending: { request, tally }, index: at }: PendingRead) {
+  return request.op === 'kv.range' ? of.ports.kv.rangeCached(request.body, at, tally) : null;
 }
 
 function serve(reads: Reads, read: PendingRead): void {

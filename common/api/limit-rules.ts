@@ -90,7 +90,7 @@ export class LimitRules {
   readonly limitsBytes: boolean;
   readonly #root = newNode();
 
-  /** A value of Infinity in `given` lifts an inherited limit. `digest` identifies the file, and is empty without one. */
+  /** In `given`, Infinity lifts an inherited limit. `digest` identifies the file, and is empty without one. */
   constructor(
     given: readonly LimitRule[],
     readonly digest = '',

@@ -16,12 +16,13 @@ export class Slab {
       this.#buffer = new ArrayBuffer(BUFFER_BYTES);
       this.#used = 0;
     }
+    const carved = new Uint8Array(this.#buffer, this.#used, length);
     this.#used += length;
-    return new Uint8Array(this.#buffer, this.#used - length, length);
+    return carved;
   }
 
   copy(bytes: Uint8Array): Uint8Array {
-    // The constructor does not clear the memory first.
+    // Unlike `carve`, the copying constructor does not clear the memory first.
     if (bytes.length > CARVED_BYTES_MAX) return new Uint8Array(bytes);
     const copy = this.carve(bytes.length);
     copy.set(bytes);

@@ -70,8 +70,9 @@ async function beginAtBestMember(send: SendRequest, options: DownloadOptions): P
   for (let draws = 1; member === undefined && cost(best) > 0 && draws < DRAWS_MAX; draws++) {
     const next = await begin().catch(() => null);
     if (next === null) break;
-    const [kept, dropped] = cost(next) < cost(best) ? [next, best] : [best, next];
-    best = kept;
+    const isBetter = cost(next) < cost(best);
+    const dropped = isBetter ? best : next;
+    if (isBetter) best = next;
     await endQuietly(send, dropped);
   }
   return best;

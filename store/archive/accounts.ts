@@ -59,7 +59,7 @@ export interface AccountsHistory {
 
 type Recorded = AuthChange & { readonly accounts: AccountRows };
 
-/** The changes and copies that have their rows, ordered by the step to which they lead. A copy comes after its change. */
+/** The changes and copies that have their rows, ordered by the step to which they lead, and then the copies last. */
 const recordedOf = ({ changes }: AccountsHistory): Recorded[] =>
   changes
     .filter((change): change is Recorded => change.accounts !== undefined)

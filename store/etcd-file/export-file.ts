@@ -9,7 +9,7 @@ const CHUNK_BYTES = 1024 * 1024;
 
 export class ExportFile {
   readonly database = new BoltWriter();
-  /** Both are of the pages after the meta pages. */
+  /** The size and the checksum of the pages written so far, which do not include the meta pages. */
   #written_bytes = 0;
   #checksum = 0;
 

@@ -67,13 +67,8 @@ export class RaftLog implements LogStore {
   bootstrap(bootstrap: Bootstrap): Promise<LogState> {
     return this.#inTurn('bear', async () => {
       const { cluster, start, hardState } = this.#content;
-      invariant(
-        cluster === null && this.last === 0 && start.index === 0,
-        'a cluster is bootstrapped into an empty log',
-        {
-          cluster,
-        },
-      );
+      const isEmpty = cluster === null && this.last === 0 && start.index === 0;
+      invariant(isEmpty, 'a cluster is bootstrapped into an empty log', { cluster });
       await this.#append([
         { type: 'hardState', hardState: { ...hardState, currentTerm: term(Math.max(1, hardState.currentTerm)) } },
         { type: 'bootstrap', cluster: clusterIdOf(bootstrap) },
@@ -118,7 +113,7 @@ export class RaftLog implements LogStore {
 
   install(mark: SnapshotMark, stateDirectory: string, cluster: ClusterId): Promise<void> {
     return this.#inTurn('install', async () => {
-      // At the start itself: the log is whole, and the state that was lost comes back with the snapshot.
+      // A snapshot may be at the log's start itself: the log is whole, and the snapshot brings back a lost state.
       invariant(mark.index >= this.start.index, 'an installed snapshot is not older than the log', { mark });
       const kept = this.termAt(mark.index) === mark.term;
       await this.#append([{ type: 'install', mark, stateDirectory, cluster, kept }]);
@@ -137,7 +132,7 @@ export class RaftLog implements LogStore {
   }
 
   /**
-   * Runs operations one at a time. The log writer orders its own, so they begin at once.
+   * Runs operations one at a time. The log writer never has two under way, so each of its operations begins at once.
    * [safety] After a failed write or sync nothing is known about the file: every later call fails with the same error,
    * and no sync is tried again.
    */
@@ -219,7 +214,8 @@ export class RaftLog implements LogStore {
   /** [safety] Only after the record that moved the log's start is durable; and the oldest first. */
   async #removeOldSegments(): Promise<void> {
     while (this.#segments.length > 1 && (this.#segments[0] as SegmentInfo).highest <= this.start.index) {
-      await this.disk.remove(segmentPath((this.#segments.shift() as SegmentInfo).number));
+      const oldest = this.#segments.shift() as SegmentInfo;
+      await this.disk.remove(segmentPath(oldest.number));
     }
   }
 

@@ -18,7 +18,7 @@ const RECORDS_PER_FETCH = 500;
 const BYTES_PER_FETCH = 2 * 1024 * 1024;
 export const SLICE_RECORDS = 2_000;
 
-/** In the order asked. Without values, only those that memory has anyway are there. */
+/** The records in the order of `wanted`. Without `withValues`, a record has a value only if it came from memory. */
 export async function readRecords(
   reading: Reading,
   wanted: readonly Located[],
@@ -31,7 +31,7 @@ export async function readRecords(
   return rows;
 }
 
-/** In any order; `n` is the record's position in `wanted`. No compaction may sweep them meanwhile. */
+/** Visits the records in any order; `n` is the position in `wanted`. No compaction may sweep them meanwhile. */
 export async function visitRecords(
   { state, pace, share, tally }: Reading,
   wanted: readonly Located[],
@@ -85,7 +85,7 @@ export async function visitRecords(
 export const cachedRecord = (state: StoreState, { key, location, record }: Located): KeyValue | undefined =>
   record ?? state.cache.get(key, location);
 
-/** Undefined where there is none. The rows that are made of `metadata` share one buffer for their keys. */
+/** Undefined for a record that memory lacks. The rows that are made of `metadata` share one buffer for their keys. */
 function recordsInMemory(
   state: StoreState,
   located: readonly Located[],

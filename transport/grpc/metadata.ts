@@ -14,6 +14,9 @@ const BASE64_VALUES = /^[A-Za-z0-9+/=, ]*$/;
 
 export const quote = (text: string): string => JSON.stringify(text);
 
+/** Whether the name ends with `-bin`. One character rules out most names, which is cheaper than a comparison. */
+const isBinary = (name: string): boolean => name[name.length - 4] === '-' && name.endsWith('bin');
+
 export function valueOf({ fields }: RequestHead, name: string): string | undefined {
   for (const field of fields) if (field.name === name) return field.value;
   return undefined;
@@ -21,7 +24,7 @@ export function valueOf({ fields }: RequestHead, name: string): string | undefin
 
 export function metadataOf(head: RequestHead, name: string): string | undefined {
   const value = valueOf(head, name);
-  if (value === undefined || !name.endsWith('-bin')) return value;
+  if (value === undefined || !isBinary(name)) return value;
   return Buffer.from(value.replace(/,.*/, ''), 'base64').toString('latin1');
 }
 
@@ -32,7 +35,7 @@ export function readCallOptions({ fields }: RequestHead): CallOptions {
   for (const { name, value } of fields) {
     if (name === 'grpc-timeout') timeout_ms = readTimeout(value);
     else if (name === 'grpc-encoding') isGzip = namesGzip(value);
-    else if (name[name.length - 4] === '-' && name.endsWith('bin') && !BASE64_VALUES.test(value)) {
+    else if (isBinary(name) && !BASE64_VALUES.test(value)) {
       const message = `malformed binary metadata ${quote(value)} in header ${quote(name)}: it must be base64`;
       throw new StatusError(Status.Internal, message);
     }

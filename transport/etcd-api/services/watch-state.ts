@@ -76,6 +76,7 @@ export function newStream(context: ServiceContext, server: WatchServer, streamin
   return stream;
 }
 
+/** The sender has space again. */
 function relieved(stream: Stream): void {
   for (const { watch } of stream.paused) watch.resume();
   stream.paused.clear();
