@@ -103,6 +103,8 @@ interface BootstrapState extends JoinInput {
   known: Gathering;
   timer: unknown;
   settled: boolean;
+  /** A listed member has answered that it is in a cluster, so it is no use to wait for the first members. */
+  hasMetCluster: boolean;
   /** Members that were queried again in this round because their own query arrived. */
   readonly queriedAgain: Set<string>;
   /** Warnings already logged. A warning's text stays the same while its cause lasts. */
@@ -123,6 +125,7 @@ function awaitBootstrap(input: JoinInput, signal: AbortSignal): Promise<LogState
       known,
       timer: null,
       settled: false,
+      hasMetCluster: false,
       queriedAgain: new Set(),
       warned: new Set(),
       resolve,
@@ -157,7 +160,8 @@ function startRound(state: BootstrapState): void {
   const { ports, self, known, inbound } = state;
   inbound.nats.tick();
   const verdict = verdictOf(known);
-  if (verdict.type === 'waiting' && verdict.missing.length > 0 && known.round % ROUNDS_BETWEEN_LOGS === 1) {
+  const isLogDue = !state.hasMetCluster && known.round % ROUNDS_BETWEEN_LOGS === 1;
+  if (isLogDue && verdict.type === 'waiting' && verdict.missing.length > 0) {
     ports.logger.info('waiting for all first members before the cluster is born', {
       missing: verdict.missing,
       do: START_ALL,
@@ -193,6 +197,7 @@ function receive(state: BootstrapState, from: Member, message: BootstrapMessage)
     case 'birth.answered': {
       const [next, verdict] = withAnswer(state.known, from, message);
       state.known = next;
+      state.hasMetCluster ||= message.cluster !== null;
       return act(state, verdict);
     }
     case 'born':
