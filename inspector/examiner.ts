@@ -86,6 +86,7 @@ function redacted(examination: Examination): Examination {
     report: answer.report && {
       ...answer.report,
       prefixes: [],
+      limited_prefixes: [],
       awaited_locks: answer.report.awaited_locks.map(redactedLock),
       warnings: redactedWarnings(answer.report.warnings),
     },

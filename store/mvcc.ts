@@ -18,7 +18,8 @@ import { errorInCost } from './apply/command-cost.js';
 import { exportState } from './etcd-file/export.js';
 import { hashKv, hashState } from './read/hash.js';
 import { readHistory, readPage } from './read/history.js';
-import { estimateUsage } from './read/usage-estimate.js';
+import { PAST_LAST_KEY } from './state/key-index.js';
+import { estimateHistory, estimateUsage } from './read/usage-estimate.js';
 import { readPrevious } from './read/previous.js';
 import { readKeyChanges } from './read/key-changes.js';
 import type { AppliedEntry, KvStatus, KvStore, LeaseView, SnapshotSource, FlushResult } from './ports.js';
@@ -206,6 +207,9 @@ export class MvccStore implements KvStore {
   readonly page: KvStore['page'] = (request) => this.#read((state) => readPage(state, this.clock, request));
   readonly hashKv: KvStore['hashKv'] = (revision) => this.#read((state) => hashKv(state, revision));
   readonly estimateUsage: KvStore['estimateUsage'] = () => this.#read(estimateUsage);
+  readonly estimateHistory: KvStore['estimateHistory'] = (size) => this.#read((state) => estimateHistory(state, size));
+  readonly countKeys: KvStore['countKeys'] = (prefix) =>
+    this.#open().index.measure(prefix, prefix + PAST_LAST_KEY).alive;
 
   /** If the state is replaced during a read, the read is retried on the new one. */
   async #read<T>(work: (state: StoreState) => Promise<T>): Promise<T> {

@@ -38,7 +38,7 @@ import type {
 import type { AuthHash } from '../common/operations/status.js';
 import type { Accounts } from '../common/auth/accounts.js';
 import type { SeenQueue } from '../common/api/lock-keys.js';
-import type { LimitRules, PrefixSizeView } from '../common/api/limit-rules.js';
+import type { LimitRules, PrefixSize, PrefixSizeView } from '../common/api/limit-rules.js';
 import type { Tally } from '../common/api/cost.js';
 
 /* ---- backup files ------------------------------------------------------------------------------------------------- */
@@ -233,6 +233,8 @@ export interface LeaseView {
   keyFrom(id: bigint, from: string): string | undefined;
   readonly locks: { below(prefix: string): Iterable<readonly [name: string, queue: SeenQueue]> };
   readonly size: number;
+  /** What their rows take of the state. */
+  readonly bytes: number;
 }
 
 /** A request for the events in some key ranges, from a revision on. */
@@ -365,6 +367,10 @@ export interface KvStore {
   reclaim(): Promise<void>;
   /** Samples the flushed state; its cost does not grow with the state. */
   estimateUsage(): Promise<UsageEstimate>;
+  /** How much of a prefix's `bytes` a compaction at the current revision would free, by a sample. */
+  estimateHistory(size: PrefixSize): Promise<number>;
+  /** The flushed keys that begin with `prefix`, which has a character for each byte. It reads no disk. */
+  countKeys(prefix: string): number;
   /** Rules with other prefixes than before start a count in the background. Do not keep the view. */
   prefixSizes(rules: LimitRules): PrefixSizeView;
   /** Reads everything. Throws DamagedStateError unless the flushed state is whole. */

@@ -23,7 +23,8 @@ export function describeLock(
     const found = readLockKey(key, kv.lease);
     return found?.name === name ? [{ kv, ...found, ...seen.keys.get(key) }] : [];
   });
-  const [[oldest], [first]] = [kvs, queue];
+  const [oldest] = kvs;
+  const [first] = queue;
   if (!oldest || !first || !queue.some(({ is_certain }) => is_certain) || isEndpoint(first.kv)) return undefined;
   const isElection = first.kv.value.length > 0 && ownerOf(first.kv) === undefined;
   const isBlocked = oldest.create_revision < first.kv.create_revision && first.mode !== 'read';
@@ -31,7 +32,9 @@ export function describeLock(
   const holder = kind === 'blocked' ? oldest : first.kv;
   const writer = queue.findIndex(({ mode }) => mode !== 'read');
   const holders = kind === 'blocked' ? 0 : writer < 0 ? queue.length : Math.max(1, writer);
-  const waiter = isElection ? undefined : queue.slice(holders).find(({ kv }) => ownerOf(kv)?.standby !== true);
+  // A standby means to wait for a holder, but not for a key that no release will delete.
+  const waiting = queue.slice(holders).filter(({ kv }) => kind === 'blocked' || ownerOf(kv)?.standby !== true);
+  const waiter = isElection ? undefined : waiting[0];
   const since_ms = Math.max(seen.passed_ms, first.queued_ms ?? -Infinity);
   // A follower may apply a change long after it was made. A reader may have shared the lock before it came first.
   const isExact = first.is_loaded === false && since_ms >= times.since_ms && kind !== 'read' && kind !== 'blocked';

@@ -35,12 +35,15 @@ export const listLocks = (node: Node, prefix: Uint8Array, principal: Principal):
 /** The locks that others have long waited for, the longest wait first. None at a member that does not lead. */
 export async function awaitedLocks(node: Node): Promise<readonly ListedLock[]> {
   const before_ms = node.ports.clock.now_ms() - LONG_WAIT_MS;
-  const hasOldWaiter = (_: string, { keys }: SeenQueue): boolean => {
-    const [, second] = keys.values();
-    return second !== undefined && second.queued_ms <= before_ms;
+  const mayHaveOldWaiter = (name: string, { keys }: SeenQueue): boolean => {
+    const [first, second] = keys.values();
+    if (first === undefined || first.queued_ms > before_ms) return false;
+    if (second !== undefined && second.queued_ms <= before_ms) return true;
+    // The first contender waits too, if an older key below the name is no contender's.
+    return node.ports.kv.countKeys(`${name}/`) > keys.size;
   };
   // The rest of a report is needed most when this fails.
-  const found = await list(node, '', hasOldWaiter, LONG_WAIT_MS).catch(() => undefined);
+  const found = await list(node, '', mayHaveOldWaiter, LONG_WAIT_MS).catch(() => undefined);
   return (found?.locks ?? [])
     .toSorted((a, b) => b.waited_ms - a.waited_ms)
     .slice(0, REPORTED_MAX)
@@ -58,9 +61,11 @@ async function list(
   );
   const pace = makePace(clock);
   const locks: ListedLock[] = [];
-  let [names, read_bytes] = [0, 0];
+  let names = 0;
+  let read_bytes = 0;
   for (const [name, seen] of kv.leases.locks.below(prefix)) {
-    if (++names > NAMES_MAX) return { locks, more: true };
+    names++;
+    if (names > NAMES_MAX) return { locks, more: true };
     await pace(RECORD_WORK + workOfBytes(name.length));
     if (!isWanted(name, seen)) continue;
     if (locks.length >= LOCKS_MAX || read_bytes >= READ_BYTES_MAX) return { locks, more: true };

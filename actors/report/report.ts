@@ -1,5 +1,7 @@
 /** Answers `maintenance.report` from what this member has at hand. It asks no other member. */
 import type { MemberReport } from '../../machines/doctor/examination.js';
+import { type PrefixSize, rulesOf } from '../../common/api/limit-rules.js';
+import { fromName } from '../../common/api/ranges.js';
 import type { Clock } from '../../common/base/clock.js';
 import type { ArchiveState } from '../archive/archiver.js';
 import type { Tokens } from '../auth/tokens.js';
@@ -14,6 +16,8 @@ import { quotaUsed } from '../limits/quota.js';
 const DISK_WAIT_MS = 700;
 /** Bounds the report of a badly damaged archive. */
 const ARCHIVE_ITEMS_MAX = 1_000;
+/** Each costs some reads of the disk. */
+const LIMITED_PREFIXES_MAX = 3;
 
 export async function reportOf(node: {
   readonly ports: NodePorts;
@@ -27,11 +31,12 @@ export async function reportOf(node: {
   const { clock, kv, host } = ports;
   // Below a quarter of the quota, neither history nor any prefix is worth a finding.
   const isLarge = settings.quota_bytes > 0 && quotaUsed(ports) >= settings.quota_bytes / 4;
-  const [usage, space, certificates, awaited_locks = []] = await Promise.all([
+  const [usage, space, certificates, awaited_locks = [], limited_prefixes = []] = await Promise.all([
     inTime(clock, isLarge ? kv.estimateUsage() : undefined),
     inTime(clock, host?.diskSpace()),
     inTime(clock, host?.certificates()),
     inTime(clock, awaitedLocks(node)),
+    inTime(clock, memberState.role === 'leader' ? limitedPrefixes(ports) : undefined),
   ]);
   const now_ms = clock.now_ms();
   const backup_age_ms = Math.min(memberState.backup?.age_ms ?? Infinity, now_ms - memberState.snapshot_saved_ms);
@@ -46,6 +51,9 @@ export async function reportOf(node: {
     compact_revision: Math.max(0, kv.status.compact_revision),
     auto_compaction: settings.auto_compaction.mode !== 'off',
     ...(usage ?? { history_bytes: 0, prefixes: [] }),
+    leases: kv.leases.size,
+    lease_bytes: rulesOf(ports).limitsBytes ? 0 : kv.leases.bytes,
+    limited_prefixes,
     awaited_locks,
     disk_free_bytes: space?.free_bytes ?? 0,
     disk_total_bytes: space?.total_bytes ?? 0,
@@ -57,6 +65,23 @@ export async function reportOf(node: {
     election_timeout_ms: settings.election_ticks * settings.tick_ms,
     warnings: host?.warnings?.() ?? [],
   };
+}
+
+/** Below half of its limit, a prefix's history is not worth a finding. */
+function limitedPrefixes(ports: NodePorts): Promise<MemberReport['limited_prefixes']> {
+  const shareOf = ({ bytes, rule }: PrefixSize): number => bytes / (rule.values.bytes ?? Infinity);
+  const fullest = ports.kv
+    .prefixSizes(rulesOf(ports))
+    .all()
+    .filter((size) => size.prefix !== '' && shareOf(size) >= 0.5)
+    .sort((a, b) => shareOf(b) - shareOf(a))
+    .slice(0, LIMITED_PREFIXES_MAX);
+  return Promise.all(
+    fullest.map(async (size) => ({
+      prefix: fromName(size.prefix),
+      history_bytes: await ports.kv.estimateHistory(size),
+    })),
+  );
 }
 
 const archiveReport = ({ error, revision, survey }: ArchiveState): MemberReport['archive'] => ({

@@ -75,6 +75,11 @@ export const report = message('report', {
   /** Estimates, given once a quarter of the quota is used: the bytes of old revisions, and the largest key prefixes. */
   history_bytes: field.integer,
   prefixes: field.list(field.map('prefix', { prefix: field.bytes, bytes: field.integer })),
+  /** The leases, and what they take of the quota. That is nothing where a limit of `bytes` is set. */
+  leases: field.integer,
+  lease_bytes: field.integer,
+  /** At the leader: the fullest prefixes with a limit of bytes, and an estimate of their old revisions. */
+  limited_prefixes: field.list(field.map('limited prefix', { prefix: field.bytes, history_bytes: field.integer })),
   /** Of the file system with the data directory; both 0 if that is not known. */
   disk_free_bytes: field.integer,
   disk_total_bytes: field.integer,

@@ -2,16 +2,22 @@
 import { hex16 } from '../../common/base/bytes.js';
 import { listed } from '../../common/text/amounts.js';
 import { durationText } from '../../common/text/durations.js';
+import { refusedByNats, refusedPeer } from './cause-rules.js';
 import { type ClusterView, down, namesOf, type Rule, warning } from './cluster-view.js';
-import { LONGER_TIMEOUTS, noConnection } from './connection-rules.js';
-import { refusedPeer, stoppedNode, waitingNode } from './node-rules.js';
+import { LONGER_TIMEOUTS, noConnection, OVERLOADED } from './connection-rules.js';
+import { stoppedNode, waitingNode } from './node-rules.js';
 
 const CERTIFICATE_WARNING_MS = 14 * 86_400_000;
 
 /** For when no member has answered, and no other rule has anything to go by. It always finds something. */
-export const unreached: Rule = (view) => {
+export const unreached: Rule = (view) => [...stoppedNode(view), ...whyUnreached(view), ...refusedPeer(view)];
+
+const whyUnreached: Rule = (view) => {
+  const isCallersTrouble = view.no_connection !== null || view.denied.length > 0;
+  const [refused] = isCallersTrouble ? [] : refusedByNats(view);
+  if (refused !== undefined) return [view.has_read ? refused : { ...refused, severity: 'down' }];
   const waiting = waitingNode(view);
-  return [...stoppedNode(view), ...(waiting.length > 0 ? waiting : noAnswer(view)), ...refusedPeer(view)];
+  return waiting.length > 0 ? waiting : noAnswer(view);
 };
 
 const noAnswer: Rule = (view) => {
@@ -19,7 +25,9 @@ const noAnswer: Rule = (view) => {
   if (no_connection !== null) return noConnection(view);
   if (has_read) {
     const what = 'no member gave its status, so nothing else was examined';
-    return denied.length > 0 ? callerDenied(view) : [warning('mute-node', what, { remedy: [LONGER_TIMEOUTS] })];
+    return denied.length > 0
+      ? callerDenied(view)
+      : [warning('mute-node', what, { remedy: [LONGER_TIMEOUTS, OVERLOADED] })];
   }
   if (denied.length > 0)
     return [down('missing-permission', 'NATS does not let this client reach the members', permissionFor(denied))];
@@ -35,7 +43,9 @@ const muteCluster: Rule = ({ mute, cluster_name }) => [
         : [`NATS passes requests for "${cluster_name}" on, and no answer comes`],
     remedy: [
       'see whether their processes are paused, swapped out or without processor time; let them go on, or restart them',
-      "if they run: see that the nodes' NATS user may publish to this client's inbox (docs/access.md)",
+      `if they are busy: ${OVERLOADED}`,
+      "if they run: their logs say whether NATS refuses them a subject, such as this client's inbox; so does doctor " +
+        'with a --data-dir',
       LONGER_TIMEOUTS,
     ],
   }),
@@ -46,7 +56,8 @@ const noCluster: Rule = ({ has_waiting_nodes, cluster_name, servers, other_clust
     const remedy = [
       'start all nodes of --initial-members, each with the same list and the same peer key',
       "if they all run: each one's log says what it waits for, and so does doctor with its --data-dir",
-      'if they were members before: see that each has its old --data-dir, and that its volume is mounted',
+      'if they were members before: see that each has its old --data-dir, that its volume is mounted, and that NATS ' +
+        'allows its subscriptions (docs/access.md)',
     ];
     const evidence = ['they listen for each other, and none serves as a member'];
     return [down('not-formed', `nodes of "${cluster_name}" run, but have formed no cluster`, { evidence, remedy })];
@@ -108,37 +119,32 @@ const loginFailed: Rule = ({ login_failure }) =>
       ];
 
 /** A member that gives no status is judged by whether the leader hears it. */
-const muteNodes: Rule = ({ mute, members, answers }) =>
-  mute
-    .filter(({ name }) => ![...members, ...answers.map(({ status }) => status)].some((each) => each.name === name))
+const muteNodes: Rule = (view) => {
+  const { mute, members, answers } = view;
+  const refused = refusedByNats(view).flatMap((finding) => finding.members);
+  const known = [...namesOf(members), ...answers.map(({ status }) => status.name), ...refused];
+  // Without the member list, such a node may be a member that is too busy to answer.
+  const cure = members.length > 0 ? 'stop it if it is not meant to be a member' : `if it is busy: ${OVERLOADED}`;
+  return mute
+    .filter(({ name }) => !known.includes(name))
     .map(({ name, reason }) =>
       warning('mute-node', `${name} runs under this cluster's name, but gives no status`, {
         members: [name],
         evidence: [reason],
-        remedy: [`read the log of ${name}; stop it if it is not meant to be a member`],
+        remedy: [`read the log of ${name}; ${cure}`],
       }),
     );
-
-const memberDenied: Rule = ({ reports }) =>
-  reports
-    .filter(({ report }) => report.nats_refusals.length > 0)
-    .map(({ name, report }) =>
-      warning('missing-permission', `NATS refuses ${name} something that it needs`, {
-        members: [name],
-        evidence: report.nats_refusals,
-        remedy: [
-          `mend the permissions or max_subscriptions of ${name}'s NATS user (docs/access.md), and reload NATS; ` +
-            `${name} retries by itself`,
-        ],
-      }),
-    );
+};
 
 const strangers: Rule = ({ strangers: others, own }) =>
   others.map(({ cluster_id, status: { name } }) =>
     warning('foreign-node', `${name} belongs to another cluster of the same name`, {
       members: [name],
       evidence: [`its cluster is ${hex16(cluster_id)}, that of the others ${hex16(own[0]?.cluster_id ?? 0n)}`],
-      remedy: [`stop ${name}, or give its cluster another --cluster-name (docs/disaster-recovery.md)`],
+      remedy: [
+        `find out which of the two clusters has the right data, which may be that of ${name}. Stop the nodes of the ` +
+          'other, or give it another --cluster-name (docs/disaster-recovery.md)',
+      ],
     }),
   );
 
@@ -200,7 +206,6 @@ const certificates: Rule = ({ reports }) =>
 export const accessRules: readonly Rule[] = [
   callerDenied,
   loginFailed,
-  memberDenied,
   muteNodes,
   strangers,
   oneServer,

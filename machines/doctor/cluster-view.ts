@@ -14,6 +14,14 @@ export interface ClusterView extends Examination {
   readonly reports: readonly Reported[];
   /** The member that leads the highest term, if it has answered. */
   readonly leader: MemberAnswer | undefined;
+  /** A member leads the highest term or follows a leader in it. That leader need not have answered. */
+  readonly has_leader: boolean;
+  /** Undefined if that leader is only followed, and there is no member list. */
+  readonly leader_name: string | undefined;
+  /** NATS says that the leader is not connected. */
+  readonly is_leader_gone: boolean;
+  /** A read was answered, or a leader within reach was seen to commit while the read waited. */
+  readonly is_serving: boolean;
   /** With the leader's figures for each, if it gave a report. */
   readonly members: readonly (Pick<Peer, 'id' | 'name' | 'state'> & Partial<Peer>)[];
   readonly voters: ClusterView['members'];
@@ -45,11 +53,17 @@ export function viewOf(examination: Examination): ClusterView {
   const members: ClusterView['members'] = best?.members ?? examination.listed;
   const voters = members.filter(({ state }) => state === 'voter');
   const election_timeout_ms = best?.election_timeout_ms ?? USUAL_ELECTION_TIMEOUT_MS;
+  const follower = own.find(({ status }) => status.raft_term === term && status.leader !== 0n);
+  const leader_id = leader?.id ?? follower?.status.leader;
+  const leader_name = leader?.status.name ?? members.find(({ id }) => id === leader_id)?.name;
+  const is_leader_gone = leader_name !== undefined && examination.gone.includes(leader_name);
+  const isCommitting = leader_id !== undefined && !is_leader_gone && examination.has_commits === true;
   // The leader's word counts before the caller's: a busy member may answer the caller late.
   const isAbsent = ({ id, name, state, silent_ms = 0 }: ClusterView['members'][number]): boolean => {
     const hasAnswered = own.some((answer) => answer.id === id);
     if (state === 'unstarted') return false;
-    if (leader?.report == null) return !hasAnswered;
+    if (id === leader_id) return is_leader_gone;
+    if (!leader?.report) return !hasAnswered;
     // A new leader has not missed anybody yet. A node that joins serves clients only later.
     if (!hasAnswered && state !== 'joining' && examination.gone.includes(name)) return true;
     return silent_ms >= (hasAnswered ? SILENT_TIMEOUTS : 1) * election_timeout_ms;
@@ -60,6 +74,10 @@ export function viewOf(examination: Examination): ClusterView {
     strangers: answers.filter((answer) => !own.includes(answer)),
     reports,
     leader,
+    has_leader: leader_id !== undefined,
+    leader_name,
+    is_leader_gone,
+    is_serving: examination.has_read || isCommitting,
     members,
     voters,
     quorum: quorumSize(voters.length),
@@ -67,6 +85,13 @@ export function viewOf(examination: Examination): ClusterView {
     election_timeout_ms,
   };
 }
+
+export const absentVoters = ({ absent }: ClusterView): ClusterView['members'] =>
+  absent.filter(({ state }) => state === 'voter');
+
+/** Only with one NATS server for all is no member out of the caller's sight. */
+export const hasOneServer = ({ nats, own }: ClusterView): boolean =>
+  !nats.is_clustered && !own.some(({ status }) => status.own_nats);
 
 export const highest = <T>(items: readonly T[], rank: (item: T) => number): T | undefined =>
   items.reduce<T | undefined>((best, item) => (best === undefined || rank(item) > rank(best) ? item : best), undefined);

@@ -4,6 +4,8 @@ import { down, type Rule } from './cluster-view.js';
 export const LONGER_TIMEOUTS =
   'over a slow link, or on a busy machine: give a longer --dial-timeout and --command-timeout';
 
+export const OVERLOADED = 'quoratectl top --command-timeout 30s, which shows whether a client overloads the cluster';
+
 /** The first row that fits counts. The texts are those of transport/nats/errors.ts, of OpenSSL and of NATS. */
 const REFUSALS: readonly (readonly [reason: RegExp, what: string, remedy: string])[] = [
   [

@@ -4,16 +4,17 @@ import { durationText } from '../../common/text/durations.js';
 import { printable } from '../../common/text/escaping.js';
 import { accessRules, restrictionOf, unreached } from './access-rules.js';
 import { archiveFacts, archiveRules } from './archive-rules.js';
-import { type ClusterView, viewOf } from './cluster-view.js';
+import { type ClusterView, hasOneServer, viewOf } from './cluster-view.js';
 import type { Diagnosis, Examination, Finding } from './examination.js';
 import { differenceRules } from './difference-rules.js';
 import { leaderChanges } from './leader-changes.js';
 import { longLockWaits } from './lock-rules.js';
 import { busiestClient } from './load-rules.js';
-import { hasOneServer, memberRules } from './member-rules.js';
-import { loggedLines } from './node-rules.js';
+import { memberRules } from './member-rules.js';
+import { loggedLines } from './logged.js';
+import { largestPrefixes } from './quota-rules.js';
 import { isAtSite, replicaFacts, replicaRules, siteFacts, siteVerdict } from './replica-rules.js';
-import { largestPrefixes, resourceRules } from './resource-rules.js';
+import { resourceRules } from './resource-rules.js';
 
 const rules = [
   ...memberRules,
@@ -42,8 +43,11 @@ export function diagnose(examination: Examination): Diagnosis {
 
 const isBusyClient = ({ kind }: Finding): boolean => kind === 'busy-client';
 
-/** A flood causes other warnings, such as members that are behind, so it comes before them. */
-const rankOf = (finding: Finding): number => (finding.severity === 'down' ? 2 : Number(isBusyClient(finding)));
+/** A cause comes before what it causes: stalled disks before a missing leader, a flood before a slow member. */
+function rankOf(finding: Finding): number {
+  if (finding.severity === 'down') return finding.kind === 'slow-disk' ? 3 : 2;
+  return isBusyClient(finding) ? 1 : 0;
+}
 
 const printableFinding = (finding: Finding): Finding => ({
   ...finding,
@@ -57,6 +61,7 @@ const printableFinding = (finding: Finding): Finding => ({
 function outageOf(view: ClusterView, { kind }: Finding): string {
   if (view.own.length === 0) return 'cannot be reached from here';
   if (kind === 'quota') return 'serves only reads and deletes';
+  if (kind === 'slow-disk') return 'takes no writes';
   if (kind === 'states-differ' || hasOneServer(view)) return 'does not serve';
   return `cannot serve through ${listed(view.own.map(({ status }) => status.name))}`;
 }

@@ -49,7 +49,7 @@ const clocks: Rule = ({ reports }) => {
         {
           members: [name],
           evidence: ['Raft and leases do not depend on it; tokens, certificates and the times in logs do'],
-          remedy: [`synchronise the clock of ${name}'s machine, for example with NTP`],
+          remedy: [`synchronise the clocks of the machines of ${name} and ${middle?.name}, for example with NTP`],
         },
       ),
     ];

@@ -73,7 +73,9 @@ export interface Examination {
   readonly has_read: boolean;
   /** How long that read took. */
   readonly read_ms?: number;
-  /** The leader gave its status, but the time ran out before it gave its load. A login under a flood does that. */
+  /** While that read waited, a member applied entries that were new to it. So the cluster takes writes. */
+  readonly has_commits?: boolean;
+  /** The time ran out while the leader's answers, or any answers, were awaited. A flood does that. */
   readonly is_unfinished?: boolean;
   /** The load by client, user and prefix, if the caller may see all of it. */
   readonly top?: Top | undefined;

@@ -1,13 +1,19 @@
 /** Rules about `--limits-file`: limits that are reached, and files that are not in force everywhere. */
+import { compareBytes } from '../../common/base/bytes.js';
 import { type LimitUse, shareOf, type UsageRow } from '../../common/fields/usage.js';
 import { counted, listed, percent, sizeText } from '../../common/text/amounts.js';
 import { quotedKey } from '../../common/text/escaping.js';
-import { type Rule, warning } from './cluster-view.js';
+import { type ClusterView, type Rule, warning } from './cluster-view.js';
 import { differences } from './difference-rules.js';
+import { compactNow, keepCompacting } from './history-advice.js';
 
 const WARNING_SHARE = 0.8;
 const RECENT_MS = 60_000;
 const LIMITS_SHOWN = 5;
+/** A prefix that uses less of its size than this is not told to free any. */
+const CROWDED_SHARE = 0.5;
+/** A smaller part of a prefix's bytes is not worth a compaction. */
+const HISTORY_SHARE = 0.25;
 
 interface Reached {
   readonly member: string;
@@ -23,22 +29,49 @@ function subjectOf({ kind, rule, scope }: UsageRow): string {
   return scope.length === 0 ? `the ${kind} rule "${rule}"` : `${kind} ${quotedKey(scope)}`;
 }
 
-function lineOf(reached: Reached): string {
+/** The part of a prefix's bytes that is history. Undefined unless the leader's report has an estimate. */
+function historyShareOf({ leader }: ClusterView, { row, use }: Reached): number | undefined {
+  const estimate = leader?.report?.limited_prefixes.find(({ prefix }) => compareBytes(prefix, row.scope) === 0);
+  if (estimate === undefined || use.name !== 'bytes') return undefined;
+  return Math.min(1, estimate.history_bytes / use.used);
+}
+
+function waysToFreeSpace(view: ClusterView, reached: Reached): readonly string[] {
+  const { name } = reached.use;
+  if (shareOf(reached.use) < CROWDED_SHARE) return [];
+  if (name === 'keys') return ['delete keys that are not needed'];
+  if (name !== 'bytes') return [];
+  const history = historyShareOf(view, reached);
+  const leader = view.reports.find(({ id }) => id === view.leader?.id);
+  if (history === undefined || leader === undefined) {
+    return [
+      'old and deleted values count until a compaction (--auto-compaction-retention); doctor shows the role root ' +
+        'how much they take. Delete keys only if the current values take the space',
+    ];
+  }
+  if (history >= HISTORY_SHARE) return [compactNow(leader), keepCompacting(leader.report)];
+  return ['delete keys that are not needed, then run doctor again for the compaction that frees their bytes'];
+}
+
+function lineOf(view: ClusterView, reached: Reached): string {
   const { member, row, use } = reached;
   const amount = use.name.includes('bytes') ? sizeText : Math.round;
+  const history = historyShareOf(view, reached);
   return (
     `${subjectOf(row)}, ${use.name}: ${amount(use.used)} of ${amount(use.limit)} at ${member}` +
+    (history === undefined ? '' : `, about ${percent(history, 1)} of it history`) +
     (isRefusing(reached) ? `, ${counted(use.refused, 'request')} refused so far` : '') +
     (row.rule && ` (rule "${row.rule}")`)
   );
 }
 
 /** A follower's rules apply only to its reads and watchers. */
-const limitReached: Rule = ({ own }) => {
-  const all = own
+const limitReached: Rule = (view) => {
+  const all = view.own
     .flatMap(({ status, usage }) =>
       (usage?.rows ?? []).flatMap((row) =>
         row.uses
+          .filter(({ limit }) => limit >= 0)
           .filter(({ name }) => usage?.is_leader || name === 'watchers' || name.startsWith('read'))
           .map((use) => ({ member: status.name, row, use })),
       ),
@@ -48,18 +81,19 @@ const limitReached: Rule = ({ own }) => {
   const [first] = all;
   if (first === undefined) return [];
   const state = isRefusing(first) ? 'has had requests refused by' : `uses ${percent(shareOf(first.use), 1)} of`;
-  const isSize = all.some(({ use }) => use.name === 'bytes' || use.name === 'keys');
+  const shown = all.slice(0, LIMITS_SHOWN);
   return [
     warning('limit-reached', `${subjectOf(first.row)} ${state} its limit of ${first.use.name}`, {
       members: [...new Set(all.map(({ member }) => member))],
       evidence: [
-        ...all.slice(0, LIMITS_SHOWN).map(lineOf),
+        ...shown.map((each) => lineOf(view, each)),
         ...(all.length > LIMITS_SHOWN ? [`and ${all.length - LIMITS_SHOWN} more`] : []),
       ],
       remedy: [
+        ...new Set(shown.flatMap((each) => waysToFreeSpace(view, each))),
         'quoratectl usage, which shows every rule; quoratectl top shows the clients',
-        ...(isSize ? ['delete keys that are not needed; their bytes return at the next compaction'] : []),
         'or raise the limit in the --limits-file of every member, which needs no restart',
+        ...(isRefusing(first) ? ['a refusal is reported for a minute, even when its cause is gone'] : []),
       ],
     }),
   ];

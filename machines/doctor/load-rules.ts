@@ -1,10 +1,11 @@
 /** Rules that name the clients that slow the cluster down, or fill it. */
 import { toText } from '../../common/base/bytes.js';
-import { percent, sizeText } from '../../common/text/amounts.js';
-import { durationText } from '../../common/text/durations.js';
 import { costOf } from '../../common/traffic/load.js';
 import type { TopRow } from '../../common/traffic/top.js';
+import { percent, sizeText } from '../../common/text/amounts.js';
+import { durationText } from '../../common/text/durations.js';
 import { type ClusterView, highest, type Reported, type Rule, warning } from './cluster-view.js';
+import { OVERLOADED } from './connection-rules.js';
 
 /** A lighter load does not explain a slow cluster. Loads are in the unit of `costOf`. */
 const HEAVY_LOAD = 500;
@@ -61,7 +62,8 @@ function causeOf({ total, clients, users, prefixes }: NonNullable<ClusterView['t
 }
 
 const tooBusy = warning('busy-client', 'the leader answers too slowly to be examined', {
-  remedy: ['quoratectl top --command-timeout 30s, which shows whether a client overloads it'],
+  evidence: ['it still leads, and has served a request'],
+  remedy: [OVERLOADED, `stop the program that causes the load, or ${SET_LIMITS}`],
 });
 
 /** `symptoms` are the rules about disks, event loops and links, all of which a flood slows down. */
@@ -69,7 +71,7 @@ export const busyClient =
   (symptoms: readonly Rule[]): Rule =>
   (view) => {
     const { top } = view;
-    if (view.is_unfinished && view.has_read) return [tooBusy];
+    if (view.is_serving && (view.is_unfinished || !view.has_read)) return [tooBusy];
     if (top === undefined || (costOf(top.total) < HEAVY_LOAD && top.total.watchers < MANY_WATCHERS)) return [];
     const delays = delaysOf(view);
     const hasSymptoms = symptoms.some((rule) => rule(view).length > 0);

@@ -1,17 +1,19 @@
-/** Rules about speed and space: disks, event loops, links, the quota, and backups. */
-import { hasNoSpace, type VitalSigns } from '../../common/operations/status.js';
-import { listed, percent, sizeText } from '../../common/text/amounts.js';
+/** Rules about speed and space: disks, event loops, links and backups. */
+import type { VitalSigns } from '../../common/operations/status.js';
+import { listed, sizeText } from '../../common/text/amounts.js';
 import { durationText } from '../../common/text/durations.js';
-import { quotedKey } from '../../common/text/escaping.js';
-import { down, highest, type Reported, type Rule, warning } from './cluster-view.js';
+import { quorumSize } from '../raft/quorum.js';
+import { absentVoters, type ClusterView, type Rule, warning } from './cluster-view.js';
 import { limitRules } from './limit-rules.js';
-import { busyClient, fillingUp, mainWriter, QUOTA_WARNING_SHARE, SET_LIMITS } from './load-rules.js';
+import { busyClient, fillingUp } from './load-rules.js';
+import { noCompaction, quota } from './quota-rules.js';
 
 /** Medians are judged, because a healthy member under load has slow moments too. */
 export const SLOW_DISK_MS = 100;
 const LATE_LOOP_MS = 100;
 const SLOW_LINK_MS = 100;
-const UNCOMPACTED_REVISIONS = 1_000_000;
+/** A put that waits this long for a disk fails with the usual timeout. */
+const STALLED_MS = 5_000;
 const DISK_LEFT_BYTES = 256 * 1024 * 1024;
 const DISK_LEFT_SHARE = 0.05;
 const UNSCHEDULED_BACKUP_MS = 7 * 86_400_000;
@@ -26,26 +28,37 @@ export function diskTrouble(vitals: VitalSigns, election_timeout_ms: number): 's
   return usual_ms < SLOW_DISK_MS ? null : 'slow';
 }
 
-const slowDisk: Rule = ({ own, election_timeout_ms }) =>
-  own.flatMap(({ status: { name, vitals } }) => {
+/** The voters whose disks stand still, if the others are no quorum. Reads need no disk, and may go on. */
+export function disksThatStopWrites(view: ClusterView): readonly string[] {
+  const stalled_ms = view.has_read ? STALLED_MS : view.election_timeout_ms;
+  const answering = view.own.filter(({ status }) => !status.is_learner);
+  const stalled = answering
+    .filter(({ status }) => (status.vitals?.log_sync_under_way_ms ?? 0) >= stalled_ms)
+    .map(({ status }) => status.name);
+  const voters = view.voters.length > 0 ? view.voters.length : answering.length;
+  const unable = new Set([...stalled, ...absentVoters(view).map(({ name }) => name)]);
+  return voters - unable.size < quorumSize(voters) ? stalled : [];
+}
+
+const slowDisk: Rule = (view) =>
+  view.own.flatMap(({ status: { name, vitals } }) => {
     if (vitals === null) return [];
-    const trouble = diskTrouble(vitals, election_timeout_ms);
+    const trouble = diskTrouble(vitals, view.election_timeout_ms);
     if (trouble === null) return [];
     const what =
       trouble === 'stuck'
         ? `has stood still for ${durationText(underWay_ms(vitals))}`
         : `is slow: a sync takes ${durationText(vitals.log_sync_p50_ms)}`;
-    return [
-      warning('slow-disk', `the disk of ${name} ${what}`, {
-        members: [name],
-        evidence: [
-          `in the last minute, syncs of the log took ${durationText(vitals.log_sync_p50_ms)} (median) and up to ` +
-            `${durationText(vitals.log_sync_max_ms)}, ` +
-            `writes of the store ${durationText(vitals.store_write_p50_ms)}; a healthy disk needs under 10 ms`,
-        ],
-        remedy: [`find what else uses that disk, or move the data directory of ${name} to a local SSD`],
-      }),
-    ];
+    const found = warning('slow-disk', `the disk of ${name} ${what}`, {
+      members: [name],
+      evidence: [
+        `in the last minute, syncs of the log took ${durationText(vitals.log_sync_p50_ms)} (median) and up to ` +
+          `${durationText(vitals.log_sync_max_ms)}, ` +
+          `writes of the store ${durationText(vitals.store_write_p50_ms)}; a healthy disk needs under 10 ms`,
+      ],
+      remedy: [`find what else uses that disk, or move the data directory of ${name} to a local SSD`],
+    });
+    return [disksThatStopWrites(view).includes(name) ? { ...found, severity: 'down' } : found];
   });
 
 const lateLoop: Rule = ({ own, election_timeout_ms }) =>
@@ -90,86 +103,6 @@ const slowLink: Rule = ({ members, own, leader, absent }) => {
         },
       ),
     );
-};
-
-const compactNow = ({ revision }: Reported['status']): string =>
-  `quoratectl compaction ${revision}, which drops all history before now`;
-const COMPACT_ALWAYS = 'start the members with --auto-compaction-retention 1h, so that history does not grow again';
-
-export function largestPrefixes({ prefixes }: Reported['report']): readonly string[] {
-  const sizes = prefixes.map(({ prefix, bytes: size }) => `${quotedKey(prefix)} ${sizeText(size)}`);
-  return sizes.length === 0 ? [] : [`the largest prefixes: ${sizes.join(', ')}`];
-}
-
-function usageOf({ report, status }: Reported): readonly string[] {
-  return [
-    `about ${percent(report.history_bytes, status.db_size_in_use)} of it is history: ` +
-      `${status.revision - Math.max(0, report.compact_revision)} revisions are kept`,
-    ...largestPrefixes(report),
-  ];
-}
-
-/** The end of a headline, if one prefix has most of the state. */
-function mainPrefix({
-  report: {
-    prefixes: [largest],
-  },
-  status,
-}: Reported): string {
-  if (largest === undefined || largest.bytes < status.db_size_in_use / 2) return '';
-  return `; most of the data is at ${quotedKey(largest.prefix)}`;
-}
-
-const quota: Rule = (view) => {
-  const { own, reports } = view;
-  const limited = own.filter(({ status }) => status.db_size_quota > 0);
-  const fullest = highest(limited, ({ status }) => status.db_size_in_use / status.db_size_quota);
-  if (fullest === undefined) return [];
-  const { status } = fullest;
-  const isFull = hasNoSpace(status);
-  if (!isFull && status.db_size_in_use < QUOTA_WARNING_SHARE * status.db_size_quota) return [];
-  const reported = reports.find(({ id }) => id === fullest.id);
-  const isHistory = reported === undefined || reported.report.history_bytes >= status.db_size_in_use / 4;
-  const culprit = reported ? mainPrefix(reported) : '';
-  const details = {
-    members: [status.name],
-    evidence: [
-      `${status.name} uses ${sizeText(status.db_size_in_use)} of ${sizeText(status.db_size_quota)}`,
-      ...(reported ? [...usageOf(reported), ...mainWriter(view, reported)] : []),
-    ],
-    remedy: [
-      isHistory
-        ? compactNow(status)
-        : 'delete keys that are not needed (quoratectl del PREFIX --prefix), then run doctor again for the compaction',
-      ...(isHistory && reported?.report.auto_compaction === false ? [COMPACT_ALWAYS] : []),
-      'or restart the members, one at a time, with a larger --quota-backend-bytes',
-      ...(culprit ? [`to keep one program from filling the quota, ${SET_LIMITS}`] : []),
-    ],
-  };
-  if (isFull) return [down('quota', `the quota is full: puts are refused${culprit}`, details)];
-  return [
-    warning('quota', `${percent(status.db_size_in_use, status.db_size_quota)} of the quota is used${culprit}`, details),
-  ];
-};
-
-/** Some clients compact by themselves, as Kubernetes does, so the flag alone says nothing. */
-const noCompaction: Rule = (view) => {
-  const member = view.reports[0];
-  if (member === undefined || member.report.auto_compaction || quota(view).length > 0) return [];
-  const { status, report } = member;
-  const kept = status.revision - Math.max(0, report.compact_revision);
-  const isLarge = status.db_size_quota > 0 && report.history_bytes >= status.db_size_quota / 4;
-  if (kept < UNCOMPACTED_REVISIONS && !isLarge) return [];
-  const evidence = [
-    `${kept} revisions are kept, and the state has ${sizeText(status.db_size_in_use)}${mainPrefix(member)}`,
-    ...mainWriter(view, member),
-  ];
-  return [
-    warning('no-compaction', 'history is not compacted, and grows until the quota is full', {
-      evidence,
-      remedy: [compactNow(status), COMPACT_ALWAYS],
-    }),
-  ];
 };
 
 /** A large disk that is nearly full is no trouble while the state could still grow to its quota. */

@@ -1,4 +1,5 @@
 /** Asks NATS and every member that can be found for what the doctor's rules need. It takes no leader or quorum. */
+import type { Clock } from '../../common/base/clock.js';
 import type { Examination } from '../../machines/doctor/examination.js';
 import { readAddress } from '../../transport/nats/server-urls.js';
 import type { ClientLink } from '../../transport/ports/link.js';
@@ -14,6 +15,8 @@ export interface ExamineOptions extends SurveyOptions {
   readonly servers: string;
   /** How long it waits for members that do not answer. */
   readonly timeout_ms?: number | undefined;
+  /** The time for a second examination, if the first was unfinished. Without it there is none. */
+  readonly busy_ms?: number | undefined;
   /** Also tries the subjects that clients use. NATS logs each that it denies, so this is not for repeated use. */
   readonly probes?: boolean;
 }
@@ -33,7 +36,13 @@ const DISCOVERY_PART = 0.25;
 const REPLICAS_PART = 0.5;
 
 /** Never rejects, and leaves nothing open on the link. */
-export async function examine(link: ClientLink, options: ExamineOptions): Promise<Examination> {
+export async function examine(link: ClientLink, options: ExamineOptions, clock = realClock): Promise<Examination> {
+  const first = await examineOnce(link, options, clock);
+  if (!first.is_unfinished || options.busy_ms === undefined) return first;
+  return examineOnce(link, { ...options, timeout_ms: options.busy_ms }, clock);
+}
+
+async function examineOnce(link: ClientLink, options: ExamineOptions, clock: Clock): Promise<Examination> {
   const { servers, timeout_ms = EXAMINATION_MS } = options;
   // NATS denies in order, so these are decided before the survey has its first answer.
   const probing = new Questions(link);
@@ -42,13 +51,13 @@ export async function examine(link: ClientLink, options: ExamineOptions): Promis
     ...use,
   }));
   for (const { subject } of probed) probing.probe(subject);
-  const survey = new Survey(link, options);
+  const survey = new Survey(link, options, clock);
   const done = survey.run(timeout_ms * DISCOVERY_PART);
   // A caller that may not ask the replicas can still examine the cluster.
   const asked = discoverReplicas(link, options.cluster, timeout_ms * REPLICAS_PART).catch(() => []);
-  await within(timeout_ms, done);
+  await within(timeout_ms, done, clock);
   // If this process was held up, answers may have arrived that it has not read yet.
-  await new Promise<void>((resolve) => realClock.soon(resolve));
+  await new Promise<void>((resolve) => clock.soon(resolve));
   survey.end();
   probing.end();
   await done;

@@ -49,7 +49,10 @@ export class Questions {
 
   /** Calls `found` for each member of any cluster. Resolves when no more can answer. It carries no token. */
   discover(found: (info: MemberInfo) => void): Promise<LinkError> {
-    return this.send<never>(DISCOVERY_SUBJECT, EMPTY, new Map(), (answer) => void found(readMemberInfo(answer)));
+    return this.send<never>(DISCOVERY_SUBJECT, EMPTY, new Map(), (answer) => {
+      found(readMemberInfo(answer));
+      return undefined;
+    });
   }
 
   /** Sends an empty message, which nobody answers. Resolves with what NATS says, or at the end. */

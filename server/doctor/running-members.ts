@@ -11,7 +11,9 @@ const ANSWERS_WITHIN_MS = 300;
 export async function runningMembers(link: ClientLink, cluster: string, root: string): Promise<readonly string[]> {
   const questions = new Questions(link);
   const names = new Set<string>();
-  void questions.discover((info) => void (info.cluster === cluster && names.add(info.member ?? '')));
+  void questions.discover((info) => {
+    if (info.cluster === cluster) names.add(info.member ?? '');
+  });
   void questions
     .request('maintenance.status', {}, { subject: leaderlessSubject(root) })
     .then(({ body }) => names.add(body?.name ?? ''));

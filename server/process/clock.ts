@@ -18,9 +18,9 @@ export const realRandom: Random = {
 };
 
 /** Resolves after `delay_ms`. For command lines and tests; nodes wait through their Clock. */
-export const pause = (delay_ms: number): Promise<void> =>
+export const pause = (delay_ms: number, clock = realClock): Promise<void> =>
   new Promise((resolve) => {
-    realClock.setTimeout(resolve, delay_ms);
+    clock.setTimeout(resolve, delay_ms);
   });
 
 /** Runs `work` again and again, for as long as something else keeps the process alive. */
@@ -33,14 +33,14 @@ export function every(delay_ms: number, work: () => void): void {
 }
 
 /** The result of `promise`, or undefined if it takes longer than `delay_ms`. */
-export async function within<T>(delay_ms: number, promise: Promise<T>): Promise<T | undefined> {
+export async function within<T>(delay_ms: number, promise: Promise<T>, clock = realClock): Promise<T | undefined> {
   let timer: unknown;
   const late = new Promise<undefined>((resolve) => {
-    timer = realClock.setTimeout(() => resolve(undefined), delay_ms);
+    timer = clock.setTimeout(() => resolve(undefined), delay_ms);
   });
   try {
     return await Promise.race([promise, late]);
   } finally {
-    realClock.clearTimeout(timer);
+    clock.clearTimeout(timer);
   }
 }

@@ -2,6 +2,7 @@
  * Estimates how much of the state is history, and which key prefixes take most. The key index knows the number of each
  * key's records but not their sizes, so a few records of each prefix are read.
  */
+import type { PrefixSize } from '../../common/api/limit-rules.js';
 import type { UsageEstimate } from '../ports.js';
 import { countFrom, isDeleted, type KeyHistory, locationAtNumber } from '../state/key-history.js';
 import { FIRST_KEY, type KeyIndex, PAST_LAST_KEY } from '../state/key-index.js';
@@ -49,7 +50,7 @@ export function estimateUsage(state: StoreState): Promise<UsageEstimate> {
 
 async function estimate({ index, flushed, engine }: StoreState): Promise<UsageEstimate> {
   const old_records = Math.max(0, flushed.records - index.alive);
-  const { samples, stride } = sampleKeys(index);
+  const { samples, stride } = sampleKeys(index, FIRST_KEY);
   const strata = [...groupByPrefix(samples)]
     .flatMap(([prefix, group]) => [stratumOf(prefix, group, false), stratumOf(prefix, group, true)])
     .filter(({ records }) => records > 0);
@@ -76,13 +77,25 @@ async function estimate({ index, flushed, engine }: StoreState): Promise<UsageEs
   return { history_bytes: bounded(history_bytes), prefixes: prefixes.slice(0, PREFIXES_SHOWN) };
 }
 
-/** One key in every `stride`. */
-function sampleKeys(index: KeyIndex): { readonly samples: readonly Sample[]; readonly stride: number } {
-  const stride = Math.max(1, index.measure(FIRST_KEY, PAST_LAST_KEY).keys / KEYS_SAMPLED);
+/** The prefix's own size is known, so its history is what its current records leave of that. */
+export async function estimateHistory({ index, engine }: StoreState, { prefix, bytes }: PrefixSize): Promise<number> {
+  const { samples, stride } = sampleKeys(index, prefix);
+  const hasAllKeys = stride === 1;
+  if (hasAllKeys && stratumOf(prefix, samples, true).records === 0) return 0;
+  const current = stratumOf(prefix, samples, false);
+  await readSizes(engine, [current]);
+  const record_bytes = ROW_BYTES + current.read.bytes / (current.read.records || 1);
+  return Math.round(Math.max(0, bytes - stride * current.records * record_bytes));
+}
+
+/** One in every `stride` of the keys that begin with `prefix`. */
+function sampleKeys(index: KeyIndex, prefix: string): { readonly samples: readonly Sample[]; readonly stride: number } {
+  const past = prefix + PAST_LAST_KEY;
+  const stride = Math.max(1, index.measure(prefix, past).keys / KEYS_SAMPLED);
   const samples: Sample[] = [];
   let next = 0;
-  index.visitLeaves(FIRST_KEY, PAST_LAST_KEY, (leaf, _first, end) => {
-    for (; next < end; next += stride) {
+  index.visitLeaves(prefix, past, (leaf, first, end) => {
+    for (next += first; next < end; next += stride) {
       const slot = Math.floor(next);
       samples.push({ key: leaf.keyAt(slot).slice(0, PREFIX_LENGTH_MAX), history: leaf.historyAt(slot, 0) });
     }

@@ -44,10 +44,10 @@ async function examineCluster(globals: Globals, settings: Settings): Promise<Exa
     return { ...unconnected(target, null), denied: [/subscribe to "[^"]*"/.exec(reason)?.[0] ?? reason] };
   }
   const left_ms = Math.max(EXAMINATION_MIN_MS, began_ms + TOTAL_MS - realClock.now_ms());
-  const timeout_ms = settings.has('command-timeout') ? globals.commandTimeout : left_ms;
-  const first = await examine(link, { ...target, timeout_ms, probes: true });
-  const needsMore = first.is_unfinished && !settings.has('command-timeout');
-  const examination = needsMore ? await examine(link, { ...target, timeout_ms: BUSY_MS, probes: true }) : first;
+  const times = settings.has('command-timeout')
+    ? { timeout_ms: globals.commandTimeout }
+    : { timeout_ms: left_ms, busy_ms: BUSY_MS };
+  const examination = await examine(link, { ...target, ...times, probes: true });
   await link.close();
   return examination;
 }

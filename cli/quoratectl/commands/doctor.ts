@@ -10,7 +10,7 @@ It prints a verdict, then each finding with its evidence and its remedy.
 
 The exit code is 0 for a healthy cluster, 1 for warnings, and 2 if it does not serve or cannot be reached.
 With --data-dir it also says why that node has ended, or what it waits for.
-It answers within 3 s, or within 11 s if the leader is very busy.
+It answers within 3 s, or within 11 s if the leader is very busy or paused.
 Over a slow link, give a longer --dial-timeout and --command-timeout.
 While authentication is enabled, only the role root sees all findings.`;
 

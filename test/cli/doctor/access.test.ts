@@ -52,6 +52,22 @@ test('a subscription that NATS refuses the members is named, until it is allowed
   await as('admin').clears('missing-permission', 'silent-member');
 });
 
+test('members that may not subscribe to requests are not taken for paused', async () => {
+  await nats.reload({ config: config(', permissions: { subscribe: { deny: ["test.>"] } }') });
+  const refused = await as('admin').finds(
+    'missing-permission',
+    /^NATS refuses n1 and n2.*no subscription for requests/,
+  );
+  assert.equal(refused.severity, 'down');
+  const logged = await atN1().finds(
+    'missing-permission',
+    /n1 logged .*does not allow this user to subscribe to "test\./,
+  );
+  assert.doesNotMatch([...refused.remedy, ...logged.remedy].join(), /paused/);
+  await nats.reload({ config: config() });
+  await as('admin').clears('missing-permission', 'silent-member');
+});
+
 test('with users on, only root sees what the reports say', async () => {
   for (const command of ['user add root:r00t', 'user add ann:ann', 'auth enable']) {
     assert.equal((await as('admin').ctl(...command.split(' '), '--command-timeout=20s')).code, 0);
@@ -109,4 +125,12 @@ test('the data directory tells why its node does not run, and keeps no secret', 
   const words = ['serve', '--data-dir', cluster.dataDirectory('n1'), '--nats-pasword=hidden'];
   assert.equal(spawnSync('deploy/bin/quorate', words).status, 2);
   await atN1().finds('stopped-node', /exit code 2: .*unknown option '--nats-pasword'/);
+  cluster.launch('n1');
+  await atN1().finds('not-formed', /^n1 runs/);
+});
+
+test('first members that wait for each other form a cluster once all run', async () => {
+  rmSync(cluster.dataDirectory('n2'), { recursive: true });
+  await cluster.start('n2');
+  await atN1().clears('not-formed', 'stopped-node');
 });

@@ -1,9 +1,9 @@
 /** The doctor on one cluster whose members fail in turn. Each test begins where the one before it has ended. */
 import assert from 'node:assert/strict';
-import { writeFileSync } from 'node:fs';
+import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { realClock } from '../../../server/process/clock.js';
+import { pause, realClock } from '../../../server/process/clock.js';
 import { examine } from '../../../server/doctor/examine.js';
 import { diagnose } from '../../../machines/doctor/diagnose.js';
 import { connectLink } from '../../../transport/nats/link.js';
@@ -18,7 +18,7 @@ const cluster = await withCluster();
 const client = await cluster.connect({ timeoutMs: 20_000 });
 const link = await connectLink({ servers: cluster.servers }, realClock);
 cluster.beforeStop(() => link.close());
-const { ctl, finds, clears, follow } = doctorOf(cluster);
+const { ctl, finds, clears, follow, until } = doctorOf(cluster);
 const examined = (servers = cluster.servers.join(',')) =>
   examine(link, { cluster: cluster.clusterName, servers, timeout_ms: 30_000 });
 
@@ -79,6 +79,20 @@ test('a member with another peer key is named, and not those that it cannot hear
   await clears('wrong-peer-key', 'silent-member');
 });
 
+test('a member that was started on an empty directory is replaced by the printed command', async () => {
+  await cluster.kill('n3');
+  rmSync(cluster.dataDirectory('n3'), { recursive: true });
+  cluster.launch('n3');
+  const remedy = /restart n3 on it \| if that directory is lost: quoratectl member replace n3$/;
+  const atN3 = doctorOf(cluster, '--data-dir', cluster.dataDirectory('n3'));
+  const emptied = await finds('emptied-member', /may not join/);
+  await atN3.finds('emptied-member', remedy);
+  assert.doesNotMatch(JSON.stringify((await atN3.diagnosis()).findings), /start all first|start n3 on its data/);
+  await follow(emptied);
+  await until((found) => kindsOf(found).length === 0 && /3 members|serves, but/.test(found.verdict), 'the new n3');
+  while ((await client.cluster.memberList()).members.some(({ isLearner }) => isLearner)) await pause(100);
+});
+
 test('a member that was announced and never started is removed by the printed command', async () => {
   await client.cluster.memberAdd('n4');
   await follow(await finds('unstarted-member', /^n4 was announced/));
@@ -136,4 +150,6 @@ test('the printed --force-new-cluster brings the last member back', async () => 
 test('a NATS server that is gone is named by its address', async () => {
   await cluster.stopNats();
   await finds('nats-unreachable', new RegExp(`at ${cluster.servers.join('')} `));
+  await cluster.startNats();
+  await clears();
 });

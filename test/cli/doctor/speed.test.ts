@@ -12,10 +12,15 @@ import { doctorOf } from './doctor.js';
 const program = fileURLToPath(new URL('../../process/support/frail-node.js', import.meta.url));
 const cluster = await withCluster({ program, flags: (name) => ({ 'max-txn-ops': name === 'n2' ? '9' : '128' }) });
 const client = await cluster.connect({ timeoutMs: 20_000 });
-const { ctl, finds, clears } = doctorOf(cluster);
+const { ctl, finds, clears, until } = doctorOf(cluster);
 
 async function leadFromN1(): Promise<void> {
   if ((await leaderOf(client, cluster.names)) !== 'n1') await client.maintenance.moveLeader('n1');
+}
+
+async function restart(name: string, flags: Record<string, string> = {}): Promise<void> {
+  await cluster.kill(name);
+  cluster.launch(name, name, flags);
 }
 
 /** The URL of a way to the NATS server that delays each direction by 200 ms. */
@@ -35,11 +40,15 @@ async function slowLink(): Promise<string> {
 
 test('a setting that differs is shown with its values', async () => {
   await finds('settings-differ', /--max-txn-ops differs.*n1 and n3: 128.*n2: 9/);
+  await restart('n2', { 'max-txn-ops': '128' });
+  await clears('settings-differ', 'silent-member');
 });
 
 test('a clock that is ahead', async () => {
   cluster.send('n2', 'skew');
   await finds('clocks-differ', /^the clock of n2 is \d+ s ahead/);
+  cluster.send('n2', 'synchronise');
+  await clears('clocks-differ');
 });
 
 test('a slow disk is found, and endpoint health warns of it beside its usual line', async () => {
@@ -63,6 +72,20 @@ test('a member whose disk stands still falls behind, and catches up', async () =
   await clears('member-behind');
 });
 
+test('disks of a majority that stand still are named as the cause of the outage', async () => {
+  await leadFromN1();
+  for (const name of ['n2', 'n3']) cluster.send(name, 'stall');
+  const writing = client.kv.put('key', 'value').catch(() => undefined);
+  try {
+    await until(({ verdict }) => /^test takes no writes: the disk of n\d has stood still/.test(verdict), 'an outage');
+  } finally {
+    for (const name of ['n2', 'n3']) cluster.send(name, 'resume');
+  }
+  await writing;
+  await clears('member-behind');
+  await client.kv.put('key', 'value');
+});
+
 test('a member that was paused has a late event loop', async () => {
   await cluster.kill('n3', 'SIGSTOP');
   await finds('silent-member', /^n3 /).finally(() => cluster.kill('n3', 'SIGCONT'));
@@ -70,10 +93,11 @@ test('a member that was paused has a late event loop', async () => {
 });
 
 test('a slow link', async () => {
-  await cluster.kill('n3');
-  cluster.launch('n3', 'n3', { servers: await slowLink() });
+  await restart('n3', { servers: await slowLink() });
   await leadFromN1();
   await finds('slow-link', /n3 .* is slow: a round trip takes \d+ ms/);
+  await restart('n3');
+  await clears('slow-link', 'silent-member');
 });
 
 test(
@@ -81,7 +105,12 @@ test(
   { skip: releasedIsMissing },
   async (t) => {
     const released = await buildReleased();
-    const mixed = await withCluster({ nodes: 2, program: (name) => (name === 'n2' ? released.program : undefined) }, t);
+    const programs = new Map([['n2', released.program]]);
+    const mixed = await withCluster({ nodes: 2, program: (name) => programs.get(name) }, t);
     await doctorOf(mixed).finds('versions-differ', /n2: \S+, an earlier build/);
+    programs.clear();
+    await mixed.kill('n2', 'SIGTERM');
+    await mixed.start('n2');
+    await doctorOf(mixed).clears('versions-differ', 'silent-member');
   },
 );

@@ -167,6 +167,62 @@ test('[safety] a new cluster is advised only where the majority was seen to be g
   assert.ok(!isGivenUp({ nats: ONE_SERVER }, { wrong_key_from: ['n2'] }), 'n2 has another key');
 });
 
+const remediesOf = (changes: Changes): string =>
+  diagnose(examined(changes))
+    .findings.flatMap(({ remedy }) => remedy)
+    .join(' | ');
+
+test('[safety] neither keys nor history are dropped while nobody has seen what fills the quota', () => {
+  const statuses = { n1: { db_size_in_use: 90 * MiB } };
+  assert.doesNotMatch(remediesOf({ statuses }), /delete|compaction/, 'the estimate came too late');
+  assert.doesNotMatch(remediesOf({ statuses, answers: { n1: { report: null } } }), /delete|compaction/);
+  const reports = { n1: { lease_bytes: 80 * MiB } };
+  assert.doesNotMatch(remediesOf({ statuses, reports }), /delete keys|quoratectl compaction/);
+});
+
+test("a follower's full quota refuses no put", () => {
+  const statuses = { n2: { db_size_quota: 1_000, errors: ['memberID:2 alarm:NOSPACE'] } };
+  assert.equal(diagnose(examined({ statuses })).health, 'warning');
+});
+
+test('two members that blame each other are not told to swap their peer keys', () => {
+  const reports = { n1: { wrong_key_from: ['n2'] }, n2: { wrong_key_from: ['n1'] } };
+  const remedies = remediesOf({
+    reports,
+    down: ['n3'],
+    statuses: { n1: { role: 'follower' } },
+    top: { has_read: false },
+  });
+  assert.match(remedies, /^give all members the same --peer-key-file/);
+  assert.doesNotMatch(remedies, /the --peer-key-file of/);
+});
+
+test('a member with damaged data is not told to start on them', () => {
+  const local = localNode('open', { is_running: false, end: { age_ms: 9, exit_code: 4, error: 'damaged' } });
+  const remedies = remediesOf({ down: ['n3'], top: { gone: ['n3'], local } });
+  assert.match(remedies, /member replace n3/);
+  assert.doesNotMatch(remedies, /start n3 on its data/);
+});
+
+test('[safety] no member is replaced while it runs elsewhere, or while there is no quorum', () => {
+  const local = localNode('open', { is_member: false });
+  assert.match(remediesOf({ top: { local } }), /^stop this node/);
+  const reports = { n1: logs('a process with an empty data directory asks to be n2; it has') };
+  const top = { local, has_read: false, gone: ['n2', 'n3'], nats: ONE_SERVER };
+  const peers = { n2: { silent_ms: 9_000 } };
+  const remedies = remediesOf({ reports, peers, down: ['n2', 'n3'], statuses: { n1: { role: 'follower' } }, top });
+  assert.match(remedies, /^if its old data directory still exists.*only if you have seen.*--force-new-cluster/);
+  assert.doesNotMatch(remedies, /member replace/);
+});
+
+test('an earlier trouble is not taken for the cause of a new one', () => {
+  const reports = {
+    n1: logs('a process with an empty data directory asks to be n3; it'),
+    n2: { wrong_key_from: ['n3'] },
+  };
+  assert.deepEqual(kindsOf({ reports, down: ['n3'], top: { gone: ['n3'] } }), ['silent-member']);
+});
+
 test('a refused peer is a finding while a member is missing, and afterwards only a line of the log', () => {
   const reports = { n1: logs('a peer has a certificate that is not accepted', 'x509: certificate is valid for other') };
   const [first] = diagnose(examined({ reports, down: ['n3'], top: { gone: ['n3'] } })).findings;

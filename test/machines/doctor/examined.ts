@@ -31,12 +31,13 @@ export function examined(changes: Changes): Examination {
   const status = (name: string) => ({
     ...{ name, version: '0.1.0', role: name === 'n1' ? 'leader' : 'follower', raft_term: 5, raft_index: 60 },
     ...{ revision: 50, db_size: 1_000, db_size_in_use: 1_000, db_size_quota: 100 * 1024 * 1024 },
+    ...{ leader: changes.top?.has_read === false ? 0n : 1n, is_learner: false },
     ...{ errors: [], backup_error: '', own_nats: false, vitals: { ...calm, ...changes.vitals?.[name] } },
     ...changes.statuses?.[name],
   });
   const report = (name: string) => ({
     ...{ uptime_ms: 3_600_000, members, departures: [], wrong_key_from: [], nats_refusals: [], open_listeners: [] },
-    awaited_locks: [],
+    ...{ awaited_locks: [], limited_prefixes: [], leases: 0, lease_bytes: 0 },
     ...{ auth_enabled: false, compact_revision: -1, auto_compaction: false, history_bytes: 0, prefixes: [] },
     ...{ disk_free_bytes: 50 * GiB, disk_total_bytes: 100 * GiB, backup_interval_ms: 0, backup_age_ms: -1 },
     ...{ certificates: [], settings: [{ flag: 'max-txn-ops', value: '128' }], election_timeout_ms: 1_000 },

@@ -1,7 +1,6 @@
 /**
- * `quorate ` +
-`serve` on a disk that does as it is told through the process's channel: `stall`, `slow`, `resume`, or
- * `fail`. `skew` sets its wall clock a minute ahead. Run as a program of its own.
+ * `quorate serve` on a disk that does as it is told through the process's channel: `stall`, `slow`, `resume`, or
+ * `fail`. `skew` sets its wall clock a minute ahead, until `synchronise`. Run as a program of its own.
  */
 import 'reflect-metadata';
 import { parseArgs } from 'node:util';
@@ -14,7 +13,7 @@ import { serve } from '../../../server/serve/serve.js';
 import { FileDisk } from '../../../store/engine/file-disk.js';
 import { DATA_DIRECTORY, DISK, type Disk, type DiskFile } from '../../../store/engine/ports.js';
 
-export type DiskOrder = 'stall' | 'slow' | 'resume' | 'fail' | 'skew';
+export type DiskOrder = 'stall' | 'slow' | 'resume' | 'fail' | 'skew' | 'synchronise';
 
 /** What every use of an open file waits for. */
 let ready = Promise.resolve();
@@ -30,6 +29,7 @@ process.on('message', (order: DiskOrder) => {
   if (order === 'resume') goOn();
   if (order === 'slow' || order === 'resume') isSlow = order === 'slow';
   if (order === 'skew') skew_ms = 60_000;
+  if (order === 'synchronise') skew_ms = 0;
   if (order === 'fail') failing = true;
 });
 
