@@ -119,7 +119,8 @@ async function hasTurn(
       // One of the two keys may have been deleted since the read.
       if (context.ended.has(behind) || context.ended.has(own) || context.largeRevisions > largeRevisions) continue;
     } finally {
-      if (--context.looking === 0) context.ended.clear();
+      context.looking--;
+      if (context.looking === 0) context.ended.clear();
     }
     const freed = await waitFor(context, { own, behind, deadline_ms, lease: contender.waiting_lease });
     if (freed === 'late') throw errorOf('DeadlineExceeded');
@@ -167,7 +168,9 @@ function shareKey({ queuedKeys }: LockContext, waiting_lease: bigint): void {
 /** Returns true if this was the key's last request. The key is then no longer shared and may be deleted. */
 function releaseKey({ queuedKeys }: LockContext, waiting_lease: bigint): boolean {
   const queued = queuedKeys.get(waiting_lease);
-  if (queued === undefined || --queued.requests > 0) return false;
+  if (queued === undefined) return false;
+  queued.requests--;
+  if (queued.requests > 0) return false;
   return queuedKeys.delete(waiting_lease);
 }
 

@@ -56,7 +56,8 @@ function handle(context: LockContext, message: LockServiceMessage): void {
       context.term = null;
       return resumeWhere(pending(context), () => true, 'closed');
     case 'coordinate':
-      return void serve(context, message.pending);
+      void serve(context, message.pending);
+      return;
     case 'flushed':
       return noteFlushed(context, message.flushed);
     case 'tick':

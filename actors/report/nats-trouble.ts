@@ -42,7 +42,10 @@ export class NatsTrouble {
   linkChanged(link: Link, state: 'silent' | 'heard'): void {
     const now_ms = this.clock.now_ms();
     const since_ms = this.#silent.get(link) ?? now_ms;
-    if (state === 'silent') return void this.#silent.set(link, since_ms);
+    if (state === 'silent') {
+      this.#silent.set(link, since_ms);
+      return;
+    }
     this.#silent.delete(link);
     if (this.#unreachable_ms === null) {
       this.logger.info('connection heard', { link, silent_ms: Math.round(now_ms - since_ms) });

@@ -18,12 +18,12 @@ const DISK_LEFT_BYTES = 256 * 1024 * 1024;
 const DISK_LEFT_SHARE = 0.05;
 const UNSCHEDULED_BACKUP_MS = 7 * 86_400_000;
 
-const underWay_ms = (vitals: VitalSigns): number =>
+const under_way_ms = (vitals: VitalSigns): number =>
   Math.max(vitals.log_sync_under_way_ms, vitals.store_write_under_way_ms);
 
 /** A node logs by the same rule. */
 export function diskTrouble(vitals: VitalSigns, election_timeout_ms: number): 'stuck' | 'slow' | null {
-  if (underWay_ms(vitals) >= election_timeout_ms) return 'stuck';
+  if (under_way_ms(vitals) >= election_timeout_ms) return 'stuck';
   const usual_ms = Math.max(vitals.log_sync_p50_ms, vitals.store_write_p50_ms / 4) - vitals.event_loop_delay_p50_ms;
   return usual_ms < SLOW_DISK_MS ? null : 'slow';
 }
@@ -47,7 +47,7 @@ const slowDisk: Rule = (view) =>
     if (trouble === null) return [];
     const what =
       trouble === 'stuck'
-        ? `has stood still for ${durationText(underWay_ms(vitals))}`
+        ? `has stood still for ${durationText(under_way_ms(vitals))}`
         : `is slow: a sync takes ${durationText(vitals.log_sync_p50_ms)}`;
     const found = warning('slow-disk', `the disk of ${name} ${what}`, {
       members: [name],
