@@ -46,11 +46,12 @@ test('docs/first-service.md: its test passes', async () => {
 
 test('the guide calls every recipe that the package exports', () => {
   const exported = [...read('client/index.ts').matchAll(/^export \{([^}]*)\} from '\.\/(?:recipes|values)\//gm)];
-  const recipes = exported.flatMap(([, names = '']) => names.match(/\b[a-z]\w+/g) ?? []);
+  const words = exported.flatMap(([, names = '']) => names.match(/\b[a-z]\w+/g) ?? []);
+  const recipes = words.filter((word) => word !== 'type' && word !== 'as');
   assert.ok(recipes.includes('createMutex'));
   const code = [...sources.values()].join('\n');
   assert.deepEqual(
-    recipes.filter((name) => name !== 'type' && !new RegExp(`\\b${name}[(<]`).test(code)),
+    recipes.filter((name) => !new RegExp(`\\b${name}[(<]`).test(code)),
     [],
   );
 });
