@@ -12,6 +12,9 @@ export const KEY_COST_BYTES = 64;
 /** What passing over a deleted key costs, until a compaction removes it. */
 export const DELETED_KEY_COST_BYTES = 16;
 
+/** What counting a key costs. At an old revision, the key index may have to count every key of a range. */
+export const COUNTED_KEY_COST_BYTES = 2;
+
 /** The store adds to it what it examines for one call. It is no part of the replicated state. */
 export interface Tally {
   examined_bytes: number;

@@ -10,7 +10,7 @@ import { type KeyRange, keyRange } from '../state/key-index.js';
 import type { StoreState } from '../state/store-state.js';
 import { type Found, type Located, needsLastRows, needsValues, rowsWanted } from './range.js';
 import { FEW_KEYS, type Share } from '../state/read-budget.js';
-import { DELETED_KEY_COST_BYTES, KEY_COST_BYTES, type Tally } from '../../common/api/cost.js';
+import { COUNTED_KEY_COST_BYTES, DELETED_KEY_COST_BYTES, KEY_COST_BYTES, type Tally } from '../../common/api/cost.js';
 
 /** One read, or one command that is being applied. */
 export interface Reading {
@@ -122,7 +122,7 @@ export async function locate(reading: Reading, request: RangeRequest, revision: 
 }
 
 /** The index counts, and the overlay's keys correct that: for the same keys in one turn, with no flush between. */
-async function countKeys({ state, pace }: Reading, { from, to }: KeyRange, revision: number): Promise<number> {
+async function countKeys({ state, pace, tally }: Reading, { from, to }: KeyRange, revision: number): Promise<number> {
   const changed = revision > state.flushed.revision ? await state.overlay.sortedKeys(pace) : null;
   let count = 0;
   for (let next = from; next < to;) {
@@ -131,6 +131,7 @@ async function countKeys({ state, pace }: Reading, { from, to }: KeyRange, revis
     const end = keys.length < SLICE_KEYS ? to : (keys.at(-1) as string);
     const slice = state.index.count(next, end, revision, limits.keys_per_turn_max);
     count += slice.count;
+    tally.examined_bytes += COUNTED_KEY_COST_BYTES * slice.visited;
     next = slice.next ?? end;
     for (const key of keys) {
       if (key >= next) break;

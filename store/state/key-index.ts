@@ -119,10 +119,10 @@ export class KeyIndex {
    * Counts the keys from ≤ key < to that exist at `revision`, which must not be compacted. After reading about
    * `keys_max` keys it stops: the count then covers only the keys below `next`.
    */
-  count(from: string, to: string, revision: number, keys_max: number): { count: number; next: string | undefined } {
-    const slice: Slice = { left: keys_max, next: undefined, since: revision };
+  count(from: string, to: string, revision: number, keys_max: number): Count {
+    const slice = { left: keys_max, next: undefined, since: revision, visited: 0 };
     const count = from < to ? countNode(this.#root, from, to, slice, revision) : 0;
-    return { count, next: slice.next };
+    return { count, next: slice.next, visited: slice.visited };
   }
 
   /** The size of the range, in logarithmic time. At its two ends, `alive` may be too high and `bytes` is an average. */
@@ -131,6 +131,13 @@ export class KeyIndex {
     if (from < to) measureNode(this.#root, from, to, sums);
     return sums;
   }
+}
+
+interface Count {
+  readonly count: number;
+  readonly next: string | undefined;
+  /** The keys that were counted one by one, because no node had their sum. */
+  readonly visited: number;
 }
 
 /** An end of a range, or null if it lies beyond the node and need not be searched for. */
@@ -167,7 +174,7 @@ function visitLeavesOf(node: IndexNode, from: End, to: End, visitor: LeafVisitor
   return true;
 }
 
-function countNode(node: IndexNode, from: End, to: End, slice: Slice, revision: number): number {
+function countNode(node: IndexNode, from: End, to: End, slice: Slice & { visited: number }, revision: number): number {
   const isWhole = from === null && to === null;
   if (isWhole && revision >= node.stable_from) return node.alive;
   if (isWhole && revision === node.counted?.revision) return node.counted.alive;
@@ -182,6 +189,7 @@ function countNode(node: IndexNode, from: End, to: End, slice: Slice, revision: 
   } else {
     alive = node.countSlots(first, end, revision);
     slice.left -= end - first;
+    slice.visited += end - first;
   }
   if (isWhole && slice.next === undefined) node.counted = { revision, alive };
   return alive;

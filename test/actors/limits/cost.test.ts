@@ -42,6 +42,16 @@ for (const [name, call] of Object.entries(costlyCalls)) {
   });
 }
 
+test('a count at an old revision pays for the keys that it visits', async (t) => {
+  const { client, run, setRules } = await start(t, {});
+  await run(fill(client, '/t/a/', 1_000, 1));
+  const { header } = await run(client.kv.delete('/t/a/', { prefix }));
+  setRules({ '/t/*/': { 'read-bytes-per-second': 500 } });
+  const count = () => run(client.kv.get('/t/a/', { prefix, countOnly: true, revision: header.revision - 1 }));
+  assert.equal((await count()).count, 1_000);
+  await assert.rejects(count(), /500 read-bytes-per-second/);
+});
+
 test('a put that keeps the value pays for storing it again', async (t) => {
   const { client, run, setRules } = await start(t, {});
   await run(client.kv.put('/t/a/k', 'x'.repeat(30_000)));
