@@ -14,23 +14,22 @@ const withKv = (change: (kv: KvStore) => Partial<KvStore>): IncarnationTwist => 
   ports: (ports) => ({ ...ports, kv: replace(ports.kv, change(ports.kv)) }),
 });
 
-/** The second half of a revision's events becomes visible with the next write. */
+/** The second half of a revision's events becomes visible with the next write, whether from memory or from a flush. */
 function splitRevisions(): IncarnationTwist {
   return withKv((kv) => {
     let held: FlushResult['events'] = [];
+    const split = (writes: FlushResult): FlushResult => {
+      const events = [...held, ...writes.events];
+      const last = events.at(-1);
+      held = [];
+      if (last === undefined || last.events.length < 2) return { ...writes, events };
+      held = [{ revision: last.revision, events: last.events.slice(1) }];
+      const firstHalf = { revision: last.revision, events: last.events.slice(0, 1) };
+      return { ...writes, events: [...events.slice(0, -1), firstHalf] };
+    };
     return {
-      flush: async () => {
-        const flushed = await kv.flush();
-        const events = [...held, ...flushed.events];
-        const last = events.at(-1);
-        held = [];
-        if (last === undefined || last.events.length < 2) return { ...flushed, events };
-        held = [{ revision: last.revision, events: last.events.slice(1) }];
-        return {
-          ...flushed,
-          events: [...events.slice(0, -1), { revision: last.revision, events: last.events.slice(0, 1) }],
-        };
-      },
+      flush: async () => split(await kv.flush()),
+      unflushed: (after) => split(kv.unflushed(after)),
     };
   });
 }
