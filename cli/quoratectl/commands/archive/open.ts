@@ -1,7 +1,6 @@
 /** Opens the directories that an `archive` command names. */
 import { statSync } from 'node:fs';
 import type { ClusterId } from '../../../../common/raft-types.js';
-import { realClock } from '../../../../server/process/clock.js';
 import { Archive } from '../../../../store/archive/archive.js';
 import type { ArchiveSurvey } from '../../../../store/archive/types.js';
 import { FileDisk } from '../../../../store/engine/file-disk.js';
@@ -9,8 +8,7 @@ import type { CommandContext } from '../../command-context.js';
 import { badArguments, wrongWords } from '../../command-error.js';
 import { quoteText } from '../../go-format/quote.js';
 import { unsupportedFormat } from '../../output/printer.js';
-
-const PROGRESS_MS = 2000;
+import { progressLines } from '../../output/progress.js';
 
 /** Surveys the cluster with this id, or all clusters if `id` is empty. */
 export async function openArchive(
@@ -31,21 +29,12 @@ export async function openArchive(
   const all = await archive.clusters();
   const named = id === '' ? undefined : (BigInt(`0x${id}`) as ClusterId);
   const clusters = named === undefined && all.length > 0 ? all : [await archive.choose(named)];
-  const progress = progressOf(context);
+  const show = progressLines((line) => context.terminal.complain(line));
+  const progress = (unit: string, at: number, last: number): void => show(`Reading ${unit} ${at} of ${last}`);
   const surveys: ArchiveSurvey[] = [];
   for (const { cluster } of clusters) {
     const checksBackups = command === 'status';
     surveys.push(await archive.survey(cluster, { checksBackups, progress: (...done) => progress('file', ...done) }));
   }
   return { archive, surveys, progress };
-}
-
-/** Short work prints nothing. */
-function progressOf({ terminal }: CommandContext): (unit: string, at: number, last: number) => void {
-  let shown_ms = realClock.now_ms();
-  return (unit, at, last) => {
-    if (realClock.now_ms() - shown_ms < PROGRESS_MS) return;
-    shown_ms = realClock.now_ms();
-    terminal.complain(`Reading ${unit} ${at} of ${last}\n`);
-  };
 }
