@@ -48,7 +48,7 @@ export class MvccStore implements KvStore {
   /** Of the state that was opened last. */
   directory = '';
   observer: KvStore['observer'];
-  /** Tests lower it to force an index checkpoint. */
+  /** The size of the journal at which an index checkpoint is due. Tests lower it to force one. */
   journal_bytes_before_fold: number = limits.journal_bytes_before_fold;
 
   constructor(

@@ -19,10 +19,12 @@ const FLUSH_AHEAD_MS = 100;
 const UPKEEP_EVERY_MS = 10_000;
 /** A disk operation that takes longer is reported as an error. */
 const STUCK_MS = 5_000;
-/** Clients' requests read the archive too: so many at a time, and each for so long. */
+/** The most reads of the archive that clients' requests may have open at a time. */
 const READS_MAX = 16;
+/** How long a client's request waits for stamps, and for the revision of a time. */
 const STAMPS_WAIT_MS = 200;
 const REVISION_WAIT_MS = 3_000;
+/** How long a node that stops waits for its last changes to be archived. */
 const CLOSE_WAIT_MS = 2_000;
 
 export interface ArchiveState {
@@ -140,12 +142,14 @@ export class Archiver {
     const tooSlow = new Error('the archive in --backup-dir responds too slowly; try again, or give a revision');
     if (this.#openReads >= READS_MAX) throw tooSlow;
     const reading = this.#counted(this.#reader.revisionAt(cluster, time_ms));
+    // `allSettled` tells a slow read from a failed one, whose own error is thrown below.
     const settled = await tryWithin(ports.clock, REVISION_WAIT_MS, Promise.allSettled([reading]));
     if (settled === undefined) throw tooSlow;
     const found = await reading;
     return next?.revision === found.revision + 1 ? { ...found, next: found.next ?? next } : found;
   }
 
+  /** Counts the read against READS_MAX until it ends, even if nobody waits for it any more. */
   #counted<T>(reading: Promise<T>): Promise<T> {
     this.#openReads++;
     return reading.finally(() => {
@@ -207,6 +211,7 @@ export class Archiver {
     return new HistoryStart(this.input, this.#reader, catchUp, revision);
   }
 
+  /** Runs the upkeep of the directory, if it is due. */
   async #keepUp(): Promise<void> {
     const now_ms = this.input.ports.clock.now_ms();
     const isDue = now_ms >= this.#upkeep_due_ms && !this.#running.has('upkeep');

@@ -6,14 +6,15 @@ import { encodeRecord } from '../../store/state/revision-record.js';
 import type { NodePorts } from '../ports.js';
 import { AuthBacklog } from './auth-backlog.js';
 
-/** Beyond this size, only the stamps of changes are kept. Beyond STAMPS_MAX, nothing is. */
+/** Once the waiting changes take this much memory, further revisions keep only their stamps. */
 const BYTES_MAX = 32 * 1024 * 1024;
 /** What a change takes in memory besides its key and value. */
 const CHANGE_BYTES = 256;
+/** Once this many revisions wait, further ones are not kept at all. */
 const STAMPS_MAX = 200_000;
 /** A batch ends with the revision that reaches this size. */
 const BATCH_BYTES = 4 * 1024 * 1024;
-/** The event loop gets a turn after each so many encoded records. */
+/** The event loop gets a turn each time this many records are encoded. */
 const SLICE_RECORDS = 2_000;
 const WHOLE_HISTORY = {
   ranges: [{ key: Uint8Array.of(0), range_end: Uint8Array.of(0) }],
@@ -132,8 +133,8 @@ export class Backlog {
     for (const change of changes) {
       records.push(encodeRecord(change));
       this.#encodedRecords++;
-      if (this.#encodedRecords % SLICE_RECORDS === 0)
-        await new Promise<void>((resolve) => this.ports.clock.soon(resolve));
+      const endsSlice = this.#encodedRecords % SLICE_RECORDS === 0;
+      if (endsSlice) await new Promise<void>((resolve) => this.ports.clock.soon(resolve));
     }
     return { revision: stamp.revision, time_ms: stamp.time_ms, late: stamp.late, user: stamp.user, leases, records };
   }

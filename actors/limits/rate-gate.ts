@@ -16,6 +16,7 @@ import { newTally } from '../../common/api/cost.js';
 const WAIT_MS = 900;
 /** A request waits for at most this share of its timeout, which leaves time for the answer. */
 const SHARE_OF_TIMEOUT = 0.75;
+/** The interval at which waiting requests are tried again. */
 const CHECK_MS = 25;
 /** The size of the requests that may wait for one meter. */
 const WAITING_BYTES_MAX = 4 * 1024 * 1024;
@@ -33,7 +34,7 @@ interface Waiter {
   readonly costs: Costs;
   readonly exits: Exits;
   readonly lane: string | null;
-  /** The meter that first held it back, and counts its bytes. */
+  /** The meter that first held the request back. Its `waiting_bytes` include `bytes`. */
   readonly heldBy: Meter;
   readonly bytes: number;
   readonly since_ms: number;

@@ -20,6 +20,7 @@ interface Watcher {
   /** The revisions up to this one are the watcher's past. */
   readonly created_revision: number;
   readonly state: WatcherState;
+  /** Not null while the watcher is being sent its initial state. */
   readonly initial: object | null;
 }
 
@@ -32,9 +33,9 @@ interface WatcherMeters {
   readonly bytes: readonly Meter[];
   /** A watcher that begins in the past counts as one read. Empty once that is paid. */
   reads: readonly Meter[];
-  /** The cost of the new events that it has not reached yet. It gets as much of its past free, so it gains on them. */
+  /** The cost of the new events that the watcher has yet to reach. As much of its past is free, so it catches up. */
   credit_bytes: number;
-  /** Its last read is paid from the credit. */
+  /** The watcher's last read is paid from the credit. */
   isOnCredit: boolean;
 }
 
@@ -134,6 +135,7 @@ export class Rates {
     if (meters !== undefined && readsPast(watcher)) meters.credit_bytes += eventsCost(events);
   }
 
+  /** Charges the bytes that a read of the watcher's past has examined and not sent. */
   chargeUnsent(watcher: Watcher, bytes: number): void {
     const meters = this.#counted.get(watcher);
     if (meters === undefined) return;

@@ -133,7 +133,7 @@ function exceededLimit(view: PrefixSizeView, growth: Growth, inFlight: InFlight)
   return keys > keys_max ? 'keys' : null;
 }
 
-/** The error does not name the use, because the caller may have no right to the rest of the prefix. */
+/** The error does not say how much is used, because the caller may have no right to the rest of the prefix. */
 function errorFor({ rule, prefix }: PrefixSize, limit: SizeLimit): QuorateError {
   const allowed = rule.values[limit] ?? 0;
   const amount = limit === 'bytes' ? sizeText(allowed) : `${allowed} ${plural(allowed, 'key')}`;

@@ -34,6 +34,7 @@ const LEAVE_MS = 45_000;
 export function companionOf(pod: Pod, values: PodValues, credentials: Credentials, founders: number): Companion {
   const usersFile = values['users-file'];
   const hasOwnNats = values['listen-peer-urls'] !== undefined;
+  /** The users are set up, or none are wanted. The pod is not ready before that. */
   let isGuarded = usersFile === undefined;
   let isConnected = false;
   const setUpUsers = async (node: RunningNode, setup: NodeSetup, file: string): Promise<void> => {
@@ -43,7 +44,10 @@ export function companionOf(pod: Pod, values: PodValues, credentials: Credential
         const auth = authOf(connection);
         // A member that restarts while the API server is down must become ready all the same.
         const { enabled } = await auth.status();
-        isGuarded ||= enabled && (await pod.kubernetes.replicas().catch(() => null)) === null;
+        if (enabled && !isGuarded) {
+          const replicas = await pod.kubernetes.replicas().catch(() => null);
+          isGuarded = replicas === null;
+        }
         const wanted = JSON.parse(readFileSync(file, 'utf8')) as Accounts;
         await applyAccounts(auth, wanted, pod.kubernetes);
         return wanted;
@@ -111,10 +115,10 @@ async function changeSinceStart(pod: Pod, { key }: Credentials, founders: number
   }
   const sharedKey = key === undefined ? undefined : (await kubernetes.peerKey.read())[PEER_KEY];
   if (sharedKey && sharedKey !== key) return 'the members have another peer key';
-  if (isRestored && ![undefined, replaces].includes((await kubernetes.state.read())[CLUSTER])) {
-    return 'a cluster exists, so the restored backup is not needed';
-  }
-  return undefined;
+  if (!isRestored) return undefined;
+  const state = await kubernetes.state.read();
+  const hasCluster = state[CLUSTER] !== undefined && state[CLUSTER] !== replaces;
+  return hasCluster ? 'a cluster exists, so the restored backup is not needed' : undefined;
 }
 
 async function tendWhileLeading(pod: Pod, node: RunningNode): Promise<never> {
@@ -143,7 +147,9 @@ async function remove(node: RunningNode, id: MemberId): Promise<void> {
 
 /** Kubernetes stops all surplus pods at once. They vote until they are removed, or the rest might be no majority. */
 async function leave({ name, set, kubernetes, logger }: Pod, node: RunningNode): Promise<void> {
-  if (node.own.status() === null || !isSurplus(name, set, await kubernetes.replicas().catch(() => 0))) return;
+  if (node.own.status() === null) return;
+  const replicas = await kubernetes.replicas().catch(() => 0);
+  if (!isSurplus(name, set, replicas)) return;
   logger.info('the StatefulSet has shrunk: waiting to be removed from the cluster');
   await node.closed;
 }

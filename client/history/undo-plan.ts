@@ -56,7 +56,7 @@ type Past = AsyncIterable<OldPair> | Iterable<OldPair>;
 
 const PAGE_KEYS_MIN = 16;
 const PAGE_KEYS_MAX = 4_096;
-const PAGE_BYTES = 4 << 20;
+const PAGE_BYTES = 4 * 1024 * 1024;
 
 export const isWrite = ({ action }: Pick<Step, 'action'>): boolean =>
   action === 'put_back' || action === 'change' || action === 'delete';
@@ -89,7 +89,7 @@ export async function isAlive(scope: Scope, lease: bigint): Promise<boolean> {
 
 async function compareWith(scope: Scope, past: Past, givenLease: bigint | undefined): Promise<Step[]> {
   const isPrefix = scope.rangeEnd !== undefined;
-  const leaseIsAlive = new Map<bigint, boolean>();
+  const aliveByLease = new Map<bigint, boolean>();
 
   /** The step for a key that existed then. A key that is still as it was gets none, unless it is undone alone. */
   const stepBackTo = async (old: OldPair, now: KeyValue | undefined): Promise<Step | undefined> => {
@@ -101,8 +101,9 @@ async function compareWith(scope: Scope, past: Past, givenLease: bigint | undefi
     if (isAsItWas(old.lease)) return undefined;
     // For a single key, the given lease also replaces one that is alive.
     if (!isPrefix && givenLease !== undefined) return putWith(givenLease);
-    if (!leaseIsAlive.has(old.lease)) leaseIsAlive.set(old.lease, await isAlive(scope, old.lease));
-    if (leaseIsAlive.get(old.lease)) return putWith(old.lease);
+    const isLeaseAlive = aliveByLease.get(old.lease) ?? (await isAlive(scope, old.lease));
+    aliveByLease.set(old.lease, isLeaseAlive);
+    if (isLeaseAlive) return putWith(old.lease);
     // [safety] The old lease has ended. A key with a new lease keeps that, or the key would outlive its owner.
     const isRegisteredAgain = now !== undefined && now.lease !== 0n && now.lease !== givenLease;
     if (isRegisteredAgain) return stepOf('registered_again', { ...now, value: EMPTY }, now);

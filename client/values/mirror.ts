@@ -19,7 +19,7 @@ export interface Mirrored<T> {
   readonly decode: Decode<T>;
   /** Ends the iteration, without an error. */
   readonly signal?: AbortSignal | undefined;
-  /** Throws if so many keys, or bytes of keys and values, are too many. */
+  /** Throws if a copy with this many keys, or bytes of keys and values, is too large. */
   readonly checkSize?: (keys: number, bytes: number) => void;
   /** Fail if the first read does. Otherwise it is retried while the cluster is unavailable, as later ones are. */
   readonly failsFast?: boolean;
@@ -74,7 +74,8 @@ export async function* mirror<T>(client: Client, mirrored: Mirrored<T>): AsyncGe
   let copy = emptyCopy<T>();
   try {
     for (let isFirst = true; !signal.aborted; isFirst = false) {
-      const { found, revision } = await readAll(client, mirrored, copy, signal, isFirst && mirrored.failsFast === true);
+      const failsFast = isFirst && mirrored.failsFast === true;
+      const { found, revision } = await readAll(client, mirrored, copy, signal, failsFast);
       const changes = differences(copy, found, revision);
       const isNewHistory = found.clusterId !== copy.clusterId;
       copy = found;
@@ -129,6 +130,7 @@ async function readAll<T>(
     },
     storePage: async ({ kvs, count, clusterId }) => {
       found.clusterId = clusterId;
+      // `count` is the number of keys from this page on, so too large a prefix fails at its first page.
       checkSize?.(paged + count, found.bytes + kvs.reduce((sum, kv) => sum + pairBytes(kv), 0));
       paged += kvs.length;
       found.last = withChanges(found.last, kvs);

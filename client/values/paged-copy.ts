@@ -57,7 +57,7 @@ const SMALL_PAGE_BYTES = 64 * 1024;
 const GROWTH_MAX = 4;
 /** A page should not fill a narrow link for longer, because other answers wait behind it. */
 const PAGE_MS = 500;
-/** Changes gather in the watcher's buffer for so long before they are stored. */
+/** Changes gather in the watcher's buffer for this long before they are stored. */
 const CHANGES_MS = 5_000;
 
 export class PagedCopy<P extends Page> {
@@ -134,6 +134,7 @@ export class PagedCopy<P extends Page> {
       const isTooLarge = isError(error, 'AnswerTooLarge') && limit > 1;
       const isSlow = !isOverRate(error) && this.clock.now_ms() - began_ms > PAGE_MS;
       if (isTooLarge || isSlow) this.#next = { ...this.#next, limit: Math.ceil(limit / 8) };
+      // After a compaction, the next step first moves the copy on to a newer revision.
       if (isError(error, 'Compacted')) this.#due_ms = -Infinity;
       else if (!isTooLarge) throw error;
       return null;
@@ -151,6 +152,7 @@ export class PagedCopy<P extends Page> {
     this.#next = { ...this.#next, limit: Math.ceil(Math.min(PAGE_KEYS_MAX, growth * this.#next.limit, fitting)) };
   }
 
+  /** Brings the pages so far to the cluster's latest revision. */
   async #moveOn(signal: AbortSignal): Promise<void> {
     await this.#moveTo(await this.ends.latest(signal), signal);
     this.#hasMoved = true;

@@ -85,7 +85,8 @@ export async function startOwnNats(setup: OwnNatsSetup): Promise<OwnNats> {
   });
   const routing = startRouting({ program: program.path, files, access, settings, logger, routes, secrets, write });
   if (routeTlsRead !== null) keepTlsCurrent(routeTlsRead, onRenewed, logger);
-  // A node may have been announced under an alias. A member is listed with what it advertises.
+  // A joining node gives its aliases too, because it may have been announced under one. A member gives only the URLs
+  // that it advertises.
   const isJoining = initial_members.length === 0 && (storedIdentity(setup.directory)?.cluster ?? null) === null;
   return {
     ...routing,

@@ -13,7 +13,7 @@ import { plain } from '../process/logger.js';
 const FILE_BYTES = 16_384;
 const STARTS_MAX = 10;
 const WARNINGS_MAX = 12;
-/** Warnings with one text but different details. One text must not crowd out the others. */
+/** The most warnings that are kept with one text and different details, so that it cannot crowd out the others. */
 const VARIANTS_MAX = 3;
 const TEXT_MAX = 600;
 const SAVE_AFTER_MS = 200;
@@ -98,8 +98,9 @@ class RunRecord {
 /** The content of the file, padded to its size. The oldest warnings are dropped until the rest fits. */
 function bytesOf(run: LastRun): Buffer {
   const text = JSON.stringify(run);
-  if (Buffer.byteLength(text) > FILE_BYTES && run.warnings.length > 0)
+  if (Buffer.byteLength(text) > FILE_BYTES && run.warnings.length > 0) {
     return bytesOf({ ...run, warnings: run.warnings.slice(1) });
+  }
   const bytes = Buffer.alloc(FILE_BYTES, ' ');
   bytes.write(text);
   return bytes;

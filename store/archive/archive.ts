@@ -95,8 +95,9 @@ export class Archive {
     const [chosen, another] = all.filter((each) => cluster === undefined || each.cluster === cluster);
     if (chosen !== undefined && another === undefined) return chosen;
     const where = this.directories.join(', ');
-    if (all.length === 0)
+    if (all.length === 0) {
       throw new ArchiveError('cluster', `found no archive files and no scheduled backups in ${where}`);
+    }
     const what = cluster === undefined ? `files of ${all.length} clusters` : `no files of cluster ${hex16(cluster)}`;
     const ids = all.map((each) => `${hex16(each.cluster)} (newest file ${new Date(newestOf(each)).toISOString()})`);
     throw new ArchiveError('cluster', `found ${what} in ${where}: give --cluster-id with ${ids.join(' or ')}`);
@@ -190,7 +191,7 @@ export class Archive {
     const copies = new Map<number, Copy[]>();
     for (const files of byMember.values()) {
       for (const [at, file] of files.entries()) {
-        // After a failed write, a file may overlap the member's next file.
+        // After a failed write, a file may overlap the member's next file, but not the one after that.
         const end = files[at + 2]?.revision ?? Infinity;
         const inFile = wanted.filter((revision) => revision >= file.revision && revision < end);
         for (const entry of await readStamps(this.disk, file, inFile)) append(copies, entry.revision, { file, entry });

@@ -170,8 +170,11 @@ export class ReplicaStore {
   /** Of the keys that exist, the one that was changed last. The search reads no values. */
   async #findNewest(): Promise<KeyValue | undefined> {
     const last = { range_end: NUL, sort_target: 'mod', sort_order: 'descend', keys_only: true, limit: 1 } as const;
-    const [found] = (await this.#store.range({ ...defaultRange(NUL), ...last })).kvs;
-    return found && (await this.#store.range(defaultRange(found.key))).kvs[0];
+    const search = await this.#store.range({ ...defaultRange(NUL), ...last });
+    const [found] = search.kvs;
+    if (found === undefined) return undefined;
+    const withValue = await this.#store.range(defaultRange(found.key));
+    return withValue.kvs[0];
   }
 
   /** Writes whole revisions in one synced batch. After a failure, reads go on and writes fail until `recover`. */

@@ -20,7 +20,7 @@ export class Callers {
   /** For each client, whether its watchers need time to get what is theirs. */
   readonly watches = new Set<() => boolean>();
   readonly #waits = new Set<Wait>();
-  #fruitlessSince_ms = 0;
+  #fruitless_since_ms = 0;
   #hasWarned = false;
   /** Rounds of the scheduler in which calls ended. */
   #trips = 0;
@@ -33,7 +33,7 @@ export class Callers {
 
   /** The test has acted, or waiting has paid off. */
   noteProgress(): void {
-    this.#fruitlessSince_ms = this.cluster.now_ms;
+    this.#fruitless_since_ms = this.cluster.now_ms;
     this.#instant.sinceTrip = this.#trips;
     this.#hasWarned = false;
   }
@@ -71,7 +71,7 @@ export class Callers {
   needsTime(): boolean {
     const [oldest] = this.#active();
     if (oldest === undefined) return [...this.watches].some((needsTime) => needsTime());
-    if (this.cluster.now_ms - this.#fruitlessSince_ms <= FRUITLESS_MS_MAX) return true;
+    if (this.cluster.now_ms - this.#fruitless_since_ms <= FRUITLESS_MS_MAX) return true;
     if (!this.#hasWarned) {
       process.stderr.write(
         `quorate/testing: time stops, because calls have waited in vain for ${FRUITLESS_MS_MAX / 60_000} minutes. ` +

@@ -64,7 +64,7 @@ export class MemoryCluster {
     const names = Array.from({ length: options.members }, (_, at) => `n${at + 1}`);
     this.members = names.map((name) => {
       const settings = { ...defaultSettings(name, names), ...options.settings };
-      const ticks = { usual_ms: settings.tick_ms, next_ms: () => Math.max(settings.tick_ms, this.#longTick_ms()) };
+      const ticks = { usual_ms: settings.tick_ms, next_ms: () => Math.max(settings.tick_ms, this.#long_tick_ms()) };
       // A member's clock knows a tick by its length.
       return new Member({
         scheduler,
@@ -206,7 +206,7 @@ export class MemoryCluster {
   }
 
   /** How long a tick may be now; 0 or less outside the middle of an `advance`. */
-  #longTick_ms(): number {
+  #long_tick_ms(): number {
     const { from_ms, to_ms } = this.#advancing;
     const now_ms = this.scheduler.world.now_ms();
     if (now_ms >= to_ms || this.scheduler.goals.size > 1) return 0;

@@ -26,6 +26,7 @@ interface RangePage extends Page {
   readonly endsRange: boolean;
 }
 
+/** A long copy logs its progress at this interval. */
 const REPORT_MS = 30_000;
 
 /** Makes one copy. After an outage it goes on at the page where it stopped. */
@@ -65,7 +66,8 @@ export class Copier implements CopyEnds<RangePage> {
   async run(signal: AbortSignal): Promise<Feed | null> {
     try {
       if (this.#newest === undefined) await this.parts.store.draft.clear();
-      await this.#install(await this.#copy.run(signal));
+      const revision = await this.#copy.run(signal);
+      await this.#install(revision);
       return this.#feed;
     } catch (error) {
       this.hasFailed = !(error instanceof QuorateError);

@@ -78,7 +78,10 @@ export class Feed implements Subscriber {
     while (!this.#hasBatch) {
       if (this.#error !== null) throw this.#error;
       if (this.#phase === 'interrupted') this.#subscription = this.#subscribe();
-      await unlessAborted(new Promise<void>((resolve) => (this.#wake = resolve)), signal);
+      const woken = new Promise<void>((resolve) => {
+        this.#wake = resolve;
+      });
+      await unlessAborted(woken, signal);
     }
     const batch = { revisions: this.#revisions, upTo: Math.max(this.#taken, this.#upTo) };
     this.#revisions = [];

@@ -86,7 +86,7 @@ export class Replica {
     const own = ownWatches(parts, hub, options.name, () => null);
     const local = await dialled({ ...parts, own, dial: () => Promise.resolve(undialled) });
     const replica: Replica = new Replica(options, remote, local);
-    // While the link is up, the first reads must not be answered as if it were down.
+    // A replica begins as cut off. Its first reads must not be answered so if the cluster can be reached.
     const isDown = (): boolean => !link.connected || [...remote.state.queues.values()].some(({ unserved }) => unserved);
     const isKnown = (): boolean => replica.#tracker.state !== 'cutOff' || isDown();
     await replica.#waiters.until(isKnown, { timeout_ms: FIRST_CONTACT_MS }).catch(() => undefined);
@@ -216,6 +216,7 @@ export class Replica {
    */
   async awaitCopy(header: Header, changed: readonly KeyRange[], limit: WaitLimit): Promise<void> {
     const tracker = this.#tracker;
+    // A copy that still lacks the revision of an earlier answer counts as far behind at once.
     const deadline_ms = tracker.revision < tracker.floor ? -Infinity : tracker.probes.catchUpDeadline();
     const isFarBehind = (): boolean => tracker.state !== 'following' || this.options.clock.now_ms() > deadline_ms;
     const isForeign = (): boolean => header.cluster_id !== tracker.cluster;

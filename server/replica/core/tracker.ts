@@ -147,9 +147,10 @@ export class Tracker {
     if (isCompacted(error)) return this.#send({ type: 'outdated' });
     if (error instanceof DivergedError) return this.#haltForGood(error.message);
     const { store, clock } = this.options;
-    if (!(error instanceof QuorateError) || error.code !== 'Unavailable')
-      this.#not_before_ms = clock.now_ms() + RETRY_MS;
+    const isOutage = error instanceof QuorateError && error.code === 'Unavailable';
+    // The next probe decides about another cluster, so it is not put off.
     if (isError(error, 'ClusterIDMismatch')) this.#not_before_ms = 0;
+    else if (!isOutage) this.#not_before_ms = clock.now_ms() + RETRY_MS;
     // If the discard cannot be saved, the damage is found again after a restart.
     if (error instanceof DamagedError) store.discard(error.message).catch(() => undefined);
     this.#send({ type: 'lost', reason: reasonFor(error) });
@@ -208,9 +209,12 @@ export class Tracker {
     this.#isProbeAwaited = false;
     const header = await answer;
     this.#cluster ??= header.cluster_id;
-    if (header.cluster_id !== this.#cluster) await this.#meetOtherCluster(header);
-    // [safety] The probe is linearizable, and `floor` was seen before it began.
-    else if (cluster === this.#cluster && header.revision < floor) this.#noteWentBack(floor, header.revision);
+    if (header.cluster_id !== this.#cluster) {
+      await this.#meetOtherCluster(header);
+    } else if (cluster === this.#cluster && header.revision < floor) {
+      // [safety] The probe is linearizable, and `floor` was seen before it began. So the history has gone back.
+      this.#noteWentBack(floor, header.revision);
+    }
     if (header.cluster_id !== this.#cluster || this.#hasDiverged) throw errorOf('NoLeader');
     this.probedHeader = header;
     this.age.noteProbe(header.revision, began_ms);
@@ -255,8 +259,9 @@ export class Tracker {
 
   #haltForGood(reason: string): void {
     const { store, logger } = this.options;
-    if (store.file.halted === '')
+    if (store.file.halted === '') {
       store.file.noteHalted(reason).catch((error: unknown) => logger.error(reasonFor(error)));
+    }
     this.#send({ type: 'wentBack', reason: store.file.halted });
   }
 

@@ -204,12 +204,13 @@ function changedBy(request: Request, replica: Replica): readonly KeyRange[] {
 
 /** An answer that says nothing about keys need not wait for the copy. An ended lease says that its keys are gone. */
 function revealsKeys({ op }: Request, answered: Answered): boolean {
-  if ('result' in answered && answered.result.op === 'lease.keepalive')
+  if ('result' in answered && answered.result.op === 'lease.keepalive') {
     return answered.result.body.leases.some(({ ttl_ms }) => ttl_ms <= 0);
+  }
   return op !== 'maintenance.status' && op !== 'cluster.list' && !op.startsWith('auth.');
 }
 
-/** The answer as a member would give it that has applied no more than the copy has. */
+/** Lowers the answer's revision to the copy's, as if it came from a member that has applied no more. */
 function atRevision(answered: Answered, revision: number): Answered {
   if (answered.header.revision <= revision) return answered;
   const header = { ...answered.header, revision };
