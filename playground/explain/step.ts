@@ -16,7 +16,7 @@ import { capitalized, membersText, type Note } from './note.js';
 
 export type Sentence = Pick<Note, 'weight' | 'text'>;
 
-/** A step with more sentences than this keeps only the weighty ones. */
+/** A step with more sentences than this keeps the weighty ones, and as many others as fit. */
 const SENTENCES_MAX = 4;
 
 export function explain(step: Step, before: Step | undefined): readonly Sentence[] {
@@ -78,5 +78,8 @@ function weightiest(sentences: readonly Sentence[]): readonly Sentence[] {
   if (isRoutine(sentences)) return sentences;
   const news = sentences.filter(({ weight }) => weight !== 'routine');
   const weighty = news.filter(({ weight }) => weight === 'key' || weight === 'loss');
-  return news.length > SENTENCES_MAX && weighty.length > 0 ? weighty : news;
+  if (news.length <= SENTENCES_MAX || weighty.length === 0) return news;
+  const capacity = Math.max(0, SENTENCES_MAX - weighty.length);
+  const fitting = news.filter(({ weight }) => weight === 'plain').slice(0, capacity);
+  return news.filter((sentence) => weighty.includes(sentence) || fitting.includes(sentence));
 }

@@ -49,7 +49,7 @@ const shown: Readonly<Record<string, readonly RegExp[]>> = {
     /Member 1 committed entries 3 \(v1\) and 4/,
   ],
   members: [
-    /a quorum is 2 of 3.*Member 4 became a learner/,
+    /a quorum is 2 of 3.*Member 4 accepted entries 2 .*Member 4 became a learner/,
     /a quorum is 3 of 4/,
     /rejected the removal of member 1: the change in entry 5 is not committed.*Member 4 became a voter/,
     /Member 1 stepped down and left.*Member 2 became the leader/,
