@@ -28,6 +28,16 @@ export function statusOf(name: string, members: ReadonlyMap<string, Member>, age
   return { kind, role, term, age_ms, successor };
 }
 
+/** "n2 leads term 4", or "n2 led term 4" if that member has fallen silent too. */
+export function successorText(
+  { name, term, isLeader }: NonNullable<MemberStatus['successor']>,
+  ages_ms: ReadonlyMap<string, number>,
+): string {
+  const isSilent = (ages_ms.get(name) ?? Infinity) > member_silent_ms;
+  if (isSilent) return `${name} ${isLeader ? 'led' : 'was in'} term ${term}`;
+  return `${name} ${isLeader ? 'leads' : 'is in'} term ${term}`;
+}
+
 /** Longer than the page's drill that pauses a member. */
 const ended_after_ms = 4_000;
 

@@ -3,7 +3,7 @@ import type { MemberSummaryReport } from '../../../common/api/inspection.js';
 import { grouped, sizeText } from '../../../common/text/amounts.js';
 import type { PageStore } from '../store.js';
 import { type Member, raftOf } from '../model/member.js';
-import { knownMatch, type MemberStatus, statusOf } from '../model/member-status.js';
+import { knownMatch, type MemberStatus, statusOf, successorText } from '../model/member-status.js';
 import { shortId } from '../model/membership.js';
 import { agoText, timeText } from '../model/format.js';
 import type { View } from '../view.js';
@@ -39,7 +39,7 @@ export function MemberCard({ store, view, name }: Props) {
         <span className="space" />
         {status.term > 0 && <span className="term">term {status.term}</span>}
       </h3>
-      <p className="last-heard">{lastReportText(status)}</p>
+      <p className="last-heard">{lastReportText(status, view)}</p>
       {member?.summary && <Numbers summary={member.summary} />}
       <Controls store={store} view={view} name={name} />
       {member !== undefined && raft !== undefined ? (
@@ -79,12 +79,11 @@ function Badge({ status }: { readonly status: MemberStatus }) {
 const now_ms = 700;
 
 /** Describes the member's last report and its age. */
-function lastReportText({ kind, role, age_ms, successor }: MemberStatus): string {
+function lastReportText({ kind, role, age_ms, successor }: MemberStatus, view: View): string {
   if (kind === 'unheard') return 'Not heard yet.';
   const heard = age_ms < now_ms ? 'Reports now' : `Last heard ${agoText(age_ms)}`;
   const as = age_ms < now_ms || role === '' ? '' : `, as ${role}`;
-  const after =
-    successor === null ? '' : `; ${successor.name} ${successor.isLeader ? 'leads' : 'is in'} term ${successor.term}`;
+  const after = successor === null ? '' : `; ${successorText(successor, view.ages_ms)}`;
   return `${heard}${as}${after}.`;
 }
 
