@@ -97,6 +97,13 @@ export function themeNow(): Theme {
   return matchMedia('(prefers-color-scheme: dark)').matches ? 'dark' : 'light';
 }
 
+/** Calls `changed` when the system turns light or dark, until the returned function is called. */
+export function onSystemTheme(changed: () => void): () => void {
+  const query = matchMedia('(prefers-color-scheme: dark)');
+  query.addEventListener('change', changed);
+  return () => query.removeEventListener('change', changed);
+}
+
 export function applyTheme(theme: Theme, isChosen: boolean): void {
   document.documentElement.dataset['theme'] = theme;
   if (isChosen) localStorage.setItem('theme', theme);

@@ -1,7 +1,7 @@
 /** What the headers of all views share: the title, the links between the views, the names, and the theme. */
 import { useEffect, useState } from 'react';
 import type { Caller } from '../feed.js';
-import { applyTheme, themeNow } from './browser.js';
+import { applyTheme, onSystemTheme, themeNow } from './browser.js';
 import { linkTo, type Route, useRoute } from './route.js';
 
 export function Title({ current }: { readonly current: Route['view'] }) {
@@ -39,7 +39,14 @@ export function Names({ cluster, caller }: { readonly cluster: string; readonly 
 export function ThemeButton() {
   const [theme, setTheme] = useState(themeNow);
   // Runs whenever its view is shown again: another view may have changed the theme.
-  useEffect(() => setTheme(themeNow()), []);
+  useEffect(() => {
+    const follow = () => {
+      applyTheme(themeNow(), false);
+      setTheme(themeNow());
+    };
+    follow();
+    return onSystemTheme(follow);
+  }, []);
   const other = theme === 'dark' ? 'light' : 'dark';
   return (
     <button
