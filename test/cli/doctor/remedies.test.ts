@@ -111,6 +111,8 @@ test('quota: leases are revoked, and no key is blamed', async (t) => {
   assert.doesNotMatch(textOf(full), /delete keys|quoratectl compaction/);
   const { leases } = await run(client.lease.list());
   await run(Promise.all(leases.map((id) => client.lease.revoke(id))));
+  // The leases count until their revocation is flushed.
+  await cluster.advance(1_000);
   await isWell();
 });
 
