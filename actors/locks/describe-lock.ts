@@ -10,11 +10,17 @@ import type { LeaseTimes } from '../leases/messages.js';
 const SHOWN_BYTES = 256;
 const OWNER_BYTES_MAX = 512;
 
+/** What the leader knows of the leases. */
+export interface KnownLeases extends LeaseTimes {
+  /** Those on which the keys of requests to the lock service wait. */
+  readonly waiting: ReadonlySet<bigint>;
+}
+
 export function describeLock(
   name: string,
   seen: SeenQueue,
   page: Page,
-  times: LeaseTimes,
+  leases: KnownLeases,
   now_ms: number,
 ): ListedLock | undefined {
   const kvs = page.kvs.toSorted((a, b) => a.create_revision - b.create_revision);
@@ -25,9 +31,12 @@ export function describeLock(
   });
   const [oldest] = kvs;
   const [first] = queue;
-  if (!oldest || !first || !queue.some(({ is_certain }) => is_certain) || isEndpoint(first.kv)) return undefined;
-  const isElection = first.kv.value.length > 0 && ownerOf(first.kv) === undefined;
+  const hasContender = queue.some(({ kv, is_certain }) => is_certain || leases.waiting.has(kv.lease));
+  if (!oldest || !first || !hasContender || isEndpoint(first.kv)) return undefined;
   const isBlocked = oldest.create_revision < first.kv.create_revision && first.mode !== 'read';
+  // The client's candidates ignore an ordinary key, but those in the lock service wait for it.
+  const isBlockedInService = isBlocked && leases.waiting.has(first.kv.lease);
+  const isElection = first.kv.value.length > 0 && ownerOf(first.kv) === undefined && !isBlockedInService;
   const kind = isElection ? 'election' : isBlocked ? 'blocked' : first.mode;
   const holder = kind === 'blocked' ? oldest : first.kv;
   const writer = queue.findIndex(({ mode }) => mode !== 'read');
@@ -37,7 +46,7 @@ export function describeLock(
   const waiter = isElection ? undefined : waiting[0];
   const since_ms = Math.max(seen.passed_ms, first.queued_ms ?? -Infinity);
   // A follower may apply a change long after it was made. A reader may have shared the lock before it came first.
-  const isExact = first.is_loaded === false && since_ms >= times.since_ms && kind !== 'read' && kind !== 'blocked';
+  const isExact = first.is_loaded === false && since_ms >= leases.since_ms && kind !== 'read' && kind !== 'blocked';
   const { host = '', pid = 0 } = ownerOf(holder) ?? {};
   return {
     name: fromName(name),
@@ -51,7 +60,7 @@ export function describeLock(
     held_ms: Math.floor(now_ms - since_ms),
     is_lower_bound: !isExact,
     lease: holder.lease,
-    ttl_ms: Math.floor(times.remaining_ms(holder.lease) ?? -1),
+    ttl_ms: Math.floor(leases.remaining_ms(holder.lease) ?? -1),
     waiters: Math.max(queue.length, page.more ? seen.keys.size : 0) - holders,
     waited_ms: Math.floor(now_ms - (waiter?.queued_ms ?? now_ms)),
     is_partial: page.more,

@@ -8,7 +8,7 @@ import { deny } from '../../common/auth/rights.js';
 import { compareBytes, EMPTY } from '../../common/base/bytes.js';
 import { makePace, RECORD_WORK, workOfBytes } from '../../common/base/time-slices.js';
 import type { ListedLock, LockList } from '../../common/fields/lock-fields.js';
-import { contenders } from '../../common/operations/lock-queue.js';
+import { contenders, holder } from '../../common/operations/lock-queue.js';
 import type { KvStore, Page } from '../../store/ports.js';
 import { post, type System } from '../dispatch.js';
 import type { LeaseTimes } from '../leases/messages.js';
@@ -19,6 +19,8 @@ const NAMES_MAX = 100_000;
 const LOCKS_MAX = 1_000;
 const LOCK_BYTES_MAX = 256 * 1024;
 const READ_BYTES_MAX = 8 * 1024 * 1024;
+/** Among more keys than this, the oldest is not searched for. */
+const SEARCHED_KEYS_MAX = 10_000;
 const LONG_WAIT_MS = 60_000;
 const REPORTED_MAX = 5;
 const REPORTED_BYTES = 512;
@@ -59,6 +61,9 @@ async function list(
   const times = await new Promise<LeaseTimes>((resolve, reject) =>
     post(system, 'leaseTicker', { type: 'times', resolve, reject }),
   );
+  const waiting = await new Promise<ReadonlySet<bigint>>((resolve) =>
+    post(system, 'coordination', { type: 'waitingLeases', resolve }),
+  );
   const pace = makePace(clock);
   const locks: ListedLock[] = [];
   let names = 0;
@@ -70,7 +75,7 @@ async function list(
     if (!isWanted(name, seen)) continue;
     if (locks.length >= LOCKS_MAX || read_bytes >= READ_BYTES_MAX) return { locks, more: true };
     const page = await readQueue(kv, name, seen);
-    const lock = describeLock(name, seen, page, times, clock.now_ms());
+    const lock = describeLock(name, seen, page, { ...times, waiting }, clock.now_ms());
     if (lock !== undefined && lock.waited_ms >= waited_min_ms) locks.push(lock);
     for (const { key, value } of page.kvs) read_bytes += key.length + value.length;
     await pace(page.kvs.length * RECORD_WORK);
@@ -78,13 +83,21 @@ async function list(
   return { locks, more: false };
 }
 
-/** If there are too many keys, it still reads the two that came first: the likely holder and the longest waiter. */
+/** If there are too many keys, it still reads the oldest, the likely holder and the longest waiter. */
 async function readQueue(kv: KvStore, name: string, seen: SeenQueue): Promise<Page> {
   const ranges = [contenders(fromName(name))];
   const page = await kv.page({ ranges, revision: kv.status.revision, after: EMPTY, bytes_max: LOCK_BYTES_MAX });
   if (!page.more) return page;
   const [first = '', second = ''] = seen.keys.keys();
-  const unread = [first, second].map(fromName).filter((key) => compareBytes(key, page.kvs.at(-1)?.key ?? EMPTY) > 0);
+  const wanted = new Set([first, second, await oldestKey(kv, name)]);
+  const unread = [...wanted].map(fromName).filter((key) => compareBytes(key, page.kvs.at(-1)?.key ?? EMPTY) > 0);
   const found = await Promise.all(unread.map((key) => kv.range(defaultRange(key))));
   return { kvs: [page, ...found].flatMap(({ kvs }) => kvs), more: true };
+}
+
+/** Empty if it is not known. */
+async function oldestKey(kv: KvStore, name: string): Promise<string> {
+  if (kv.countKeys(`${name}/`) > SEARCHED_KEYS_MAX) return '';
+  const { kvs } = await kv.range({ ...holder(fromName(name)), keys_only: true });
+  return toName(kvs[0]?.key ?? EMPTY);
 }

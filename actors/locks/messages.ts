@@ -9,4 +9,6 @@ export type LockServiceMessage =
   | EffectOf<'startServing' | 'stopServing'>
   | { readonly type: 'coordinate'; readonly pending: PendingRequest<CoordinationRequest['op']> }
   | { readonly type: 'flushed'; readonly flushed: FlushResult }
+  /** Asks for the short leases on which the keys of its requests wait. */
+  | { readonly type: 'waitingLeases'; readonly resolve: (leases: ReadonlySet<bigint>) => void }
   | Tick;

@@ -60,6 +60,8 @@ function handle(context: LockContext, message: LockServiceMessage): void {
       return;
     case 'flushed':
       return noteFlushed(context, message.flushed);
+    case 'waitingLeases':
+      return message.resolve(new Set(context.queuedKeys.keys()));
     case 'tick':
       return tick(context, message.now_ms);
     default:

@@ -22,10 +22,10 @@ export const freeingCommand = ({ kind, lease, is_partial }: ListedLock): string 
 
 /** What to know before freeing this lock. */
 export function cautionsOf({ kind, name, is_partial }: ListedLock): readonly string[] {
-  if (is_partial)
-    return [`${shownBytes(name)} has too many keys to read, so its holder and its waiters are estimates.`];
   if (kind === 'blocked')
     return ['A blocked lock waits for an older key below its name. Move that key, or give the lock another name.'];
+  if (is_partial)
+    return [`${shownBytes(name)} has too many keys to read, so its holder and its waiters are estimates.`];
   return [
     'Stop the holder first if you can. A holder that still runs may go on working beside the next holder.',
     'Revoking a lease deletes all its keys, also those of other locks. "lease timetolive ID --keys" lists them.',

@@ -96,6 +96,32 @@ test('waiters in the lock service count', async (t) => {
   assert.deepEqual(await rows(), ['a|lock|an unnamed client|20 s|2 (20 s)']);
 });
 
+test('a wait in the lock service behind an ordinary key is blocked, also that of a candidate', async (t) => {
+  const { cluster, client, done, rows } = await start(t);
+  for (const op of ['lock.lock', 'election.campaign'] as const) {
+    await done(client.kv.put(`${op}/config`, 'x'));
+    const request = { op, body: { name: fromText(op), value: fromText('me'), lease: 0n, ttl_ms: 0 } };
+    const pending = { request, principal: MEMBER, id: null, term: null, timeout_ms: 60_000, answer: () => undefined };
+    cluster.member('n1').node?.request([pending]);
+  }
+  await cluster.advance(20_000);
+  await done(client.kv.put('sessions/abc', '', { ttlMs: 10_000 }));
+  assert.deepEqual(await rows(), [
+    'election.campaign|blocked|the key election.campaign/config|at least 20 s|1 (20 s)',
+    'lock.lock|blocked|the key lock.lock/config|at least 20 s|1 (20 s)',
+  ]);
+});
+
+test('a key that blocks a lock is found among many bytes, and has its remedy', async (t) => {
+  const { client, done, list, queue } = await start(t);
+  await done(client.kv.put('a/settings', ''));
+  await queue('a', 1n);
+  await done(client.kv.put('a/data', 'x'.repeat(300_000)));
+  const { rows, notes } = lockTable(await list());
+  assert.deepEqual(rows[0]?.slice(1, 3), ['blocked', 'the key a/settings']);
+  assert.match(notes.join(), /Move that key/);
+});
+
 test('names stay text, and no command frees a lock whose holder is in doubt', async (t) => {
   const { client, done, list, queue } = await start(t);
   await queue("a'; $(b)\n\x1b", -26n, '{"lock_owner":null}');
