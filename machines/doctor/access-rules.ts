@@ -114,7 +114,7 @@ const loginFailed: Rule = ({ login_failure }) =>
     : [
         warning('login-failed', 'the login failed, so not all was examined', {
           evidence: [login_failure],
-          remedy: ['check --user and --password; for a lost root password see docs/access.md'],
+          remedy: ['check --user and --password, or --auth-jwt-token; for a lost root password see docs/access.md'],
         }),
       ];
 

@@ -3,13 +3,15 @@ import { listed } from '../../common/text/amounts.js';
 import { type ClusterView, namesOf, type Rule, warning } from './cluster-view.js';
 import type { Finding } from './examination.js';
 import { adviceIn, lineOf, type Logged, recentlyLogged } from './logged.js';
-import { stoppedNode, waitingNode } from './node-rules.js';
+import { RESTORED_BESIDE_CLUSTER, stoppedNode, waitingNode } from './node-rules.js';
 
 /** A node logs a lasting refusal by NATS every ten seconds. */
 const REFUSAL_LOGGED_WITHIN_MS = 30_000;
 const REFUSED_PEER = /^(a peer (has|is|belongs) |the TLS handshake with a peer)/;
 /** What a member logs of a node that has a member's name and another identity. The group is that name. */
 const NAMESAKE = /^(?:a process with an empty data directory asks to be|\S+ may not join: .*?the name) ([\w.-]+)[; ]/;
+/** What that node logs itself. */
+const NAME_IS_TAKEN = /this data directory of \S+ is new|the name \S+ belongs to member/;
 
 /** What shows that NATS refuses a node something. Only the first source that has seen the node counts. */
 function refusalsOf(view: ClusterView, name: string): readonly string[] {
@@ -111,6 +113,8 @@ const peerKey: Rule = (view) => {
 function signsOfNamesake(view: ClusterView, name: string): readonly string[] {
   const { local } = view;
   const isLocal = local?.name === name && local.is_running && !local.is_member;
+  // The members take a restored directory for an empty one.
+  if (isLocal && local.warnings.some(({ text }) => RESTORED_BESIDE_CLUSTER.test(text))) return [];
   // A line from before the member fell silent is about an earlier trouble.
   const silent_ms = view.members.find((member) => member.name === name)?.silent_ms ?? 0;
   const logged = recentlyLogged(view)
@@ -122,8 +126,17 @@ function signsOfNamesake(view: ClusterView, name: string): readonly string[] {
   ];
 }
 
+/** Without the member list, only the log of the caller's node shows that it has the name of a missing member. */
+function emptiedLocalMember({ local, own, mute }: ClusterView): readonly string[] {
+  if (!local?.is_running || local.is_member) return [];
+  const running = namesOf([...own.map(({ status }) => status), ...mute]);
+  const isTaken = local.warnings.some(({ text, details }) => NAME_IS_TAKEN.test(`${text} ${details}`));
+  return isTaken && !running.includes(local.name) ? [local.name] : [];
+}
+
 /** The members in whose place a node runs on an empty data directory, and that nobody has begun to replace. */
 export function emptiedMembers(view: ClusterView): readonly string[] {
+  if (view.members.length === 0) return emptiedLocalMember(view);
   const names = namesOf(view.members);
   const missing = namesOf(view.absent).filter((name) => view.gone.includes(name));
   const unreplaced = missing.filter((name) => names.indexOf(name) === names.lastIndexOf(name));

@@ -81,7 +81,7 @@ export interface Examination {
   readonly top?: Top | undefined;
   /** Reports were withheld because the caller is not root, or NATS denies their subject. */
   readonly is_limited: boolean;
-  /** Why the cluster refused the caller's name and password; empty if it did not. */
+  /** Why the cluster refused the caller's password or token; empty if it did not. */
   readonly login_failure: string;
   /** Subjects that clients use and the examination does not, if they were tried. */
   readonly probes?: readonly {

@@ -7,6 +7,10 @@ import type { LoggedWarning } from './examination.js';
 const RECENT_MS = 150_000;
 /** Every restart of a member causes these warnings, and other rules see whether they last. */
 const PASSING = /^(waiting |no leader|a member is silent|a peer cannot|the disk is slow|the quota is full|NATS )/;
+/** These end when the node enters a cluster. Until then another rule has the remedy. */
+const BEFORE_ENTERING = /is in a cluster already|must restore the same file|all must list the same/;
+/** The details of the refusals that `doctor` itself causes when it runs without the role root. */
+const OWN_REQUEST = /^op: (maintenance\.(report|usage|traffic)|cluster\.list),/;
 
 /** A warning, with the name of the node that logged it. */
 export interface Logged extends LoggedWarning {
@@ -34,5 +38,6 @@ export function recentlyLogged({ reports, local }: ClusterView): readonly Logged
 /** The lines that are printed beside the findings, because they may name a cause that no rule knows. */
 export const loggedLines = (view: ClusterView): readonly string[] =>
   recentlyLogged(view)
-    .filter(({ text }) => !view.has_read || !PASSING.test(text))
+    .filter(({ text }) => !view.has_read || !(PASSING.test(text) || BEFORE_ENTERING.test(text)))
+    .filter(({ details }) => !OWN_REQUEST.test(details))
     .map(lineOf);

@@ -3,7 +3,7 @@ import { isCorrupt } from '../../common/operations/status.js';
 import { durationText } from '../../common/text/durations.js';
 import { causeRules, causesOf, refusedPeer } from './cause-rules.js';
 import { absentVoters, type ClusterView, down, namesOf, type Rule, warning } from './cluster-view.js';
-import { peerPorts } from './node-rules.js';
+import { peerPorts, waitingNode } from './node-rules.js';
 import { IF_IT_ENDS, noQuorum, seemsToRun, whyAbsent } from './quorum-rules.js';
 
 const BEHIND_MS = 10_000;
@@ -14,6 +14,8 @@ function wayBack(view: ClusterView, name: string): readonly string[] {
   if (causes.length > 0) return causes.map(({ kind }) => `follow the advice of the finding ${kind}`);
   const isBeingReplaced = namesOf(view.members).filter((each) => each === name).length > 1;
   if (isBeingReplaced) return [`it is being replaced: once the new ${name} has caught up, this member is removed`];
+  const isOutside = waitingNode(view).some(({ kind, members }) => kind === 'not-formed' && members.includes(name));
+  if (isOutside) return ['follow the advice of the finding not-formed'];
   const cures = refusedPeer(view).flatMap(({ remedy }) => remedy.slice(0, 1));
   if (view.own.some(({ status }) => status.name === name)) {
     return [...cures, `see that ${name} has the others' peer key, and that its NATS server reaches theirs`];

@@ -88,8 +88,33 @@ function isWaiting(view: ClusterView, { name, is_running, is_member }: LocalNode
   return namesOf(members).includes(name) && gone.includes(name);
 }
 
+export const RESTORED_BESIDE_CLUSTER = /a restored directory joins none/;
+
+/** What machines/cluster-bootstrap.ts logs if the other first members contradict a node, and the remedy. */
+const CONFLICTS: readonly (readonly [logged: RegExp, remedy: string])[] = [
+  [
+    /must restore the same file/,
+    'restore the same file, with the same --bump-revision, for each listed member: stop those that differ, move ' +
+      'their data directories away, and restore and start them (docs/disaster-recovery.md)',
+  ],
+  [
+    RESTORED_BESIDE_CLUSTER,
+    'to finish the restore: stop the old members, and restore them too (docs/disaster-recovery.md). To keep the ' +
+      'cluster that they form: start this node on its old data directory, or replace it (docs/members.md)',
+  ],
+  [/all must list the same/, 'give all first members the same --initial-members, and restart those that differ'],
+  [/^two data directories answer to the name/, 'stop one of the two nodes, or give it a --name of its own'],
+];
+
+const curesOfConflicts = ({ warnings }: LocalNode): string[] =>
+  CONFLICTS.filter(([logged]) => warnings.some(({ text }) => logged.test(text))).map(([, remedy]) => remedy);
+
 /** How a node gets into a cluster depends on whether there is one. */
-function wayIn({ answers }: ClusterView, { name, warnings }: LocalNode): string[] {
+function wayIn({ answers }: ClusterView, local: LocalNode): string[] {
+  const { name, warnings } = local;
+  const cures = curesOfConflicts(local);
+  // A conflict is logged once, and may have ended since.
+  if (cures.length > 0) return [...cures, 'if that is done already, start the listed members that do not run'];
   const joining = 'a node that joins needs `member add`, and the peer key of the members';
   if (answers.length > 0) return [`the cluster exists already: ${joining}`];
   return [

@@ -310,6 +310,7 @@ export class Survey {
     const sent_ms = this.clock.wall_ms();
     const { body: report, error } = await this.questions.request('maintenance.report', {}, to);
     this.isLimited ||= isAboutRights(error) || failedFor(error, 'denied');
+    if (this.options.token && isError(error, 'InvalidAuthToken')) this.loginFailure = error?.message ?? '';
     if (report === undefined) return { report: null, is_earlier: failedFor(error, 'noResponders'), clock_offset_ms: 0 };
     const nearest_ms = Math.min(Math.max(report.wall_ms, sent_ms), this.clock.wall_ms());
     return { report, is_earlier: false, clock_offset_ms: report.wall_ms - nearest_ms };

@@ -208,6 +208,7 @@ test('login-failed: the password is corrected', async (t) => {
   await run(client.auth.userGrantRole('root', 'root'));
   await run(client.auth.enable());
   await finds('login-failed', /check --user and --password/, { login: { name: 'root', password: 'wrong' } });
+  await finds('login-failed', /invalid auth token.*--auth-jwt-token/, { token: 'has.ended.long-ago' });
   const { findings, facts } = await diagnosis({ login: { name: 'root', password: 'secret' } });
   assert.deepEqual(findings, []);
   assert.match(facts.join(), /users on/);

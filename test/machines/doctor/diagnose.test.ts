@@ -215,6 +215,48 @@ test('[safety] no member is replaced while it runs elsewhere, or while there is 
   assert.doesNotMatch(remedies, /member replace/);
 });
 
+test('an emptied member is known by its own log, where the member list takes a login', () => {
+  const log = logs('n1 is in a cluster already, and this data directory of n3 is new: it takes part once');
+  const top = { local: localNode('open', { is_member: false, ...log }), listed: [], is_limited: true };
+  const answers = { n1: { report: null }, n2: { report: null } };
+  const remedies = remediesOf({ down: ['n3'], answers, top });
+  assert.match(remedies, /^if its old data directory still exists.*member replace n3$/);
+  const withoutQuorum = remediesOf({ down: ['n2', 'n3'], answers, top: { ...top, has_read: false } });
+  assert.doesNotMatch(withoutQuorum, /member (add|replace)/);
+});
+
+test('first members that contradict each other are not told to start', () => {
+  const waiting = { age_ms: 1, text: 'waiting for all first members', details: '', advice: 'start all first members' };
+  const nodeThatLogs = (text: string) =>
+    localNode('open', { is_member: false, warnings: [...logs(text).warnings, waiting] });
+  for (const [text, remedy] of [
+    ['n1 has an empty data directory, this node has …: all listed members must restore the same file', /^restore/],
+    ['n1 lists the members n1,n3, this node lists n1,n2,n3: all must list the same', /same --initial-members/],
+    ['two data directories answer to the name n1: each member needs a name of its own', /--name of its own/],
+  ] as const) {
+    const remedies = remediesOf({ down: ALL, top: { local: nodeThatLogs(text) } });
+    assert.match(remedies, remedy);
+    assert.doesNotMatch(remedies, /start all first members|member replace/);
+  }
+  const local = nodeThatLogs('n1 is in a cluster already, and a restored directory joins none: stop and restore it');
+  const besideOldMembers = remediesOf({ down: ['n3'], top: { local, gone: ['n3'] } });
+  assert.match(besideOldMembers, /^to finish the restore/);
+  assert.doesNotMatch(besideOldMembers, /start n3 on its data directory/);
+});
+
+test("the refusals of an earlier doctor without a login are not shown as the members' warnings", () => {
+  const loggedFor = (op: string) => {
+    const n1 = logs('a request is refused', `op: ${op}, user: , reason: etcdserver: user name is empty, times: 1`);
+    return diagnose(examined({ reports: { n1 } })).logged?.length;
+  };
+  assert.deepEqual(['maintenance.usage', 'cluster.list', 'kv.put'].map(loggedFor), [0, 0, 1]);
+});
+
+test('what a member logged before it entered the cluster is not shown', () => {
+  const n3 = logs('n1 is in a cluster already, and this data directory of n3 is new (quoratectl member replace n3)');
+  assert.deepEqual(diagnose(examined({ reports: { n3 } })).logged, []);
+});
+
 test('an earlier trouble is not taken for the cause of a new one', () => {
   const reports = {
     n1: logs('a process with an empty data directory asks to be n3; it'),
