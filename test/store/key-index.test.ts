@@ -122,7 +122,10 @@ test('a count reads only the ends of its range, and once the leaves with keys cr
   const pair = new Pair(1);
   for (let n = 10_000; n < 20_000; n++) pair.write(`k${n}`, false);
   const listed = pair.revision;
-  const count = (keys_max: number): unknown => pair.index.count('k10100', 'k19900', listed, keys_max);
+  const count = (keys_max: number): unknown => {
+    const slice = pair.index.count('k10100', 'k19900', listed, keys_max);
+    return { count: slice.count, next: slice.next };
+  };
   const whole = { count: 9_800, next: undefined };
   for (let n = 10_000; n < 20_000; n += 50) pair.write(`k${n}`, false);
   assert.deepEqual(count(1), whole);
