@@ -1,6 +1,10 @@
 /** The address bar. In the manual's site the playground is a frame, and uses the address of the page around it. */
 
 const host = frameElement?.classList.contains('playground') === true ? parent : window;
+const { pathname } = host.location;
+
+/** The frame plays on while the site loads another page, whose address is already shown. */
+const isOwnAddress = (): boolean => host.location.pathname === pathname;
 
 export const currentQuery = (): string => host.location.search;
 
@@ -13,6 +17,7 @@ export function pushQuery(query: string): void {
 }
 
 export function replaceQuery(query: string): void {
+  if (!isOwnAddress()) return;
   try {
     host.history.replaceState(host.history.state, '', addressWith(query));
   } catch {
@@ -22,9 +27,8 @@ export function replaceQuery(query: string): void {
 
 /** Listens to the browser's Back and Forward buttons, until the returned function is called. */
 export function onHistoryMove(listener: () => void): () => void {
-  const { pathname } = host.location;
   const moved = () => {
-    if (host.location.pathname === pathname) listener();
+    if (isOwnAddress()) listener();
   };
   const stop = () => host.removeEventListener('popstate', moved);
   host.addEventListener('popstate', moved);
