@@ -196,10 +196,8 @@ describe('the page', { skip }, () => {
     await cluster.kill(old, 'SIGKILL');
     await page.locator(`[data-member][data-role="leader"]:not([data-member="${old}"])`).waitFor();
     await page.locator(`[data-member="${old}"][data-role="silent"]`).waitFor();
-    assert.match(
-      await page.locator(`[data-member="${old}"] .last-heard`).innerText(),
-      /^Last heard \d+\.\d s ago, as leader; n\d leads term \d/,
-    );
+    const lastHeard = /^Last heard \d+\.\d s ago, as leader; n\d leads term \d/;
+    await page.locator(`[data-member="${old}"] .last-heard`, { hasText: lastHeard }).waitFor();
     const led = await page.evaluate<readonly string[]>('window.led');
     assert.deepEqual(
       led.filter((names) => names.includes(' ')),
