@@ -27,8 +27,9 @@ export const missingTools = (): string | false =>
     ? false
     : 'needs etcd 3.4 or later on PATH, with etcdctl and (from 3.5 on) etcdutl of the same release';
 
+/** etcdctl logs in while it dials, and by default gives that 2 s: too little for a first login on a busy machine. */
 export const etcdctl = (url: string, ...args: readonly string[]): Promise<string> =>
-  run('etcdctl', [`--endpoints=${url}`, ...args]);
+  run('etcdctl', [`--endpoints=${url}`, '--dial-timeout=30s', ...args]);
 
 /** In etcd 3.4 these commands are part of etcdctl. */
 export const etcdutl = (...args: readonly string[]): Promise<string> => run(fileTool, args);
