@@ -1,11 +1,13 @@
 /** Rules that name the clients that slow the cluster down, or fill it. */
-import { toText } from '../../common/base/bytes.js';
+import { toName } from '../../common/api/ranges.js';
+import { fromText, toText } from '../../common/base/bytes.js';
 import { costOf } from '../../common/traffic/load.js';
 import type { TopRow } from '../../common/traffic/top.js';
 import { percent, sizeText } from '../../common/text/amounts.js';
 import { durationText } from '../../common/text/durations.js';
 import { type ClusterView, highest, type Reported, type Rule, warning } from './cluster-view.js';
 import { OVERLOADED } from './connection-rules.js';
+import type { MemberAnswer } from './examination.js';
 
 /** A lighter load does not explain a slow cluster. Loads are in the unit of `costOf`. */
 const HEAVY_LOAD = 500;
@@ -106,14 +108,26 @@ export function mainWriter({ top }: ClusterView, { report }: Reported): readonly
   return writer === undefined ? [] : [`the largest prefix is still written by ${activityOf(writer)}`];
 }
 
+/** How much more the limits of bytes let a client store at its main prefix. */
+function capacityOf({ usage }: MemberAnswer, { prefix }: TopRow): number {
+  const isBelow = (scope: Uint8Array): boolean =>
+    scope.length > 0 && toName(fromText(prefix)).startsWith(toName(scope));
+  const capacities = (usage?.rows ?? [])
+    .filter(({ kind, scope }) => kind === 'prefix' && isBelow(scope))
+    .flatMap(({ uses }) => uses.filter(({ name, limit }) => name === 'bytes' && limit >= 0))
+    .map(({ limit, used }) => Math.max(0, limit - used));
+  return Math.min(...capacities);
+}
+
 /** A runaway writer is past the quota's own warning within seconds. */
 export const fillingUp: Rule = ({ top, leader }) => {
   const writer = highest(top?.clients ?? [], storedBy);
   if (top === undefined || writer === undefined || leader === undefined) return [];
   const { db_size_in_use: used, db_size_quota: quota } = leader.status;
   if (used < FILLING_SHARE * quota || used >= QUOTA_WARNING_SHARE * quota) return [];
+  const storable = (row: TopRow): number => Math.min(capacityOf(leader, row), (storedBy(row) * FULL_SOON_MS) / 1_000);
+  if (top.clients.reduce((sum, row) => sum + storable(row), 0) < quota - used) return [];
   const left_ms = (1_000 * (quota - used)) / top.clients.reduce((sum, row) => sum + storedBy(row), 0);
-  if (left_ms > FULL_SOON_MS) return [];
   return [
     warning('filling-up', `the quota may be full in ${durationText(left_ms)}: ${who(writer)} writes most`, {
       evidence: [activityOf(writer), `${sizeText(used)} of ${sizeText(quota)} are used`],

@@ -11,11 +11,16 @@ const UNCOMPACTED_REVISIONS = 1_000_000;
 /** A smaller part of the state is not worth a remedy. */
 const NOTABLE_SHARE = 0.1;
 const MAIN_SHARE = 0.5;
+/** A report names at most this many prefixes. A shorter list covers all sampled keys. */
+const PREFIXES_REPORTED = 5;
 /** Below this much free quota, hardly any put fits. */
 const SMALL_PUT_BYTES = 1024;
 
 const DELETE_KEYS =
   'delete keys that are not needed (quoratectl del PREFIX --prefix), then run doctor again for the compaction';
+const SMALL_KEYS =
+  'the keys that were sampled take little space. See whether there are many leases (quoratectl lease list), ' +
+  'which members of version 0.2.0 do not report; otherwise look for a few large values';
 
 export function largestPrefixes({ prefixes }: MemberReport): readonly string[] {
   const sizes = prefixes.map(({ prefix, bytes: size }) => `${quotedKey(prefix)} ${sizeText(size)}`);
@@ -37,6 +42,7 @@ function sharesOf({ report, status }: Reported) {
     history: history_bytes / total,
     leases: lease_bytes / total,
     keys: (total - history_bytes - lease_bytes) / total,
+    listed_prefixes: prefix_bytes / total,
     largest_prefix: (prefixes[0]?.bytes ?? 0) / total,
   };
 }
@@ -63,7 +69,7 @@ function partsOf(member: Reported): readonly string[] {
 
 /** [safety] It advises to drop only what was seen to take the space. */
 function waysToFreeSpace(member: Reported): readonly string[] {
-  const { history, leases, keys } = sharesOf(member);
+  const { history, leases, keys, listed_prefixes } = sharesOf(member);
   const remedy: string[] = [];
   if (history >= NOTABLE_SHARE) remedy.push(compactNow(member), keepCompacting(member.report));
   if (leases >= NOTABLE_SHARE) {
@@ -76,6 +82,8 @@ function waysToFreeSpace(member: Reported): readonly string[] {
   if (!hasEstimate(member.report)) {
     return [...remedy, 'run doctor again: the member was too busy to see what takes the space'];
   }
+  const hasAllPrefixes = member.report.prefixes.length < PREFIXES_REPORTED;
+  if (hasAllPrefixes && listed_prefixes < NOTABLE_SHARE) return [...remedy, SMALL_KEYS];
   return [...remedy, remedy.length === 0 ? DELETE_KEYS : `if that is not enough, ${DELETE_KEYS}`];
 }
 

@@ -125,6 +125,19 @@ test('filling-up: the writer is stopped', async (t) => {
   await isWell();
 });
 
+test('filling-up: a writer is not blamed while its limit protects the quota', async (t) => {
+  const limits = limitsOf({ bytes: 512 * KiB });
+  const { cluster, client, run, finds, diagnosis } = await patient(t, {
+    limits,
+    settings: { quota_bytes: 1024 * KiB },
+  });
+  for (let count = 0; count < 10; count++) await run(client.kv.put(`/teams/red/${count}`, value));
+  await cluster.advance(1_000);
+  assert.deepEqual((await diagnosis()).findings.map(textOf), []);
+  limits.rules = rulesOf({ bytes: 2048 * KiB });
+  await finds('filling-up', /stop the program/);
+});
+
 test('limit-reached: a prefix that is full of history is compacted', async (t) => {
   const { cluster, client, run, finds, follow, isWell } = await patient(t, { limits: limitsOf({ bytes: 256 * KiB }) });
   await run(client.kv.put('/teams/blue/kept', value));

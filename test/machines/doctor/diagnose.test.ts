@@ -257,6 +257,17 @@ test('what a member logged before it entered the cluster is not shown', () => {
   assert.deepEqual(diagnose(examined({ reports: { n3 } })).logged, []);
 });
 
+test('[safety] keys that were seen to be small are not deleted, where a member of 0.2.0 reports no leases', () => {
+  const statuses = { n1: { db_size_in_use: 99 * MiB } };
+  const remediesFor = (...names: string[]): string => {
+    const prefixes = names.map((name) => ({ prefix: Buffer.from(name), bytes: 57 }));
+    return remediesOf({ statuses, reports: { n1: { prefixes } } });
+  };
+  assert.match(remediesFor('cfg/'), /quoratectl lease list/);
+  assert.doesNotMatch(remediesFor('cfg/'), /delete keys/);
+  assert.match(remediesFor('a', 'b', 'c', 'd', 'e'), /delete keys/, 'a full list leaves other keys out');
+});
+
 test('an earlier trouble is not taken for the cause of a new one', () => {
   const reports = {
     n1: logs('a process with an empty data directory asks to be n3; it'),
