@@ -16,8 +16,8 @@ type Status = EffectOf<'reportStatus'>;
 export class Departures {
   #all: { readonly at_ms: number; readonly leader: string; readonly term: Term; why: Departure['why'] }[] = [];
   #current: { readonly id: MemberId; readonly name: string; readonly term: Term } | null = null;
-  #handedOver_ms = -Infinity;
-  #withoutNats_ms = -Infinity;
+  #handed_over_ms = -Infinity;
+  #without_nats_ms = -Infinity;
   /** The recent times at which this process ran late. */
   #delays: readonly { readonly at_ms: number; readonly late_ms: number }[] = [];
 
@@ -29,7 +29,7 @@ export class Departures {
 
   /** The leader has asked a member to campaign, or a member campaigns at its request. */
   noteHandOver(): void {
-    this.#handedOver_ms = this.clock.now_ms();
+    this.#handed_over_ms = this.clock.now_ms();
   }
 
   noteDelay(late_ms: number): void {
@@ -41,7 +41,7 @@ export class Departures {
 
   /** A frozen server is noticed only after the quorum is missed, so this corrects that reason. */
   noteWithoutNats(): void {
-    this.#withoutNats_ms = this.clock.now_ms();
+    this.#without_nats_ms = this.clock.now_ms();
     const last = this.#all.at(-1);
     if (last?.why === 'lost its quorum' && this.#isRecent(last.at_ms)) last.why = 'lost NATS';
   }
@@ -52,13 +52,12 @@ export class Departures {
     if (gone?.id === leader && gone.term === term) return;
     if (gone !== null) {
       const why = gone.id === this.self ? this.#ownReason(status, raft) : this.#seenReason(status, gone.term);
-      this.#all = [...this.#all, { at_ms: this.clock.now_ms(), leader: gone.name, term: gone.term, why }].slice(
-        -KEPT_MAX,
-      );
+      const departure = { at_ms: this.clock.now_ms(), leader: gone.name, term: gone.term, why };
+      this.#all = [...this.#all, departure].slice(-KEPT_MAX);
     }
     this.#current = leader === null ? null : { id: leader, name: nameOf(leader, configuration), term };
     if (leader === null) return;
-    this.#handedOver_ms = -Infinity;
+    this.#handed_over_ms = -Infinity;
     // A leader that is heard again in its term has never gone.
     this.#all = this.#all.filter((each) => each.term !== term);
   }
@@ -72,21 +71,21 @@ export class Departures {
 
   #ownReason({ cause: { why } }: Status, raft: RaftContext | undefined): Departure['why'] {
     const hasResigned = why === 'stalled' || why === 'quorumLost';
-    if (why === 'removalCommitted' || (!hasResigned && this.#isRecent(this.#handedOver_ms))) return 'handed over';
+    if (why === 'removalCommitted' || (!hasResigned && this.#isRecent(this.#handed_over_ms))) return 'handed over';
     if (why === 'stalled' && raft !== undefined) {
       if (raft.linksDown.size > 0) return 'lost NATS';
       if (raft.ticks + 1 - raft.stallCheck.persisted_tick >= raft.settings.election_ticks) return 'disk stood still';
     }
     if (this.#wasLate()) return 'event loop late';
-    if (this.#isRecent(this.#withoutNats_ms)) return 'lost NATS';
+    if (this.#isRecent(this.#without_nats_ms)) return 'lost NATS';
     return hasResigned ? 'lost its quorum' : 'unknown';
   }
 
   #seenReason({ cause: { why }, term }: Status, goneTerm: Term): Departure['why'] {
     if (why === 'leaderGone') return 'connection closed';
-    if (this.#isRecent(this.#handedOver_ms)) return 'handed over';
+    if (this.#isRecent(this.#handed_over_ms)) return 'handed over';
     // A member that was away itself cannot tell what became of the leader.
-    if (this.#isRecent(this.#withoutNats_ms) || this.#wasLate()) return 'unknown';
+    if (this.#isRecent(this.#without_nats_ms) || this.#wasLate()) return 'unknown';
     return term === goneTerm ? 'fell silent' : 'unknown';
   }
 

@@ -1,6 +1,6 @@
 /** Rules about `--limits-file`: limits that are reached, and files that are not in force everywhere. */
 import { compareBytes } from '../../common/base/bytes.js';
-import { type LimitUse, shareOf, type UsageRow } from '../../common/fields/usage.js';
+import { type LimitUse, shareOf, type Usage, type UsageRow } from '../../common/fields/usage.js';
 import { counted, listed, percent, sizeText } from '../../common/text/amounts.js';
 import { quotedKey } from '../../common/text/escaping.js';
 import { type ClusterView, type Rule, warning } from './cluster-view.js';
@@ -101,15 +101,15 @@ const limitReached: Rule = (view) => {
 
 const SAME_FILE = 'give every member the same --limits-file';
 
+function rulesInForce(usage: Usage | null | undefined): string {
+  if (!usage) return 'a version without limits';
+  return usage.digest ? `rules with the digest ${usage.digest}` : 'no --limits-file';
+}
+
 const unequalFiles: Rule = ({ own, leader }) => {
   const known = own.filter(({ usage }) => usage !== undefined);
   if (!known.some(({ usage }) => usage?.digest)) return [];
-  const evidence = differences(
-    known.map(({ status, usage }) => [
-      status.name,
-      usage?.digest ? `rules with the digest ${usage.digest}` : usage ? 'no --limits-file' : 'a version without limits',
-    ]),
-  );
+  const evidence = differences(known.map(({ status, usage }) => [status.name, rulesInForce(usage)]));
   if (evidence.length === 0) return [];
   const remedy = [known.every(({ usage }) => usage) ? SAME_FILE : `finish the upgrade, and ${SAME_FILE}`];
   if (leader?.usage === undefined || leader.usage?.digest) {

@@ -18,12 +18,13 @@ const DISK_LEFT_BYTES = 256 * 1024 * 1024;
 const DISK_LEFT_SHARE = 0.05;
 const UNSCHEDULED_BACKUP_MS = 7 * 86_400_000;
 
-const under_way_ms = (vitals: VitalSigns): number =>
+/** For how long the oldest unfinished write to the disk has lasted. */
+const longestWriteMs = (vitals: VitalSigns): number =>
   Math.max(vitals.log_sync_under_way_ms, vitals.store_write_under_way_ms);
 
 /** A node logs by the same rule. */
 export function diskTrouble(vitals: VitalSigns, election_timeout_ms: number): 'stuck' | 'slow' | null {
-  if (under_way_ms(vitals) >= election_timeout_ms) return 'stuck';
+  if (longestWriteMs(vitals) >= election_timeout_ms) return 'stuck';
   const usual_ms = Math.max(vitals.log_sync_p50_ms, vitals.store_write_p50_ms / 4) - vitals.event_loop_delay_p50_ms;
   return usual_ms < SLOW_DISK_MS ? null : 'slow';
 }
@@ -47,7 +48,7 @@ const slowDisk: Rule = (view) =>
     if (trouble === null) return [];
     const what =
       trouble === 'stuck'
-        ? `has stood still for ${durationText(under_way_ms(vitals))}`
+        ? `has stood still for ${durationText(longestWriteMs(vitals))}`
         : `is slow: a sync takes ${durationText(vitals.log_sync_p50_ms)}`;
     const found = warning('slow-disk', `the disk of ${name} ${what}`, {
       members: [name],

@@ -29,9 +29,9 @@ type At = (op: Operation, token?: string) => Addressed;
 /** No member has this name, so a NATS server that works says at once that nobody serves it. */
 const NOBODY = '.nobody';
 const AGAIN_MS = 100;
-/** For how long it waits for an election, as a put would. */
+/** The survey waits this long for an election, as a put would. */
 const ELECTION_MS = 1_500;
-/** The read for a header alone, which takes no right. */
+/** A read that is made only for its header, and needs no permission. */
 const HEADER_READ = rangeRequest.readRequest({ key: new Uint8Array(1), keys_only: true, limit: 1 });
 
 function deferred<T>(): { readonly promise: Promise<T>; readonly resolve: (value: T) => void } {
@@ -61,11 +61,15 @@ export class Survey {
   private loginFailure = '';
   private readFailure: Error | undefined;
   private hasRead = false;
+  /** A member has applied new entries during the survey, so its leader commits. */
   private hasCommits = false;
+  /** The leader gave its status, but did not answer the further questions in time. */
   private isLeaderLate = false;
   private read_ms = 0;
   private hasWaitingNodes = false;
+  /** Somebody listens on the cluster's subjects, and did not answer. */
   private hasSubscribers = false;
+  /** A report was refused for lack of a permission. */
   private isLimited = false;
 
   constructor(
@@ -91,8 +95,8 @@ export class Survey {
     if (this.list.members.length === 0) await discovered;
     await this.firstRead.promise;
     await this.visited();
-    if (this.visits.size === 0 && !this.hasSubscribers && this.questions.denied.size === 0)
-      await this.findWaitingNodes();
+    const isNobodyThere = this.visits.size === 0 && !this.hasSubscribers && this.questions.denied.size === 0;
+    if (isNobodyThere) await this.findWaitingNodes();
   }
 
   end(): void {
@@ -195,7 +199,8 @@ export class Survey {
     const { denied } = this.questions;
     do {
       const asked = Promise.all(subjects.map((subject) => this.enterAt(subject)));
-      if ((await within(AGAIN_MS, asked, this.clock)) === undefined) continue;
+      const answered = await within(AGAIN_MS, asked, this.clock);
+      if (answered === undefined) continue;
       if (this.visits.size > 0 || !denied.has(DISCOVERY_SUBJECT) || denied.size > 1) return;
       await pause(AGAIN_MS, this.clock);
     } while (!this.questions.hasEnded && this.visits.size === 0);
@@ -243,8 +248,8 @@ export class Survey {
   private async requestAll(name: string, at: At): Promise<void> {
     const asked = this.questions.request('maintenance.status', {}, at('maintenance.status'));
     // A member that is slow to give its status gets the other questions meanwhile, since each waits as long.
-    const isSlow = (await within(AGAIN_MS, asked, this.clock)) === undefined;
-    const details = isSlow ? this.requestDetails(name, at) : undefined;
+    const quickAnswer = await within(AGAIN_MS, asked, this.clock);
+    const details = quickAnswer === undefined ? this.requestDetails(name, at) : undefined;
     const { header, body: first, error } = await asked;
     if (error !== undefined) {
       this.failures.set(name, error);
@@ -329,7 +334,7 @@ export class Survey {
     return failedFor(error, 'timeout');
   }
 
-  /** It also visits the members that are listed. */
+  /** Resolves with a member's list of members, and begins a visit to each of them. */
   private async requestList(to: Addressed): Promise<Examination['listed'] | undefined> {
     const { header, body, error } = await this.questions.request('cluster.list', { linearizable: false }, to);
     if (error !== undefined) return undefined;
