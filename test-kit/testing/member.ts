@@ -67,6 +67,9 @@ interface MemoryPorts extends NodePorts {
   readonly clientApi: MemoryClientApi;
 }
 
+/** Ports beside a member's own, or in their place. It is called at each start. */
+export type MorePorts = (own: NodePorts, name: string) => Partial<NodePorts>;
+
 interface MemberParts {
   readonly scheduler: Scheduler;
   readonly network: MemoryNetwork;
@@ -74,6 +77,7 @@ interface MemberParts {
   readonly logger: Logger;
   readonly ticks: Ticks;
   readonly limits?: NodePorts['limits'];
+  readonly morePorts?: MorePorts | undefined;
 }
 
 export class Member extends Host {
@@ -159,7 +163,8 @@ export class Member extends Host {
 
   #start(): void {
     this.#ports = this.#newPorts();
-    const node = startNode(this.#ports, { ...this.parts.settings, apply_at_once: true });
+    const ports = { ...this.#ports, ...this.parts.morePorts?.(this.#ports, this.name) };
+    const node = startNode(ports, { ...this.parts.settings, apply_at_once: true });
     this.node = node;
     void node.closed.then((ending) => {
       if (this.node !== node) return;

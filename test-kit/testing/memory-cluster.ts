@@ -5,7 +5,7 @@ import { MemoryLink } from '../../transport/memory/link.js';
 import { type MemoryMessage, MemoryNetwork } from '../../transport/memory/network.js';
 import { badArgument, testError } from './arguments.js';
 import { Host } from './host.js';
-import { defaultSettings, Member } from './member.js';
+import { defaultSettings, Member, type MorePorts } from './member.js';
 import { Scheduler } from './scheduler.js';
 
 /** A long `advance` has about this many ticks, since idle ticks are most of its cost. */
@@ -29,6 +29,7 @@ export interface MemoryClusterOptions {
   readonly members: number;
   readonly seed: number;
   readonly limits?: NodePorts['limits'];
+  readonly morePorts?: MorePorts | undefined;
   readonly settings?: Partial<NodeSettings> | undefined;
   readonly logger?: ((member: string) => Logger) | undefined;
   /** A member crashed or a callback threw, outside `advance` and `until`. Default: an unhandled rejection. */
@@ -72,6 +73,7 @@ export class MemoryCluster {
         settings,
         ticks,
         limits: options.limits,
+        morePorts: options.morePorts,
         logger: options.logger?.(name) ?? silent,
       });
     });

@@ -9,7 +9,11 @@ import type { ConnectOptions } from '../../../client/types.js';
 import { diagnose } from '../../../machines/doctor/diagnose.js';
 import type { Finding } from '../../../machines/doctor/examination.js';
 import { examine, type ExamineOptions } from '../../../server/doctor/examine.js';
-import { type MemoryClusterOptions, startMemoryCluster } from '../../../test-kit/testing/memory-cluster.js';
+import {
+  type MemoryCluster,
+  type MemoryClusterOptions,
+  startMemoryCluster,
+} from '../../../test-kit/testing/memory-cluster.js';
 import type { ClientLink } from '../../../transport/ports/link.js';
 import { only } from '../../model/replace.js';
 import { scriptedTerminal } from '../quoratectl/scripted-terminal.js';
@@ -17,12 +21,19 @@ import { scriptedTerminal } from '../quoratectl/scripted-terminal.js';
 /** The times of `quoratectl doctor`. */
 const TARGET = { cluster: 'quorate', servers: 'nats://127.0.0.1', timeout_ms: 2_000, busy_ms: 8_000 };
 
+/** Several doctors may attend one cluster, and each host needs a name of its own. */
+let hosts = 0;
+
 export const textOf = ({ what, evidence, remedy }: Finding): string => [what, ...evidence, ...remedy].join(' | ');
 
 export async function patient(t: TestContext, options: Partial<MemoryClusterOptions> = {}) {
   const cluster = await startMemoryCluster({ members: 1, seed: 1, ...options });
   t.after(() => cluster.close());
-  let hosts = 0;
+  return doctorAt(cluster);
+}
+
+/** `usually` is the `through` of every diagnosis that names none. */
+export async function doctorAt(cluster: MemoryCluster, usually = (link: ClientLink) => link) {
   const connect = () => cluster.connect(`host${hosts++}`);
 
   /** Moves the time until the work is done. */
@@ -39,7 +50,7 @@ export async function patient(t: TestContext, options: Partial<MemoryClusterOpti
   };
 
   /** `through` may put something between the doctor and the members. */
-  const diagnosis = async (more: Partial<ExamineOptions> = {}, through = (link: ClientLink) => link) => {
+  const diagnosis = async (more: Partial<ExamineOptions> = {}, through = usually) => {
     const { link, clock } = connect();
     return diagnose(await run(examine(through(link), { ...TARGET, ...more }, clock)));
   };

@@ -14,6 +14,7 @@ import { Router } from '../../../server/replica/router/router.js';
 import { Replica } from '../../../server/replica/core/replica.js';
 import { resultOf } from '../../../transport/etcd-api/service-context.js';
 import type { WatchListener } from '../../../transport/etcd-api/cluster-port.js';
+import type { MorePorts } from '../../../test-kit/testing/member.js';
 import { type MemoryCluster, startMemoryCluster } from '../../../test-kit/testing/memory-cluster.js';
 import { memoryDirectory } from '../../store/replica/replica-directory.js';
 
@@ -21,11 +22,11 @@ type Options = Partial<Parameters<typeof Replica.start>[0]>;
 export const prefixes = ['/b/', '/a/'].map(fromText);
 const ignore = (): void => undefined;
 
-export async function edge(t: TestContext, byPrefix: Record<string, LimitValues> = {}) {
+export async function edge(t: TestContext, byPrefix: Record<string, LimitValues> = {}, morePorts?: MorePorts) {
   const rules = new LimitRules(
     Object.entries(byPrefix).map(([pattern, values]) => ({ kind: 'prefix', pattern, values })),
   );
-  const cluster = await startMemoryCluster({ members: 1, seed: 1, limits: { rules, error: '' } });
+  const cluster = await startMemoryCluster({ members: 1, seed: 1, limits: { rules, error: '' }, morePorts });
   t.after(() => cluster.close());
   const until = async (holds: () => boolean) => assert.ok(await cluster.until(holds, 60_000), String(holds));
   /** Lets time pass until the promise is settled. */
