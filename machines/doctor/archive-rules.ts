@@ -62,7 +62,10 @@ const gap: Rule = (view) => {
           ),
         ...(isPartial ? ['a member that did not report may have these revisions'] : []),
       ],
-      remedy: ['put back any files that were removed from --backup-dir', 'quoratectl archive status DIRECTORY'],
+      remedy: [
+        'put back any files that were removed from --backup-dir; without them, this ends a day after the next backup',
+        'quoratectl archive status DIRECTORY',
+      ],
     }),
   ];
 };
@@ -75,7 +78,11 @@ const damage: Rule = (view) => {
     warning('archive-damaged', `the archive has ${counted(paths.length, 'damaged file')}`, {
       members: namesOf(affected),
       evidence: paths.slice(-LINES_MAX),
-      remedy: ['check the disk of --backup-dir', 'quoratectl archive status DIRECTORY'],
+      remedy: [
+        'check the disk of --backup-dir',
+        'quoratectl archive status DIRECTORY',
+        'replace each file with an intact copy and restart its member, or move it out of --backup-dir and keep it',
+      ],
     }),
   ];
 };
@@ -87,7 +94,10 @@ const abandonment: Rule = (view) => {
     warning('archive-abandoned', "the cluster's history went back, and the archive has begun anew", {
       members: namesOf(affected),
       evidence: [...new Set(affected.flatMap(({ abandoned }) => abandoned))].slice(-LINES_MAX),
-      remedy: ['quoratectl archive list DIRECTORY', 'move the directory away when you need none of its changes'],
+      remedy: [
+        'quoratectl archive list DIRECTORY',
+        'move that directory out of --backup-dir when you need none of its changes',
+      ],
     }),
   ];
 };
