@@ -1,8 +1,7 @@
 /** The ports and settings of a node. Each node has its own, so several nodes can run in one process. */
-import type { LoggedWarning } from '../machines/doctor/examination.js';
 import type { AutoCompaction } from '../machines/auto-compaction.js';
 import type { Buckets } from '../common/base/histogram.js';
-import type { VitalSigns } from '../common/operations/status.js';
+import type { LoggedWarning, VitalSigns } from '../common/operations/status.js';
 import type { Clock, Random } from '../common/base/clock.js';
 import type { BackupDirectory, CopyFiles, IdentityStore, KvStore, LogStore, SnapshotStore } from '../store/ports.js';
 import type { ArchiveDisk } from './archive/serial-disk.js';

@@ -4,11 +4,12 @@
  */
 import { EMPTY, fromText } from '../common/base/bytes.js';
 import type { Usage } from '../common/fields/usage.js';
+import type { LoggedWarning } from '../common/operations/status.js';
 import type { Top } from '../common/traffic/top.js';
 import type { Clock } from '../common/base/clock.js';
 import type { ListedLock } from '../common/fields/lock-fields.js';
-import { diagnose } from '../machines/doctor/diagnose.js';
-import type { Examination, Finding, LoggedWarning } from '../machines/doctor/examination.js';
+import { diagnose } from '../server/doctor/rules/diagnose.js';
+import type { Examination, Finding } from '../server/doctor/rules/examination.js';
 import { errorText } from '../server/process/error-text.js';
 import type { DiagnosisMessage } from './feed.js';
 import { KnownReplicas } from './known-replicas.js';

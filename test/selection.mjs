@@ -21,6 +21,7 @@ const standard = [
   'scenarios/',
   'scripts/',
   'server/config.',
+  'server/doctor/',
   'server/exit-codes.',
   'server/limits-file.',
   'server/metrics.',

@@ -1,9 +1,9 @@
 /** Remembers when each leader went, and why, as far as this member can tell. */
 import type { Clock } from '../../common/base/clock.js';
+import type { MemberReport } from '../../common/operations/status.js';
 import type { EffectOf, MemberId, Term } from '../../common/raft-types.js';
 import type { RaftContext } from '../../machines/raft/context.js';
 import { nameOf } from '../members/member-list.js';
-import type { MemberReport } from '../../machines/doctor/examination.js';
 
 const KEPT_MS = 3_600_000;
 const KEPT_MAX = 32;

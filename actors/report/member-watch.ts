@@ -1,11 +1,11 @@
 /** Watches the other members: who is silent, behind, slow to answer or restarting. It sends nothing of its own. */
 import { hasVoter, membersOf } from '../../common/api/members.js';
 import { hex16 } from '../../common/base/bytes.js';
+import type { MemberReport } from '../../common/operations/status.js';
 import type { EffectOf, Member, MemberId, PeerMessage, Round } from '../../common/raft-types.js';
 import type { RaftContext } from '../../machines/raft/context.js';
 import { stateOf } from '../members/member-list.js';
 import type { NodePorts } from '../ports.js';
-import type { MemberReport } from '../../machines/doctor/examination.js';
 
 /** A member is logged as silent after this many election timeouts. */
 const SILENT_TIMEOUTS = 3;

@@ -1,5 +1,6 @@
 /** Gathers what the peers actor sees in passing, for the member's report and for the log of lasting troubles. */
 import { membersOf } from '../../common/api/members.js';
+import type { MemberReport } from '../../common/operations/status.js';
 import type { EffectOf, MemberId, PeerMessage } from '../../common/raft-types.js';
 import type { RaftContext } from '../../machines/raft/context.js';
 import type { Self } from '../../transport/ports/peers.js';
@@ -8,7 +9,6 @@ import type { NodePorts, NodeSettings } from '../ports.js';
 import { raftNow } from '../raft/raft.js';
 import { Departures } from './departures.js';
 import { MemberWatch } from './member-watch.js';
-import type { MemberReport } from '../../machines/doctor/examination.js';
 
 const WRONG_KEY_KEPT_MS = 60_000;
 /** Anybody who can publish can claim any number of names. Those of members are kept beyond this. */

@@ -1,8 +1,8 @@
 /** Answers `maintenance.report` from what this member has at hand. It asks no other member. */
-import type { MemberReport } from '../../machines/doctor/examination.js';
 import { type PrefixSize, rulesOf } from '../../common/api/limit-rules.js';
 import { fromName } from '../../common/api/ranges.js';
 import type { Clock } from '../../common/base/clock.js';
+import type { MemberReport } from '../../common/operations/status.js';
 import type { ArchiveState } from '../archive/archiver.js';
 import type { Tokens } from '../auth/tokens.js';
 import type { NodeSettings, NodePorts } from '../ports.js';

@@ -1,6 +1,5 @@
 /** Logs a slow disk and a full quota, each once when it begins and once when it ends. */
-import { fillsQuota } from '../../common/operations/status.js';
-import { diskTrouble } from '../../machines/doctor/resource-rules.js';
+import { diskTrouble, fillsQuota } from '../../common/operations/status.js';
 import type { Logger, NodePorts, NodeSettings } from '../ports.js';
 import { quotaUsed } from '../limits/quota.js';
 

@@ -4,6 +4,8 @@ import type { ResultBody } from './registry.js';
 
 export type StatusResult = ResultBody<'maintenance.status'>;
 export type VitalSigns = NonNullable<StatusResult['vitals']>;
+export type MemberReport = ResultBody<'maintenance.report'>;
+export type LoggedWarning = MemberReport['warnings'][number];
 
 /** The hash of a member's keys at one revision, by which members compare their states. */
 export interface StateHash {
@@ -46,3 +48,17 @@ export const hasNoSpace = ({ errors }: Pick<StatusResult, 'errors'>): boolean =>
 /** Whether the largest request would not fit beside `bytes` (B-76), or less than an eighth of a small quota is left. */
 export const fillsQuota = (bytes: number, quota_bytes: number): boolean =>
   quota_bytes > 0 && bytes + Math.min(limits.request_bytes_max, quota_bytes / 8) > quota_bytes;
+
+/** A disk is slow if the median of its syncs is this long. A healthy disk under load has slow moments too. */
+export const SLOW_DISK_MS = 100;
+
+/** For how long the oldest unfinished write to the disk has lasted. */
+export const longestWriteMs = (vitals: VitalSigns): number =>
+  Math.max(vitals.log_sync_under_way_ms, vitals.store_write_under_way_ms);
+
+/** A node's log and `doctor` judge a disk by this one rule. */
+export function diskTrouble(vitals: VitalSigns, election_timeout_ms: number): 'stuck' | 'slow' | null {
+  if (longestWriteMs(vitals) >= election_timeout_ms) return 'stuck';
+  const usual_ms = Math.max(vitals.log_sync_p50_ms, vitals.store_write_p50_ms / 4) - vitals.event_loop_delay_p50_ms;
+  return usual_ms < SLOW_DISK_MS ? null : 'slow';
+}

@@ -1,6 +1,6 @@
 /** Asks NATS and every member that can be found for what the doctor's rules need. It takes no leader or quorum. */
 import type { Clock } from '../../common/base/clock.js';
-import type { Examination } from '../../machines/doctor/examination.js';
+import type { Examination } from './rules/examination.js';
 import { readAddress } from '../../transport/nats/server-urls.js';
 import type { ClientLink } from '../../transport/ports/link.js';
 import { clusterSubject } from '../../transport/subjects.js';

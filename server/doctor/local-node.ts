@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { readFile, statfs } from 'node:fs/promises';
 import { connect } from 'node:net';
 import { join } from 'node:path';
-import type { LocalNode } from '../../machines/doctor/examination.js';
+import type { LocalNode } from './rules/examination.js';
 import { isInUse } from '../../store/engine/directory-lock.js';
 import { parseIdentity, PATH } from '../../store/identity-format.js';
 import { realClock } from '../process/clock.js';

@@ -5,7 +5,7 @@ import type { Clock } from '../../common/base/clock.js';
 import { rangeRequest } from '../../common/fields/kv-request-codec.js';
 import type { StatusResult } from '../../common/operations/status.js';
 import { mergeTraffic, type TrafficAnswer } from '../../common/traffic/top.js';
-import type { Examination, MemberAnswer } from '../../machines/doctor/examination.js';
+import type { Examination, MemberAnswer } from './rules/examination.js';
 import type { Operation } from '../../transport/ports/client-api.js';
 import type { ClientLink } from '../../transport/ports/link.js';
 import { clusterSubject, joinSubject, leaderlessSubject, memberSubject } from '../../transport/subjects.js';

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import type { NodeSettings } from '../../actors/ports.js';
-import type { MemberReport } from '../../machines/doctor/examination.js';
+import type { MemberReport } from '../../common/operations/status.js';
 import { serveOptions } from '../../server/options/node-options.js';
 import { startMemoryCluster } from '../../test-kit/testing/memory-cluster.js';
 import type { RequestBody, ResultBody } from '../../common/operations/registry.js';

@@ -97,7 +97,7 @@ export const layers: readonly Layer[] = [
       'common/text/',
       'common/api/inspection.ts',
       'common/compat/feed-names.ts',
-      'machines/doctor/examination.ts',
+      'server/doctor/rules/examination.ts',
       'machines/chart-labels.ts',
     ],
     packages: { react: all, 'react-dom': all, elkjs: all },
@@ -114,6 +114,7 @@ export const layers: readonly Layer[] = [
     imports: ['playground/', 'docs/raft-step-by-step.md', 'inspector/page/', 'machines/', 'common/'],
     packages: { react: all, 'react-dom': all },
   },
+  { prefix: 'server/doctor/rules/', imports: ['server/doctor/rules/', 'machines/', 'common/'], packages: {} },
   {
     prefix: 'server/',
     imports: ['server/', 'client/internal.ts', ...belowClient],

@@ -1,7 +1,7 @@
 /** Connects for `doctor`, and has the cluster examined within the time that is left. Loaded on demand. */
 import { subjectRootOf } from '../../../client/convert/connect-options.js';
-import { diagnose } from '../../../machines/doctor/diagnose.js';
-import type { Diagnosis, Examination } from '../../../machines/doctor/examination.js';
+import { diagnose } from '../../../server/doctor/rules/diagnose.js';
+import type { Diagnosis, Examination } from '../../../server/doctor/rules/examination.js';
 import type { ClientLink } from '../../../transport/ports/link.js';
 import { realClock } from '../../../server/process/clock.js';
 import { examine, unconnected, withLocalNode } from '../../../server/doctor/examine.js';

@@ -1,6 +1,6 @@
 /** The banner with the verdict of `quoratectl doctor`. It opens by itself unless the cluster serves. */
 import { useEffect, useState } from 'react';
-import type { Finding } from '../../../machines/doctor/examination.js';
+import type { Finding } from '../../../server/doctor/rules/examination.js';
 import { call } from '../keys/live.js';
 import type { Health } from '../model/health.js';
 import type { View } from '../view.js';

@@ -6,8 +6,8 @@ import type { Connection } from '../../../cli/quoratectl/cluster/connect.js';
 import { runCommandLine } from '../../../cli/quoratectl/run.js';
 import { clientOn, connectionOver } from '../../../client/client.js';
 import type { ConnectOptions } from '../../../client/types.js';
-import { diagnose } from '../../../machines/doctor/diagnose.js';
-import type { Finding } from '../../../machines/doctor/examination.js';
+import { diagnose } from '../../../server/doctor/rules/diagnose.js';
+import type { Finding } from '../../../server/doctor/rules/examination.js';
 import { examine, type ExamineOptions } from '../../../server/doctor/examine.js';
 import {
   type MemoryCluster,

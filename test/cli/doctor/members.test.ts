@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { pause, realClock } from '../../../server/process/clock.js';
 import { examine } from '../../../server/doctor/examine.js';
-import { diagnose } from '../../../machines/doctor/diagnose.js';
+import { diagnose } from '../../../server/doctor/rules/diagnose.js';
 import { connectLink } from '../../../transport/nats/link.js';
 import type { ClientLink } from '../../../transport/ports/link.js';
 import { DISCOVERY_SUBJECT } from '../../../transport/wire/member-info.js';

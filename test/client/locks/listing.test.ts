@@ -8,10 +8,10 @@ import { listLocks } from '../../../client/recipes/locks/list-locks.js';
 import { reading, send } from '../../../client/operation-call.js';
 import { MEMBER } from '../../../common/api/principal.js';
 import { fromText } from '../../../common/base/bytes.js';
-import { diagnose } from '../../../machines/doctor/diagnose.js';
+import { diagnose } from '../../../server/doctor/rules/diagnose.js';
 import { lockTable } from '../../../common/tables/locks.js';
 import { startMemoryCluster } from '../../../test-kit/testing/memory-cluster.js';
-import { examined } from '../../machines/doctor/examined.js';
+import { examined } from '../../server/doctor/examined.js';
 
 const ME = `${hostname()} (pid ${process.pid})`;
 

@@ -1,6 +1,7 @@
 /** What the rules share: the members and their roles, put together from answers that may disagree. */
-import { quorumSize } from '../raft/quorum.js';
-import type { Examination, Finding, MemberAnswer, MemberReport, Peer } from './examination.js';
+import type { MemberReport } from '../../../common/operations/status.js';
+import { quorumSize } from '../../../machines/raft/quorum.js';
+import type { Examination, Finding, MemberAnswer, Peer } from './examination.js';
 
 export interface Reported extends MemberAnswer {
   readonly name: string;

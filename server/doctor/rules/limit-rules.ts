@@ -1,8 +1,8 @@
 /** Rules about `--limits-file`: limits that are reached, and files that are not in force everywhere. */
-import { compareBytes } from '../../common/base/bytes.js';
-import { type LimitUse, shareOf, type Usage, type UsageRow } from '../../common/fields/usage.js';
-import { counted, listed, percent, sizeText } from '../../common/text/amounts.js';
-import { quotedKey } from '../../common/text/escaping.js';
+import { compareBytes } from '../../../common/base/bytes.js';
+import { type LimitUse, shareOf, type Usage, type UsageRow } from '../../../common/fields/usage.js';
+import { counted, listed, percent, sizeText } from '../../../common/text/amounts.js';
+import { quotedKey } from '../../../common/text/escaping.js';
 import { type ClusterView, type Rule, warning } from './cluster-view.js';
 import { differences } from './difference-rules.js';
 import { compactNow, keepCompacting } from './history-advice.js';

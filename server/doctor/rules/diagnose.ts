@@ -1,7 +1,7 @@
 /** Applies all rules to an examination. `quoratectl doctor` and the inspector both show what this returns. */
-import { counted, listed, sizeText } from '../../common/text/amounts.js';
-import { durationText } from '../../common/text/durations.js';
-import { printable } from '../../common/text/escaping.js';
+import { counted, listed, sizeText } from '../../../common/text/amounts.js';
+import { durationText } from '../../../common/text/durations.js';
+import { printable } from '../../../common/text/escaping.js';
 import { accessRules, restrictionOf, unreached } from './access-rules.js';
 import { archiveFacts, archiveRules } from './archive-rules.js';
 import { type ClusterView, hasOneServer, viewOf } from './cluster-view.js';

@@ -1,6 +1,6 @@
 /** Rules about what should be the same at all members: the version, the settings, and the time. */
-import { listed } from '../../common/text/amounts.js';
-import { durationText } from '../../common/text/durations.js';
+import { listed } from '../../../common/text/amounts.js';
+import { durationText } from '../../../common/text/durations.js';
 import { type Rule, warning } from './cluster-view.js';
 
 const CLOCKS_APART_MS = 1_000;

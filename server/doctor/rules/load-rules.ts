@@ -1,10 +1,10 @@
 /** Rules that name the clients that slow the cluster down, or fill it. */
-import { toName } from '../../common/api/ranges.js';
-import { fromText, toText } from '../../common/base/bytes.js';
-import { costOf } from '../../common/traffic/load.js';
-import type { TopRow } from '../../common/traffic/top.js';
-import { percent, sizeText } from '../../common/text/amounts.js';
-import { durationText } from '../../common/text/durations.js';
+import { toName } from '../../../common/api/ranges.js';
+import { fromText, toText } from '../../../common/base/bytes.js';
+import { costOf } from '../../../common/traffic/load.js';
+import type { TopRow } from '../../../common/traffic/top.js';
+import { percent, sizeText } from '../../../common/text/amounts.js';
+import { durationText } from '../../../common/text/durations.js';
 import { type ClusterView, highest, type Reported, type Rule, warning } from './cluster-view.js';
 import { OVERLOADED } from './connection-rules.js';
 import type { MemberAnswer } from './examination.js';

@@ -1,5 +1,5 @@
 /** Rules that know why a member is out of service. Where one applies, its remedy takes the place of a guess. */
-import { listed } from '../../common/text/amounts.js';
+import { listed } from '../../../common/text/amounts.js';
 import { type ClusterView, namesOf, type Rule, warning } from './cluster-view.js';
 import type { Finding } from './examination.js';
 import { adviceIn, lineOf, type Logged, recentlyLogged } from './logged.js';

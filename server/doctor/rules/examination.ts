@@ -1,14 +1,11 @@
 /** What was found by asking NATS and the members, and the diagnosis that the rules make of it. */
-import type { ReplicaStatus } from '../../common/api/replica-status.js';
-import type { Usage } from '../../common/fields/usage.js';
-import type { Top } from '../../common/traffic/top.js';
-import type { ResultBody } from '../../common/operations/registry.js';
-import type { StatusResult } from '../../common/operations/status.js';
-import type { ClusterId, MemberId } from '../../common/raft-types.js';
+import type { ReplicaStatus } from '../../../common/api/replica-status.js';
+import type { Usage } from '../../../common/fields/usage.js';
+import type { Top } from '../../../common/traffic/top.js';
+import type { LoggedWarning, MemberReport, StatusResult } from '../../../common/operations/status.js';
+import type { ClusterId, MemberId } from '../../../common/raft-types.js';
 
-export type MemberReport = ResultBody<'maintenance.report'>;
 export type Peer = MemberReport['members'][number];
-export type LoggedWarning = MemberReport['warnings'][number];
 
 /** What a data directory on the caller's machine shows of its node. */
 export interface LocalNode {

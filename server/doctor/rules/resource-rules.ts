@@ -1,15 +1,14 @@
 /** Rules about speed and space: disks, event loops, links and backups. */
-import type { VitalSigns } from '../../common/operations/status.js';
-import { listed, sizeText } from '../../common/text/amounts.js';
-import { durationText } from '../../common/text/durations.js';
-import { quorumSize } from '../raft/quorum.js';
+import { diskTrouble, longestWriteMs } from '../../../common/operations/status.js';
+import { listed, sizeText } from '../../../common/text/amounts.js';
+import { durationText } from '../../../common/text/durations.js';
+import { quorumSize } from '../../../machines/raft/quorum.js';
 import { absentVoters, type ClusterView, type Rule, warning } from './cluster-view.js';
 import { limitRules } from './limit-rules.js';
 import { busyClient, fillingUp } from './load-rules.js';
 import { noCompaction, quota } from './quota-rules.js';
 
 /** Medians are judged, because a healthy member under load has slow moments too. */
-export const SLOW_DISK_MS = 100;
 const LATE_LOOP_MS = 100;
 const SLOW_LINK_MS = 100;
 /** A put that waits this long for a disk fails with the usual timeout. */
@@ -17,17 +16,6 @@ const STALLED_MS = 5_000;
 const DISK_LEFT_BYTES = 256 * 1024 * 1024;
 const DISK_LEFT_SHARE = 0.05;
 const UNSCHEDULED_BACKUP_MS = 7 * 86_400_000;
-
-/** For how long the oldest unfinished write to the disk has lasted. */
-const longestWriteMs = (vitals: VitalSigns): number =>
-  Math.max(vitals.log_sync_under_way_ms, vitals.store_write_under_way_ms);
-
-/** A node logs by the same rule. */
-export function diskTrouble(vitals: VitalSigns, election_timeout_ms: number): 'stuck' | 'slow' | null {
-  if (longestWriteMs(vitals) >= election_timeout_ms) return 'stuck';
-  const usual_ms = Math.max(vitals.log_sync_p50_ms, vitals.store_write_p50_ms / 4) - vitals.event_loop_delay_p50_ms;
-  return usual_ms < SLOW_DISK_MS ? null : 'slow';
-}
 
 /** The voters whose disks stand still, if the others are no quorum. Reads need no disk, and may go on. */
 export function disksThatStopWrites(view: ClusterView): readonly string[] {

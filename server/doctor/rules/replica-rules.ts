@@ -1,7 +1,7 @@
 /** Judges the replicas that have answered. Members keep no list of replicas, so a silent one cannot be missed. */
-import type { ReplicaState, ReplicaStatus } from '../../common/api/replica-status.js';
-import { counted, listed } from '../../common/text/amounts.js';
-import { durationText } from '../../common/text/durations.js';
+import type { ReplicaState, ReplicaStatus } from '../../../common/api/replica-status.js';
+import { counted, listed } from '../../../common/text/amounts.js';
+import { durationText } from '../../../common/text/durations.js';
 import { type ClusterView, highest, namesOf, type Rule, warning } from './cluster-view.js';
 
 const BEHIND_MS = 30_000;

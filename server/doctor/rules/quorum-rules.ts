@@ -1,6 +1,6 @@
 /** The rule for a cluster that has answered no read: it lacks a quorum or a leader, or its leader is out of reach. */
-import { hex16 } from '../../common/base/bytes.js';
-import { counted, listed, plural } from '../../common/text/amounts.js';
+import { hex16 } from '../../../common/base/bytes.js';
+import { counted, listed, plural } from '../../../common/text/amounts.js';
 import { causesOf, emptiedMembers, refusedPeer, wrongKeys } from './cause-rules.js';
 import { absentVoters, type ClusterView, down, hasOneServer, highest, namesOf, type Rule } from './cluster-view.js';
 import { OVERLOADED } from './connection-rules.js';

@@ -1,7 +1,7 @@
 /** The doctor names who slows the cluster down or fills it, and reports on the limits. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { diagnose } from '../../../machines/doctor/diagnose.js';
+import { diagnose } from '../../../server/doctor/rules/diagnose.js';
 import { type Changes, examined } from './examined.js';
 import { limited, topOf } from './loads.js';
 

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { diagnose } from '../../../machines/doctor/diagnose.js';
-import type { LocalNode } from '../../../machines/doctor/examination.js';
+import { diagnose } from '../../../server/doctor/rules/diagnose.js';
+import type { LocalNode } from '../../../server/doctor/rules/examination.js';
 import { examined, type Changes } from './examined.js';
 
 const MiB = 1024 * 1024;
@@ -339,8 +339,8 @@ test('each kind of finding and each alert has its section in the manual', () => 
   const anchors = all(read('docs/troubleshooting.md'), /^### (.*)/gm).map((title) =>
     title.toLowerCase().replaceAll(' ', '-'),
   );
-  const kinds = readdirSync('machines/doctor').flatMap((file) =>
-    all(read(`machines/doctor/${file}`), /(?:down|warning)\(\s*'([\w-]+)'/g),
+  const kinds = readdirSync('server/doctor/rules').flatMap((file) =>
+    all(read(`server/doctor/rules/${file}`), /(?:down|warning)\(\s*'([\w-]+)'/g),
   );
   const alerts = readdirSync('deploy/prometheus')
     .map((file) => read(`deploy/prometheus/${file}`))

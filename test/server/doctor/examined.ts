@@ -1,5 +1,5 @@
 /** The examination of a healthy cluster of three, which n1 leads, and changes to it by member name. */
-import type { Examination } from '../../../machines/doctor/examination.js';
+import type { Examination } from '../../../server/doctor/rules/examination.js';
 
 type ByName = Readonly<Record<string, object>>;
 

@@ -1,8 +1,8 @@
 /** The rule about leaders that change often: when each went, and why. */
-import { DEPARTURES } from '../../common/fields/report.js';
-import { durationText } from '../../common/text/durations.js';
+import { DEPARTURES } from '../../../common/fields/report.js';
+import type { MemberReport } from '../../../common/operations/status.js';
+import { durationText } from '../../../common/text/durations.js';
 import { type ClusterView, highest, type Rule, warning } from './cluster-view.js';
-import type { MemberReport } from './examination.js';
 
 const CHANGES_MIN = 3;
 const CHANGES_WITHIN_MS = 15 * 60_000;

@@ -1,7 +1,7 @@
 /** How far back a restore can go with the directories of all members, and what is wrong with the archive. */
-import { coverageOf, rangeText } from '../../common/archive-coverage.js';
-import { momentText } from '../../common/text/moments.js';
-import { counted, listed } from '../../common/text/amounts.js';
+import { coverageOf, rangeText } from '../../../common/archive-coverage.js';
+import { momentText } from '../../../common/text/moments.js';
+import { counted, listed } from '../../../common/text/amounts.js';
 import { type ClusterView, namesOf, type Rule, warning } from './cluster-view.js';
 
 /** Nobody can fill a gap that a backup has ended. After this time it is a fact, and no longer a warning. */

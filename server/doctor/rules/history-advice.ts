@@ -1,6 +1,6 @@
 /** The remedies for history that takes too much space, of the quota or of a prefix. */
+import type { MemberReport } from '../../../common/operations/status.js';
 import type { Reported } from './cluster-view.js';
-import type { MemberReport } from './examination.js';
 
 export function compactNow({ status, report }: Reported): string {
   // A second compaction at the same revision is refused.

@@ -1,9 +1,9 @@
 /** Rules about the quota: what fills it, and history that nobody compacts. */
-import { hasNoSpace, type StatusResult } from '../../common/operations/status.js';
-import { counted, percent, sizeText } from '../../common/text/amounts.js';
-import { quotedKey } from '../../common/text/escaping.js';
+import { hasNoSpace, type MemberReport, type StatusResult } from '../../../common/operations/status.js';
+import { counted, percent, sizeText } from '../../../common/text/amounts.js';
+import { quotedKey } from '../../../common/text/escaping.js';
 import { type ClusterView, down, highest, type Reported, type Rule, warning } from './cluster-view.js';
-import type { MemberAnswer, MemberReport } from './examination.js';
+import type { MemberAnswer } from './examination.js';
 import { compactNow, keepCompacting } from './history-advice.js';
 import { mainWriter, QUOTA_WARNING_SHARE, SET_LIMITS } from './load-rules.js';
 

@@ -1,7 +1,7 @@
 /** The warnings that the nodes have logged lately, as evidence for other rules. */
-import { durationText } from '../../common/text/durations.js';
+import type { LoggedWarning } from '../../../common/operations/status.js';
+import { durationText } from '../../../common/text/durations.js';
 import type { ClusterView } from './cluster-view.js';
-import type { LoggedWarning } from './examination.js';
 
 /** A node logs a lasting trouble with a peer once a minute, so a trouble that lasts has a line this young. */
 const RECENT_MS = 150_000;

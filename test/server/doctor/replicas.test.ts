@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ReplicaStatus } from '../../../common/api/replica-status.js';
-import { diagnose } from '../../../machines/doctor/diagnose.js';
+import { diagnose } from '../../../server/doctor/rules/diagnose.js';
 import { examined } from './examined.js';
 import { replicaStatus } from './replicas.js';
 

@@ -1,6 +1,6 @@
 /** Rules about the node of the caller's data directory, which may answer nobody. */
-import { listed, sizeText } from '../../common/text/amounts.js';
-import { durationText } from '../../common/text/durations.js';
+import { listed, sizeText } from '../../../common/text/amounts.js';
+import { durationText } from '../../../common/text/durations.js';
 import { type ClusterView, down, namesOf, type Rule } from './cluster-view.js';
 import type { LocalNode } from './examination.js';
 import { adviceIn, lineOf } from './logged.js';

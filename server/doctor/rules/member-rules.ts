@@ -1,6 +1,6 @@
 /** Rules about single members: who is silent, behind or restarting, and whose state differs. */
-import { isCorrupt } from '../../common/operations/status.js';
-import { durationText } from '../../common/text/durations.js';
+import { isCorrupt } from '../../../common/operations/status.js';
+import { durationText } from '../../../common/text/durations.js';
 import { causeRules, causesOf, refusedPeer } from './cause-rules.js';
 import { absentVoters, type ClusterView, down, namesOf, type Rule, warning } from './cluster-view.js';
 import { peerPorts, waitingNode } from './node-rules.js';

@@ -1,7 +1,7 @@
 /** Rules about the way to the cluster: NATS, the cluster's name, permissions, and who else could get in. */
-import { hex16 } from '../../common/base/bytes.js';
-import { listed } from '../../common/text/amounts.js';
-import { durationText } from '../../common/text/durations.js';
+import { hex16 } from '../../../common/base/bytes.js';
+import { listed } from '../../../common/text/amounts.js';
+import { durationText } from '../../../common/text/durations.js';
 import { refusedByNats, refusedPeer } from './cause-rules.js';
 import { type ClusterView, down, namesOf, type Rule, warning } from './cluster-view.js';
 import { LONGER_TIMEOUTS, noConnection, OVERLOADED } from './connection-rules.js';

@@ -1,7 +1,7 @@
 /** The doctor judges the archive by the directories of all members together. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { diagnose } from '../../../machines/doctor/diagnose.js';
+import { diagnose } from '../../../server/doctor/rules/diagnose.js';
 import { examined } from './examined.js';
 
 /** Revision N is made at second N. */
