@@ -3,7 +3,7 @@ import { hex16 } from '../../../common/base/bytes.js';
 import { listed } from '../../../common/text/amounts.js';
 import { durationText } from '../../../common/text/durations.js';
 import { refusedByNats, refusedPeer } from './cause-rules.js';
-import { type ClusterView, down, namesOf, type Rule, warning } from './cluster-view.js';
+import { type ClusterView, down, isCallersTrouble, namesOf, type Rule, warning } from './cluster-view.js';
 import { LONGER_TIMEOUTS, noConnection, OVERLOADED } from './connection-rules.js';
 import { stoppedNode, waitingNode } from './node-rules.js';
 
@@ -13,8 +13,7 @@ const CERTIFICATE_WARNING_MS = 14 * 86_400_000;
 export const unreached: Rule = (view) => [...stoppedNode(view), ...whyUnreached(view), ...refusedPeer(view)];
 
 const whyUnreached: Rule = (view) => {
-  const isCallersTrouble = view.no_connection !== null || view.denied.length > 0;
-  const [refused] = isCallersTrouble ? [] : refusedByNats(view);
+  const [refused] = isCallersTrouble(view) ? [] : refusedByNats(view);
   if (refused !== undefined) return [view.has_read ? refused : { ...refused, severity: 'down' }];
   const waiting = waitingNode(view);
   return waiting.length > 0 ? waiting : noAnswer(view);

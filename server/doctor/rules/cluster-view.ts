@@ -115,3 +115,7 @@ export const down = finding('down');
 export const warning = finding('warning');
 
 export const namesOf = (members: readonly { readonly name: string }[]): string[] => members.map(({ name }) => name);
+
+/** The caller has no connection, or is denied a subject. Silence then says nothing about the nodes. */
+export const isCallersTrouble = ({ no_connection, denied }: ClusterView): boolean =>
+  no_connection !== null || denied.length > 0;

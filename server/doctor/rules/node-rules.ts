@@ -1,7 +1,7 @@
 /** Rules about the node of the caller's data directory, which may answer nobody. */
 import { listed, sizeText } from '../../../common/text/amounts.js';
 import { durationText } from '../../../common/text/durations.js';
-import { type ClusterView, down, namesOf, type Rule } from './cluster-view.js';
+import { type ClusterView, down, isCallersTrouble, namesOf, type Rule } from './cluster-view.js';
 import type { LocalNode } from './examination.js';
 import { adviceIn, lineOf } from './logged.js';
 
@@ -81,8 +81,7 @@ export const stoppedNode: Rule = (view) => {
 /** The node runs, and has not begun to answer clients. One that is subscribed and silent is left to other rules. */
 function isWaiting(view: ClusterView, { name, is_running, is_member }: LocalNode): boolean {
   const { answers, mute, members, gone } = view;
-  const isCallersTrouble = view.denied.length > 0 || view.no_connection !== null;
-  if (!is_running || isCallersTrouble || view.has_subscribers) return false;
+  if (!is_running || isCallersTrouble(view) || view.has_subscribers) return false;
   if (hasAnswered(view, name) || namesOf(mute).includes(name)) return false;
   if (answers.length === 0 || !is_member) return true;
   return namesOf(members).includes(name) && gone.includes(name);
