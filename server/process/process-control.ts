@@ -46,9 +46,18 @@ export async function killAtExitIfDiskHangs(warn: () => void): Promise<void> {
 export function isAlive(pid: number): boolean {
   try {
     process.kill(pid, 0);
-    return true;
+    return !isZombie(pid);
   } catch (error) {
     return (error as NodeJS.ErrnoException).code === 'EPERM'; // alive, and another user's
+  }
+}
+
+/** It has ended, and holds no port any more, but its parent has not reaped it. Some containers reap none. */
+function isZombie(pid: number): boolean {
+  try {
+    return /^State:\s+Z.*^Threads:\s+1$/ms.test(readFileSync(`/proc/${pid}/status`, 'utf8'));
+  } catch {
+    return false; // no /proc here
   }
 }
 
@@ -61,7 +70,7 @@ export function commandLineOf(pid: number): string {
   }
 }
 
-/** A killed process keeps its ports for a moment. The wait has a limit because one that nobody reaps seems alive. */
+/** A killed process keeps its ports for a moment. The wait has a limit: without /proc, a zombie seems alive. */
 const KILLED_WAIT_MS = 5_000;
 
 /** Asks the process to end, kills it after `timeout_ms`, and waits until it is gone. */

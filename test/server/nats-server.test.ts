@@ -1,6 +1,7 @@
 /** The NATS servers of `quorate up`: started, found again, and refused where a port is taken. */
 import assert from 'node:assert/strict';
-import { spawnSync } from 'node:child_process';
+import { spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
 import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -106,4 +107,16 @@ test('a frozen server is killed, and is gone before its port is needed; one that
   await endProcess(pid, 0);
   assert.equal(isAlive(pid), false);
   await endProcess(pid, 0);
+});
+
+test('a process that has ended is gone, even if nobody reaps it', { skip: process.platform !== 'linux' }, async (t) => {
+  // Node.js reaps only the children that it has started itself, and this one is inherited from the shell.
+  const script = `sleep 60 & exec "$0" -e "console.log('$!'); setInterval(() => {}, 1000)"`;
+  const parent = spawn('/bin/sh', ['-c', script, process.execPath], { stdio: ['ignore', 'pipe', 'ignore'] });
+  t.after(() => parent.kill('SIGKILL'));
+  const pid = Number(await once(parent.stdout, 'data'));
+  assert.equal(isAlive(pid), true);
+  await endProcess(pid, timeout_ms);
+  assert.equal(isAlive(pid), false);
+  assert.ok(existsSync(`/proc/${pid}`), 'it has not been reaped');
 });
