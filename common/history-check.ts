@@ -4,6 +4,7 @@
  */
 import { defaultRange } from './api/default-requests.js';
 import { isError } from './api/errors.js';
+import { contains } from './api/ranges.js';
 import type { KeyValue, RangeRequest, RangeResult } from './api/store-types.js';
 import type { KeyRange } from './api/watch-types.js';
 import { compareBytes, NUL } from './base/bytes.js';
@@ -21,7 +22,7 @@ export interface KnownState {
    * as a lock, is also absent from a history that never had it.
    */
   readonly earlier_put?: KnownChange | undefined;
-  /** The ranges that `count` and `unchanged_after` describe. */
+  /** The ranges of the copy, which `count` and `unchanged_after` describe. */
   readonly ranges?: readonly KeyRange[] | undefined;
   readonly count?: number | undefined;
   /** No key of the ranges has changed between this revision and `revision`. */
@@ -47,17 +48,29 @@ export async function findDivergence(read: ReadRange, known: KnownState): Promis
   }
 }
 
-async function hasNewest(read: ReadRange, { revision, newest = [] }: KnownState): Promise<boolean> {
+async function hasNewest(read: ReadRange, { revision, newest = [], ranges = [] }: KnownState): Promise<boolean> {
   for (const change of newest) {
-    const { kvs } = await read({ ...defaultRange(change.key), revision });
-    if (!isResultOf(change, kvs[0])) return false;
+    const { kvs } = await read({ ...readOf(change, ranges), revision });
+    const found = kvs.find(({ key }) => compareBytes(key, change.key) === 0);
+    if (!isResultOf(change, found)) return false;
   }
   return true;
 }
 
+/**
+ * Reads the key as the first of the rest of its range. A read of the key alone would count against the rate of its
+ * prefix, and the newest key is often that of a tenant who has used up its rate.
+ */
+function readOf({ key, version }: KnownChange, ranges: readonly KeyRange[]): RangeRequest {
+  const single = defaultRange(key);
+  const { range_end } = ranges.find((range) => contains([range], single)) ?? single;
+  return { ...single, range_end, limit: 1, keys_only: version === 0 };
+}
+
 /** This comparison comes last, because it reads the oldest revision, which a compaction takes first. */
-async function hadPut(read: ReadRange, { earlier_put }: KnownState): Promise<boolean> {
-  return earlier_put === undefined || hasNewest(read, { revision: earlier_put.mod_revision, newest: [earlier_put] });
+async function hadPut(read: ReadRange, { earlier_put, ranges }: KnownState): Promise<boolean> {
+  if (earlier_put === undefined) return true;
+  return hasNewest(read, { revision: earlier_put.mod_revision, newest: [earlier_put], ranges });
 }
 
 export function isResultOf(change: KnownChange, found: KeyValue | undefined): boolean {

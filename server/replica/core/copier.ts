@@ -165,7 +165,8 @@ export class Copier implements CopyEnds<RangePage> {
 
   /** Describes the draft to the feed. The feed outlives the draft, and then gets the description of the store. */
   async #describe(): ReturnType<ReplicaStore['describe']> {
-    return this.#isInstalled ? this.parts.store.describe() : { newest: this.#newest && [this.#newest] };
+    const { store, upstream } = this.parts;
+    return this.#isInstalled ? store.describe() : { newest: this.#newest && [this.#newest], ranges: upstream.ranges };
   }
 
   #store(kvs: readonly KeyValue[]): Promise<void> {

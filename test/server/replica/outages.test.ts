@@ -215,6 +215,20 @@ test('it follows on after an outage, although the check of its history uses up a
   await until(() => store.revision === next);
 });
 
+test("it follows on after an outage, although its newest key's tenant has used up its rate", async (t) => {
+  const { start, put, until, faults, run, client } = await edge(t, { '/a/*/': { 'read-bytes-per-second': 1_000 } });
+  const { store, becomes } = await start();
+  await put('/a/flood/large', 'x'.repeat(500_000));
+  const newest = await put('/a/flood/small');
+  await until(() => store.revision === newest);
+  await run(client.kv.get('/a/flood/large'));
+  faults.isDown = true;
+  await becomes('cutOff');
+  faults.isDown = false;
+  const next = await put('/b/k');
+  await until(() => store.revision === next);
+});
+
 test('a probe over a rate limit is no outage', async (t) => {
   const { start, put, run, client, cluster, log } = await edge(t, { '/a/': { 'read-bytes-per-second': 10_000 } });
   const { site } = await start();
