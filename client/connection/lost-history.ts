@@ -71,9 +71,8 @@ function forgetHistory(state: ConnectionState, divergence?: string): void {
 
 /* ---- a cluster that went back ------------------------------------------------------------------------------------ */
 
-/** A client of a replica leaves the check to the replica. A client inside a member ends with that member. */
-export const checksHistory = (state: ConnectionState): boolean =>
-  state.replica === undefined && state.own === undefined;
+/** A client inside a member ends with that member. A client of a replica outlives a reset of that replica. */
+export const checksHistory = (state: ConnectionState): boolean => state.own === undefined;
 
 /** Ends all watchers and leases if the cluster contradicts `known`. Rejects if a read is refused or not answered. */
 export async function checkHistory(state: ConnectionState, known: KnownState, options?: RequestOptions): Promise<void> {
@@ -99,6 +98,8 @@ export async function checkHistory(state: ConnectionState, known: KnownState, op
 /** Called when a member seems to be behind what this client has seen. */
 export function doubtHistory(state: ConnectionState): void {
   if (state.isCheckingHistory || state.highestRevision === 0 || !checksHistory(state)) return;
+  // A replica often has an older log index, and halts by itself if the cluster went back.
+  if (state.replica !== undefined) return;
   state.isCheckingHistory = true;
   void checkHistory(state, { revision: state.highestRevision })
     .catch(() => undefined)

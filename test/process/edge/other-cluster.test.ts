@@ -93,3 +93,14 @@ test('it follows a cluster that is restored to a lower revision, and cancels wat
   await replica.put('key', 'new');
   await replica.until('the view has the new value', () => view.get('key') === 'new');
 });
+
+test('after a halted replica is reset, the views of its clients give up the abandoned history', async (t) => {
+  const { sites, replica, replace } = await startWithBackups(t);
+  await using view = await openView(await sites.connect({ replica: 'shop' }), 'key');
+  await replace(olderDisk);
+  await replica.logged(/halted/);
+  await replica.kill();
+  rmSync(replica.directory, { recursive: true });
+  await replica.start();
+  await replica.until('the view has the older value', () => view.get('key') === 'saved');
+});
