@@ -1,8 +1,8 @@
 /** A replica whose disk fills up. */
 import assert from 'node:assert/strict';
-import { spawnSync } from 'node:child_process';
 import { mkdirSync } from 'node:fs';
 import { test } from 'node:test';
+import { mount, unmount } from '../support/small-disk.js';
 import { fill, startSites } from './sites.js';
 
 test('on a full disk it serves the whole revisions that it has, and with space it catches up', async (t) => {
@@ -10,10 +10,9 @@ test('on a full disk it serves the whole revisions that it has, and with space i
   t.after(sites.stop);
   const center = await sites.connect();
   const replica = await sites.replica('shop');
-  const mount = (options: string): boolean =>
-    spawnSync('mount', ['-t', 'tmpfs', '-o', options, 'tmpfs', replica.directory]).status === 0;
   mkdirSync(replica.directory);
-  if (!mount('size=4m,mode=700')) return t.skip('mounting a small file system is not permitted here');
+  if (!mount(replica.directory, 'size=4m,mode=700'))
+    return t.skip('mounting a small file system is not permitted here');
   try {
     await center.kv.put('key', 'before');
     await replica.start();
@@ -23,7 +22,7 @@ test('on a full disk it serves the whole revisions that it has, and with space i
     assert.equal(await replica.get('key', { serializable: true }), 'before');
     assert.equal((await replica.count('stock')) % 100, 0);
     assert.notEqual(await replica.get('key').catch(String), 'before');
-    assert.ok(mount('remount,size=1g'));
+    assert.ok(mount(replica.directory, 'remount,size=1g'));
     await replica.follows('key', 'after');
     await replica.kill();
     await replica.start();
@@ -31,6 +30,6 @@ test('on a full disk it serves the whole revisions that it has, and with space i
     assert.equal(await replica.count('stock'), 1_500);
   } finally {
     await replica.kill();
-    spawnSync('umount', ['-l', replica.directory]);
+    unmount(replica.directory);
   }
 });

@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import { type Client, connect, type ConnectOptions, op } from '../../../client/index.js';
 import { startTestCluster, type TestClusterOptions } from '../support/cluster.js';
-import { startNatsServer } from '../support/nats-server.js';
+import { startNatsServer, type TestNatsServer } from '../support/nats-server.js';
 import { freePorts } from '../support/ports.js';
 import { shortLivedFlags } from '../support/with-cluster.js';
 import { SiteLink } from './link.js';
@@ -10,15 +10,19 @@ import { ReplicaProcess } from './replica-process.js';
 
 export type Sites = Awaited<ReturnType<typeof startSites>>;
 
+/** The central NATS server. A leaf node that learned its address would go around the link, so it names another port. */
+export const startHub = (port: number, advertisedPort: number): Promise<TestNatsServer> =>
+  startNatsServer({ config: `leafnodes { listen: "127.0.0.1:${port}", advertise: "127.0.0.1:${advertisedPort}" }` });
+
+export const startLeaf = (linkPort: number): Promise<TestNatsServer> =>
+  startNatsServer({ config: `leafnodes { remotes: [{ url: "nats://127.0.0.1:${linkPort}" }] }` });
+
 export async function startSites({ runtimeFlags = shortLivedFlags, ...options }: TestClusterOptions) {
   const [hubPort = 0, linkPort = 0] = await freePorts(2);
-  // A leaf node that learned the hub's address would go around the link.
-  const hub = await startNatsServer({
-    config: `leafnodes { listen: "127.0.0.1:${hubPort}", advertise: "127.0.0.1:${linkPort}" }`,
-  });
+  const hub = await startHub(hubPort, linkPort);
   const link = new SiteLink();
   await link.listen(linkPort, hubPort);
-  const leaf = await startNatsServer({ config: `leafnodes { remotes: [{ url: "nats://127.0.0.1:${linkPort}" }] }` });
+  const leaf = await startLeaf(linkPort);
   const cluster = await startTestCluster({ ...options, runtimeFlags, servers: [hub.url] });
   const { clusterName } = cluster;
   const clients: Client[] = [];

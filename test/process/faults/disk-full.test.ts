@@ -1,6 +1,5 @@
 /** A disk that is full ends the node that has it, and no other; with space it comes back, and nothing is lost. */
 import assert from 'node:assert/strict';
-import { spawnSync } from 'node:child_process';
 import { cpSync, mkdirSync, renameSync } from 'node:fs';
 import { basename } from 'node:path';
 import { test } from 'node:test';
@@ -9,11 +8,8 @@ import { freePorts } from '../support/ports.js';
 import { messageType } from '../../../transport/etcd-api/schema.js';
 import { answerOf, framed, openSession } from '../../transport/etcd-api/raw-client.js';
 import { assertKept, assertSameState, startLoad } from '../support/load.js';
+import { mount, unmount } from '../support/small-disk.js';
 import { withCluster } from '../support/with-cluster.js';
-
-/** A file system of its own, in memory: its size is what matters here, not what a power loss leaves of it. */
-const mount = (directory: string, options: string): boolean =>
-  spawnSync('mount', ['-t', 'tmpfs', '-o', options, 'tmpfs', directory]).status === 0;
 
 test('a full disk ends the node with exit code 3, the others go on, and with space it comes back', async (t) => {
   const [port = 0] = await freePorts(1);
@@ -58,6 +54,6 @@ test('a full disk ends the node with exit code 3, the others go on, and with spa
     await assertSameState(client, cluster.names);
   } finally {
     await cluster.kill('n3');
-    spawnSync('umount', ['-l', directory]);
+    unmount(directory);
   }
 });

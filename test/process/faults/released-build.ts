@@ -5,17 +5,29 @@ import { join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import type { connect } from '../../../client/index.js';
 
-/** The entries of each. The later one has users, a NATS server of its own and `quorate-etcd`. */
+const foldersOfFirst = ['machines', 'store', 'transport', 'actors', 'client', 'deploy'];
+
+/** The first two entries of each are `quorate` and `quorate-etcd`. */
 const releases = {
-  '87e2d17': ['deploy/main.ts'],
-  '9a41aaf1': ['deploy/main.ts', 'deploy/etcd-program/main.ts', 'deploy/auth/bcrypt-worker.ts'],
+  '87e2d17': { folders: foldersOfFirst, entries: ['deploy/main.ts'] },
+  // It has users and a NATS server of its own.
+  '9a41aaf1': {
+    folders: foldersOfFirst,
+    entries: ['deploy/main.ts', 'deploy/etcd-program/main.ts', 'deploy/auth/bcrypt-worker.ts'],
+  },
+  // Version 0.2.0.
+  e5f54671: {
+    folders: [...foldersOfFirst, 'common', 'server', 'cli', 'inspector', 'test-kit', 'scripts'],
+    entries: ['cli/main.ts', 'cli/quorate-etcd/main.ts', 'server/auth/bcrypt-worker.ts'],
+  },
 };
 const root = fileURLToPath(new URL('../../../../', import.meta.url));
-const folders = ['machines', 'store', 'transport', 'actors', 'client', 'deploy'];
+
+export const hasCommit = (commit: keyof typeof releases): boolean =>
+  spawnSync('git', ['cat-file', '-e', commit], { cwd: root }).status === 0;
 
 /** For a test's `skip`. */
-export const releasedIsMissing =
-  spawnSync('git', ['cat-file', '-e', '87e2d17'], { cwd: root }).status === 0 ? false : 'not a clone with 87e2d17';
+export const releasedIsMissing = hasCommit('87e2d17') ? false : 'not a clone with 87e2d17';
 
 interface Released {
   readonly program: string;
@@ -25,6 +37,7 @@ interface Released {
 
 /** It runs with this clone's packages. */
 export async function buildReleased(commit: keyof typeof releases = '87e2d17'): Promise<Released> {
+  const { folders, entries } = releases[commit];
   const built = join(root, '.cache', `released-${commit}`);
   if (!existsSync(built)) {
     mkdirSync(join(root, '.cache'), { recursive: true });
@@ -33,7 +46,7 @@ export async function buildReleased(commit: keyof typeof releases = '87e2d17'): 
     execFileSync('git', ['archive', '-o', join(cwd, 'source.tar'), commit, ...folders, '*.json'], { cwd: root });
     execFileSync('tar', ['-xf', 'source.tar'], { cwd });
     const compilerOptions = { noCheck: true, declaration: false, sourceMap: false };
-    const files = [...releases[commit], 'client/index.ts'];
+    const files = [...entries, 'client/index.ts'];
     const project = { extends: './tsconfig.json', compilerOptions, files, include: [] };
     writeFileSync(join(cwd, 'quick.json'), JSON.stringify(project));
     execFileSync(process.execPath, [join(root, 'node_modules/typescript/bin/tsc'), '-p', 'quick.json'], { cwd });
@@ -42,9 +55,6 @@ export async function buildReleased(commit: keyof typeof releases = '87e2d17'): 
     else renameSync(cwd, built);
   }
   const client = (await import(pathToFileURL(join(built, 'dist/client/index.js')).href)) as { connect: typeof connect };
-  return {
-    program: join(built, 'dist/deploy/main.js'),
-    etcdProgram: join(built, 'dist/deploy/etcd-program/main.js'),
-    connect: client.connect,
-  };
+  const [program = '', etcdProgram = ''] = entries.map((entry) => join(built, 'dist', entry.replace(/ts$/, 'js')));
+  return { program, etcdProgram, connect: client.connect };
 }
