@@ -17,6 +17,8 @@ const standard = [
   'inspector/',
   'machines/',
   'playground/session.',
+  'process/chaos/checks/',
+  'process/chaos/schedule.',
   'run.',
   'scenarios/',
   'scripts/',

@@ -1,6 +1,6 @@
 // Judges the exported history of a chaos run with porcupine, a linearizability checker that is not ours.
 //
-//	node dist/test/process/chaos-main.js --seed 7 --history history.jsonl
+//	npm run soak -- --minutes 1 --history test/process/porcupine/history.jsonl
 //	cd test/process/porcupine && go run . history.jsonl
 package main
 

@@ -1,10 +1,11 @@
 /**
- * A chaos run's history for checkers that are not ours: one line of JSON for each operation.
+ * The history of a round for checkers that are not ours: one line of JSON for each operation.
  *
  *   {"client", "call", "return", "op", "args", "result", "unknown"}
  *
  * `call` and `return` count what happened before what, without gaps of meaning. Without an answer `return` and `result`
  * are null: with `unknown` it may have been done at any time from its call on; without, it surely was not.
+ * Revisions are renumbered as if the store had no other keys.
  */
 import type { Recorded } from '../../simulation/checks/checker.js';
 

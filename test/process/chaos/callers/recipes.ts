@@ -1,0 +1,90 @@
+/** Callers of leases, of a lock and of a queue: one of each at the center, and one at each replica. */
+import { type Client, createMutex, createQueue, op, openSession, QuorateError } from '../../../../client/index.js';
+import { toText } from '../../../../common/base/bytes.js';
+import { pause } from '../../../../server/process/clock.js';
+import { COUNTER, LOCK, type Written } from '../../support/fencing-judge.js';
+import { insist, until } from '../patience.js';
+import { type Lease, now_ms, RECIPES } from '../record.js';
+import type { Round } from '../round.js';
+import { repeat } from './repeat.js';
+
+const TTL_MS = 3_000;
+const LEASED = `${RECIPES}leased/`;
+
+async function atEachPlace(round: Round, work: (client: Client, place: string) => Promise<unknown>): Promise<void> {
+  const { deployment } = round;
+  const workAt = async (site: (typeof deployment.sites)[number] | undefined): Promise<void> => {
+    const client = await deployment.connect('app', site);
+    await work(client, site?.name ?? 'center');
+    await deployment.disconnect(client);
+  };
+  await Promise.all([undefined, ...deployment.sites].map(workAt));
+}
+
+/** Each lease is renewed a few times, and then revoked or left to expire. */
+export async function holdLeases(round: Round): Promise<void> {
+  const { record, chance, deployment } = round;
+  const holdOne = async (client: Client): Promise<void> => {
+    const granted_ms = now_ms();
+    const { id, ttlMs } = await client.lease.grant(TTL_MS);
+    const lease: Lease = { key: `${LEASED}${id}`, promised_ms: granted_ms + ttlMs };
+    record.leases.push(lease);
+    await client.kv.put(lease.key, '', { lease: id });
+    for (let renewals = chance.below(0, 4); renewals > 0; renewals--) {
+      await pause(chance.below(0, TTL_MS / 2));
+      const sent_ms = now_ms();
+      const renewed = await client.lease.keepAliveOnce(id);
+      lease.promised_ms = sent_ms + renewed.ttlMs;
+    }
+    if (chance.happens(0.7)) return;
+    lease.promised_ms = Math.min(lease.promised_ms, now_ms());
+    await client.lease.revoke(id);
+  };
+  await atEachPlace(round, (client) => repeat(round, 100, () => holdOne(client)));
+  await until('the leases that nobody renews have expired', async () => {
+    const { count } = await insist(() => deployment.operator.kv.get(LEASED, { prefix: true, countOnly: true }));
+    return count === 0;
+  });
+}
+
+/** Each holder of the lock reads a counter, and raises it if its key of the lock still exists. */
+export async function contendForLock(round: Round): Promise<void> {
+  const { record, signal } = round;
+  const holdOnce = async (client: Client, who: string): Promise<void> => {
+    await using session = await openSession(client, { ttlMs: TTL_MS });
+    const { key, fencingToken, isOwner } = await createMutex(session, LOCK).acquire({ signal });
+    const last = await client.json<Written>().get(COUNTER);
+    const written: Written = { who, token: fencingToken, count: (last?.count ?? 0) + 1 };
+    const raise = op.put(COUNTER, JSON.stringify(written));
+    const { succeeded, header } = await client.kv.txn().if(isOwner()).then(raise).commit();
+    if (succeeded) record.locks.writes.push({ ...written, key, revision: header.revision });
+  };
+  await atEachPlace(round, (client, place) => {
+    const confined = client.namespace(record.locks.prefix);
+    return repeat(round, 150, () => holdOnce(confined, place));
+  });
+}
+
+export async function useQueue(round: Round): Promise<void> {
+  const { record, signal } = round;
+  const calls = record.queue;
+  let items = 0;
+  await atEachPlace(round, (client, place) => {
+    const queue = createQueue(client, calls.prefix);
+    const produce = async (): Promise<void> => {
+      items++;
+      const item = `${place}-${items}`;
+      await queue.enqueue(item);
+      calls.enqueued.push(item);
+    };
+    const consume = async (): Promise<void> => {
+      try {
+        calls.dequeued.push(toText(await queue.dequeue({ signal })) ?? '');
+      } catch (error) {
+        if (error instanceof QuorateError && error.maybe_applied) calls.doubtful++;
+        throw error;
+      }
+    };
+    return Promise.all([repeat(round, 250, produce), repeat(round, 100, consume)]);
+  });
+}

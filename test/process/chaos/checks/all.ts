@@ -1,0 +1,38 @@
+/** What users are promised, each with its check: a pure function that gives one sentence for each breach. */
+import type { RoundRecord } from '../record.js';
+import { checkReplicas, checkViews, checkWatchers } from './followers.js';
+import { checkRecoveries, checkUndos } from './going-back.js';
+import { checkLinearizable } from './linearizable.js';
+import { checkDoctor, checkQuietTenant, checkResources } from './operation.js';
+import { checkLeases, checkLock, checkQueue } from './recipes.js';
+import { checkMembersAgree, checkNothingLost } from './store.js';
+
+export const checks = {
+  'histories are linearizable': checkLinearizable,
+  'nothing acknowledged is lost': checkNothingLost,
+  'the members end equal': checkMembersAgree,
+  'no watcher misses an event in silence': checkWatchers,
+  'a view is the store at its revision': checkViews,
+  'a replica answers every local read, and ends equal to the cluster': checkReplicas,
+  'no lease ends early': checkLeases,
+  'a lock has one holder': checkLock,
+  'a queue gives out each item once, in order': checkQueue,
+  'undo puts a prefix back': checkUndos,
+  'a restore equals what callers saw': checkRecoveries,
+  'a tenant within its limits is not refused': checkQuietTenant,
+  'doctor agrees with the writes': checkDoctor,
+  'memory, file descriptors and disk space level off': checkResources,
+} satisfies Record<string, (record: RoundRecord) => readonly string[]>;
+
+export type CheckName = keyof typeof checks;
+
+export interface Breach {
+  readonly promise: string;
+  readonly details: readonly string[];
+}
+
+export function breachesOf(record: RoundRecord, names = Object.keys(checks) as CheckName[]): Breach[] {
+  return names
+    .map((promise) => ({ promise, details: checks[promise](record) }))
+    .filter(({ details }) => details.length > 0);
+}

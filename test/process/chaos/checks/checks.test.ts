@@ -1,0 +1,307 @@
+/** Each check passes a sound record, and finds the errors that are planted in it. */
+import assert from 'node:assert/strict';
+import { describe, test } from 'node:test';
+import { DOCUMENTS, type Resource, type RoundRecord } from '../record.js';
+import { failureText } from '../report.js';
+import { breachesOf, type CheckName, checks } from './all.js';
+import {
+  contend,
+  DOCUMENT,
+  enqueue,
+  OTHER_DOCUMENT,
+  raiseCounter,
+  readOfA,
+  removeItem,
+  soundStory,
+  type Story,
+  timeOf,
+} from './sound-record.js';
+
+const MiB = 2 ** 20;
+const SPAN = { began_ms: 200_000, ended_ms: 201_000 };
+const FIRST_A = { key: 'a', value: 'first', create: 2, mod: 2, version: 1 };
+
+type Plant = (story: Story, record: RoundRecord) => unknown;
+
+/** A measurement each minute. */
+function measure({ measurements }: RoundRecord, resource: Resource, amounts: readonly number[]): void {
+  for (const [minute, amount] of amounts.entries())
+    measurements.push({ owner: 'n1', resource, amount, at_ms: minute * 60_000 });
+}
+
+/** Writes of 10 ms each, from two seconds before `SPAN` until after it. */
+function writeEvery({ writes }: RoundRecord, gap_ms: number): void {
+  const sound = writes.at(-1) as (typeof writes)[number];
+  for (let began_ms = SPAN.began_ms - 2_000; began_ms < SPAN.ended_ms + 2_000; began_ms += gap_ms) {
+    writes.push({ ...sound, began_ms, ended_ms: began_ms + 10 });
+  }
+}
+
+/** Claims that a restore to this time gave the keys of the sound restore to revision 5. */
+function restoreRevision5At({ recovered }: RoundRecord, time_ms: number): void {
+  recovered.push({ how: 'a restore', target: { time_ms }, kvs: recovered[0]?.kvs ?? [] });
+}
+
+/** For each check: what is planted, what the check must say, and how it is planted. */
+const errors: Record<CheckName, readonly (readonly [string, RegExp, Plant])[]> = {
+  'histories are linearizable': [
+    ['a stale read', /no order explains/, (story) => story.call(readOfA, { type: 'kvs', revision: 3, kvs: [FIRST_A] })],
+    [
+      'an acknowledged put that the store lacks',
+      /no order explains/,
+      (story) => story.call({ type: 'put', key: 'b', value: 'lost' }, { type: 'done', revision: 5 }),
+    ],
+    ['a put that nobody sent', /nobody asked/, (story, { keys }) => story.change([`${keys.prefix}b`, 'made up'])],
+    ['a put that is applied twice', /made twice/, (story, { keys }) => story.change([`${keys.prefix}a`, 'second'])],
+    [
+      'a put that was refused, and applied',
+      /said not to be/,
+      (story, { keys }) => {
+        story.call({ type: 'put', key: 'b', value: 'refused' }, null, null);
+        story.change([`${keys.prefix}b`, 'refused']);
+      },
+    ],
+    [
+      'a serializable read with an old value under a new revision',
+      /what never was/,
+      (_, { keys }) => keys.local.push({ input: readOfA, output: { type: 'kvs', revision: 4, kvs: [FIRST_A] } }),
+    ],
+    [
+      "a read that gives a key another key's revision",
+      /what never was/,
+      (_, { keys }) => {
+        keys.local.push({ input: readOfA, output: { type: 'kvs', revision: 3, kvs: [{ ...FIRST_A, mod: 3 }] } });
+      },
+    ],
+    [
+      'a counter that skips a number',
+      /counter\/1 is "2 by c" at version 1/,
+      (story, { keys }) => {
+        story.call({ type: 'swap', key: 'counter/1', expected: 0, value: '2 by c' }, null);
+        story.change([`${keys.prefix}counter/1`, '2 by c']);
+      },
+    ],
+  ],
+  'nothing acknowledged is lost': [
+    [
+      'a put whose revision went to another',
+      /was put as "lost" at revision 6/,
+      (_, { writes }) => writes.push({ key: DOCUMENT, value: 'lost', revision: 6, ...SPAN }),
+    ],
+    [
+      'a key that vanishes without an event',
+      /the last read .* is absent/,
+      (_, record) => {
+        record.last = { ...record.last, kvs: record.last.kvs.filter(({ key }) => key !== DOCUMENT) };
+      },
+    ],
+    ['a revision that the watcher of all keys skips', /revision 4 after 2/, (_, { changes }) => changes.splice(1, 1)],
+  ],
+  'the members end equal': [
+    ['another hash', /n3 has the hash 8/, (_, { hashes }) => hashes.push({ member: 'n3', hash: '8' })],
+  ],
+  'no watcher misses an event in silence': [
+    ['a gap', /got revision 7 .*, where revision 6/, (_, { watches }) => watches[0]?.changes.splice(1, 1)],
+    ['half of a revision', /got nothing, where revision 8/, (_, { watches }) => watches[0]?.changes.pop()],
+    [
+      'an event that comes again',
+      /where nothing was due/,
+      (_, { watches: [watch] }) => watch?.changes.push(...watch.changes.slice(-1)),
+    ],
+    [
+      'a false report that the history went back',
+      /ended after revision 8/,
+      (_, { watches }) => Object.assign(watches[0] ?? {}, { error: 'etcdserver: cluster ID mismatch' }),
+    ],
+  ],
+  'a view is the store at its revision': [
+    [
+      'a view with half of a revision',
+      /documents\/2 is "added", not absent/,
+      (_, { views }) => {
+        const kvs = [
+          { key: DOCUMENT, value: 'old' },
+          { key: OTHER_DOCUMENT, value: 'added' },
+        ];
+        views.push({ holder: 'a view', prefix: DOCUMENTS, revision: 8, kvs });
+      },
+    ],
+  ],
+  'a replica answers every local read, and ends equal to the cluster': [
+    [
+      'a refused read',
+      /failed a local read .* no leader/,
+      (_, { replicaReads }) => replicaReads.push({ caller: 'a replica', error: 'no leader', ...SPAN }),
+    ],
+    [
+      'a copy with the right value and another version',
+      /version 9\), not/,
+      (story, { replicaCopies }) => {
+        const kvs = story.kvs(DOCUMENTS).map((kv) => ({ ...kv, version: 9 }));
+        replicaCopies.push({ holder: 'a replica', prefix: DOCUMENTS, revision: 8, kvs });
+      },
+    ],
+  ],
+  'no lease ends early': [
+    [
+      'a renewal that did not count',
+      /leased was gone/,
+      (_, { leases }) => leases.push({ key: 'leased', promised_ms: timeOf(99) }),
+    ],
+  ],
+  'a lock has one holder': [
+    [
+      'a second holder',
+      /when the lock was .*holder's/,
+      (story) => raiseCounter(story, 'other', contend(story, 'other'), 2),
+    ],
+  ],
+  'a queue gives out each item once, in order': [
+    ['an item for two consumers', /x was dequeued twice/, (_, { queue }) => queue.dequeued.push('x')],
+    ['an item for no consumer', /no consumer got y/, (story) => removeItem(story, 'y')],
+    ['an item out of turn', /z was taken before/, (story) => removeItem(story, 'z')],
+    ['an item that is stored twice', /x was stored again/, (story) => enqueue(story, 'x')],
+    ['an item that is lost', /w was enqueued, and never/, (_, { queue }) => queue.enqueued.push('w')],
+  ],
+  'undo puts a prefix back': [
+    [
+      'a key that it leaves out',
+      /after the undo to 5, .*2 is "left"/,
+      (story, { undos }) => {
+        const seen = story.put(OTHER_DOCUMENT, 'left');
+        undos.push({ prefix: DOCUMENTS, to: 5, seen, revisions: [], after: seen });
+      },
+    ],
+    [
+      "a caller's change that it overwrites",
+      /overwrote a caller's change/,
+      (story, { undos }) => {
+        const seen = story.put(DOCUMENT, 'planned');
+        const first = story.change([OTHER_DOCUMENT, null]);
+        story.put(DOCUMENT, 'meanwhile');
+        const after = story.change([DOCUMENT, 'old']);
+        undos.push({ prefix: DOCUMENTS, to: 5, seen, revisions: [first, after], after });
+      },
+    ],
+  ],
+  'a restore equals what callers saw': [
+    [
+      'the revision before its target',
+      /as of revision 6: .* is "old"/,
+      (_, { recovered }) => recovered.push({ how: 'a restore', target: { revision: 6 }, kvs: recovered[0]?.kvs ?? [] }),
+    ],
+    [
+      'a put from before its time is missing',
+      /from 6 to 6/,
+      (_, record) => restoreRevision5At(record, timeOf(6) + 500),
+    ],
+    ['a put from after its time is there', /from 4 to 4/, (_, record) => restoreRevision5At(record, timeOf(4) + 500)],
+  ],
+  'a tenant within its limits is not refused': [
+    [
+      'a refusal for a rate',
+      /too many requests/,
+      (_, { quietCalls }) => quietCalls.push({ caller: 'quiet', error: 'etcdserver: too many requests', ...SPAN }),
+    ],
+    [
+      'a refusal for space',
+      /space exceeded/,
+      (_, { quietCalls }) => quietCalls.push({ caller: 'quiet', error: 'mvcc: database space exceeded', ...SPAN }),
+    ],
+  ],
+  'doctor agrees with the writes': [
+    [
+      'down while writes succeed',
+      /while writes succeeded/,
+      (_, record) => {
+        writeEvery(record, 50);
+        record.diagnoses.push({ health: 'down', verdict: 'it does not serve', ...SPAN });
+      },
+    ],
+    [
+      'healthy without a quorum',
+      /while no write could succeed/,
+      (_, { diagnoses }) => diagnoses.push({ health: 'healthy', verdict: '', began_ms: 100_000, ended_ms: 101_000 }),
+    ],
+  ],
+  'memory, file descriptors and disk space level off': [
+    [
+      'sockets that stay open',
+      /file descriptors/,
+      (_, record) => measure(record, 'file descriptors', [40, 50, 60, 70, 80, 90]),
+    ],
+    [
+      'a heap that grows beneath its garbage',
+      /heap/,
+      (_, record) =>
+        measure(
+          record,
+          'heap',
+          [50, 300, 100, 300, 150, 300].map((amount) => amount * MiB),
+        ),
+    ],
+  ],
+};
+
+/** What a slow machine or a fault causes, and no check may hold against the product. */
+const innocent: Record<string, Plant> = {
+  'doctor finds the cluster down while writes are slow': (_, record) => {
+    writeEvery(record, 1_200);
+    record.diagnoses.push({ health: 'down', verdict: 'it does not serve', ...SPAN });
+  },
+  'an item is lost with the answer of its dequeue': (story, { queue }) => {
+    removeItem(story, 'y');
+    queue.doubtful++;
+  },
+  'the deletion by an unanswered call is applied late': (story, { keys }) => story.change([`${keys.prefix}a`, null]),
+  'an undo overwrites a change that was made before its plan was whole': (story, { undos }) => {
+    const seen = story.put(DOCUMENT, 'seen');
+    story.put(DOCUMENT, 'planned');
+    const after = story.change([DOCUMENT, 'old']);
+    undos.push({ prefix: DOCUMENTS, to: 5, seen, revisions: [after], after });
+  },
+  'memory grows, and then stays': (_, record) => {
+    measure(
+      record,
+      'resident memory',
+      [100, 300, 440, 450, 450, 460].map((amount) => amount * MiB),
+    );
+  },
+  'a restore to a time lacks a put whose time a killed member had noted': (_, record) => {
+    const span = { began_ms: timeOf(6) + 100, ended_ms: timeOf(7), firstRevision: 6, lastRevision: 7 };
+    record.faults.push({ name: 'kill the leader', losesTimes: true, ...span });
+    restoreRevision5At(record, timeOf(6) + 500);
+  },
+};
+
+function recordWith(plant: Plant): RoundRecord {
+  const story = soundStory();
+  plant(story, story.record);
+  return story.record;
+}
+
+test('a sound record passes all checks', () => assert.deepEqual(breachesOf(soundStory().record), []));
+
+for (const name of Object.keys(checks) as CheckName[]) {
+  describe(name, () => {
+    for (const [error, found, plant] of errors[name]) {
+      test(`finds ${error}`, () => assert.match(checks[name](recordWith(plant)).join('\n'), found));
+    }
+  });
+}
+
+for (const [what, plant] of Object.entries(innocent)) {
+  test(`no check fails if ${what}`, () => assert.deepEqual(breachesOf(recordWith(plant)), []));
+}
+
+test('a failure names its seed, the broken promise, the faults and its files', () => {
+  const record = recordWith((_, { hashes, faults }) => {
+    hashes.push({ member: 'n3', hash: '8' });
+    faults.push({ name: 'kill two', losesTimes: true, firstRevision: 4, lastRevision: 9, ...SPAN });
+  });
+  const text = failureText({ seed: 77, breaches: breachesOf(record), record, directory: '/kept' });
+  assert.match(
+    text,
+    /^Seed 77 .*BROKEN: the members end equal.*n3 .*kill two: .*\(revision 4\).*\(revision 9\).*\/kept$/s,
+  );
+});

@@ -1,0 +1,315 @@
+/**
+ * What a chaos run runs against: members with users, limits, backups and the archive, and two replicas behind leaf
+ * nodes. Each member and each leaf node reaches the central NATS server over a link of its own.
+ */
+import { appendFileSync, cpSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { basename, join } from 'node:path';
+import { runtimeFlags } from '../../../cli/up/node-process.js';
+import { type Client, connect } from '../../../client/index.js';
+import { pause, within } from '../../../server/process/clock.js';
+import { describeEnd } from '../../../server/process/exit-codes.js';
+import { doctorOf } from '../../cli/doctor/doctor.js';
+import { SiteLink } from '../edge/link.js';
+import { ReplicaProcess } from '../edge/replica-process.js';
+import { startHub, startLeaf } from '../edge/sites.js';
+import { buildReleased } from '../faults/released-build.js';
+import { type Ending, leaderOf, startTestCluster, type TestCluster } from '../support/cluster.js';
+import type { TestNatsServer } from '../support/nats-server.js';
+import { freePorts } from '../support/ports.js';
+import { mount, unmount } from '../support/small-disk.js';
+import { inTime, insist, until } from './patience.js';
+import { APPS, DOCUMENTS, KEYS } from './record.js';
+
+/** The commit of version 0.2.0. */
+export const RELEASE = 'e5f54671';
+export const FOUNDERS = ['n1', 'n2', 'n3'];
+export const MEMBER_NAMES = [...FOUNDERS, 'n4', 'n5'];
+/** The member whose disk can fill up. The others have real disks, whose syncs take time. */
+export const SMALL_MEMBER = 'n3';
+export const DISK_SIZE = 'size=2g';
+export const PASSWORD = 'secret';
+
+/** Each user but root has a role of its own name. */
+const RIGHTS = {
+  app: [APPS, 'readwrite'],
+  quiet: ['tenants/quiet/', 'readwrite'],
+  flood: ['tenants/flood/', 'readwrite'],
+  replica: ['', 'read'],
+} as const;
+export type User = keyof typeof RIGHTS | 'root';
+
+const LIMITS = `prefixes:
+  tenants/*/:
+    bytes: 512KiB
+    keys: 200
+    writes-per-second: 25
+    write-bytes-per-second: 50KiB
+    reads-per-second: 50
+    read-bytes-per-second: 250KiB
+`;
+
+/** The replicas with their prefixes. The empty prefix stands for all keys. */
+const REPLICAS = { whole: [''], part: [KEYS, DOCUMENTS] };
+
+export interface Site {
+  readonly name: string;
+  readonly prefixes: readonly string[];
+  readonly link: SiteLink;
+  readonly leaf: TestNatsServer;
+  readonly replica: ReplicaProcess;
+}
+
+export interface DeploymentOptions {
+  readonly hasReplicas: boolean;
+  /** The disks of one member, of the replicas and of the backups can fill up. */
+  readonly hasSmallDisks: boolean;
+  /** The cluster is founded by version 0.2.0. */
+  readonly beginsReleased: boolean;
+}
+
+export function emptyDirectory(directory: string): void {
+  mkdirSync(directory, { recursive: true, mode: 0o700 });
+  for (const name of readdirSync(directory)) rmSync(join(directory, name), { recursive: true });
+}
+
+/** Leaves out the locks of processes, which are sockets. */
+export function copyDirectory(from: string, to: string): void {
+  cpSync(from, to, { recursive: true, filter: (path) => !basename(path).startsWith('lock.') });
+}
+
+export class Deployment {
+  /** The names of the present members. */
+  members = [...FOUNDERS];
+  /** Counts the cluster's histories. Each recovery begins a new one, with an empty backup directory. */
+  history = 1;
+  /** The members that run version 0.2.0 from their next start. */
+  readonly released = new Set<string>();
+  readonly sites: Site[] = [];
+  readonly backups: string;
+  /** Runs `quoratectl` as root. */
+  readonly ctl: ReturnType<typeof doctorOf>['ctl'];
+  readonly #links = new Map<string, { link: SiteLink; natsUrl: string; url: string }>();
+  readonly #clients = new Set<Client>();
+  readonly #mounted: string[] = [];
+  #operator: Client | undefined;
+  #releasedProgram: string | undefined;
+
+  private constructor(
+    readonly hub: TestNatsServer,
+    readonly cluster: TestCluster,
+    private readonly leafPort: number,
+  ) {
+    this.backups = join(cluster.directory, 'backups');
+    this.ctl = doctorOf(cluster, `--user=root:${PASSWORD}`).ctl;
+  }
+
+  /** Starts only the central NATS server. `start` does the rest, and `stop` cleans up after both. */
+  static async layOut(): Promise<Deployment> {
+    // Nothing listens at the advertised port, so each leaf node stays with its own link.
+    const [leafPort = 0, advertisedPort = 0] = await freePorts(2);
+    const hub = await startHub(leafPort, advertisedPort);
+    const cluster = await startTestCluster({
+      nodes: 0,
+      servers: [hub.url],
+      flags: (name) => deployment.#flagsOf(name),
+      program: (name) => (deployment.released.has(name) ? deployment.#releasedProgram : undefined),
+    });
+    const deployment: Deployment = new Deployment(hub, cluster, leafPort);
+    return deployment;
+  }
+
+  async start({ hasReplicas, hasSmallDisks, beginsReleased }: DeploymentOptions): Promise<void> {
+    const { cluster } = this;
+    writeFileSync(join(cluster.directory, 'limits.yaml'), LIMITS);
+    writeFileSync(join(cluster.directory, 'password'), PASSWORD, { mode: 0o600 });
+    for (const name of MEMBER_NAMES) await this.#addLink(name);
+    if (hasSmallDisks) {
+      const directories = [SMALL_MEMBER, ...Object.keys(REPLICAS)].map((name) => cluster.dataDirectory(name));
+      for (const directory of [...directories, this.backups]) this.#mount(directory);
+    }
+    if (beginsReleased) {
+      this.#releasedProgram = (await buildReleased(RELEASE)).program;
+      for (const name of FOUNDERS) this.released.add(name);
+    }
+    const started = this.startMembers();
+    // A run that is interrupted leaves no files. This comes after the listener that kills the members.
+    process.once('exit', this.#removeFiles);
+    await started;
+    this.#operator = await this.connect('root');
+    await this.#addUsers();
+    if (beginsReleased) await this.#awaitBackup();
+    if (!hasReplicas) return;
+    await Promise.all(Object.entries(REPLICAS).map(([name, prefixes]) => this.#addSite(name, prefixes)));
+  }
+
+  /** Root's client. It lasts for the whole run, through all recoveries. */
+  get operator(): Client {
+    if (this.#operator === undefined) throw new Error('the deployment has not started');
+    return this.#operator;
+  }
+
+  /** The link between a member and NATS. */
+  linkOf(member: string): SiteLink {
+    return this.#addressesOf(member).link;
+  }
+
+  /** Where a member serves the etcd API and its metrics. */
+  urlOf(member: string): string {
+    return this.#addressesOf(member).url;
+  }
+
+  leader(): Promise<string> {
+    return inTime('a member leads', leaderOf(this.operator, this.members));
+  }
+
+  /** Connects to the central NATS server, or to the replica of a site. */
+  async connect(username: User, site?: Site): Promise<Client> {
+    const place = site === undefined ? { servers: this.hub.url } : { servers: site.leaf.url, replica: site.name };
+    const login = { username, userPassword: PASSWORD };
+    const client = await insist(() => connect({ clusterName: this.cluster.clusterName, ...place, ...login }));
+    this.#clients.add(client);
+    return client;
+  }
+
+  async disconnect(client: Client): Promise<void> {
+    this.#clients.delete(client);
+    await client.close();
+  }
+
+  async startMembers(): Promise<void> {
+    await Promise.all(this.members.map((name) => this.cluster.start(name)));
+  }
+
+  async killMembers(signal?: 'SIGTERM'): Promise<void> {
+    await Promise.all(this.members.map((name) => this.kill(name, signal)));
+  }
+
+  /** Ends a member. Throws if it has ended in another way, unless with the exit code `expected`. */
+  async kill(name: string, signal: 'SIGKILL' | 'SIGTERM' = 'SIGKILL', expected?: number): Promise<void> {
+    await this.cluster.kill(name, signal);
+    const ending = await this.cluster.ended(name);
+    const isAsAsked = signal === 'SIGKILL' ? ending.signal === signal : ending.code === 0;
+    if (!isAsAsked && ending.code !== expected) throw this.#unexpected(name, ending);
+  }
+
+  async killReplica({ name, replica }: Site, signal?: NodeJS.Signals): Promise<void> {
+    await replica.kill(signal);
+    appendFileSync(join(this.cluster.directory, `${name}.output`), replica.output);
+    replica.output = '';
+  }
+
+  /** Throws if a member or a replica has ended by itself. */
+  async assertRunning(): Promise<void> {
+    for (const name of this.members) {
+      const ending = await within(1, this.cluster.ended(name));
+      if (ending !== undefined) throw this.#unexpected(name, ending);
+    }
+    for (const { name, replica } of this.sites) {
+      if (replica.hasEnded) throw new Error(`the replica ${name} has ended:\n${replica.output.slice(-2_000)}`);
+    }
+  }
+
+  /** Ends all processes and removes their files. `keepIn` gets a copy of the logs and the data. */
+  async stop(keepIn?: string): Promise<void> {
+    const { cluster, sites } = this;
+    await within(5_000, Promise.allSettled([...this.#clients].map((client) => client.close())));
+    await Promise.all(cluster.launched().map((name) => cluster.kill(name)));
+    await Promise.all(sites.map((site) => this.killReplica(site)));
+    for (const { link } of [...sites, ...this.#links.values()]) link.cut();
+    await Promise.all([this.hub, ...sites.map(({ leaf }) => leaf)].map((server) => server.stop()));
+    if (keepIn !== undefined) copyDirectory(cluster.directory, keepIn);
+    process.off('exit', this.#removeFiles);
+    this.#removeFiles();
+  }
+
+  #flagsOf(name: string): Record<string, string> {
+    if (!MEMBER_NAMES.includes(name)) return { 'cluster-name': name, 'initial-members': name };
+    const { natsUrl, url } = this.#addressesOf(name);
+    return {
+      servers: natsUrl,
+      'listen-client-urls': url,
+      'initial-members': FOUNDERS.join(),
+      join: 'true',
+      'snapshot-count': '500',
+      'bcrypt-cost': '4',
+      'limits-file': join(this.cluster.directory, 'limits.yaml'),
+      'backup-dir': this.backups,
+      'backup-interval': '15s',
+      'backup-keep': '2',
+      archive: '2m',
+    };
+  }
+
+  #addressesOf(member: string) {
+    const found = this.#links.get(member);
+    if (found === undefined) throw new Error(`${member} is none of ${MEMBER_NAMES.join(', ')}`);
+    return found;
+  }
+
+  async #addLink(member: string): Promise<void> {
+    const [linkPort = 0, port = 0] = await freePorts(2);
+    const link = new SiteLink();
+    await link.listen(linkPort, this.hub.port);
+    this.#links.set(member, { link, natsUrl: `nats://127.0.0.1:${linkPort}`, url: `http://127.0.0.1:${port}` });
+  }
+
+  async #addUsers(): Promise<void> {
+    const { auth } = this.operator;
+    const patient = { timeoutMs: 60_000 };
+    for (const [name, [prefix, right]] of Object.entries(RIGHTS)) {
+      // The members must first confirm to each other that they know the format with users.
+      await insist(() => auth.roleAdd(name, patient));
+      await auth.roleGrantPermission(name, prefix, right, { prefix: true, ...patient });
+    }
+    for (const name of ['root', ...Object.keys(RIGHTS)]) {
+      await auth.userAdd(name, PASSWORD, patient);
+      await auth.userGrantRole(name, name, patient);
+    }
+    await auth.enable(patient);
+  }
+
+  /** Version 0.2.0 does not archive changes of users, so a restore has them only from a backup. */
+  async #awaitBackup(): Promise<void> {
+    const { header } = await insist(() => this.operator.kv.put('users', 'added'));
+    const hasUsers = (file: string): boolean => file.endsWith(`-r${header.revision}.db`);
+    await until('a backup has the users', async () => {
+      await pause(200);
+      return readdirSync(this.backups).some(hasUsers);
+    });
+  }
+
+  async #addSite(name: string, prefixes: readonly string[]): Promise<void> {
+    const { cluster } = this;
+    const [linkPort = 0, port = 0] = await freePorts(2);
+    const link = new SiteLink();
+    await link.listen(linkPort, this.leafPort);
+    const leaf = await startLeaf(linkPort);
+    const flags = [
+      `--name=${name}`,
+      `--cluster-name=${cluster.clusterName}`,
+      `--servers=${leaf.url}`,
+      '--user=replica',
+      `--password-file=${join(cluster.directory, 'password')}`,
+      '--allow-anonymous-reads',
+      ...prefixes.filter((prefix) => prefix !== '').map((prefix) => `--prefix=${prefix}`),
+    ];
+    const replica = new ReplicaProcess(`http://127.0.0.1:${port}`, cluster.dataDirectory(name), flags, runtimeFlags);
+    this.sites.push({ name, prefixes, link, leaf, replica });
+    await replica.start();
+  }
+
+  #mount(directory: string): void {
+    mkdirSync(directory);
+    if (!mount(directory, `${DISK_SIZE},mode=700`)) throw new Error(`a file system cannot be mounted at ${directory}`);
+    this.#mounted.push(directory);
+  }
+
+  readonly #removeFiles = (): void => {
+    for (const directory of this.#mounted.splice(0)) unmount(directory);
+    rmSync(this.cluster.directory, { recursive: true, force: true, maxRetries: 3 });
+  };
+
+  #unexpected(name: string, { code, signal }: Ending): Error {
+    return new Error(`${name} has ended: ${describeEnd(code, signal)}\n${this.cluster.output(name).slice(-2_000)}`);
+  }
+}

@@ -1,0 +1,30 @@
+/** Faults of the link between the central NATS server and a member or a leaf node. */
+import { pause } from '../../../../server/process/clock.js';
+import type { SiteLink } from '../../edge/link.js';
+import type { Round } from '../round.js';
+
+/** The leader's is the most likely. */
+export async function memberLink({ deployment, chance, log }: Round): Promise<SiteLink> {
+  const name = chance.pick([await deployment.leader(), ...deployment.members]);
+  log(`the link is that of ${name}`);
+  return deployment.linkOf(name);
+}
+
+export function siteLink({ deployment, chance, log }: Round): SiteLink {
+  const { name, link } = chance.pick(deployment.sites);
+  log(`the link is that of the replica ${name}`);
+  return link;
+}
+
+/** Both ends notice a link that is cut. They do not notice one that stalls. */
+export async function breakLink({ chance }: Round, link: SiteLink, how: 'cut' | 'stall'): Promise<void> {
+  link[how]();
+  await pause(chance.below(500, 8_000));
+  link.mend();
+}
+
+export async function slowLink({ chance }: Round, link: SiteLink): Promise<void> {
+  link.delay_ms = chance.below(20, 300);
+  await pause(chance.below(2_000, 6_000));
+  link.delay_ms = 0;
+}

@@ -1,0 +1,215 @@
+/** What happens between two rounds, while no caller writes. Each recovery records the keys that it ends with. */
+import { execFile } from 'node:child_process';
+import { readdirSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { program } from '../../../../cli/up/node-process.js';
+import { type Client, connect } from '../../../../client/index.js';
+import { hex16 } from '../../../../common/base/bytes.js';
+import type { ClusterId } from '../../../../common/raft-types.js';
+import { pause } from '../../../../server/process/clock.js';
+import { Archive } from '../../../../store/archive/archive.js';
+import { FileDisk } from '../../../../store/engine/file-disk.js';
+import { readAtReplicas } from '../callers/operator.js';
+import { copyDirectory, type Deployment, emptyDirectory, FOUNDERS, PASSWORD } from '../deployment.js';
+import { readAll } from '../ledger.js';
+import { insist, until } from '../patience.js';
+import { DOCUMENTS, now_ms, type Recovered } from '../record.js';
+import type { Round } from '../round.js';
+import type { Fault } from './all.js';
+
+const REHEARSAL = 'rehearsal';
+/** Both replicas have this key. */
+const PROBE = `${DOCUMENTS}0/0`;
+/** A restored cluster begins at a multiple of this revision. */
+const BUMP = 1_000_000_000;
+/** Targets are well within the time for which the archive is kept. */
+const TARGET_AGE_MS_MAX = 45_000;
+/** A time this long after the first revision of a round is after it at every member. */
+const TARGET_MARGIN_MS = 1_000;
+
+type Target = Recovered['target'];
+
+interface Recovery {
+  readonly run: (round: Round) => Promise<void>;
+  /** The parts that a fault may strike meanwhile. */
+  readonly beside: readonly Fault['strikes'][];
+}
+
+export const recoveries = {
+  'restore the cluster': { run: restoreCluster, beside: ['replicas', 'site links', 'member links', 'NATS'] },
+  'put the directories back': { run: putDirectoriesBack, beside: ['member links', 'NATS'] },
+} satisfies Record<string, Recovery>;
+
+export type RecoveryName = keyof typeof recoveries;
+
+/** All members are lost. The replicas and the views follow the new cluster by themselves, and local reads go on. */
+async function restoreCluster(round: Round): Promise<void> {
+  const { deployment } = round;
+  const restored = new AbortController();
+  const reading = readAtReplicas({ ...round, signal: restored.signal });
+  try {
+    await restoreMembers(round);
+    const value = `history ${deployment.history}`;
+    await insist(() => deployment.operator.kv.put(PROBE, value));
+    for (const { replica } of deployment.sites) await replica.follows(PROBE, value);
+  } finally {
+    restored.abort();
+    await reading;
+  }
+}
+
+async function restoreMembers(round: Round): Promise<void> {
+  const { deployment, record, chance } = round;
+  const { clusterId, candidates } = await surveyArchive(round);
+  const { revision, seen_ms } = chance.pick(candidates);
+  await deployment.killMembers();
+  deployment.members = [...FOUNDERS];
+  const flags = [
+    `--cluster-id=${clusterId}`,
+    `--cluster-name=${deployment.cluster.clusterName}`,
+    `--initial-members=${FOUNDERS.join()}`,
+  ];
+  const [first = '', ...others] = FOUNDERS;
+  const time = { time_ms: Math.floor(seen_ms) };
+  const isAtTime = chance.happens(0.5) && (await restoreUnlessInDoubt(round, first, time, flags));
+  const target = isAtTime ? time : { revision };
+  await Promise.all((isAtTime ? others : FOUNDERS).map((name) => restore(round, name, target, flags)));
+  await deployment.startMembers();
+  record.recovered.push({ how: 'the restored cluster', target, kvs: await readRestored(deployment.operator) });
+  beginHistory(deployment, clusterId);
+}
+
+/** Restores to a revision and to a time, each into one node of another cluster name, while the cluster runs. */
+export async function rehearseRestores(round: Round): Promise<void> {
+  const { record, chance } = round;
+  const { clusterId, candidates } = await surveyArchive(round);
+  const flags = [`--cluster-id=${clusterId}`, `--cluster-name=${REHEARSAL}`];
+  const revision = { revision: chance.pick(candidates).revision };
+  await restore(round, REHEARSAL, revision, flags);
+  await readRehearsal(round, revision);
+
+  // The check is exact only for a time after the last fault.
+  const calm = candidates.filter(({ seen_ms }) => record.faults.every(({ ended_ms }) => ended_ms < seen_ms));
+  const time = { time_ms: Math.floor(chance.pick(calm).seen_ms) };
+  if (await restoreUnlessInDoubt(round, REHEARSAL, time, flags)) await readRehearsal(round, time);
+}
+
+async function readRehearsal({ deployment, record }: Round, target: Target): Promise<void> {
+  const { cluster } = deployment;
+  await cluster.start(REHEARSAL);
+  const options = { servers: cluster.servers, clusterName: REHEARSAL, username: 'root', userPassword: PASSWORD };
+  await using client = await insist(() => connect(options));
+  record.recovered.push({ how: 'the rehearsed restore', target, kvs: await readRestored(client) });
+  await deployment.kill(REHEARSAL);
+}
+
+/**
+ * The members go back to copies of their directories, as after a snapshot of their volumes. The replicas have seen
+ * later writes, so they must halt. They are then reset, as the manual advises.
+ */
+async function putDirectoriesBack({ deployment, record, chance }: Round): Promise<void> {
+  const { cluster, members, sites } = deployment;
+  const directories = members.map((name) => cluster.dataDirectory(name));
+  const writeOften = async (value: string): Promise<void> => {
+    for (let turn = 0; turn < 10; turn++) await insist(() => deployment.operator.kv.put(PROBE, value));
+  };
+  await deployment.killMembers(chance.happens(0.5) ? 'SIGTERM' : undefined);
+  for (const directory of directories) copyDirectory(directory, `${directory}.copy`);
+  await deployment.startMembers();
+  const abandoned = `abandoned after ${record.last.revision}`;
+  await writeOften(abandoned);
+  for (const { replica } of sites) await replica.follows(PROBE, abandoned);
+
+  await deployment.killMembers();
+  for (const { link } of sites) link.cut();
+  for (const directory of directories) {
+    emptyDirectory(directory);
+    copyDirectory(`${directory}.copy`, directory);
+    rmSync(`${directory}.copy`, { recursive: true });
+  }
+  await deployment.startMembers();
+  const { kvs } = await readAll(deployment.operator, record.last.revision);
+  record.recovered.push({ how: 'the directories that were put back', target: { revision: record.last.revision }, kvs });
+  // Half of the time, the revision no longer shows the replicas that the cluster went back.
+  for (let turn = chance.pick([0, 2]); turn > 0; turn--) await writeOften('written anew');
+
+  for (const site of sites) {
+    site.link.mend();
+    await until(`the replica ${site.name} halts`, () => site.replica.output.includes('halted'));
+    await deployment.killReplica(site);
+    emptyDirectory(site.replica.directory);
+    await site.replica.start();
+  }
+  beginHistory(deployment, 'abandoned-');
+}
+
+/** Waits until the archive has the whole round. The candidates are the changes that a restore must reach. */
+async function surveyArchive({ deployment, record, log }: Round) {
+  const { header } = await insist(() => deployment.operator.kv.get('x'));
+  const archive = new Archive(new FileDisk('.'), [deployment.backups]);
+  const id = header.clusterId as ClusterId;
+  const end = record.last.revision;
+  await until(`revision ${end} can be restored, and each member has archived it`, async () => {
+    await pause(200);
+    const { restorable } = await archive.survey(id);
+    const { members } = await archive.ends(id);
+    const hasEnd = (name: string): boolean => (members.get(name)?.revision ?? 0) >= end;
+    return restorable.some(({ last }) => last >= end) && deployment.members.every(hasEnd);
+  });
+  const { restorable } = await archive.survey(id);
+  log(`restorable: ${restorable.map(({ first, last }) => `${first} to ${last}`).join(', ')}`);
+
+  const began_ms = (record.changes[0]?.seen_ms ?? 0) + TARGET_MARGIN_MS;
+  const oldest_ms = Math.max(began_ms, now_ms() - TARGET_AGE_MS_MAX);
+  const candidates = record.changes.filter(({ revision, seen_ms }) => {
+    const isRestorable = restorable.some(({ first, last }) => first <= revision && revision <= last);
+    return revision === end || (isRestorable && revision < end && seen_ms >= oldest_ms);
+  });
+  return { clusterId: hex16(id), candidates };
+}
+
+/** The command may refuse a time that a fault has left in doubt. False if it does. */
+async function restoreUnlessInDoubt(round: Round, name: string, time: Target, flags: string[]): Promise<boolean> {
+  try {
+    await restore(round, name, time, flags);
+    return true;
+  } catch (error) {
+    const { code, stderr } = error as { code?: number; stderr?: string };
+    if (code !== 4) throw error;
+    round.log(`refused: ${stderr?.trim()}`);
+    return false;
+  }
+}
+
+function flagOf(target: Target): string {
+  if ('revision' in target) return `--to-revision=${target.revision}`;
+  // The members go by the system's clock, which may have been corrected since the run began.
+  const correction_ms = Math.round((Date.now() - now_ms()) / 10) * 10;
+  return `--to-time=${new Date(target.time_ms + correction_ms).toISOString()}`;
+}
+
+async function restore({ deployment, log }: Round, name: string, target: Target, flags: string[]): Promise<void> {
+  const { cluster, backups } = deployment;
+  log(`restoring ${name} with ${flagOf(target)}`);
+  const directory = cluster.dataDirectory(name);
+  emptyDirectory(directory);
+  const node = [`--name=${name}`, `--data-dir=${directory}`, `--peer-key-file=${join(cluster.directory, 'peer.key')}`];
+  await promisify(execFile)(process.execPath, [program, 'restore', backups, flagOf(target), ...node, ...flags]);
+}
+
+/** Reads the first revision of a restored cluster, because the keys of restored leases soon expire. */
+async function readRestored(client: Client): Promise<Recovered['kvs']> {
+  const { header, enabled } = await insist(() => client.auth.status());
+  if (!enabled) throw new Error('the restored cluster has authentication disabled');
+  return (await readAll(client, header.revision - (header.revision % BUMP))).kvs;
+}
+
+/** The members leave the files of an earlier history for the operator to delete. */
+function beginHistory(deployment: Deployment, namePart: string): void {
+  const { backups } = deployment;
+  deployment.history++;
+  for (const name of readdirSync(backups).filter((each) => each.includes(namePart))) {
+    rmSync(join(backups, name), { recursive: true, force: true });
+  }
+}

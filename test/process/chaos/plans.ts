@@ -1,0 +1,85 @@
+/** What a chaos run is made of, and its two usual forms. */
+import { hasCommit } from '../faults/released-build.js';
+import { type CallerName, callers } from './callers/all.js';
+import { RELEASE } from './deployment.js';
+import { type FaultName, faultOf, faults } from './faults/all.js';
+import { canFillDisks } from './faults/disks.js';
+import { recoveries, type RecoveryName } from './faults/recoveries.js';
+
+export interface Plan {
+  readonly seed: number;
+  /** No fault begins after this time. */
+  readonly seconds: number;
+  /** In this last part of that time no process is restarted, so that a leak can show. */
+  readonly steady_seconds: number;
+  readonly hasReplicas: boolean;
+  readonly callers: readonly CallerName[];
+  readonly faults: readonly FaultName[];
+  /** The share of the turns that have two faults at once. */
+  readonly overlap: number;
+  /** One of them follows each round, after a rehearsal of restores. */
+  readonly recoveries: readonly RecoveryName[];
+}
+
+/** A shorter steady part would show nothing. */
+const STEADY_SECONDS_MIN = 210;
+
+/** A run needs about as long again to reach all faults. */
+const steadySecondsOf = (seconds: number): number =>
+  seconds < 2 * STEADY_SECONDS_MIN ? 0 : Math.max(STEADY_SECONDS_MIN, seconds / 3);
+
+/** Members alone, under one fault at a time. */
+export const membersAlone = (seed: number, seconds: number): Plan => ({
+  seed,
+  seconds,
+  steady_seconds: 0,
+  hasReplicas: false,
+  callers: ['keys over NATS'],
+  faults: [
+    'kill one',
+    'kill the leader',
+    'kill two',
+    'kill all',
+    'pause the leader',
+    'pause one',
+    'flip a bit',
+    'rolling restart',
+    'kill NATS',
+    'pause NATS',
+  ],
+  overlap: 0,
+  recoveries: [],
+});
+
+/** The soak: everything at once, as far as this machine permits it. */
+export function wholeProduct(seed: number, seconds: number): Plan {
+  const isAvailable = { 'small disks': canFillDisks(), 'version 0.2.0': hasCommit(RELEASE) };
+  const fits = (name: FaultName): boolean => {
+    const { needs } = faultOf(name);
+    // That fault demands that no call fails, which holds only without other faults and without a flood.
+    return name !== 'rolling restart' && (needs === undefined || isAvailable[needs]);
+  };
+  return {
+    seed,
+    seconds,
+    steady_seconds: steadySecondsOf(seconds),
+    hasReplicas: true,
+    callers: Object.keys(callers) as CallerName[],
+    faults: (Object.keys(faults) as FaultName[]).filter(fits),
+    overlap: 0.5,
+    recoveries: Object.keys(recoveries) as RecoveryName[],
+  };
+}
+
+const LACKS = {
+  'small disks': 'mounting a small file system is not permitted, which takes root',
+  'version 0.2.0': `this is not a clone with the commit ${RELEASE} of version 0.2.0; try git fetch --unshallow`,
+};
+
+/** One sentence for each fault that `wholeProduct` could not take. */
+export function leftOutOf(whole: Plan): string[] {
+  return (Object.keys(faults) as FaultName[]).flatMap((name) => {
+    const { needs } = faultOf(name);
+    return needs === undefined || whole.faults.includes(name) ? [] : [`LEFT OUT: ${name}, because ${LACKS[needs]}.`];
+  });
+}

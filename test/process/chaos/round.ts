@@ -1,0 +1,18 @@
+/** What the callers, the faults and the recoveries of one round are given. */
+import type { Chance } from '../../../test-kit/testing/simulated/random.js';
+import type { KeyCallers } from './callers/keys.js';
+import type { Deployment } from './deployment.js';
+import type { Ledger } from './ledger.js';
+import type { RoundRecord } from './record.js';
+
+export interface Round {
+  readonly deployment: Deployment;
+  readonly record: RoundRecord;
+  readonly ledger: Ledger;
+  readonly keyCallers: KeyCallers;
+  /** Each caller and each fault has its own, so that the timing of one does not change the draws of another. */
+  readonly chance: Chance;
+  /** Aborts when the last fault has healed. */
+  readonly signal: AbortSignal;
+  readonly log: (line: string) => void;
+}
