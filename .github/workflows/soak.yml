@@ -1,0 +1,45 @@
+# Runs the soak for an hour each night, on seeds that it draws. docs/how-it-is-tested.md describes it.
+name: Soak
+
+on:
+  schedule:
+    - cron: '17 2 * * *'
+  workflow_dispatch:
+    inputs:
+      seed:
+        description: The seed of a run to repeat
+
+permissions:
+  contents: read
+
+jobs:
+  soak:
+    name: soak on Node ${{ matrix.node }}
+    strategy:
+      fail-fast: false
+      matrix:
+        node: [20, 24, 26]
+    runs-on: ubuntu-latest
+    timeout-minutes: 90
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          # The rolling upgrade builds version 0.2.0 from the history.
+          fetch-depth: 0
+          persist-credentials: false
+      - uses: actions/setup-node@v4
+        with:
+          node-version: ${{ matrix.node }}
+      - run: node scripts/setup.mjs
+      # Only root can mount the small disks that fill up. The checkout belongs to the runner's user.
+      - run: sudo git config --system --add safe.directory "$GITHUB_WORKSPACE"
+      - run: sudo env "PATH=$PATH" npm run soak -- --minutes 60 ${SEED:+--seed "$SEED"}
+        env:
+          SEED: ${{ inputs.seed }}
+      - if: failure()
+        run: sudo chown -R "$USER" test-artefacts
+      - if: failure()
+        uses: actions/upload-artifact@v4
+        with:
+          name: soak-on-node-${{ matrix.node }}
+          path: test-artefacts
