@@ -21,8 +21,9 @@ export class Endpoint {
   constructor(
     readonly url: string,
     { token, ...tls }: Credentials,
+    connections_max = Infinity,
   ) {
-    this.agent = new Agent({ ...tls, keepAlive: true });
+    this.agent = new Agent({ ...tls, keepAlive: true, maxSockets: connections_max });
     this.headers = token === undefined ? {} : { authorization: `Bearer ${token}` };
   }
 

@@ -12,7 +12,14 @@ import { Pods } from './pods.js';
 import { killAll, start, stop, until } from './processes.js';
 import { controlPlanePrograms, fail, newDirectory } from './programs.js';
 
+interface Page {
+  readonly metadata: { readonly continue?: string };
+}
+
 const run_max_s = 300;
+/** With more calls at once, the store's writes would share batches that those of real kubelets do not. */
+const kubelet_calls_max = 16;
+const lone_objects = 100;
 const [endpoints = '', podCount = ''] = process.argv.slice(2);
 const directory = newDirectory(controlPlanePrograms);
 
@@ -38,7 +45,23 @@ writeFileSync(join(directory, 'tokens'), `${token},admin,1,system:masters\n`);
 
 function run(name: string, flags: Readonly<Record<string, string | number>>) {
   const words = Object.entries(flags).map(([flag, value]) => `--${flag}=${value}`);
-  return start(directory, name, [name, '--bind-address=127.0.0.1', ...words]);
+  // All members of the store share one session. Beside three more, they would be starved, and write in large batches.
+  return start(directory, name, [name, '--bind-address=127.0.0.1', ...words], { hasOwnSession: false });
+}
+
+/** Requests that come one at a time, as from an operator's tools. Events have no cache, so the store lists them. */
+async function askOneByOne(): Promise<void> {
+  const namespace = '/api/v1/namespaces/default';
+  for (let number = 0; number < lone_objects; number++) {
+    const object = { metadata: { name: `lone-${number}` }, data: { text: 'x'.repeat(2_000) } };
+    await api.call('POST', `${namespace}/configmaps`, object);
+    await api.read(`${namespace}/secrets`);
+  }
+  let next: string | undefined = '';
+  while (next !== undefined) {
+    const page: Page = await api.call('GET', `/api/v1/events?limit=100&continue=${encodeURIComponent(next)}`);
+    next = page.metadata.continue;
+  }
 }
 
 const begun_ms = performance.now();
@@ -77,16 +100,22 @@ const controllers = [
 ];
 
 const replicas = Number(podCount) / 5;
-const pods = new Pods(api, { nodes: 20, deployments: ['rolled', 'deleted', 'web', 'queue', 'worker'], replicas });
+const deployments = ['rolled', 'deleted', 'web', 'queue', 'worker'];
+// The watch of pods takes one more connection.
+const kubelets = new Endpoint(server, { ca: readFileSync(ca), token }, kubelet_calls_max + 1);
+const pods = new Pods(kubelets, { nodes: 20, deployments, replicas, hasNamespaces: true });
 await pods.startNodes();
 // Pods that find no node would add a varying number of writes.
 await until('the nodes have no taints', async () => !(await api.read('/api/v1/nodes')).includes('"taints"'));
 await pods.deploy('first');
 await pods.allRun('first');
+await askOneByOne();
 await pods.roll('second', ['rolled']);
 await pods.onlyRun({ first: 4 * replicas, second: replicas });
-await pods.remove('deleted');
+// Kubernetes deletes a namespace's pods and events one by one.
+await api.call('DELETE', '/api/v1/namespaces/deleted');
 await pods.onlyRun({ first: 3 * replicas, second: replicas });
+await until('the namespace is gone', async () => !(await api.read('/api/v1/namespaces')).includes('"deleted"'));
 
 const seconds = (performance.now() - begun_ms) / 1_000;
 const figures = { ...storeRequests(await api.read('/metrics')), seconds };

@@ -6,6 +6,7 @@ import { follow } from './watch.js';
 import type { Resource } from './watch.js';
 
 interface Pod extends Resource {
+  readonly metadata: Resource['metadata'] & { readonly namespace: string };
   readonly spec: { readonly nodeName?: string; readonly containers: readonly [{ readonly image: string }] };
   readonly status: { readonly phase?: string };
 }
@@ -15,10 +16,11 @@ interface Size {
   readonly deployments: readonly string[];
   /** Of each deployment. */
   readonly replicas: number;
+  /** Each deployment has a namespace of its own name, in place of `default`. */
+  readonly hasNamespaces?: boolean;
 }
 
-export const podsPath = '/api/v1/namespaces/default/pods';
-const deploymentsPath = '/apis/apps/v1/namespaces/default/deployments';
+export const podsPath = '/api/v1/pods';
 const leasesPath = '/apis/coordination.k8s.io/v1/namespaces/kube-node-lease/leases';
 
 const template = (app: string, image: string) => ({
@@ -69,9 +71,13 @@ export class Pods {
 
   async deploy(image: string): Promise<void> {
     const { deployments, replicas } = this.size;
+    for (const name of this.size.hasNamespaces ? deployments : []) {
+      await this.api.call('POST', '/api/v1/namespaces', { metadata: { name } });
+      await until(`${name} has an account`, () => this.api.read(`/api/v1/namespaces/${name}/serviceaccounts/default`));
+    }
     for (const name of deployments) {
       const spec = { replicas, selector: { matchLabels: { app: name } }, template: template(name, image) };
-      await this.api.call('POST', deploymentsPath, { metadata: { name }, spec });
+      await this.api.call('POST', this.deploymentsPath(name), { metadata: { name }, spec });
     }
   }
 
@@ -79,13 +85,10 @@ export class Pods {
   async roll(image: string, deployments = this.size.deployments): Promise<void> {
     for (const name of deployments) {
       const change = { spec: { template: template(name, image) } };
-      await until(`${name} is changed`, () => this.api.call('PATCH', `${deploymentsPath}/${name}`, change));
+      const path = `${this.deploymentsPath(name)}/${name}`;
+      await until(`${name} is changed`, () => this.api.call('PATCH', path, change));
     }
     await until(`a pod runs ${image}`, () => this.countRunning(image) > 0);
-  }
-
-  async remove(deployment: string): Promise<void> {
-    await this.api.call('DELETE', `${deploymentsPath}/${deployment}`);
   }
 
   allRun(image: string): Promise<void> {
@@ -102,6 +105,10 @@ export class Pods {
     );
   }
 
+  private deploymentsPath(deployment: string): string {
+    return `/apis/apps/v1/namespaces/${this.size.hasNamespaces ? deployment : 'default'}/deployments`;
+  }
+
   private countRunning(image: string): number {
     const runs = ({ spec, status }: Pod) => status.phase === 'Running' && spec.containers[0].image === image;
     return [...this.watched.values()].filter(runs).length;
@@ -112,14 +119,16 @@ export class Pods {
     this.watched.set(name, pod);
     if (pod.spec.nodeName === undefined) return;
     const conditions = ['PodScheduled', 'Ready'].map((type) => ({ type, status: 'True' }));
-    if (deletionTimestamp !== undefined) this.once(name, 'DELETE', '?gracePeriodSeconds=0');
-    else this.once(name, 'PATCH', '/status', { status: { phase: 'Running', conditions } });
+    if (deletionTimestamp !== undefined) this.once(pod, 'DELETE', '?gracePeriodSeconds=0');
+    else this.once(pod, 'PATCH', '/status', { status: { phase: 'Running', conditions } });
   }
 
-  private once(name: string, method: string, suffix: string, body?: object): void {
+  private once(pod: Pod, method: string, suffix: string, body?: object): void {
+    const { name, namespace } = pod.metadata;
     const what = `${method} ${name} succeeds`;
     if (this.begun.has(what)) return;
     this.begun.add(what);
-    void until(what, () => !this.watched.has(name) || this.api.call(method, `${podsPath}/${name}${suffix}`, body));
+    const path = `/api/v1/namespaces/${namespace}/pods/${name}${suffix}`;
+    void until(what, () => !this.watched.has(name) || this.api.call(method, path, body));
   }
 }

@@ -24,13 +24,18 @@ export function report(text: string): void {
   process.stdout.write(`${(performance.now() / 1_000).toFixed(1).padStart(6)} s  ${text}\n`);
 }
 
-export function start(directory: string, name: string, [program = '', ...args]: readonly string[]): ChildProcess {
+/** Linux may share the processor out by session. A program has one of its own by default, as in a container. */
+export function start(
+  directory: string,
+  name: string,
+  [program = '', ...args]: readonly string[],
+  { hasOwnSession = true } = {},
+): ChildProcess {
   const path = join(directory, `${name}.log`);
   const log = openSync(path, 'a');
-  // A session for each, as in a container: Linux may share the processor out by session.
   const child = spawn(join(directory, 'bin', program), args, {
     cwd: directory,
-    detached: true,
+    detached: hasOwnSession,
     stdio: ['ignore', log, log],
   });
   closeSync(log);

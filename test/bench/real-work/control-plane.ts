@@ -7,7 +7,7 @@ import type { System } from '../system.js';
 import { runKubernetes } from './kubernetes.js';
 import { type Column, onFreshClusters } from './rounds.js';
 
-export const controlPlaneMethod = 'the control plane creates, rolls and deletes the pods';
+export const controlPlaneMethod = 'the control plane creates and rolls the pods, and deletes a namespace';
 
 export const benchControlPlane = (systems: readonly System[], options: BenchOptions): Promise<readonly Column[]> =>
   onFreshClusters('kubernetes', systems, options, async ({ label }, cluster) => {

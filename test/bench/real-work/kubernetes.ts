@@ -8,7 +8,7 @@ interface Figures {
   /** Of the API server to the store. */
   requests: number;
   request_mean_ms: number;
-  /** From the start of the API server until the last pod is deleted. */
+  /** From the start of the API server until the namespace is deleted. */
   seconds: number;
 }
 
