@@ -31,7 +31,7 @@ export async function benchAuth(options: BenchOptions): Promise<string> {
     if (etcdApi) rows.push(...(await compare(root, etcdApi, { servers: urls, cluster_name: '' }, options)));
     await root.auth.enable();
     return [
-      '| calls a second | without authentication | with it | ratio, median of the turns |\n|---|--:|--:|--:|',
+      '| calls a second | with authentication, over without |\n|---|--:|',
       ...rows,
       `\nA check for a user with ${ROLES} roles of ${RANGES} ranges each: ${measureCheck_us().toFixed(2)} µs.`,
       `${LOGINS} logins at once, right: ${await logInAtOnce(root, servers, () => USER.userPassword)}`,
@@ -72,9 +72,8 @@ async function compare(root: Client, system: System, target: Target, options: Be
       const [first, second] = [await turn(isEven), await turn(!isEven)];
       turns.push(isEven ? { on: first, off: second } : { off: first, on: second });
     }
-    const [off, on] = (['off', 'on'] as const).map((side) => Math.round(median(turns.map((it) => it[side]))));
     const ratio = median(turns.map((it) => it.on / it.off)).toFixed(2);
-    rows.push(`| ${system.name}: ${each.operation}, ${each.callers} callers | ${off} | ${on} | ${ratio} |`);
+    rows.push(`| ${system.name}: ${each.operation}, ${each.callers} callers | ${ratio} |`);
   }
   return rows;
 }

@@ -1,4 +1,5 @@
 /** Three Quorate nodes that serve the etcd API, under load from etcd's own Go client. */
+import { startTestCluster } from '../process/support/cluster.js';
 import { freePorts } from '../process/support/ports.js';
 import { operations } from './cases.js';
 import { buildGoLoad } from './etcd.js';
@@ -28,4 +29,19 @@ export async function findEtcdApi(nodeProgram = process.execPath): Promise<Syste
       };
     },
   };
+}
+
+/** Three nodes that each run their own NATS server, or share one. */
+export async function startWithEtcdApi(hasOwnServers: boolean) {
+  const names = ['n1', 'n2', 'n3'];
+  const ports = await freePorts(2 * names.length);
+  const clientUrl = (name: string): string => `http://127.0.0.1:${ports[names.indexOf(name)]}`;
+  const peerUrl = (name: string): string => `https://127.0.0.1:${ports[names.length + names.indexOf(name)]}`;
+  const initial = names.map((name) => `${name}=${peerUrl(name)}`).join(',');
+  const flags = (name: string) => ({
+    'listen-client-urls': clientUrl(name),
+    ...(hasOwnServers && { 'listen-peer-urls': peerUrl(name), 'initial-cluster': initial }),
+  });
+  const cluster = await startTestCluster({ clusterName: 'bench', flags, ...(hasOwnServers && { servers: [] }) });
+  return { cluster, clientUrls: names.map(clientUrl) };
 }

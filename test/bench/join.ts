@@ -108,13 +108,12 @@ export function joinAsMarkdown(join: Join): string {
   const { before, joining } = join;
   const share = (phase: Phase): number => phase.puts_per_second / before.puts_per_second;
   const rounded = (figure: number): string => Math.round(figure).toLocaleString('en');
-  const row = (phase: Phase): string =>
-    `| ${phase.name} | ${phase.seconds.toFixed(1)} | ${rounded(phase.puts_per_second)} | ${share(phase).toFixed(2)} |`;
+  const row = (phase: Phase): string => `| ${phase.name} | ${phase.seconds.toFixed(1)} | ${share(phase).toFixed(2)} |`;
   const met = (is: boolean): string => (is ? 'yes' : 'no');
   return [
-    `| a member joins, ${rounded(join.keys)} keys | seconds | puts a second, ${CALLERS} callers | of before |`,
-    '|---|--:|--:|--:|',
-    ...[before, joining, ...join.steps, join.after].map(row),
+    `| a member joins, ${rounded(join.keys)} keys | seconds | puts by ${CALLERS} callers, over those before |`,
+    '|---|--:|--:|',
+    ...[joining, ...join.steps, join.after].map(row),
     '',
     `Puts above ${GOAL.share} of before, over the whole join: ${met(share(joining) > GOAL.share)}.`,
     `Votes within ${GOAL.seconds} s: ${join.votes ? met(joining.seconds <= GOAL.seconds) : 'no, it never voted'}.`,

@@ -14,13 +14,13 @@ export interface Machine {
   readonly sync_ms: number;
 }
 
-export const describeMachine = (): Machine => ({
+export const describeMachine = (sync_ms = measureSync()): Machine => ({
   cores: availableParallelism(),
   processor: cpus()[0]?.model ?? 'unknown',
   memory_GiB: Math.round(totalmem() / 2 ** 30),
   kernel: `${type()} ${release()}`,
   node: process.versions.node,
-  sync_ms: measureSync(),
+  sync_ms,
 });
 
 export const machineInWords = ({ cores, processor, memory_GiB, kernel, sync_ms }: Machine): string =>

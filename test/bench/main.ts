@@ -2,19 +2,21 @@
  * `npm run bench`: Quorate beside etcd and JetStream's key-value store, where they are installed, in one run. Flags:
  *
  *   --only put,get,… --skip big    parts: put, get, get-serializable, mixed, txn, range, delay, idle, watch, stalled,
- *                                  leases, election, bulk, big, real; only if --only names them: kubernetes, start,
- *                                  join, backup, rewind, auth, hop, limits, archive, replica, soak;
+ *                                  leases, election, bulk, big, real; only if --only names them: kubernetes, crash,
+ *                                  start, join, backup, rewind, auth, hop, limits, archive, replica, soak;
  *                                  none measures nothing
  *   --systems quorate,etcd-api,etcd,jetstream   --callers 1,10,100,1000   --rounds 1   --connections N
  *   --seconds 5 (of a case; warm-ups and the other timed parts go by it)
  *   --leases 100000 (with `--only leases`: so many, and what they cost the puts beside them)
- *   --keys 1000000 (of `big`, `start`, `join` and `backup`, which takes a list too; `bulk` puts a quarter of them)
+ *   --keys 1000000 (of `big`, `start`, `join` and `backup`, which takes a list too; `bulk` puts a quarter of them,
+ *     and `crash` a tenth)
  *   --elections 20 (kills in each row of `election`)   --rows one,fifty,etcd-client,idle,three-nats,five,frozen
  *   --node-programs a,b (`real` and `kubernetes` run Quorate on each of these Node.js; default: the running one)
  *   --age 600 (seconds of steady load on each cluster of `real`, before its cases)   --pods 1000 (of `kubernetes`)
- *   --minutes 60 (of `soak`)   --restarts 3 (of `big` and `start`)
+ *   --minutes 60 (of `soak`)   --restarts 3 (of `big`, `start` and `crash`)   --sync-ms 0.1 (known; else timed)
  *   --quick (every goal in less time: --seconds 2 --elections 5 --connections 1; 100 callers except for put and get)
  *   --write (records the parts that ran, and writes the docs' and the README's figures; other parts keep theirs)
+ *     Without another flag, it measures every part with the settings in sitting.ts. --resume goes on with that.
  *
  * Results are saved after each part. A measurement that fails is named in them, and makes the exit code 1.
  */
@@ -29,6 +31,7 @@ import { backupAsMarkdown } from './backup/report.js';
 import { benchRewind } from './backup/rewind.js';
 import { benchBig } from './big.js';
 import { benchElection, electionMethod } from './election/election.js';
+import { benchCrash } from './election/crash.js';
 import { soak } from './election/soak.js';
 import { findEtcd } from './etcd.js';
 import { findEtcdApi } from './etcd-api.js';
@@ -52,6 +55,7 @@ import { roundsAsMarkdown } from './real-work/table.js';
 import { benchReplica } from './replica/replica.js';
 import { asMarkdown } from './report.js';
 import { benchSecondHop } from './second-hop.js';
+import { measureAll } from './sitting.js';
 import type { Cluster, System } from './system.js';
 import { benchWatching, measureDelay, watchingMeanings } from './watching.js';
 import { benchThroughput, warmUp } from './throughput.js';
@@ -75,9 +79,11 @@ type Results = Omit<Run, 'took_minutes' | 'notes'>;
 
 const began_ms = performance.now();
 const options = readOptions();
+const directory = join(projectRoot, 'bench-results');
+if (options.sitting) process.exit(measureAll(directory, options.sitting === 'resumed'));
 let results: Results = {
   taken: new Date().toISOString(),
-  machine: describeMachine(),
+  machine: describeMachine(options.sync_ms),
   keys: options.big_keys || options.start_keys,
   rows: [],
   delay: [],
@@ -92,7 +98,6 @@ let results: Results = {
   kubernetes: [],
 };
 const systems = await findSystems(options.systems);
-const directory = join(projectRoot, 'bench-results');
 const file = join(directory, results.taken.replaceAll(':', '-').slice(0, 19));
 
 const hasEtcdSemantics = (system: System): boolean => system.name !== 'JetStream KV';
@@ -126,6 +131,7 @@ function save(...remarks: readonly string[]): string {
     backupAsMarkdown(report.backup) +
     asMarkdown(report) +
     (report.join ? `\n${joinAsMarkdown(report.join)}` : '') +
+    (report.crash ?? '') +
     (report.auth ?? '') +
     (report.hop ?? '') +
     (report.rewind ?? '') +
@@ -149,12 +155,13 @@ function record(): void {
     kubernetes: controlPlaneMethod,
   };
   const etcd = systems.some(({ name }) => name === 'etcd') ? `, etcd ${versionOf('etcd')}` : '';
-  const command = `\`npm run bench -- ${process.argv.slice(2).join(' ')}\``;
+  const flags = process.argv.slice(2).filter((word) => !/^--(write$|sync-ms=)/.test(word));
+  const command = `\`npm run bench -- ${flags.join(' ')}\``;
   const nodeOf = (name: string): string =>
     versionOf((['real', 'kubernetes'].includes(name) && options.nodePrograms[0]) || process.execPath);
   const { records, incomplete } = recordsOf({ ...results, notes: [], took_minutes: 0 }, (name) => ({
-    versions: `Quorate ${version}, Node.js ${nodeOf(name)}${etcd}`,
-    method: `${methods[name] ?? command}; NATS ${findNatsServer().version}`,
+    versions: `Quorate ${version}, Node.js ${nodeOf(name)}, NATS ${findNatsServer().version}${etcd}`,
+    method: methods[name] ?? command,
   }));
   writeFigures({ ...readRecorded(), ...records });
   log(`recorded: ${Object.keys(records).join(', ') || 'nothing'}`);
@@ -204,6 +211,7 @@ for (const row of options.electionRows) {
     return found ? { elections: [...results.elections, found] } : {};
   });
 }
+if (options.crash_keys > 0) await part('crash', async () => ({ crash: await benchCrash(systems, options) }));
 for (const system of options.big_keys > 0 ? systems.filter(hasMembers) : []) {
   await part(`${system.name}: big`, async () => ({ big: [...results.big, await benchBig(system, options)] }));
 }

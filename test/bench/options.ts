@@ -7,6 +7,21 @@ import { type ElectionRow, electionRows } from './election/rows.js';
 
 /** Beside the operations: the parts of a run that have their own kind of result. */
 const parts = [...watchingParts, 'delay', 'idle', 'election', 'bulk', 'big', 'real'] as const;
+/** These run only if `--only` names them. */
+const namedParts = [
+  'kubernetes',
+  'crash',
+  'start',
+  'join',
+  'backup',
+  'rewind',
+  'auth',
+  'hop',
+  'limits',
+  'replica',
+  'archive',
+  'soak',
+];
 /** These flags leave out or change cases that the docs show. */
 const notWithWrite = ['rows', 'leases', 'age', 'quick'] as const;
 
@@ -30,6 +45,8 @@ export interface BenchOptions {
   /** 0: not this part. */
   readonly big_keys: number;
   readonly bulk_keys: number;
+  /** 0 unless `--only` names `crash`. */
+  readonly crash_keys: number;
   /** 0 unless `--only` names `start`. */
   readonly start_keys: number;
   /** 0 unless `--only` names `join`. */
@@ -56,6 +73,10 @@ export interface BenchOptions {
   readonly connections: number | undefined;
   readonly systems: readonly string[] | undefined;
   readonly write: boolean;
+  /** `--write` alone, or with `--resume`: every part is measured, each with settings of its own. */
+  readonly sitting: 'new' | 'resumed' | undefined;
+  /** In place of timing the disk. */
+  readonly sync_ms: number | undefined;
 }
 
 const flags = {
@@ -77,30 +98,16 @@ const flags = {
   systems: { type: 'string' },
   quick: { type: 'boolean', default: false },
   write: { type: 'boolean', default: false },
+  resume: { type: 'boolean', default: false },
+  'sync-ms': { type: 'string' },
 } as const;
 
-export function readOptions(): BenchOptions {
-  const { values: given } = parseArgs({ options: flags });
+export function readOptions(args: readonly string[] = process.argv.slice(2)): BenchOptions {
+  const { values: given } = parseArgs({ options: flags, args: [...args] });
   const values = { ...(given.quick ? quickRun : wholeRun), ...given };
   const seconds = whole('seconds', values.seconds);
   const names = [...operations, ...parts];
-  const only =
-    values.only === 'none'
-      ? []
-      : listed('only', values.only, [
-          ...names,
-          'start',
-          'join',
-          'backup',
-          'rewind',
-          'auth',
-          'hop',
-          'limits',
-          'replica',
-          'archive',
-          'soak',
-          'kubernetes',
-        ]);
+  const only = values.only === 'none' ? [] : listed('only', values.only, [...names, ...namedParts]);
   const rowNames = electionRows.map(({ name }) => name);
   const rows = listed('rows', values.rows, rowNames) ?? rowNames;
   const skip = listed('skip', values.skip, names);
@@ -125,6 +132,7 @@ export function readOptions(): BenchOptions {
     soak_minutes: only?.includes('soak') ? whole('minutes', values.minutes) : 0,
     big_keys: chosen.includes('big') ? whole('keys', values.keys) : 0,
     bulk_keys: chosen.includes('bulk') ? Math.ceil(whole('keys', values.keys) / 4) : 0,
+    crash_keys: only?.includes('crash') ? Math.ceil(whole('keys', values.keys) / 10) : 0,
     start_keys: only?.includes('start') ? whole('keys', values.keys) : 0,
     rewind_keys: only?.includes('rewind') ? whole('keys', values.keys) : 0,
     replica_keys: only?.includes('replica') ? whole('keys', values.keys) : 0,
@@ -146,7 +154,22 @@ export function readOptions(): BenchOptions {
         ? []
         : listed('systems', systems?.replace('door', 'etcd-api'), ['quorate', 'etcd-api', 'etcd', 'jetstream']),
     write: values.write,
+    sitting: sittingOf(args),
+    sync_ms: values['sync-ms'] === undefined ? undefined : milliseconds('sync-ms', values['sync-ms']),
   };
+}
+
+function sittingOf(args: readonly string[]): BenchOptions['sitting'] {
+  const words = args.toSorted().join(' ');
+  if (words === '--write') return 'new';
+  if (words === '--resume --write') return 'resumed';
+  if (args.includes('--resume')) refuse('--resume goes on with a run of all parts: give it with --write alone');
+  return undefined;
+}
+
+function milliseconds(flag: string, text: string): number {
+  if (!/^\d+(\.\d+)?$/.test(text)) refuse(`--${flag}: ${JSON.stringify(text)} is not a number such as 0.1`);
+  return Number(text);
 }
 
 function listed(flag: string, text: string | undefined, known: readonly string[]): readonly string[] | undefined {

@@ -2,13 +2,11 @@
 import { readFileSync } from 'node:fs';
 import { connect } from '../../client/index.js';
 import { pause } from '../../server/process/clock.js';
-import { findNatsServer } from '../../server/nats-server/program.js';
 import { filesIn } from '../../server/own-nats/files.js';
-import { freePorts } from '../process/support/ports.js';
-import { leaderOf, startTestCluster, type TestCluster } from '../process/support/cluster.js';
+import { leaderOf, type TestCluster } from '../process/support/cluster.js';
 import { log } from './attempts.js';
 import type { Case, Measured } from './cases.js';
-import { findEtcdApi } from './etcd-api.js';
+import { findEtcdApi, startWithEtcdApi } from './etcd-api.js';
 import { median } from './measure.js';
 import type { BenchOptions } from './options.js';
 import { findQuorate } from './quorate.js';
@@ -32,18 +30,17 @@ export async function benchSecondHop(options: BenchOptions): Promise<string> {
   try {
     for (const hasOwnServers of [false, true]) layouts.push(await start(hasOwnServers));
     await pause(SETTLE_MS);
-    const memory = layouts.map(memoryOf);
+    const [outside, own] = layouts.map(memoryOf);
     const rows: string[] = [];
     for (const system of systems) {
       for (const layout of layouts) await warm(system, layout, options);
       for (const each of options.hop_cases) rows.push(await compare(system, layouts, each, options));
     }
     return [
-      `\nThe second hop, NATS ${findNatsServer().version}; medians of the turns: calls a second (latency).\n`,
-      '| | one outside server | own servers | calls a second, own over outside (lowest to highest turn) |',
-      '|---|--:|--:|--:|',
+      '\n| calls a second | own servers over one outside (lowest to highest turn) |',
+      '|---|--:|',
       ...rows,
-      `| idle memory, MiB | ${memory.join(' | ')} | |\n`,
+      `\nIdle memory in MiB, with one outside server: ${outside}. With their own: ${own}.\n`,
     ].join('\n');
   } finally {
     await Promise.all(layouts.map(({ cluster }) => cluster.stop()));
@@ -51,16 +48,8 @@ export async function benchSecondHop(options: BenchOptions): Promise<string> {
 }
 
 async function start(hasOwnServers: boolean): Promise<Layout> {
-  const names = ['n1', 'n2', 'n3'];
-  const ports = await freePorts(2 * names.length);
-  const clientUrl = (name: string): string => `http://127.0.0.1:${ports[names.indexOf(name)]}`;
-  const peerUrl = (name: string): string => `https://127.0.0.1:${ports[names.length + names.indexOf(name)]}`;
-  const initial = names.map((name) => `${name}=${peerUrl(name)}`).join(',');
-  const flags = (name: string) => ({
-    'listen-client-urls': clientUrl(name),
-    ...(hasOwnServers && { 'listen-peer-urls': peerUrl(name), 'initial-cluster': initial }),
-  });
-  const cluster = await startTestCluster({ clusterName: 'bench', flags, ...(hasOwnServers && { servers: [] }) });
+  const { cluster, clientUrls } = await startWithEtcdApi(hasOwnServers);
+  const { names } = cluster;
   const filesOf = (name: string) => filesIn(cluster.dataDirectory(name));
   const natsAt = (name: string): Target => ({
     servers: cluster.servers,
@@ -73,7 +62,7 @@ async function start(hasOwnServers: boolean): Promise<Layout> {
       return hasOwnServers ? names.map((name) => Number(readFileSync(filesOf(name).pid, 'utf8'))) : [cluster.natsPid];
     },
     targetOf: async (system) => {
-      if (system.name !== 'Quorate') return { servers: names.map(clientUrl), cluster_name: '' };
+      if (system.name !== 'Quorate') return { servers: clientUrls, cluster_name: '' };
       // Two clients in three are at a follower's server, where a write has the longer way.
       const client = await connect(connectOptions(natsAt('n1')));
       const leader = await leaderOf(client, names).finally(() => client.close());
@@ -107,10 +96,6 @@ async function compare(system: System, layouts: readonly Layout[], each: Case, o
     }
   }
   const rate = ({ count, seconds }: Measured): number => count / seconds;
-  const cells = sides.map(({ turns }) => {
-    const latency_ms = median(turns.map(({ p50_us }) => p50_us)) / 1_000;
-    return `${Math.round(median(turns.map(rate)))} (${latency_ms.toFixed(2)} ms)`;
-  });
   const [outside = [], own = []] = sides.map(({ turns }) => turns.map(rate));
   const ratios = own.map((value, round) => value / (outside[round] ?? NaN));
   const [middle, lowest, highest] = [median(ratios), Math.min(...ratios), Math.max(...ratios)].map((it) =>
@@ -118,5 +103,5 @@ async function compare(system: System, layouts: readonly Layout[], each: Case, o
   );
   const name = `${system.name}: ${each.operation}, ${each.callers} callers`;
   log(`${name}: ${middle}`);
-  return `| ${name} | ${cells.join(' | ')} | ${middle} (${lowest} to ${highest}) |`;
+  return `| ${name} | ${middle} (${lowest} to ${highest}) |`;
 }

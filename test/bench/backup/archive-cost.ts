@@ -14,7 +14,6 @@ const RATE = 500;
 const TURNS_MIN = 4;
 
 interface Side {
-  readonly name: string;
   readonly cluster: Cluster;
   readonly turns: { readonly cpu_us: number; readonly p99_us: number }[];
 }
@@ -33,7 +32,7 @@ export async function benchArchive({ plan, rounds }: BenchOptions): Promise<stri
       const flags = (node: string) => ({ ...shared, 'listen-client-urls': urls[Number(node.slice(1)) - 1] ?? '' });
       const started = await startQuorate({ nodes: 3, clusterName: 'bench', flags });
       const cluster = { ...started, target: { servers: urls, cluster_name: '' } };
-      sides.push({ name, cluster, turns: [] });
+      sides.push({ cluster, turns: [] });
       await perform(client, cluster, task);
     }
     for (let turn = 0; turn < Math.max(TURNS_MIN, rounds); turn++) {
@@ -53,17 +52,15 @@ export async function benchArchive({ plan, rounds }: BenchOptions): Promise<stri
 const used_us = ({ pids }: Cluster): number => pids.reduce((sum, pid) => sum + 1e6 * processorSeconds(pid), 0);
 
 function tableOf(sides: readonly Side[]): string {
-  let off_us = 0;
-  const rows = sides.map(({ name, turns }) => {
-    const cpu_us = median(turns.map((turn) => turn.cpu_us));
-    const p99_ms = median(turns.map((turn) => turn.p99_us)) / 1_000;
-    off_us ||= cpu_us;
-    return `| ${name} | ${cpu_us.toFixed(0)} µs | ${(cpu_us / off_us).toFixed(3)} | ${p99_ms.toFixed(1)} ms |`;
-  });
+  const ratio = (figure: 'cpu_us' | 'p99_us'): string => {
+    const [off = NaN, on = NaN] = sides.map(({ turns }) => median(turns.map((turn) => turn[figure])));
+    return (on / off).toFixed(2);
+  };
   return [
     `\nThree members take ${RATE} puts a second. They share one backup directory.\n`,
-    '| archive | CPU time of the cluster for each put | ratio | p99 |\n|---|--:|--:|--:|',
-    ...rows,
+    '| figure | with the archive, over without |\n|---|--:|',
+    `| CPU time of the cluster | ${ratio('cpu_us')} |`,
+    `| p99 | ${ratio('p99_us')} |`,
     '',
   ].join('\n');
 }

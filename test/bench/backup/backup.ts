@@ -37,7 +37,6 @@ export interface Backup {
   readonly idleSave: Phase;
   readonly before: Phase;
   readonly loadedSave: Phase;
-  readonly after: Phase;
 }
 
 export async function benchBackup(
@@ -105,9 +104,8 @@ async function saveUnderLoad(system: System, cluster: Restored, file: string, pl
     await pause(3 * plan.seconds * 1_000);
     const before = await during(cluster, () => pause(2 * plan.seconds * 1_000));
     const loadedSave = await during(cluster, () => cluster.save(file));
-    const after = await during(cluster, () => pause(plan.seconds * 1_000));
     if (hasEnded(load)) throw new Error('the load program ended early');
-    return { before, loadedSave, after };
+    return { before, loadedSave };
   } finally {
     await endChild(load, 5_000);
   }

@@ -22,10 +22,7 @@ function rowsOf(keys: number, etcd: Backup | undefined): readonly Row[] {
     ["… largest growth of a member's memory, MiB", (each) => each.idleSave.growth_MiB, atMost(256)],
     [`save beside ${CALLERS} callers that put, s`, (each) => each.loadedSave.seconds],
     ["… largest growth of a member's memory, MiB", (each) => each.loadedSave.growth_MiB, atMost(256)],
-    ['… puts a second before', (each) => each.before.puts_per_second],
-    ['… puts a second meanwhile', (each) => each.loadedSave.puts_per_second],
-    ['… puts a second afterwards', (each) => each.after.puts_per_second],
-    ['… meanwhile, as a share of before', share, ['> 0.8', (figure) => figure > 0.8]],
+    ['… puts meanwhile, as a share of before', share, ['> 0.8', (figure) => figure > 0.8]],
     ['elections during the saves', (each) => each.idleSave.elections + each.loadedSave.elections],
   ];
 }

@@ -3,8 +3,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Column } from '../real-work/rounds.js';
 import { excerptAsMarkdown } from '../real-work/table.js';
+import { readOptions } from '../options.js';
+import { argumentsOf, steps } from '../sitting.js';
 import { figurePages, readRecorded } from './pages.js';
-import { recordsOf, type Run } from './records.js';
+import { parts, recordsOf, type Run } from './records.js';
 
 const emptyRun: Run = {
   ...{ taken: '2030-01-02T00:00:00Z', took_minutes: 1, notes: [], keys: 0, real: [], kubernetes: [], backup: [] },
@@ -69,4 +71,11 @@ test('a part without etcd, or with another number of keys, is not recorded', () 
   const { records, incomplete } = record({ kubernetes: [column('Quorate', 777)], start, keys: 1_000 });
   assert.deepEqual(records, {});
   assert.match(incomplete.join('\n'), /^kubernetes is not recorded.*\nstart is not recorded.*10000000 keys/);
+});
+
+test('--write alone measures each part of the manual once, with flags that the benchmark takes', () => {
+  assert.equal(readOptions(['--write']).sitting, 'new');
+  assert.equal(readOptions(['--write', '--resume']).sitting, 'resumed');
+  assert.deepEqual(steps.flatMap((step) => step.parts.split(',')).sort(), Object.keys(parts).sort());
+  for (const step of steps) assert.equal(readOptions(argumentsOf(step)).sitting, undefined);
 });

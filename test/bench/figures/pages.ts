@@ -14,10 +14,10 @@ export const readRecorded = (): Records => JSON.parse(readFileSync(recordedFile,
 const headlines = new Map([
   ['50 puts a second: median, ms', "etcd's"],
   ['500 puts a second: median, ms', "etcd's"],
-  ['100 callers: puts a second', "etcd's"],
   ['Kubernetes, 1,000 pods: CPU time of the store, s', "etcd's"],
   ['Kubernetes, 1,000 pods: mean time of a request, ms', "etcd's"],
   ['put, 100 callers, a second', 'its own'],
+  ["put by etcd's client, 100 callers, a second", "etcd's"],
   ['linearizable get, 100 callers, a second', 'its own'],
   ['leader killed, to the first acknowledged write, median ms', 'its own'],
 ]);
@@ -34,6 +34,10 @@ const recordOf = (records: Records, part: string): PartRecord => required(record
 
 const cellsOf = (records: Records, goal: Goal): string[] =>
   goalCells(goal, required(records[partOf(goal)]?.figures[goal.work], `"${goal.work}"`, partOf(goal)));
+
+/** A goal that is newer than the record of its part has no row until that part is measured again. */
+const recordedGoals = (records: Records): readonly Goal[] =>
+  goals.filter((goal) => goal.work in recordOf(records, partOf(goal)).figures);
 
 /** Names the parts only where they differ in their versions. */
 function versionsOf(records: Records, shown: readonly Goal[]): string {
@@ -53,7 +57,7 @@ function goalTable(records: Records, shown: readonly Goal[]): string {
 }
 
 function headlineTable(records: Records): string {
-  const shown = goals.filter(({ work }) => headlines.has(work));
+  const shown = recordedGoals(records).filter(({ work }) => headlines.has(work));
   const rows = shown.map((goal) => [goal.work, headlines.get(goal.work) ?? '', ...cellsOf(records, goal).slice(1, 3)]);
   return `${table(['work', "Quorate's client", 'Quorate', 'etcd'], 2, rows)}\n\n${versionsOf(records, shown)}`;
 }
@@ -61,7 +65,7 @@ function headlineTable(records: Records): string {
 /** Nothing for a part whose figures are all in docs/performance.md. */
 function section(records: Records, name: string, title: string): readonly string[] {
   if (!(name in records)) return [`## ${title}`, `The part \`${name}\` has not been measured yet.`];
-  const unbounded = goals.filter((goal) => partOf(goal) === name && !hasBound(goal));
+  const unbounded = recordedGoals(records).filter((goal) => partOf(goal) === name && !hasBound(goal));
   const rows = unbounded.map((goal) => cellsOf(records, goal).slice(0, 4));
   const blocks = [
     rows.length > 0 ? table(goalHead.slice(0, 4), 1, rows) : '',
@@ -98,11 +102,11 @@ function appendix(records: Records): string {
 
 /** Each page as it is, and with the blocks between its marks written from `records`. */
 export function figurePages(records: Records): readonly { page: string; is: string; shouldBe: string }[] {
-  const warm = goals.filter((goal) => !isEveryday(goal) && hasBound(goal));
+  const warm = recordedGoals(records).filter((goal) => !isEveryday(goal) && hasBound(goal));
   const pages: Record<string, Record<string, string>> = {
     'README.md': { headlines: headlineTable(records) },
     'docs/performance.md': {
-      everyday: goalTable(records, goals.filter(isEveryday)),
+      everyday: goalTable(records, recordedGoals(records).filter(isEveryday)),
       warm: goalTable(records, warm),
       floor: required(records['real']?.excerpt, 'the floor', 'real').join('\n'),
     },

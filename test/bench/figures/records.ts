@@ -5,15 +5,15 @@ import type { Operation } from '../cases.js';
 import { goals, partOf } from '../goals.js';
 import { type Join, joinAsMarkdown } from '../join.js';
 import { machineInWords } from '../machine.js';
-import { floorWorks, waitingCallers } from '../real-work/calls.js';
+import { floorWorks } from '../real-work/calls.js';
 import { excerptAsMarkdown, roundsAsMarkdown } from '../real-work/table.js';
 import { bigTable, compare, type Comparison, electionTable, ratesTable, type Report } from '../report.js';
-import type { Row } from '../throughput.js';
 
 export interface Run extends Report {
   readonly backup: readonly Backup[];
   readonly join?: Join;
   readonly auth?: string;
+  readonly crash?: string;
   readonly hop?: string;
   readonly limits?: string;
   readonly replica?: string;
@@ -37,12 +37,8 @@ export interface PartRecord {
 
 export type Records = Readonly<Record<string, PartRecord>>;
 
-/** The part `real` measures these cases too, and the docs state each figure once. */
-const isInReal = ({ operation, system, callers }: Row): boolean =>
-  operation === 'put' && system === "Quorate by etcd's client" && waitingCallers.includes(callers);
-
 const rowsOf = (operation: Operation) => (run: Run) =>
-  ratesTable(run.rows.filter((row) => row.operation === operation && !isInReal(row)));
+  ratesTable(run.rows.filter((row) => row.operation === operation));
 
 interface Part {
   readonly title: string;
@@ -71,6 +67,7 @@ export const parts: Readonly<Record<string, Part>> = {
   leases: { title: 'Leases' },
   idle: { title: 'An idle cluster' },
   election: { title: 'Failover', details: (run) => electionTable(run.elections) },
+  crash: { title: 'After a crash of all members', details: (run) => run.crash },
   big: { title: 'A large store', details: (run) => bigTable(run.big) },
   start: { title: 'Start after a restore' },
   join: { title: 'While a member joins', details: (run) => run.join && joinAsMarkdown(run.join) },

@@ -1,10 +1,10 @@
-/** The part `real`: calls at a fixed rate, as programs send them, and then callers that wait for each answer. */
+/** The part `real`: calls at a fixed rate, as programs send them. */
 import { log } from '../attempts.js';
 import type { Plan } from '../cases.js';
 import { processor_ms, thread_ms } from '../idle.js';
 import type { BenchOptions } from '../options.js';
 import { type Cluster, perform, type System } from '../system.js';
-import type { LoadTask, SteadyTask } from '../tasks.js';
+import type { SteadyTask } from '../tasks.js';
 import { type Column, type Contender, onFreshClusters, type Round, type Sample } from './rounds.js';
 
 interface SteadyCase {
@@ -29,13 +29,11 @@ const steadyCases: readonly SteadyCase[] = [
 /** The cases that docs/performance.md shows beside the floor. */
 export const floorWorks = ['50 puts a second', '500 puts a second', lonePuts.work];
 
-export const waitingCallers = [1, 10, 100];
-
 export const benchCalls = (systems: readonly System[], options: BenchOptions): Promise<readonly Column[]> =>
   onFreshClusters('real', systems, options, (contender, cluster) => oneRound(contender, cluster, options));
 
 export const callsMethod = ({ plan, age_seconds }: BenchOptions): string =>
-  `${plan.seconds} s a case, ${plan.seconds / 2} s for callers that wait` +
+  `${plan.seconds} s a case` +
   (age_seconds > 0 ? `, after ${age_seconds} s of ${AGING.rate} mixed calls a second` : '');
 
 const steadyTask = ({ keys, value_bytes, seconds }: Plan, own: SteadyCase['task']): SteadyTask => ({
@@ -46,15 +44,15 @@ const steadyTask = ({ keys, value_bytes, seconds }: Plan, own: SteadyCase['task'
 async function oneRound({ label, system }: Contender, cluster: Cluster, options: BenchOptions): Promise<Round> {
   const { plan, age_seconds } = options;
   let failedCalls = 0;
-  const run = async (work: string, task: SteadyTask | LoadTask) => {
+  const run = async (work: string, task: SteadyTask) => {
     const before_ms = processor_ms(cluster.pids);
-    const { count, errors, seconds, p50_us, p99_us } = await perform(system, cluster, task);
+    const { count, errors, p50_us, p99_us } = await perform(system, cluster, task);
     if (count === 0) throw new Error(`${work}: no call was answered in time, and ${errors} failed`);
     const processor = (processor_ms(cluster.pids) - before_ms) / count;
     const [median, p99] = [p50_us / 1_000, p99_us / 1_000];
     failedCalls += errors;
     log(`${label}: ${work}: median ${median}, p99 ${p99}, processor ${processor.toFixed(2)} ms; ${errors} failed`);
-    return { count, median, p99, processor, rate: count / seconds, hasFailures: errors > 0 };
+    return { count, median, p99, processor, hasFailures: errors > 0 };
   };
 
   if (age_seconds > 0) await run('aging', steadyTask(plan, { ...AGING, seconds: age_seconds }));
@@ -70,12 +68,6 @@ async function oneRound({ label, system }: Contender, cluster: Cluster, options:
       { work, figure: 'p99, ms', value: p99, hasFailures },
       { work, figure: 'CPU time a request, ms', value: processor, hasFailures },
     );
-  }
-  const waiting = { ...plan, warm_seconds: 0, seconds: plan.seconds / 2, connections: 1 };
-  for (const callers of waitingCallers) {
-    const work = callers === 1 ? '1 caller' : `${callers} callers`;
-    const { rate, hasFailures } = await run(work, { mode: 'load', operation: 'put', callers, ...waiting });
-    samples.push({ work, figure: 'puts a second', value: rate, hasFailures });
   }
   if (system.name !== 'etcd')
     samples.push(...(await mainThreads(cluster, () => run(lonePuts.work, steadyTask(plan, lonePuts.task)))));

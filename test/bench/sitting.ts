@@ -1,0 +1,95 @@
+/**
+ * `npm run bench -- --write`: measures all that the manual shows, in one sitting. Each step is a process of its own and
+ * records its parts when it ends, so an interruption or a failure costs only that step.
+ */
+import { spawnSync } from 'node:child_process';
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { hasGoClient } from '../interop/go-program.js';
+import { missingTools } from '../interop/backup/tools.js';
+import { log } from './attempts.js';
+import { describeMachine } from './machine.js';
+import { table } from './report.js';
+
+interface Step {
+  /** The value of `--only`. */
+  readonly parts: string;
+  readonly flags: string;
+  /** Roughly, on 2 cores. */
+  readonly minutes: number;
+}
+
+/** The steps behind the README's figures come first. */
+export const steps: readonly Step[] = [
+  { parts: 'real', flags: '--seconds 3 --rounds 3', minutes: 4 },
+  { parts: 'kubernetes', flags: '--rounds 3', minutes: 6 },
+  { parts: 'put,get', flags: '--seconds 2 --rounds 3 --connections 1', minutes: 9 },
+  { parts: 'election', flags: '--elections 7', minutes: 5 },
+  { parts: 'get-serializable,mixed,txn,range', flags: '--seconds 2 --connections 1', minutes: 6 },
+  { parts: 'delay,idle,watch,stalled,leases', flags: '--seconds 2', minutes: 4 },
+  { parts: 'crash', flags: '--restarts 3', minutes: 2 },
+  { parts: 'big,bulk', flags: '--restarts 3', minutes: 3 },
+  { parts: 'archive', flags: '--rounds 5', minutes: 1 },
+  { parts: 'limits', flags: '--seconds 3', minutes: 2 },
+  { parts: 'replica', flags: '--seconds 5', minutes: 2 },
+  { parts: 'hop', flags: '--seconds 2 --rounds 3 --callers 1,100', minutes: 4 },
+  { parts: 'auth', flags: '--seconds 1 --rounds 3 --callers 1,100', minutes: 5 },
+  { parts: 'join', flags: '--seconds 5', minutes: 2 },
+  { parts: 'rewind', flags: '--keys 1000000', minutes: 2 },
+  { parts: 'backup', flags: '--keys 1000000', minutes: 4 },
+  { parts: 'start', flags: '--keys 10000000', minutes: 8 },
+];
+
+export const argumentsOf = ({ parts, flags }: Step): string[] => ['--only', parts, ...flags.split(' '), '--write'];
+
+interface Progress {
+  /** Timed once, so that all parts name the same machine. */
+  readonly sync_ms: number;
+  /** What each recorded step took, by its parts. */
+  readonly minutes: Record<string, number>;
+}
+
+/** Returns the exit code. `directory` keeps the progress. */
+export function measureAll(directory: string, isResumed: boolean): number {
+  const file = join(directory, 'progress.json');
+  const obstacle = findObstacle(file, isResumed);
+  if (obstacle !== false) {
+    log(`nothing was measured: the run ${obstacle}`);
+    return 2;
+  }
+  const progress: Progress = isResumed
+    ? (JSON.parse(readFileSync(file, 'utf8')) as Progress)
+    : { sync_ms: describeMachine().sync_ms, minutes: {} };
+  const save = (): void => writeFileSync(file, JSON.stringify(progress));
+  const isOpen = ({ parts }: Step): boolean => !(parts in progress.minutes);
+  mkdirSync(directory, { recursive: true });
+  save();
+  const open = steps.filter(isOpen);
+  for (const [at, step] of open.entries()) {
+    const left_minutes = open.slice(at).reduce((sum, { minutes }) => sum + minutes, 0);
+    log(`step ${step.parts} takes about ${step.minutes} of the ${left_minutes} min that are left`);
+    const minutes = runStep(step, progress.sync_ms);
+    log(`step ${step.parts} ${minutes === undefined ? 'has failed' : `is recorded, after ${minutes.toFixed(1)} min`}`);
+    if (minutes !== undefined) progress.minutes[step.parts] = minutes;
+    save();
+  }
+  const rows = steps.map(({ parts }) => [parts, progress.minutes[parts]?.toFixed(1) ?? 'failed']);
+  process.stdout.write(`${table(['step', 'minutes'], 1, rows)}\n`);
+  if (!steps.some(isOpen)) return 0;
+  log('to repeat the steps that failed, run: npm run bench -- --write --resume');
+  return 1;
+}
+
+function findObstacle(progressFile: string, isResumed: boolean): string | false {
+  if (isResumed && !existsSync(progressFile)) return `cannot be resumed without ${progressFile}: leave out --resume`;
+  if (!hasGoClient()) return "needs Go, and the sources of etcd's Go client";
+  return missingTools();
+}
+
+/** Returns the minutes that it took, or undefined if it failed. */
+function runStep(step: Step, sync_ms: number): number | undefined {
+  const began_ms = performance.now();
+  const words = [join(import.meta.dirname, 'main.js'), ...argumentsOf(step), `--sync-ms=${sync_ms.toFixed(2)}`];
+  const { status } = spawnSync(process.execPath, words, { stdio: 'inherit' });
+  return status === 0 ? (performance.now() - began_ms) / 60_000 : undefined;
+}
