@@ -78,8 +78,11 @@ export const limits = {
   range_cache_bytes: 16 * MiB,
   /** Keys looked at before the event loop gets its turn. */
   keys_per_turn_max: 10_000,
-  /** Bytes of the store's journal before it is folded into pages of the key index, when the pages are not larger. */
-  journal_bytes_before_fold: 8 * MiB,
+  /**
+   * Bytes of the store's journal before it is folded into pages of the key index, when the pages are not larger.
+   * A start replays the journal, which is much slower than loading pages.
+   */
+  journal_bytes_before_fold: 1 * MiB,
   /** History that a replica keeps if the cluster does not compact. The replica compacts at twice this size. */
   replica_history_bytes: 64 * MiB,
   /** Log indexes for which a request id is remembered. Replicated state: changing it is a new command version. */

@@ -1,6 +1,7 @@
 /** Reopening a store: lost batches are detected, and index checkpoints and interrupted work survive a restart. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { limits } from '../../common/limits.js';
 import { MemoryEngineFactory } from '../../store/engine/memory-engine.js';
 import { numberKey, numberPartKey } from '../../store/rows/keys.js';
 import { MvccStore } from '../../store/mvcc.js';
@@ -144,6 +145,18 @@ test('an index checkpoint: the journal goes, the state stays, also across restar
   assert.equal(again.store.status.keys, 10);
   await again.driver.run(put('after', '1', { prev_kv: true }));
   await again.store.close();
+});
+
+test('by default, a store with few keys leaves its next start little more than 1 MiB of journal', async () => {
+  const disk = new MemoryEngineFactory();
+  const { store, driver } = await open(disk, limits.journal_bytes_before_fold);
+  const key = 'k'.repeat(100 * 1024);
+  for (let round = 0; round < 30; round++) {
+    await driver.run(put(key, 'v'));
+    await settle();
+  }
+  await store.close();
+  assert.ok((await keysOf(disk, 'j')).length <= 12);
 });
 
 test('a page lost is damage, and so is a state that ends before its pages were made', async () => {
