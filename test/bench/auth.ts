@@ -1,5 +1,6 @@
 /** `--only auth`: what users and roles cost. One cluster has authentication on and off in turns. */
 import { type Client, connect, QuorateError } from '../../client/index.js';
+import { counted } from '../../common/text/amounts.js';
 import { freePorts } from '../process/support/ports.js';
 import { userBy } from '../../common/api/principal.js';
 import { defaultRange } from '../../common/api/default-requests.js';
@@ -7,6 +8,7 @@ import * as change from '../../common/auth/changes.js';
 import { denial } from '../../machines/guard.js';
 import { AuthTable } from '../../store/tables/auth-table.js';
 import { LeaseTable } from '../../store/tables/lease-table.js';
+import { log } from './attempts.js';
 import { findEtcdApi } from './etcd-api.js';
 import { median } from './measure.js';
 import type { BenchOptions } from './options.js';
@@ -16,6 +18,7 @@ import { keyAt, type Target } from './tasks.js';
 
 const USER = { username: 'bench', userPassword: 'bench' };
 const [ROLES, RANGES, CHECKS, LOGINS] = [10_000, 10, 1_000_000, 500];
+const AFTERWARDS_MS = 2_000;
 
 /** Returns the figures as Markdown. */
 export async function benchAuth(options: BenchOptions): Promise<string> {
@@ -73,7 +76,9 @@ async function compare(root: Client, system: System, target: Target, options: Be
       turns.push(isEven ? { on: first, off: second } : { off: first, on: second });
     }
     const ratio = median(turns.map((it) => it.on / it.off)).toFixed(2);
-    rows.push(`| ${system.name}: ${each.operation}, ${each.callers} callers | ${ratio} |`);
+    const name = `${system.name}: ${each.operation}, ${counted(each.callers, 'caller')}`;
+    log(`${name}: ${ratio}`);
+    rows.push(`| ${name} | ${ratio} |`);
   }
   return rows;
 }
@@ -98,7 +103,7 @@ function measureCheck_us(): number {
   return ((performance.now() - began_ms) * 1_000) / CHECKS;
 }
 
-/** Another caller puts meanwhile, and for as long afterwards. */
+/** Another caller puts meanwhile, and for a while afterwards. */
 async function logInAtOnce(
   root: Client,
   servers: readonly string[],
@@ -129,7 +134,7 @@ async function logInAtOnce(
   }
   const during = await putUntil(() => open === 0);
   const took_ms = performance.now() - began_ms;
-  const afterwards = await putUntil(() => performance.now() > began_ms + 2 * took_ms);
+  const afterwards = await putUntil(() => performance.now() > began_ms + took_ms + AFTERWARDS_MS);
   await client.close();
   const counts = [...outcomes].map(([outcome, times]) => `${times} × ${outcome}`).join(', ');
   const puts = `a put took ${during} meanwhile, ${afterwards} afterwards`;

@@ -1,6 +1,7 @@
 /** `--only hop`: what the second NATS hop costs. Nodes with their own servers take turns with nodes that share one. */
 import { readFileSync } from 'node:fs';
 import { connect } from '../../client/index.js';
+import { counted } from '../../common/text/amounts.js';
 import { pause } from '../../server/process/clock.js';
 import { filesIn } from '../../server/own-nats/files.js';
 import { leaderOf, type TestCluster } from '../process/support/cluster.js';
@@ -101,7 +102,7 @@ async function compare(system: System, layouts: readonly Layout[], each: Case, o
   const [middle, lowest, highest] = [median(ratios), Math.min(...ratios), Math.max(...ratios)].map((it) =>
     it.toFixed(2),
   );
-  const name = `${system.name}: ${each.operation}, ${each.callers} callers`;
+  const name = `${system.name}: ${each.operation}, ${counted(each.callers, 'caller')}`;
   log(`${name}: ${middle}`);
   return `| ${name} | ${middle} (${lowest} to ${highest}) |`;
 }
