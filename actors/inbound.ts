@@ -2,10 +2,10 @@
 import { errorOf } from '../common/api/errors.js';
 import type { Operation } from '../common/operations/registry.js';
 import type { Principal } from '../common/api/principal.js';
+import type { Index } from '../common/raft-types.js';
 import type { ClientApiHandlers, PendingRequest } from '../transport/ports/client-api.js';
 import type { NodeStatus, OwnNode } from '../transport/ports/own-node.js';
 import type { PeerHandlers } from '../transport/ports/peers.js';
-import { ApplyDemand } from './apply/apply-demand.js';
 import type { Archiver } from './archive/archiver.js';
 import { serviceStatsOf, type NodeStats } from './stats/node-stats.js';
 import { post, type System } from './dispatch.js';
@@ -33,6 +33,8 @@ export interface InboundHandlers {
   formatNeeded: () => number | null;
   /** False while the state is so incomplete that it may show auth as off although it is on. */
   knowsRights: () => boolean;
+  /** Whether a write at this member waits for the result of that entry. */
+  isAwaited: (index: Index) => boolean;
   drill: ClientApiHandlers['drill'] | null;
   readonly drills: boolean;
   /** Statistics, read synchronously by service discovery and metrics. */
@@ -49,7 +51,6 @@ export interface InboundHandlers {
   observed: (() => Observed) | null;
   /** Absent without `--archive`. It outlasts the actors, because the node closes it after them. */
   archive?: Archiver | undefined;
-  readonly demand: ApplyDemand;
   readonly nats: NatsTrouble;
   readonly traffic: TrafficCounter;
   readonly rates: Rates;
@@ -81,6 +82,7 @@ export const newInboundHandlers = (
   vouchFor: () => null,
   formatNeeded: () => null,
   knowsRights: () => false,
+  isAwaited: () => true,
   drill: null,
   drills: drill !== null,
   watches: null,
@@ -98,7 +100,6 @@ export const newInboundHandlers = (
       { quiet_ms: 60_000, kinds_max: 16 },
     ),
   ),
-  demand: new ApplyDemand(),
   nats: new NatsTrouble(clock, logger),
   traffic: new TrafficCounter(clock),
   misdirected: createLogThrottle<Misdirected>(

@@ -38,14 +38,14 @@ export interface NodeActorsInput {
 type Raft = typeof raftActor;
 type Change = typeof changeMachine;
 
-export function nodeActorsMachine(ports: NodePorts, { demand }: InboundHandlers, raft: Raft, change: Change) {
+export function nodeActorsMachine(ports: NodePorts, inbound: InboundHandlers, raft: Raft, change: Change) {
   const barrier = createFlushBarrier();
   return setup({
     types: { context: {} as NodeActorsInput, input: {} as NodeActorsInput },
     actors: {
       raft,
       log: logWriterActor(ports.log, ports.vitals),
-      apply: applyActor(ports, barrier, demand),
+      apply: applyActor(ports, barrier, inbound),
       state: stateWriterActor(ports.kv, barrier, ports.vitals),
       backup: backupActor,
       requests: requestsActor,
@@ -65,7 +65,6 @@ export function nodeActorsMachine(ports: NodePorts, { demand }: InboundHandlers,
   }).createMachine({
     id: 'rooms',
     context: ({ input }) => input,
-    entry: () => demand.reset(),
     // Raft emits effects as it starts, so their receivers start before it. The ticker starts last.
     invoke: [
       { src: 'log', systemId: 'log' },
@@ -100,7 +99,7 @@ export function nodeActorsMachine(ports: NodePorts, { demand }: InboundHandlers,
       {
         src: 'beat',
         systemId: 'beat',
-        input: ({ context }) => ({ ...context.ports, settings: context.settings, barrier, demand }),
+        input: ({ context }) => ({ ...context.ports, settings: context.settings, barrier }),
       },
     ],
   });

@@ -150,8 +150,6 @@ export interface NodeSettings {
   readonly peer_urls: readonly string[];
   /** It runs a NATS server of its own. Only reported. */
   readonly own_nats?: boolean;
-  /** It defers no entries until a tick. For a clock that may stand still. */
-  readonly apply_at_once?: boolean;
   /** The most learners that wait for a command to promote them. */
   readonly learners_max: number;
   readonly version: string;

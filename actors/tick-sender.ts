@@ -2,7 +2,6 @@
 import { fromCallback } from 'xstate';
 import type { Clock } from '../common/base/clock.js';
 import type { FlushBarrier } from './apply/apply.js';
-import type { ApplyDemand } from './apply/apply-demand.js';
 import { post } from './dispatch.js';
 import type { Tick } from './tick.js';
 import type { NodeSettings, RuntimeStats } from './ports.js';
@@ -12,7 +11,6 @@ export interface TickerInput {
   readonly vitals: Pick<RuntimeStats, 'noteDelay'>;
   readonly settings: Pick<NodeSettings, 'tick_ms' | 'event_feed' | 'backup_schedule'>;
   readonly barrier: Pick<FlushBarrier, 'hasUnflushed'>;
-  readonly demand: ApplyDemand;
 }
 
 /** Actors that are in no hurry get one tick in this many. */
@@ -37,7 +35,7 @@ function receiversOf({ settings }: TickerInput, number: number, isFlushDue: bool
 }
 
 export const tickerActor = fromCallback<Tick, TickerInput>(({ input, system }) => {
-  const { clock, vitals, settings, barrier, demand } = input;
+  const { clock, vitals, settings, barrier } = input;
   let timer: unknown;
   let ticks = 0;
   let flush_tick = -Infinity;
@@ -55,7 +53,6 @@ export const tickerActor = fromCallback<Tick, TickerInput>(({ input, system }) =
     timer = clock.setTimeout(() => {
       // Measured here because a timer of its own would wake an idle node more often than all its work does.
       vitals.noteDelay(clock.now_ms() - due_ms);
-      demand.beforeTick(system, mayFlush());
       clock.soon(sendTick);
     }, settings.tick_ms);
   };

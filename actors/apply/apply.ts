@@ -5,7 +5,7 @@ import type { AppliedEntry, FlushResult } from '../../store/ports.js';
 import { countApplied, timed } from '../stats/metric-counters.js';
 import { groupCommitActor } from '../log/group-commit.js';
 import { post } from '../dispatch.js';
-import type { ApplyDemand } from './apply-demand.js';
+import type { InboundHandlers } from '../inbound.js';
 import type { ApplyJob } from './messages.js';
 import type { NodePorts } from '../ports.js';
 
@@ -75,13 +75,11 @@ function groupSize(waiting: readonly ApplyJob[]): number {
 export const applyActor = (
   { kv, snapshots, vitals }: Pick<NodePorts, 'kv' | 'snapshots' | 'vitals'>,
   barrier: FlushBarrier,
-  demand: ApplyDemand,
+  inbound: Pick<InboundHandlers, 'isAwaited'>,
 ) => {
   let lastTerm = 0;
   return groupCommitActor<ApplyJob, Applied>({
     groupSize,
-    // Readers wait for deferred entries, so those must not have to wait for a slow disk.
-    defers: (jobs) => demand.tryToDefer(jobs, kv.unflushed_bytes < limits.unflushed_bytes_before_flush),
     write: async (jobs) => {
       const [first] = jobs;
       if (first?.type === 'switch') {
@@ -97,7 +95,7 @@ export const applyActor = (
       const isBacklog = entries.length >= limits.apply_lag_entries_max;
       const unflushed_max = isBacklog ? limits.unflushed_bytes_before_flush : limits.unflushed_bytes_max;
       while (kv.unflushed_bytes > unflushed_max) await barrier.nextFlush();
-      const applied = await timed(vitals, 'apply', () => kv.apply(entries, demand.isAwaited));
+      const applied = await timed(vitals, 'apply', () => kv.apply(entries, inbound.isAwaited));
       return { applied, switched: null, left: entries.slice(applied.length) };
     },
     leftOver: ({ left }) => (left.length === 0 ? [] : [{ type: 'apply', entries: left }]),
@@ -110,7 +108,6 @@ export const applyActor = (
       }
       const last = applied.at(-1);
       if (last === undefined) return;
-      demand.applied = last.index;
       countApplied(vitals.counts, applied);
       // Answers do not wait for the flush. The lease ticker comes first, so it knows a lease before its first renewal.
       const leases = applied.flatMap((entry) => entry.leases);
@@ -119,7 +116,7 @@ export const applyActor = (
         post(system, 'leaseTicker', { type: 'applied', term: last.term, leases });
       }
       lastTerm = last.term;
-      if (demand.isWatched()) post(system, 'watchHub', { type: 'applied', index: last.index });
+      post(system, 'watchHub', { type: 'applied', index: last.index });
       post(system, 'requests', { type: 'applied', entries: applied });
       // A flush takes all that is applied, so notify the writer of the first unflushed batch, or at the size limit.
       if (barrier.isFlushScheduled && kv.unflushed_bytes < limits.unflushed_bytes_before_flush) return;

@@ -12,8 +12,6 @@ export interface GroupCommitOptions<Item, Written> {
   readonly items_max?: number;
   /** How many of the waiting items the next write takes, at least one. Default: all. */
   readonly groupSize?: (waiting: readonly Item[]) => number;
-  /** Whether items that find no write under way wait for a later `add`, which may be empty. Default: never. */
-  readonly defers?: (items: readonly Item[]) => boolean;
   readonly write: (items: readonly Item[]) => Promise<Written>;
   /** Called after each write, before the next one begins. */
   readonly written: (system: System, items: readonly Item[], outcome: Written) => void;
@@ -30,7 +28,6 @@ type GroupCommitMessage<Item, Written> =
 export const groupCommitActor = <Item, Written>({
   items_max = ITEMS_MAX,
   groupSize = (waiting) => waiting.length,
-  defers,
   write,
   written,
   leftOver,
@@ -60,10 +57,7 @@ export const groupCommitActor = <Item, Written>({
             throw new Error(`gather: more than ${items_max} items wait to be written`);
           }
           waiting = waiting.length === 0 ? message.items : [...waiting, ...message.items];
-          if (writing === null) {
-            const isDeferred = defers?.(message.items) ?? false;
-            if (!isDeferred && waiting.length > 0) begin(waiting);
-          }
+          if (writing === null) begin(waiting);
           return;
         case 'written': {
           const items = writing ?? [];

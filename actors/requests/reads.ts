@@ -81,21 +81,17 @@ export function addRead(
   group: Group,
 ): void {
   const read: PendingRead = { pending, deadline_ms: now_ms + pending.timeout_ms, after: group.last, index: index(0) };
-  const current = Math.max(reads.applied, reads.of.inbound.demand.request(reads.of.system));
   if (route === 'readIndex') {
     reads.gathered.push(read);
     return;
   }
-  serveWhenReached(reads, read, localIndex(reads, pending, current));
-  if (read.index > current) postIfOpen(reads.of.system, 'peers', { type: 'waiting' });
+  serveWhenReached(reads, read, localIndex(reads, pending));
+  if (read.index > reads.applied) postIfOpen(reads.of.system, 'peers', { type: 'waiting' });
 }
 
 /** [safety] No read is older than this member's earlier answers, or than the index that the client has seen. */
-const localIndex = (
-  { answered }: Reads,
-  { request: { op }, after_index = 0 }: PendingRequest,
-  current: number,
-): Index => index(withoutState.has(op) ? 0 : Math.max(answered, after_index, ofKeys.has(op) ? current : 0));
+const localIndex = ({ answered, applied }: Reads, { request: { op }, after_index = 0 }: PendingRequest): Index =>
+  index(withoutState.has(op) ? 0 : Math.max(answered, after_index, ofKeys.has(op) ? applied : 0));
 
 /**
  * A read index costs every member as much as dozens of the reads that share it, so only one is requested at a time.

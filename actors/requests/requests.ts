@@ -97,8 +97,7 @@ export const requestsActor = fromCallback<RequestsMessage, RequestsInput>((actor
   input.inbound.formatNeeded = () => formatNeeded(state);
   // Auth cannot be enabled without a peer key.
   input.inbound.knowsRights = () => !tokens.canSign || (checkAdmitted(reads) && reads.applied >= input.committed);
-  input.inbound.demand.isIdleFollower = () => isIdleFollower(state);
-  input.inbound.demand.isAwaited = (index) => writes.appended.get(index) !== undefined;
+  input.inbound.isAwaited = (index) => writes.appended.get(index) !== undefined;
   input.inbound.stats = () =>
     nodeStatsOf({
       ...input,
@@ -118,15 +117,6 @@ export const requestsActor = fromCallback<RequestsMessage, RequestsInput>((actor
   });
   return () => detach(state);
 });
-
-/** The archive records the time at which an entry is applied, and the inspector shows it. */
-function isIdleFollower(state: RequestsState): boolean {
-  const { memberState, inbound, settings } = state;
-  if (memberState.role === 'leader' || (memberState.raftStatus?.leader ?? null) === null) return false;
-  if (settings.apply_at_once === true || inbound.archive !== undefined || inbound.isInspected?.() === true)
-    return false;
-  return !memberState.draining && requestsWaiting(state) === 0;
-}
 
 function detach(state: RequestsState): void {
   state.roundDelay.cancel();
@@ -190,7 +180,6 @@ function handle(state: RequestsState, message: RequestsMessage): void {
       return tick(state, message.now_ms);
     case 'drain':
       memberState.draining = true;
-      state.inbound.demand.request(state.system);
       state.rateGate.check(true);
       return state.ports.clientApi.noteLeader(false);
     case 'stateUpdated':
@@ -205,7 +194,6 @@ function handle(state: RequestsState, message: RequestsMessage): void {
 
 function handleRaftStatus(state: RequestsState, raftStatus: EffectOf<'reportStatus'>): void {
   const { memberState, inbound, ports } = state;
-  inbound.demand.request(state.system);
   if (updateLeader(memberState, raftStatus, state.settings.election_ticks)) ports.vitals.counts.leader_changes++;
   memberState.joining = isJoining(raftStatus, state.self.member.id);
   inbound.isLearner = raftStatus.role === 'learner' && !memberState.joining;

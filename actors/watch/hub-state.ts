@@ -46,8 +46,6 @@ export interface Hub {
   readonly member: MemberId;
   /** Set in a replica, which has no Raft of its own to describe. */
   readonly header: ((revision: number) => Header) | undefined;
-  /** The hub's part of `ApplyDemand`. Absent in a replica. */
-  readonly demand: { isWatched: () => boolean; request(system: System): Index } | undefined;
   readonly sessions: Map<WatchStream, Session>;
   /** Writes that are being delivered. */
   readonly backlog: Backlog;
@@ -75,7 +73,7 @@ export interface Hub {
   leader: boolean;
   learner: boolean;
   joining: boolean;
-  /** `flushed` is the last flushed index; `applied` is the last index applied in memory while it had streams. */
+  /** `flushed` is the last flushed index; `applied` is the last index applied in memory. */
   flushed: number;
   applied: number;
   /** The commit index at the start. This member may have answered up to it before, even if its state is lost. */

@@ -39,10 +39,9 @@ export function receiveRequest(hub: Hub, session: Session, request: WatchRequest
  */
 function indexNeeded(hub: Hub, request: WatchRequest): number {
   if (request.type !== 'create') return 0;
-  const applied = Math.max(hub.applied, hub.demand?.request(hub.system) ?? 0);
   // The next index comes with the fetched state.
-  const fetched = isFetchingState(hub.system) ? applied + 1 : 0;
-  return Math.max(applied, hub.ahead.index, hub.committed, fetched, request.create.after_index);
+  const fetched = isFetchingState(hub.system) ? hub.applied + 1 : 0;
+  return Math.max(hub.applied, hub.ahead.index, hub.committed, fetched, request.create.after_index);
 }
 
 /** Handles the requests that waited for the state to reach their index. */

@@ -27,7 +27,7 @@ import { sampleWatchers } from './watch-traffic.js';
 
 export interface WatchHubInput extends Pick<Hub, 'ports' | 'settings' | 'cluster'> {
   readonly self: { readonly member: { readonly id: MemberId } };
-  readonly inbound: Pick<InboundHandlers, 'watching' | 'watches' | 'traffic' | 'rates'> & Partial<Pick<Hub, 'demand'>>;
+  readonly inbound: Pick<InboundHandlers, 'watching' | 'watches' | 'traffic' | 'rates'>;
   readonly raft: { readonly flushedIndex: number; readonly hardState: { readonly commitIndex: number } };
   readonly header?: Hub['header'];
 }
@@ -44,7 +44,6 @@ export const watchHubActor = fromCallback<WatchHubMessage, WatchHubInput>((actor
     };
   };
   input.inbound.watches = () => watchStats(hub);
-  if (hub.demand) hub.demand.isWatched = () => hub.sessions.size > 0;
   hub.traffic.watchers = () => sampleWatchers(hub);
   hub.rates.watchers = () => [...hub.sessions.values()].flatMap(({ watchers }) => [...watchers.values()]);
   receive((message) => handle(hub, message));
@@ -68,7 +67,6 @@ function newHub({ ports, settings, self, cluster, raft, inbound, header }: Watch
     cluster,
     member: self.member.id,
     header,
-    demand: inbound.demand,
     sessions: new Map(),
     backlog: new Backlog(() => ports.clock.soon(() => postIfOpen(system, 'watchHub', { type: 'continue' }))),
     plain: newChannel(revision),

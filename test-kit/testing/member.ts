@@ -164,7 +164,7 @@ export class Member extends Host {
   #start(): void {
     this.#ports = this.#newPorts();
     const ports = { ...this.#ports, ...this.parts.morePorts?.(this.#ports, this.name) };
-    const node = startNode(ports, { ...this.parts.settings, apply_at_once: true });
+    const node = startNode(ports, this.parts.settings);
     this.node = node;
     void node.closed.then((ending) => {
       if (this.node !== node) return;

@@ -3,7 +3,6 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createActor, fromCallback, setup } from 'xstate';
 import { applyActor, createFlushBarrier } from '../../actors/apply/apply.js';
-import { ApplyDemand } from '../../actors/apply/apply-demand.js';
 import { post, type System } from '../../actors/dispatch.js';
 import type { MessagesByActor } from '../../actors/addresses.js';
 import type { ApplyJob } from '../../actors/apply/messages.js';
@@ -32,7 +31,7 @@ function startActors(kv: MvccStore, received: (message: Received) => void): Syst
   const listener = fromCallback<Received>(({ receive }) => receive(received));
   const actors = setup({
     actors: {
-      apply: applyActor({ kv, snapshots, vitals: stillVitals }, barrier, new ApplyDemand()),
+      apply: applyActor({ kv, snapshots, vitals: stillVitals }, barrier, { isAwaited: () => true }),
       state: stateWriterActor(kv, barrier, stillVitals),
       raft: listener,
       requests: listener,

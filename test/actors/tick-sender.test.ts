@@ -2,7 +2,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createActor } from 'xstate';
-import { ApplyDemand } from '../../actors/apply/apply-demand.js';
 import { tickerActor } from '../../actors/tick-sender.js';
 import { manualClock } from '../client/manual-clock.js';
 
@@ -14,7 +13,7 @@ async function flushesFor(writes: string, event_feed = false): Promise<string> {
   let [hasUnflushed, flushes] = [false, ''];
   const barrier = { hasUnflushed: () => hasUnflushed };
   const input = { clock, barrier, vitals: { noteDelay: () => undefined }, settings: { tick_ms, event_feed } };
-  const ticker = createActor(tickerActor, { input: { ...input, demand: new ApplyDemand() } });
+  const ticker = createActor(tickerActor, { input });
   const get = (address: string) => ({ send: () => (hasUnflushed &&= address !== 'state') });
   Object.assign(ticker.system, { get });
   ticker.start();

@@ -5,7 +5,6 @@ import { createActor } from 'xstate';
 import { realClock } from '../../server/process/clock.js';
 import { expositionOf } from '../../server/metrics/exposition.js';
 import { openRuntimeStats } from '../../server/metrics/runtime.js';
-import { ApplyDemand } from '../../actors/apply/apply-demand.js';
 import { tickerActor } from '../../actors/tick-sender.js';
 
 const blockFor = (duration_ms: number): void => {
@@ -59,7 +58,7 @@ test('an event loop that stood still shows', async () => {
   const system = { get: () => ({ send: () => ticked() }) };
   const settings = { tick_ms: 50, event_feed: false };
   const barrier = { hasUnflushed: () => false };
-  const input = { clock: realClock, vitals, settings, barrier, demand: new ApplyDemand() };
+  const input = { clock: realClock, vitals, settings, barrier };
   const ticker = createActor(tickerActor, { input });
   Object.assign(ticker.system, system);
   ticker.start();

@@ -1,7 +1,7 @@
 /** The simulations of whole nodes. They share a process: each alone would spend seconds on compiling the same code. */
 import './engine/small-limits.js';
+import './unflushed-reads.suite.js';
 import './failover.suite.js';
-import './deferred-apply.suite.js';
 import './past-failures.suite.js';
 import './restore.suite.js';
 import './rewind.suite.js';
