@@ -3,8 +3,8 @@
  * cluster id stays, and revisions, terms and indexes are used again, so only the content can show it.
  */
 import { defaultRange } from './api/default-requests.js';
-import { isError } from './api/errors.js';
-import { contains } from './api/ranges.js';
+import { isError, isOverRate } from './api/errors.js';
+import { contains, isSingle } from './api/ranges.js';
 import type { KeyValue, RangeRequest, RangeResult } from './api/store-types.js';
 import type { KeyRange } from './api/watch-types.js';
 import { compareBytes, NUL } from './base/bytes.js';
@@ -32,11 +32,22 @@ export interface KnownState {
 /** [safety] It must see every revision that was acknowledged before the check began. */
 export type ReadRange = (request: RangeRequest) => Promise<RangeResult>;
 
+/** Repeats a read that has failed. A check that began anew instead could use up a rate each time, and never end. */
+export type Insist = (read: () => Promise<RangeResult>) => Promise<RangeResult>;
+
+/** `instead` is read if a rate limit refuses `request`. */
+type Read = (request: RangeRequest, instead?: RangeRequest) => Promise<RangeResult>;
+
 /** The search for an unknown put reads every key, so it is left out for larger ranges. */
 const SEARCHED_KEYS_MAX = 10_000;
 
 /** How the cluster contradicts what is known. Null if it does not, or if a compaction hides it. */
-export async function findDivergence(read: ReadRange, known: KnownState): Promise<string | null> {
+export async function findDivergence(
+  readRange: ReadRange,
+  known: KnownState,
+  insist: Insist = (read) => read(),
+): Promise<string | null> {
+  const read: Read = (request, instead) => insist(() => readEither(readRange, request, instead));
   const { revision } = await read({ ...defaultRange(NUL), keys_only: true, limit: 1 });
   if (revision < known.revision) return `the cluster's revision went back from ${known.revision} to ${revision}`;
   try {
@@ -48,9 +59,19 @@ export async function findDivergence(read: ReadRange, known: KnownState): Promis
   }
 }
 
-async function hasNewest(read: ReadRange, { revision, newest = [], ranges = [] }: KnownState): Promise<boolean> {
+async function readEither(read: ReadRange, request: RangeRequest, instead?: RangeRequest): Promise<RangeResult> {
+  try {
+    return await read(request);
+  } catch (error) {
+    if (instead === undefined || !isOverRate(error)) throw error;
+    return read(instead);
+  }
+}
+
+async function hasNewest(read: Read, { revision, newest = [], ranges = [] }: KnownState): Promise<boolean> {
   for (const change of newest) {
-    const { kvs } = await read({ ...readOf(change, ranges), revision });
+    const single = { ...defaultRange(change.key), revision };
+    const { kvs } = await read(single, asFirstOfRange(single, change, ranges));
     const found = kvs.find(({ key }) => compareBytes(key, change.key) === 0);
     if (!isResultOf(change, found)) return false;
   }
@@ -58,17 +79,16 @@ async function hasNewest(read: ReadRange, { revision, newest = [], ranges = [] }
 }
 
 /**
- * Reads the key as the first of the rest of its range. A read of the key alone would count against the rate of its
- * prefix, and the newest key is often that of a tenant who has used up its rate.
+ * Reads the key as the first of the rest of its range. That costs more, but does not count against the rate of the
+ * key's own prefix, and the newest key is often that of a tenant who has used up its rate.
  */
-function readOf({ key, version }: KnownChange, ranges: readonly KeyRange[]): RangeRequest {
-  const single = defaultRange(key);
-  const { range_end } = ranges.find((range) => contains([range], single)) ?? single;
-  return { ...single, range_end, limit: 1, keys_only: version === 0 };
+function asFirstOfRange(single: RangeRequest, { version }: KnownChange, ranges: readonly KeyRange[]) {
+  const range = ranges.find((each) => !isSingle(each) && contains([each], single));
+  return range && { ...single, range_end: range.range_end, limit: 1, keys_only: version === 0 };
 }
 
 /** This comparison comes last, because it reads the oldest revision, which a compaction takes first. */
-async function hadPut(read: ReadRange, { earlier_put, ranges }: KnownState): Promise<boolean> {
+async function hadPut(read: Read, { earlier_put, ranges }: KnownState): Promise<boolean> {
   if (earlier_put === undefined) return true;
   return hasNewest(read, { revision: earlier_put.mod_revision, newest: [earlier_put], ranges });
 }
@@ -79,7 +99,7 @@ export function isResultOf(change: KnownChange, found: KeyValue | undefined): bo
   return isSameVersion && compareBytes(found.value, change.value) === 0;
 }
 
-async function hasRanges(read: ReadRange, known: KnownState): Promise<boolean> {
+async function hasRanges(read: Read, known: KnownState): Promise<boolean> {
   const { revision, ranges = [], unchanged_after = revision } = known;
   if (known.count === undefined && unchanged_after >= revision) return true;
   const count = await countKeys(read, ranges, revision);
@@ -94,7 +114,7 @@ async function hasRanges(read: ReadRange, known: KnownState): Promise<boolean> {
   return known.count !== undefined || count === (await countKeys(read, ranges, Math.max(1, unchanged_after)));
 }
 
-async function countKeys(read: ReadRange, ranges: readonly KeyRange[], revision: number): Promise<number> {
+async function countKeys(read: Read, ranges: readonly KeyRange[], revision: number): Promise<number> {
   let sum = 0;
   for (const { key, range_end } of ranges) {
     const { count } = await read({ ...defaultRange(key), range_end, revision, count_only: true });

@@ -6,7 +6,7 @@ import { errors, QuorateError } from '../../common/api/errors.js';
 import { forgetMembers } from './members.js';
 import { replacedError } from './retry-policy.js';
 import { type ConnectionState, fail } from './state.js';
-import { findDivergence, type KnownState, type ReadRange } from '../../common/history-check.js';
+import { findDivergence, type Insist, type KnownState, type ReadRange } from '../../common/history-check.js';
 import type { RangeResult } from '../../common/api/store-types.js';
 import type { Result } from '../../transport/ports/client-api.js';
 import type { RequestOptions } from './call.js';
@@ -75,7 +75,12 @@ function forgetHistory(state: ConnectionState, divergence?: string): void {
 export const checksHistory = (state: ConnectionState): boolean => state.own === undefined;
 
 /** Ends all watchers and leases if the cluster contradicts `known`. Rejects if a read is refused or not answered. */
-export async function checkHistory(state: ConnectionState, known: KnownState, options?: RequestOptions): Promise<void> {
+export async function checkHistory(
+  state: ConnectionState,
+  known: KnownState,
+  options?: RequestOptions,
+  insist?: Insist,
+): Promise<void> {
   const { replacements } = state;
   const read: ReadRange = (body) =>
     new Promise((resolve, fail) => {
@@ -90,7 +95,7 @@ export async function checkHistory(state: ConnectionState, known: KnownState, op
         fail,
       });
     });
-  const divergence = await findDivergence(read, known);
+  const divergence = await findDivergence(read, known, insist);
   // Another check may have found it first, and work on the new history may have begun.
   if (divergence !== null && state.replacements === replacements) forgetHistory(state, divergence);
 }

@@ -91,7 +91,7 @@ export interface ConnectionState extends ServerOptions {
   highestRevision: number;
   /** `highestRevision` is being compared with the cluster's revision. */
   isCheckingHistory: boolean;
-  /** The last of the watchers' checks that a rate limit has refused. They are repeated one after the other. */
+  /** The last of the failed reads of the watchers' checks. They are repeated one after the other. */
   pacedChecks: Promise<void>;
   /** The highest term any answer showed. */
   term: number;

@@ -131,14 +131,17 @@ export const POLL_MS = 500;
 /** Codes that say nothing about the request itself: an idempotent request may be retried. */
 const transient: ReadonlySet<string> = new Set(['Unavailable', 'Aborted']);
 
+/** Whether the same request may succeed later. */
+export const isTemporary = (error: unknown): boolean =>
+  (error instanceof QuorateError && transient.has(error.code)) || isLimitedForNow(error);
+
 /** Retries until there is an outcome. `request` must be idempotent. */
 export async function retryUntilDone<T>(clock: Clock, signal: AbortSignal, request: () => Promise<T>): Promise<T> {
   for (;;) {
     try {
       return await request();
     } catch (error) {
-      const isTransient = error instanceof QuorateError && transient.has(error.code);
-      if (signal.aborted || !(isTransient || isLimitedForNow(error))) throw error;
+      if (signal.aborted || !isTemporary(error)) throw error;
       await pause(clock, PAUSE_MS, signal);
     }
   }

@@ -1,11 +1,10 @@
 /** Remembers what a watcher has seen, and compares that with the cluster each time the watcher resumes. */
-import { isOverRate } from '../../common/api/errors.js';
 import type { WatchCreate } from '../../common/api/watch-types.js';
-import type { KnownChange, KnownState } from '../../common/history-check.js';
+import type { Insist, KnownChange, KnownState } from '../../common/history-check.js';
 import type { Principal } from '../../common/api/principal.js';
 import { compareBytes } from '../../common/base/bytes.js';
 import type { ConnectionState } from '../connection/state.js';
-import { retryUntilDone } from '../connection/wait.js';
+import { isTemporary, retryUntilDone } from '../connection/wait.js';
 import { checkHistory } from '../connection/lost-history.js';
 import type { KeyValue } from '../types.js';
 import type { WatchResponse } from '../watch-types.js';
@@ -24,7 +23,7 @@ export interface ReadBefore extends LastChanges {
   readonly count: number;
 }
 
-/** How long a watcher's events wait for the check. It goes on afterwards, and may still end the watcher. */
+/** How long a watcher's events wait for one read of the check. It goes on afterwards, and may still end the watcher. */
 const CHECK_MS = 2_000;
 
 /** One event may go to thousands of watchers, which share its copy. */
@@ -57,6 +56,15 @@ export function withChanges(last: LastChanges, changes: readonly KeyValue[]): La
   const deletesPut = ({ key, modRevision, version }: KeyValue): boolean =>
     version === 0 && modRevision === put?.mod_revision && compareBytes(key, put.key) === 0;
   return { newest: newestOf(last.newest, changes), newestPut: changes.some(deletesPut) ? last.newestPut : put };
+}
+
+const ignore = (): void => undefined;
+
+/** One read at a time is repeated. Otherwise a client's watchers would flood a rate, or a replica that is cut off. */
+function repeatInTurn<T>(connection: ConnectionState, signal: AbortSignal, read: () => Promise<T>): Promise<T> {
+  const result = connection.pacedChecks.then(() => retryUntilDone(connection.clock, signal, read));
+  connection.pacedChecks = result.then(ignore, ignore);
+  return result;
 }
 
 export class HistoryGuard {
@@ -102,19 +110,17 @@ export class HistoryGuard {
     const { signal } = this.#checking;
     const options = { principal, signal, origin: this.create.origin, timeoutMs: CHECK_MS };
     return new Promise((resolve) => {
-      const attempt = async (): Promise<void> => {
-        await checkHistory(connection, known, options).finally(resolve);
+      const insist: Insist = (read) =>
+        read().catch((error: unknown) => {
+          if (!isTemporary(error)) throw error;
+          resolve();
+          return repeatInTurn(connection, signal, read);
+        });
+      const noteChecked = (): void => {
         this.#unchecked = undefined;
       };
-      const ignore = (): void => undefined;
-      // Checks that a rate limit has refused take turns. Otherwise each would use up what the others need.
-      const queueIfLimited = (error: unknown): void => {
-        if (!isOverRate(error)) throw error;
-        const repeat = (): Promise<void> => retryUntilDone(connection.clock, signal, attempt);
-        connection.pacedChecks = connection.pacedChecks.then(repeat).catch(ignore);
-      };
-      // After any other refusal, the watcher goes on unchecked.
-      retryUntilDone(connection.clock, signal, () => attempt().catch(queueIfLimited)).catch(ignore);
+      // After a final refusal, the watcher goes on unchecked.
+      void checkHistory(connection, known, options, insist).then(noteChecked, ignore).finally(resolve);
     });
   }
 

@@ -1,7 +1,7 @@
 /** How a watcher handles its members' messages: its position advances only with what it has received. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { detailedError } from '../../common/api/errors.js';
+import { detailedError, errorOf } from '../../common/api/errors.js';
 import { fromText } from '../../common/base/bytes.js';
 import { revision } from '../../common/raft-types.js';
 import { type WatchEvent, watchResponse } from '../../common/api/watch-types.js';
@@ -229,6 +229,51 @@ test('[safety] a check of the history that a rate limit has refused is repeated'
   const refusals = [noAnswer(detailedError('RequestTooManyRequests', 'the rule allows 1 reads-per-second'))];
   await resume((request) => refusals.pop() ?? findsPutAt(3)(request));
   assert.equal(seen.at(-1), 'etcdserver: cluster ID mismatch');
+});
+
+test('a check whose reads use up a rate repeats only the refused one, and so comes to an end', async () => {
+  const { client, link, clock } = await benchOf();
+  const before = { [READ_BEFORE]: { count: 1, newest: putAt(2).event.kv } };
+  client.watch('k', { startRevision: 3, ...before });
+  await clock.pass(600);
+  const overRate = noAnswer(detailedError('RequestTooManyRequests', 'the rule allows 1 read-bytes-per-second'));
+  let valueReads = 0;
+  let isInDebt = false;
+  const answer = (request: Request): Answer => {
+    const wasInDebt = isInDebt;
+    isInDebt = request.op === 'kv.range' && !request.body.keys_only && !request.body.count_only;
+    if (isInDebt) valueReads++;
+    return wasInDebt ? overRate : findsPutAt(2)(request);
+  };
+  link.onSent = (message) => message.answerAll(answer);
+  link.opened.at(-1)?.send({ number: 1, heartbeat: null, responses: [watchResponse([1], 5, { created: true })] });
+  await clock.pass(500);
+  assert.equal(valueReads, 1);
+  await client.close();
+});
+
+test('[safety] at a replica that is cut off, the checks of all watchers wait behind one, and end later', async () => {
+  const { client, link, clock } = await benchOf({ replica: 'shop' });
+  const before = { [READ_BEFORE]: { count: 1, newest: putAt(2).event.kv } };
+  const ids = Array.from({ length: 20 }, (_, at) => at + 1);
+  const errors: string[] = [];
+  const watchers = ids.map(() => client.watch('k', { startRevision: 3, ...before }));
+  for (const watcher of watchers) watcher.on('error', ({ message }) => errors.push(message));
+  await clock.pass(600);
+  let refused = 0;
+  const refuse = (): Answer => {
+    refused++;
+    return noAnswer(errorOf('NoLeader'));
+  };
+  link.onSent = (message) => message.answerAll(refuse);
+  const responses = ids.map((id) => watchResponse([id], 5, { created: true }));
+  link.opened.at(-1)?.send({ number: 1, heartbeat: null, responses });
+  await clock.pass(500);
+  assert.ok(refused >= ids.length && refused < 2 * ids.length, `${refused} reads were refused`);
+  link.onSent = (message) => message.answerAll(findsPutAt(3));
+  await clock.pass(200);
+  assert.deepEqual(errors, Array(ids.length).fill('etcdserver: cluster ID mismatch'));
+  await client.close();
 });
 
 test('[safety] a watcher that starts long after the read of its view compares that read', async () => {

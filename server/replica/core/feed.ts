@@ -8,7 +8,7 @@ import { errorOf } from '../../../common/api/errors.js';
 import { eventsBytes } from '../../../common/api/sizes.js';
 import type { Header, RangeRequest, RangeResult, StoreEvent } from '../../../common/api/store-types.js';
 import type { KeyRange, WatchEvent } from '../../../common/api/watch-types.js';
-import { findDivergence, type KnownState } from '../../../common/history-check.js';
+import { findDivergence, type Insist, type KnownState } from '../../../common/history-check.js';
 import { limits } from '../../../common/limits.js';
 import type { ClusterId, Revision } from '../../../common/raft-types.js';
 import type { Upstream } from './upstream.js';
@@ -135,7 +135,8 @@ export class Feed implements Subscriber {
   async #checkHistory(): Promise<void> {
     const subscription = this.#subscription;
     const known = { revision: this.#taken, ...(await this.describeCopy()) };
-    const divergence = await findDivergence((request) => this.#readForCheck(request), known);
+    const insist: Insist = (read) => this.upstream.insist(this.#ended.signal, read);
+    const divergence = await findDivergence((request) => this.#readForCheck(request), known, insist);
     if (subscription !== this.#subscription || this.#phase !== 'checking') return;
     if (divergence !== null) throw new DivergedError(divergence);
     this.#phase = 'checked';
@@ -145,8 +146,7 @@ export class Feed implements Subscriber {
 
   async #readForCheck(request: RangeRequest): Promise<RangeResult> {
     const { upstream } = this;
-    // After a refusal by a rate limit, only that read is repeated: the earlier ones would use up the limit each time.
-    if (!isHeaderProbe(request)) return upstream.insist(this.#ended.signal, () => upstream.range(request));
+    if (!isHeaderProbe(request)) return upstream.range(request);
     // A member of 0.1.0 may answer a header probe with an old revision, which would halt the replica.
     const { revision } = await upstream.header();
     return { revision: revision as Revision, kvs: [], more: false, count: 0 };

@@ -229,6 +229,19 @@ test("it follows on after an outage, although its newest key's tenant has used u
   await until(() => store.revision === next);
 });
 
+test('it follows on after an outage, although its newest value is worth minutes of a rate', async (t) => {
+  const { start, put, until, faults } = await edge(t, { '/a/*/': { 'read-bytes-per-second': 1_000 } });
+  const { store, becomes, get } = await start();
+  await get('/a/k');
+  const large = await put('/a/tenant/large', 'x'.repeat(500_000));
+  await until(() => store.revision === large);
+  faults.isDown = true;
+  await becomes('cutOff');
+  faults.isDown = false;
+  const next = await put('/b/k');
+  await until(() => store.revision === next);
+});
+
 test('a probe over a rate limit is no outage', async (t) => {
   const { start, put, run, client, cluster, log } = await edge(t, { '/a/': { 'read-bytes-per-second': 10_000 } });
   const { site } = await start();
