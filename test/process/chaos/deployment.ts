@@ -9,7 +9,6 @@ import { type Client, connect } from '../../../client/index.js';
 import { pause, within } from '../../../server/process/clock.js';
 import { describeEnd } from '../../../server/process/exit-codes.js';
 import { doctorOf } from '../../cli/doctor/doctor.js';
-import { SiteLink } from '../edge/link.js';
 import { ReplicaProcess } from '../edge/replica-process.js';
 import { startHub, startLeaf } from '../edge/sites.js';
 import { buildReleased } from '../faults/released-build.js';
@@ -17,6 +16,7 @@ import { type Ending, leaderOf, startTestCluster, type TestCluster } from '../su
 import type { TestNatsServer } from '../support/nats-server.js';
 import { freePorts } from '../support/ports.js';
 import { mount, unmount } from '../support/small-disk.js';
+import { type Link, Links } from './links.js';
 import { inTime, insist, until } from './patience.js';
 import { APPS, DOCUMENTS, KEYS } from './record.js';
 
@@ -54,7 +54,7 @@ const REPLICAS = { whole: [''], part: [KEYS, DOCUMENTS] };
 export interface Site {
   readonly name: string;
   readonly prefixes: readonly string[];
-  readonly link: SiteLink;
+  readonly link: Link;
   readonly leaf: TestNatsServer;
   readonly replica: ReplicaProcess;
 }
@@ -88,7 +88,8 @@ export class Deployment {
   readonly backups: string;
   /** Runs `quoratectl` as root. */
   readonly ctl: ReturnType<typeof doctorOf>['ctl'];
-  readonly #links = new Map<string, { link: SiteLink; natsUrl: string; url: string }>();
+  readonly #links = new Links();
+  readonly #addresses = new Map<string, { link: Link; natsUrl: string; url: string }>();
   readonly #clients = new Set<Client>();
   readonly #mounted: string[] = [];
   #operator: Client | undefined;
@@ -149,7 +150,7 @@ export class Deployment {
   }
 
   /** The link between a member and NATS. */
-  linkOf(member: string): SiteLink {
+  linkOf(member: string): Link {
     return this.#addressesOf(member).link;
   }
 
@@ -215,7 +216,7 @@ export class Deployment {
     await within(5_000, Promise.allSettled([...this.#clients].map((client) => client.close())));
     await Promise.all(cluster.launched().map((name) => cluster.kill(name)));
     await Promise.all(sites.map((site) => this.killReplica(site)));
-    for (const { link } of [...sites, ...this.#links.values()]) link.cut();
+    await this.#links.close();
     await Promise.all([this.hub, ...sites.map(({ leaf }) => leaf)].map((server) => server.stop()));
     if (keepIn !== undefined) copyDirectory(cluster.directory, keepIn);
     process.off('exit', this.#removeFiles);
@@ -241,16 +242,15 @@ export class Deployment {
   }
 
   #addressesOf(member: string) {
-    const found = this.#links.get(member);
+    const found = this.#addresses.get(member);
     if (found === undefined) throw new Error(`${member} is none of ${MEMBER_NAMES.join(', ')}`);
     return found;
   }
 
   async #addLink(member: string): Promise<void> {
-    const [linkPort = 0, port = 0] = await freePorts(2);
-    const link = new SiteLink();
-    await link.listen(linkPort, this.hub.port);
-    this.#links.set(member, { link, natsUrl: `nats://127.0.0.1:${linkPort}`, url: `http://127.0.0.1:${port}` });
+    const [port = 0] = await freePorts(1);
+    const link = await this.#links.add(this.hub.port);
+    this.#addresses.set(member, { link, natsUrl: `nats://127.0.0.1:${link.port}`, url: `http://127.0.0.1:${port}` });
   }
 
   async #addUsers(): Promise<void> {
@@ -280,10 +280,9 @@ export class Deployment {
 
   async #addSite(name: string, prefixes: readonly string[]): Promise<void> {
     const { cluster } = this;
-    const [linkPort = 0, port = 0] = await freePorts(2);
-    const link = new SiteLink();
-    await link.listen(linkPort, this.leafPort);
-    const leaf = await startLeaf(linkPort);
+    const [port = 0] = await freePorts(1);
+    const link = await this.#links.add(this.leafPort);
+    const leaf = await startLeaf(link.port);
     const flags = [
       `--name=${name}`,
       `--cluster-name=${cluster.clusterName}`,

@@ -5,12 +5,11 @@ import type { Chance } from '../../../../test-kit/testing/simulated/random.js';
 import { type Input, isRead, type ModelKv, type Output } from '../../../simulation/checks/model.js';
 import { until } from '../patience.js';
 import { type KeyCalls, now_ms } from '../record.js';
+import { PAUSE_AFTER_FAILURE_MS } from './repeat.js';
 
 const PLAIN_KEYS = ['a', 'b', 'c', 'd', 'e', 'f', 'g', 'h'];
 export const COUNTER_KEYS = ['counter/1', 'counter/2'];
 const PAUSE_MS_MAX = 32;
-/** A replica that is cut off refuses at once, which would fill the history. */
-const PAUSE_AFTER_FAILURE_MS = 100;
 
 type Perform = (input: Input) => Promise<Output>;
 

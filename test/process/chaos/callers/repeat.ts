@@ -4,6 +4,9 @@ import { pause } from '../../../../server/process/clock.js';
 import { now_ms } from '../record.js';
 import type { Round } from '../round.js';
 
+/** Callers that try again at once can keep a slow machine from ever recovering. */
+export const PAUSE_AFTER_FAILURE_MS = 250;
+
 /** Repeats a step until the round ends. Calls may fail under faults, so only other errors end it. */
 export async function repeat({ signal }: Round, pause_ms: number, step: () => Promise<unknown>): Promise<void> {
   while (!signal.aborted) {
@@ -11,6 +14,7 @@ export async function repeat({ signal }: Round, pause_ms: number, step: () => Pr
       await step();
     } catch (error) {
       if (!(error instanceof QuorateError)) throw error;
+      await pause(PAUSE_AFTER_FAILURE_MS);
     }
     await pause(pause_ms);
   }

@@ -7,6 +7,7 @@ import { APPS, DOCUMENTS, type Watch } from '../record.js';
 import type { Round } from '../round.js';
 import { GrpcClient, type GrpcKv, kvOfGrpc, rangeOf, type WithHeader } from './grpc.js';
 import { endpointsOf } from './keys-over-grpc.js';
+import { PAUSE_AFTER_FAILURE_MS } from './repeat.js';
 
 /** The type `PUT` of an event. */
 const PUT = 0;
@@ -107,7 +108,7 @@ function followOverGrpc({ deployment, chance }: Round): Follow {
   return async (watch, signal) => {
     const client = new GrpcClient();
     while (watch.error === '' && !signal.aborted) {
-      await followStream(client, watch, signal).catch(() => pause(100));
+      await followStream(client, watch, signal).catch(() => pause(PAUSE_AFTER_FAILURE_MS));
     }
     client.close();
   };

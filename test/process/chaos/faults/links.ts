@@ -1,30 +1,30 @@
 /** Faults of the link between the central NATS server and a member or a leaf node. */
 import { pause } from '../../../../server/process/clock.js';
-import type { SiteLink } from '../../edge/link.js';
+import type { Link } from '../links.js';
 import type { Round } from '../round.js';
 
 /** The leader's is the most likely. */
-export async function memberLink({ deployment, chance, log }: Round): Promise<SiteLink> {
+export async function memberLink({ deployment, chance, log }: Round): Promise<Link> {
   const name = chance.pick([await deployment.leader(), ...deployment.members]);
   log(`the link is that of ${name}`);
   return deployment.linkOf(name);
 }
 
-export function siteLink({ deployment, chance, log }: Round): SiteLink {
+export function siteLink({ deployment, chance, log }: Round): Link {
   const { name, link } = chance.pick(deployment.sites);
   log(`the link is that of the replica ${name}`);
   return link;
 }
 
 /** Both ends notice a link that is cut. They do not notice one that stalls. */
-export async function breakLink({ chance }: Round, link: SiteLink, how: 'cut' | 'stall'): Promise<void> {
-  link[how]();
+export async function breakLink({ chance }: Round, link: Link, how: 'cut' | 'stall'): Promise<void> {
+  await link.change({ type: how });
   await pause(chance.below(500, 8_000));
-  link.mend();
+  await link.change({ type: 'mend' });
 }
 
-export async function slowLink({ chance }: Round, link: SiteLink): Promise<void> {
-  link.delay_ms = chance.below(20, 300);
+export async function slowLink({ chance }: Round, link: Link): Promise<void> {
+  await link.change({ type: 'delay', delay_ms: chance.below(20, 300) });
   await pause(chance.below(2_000, 6_000));
-  link.delay_ms = 0;
+  await link.change({ type: 'delay', delay_ms: 0 });
 }

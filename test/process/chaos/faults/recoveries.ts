@@ -122,7 +122,7 @@ async function putDirectoriesBack({ deployment, record, chance }: Round): Promis
   for (const { replica } of sites) await replica.follows(PROBE, abandoned);
 
   await deployment.killMembers();
-  for (const { link } of sites) link.cut();
+  for (const { link } of sites) await link.change({ type: 'cut' });
   for (const directory of directories) {
     emptyDirectory(directory);
     copyDirectory(`${directory}.copy`, directory);
@@ -135,7 +135,7 @@ async function putDirectoriesBack({ deployment, record, chance }: Round): Promis
   for (let turn = chance.pick([0, 2]); turn > 0; turn--) await writeOften('written anew');
 
   for (const site of sites) {
-    site.link.mend();
+    await site.link.change({ type: 'mend' });
     await until(`the replica ${site.name} halts`, () => site.replica.output.includes('halted'));
     await deployment.killReplica(site);
     emptyDirectory(site.replica.directory);
