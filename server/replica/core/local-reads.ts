@@ -70,9 +70,11 @@ async function catchUp({ tracker, waiters, clock }: ReadParts, serializable: boo
   if (tracker.state !== 'following') return false;
   let needed = Infinity;
   let deadline_ms = Infinity;
+  // On a slow link the wait could take all of the caller's time, and leave none to ask the cluster.
+  const latest_ms = clock.now_ms() + (limit.timeout_ms ?? Infinity) / 2;
   const learnRevision = async (): Promise<void> => {
     needed = serializable ? tracker.floor : await tracker.currentRevision().catch(() => Infinity);
-    deadline_ms = tracker.probes.catchUpDeadline();
+    deadline_ms = Math.min(latest_ms, tracker.probes.catchUpDeadline());
   };
   const isReached = (): boolean => tracker.checkedRevision >= needed;
   const isHopeless = (): boolean => tracker.state !== 'following' || clock.now_ms() > deadline_ms;

@@ -64,6 +64,17 @@ test('an acknowledged write is in the copy, also after a restart, and one that t
   assert.equal(await run(site.get('/a/k')), 'one');
 });
 
+test('a read does not spend all of its time on a copy that is behind', async (t) => {
+  const { start, put, run, faults } = await edge(t);
+  await put('/a/k');
+  const { site, replica } = await start();
+  faults.dropsEvents = true;
+  await run(site.put('/other'));
+  const body = { ...defaultRange(fromText('/a/k')), ...LOCAL };
+  const isLeftToCluster = (await run(replica.read({ op: 'kv.range', body }, { timeout_ms: 2_000 }))) === null;
+  assert.ok(isLeftToCluster);
+});
+
 test('a first copy has the writes that were passed on while it was made', async (t) => {
   const site = await edge(t);
   await fill(site, 600);
