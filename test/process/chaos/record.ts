@@ -141,7 +141,8 @@ export interface RoundRecord {
   /** The recovery that has followed the round, or empty. */
   recovery: string;
   readonly recovered: Recovered[];
-  readonly replicaReads: Outcome[];
+  /** `isFollowing`: the replica was connected when the read began, or when it failed. */
+  readonly replicaReads: (Outcome & { readonly isFollowing: boolean })[];
   /** At the end. */
   readonly replicaCopies: Copy[];
   /** The calls of the tenant that stays within its limits. */

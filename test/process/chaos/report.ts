@@ -30,7 +30,9 @@ export function roundText({ first, last, keys, watches }: RoundRecord): string {
 
 export function errorLines(error: unknown): string[] {
   if (!(error instanceof Error)) return [String(error)];
-  return [error.stack ?? error.message, ...(error.cause === undefined ? [] : errorLines(error.cause))];
+  // A wait that has run out says what is stuck, and its stack adds nothing.
+  const text = error.message.startsWith('waited ') ? error.message : (error.stack ?? error.message);
+  return [text, ...(error.cause === undefined ? [] : errorLines(error.cause))];
 }
 
 export function failureText({ seed, breaches, record, directory }: Failure): string {

@@ -8,7 +8,7 @@ import { callers } from './callers/all.js';
 import { KeyCallers } from './callers/keys.js';
 import { Views } from './callers/views.js';
 import { startWatchers } from './callers/watchers.js';
-import { type Breach, breachesOf, type CheckName } from './checks/all.js';
+import { type Breach, breachesOf, breachesSoFar, type CheckName } from './checks/all.js';
 import { Deployment } from './deployment.js';
 import { type FaultName, faultOf } from './faults/all.js';
 import { recoveries, type RecoveryName, rehearseRestores } from './faults/recoveries.js';
@@ -43,7 +43,10 @@ export async function runChaos(plan: Plan, observer: Observer): Promise<Failure 
   const run = new Run(plan, deployment, observer);
   const breaches = await run
     .toEnd()
-    .catch((error: unknown) => [{ promise: 'everything recovers from a fault', details: errorLines(error) }]);
+    .catch((error: unknown) => [
+      { promise: 'everything recovers from a fault', details: errorLines(error) },
+      ...breachesSoFar(run.record),
+    ]);
   run.stop();
   if (breaches.length === 0) {
     await deployment.stop();

@@ -2,7 +2,7 @@
 import type { Round } from '../round.js';
 import { fillLog } from './ballast.js';
 import { writeDocuments } from './documents.js';
-import { callKeysOverGrpc } from './keys-over-grpc.js';
+import { callKeysOverGrpc, readAtEachEndpoint } from './keys-over-grpc.js';
 import { callKeysOverNats } from './keys-over-nats.js';
 import { compactRegularly, measureResources, readAtReplicas, runDoctor } from './operator.js';
 import { contendForLock, holdLeases, useQueue } from './recipes.js';
@@ -11,6 +11,7 @@ import { callWithinLimits, flood } from './tenants.js';
 export const callers = {
   'keys over NATS': callKeysOverNats,
   'keys over gRPC': callKeysOverGrpc,
+  readers: readAtEachEndpoint,
   documents: writeDocuments,
   ballast: fillLog,
   leases: holdLeases,

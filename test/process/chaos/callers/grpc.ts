@@ -6,7 +6,6 @@ import type { ModelKv } from '../../../simulation/checks/model.js';
 import { PASSWORD } from '../deployment.js';
 import { modelKv } from '../ledger.js';
 
-const CALL_MS_MAX = 5_000;
 const CHANNEL_OPTIONS = {
   'grpc.enable_retries': 0,
   'grpc.enable_http_proxy': 0,
@@ -47,6 +46,8 @@ export class GrpcClient {
   readonly #channels = new Map<string, Client>();
   #token: string | undefined;
 
+  constructor(private readonly timeout_ms = 5_000) {}
+
   async call<Response>(url: string, service: string, name: string, request: Message): Promise<Response> {
     const metadata = await this.#logIn(url);
     try {
@@ -75,7 +76,7 @@ export class GrpcClient {
   }
 
   #send<Response>(url: string, service: string, name: string, request: Message, metadata: Metadata) {
-    const options = { deadline: Date.now() + CALL_MS_MAX };
+    const options = { deadline: Date.now() + this.timeout_ms };
     const method = methodOf<Response>(service, name);
     return new Promise<Response>((resolve, reject) => {
       this.#channel(url).makeUnaryRequest(...method, request, metadata, options, (error, response) => {

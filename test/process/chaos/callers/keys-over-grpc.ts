@@ -7,6 +7,7 @@ import type { Round } from '../round.js';
 import { GrpcClient, type GrpcKv, kvOfGrpc, rangeOf, type WithHeader } from './grpc.js';
 
 const CALLERS = 3;
+const READER_TIMEOUT_MS = 1_000;
 /** The target `MOD` of a comparison. */
 const MOD_REVISION = 2;
 
@@ -33,6 +34,20 @@ export async function callKeysOverGrpc({ deployment, record, keyCallers, chance,
   const perform = (input: Input) => performOverGrpc(call, record.keys.prefix, input);
   const names = Array.from({ length: CALLERS }, (_, index) => `grpc.${index}`);
   await Promise.all(names.map((name) => keyCallers.run(name, perform, chance.fork(), signal)));
+  client.close();
+}
+
+/**
+ * One reader stays with each member and replica, and gives a call up soon. So a process that is behind or has been
+ * deposed always has a recent read to answer.
+ */
+export async function readAtEachEndpoint({ deployment, record, keyCallers, signal }: Round): Promise<void> {
+  const client = new GrpcClient(READER_TIMEOUT_MS);
+  const readAt = (url: string, index: number): Promise<void> => {
+    const call: Call = (method, request) => client.call(url, 'KV', method, request);
+    return keyCallers.runReader(`reader.${index}`, (input) => performOverGrpc(call, record.keys.prefix, input), signal);
+  };
+  await Promise.all(endpointsOf(deployment).map(readAt));
   client.close();
 }
 

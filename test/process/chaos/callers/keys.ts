@@ -10,6 +10,7 @@ import { PAUSE_AFTER_FAILURE_MS } from './repeat.js';
 const PLAIN_KEYS = ['a', 'b', 'c', 'd', 'e', 'f', 'g', 'h'];
 export const COUNTER_KEYS = ['counter/1', 'counter/2'];
 const PAUSE_MS_MAX = 32;
+const READER_PAUSE_MS = 150;
 
 type Perform = (input: Input) => Promise<Output>;
 
@@ -31,6 +32,14 @@ export class KeyCallers {
       if (isRead(input) && input.serializable) await this.#readLocally(perform, input);
       else await this.#call(name, perform, input);
       await pause(chance.below(0, PAUSE_MS_MAX));
+    }
+  }
+
+  /** Runs one caller that only reads all keys, until the signal aborts. */
+  async runReader(name: string, perform: Perform, signal: AbortSignal): Promise<void> {
+    while (!signal.aborted) {
+      await this.#call(name, perform, { type: 'read', key: null, revision: 0, serializable: false });
+      await pause(READER_PAUSE_MS);
     }
   }
 

@@ -43,18 +43,25 @@ export async function readAtReplicas(round: Round): Promise<void> {
   const readAt = async (caller: string, url: string): Promise<void> => {
     const began_ms = now_ms();
     const signal = AbortSignal.timeout(PATIENCE_MS);
-    const note = (error: string) => round.record.replicaReads.push({ caller, error, began_ms, ended_ms: now_ms() });
+    const wasConnected = isConnected(url);
+    const note = async (error: string): Promise<void> => {
+      const ended_ms = now_ms();
+      const isFollowing = (await wasConnected) || (error !== '' && (await isConnected(url)));
+      round.record.replicaReads.push({ caller, error, isFollowing, began_ms, ended_ms });
+    };
     try {
       const response = await fetch(`${url}/v3/kv/range`, { method: 'POST', body, signal });
       const text = await response.text();
-      note(response.ok ? '' : text);
+      await note(response.ok ? '' : text);
     } catch {
-      if (signal.aborted) note('no answer');
+      if (signal.aborted) await note('no answer');
     }
   };
   const { sites } = round.deployment;
-  await Promise.all(sites.map(({ name, replica }) => repeat(round, 100, () => readAt(name, replica.url))));
+  await Promise.all(sites.map(({ name, replica }) => repeat(round, 150, () => readAt(name, replica.url))));
 }
+
+const isConnected = async (url: string): Promise<boolean> => (await fetchText(`${url}/health`, PATIENCE_MS)) !== '';
 
 export function measureResources(round: Round): Promise<void> {
   const { deployment, record } = round;
@@ -79,9 +86,9 @@ export function measureResources(round: Round): Promise<void> {
   });
 }
 
-/** Empty if the process does not answer. */
-function fetchText(url: string): Promise<string> {
-  const signal = AbortSignal.timeout(2_000);
+/** Empty if the process does not answer, or with an error. */
+function fetchText(url: string, timeout_ms = 2_000): Promise<string> {
+  const signal = AbortSignal.timeout(timeout_ms);
   return fetch(url, { signal })
     .then((response) => (response.ok ? response.text() : ''))
     .catch(() => '');

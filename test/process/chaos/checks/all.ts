@@ -5,7 +5,7 @@ import { checkRecoveries, checkUndos } from './going-back.js';
 import { checkLinearizable } from './linearizable.js';
 import { checkDoctor, checkQuietTenant, checkResources } from './operation.js';
 import { checkLeases, checkLock, checkQueue } from './recipes.js';
-import { checkMembersAgree, checkNothingLost } from './store.js';
+import { checkMembersAgree, checkNothingLost, checkWrites } from './store.js';
 
 export const checks = {
   'histories are linearizable': checkLinearizable,
@@ -35,4 +35,26 @@ export function breachesOf(record: RoundRecord, names = Object.keys(checks) as C
   return names
     .map((promise) => ({ promise, details: checks[promise](record) }))
     .filter(({ details }) => details.length > 0);
+}
+
+/** What can be judged in a round that never came to rest. It may name the cause. */
+export function breachesSoFar(record: RoundRecord): Breach[] {
+  const reached = record.changes.at(-1)?.revision ?? record.first.revision;
+  const watches = record.watches.map((watch) => ({
+    ...watch,
+    changes: watch.changes.filter(({ revision }) => revision <= reached),
+  }));
+  const views = record.views.filter(({ revision }) => revision <= reached);
+  const writes = record.writes.filter(({ revision }) => revision <= reached);
+  return [
+    { promise: 'nothing acknowledged is lost', details: checkWrites({ ...record, writes }) },
+    ...breachesOf({ ...record, watches, views, replicaCopies: [] }, [
+      'no watcher misses an event in silence',
+      'a view is the store at its revision',
+      'a replica answers every local read, and ends equal to the cluster',
+      'no lease ends early',
+      'a tenant within its limits is not refused',
+      'doctor agrees with the writes',
+    ]),
+  ].filter(({ details }) => details.length > 0);
 }

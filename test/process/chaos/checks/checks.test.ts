@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { DOCUMENTS, type Resource, type RoundRecord } from '../record.js';
 import { failureText } from '../report.js';
-import { breachesOf, type CheckName, checks } from './all.js';
+import { breachesOf, breachesSoFar, type CheckName, checks } from './all.js';
 import {
   contend,
   DOCUMENT,
@@ -40,6 +40,10 @@ function writeEvery({ writes }: RoundRecord, gap_ms: number): void {
 /** Claims that a restore to this time gave the keys of the sound restore to revision 5. */
 function restoreRevision5At({ recovered }: RoundRecord, time_ms: number): void {
   recovered.push({ how: 'a restore', target: { time_ms }, kvs: recovered[0]?.kvs ?? [] });
+}
+
+function timeOutAtReplica({ replicaReads }: RoundRecord, isFollowing: boolean): void {
+  replicaReads.push({ caller: 'a replica', error: 'etcdserver: request timed out', isFollowing, ...SPAN });
 }
 
 /** For each check: what is planted, what the check must say, and how it is planted. */
@@ -131,8 +135,10 @@ const errors: Record<CheckName, readonly (readonly [string, RegExp, Plant])[]> =
     [
       'a refused read',
       /failed a local read .* no leader/,
-      (_, { replicaReads }) => replicaReads.push({ caller: 'a replica', error: 'no leader', ...SPAN }),
+      (_, { replicaReads }) =>
+        replicaReads.push({ caller: 'a replica', error: 'no leader', isFollowing: true, ...SPAN }),
     ],
+    ['a read that waits for a link that is cut', /timed out/, (_, record) => timeOutAtReplica(record, false)],
     [
       'a copy with the right value and another version',
       /version 9\), not/,
@@ -249,6 +255,7 @@ const innocent: Record<string, Plant> = {
     writeEvery(record, 1_200);
     record.diagnoses.push({ health: 'down', verdict: 'it does not serve', ...SPAN });
   },
+  'a connected replica leaves a read to a slow cluster': (_, record) => timeOutAtReplica(record, true),
   'an item is lost with the answer of its dequeue': (story, { queue }) => {
     removeItem(story, 'y');
     queue.doubtful++;
@@ -293,6 +300,14 @@ for (const name of Object.keys(checks) as CheckName[]) {
 for (const [what, plant] of Object.entries(innocent)) {
   test(`no check fails if ${what}`, () => assert.deepEqual(breachesOf(recordWith(plant)), []));
 }
+
+test('a round that is cut short is judged as far as its changes are recorded', () => {
+  const { record } = soundStory();
+  const cutShort = { ...record, changes: record.changes.filter(({ revision }) => revision <= 7) };
+  assert.deepEqual(breachesSoFar(cutShort), []);
+  record.watches[0]?.changes.splice(1, 1);
+  assert.equal(breachesSoFar(cutShort)[0]?.promise, 'no watcher misses an event in silence');
+});
 
 test('a failure names its seed, the broken promise, the faults and its files', () => {
   const record = recordWith((_, { hashes, faults }) => {

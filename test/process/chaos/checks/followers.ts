@@ -34,10 +34,13 @@ function checkEnd({ watcher, error, upTo }: Watch): string[] {
 
 export const checkViews = (record: RoundRecord): string[] => checkCopies(record, record.views);
 
-/** The replicas have a whole copy before a round begins. */
+/**
+ * The replicas have a whole copy before a round begins. But a connected replica that is behind an answer which it has
+ * passed on leaves the read to the cluster, where it can time out.
+ */
 export function checkReplicas(record: RoundRecord): string[] {
   const refused = record.replicaReads
-    .filter(({ error }) => error !== '')
+    .filter(({ error, isFollowing }) => error !== '' && !(isFollowing && error.includes('request timed out')))
     .map(({ caller, error, began_ms }) => `${caller} failed a local read at ${momentText(began_ms)}: ${error}`);
   return [...refused, ...checkCopies(record, record.replicaCopies)];
 }

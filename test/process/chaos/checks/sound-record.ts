@@ -114,7 +114,7 @@ function useRecipes(story: Story): void {
 function operate(record: RoundRecord): void {
   const span = { began_ms: 100_000, ended_ms: 102_000 };
   record.hashes.push({ member: 'n1', hash: '7' }, { member: 'n2', hash: '7' });
-  record.replicaReads.push({ caller: 'a replica', error: '', ...span });
+  record.replicaReads.push({ caller: 'a replica', error: '', isFollowing: false, ...span });
   record.quietCalls.push({ caller: 'quiet', error: 'etcdserver: request timed out', ...span });
   record.outages.push({ began_ms: 99_000, ended_ms: 105_000 });
   record.diagnoses.push({ health: 'down', verdict: 'no quorum', ...span });

@@ -3,14 +3,18 @@ import type { RoundRecord } from '../record.js';
 import { checkCopies, kvText, Timeline } from './timeline.js';
 
 export function checkNothingLost(record: RoundRecord): string[] {
+  const lastRead = { holder: 'the last read', prefix: '', ...record.last };
+  return [...checkWrites(record), ...checkCopies(record, [lastRead])];
+}
+
+export function checkWrites(record: RoundRecord): string[] {
   const timeline = new Timeline(record);
   const lost = record.writes.flatMap(({ key, value, revision }) => {
     const stored = timeline.get(key, revision);
     if (stored?.mod === revision && stored.value === value) return [];
     return [`${key} was put as ${kvText({ key, value })} at revision ${revision}, but was then ${kvText(stored)}`];
   });
-  const lastRead = { holder: 'the last read', prefix: '', ...record.last };
-  return [...checkRevisions(record), ...lost, ...checkCopies(record, [lastRead])];
+  return [...checkRevisions(record), ...lost];
 }
 
 /** Each revision changes a key, so the watcher of all keys must have seen each of them. */

@@ -202,7 +202,11 @@ async function restore({ deployment, log }: Round, name: string, target: Target,
 async function readRestored(client: Client): Promise<Recovered['kvs']> {
   const { header, enabled } = await insist(() => client.auth.status());
   if (!enabled) throw new Error('the restored cluster has authentication disabled');
-  return (await readAll(client, header.revision - (header.revision % BUMP))).kvs;
+  const first = header.revision - (header.revision % BUMP);
+  const { kvs } = await readAll(client, first).catch((cause: unknown) => {
+    throw new Error(`the restored cluster is at revision ${header.revision}, and cannot read ${first}`, { cause });
+  });
+  return kvs;
 }
 
 /** The members leave the files of an earlier history for the operator to delete. */
