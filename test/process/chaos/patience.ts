@@ -27,7 +27,8 @@ export async function inTime<T>(what: string, work: Promise<T>, limit_ms = PATIE
 function isPassing(error: unknown): boolean {
   if (!(error instanceof QuorateError)) return false;
   if (error.code === 'Unavailable' || error.code === 'DeadlineExceeded') return true;
-  return /too many requests|not capable|cluster ID mismatch/.test(error.message);
+  // A client that has seen an abandoned history gets `request expired` until it notices that.
+  return /request expired|too many requests|not capable|cluster ID mismatch/.test(error.message);
 }
 
 /** Repeats a call for as long as faults explain its errors. */
