@@ -179,7 +179,9 @@ export async function withTimeout<T>(
     return await run(controller.signal);
   } catch (error) {
     if (over === undefined) throw error;
-    return rejectAtCaller(over);
+    // [safety] A write that was under way, such as a commit, stays in doubt.
+    const isInDoubt = error instanceof QuorateError && error.maybe_applied;
+    return rejectAtCaller(isInDoubt ? new QuorateError(over.code, over.message, true, { cause: over.cause }) : over);
   } finally {
     unhook();
   }
