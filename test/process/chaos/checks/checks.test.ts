@@ -49,7 +49,11 @@ function timeOutAtReplica({ replicaReads }: RoundRecord, isFollowing: boolean): 
 /** For each check: what is planted, what the check must say, and how it is planted. */
 const errors: Record<CheckName, readonly (readonly [string, RegExp, Plant])[]> = {
   'histories are linearizable': [
-    ['a stale read', /no order explains/, (story) => story.call(readOfA, { type: 'kvs', revision: 3, kvs: [FIRST_A] })],
+    [
+      'a stale read',
+      /a stale read: .*no order explains/s,
+      (story) => story.call(readOfA, { type: 'kvs', revision: 3, kvs: [FIRST_A] }),
+    ],
     [
       'an acknowledged put that the store lacks',
       /no order explains/,

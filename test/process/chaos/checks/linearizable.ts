@@ -18,10 +18,32 @@ export function checkLinearizable(record: RoundRecord): string[] {
   const verdict = checkHistory(relevant.map((call) => numbers.call(call)));
   if (verdict.ok) wrong.push(...checkLocalReads(record, numbers, verdict.final));
   else {
+    wrong.push(...staleReads(history));
     const stuck = verdict.stuck.slice(0, STUCK_CALLS_SHOWN).map(({ id }) => JSON.stringify(history[id]));
     wrong.push([`${verdict.reason}; ${verdict.explained} of ${relevant.length} explained, then:`, ...stuck].join('\n'));
   }
   return [...wrong, ...checkCounters(record)];
+}
+
+/** The search only says where it got stuck. This names the most common cause. */
+function staleReads(history: readonly Recorded[]): string[] {
+  const answers = history.map((call) => ({ client: call.client, at: call.answered?.at ?? 0, shown: newestIn(call) }));
+  for (const { client, input, called, answered } of history) {
+    if (answered?.output.type !== 'kvs') continue;
+    const { revision } = answered.output;
+    const missed = answers.find(({ at, shown }) => at < called && shown > revision);
+    if (missed === undefined) continue;
+    const read = `${client} got revision ${revision} for ${JSON.stringify(input)}`;
+    return [`a stale read: ${read}, after ${missed.client} had seen revision ${missed.shown}`];
+  }
+  return [];
+}
+
+/** The revision of the newest change that the call has made or read, or 0. */
+function newestIn(call: Recorded): number {
+  const output = call.answered?.output;
+  const read = output?.type === 'kvs' ? output.kvs.map(({ mod }) => mod) : [];
+  return Math.max(madeRevision(call) ?? 0, ...read);
 }
 
 /** The history as if the store had had no other keys, for a checker that is not ours. */
