@@ -4,6 +4,8 @@ import { durationText } from '../../../common/text/durations.js';
 import { pause, within } from '../../../server/process/clock.js';
 
 export const PATIENCE_MS = 120_000;
+/** Callers that try again at once can keep a slow machine from ever recovering. */
+export const PAUSE_AFTER_FAILURE_MS = 250;
 
 const inVain = (what: string, waited_ms: number, cause?: unknown): Error =>
   new Error(`waited ${durationText(waited_ms)} in vain until ${what}`, { cause });

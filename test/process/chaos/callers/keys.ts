@@ -3,9 +3,8 @@ import { QuorateError } from '../../../../client/index.js';
 import { pause } from '../../../../server/process/clock.js';
 import type { Chance } from '../../../../test-kit/testing/simulated/random.js';
 import { type Input, isRead, type ModelKv, type Output } from '../../../simulation/checks/model.js';
-import { until } from '../patience.js';
+import { PAUSE_AFTER_FAILURE_MS, until } from '../patience.js';
 import { type KeyCalls, now_ms } from '../record.js';
-import { PAUSE_AFTER_FAILURE_MS } from './repeat.js';
 
 const PLAIN_KEYS = ['a', 'b', 'c', 'd', 'e', 'f', 'g', 'h'];
 export const COUNTER_KEYS = ['counter/1', 'counter/2'];

@@ -67,6 +67,8 @@ export function measureResources(round: Round): Promise<void> {
   const { deployment, record } = round;
   const { cluster } = deployment;
   const note = (owner: string, resource: Resource, amount: number): void => {
+    // A member that is starting has no metrics of its store yet.
+    if (Number.isNaN(amount)) return;
     record.measurements.push({ owner, resource, amount, at_ms: now_ms() });
   };
   const measureProcess = async (name: string, url: string): Promise<void> => {

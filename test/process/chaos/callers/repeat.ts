@@ -1,11 +1,9 @@
 /** The loop of a caller, and a put that is recorded. */
 import { type Client, QuorateError } from '../../../../client/index.js';
 import { pause } from '../../../../server/process/clock.js';
+import { PAUSE_AFTER_FAILURE_MS } from '../patience.js';
 import { now_ms } from '../record.js';
 import type { Round } from '../round.js';
-
-/** Callers that try again at once can keep a slow machine from ever recovering. */
-export const PAUSE_AFTER_FAILURE_MS = 250;
 
 /** Repeats a step until the round ends. Calls may fail under faults, so only other errors end it. */
 export async function repeat({ signal }: Round, pause_ms: number, step: () => Promise<unknown>): Promise<void> {

@@ -2,12 +2,11 @@
 import type { Client } from '../../../../client/index.js';
 import { pause } from '../../../../server/process/clock.js';
 import { changeOf, modelKv } from '../ledger.js';
-import { until } from '../patience.js';
+import { PAUSE_AFTER_FAILURE_MS, until } from '../patience.js';
 import { APPS, DOCUMENTS, type Watch } from '../record.js';
 import type { Round } from '../round.js';
 import { GrpcClient, type GrpcKv, kvOfGrpc, rangeOf, type WithHeader } from './grpc.js';
 import { endpointsOf } from './keys-over-grpc.js';
-import { PAUSE_AFTER_FAILURE_MS } from './repeat.js';
 
 /** The type `PUT` of an event. */
 const PUT = 0;

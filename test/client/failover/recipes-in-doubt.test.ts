@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { testCluster } from 'quorate/testing';
-import { type Client, createQueue, transact } from '../../client/index.js';
+import { type Client, createQueue, transact } from '../../../client/index.js';
 
 const soon = { timeoutMs: 100 };
 const recipes: Record<string, (client: Client) => Promise<unknown>> = {
