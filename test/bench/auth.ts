@@ -10,7 +10,7 @@ import { AuthTable } from '../../store/tables/auth-table.js';
 import { LeaseTable } from '../../store/tables/lease-table.js';
 import { log } from './attempts.js';
 import { findEtcdApi } from './etcd-api.js';
-import { median } from './measure.js';
+import { median, withRange } from './measure.js';
 import type { BenchOptions } from './options.js';
 import { findQuorate, startQuorate } from './quorate.js';
 import { perform, type System } from './system.js';
@@ -34,7 +34,7 @@ export async function benchAuth(options: BenchOptions): Promise<string> {
     if (etcdApi) rows.push(...(await compare(root, etcdApi, { servers: urls, cluster_name: '' }, options)));
     await root.auth.enable();
     return [
-      '| calls a second | with authentication, over without |\n|---|--:|',
+      '| calls a second | with authentication, over without (lowest to highest turn) |\n|---|--:|',
       ...rows,
       `\nA check for a user with ${ROLES} roles of ${RANGES} ranges each: ${measureCheck_us().toFixed(2)} µs.`,
       `${LOGINS} logins at once, right: ${await logInAtOnce(root, servers, () => USER.userPassword)}`,
@@ -75,7 +75,7 @@ async function compare(root: Client, system: System, target: Target, options: Be
       const [first, second] = [await turn(isEven), await turn(!isEven)];
       turns.push(isEven ? { on: first, off: second } : { off: first, on: second });
     }
-    const ratio = median(turns.map((it) => it.on / it.off)).toFixed(2);
+    const ratio = withRange(turns.map((it) => it.on / it.off));
     const name = `${system.name}: ${each.operation}, ${counted(each.callers, 'caller')}`;
     log(`${name}: ${ratio}`);
     rows.push(`| ${name} | ${ratio} |`);

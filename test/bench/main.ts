@@ -161,7 +161,7 @@ function record(): void {
     versionOf((['real', 'kubernetes'].includes(name) && options.nodePrograms[0]) || process.execPath);
   const { records, incomplete } = recordsOf({ ...results, notes: [], took_minutes: 0 }, (name) => ({
     versions: `Quorate ${version}, Node.js ${nodeOf(name)}, NATS ${findNatsServer().version}${etcd}`,
-    method: methods[name] ?? command,
+    method: name in methods ? `${command}: ${methods[name]}` : command,
   }));
   writeFigures({ ...readRecorded(), ...records });
   log(`recorded: ${Object.keys(records).join(', ') || 'nothing'}`);

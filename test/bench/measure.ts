@@ -88,3 +88,7 @@ export function median(figures: readonly number[]): number {
   const [low, high] = [sorted[Math.floor((sorted.length - 1) / 2)], sorted[Math.ceil((sorted.length - 1) / 2)]];
   return ((low ?? 0) + (high ?? 0)) / 2;
 }
+
+/** The median, and in brackets the lowest and the highest. */
+export const withRange = (ratios: readonly number[]): string =>
+  `${median(ratios).toFixed(2)} (${Math.min(...ratios).toFixed(2)} to ${Math.max(...ratios).toFixed(2)})`;

@@ -80,8 +80,19 @@ export function compare(goal: Goal, report: Report): Comparison | undefined {
   if (quorate === undefined) return undefined;
   // A ratio to a figure that is shown as 0.00 says nothing.
   const found = { quorate, etcd, ratio: etcd === undefined || etcd < 0.005 ? undefined : quorate / etcd };
-  if (samplesOf(goal, report, 'Quorate').some((each) => each.hasFailures)) return { ...found, flaw: 'failed requests' };
+  if (hasFailures(goal, report)) return { ...found, flaw: 'failed requests' };
   return report.keys < (goal.keys ?? 0) ? { ...found, flaw: 'too few keys' } : found;
+}
+
+/** Of either system. */
+const hasFailures = (goal: Goal, report: Report): boolean =>
+  ([goal.system ?? 'Quorate', 'etcd'] as const).some(
+    (system) => rowOf(goal, report, system)?.errors || samplesOf(goal, report, system).some((each) => each.hasFailures),
+  );
+
+function rowOf(goal: Goal, { rows }: Report, system: SystemName): Row | undefined {
+  if (!('operation' in goal)) return undefined;
+  return rows.find((row) => row.system === system && row.operation === goal.operation && row.callers === goal.callers);
 }
 
 /** One from each round. Quorate's are those on the first of `--node-programs`. */
@@ -106,7 +117,7 @@ function besideOf(goal: Goal, report: Report): number | undefined {
 }
 
 function figureOf(goal: Goal, report: Report, system: SystemName): number | undefined {
-  const { rows, watching, elections, big } = report;
+  const { watching, elections, big } = report;
   const own = <T extends { readonly system: SystemName }>(all: readonly T[]) =>
     all.filter((each) => each.system === system);
   switch (goal.of) {
@@ -117,7 +128,7 @@ function figureOf(goal: Goal, report: Report, system: SystemName): number | unde
     }
     case 'rate':
     case 'p50': {
-      const row = own(rows).find((each) => each.operation === goal.operation && each.callers === goal.callers);
+      const row = rowOf(goal, report, system);
       return row && (goal.of === 'rate' ? row.count / row.seconds : row.p50_us / 1_000);
     }
     case 'events': {

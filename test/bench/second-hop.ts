@@ -8,7 +8,7 @@ import { leaderOf, type TestCluster } from '../process/support/cluster.js';
 import { log } from './attempts.js';
 import type { Case, Measured } from './cases.js';
 import { findEtcdApi, startWithEtcdApi } from './etcd-api.js';
-import { median } from './measure.js';
+import { median, withRange } from './measure.js';
 import type { BenchOptions } from './options.js';
 import { findQuorate } from './quorate.js';
 import { connectOptions } from './quorate-load/connect-options.js';
@@ -98,11 +98,8 @@ async function compare(system: System, layouts: readonly Layout[], each: Case, o
   }
   const rate = ({ count, seconds }: Measured): number => count / seconds;
   const [outside = [], own = []] = sides.map(({ turns }) => turns.map(rate));
-  const ratios = own.map((value, round) => value / (outside[round] ?? NaN));
-  const [middle, lowest, highest] = [median(ratios), Math.min(...ratios), Math.max(...ratios)].map((it) =>
-    it.toFixed(2),
-  );
+  const ratio = withRange(own.map((value, round) => value / (outside[round] ?? NaN)));
   const name = `${system.name}: ${each.operation}, ${counted(each.callers, 'caller')}`;
-  log(`${name}: ${middle}`);
-  return `| ${name} | ${middle} (${lowest} to ${highest}) |`;
+  log(`${name}: ${ratio}`);
+  return `| ${name} | ${ratio} |`;
 }

@@ -19,25 +19,27 @@ interface Step {
   readonly minutes: number;
 }
 
+const withoutJetStream = '--systems quorate,etcd-api,etcd';
+
 /** The steps behind the README's figures come first. */
 export const steps: readonly Step[] = [
   { parts: 'real', flags: '--seconds 3 --rounds 3', minutes: 4 },
-  { parts: 'kubernetes', flags: '--rounds 3', minutes: 6 },
-  { parts: 'put,get', flags: '--seconds 2 --rounds 3 --connections 1', minutes: 9 },
+  { parts: 'kubernetes', flags: '--rounds 3', minutes: 7 },
+  { parts: 'put,get', flags: '--seconds 2 --rounds 3 --connections 1', minutes: 10 },
   { parts: 'election', flags: '--elections 7', minutes: 5 },
-  { parts: 'get-serializable,mixed,txn,range', flags: '--seconds 2 --connections 1', minutes: 6 },
-  { parts: 'delay,idle,watch,stalled,leases', flags: '--seconds 2', minutes: 4 },
+  { parts: 'get-serializable,mixed,txn,range', flags: `--seconds 2 --connections 1 ${withoutJetStream}`, minutes: 5 },
+  { parts: 'delay,idle,watch,stalled,leases', flags: `--seconds 2 ${withoutJetStream}`, minutes: 3 },
   { parts: 'crash', flags: '--restarts 3', minutes: 2 },
   { parts: 'big,bulk', flags: '--restarts 3', minutes: 3 },
   { parts: 'archive', flags: '--rounds 5', minutes: 1 },
   { parts: 'limits', flags: '--seconds 3', minutes: 2 },
   { parts: 'replica', flags: '--seconds 5', minutes: 2 },
   { parts: 'hop', flags: '--seconds 2 --rounds 3 --callers 1,100', minutes: 4 },
-  { parts: 'auth', flags: '--seconds 1 --rounds 3 --callers 1,100', minutes: 5 },
+  { parts: 'auth', flags: '--seconds 1 --rounds 3 --callers 1,100', minutes: 4 },
   { parts: 'join', flags: '--seconds 5', minutes: 2 },
   { parts: 'rewind', flags: '--keys 1000000', minutes: 2 },
   { parts: 'backup', flags: '--keys 1000000', minutes: 4 },
-  { parts: 'start', flags: '--keys 10000000', minutes: 8 },
+  { parts: 'start', flags: '--keys 10000000 --restarts 1', minutes: 7 },
 ];
 
 export const argumentsOf = ({ parts, flags }: Step): string[] => ['--only', parts, ...flags.split(' '), '--write'];
@@ -90,6 +92,9 @@ function findObstacle(progressFile: string, isResumed: boolean): string | false 
 function runStep(step: Step, sync_ms: number): number | undefined {
   const began_ms = performance.now();
   const words = [join(import.meta.dirname, 'main.js'), ...argumentsOf(step), `--sync-ms=${sync_ms.toFixed(2)}`];
-  const { status } = spawnSync(process.execPath, words, { stdio: 'inherit' });
+  // A step that hangs must not hold up the others.
+  const limit_minutes = 2 * step.minutes + 5;
+  const { status, error } = spawnSync(process.execPath, words, { stdio: 'inherit', timeout: limit_minutes * 60_000 });
+  if (error) log(`no end in ${limit_minutes} min. To allow more, run: npm run bench -- ${argumentsOf(step).join(' ')}`);
   return status === 0 ? (performance.now() - began_ms) / 60_000 : undefined;
 }

@@ -38,7 +38,8 @@ export async function benchArchive({ plan, rounds }: BenchOptions): Promise<stri
     for (let turn = 0; turn < Math.max(TURNS_MIN, rounds); turn++) {
       for (const { cluster, turns } of sides) {
         const before_us = used_us(cluster);
-        const { count, p99_us } = await perform(client, cluster, task);
+        const { count, errors, p99_us } = await perform(client, cluster, task);
+        if (errors > 0) throw new Error(`${errors} puts failed`);
         turns.push({ cpu_us: (used_us(cluster) - before_us) / count, p99_us });
       }
     }

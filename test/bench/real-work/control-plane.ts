@@ -1,8 +1,8 @@
 /** The part `kubernetes`: what a control plane that creates, rolls and deletes pods costs its store. */
 import { readFileSync } from 'node:fs';
 import { log } from '../attempts.js';
-import { processor_ms } from '../idle.js';
 import type { BenchOptions } from '../options.js';
+import { processorSeconds } from '../quorate-load/watching.js';
 import type { System } from '../system.js';
 import { runKubernetes } from './kubernetes.js';
 import { type Column, onFreshClusters } from './rounds.js';
@@ -12,9 +12,11 @@ export const controlPlaneMethod = 'the control plane creates and rolls the pods,
 export const benchControlPlane = (systems: readonly System[], options: BenchOptions): Promise<readonly Column[]> =>
   onFreshClusters('kubernetes', systems, options, async ({ label }, cluster) => {
     const work = `Kubernetes, ${options.pods.toLocaleString('en')} pods`;
-    const before_ms = processor_ms(cluster.pids);
+    // By process, so that threads count which have ended meanwhile.
+    const used_seconds = (): number => cluster.pids.reduce((sum, pid) => sum + processorSeconds(pid), 0);
+    const before_seconds = used_seconds();
     const { requests, request_mean_ms, seconds } = await runKubernetes(cluster.target.servers, options.pods);
-    const processor_seconds = (processor_ms(cluster.pids) - before_ms) / 1_000;
+    const processor_seconds = used_seconds() - before_seconds;
     const memory_MiB = Math.max(...cluster.members.map((member) => peak_MiB(cluster.pid(member))));
     log(
       `${label}: ${work}: ${requests} requests in ${seconds.toFixed(0)} s, processor ${processor_seconds.toFixed(1)} s`,
