@@ -13,6 +13,7 @@ import { findEtcdApi } from './etcd-api.js';
 import { median, withRange } from './measure.js';
 import type { BenchOptions } from './options.js';
 import { findQuorate, startQuorate } from './quorate.js';
+import { inShort } from './report.js';
 import { perform, type System } from './system.js';
 import { keyAt, type Target } from './tasks.js';
 
@@ -36,7 +37,7 @@ export async function benchAuth(options: BenchOptions): Promise<string> {
     return [
       '| calls a second | with authentication, over without (lowest to highest turn) |\n|---|--:|',
       ...rows,
-      `\nA check for a user with ${ROLES} roles of ${RANGES} ranges each: ${measureCheck_us().toFixed(2)} µs.`,
+      `\nA check for a user with ${inShort(ROLES)} roles of ${RANGES} ranges each: ${measureCheck_us().toFixed(2)} µs.`,
       `${LOGINS} logins at once, right: ${await logInAtOnce(root, servers, () => USER.userPassword)}`,
       `${LOGINS} logins at once, wrong: ${await logInAtOnce(root, servers, (login) => `wrong ${login}`)}\n`,
     ].join('\n');
@@ -138,5 +139,5 @@ async function logInAtOnce(
   await client.close();
   const counts = [...outcomes].map(([outcome, times]) => `${times} × ${outcome}`).join(', ');
   const puts = `a put took ${during} meanwhile, ${afterwards} afterwards`;
-  return `${counts} in ${(took_ms / 1_000).toFixed(1)} s; ${(await term()) - firstTerm} elections; ${puts}.`;
+  return `${counts}, after ${(took_ms / 1_000).toFixed(1)} s; ${(await term()) - firstTerm} elections; ${puts}.`;
 }

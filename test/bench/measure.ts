@@ -3,7 +3,7 @@ import { pause } from '../../server/process/clock.js';
 import type { Measured, Plan } from './cases.js';
 import { ELECTION_RETRY_MS, type ElectionTask } from './tasks.js';
 
-/** Calls sent after the warm-up and answered within the time; the latency of each. */
+/** Counts each call that is answered in the time after the warm-up, whenever it was sent. */
 export async function measure(
   plan: Plan,
   callers: number,
@@ -23,7 +23,7 @@ export async function measure(
         () => true,
       );
       const answered_ms = performance.now();
-      if (sent_ms < begin_ms || answered_ms > end_ms) continue;
+      if (answered_ms < begin_ms || answered_ms > end_ms) continue;
       if (failed) errors++;
       else taken_ms.push(answered_ms - sent_ms);
     }

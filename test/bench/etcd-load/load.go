@@ -51,7 +51,7 @@ func load(servers []string, spec task) measured {
 				}
 				err := call(client, random, spec.Operation, spec.Keys, value)
 				answered := time.Now()
-				if sent.Before(begin) || answered.After(end) {
+				if answered.Before(begin) || answered.After(end) {
 					continue
 				}
 				if err != nil {
