@@ -67,6 +67,11 @@ export interface DeploymentOptions {
   readonly beginsReleased: boolean;
 }
 
+type Signal = 'SIGKILL' | 'SIGTERM';
+
+const isAsAsked = (ending: Ending, signal: Signal): boolean =>
+  signal === 'SIGKILL' ? ending.signal === signal : ending.code === 0;
+
 export function emptyDirectory(directory: string): void {
   mkdirSync(directory, { recursive: true, mode: 0o700 });
   for (const name of readdirSync(directory)) rmSync(join(directory, name), { recursive: true });
@@ -124,13 +129,14 @@ export class Deployment {
     writeFileSync(join(cluster.directory, 'limits.yaml'), LIMITS);
     writeFileSync(join(cluster.directory, 'password'), PASSWORD, { mode: 0o600 });
     for (const name of MEMBER_NAMES) await this.#addLink(name);
-    if (hasSmallDisks) {
-      const directories = [SMALL_MEMBER, ...Object.keys(REPLICAS)].map((name) => cluster.dataDirectory(name));
-      for (const directory of [...directories, this.backups]) this.#mount(directory);
-    }
     if (beginsReleased) {
       this.#releasedProgram = (await buildReleased(RELEASE)).program;
       for (const name of FOUNDERS) this.released.add(name);
+    }
+    // Not before that long build: only from the members' start on does an interrupt unmount the disks.
+    if (hasSmallDisks) {
+      const directories = [SMALL_MEMBER, ...Object.keys(REPLICAS)].map((name) => cluster.dataDirectory(name));
+      for (const directory of [...directories, this.backups]) this.#mount(directory);
     }
     const started = this.startMembers();
     // A run that is interrupted leaves no files. This comes after the listener that kills the members.
@@ -186,17 +192,18 @@ export class Deployment {
   }
 
   /** Ends a member. Throws if it has ended in another way, unless with the exit code `expected`. */
-  async kill(name: string, signal: 'SIGKILL' | 'SIGTERM' = 'SIGKILL', expected?: number): Promise<void> {
+  async kill(name: string, signal: Signal = 'SIGKILL', expected?: number): Promise<void> {
     await this.cluster.kill(name, signal);
     const ending = await this.cluster.ended(name);
-    const isAsAsked = signal === 'SIGKILL' ? ending.signal === signal : ending.code === 0;
-    if (!isAsAsked && ending.code !== expected) throw this.#unexpected(name, ending);
+    if (!isAsAsked(ending, signal) && ending.code !== expected) throw this.#unexpected(name, ending);
   }
 
-  async killReplica({ name, replica }: Site, signal?: NodeJS.Signals): Promise<void> {
-    await replica.kill(signal);
-    appendFileSync(join(this.cluster.directory, `${name}.output`), replica.output);
-    replica.output = '';
+  /** Throws if the replica has ended in another way. */
+  async killReplica(site: Site, signal: Signal = 'SIGKILL'): Promise<void> {
+    await this.#endReplica(site, signal);
+    const { exitCode = null, signalCode = null } = site.replica.child ?? {};
+    const ending = { code: exitCode, signal: signalCode };
+    if (!isAsAsked(ending, signal)) throw this.#unexpected(site.name, ending);
   }
 
   /** Throws if a member or a replica has ended by itself. */
@@ -215,12 +222,18 @@ export class Deployment {
     const { cluster, sites } = this;
     await within(5_000, Promise.allSettled([...this.#clients].map((client) => client.close())));
     await Promise.all(cluster.launched().map((name) => cluster.kill(name)));
-    await Promise.all(sites.map((site) => this.killReplica(site)));
+    await Promise.all(sites.map((site) => this.#endReplica(site, 'SIGKILL')));
     await this.#links.close();
     await Promise.all([this.hub, ...sites.map(({ leaf }) => leaf)].map((server) => server.stop()));
     if (keepIn !== undefined) copyDirectory(cluster.directory, keepIn);
     process.off('exit', this.#removeFiles);
     this.#removeFiles();
+  }
+
+  async #endReplica({ name, replica }: Site, signal: Signal): Promise<void> {
+    await replica.kill(signal);
+    appendFileSync(join(this.cluster.directory, `${name}.output`), replica.output);
+    replica.output = '';
   }
 
   #flagsOf(name: string): Record<string, string> {

@@ -2,6 +2,7 @@
 import { randomInt } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
+import { findNatsServer } from '../../../server/nats-server/program.js';
 import { historyAlone } from './checks/linearizable.js';
 import { historyLines } from './history-file.js';
 import { leftOutOf, type Plan, wholeProduct } from './plans.js';
@@ -45,6 +46,12 @@ const seed = Number(flags.seed ?? randomInt(2 ** 31));
 const minutes = Number(flags.minutes ?? 60);
 if (!/^\d{1,10}$/.test(flags.seed ?? '0')) refuse(`--seed is "${flags.seed}": give a whole number`);
 if (!(minutes > 0 && Number.isFinite(minutes))) refuse(`--minutes is "${flags.minutes}": give a number above 0`);
+try {
+  if (flags.history !== undefined) writeFileSync(flags.history, '');
+  findNatsServer();
+} catch (error) {
+  refuse((error as Error).message);
+}
 
 const whole = wholeProduct(seed, minutes * 60);
 const leftOut = leftOutOf(whole);

@@ -10,6 +10,8 @@ export const PAUSE_AFTER_FAILURE_MS = 250;
 const inVain = (what: string, waited_ms: number, cause?: unknown): Error =>
   new Error(`waited ${durationText(waited_ms)} in vain until ${what}`, { cause });
 
+export const hasWaitedInVain = (error: unknown): boolean => String(error).startsWith('Error: waited ');
+
 export async function until(what: string, holds: () => boolean | Promise<boolean>): Promise<void> {
   const end_ms = performance.now() + PATIENCE_MS;
   while (!(await holds())) {

@@ -98,10 +98,17 @@ export interface Outcome extends Span {
 }
 
 export type Resource =
-  'resident memory' | 'heap' | 'file descriptors' | 'store' | 'data directory' | 'backup directory';
+  | 'resident memory'
+  | 'heap'
+  | 'file descriptors'
+  | 'store'
+  | 'data directory'
+  | 'backup directory'
+  | 'backups'
+  | 'archive files';
 
 export interface Measurement {
-  /** A process with its id, or a directory. */
+  /** A process with the time of its start, or one history of the cluster. */
   readonly owner: string;
   readonly resource: Resource;
   readonly at_ms: number;
@@ -111,8 +118,8 @@ export interface Measurement {
 /** A fault, with the last recorded revision at its two ends. */
 export interface Struck {
   readonly name: string;
-  /** It can keep a member from archiving the times at which it applied changes. */
-  readonly losesTimes: boolean;
+  /** It can keep a member from archiving changes, or the times at which it applied them. */
+  readonly hindersArchive: boolean;
   readonly began_ms: number;
   readonly firstRevision: number;
   /** Infinity until it has healed. */
@@ -141,6 +148,8 @@ export interface RoundRecord {
   /** The recovery that has followed the round, or empty. */
   recovery: string;
   readonly recovered: Recovered[];
+  /** What the archive has of the revisions above `after`, up to `upTo`. */
+  archived: Pick<Watch, 'after' | 'upTo' | 'changes'>;
   /** `isFollowing`: the replica was connected when the read began, or when it failed. */
   readonly replicaReads: (Outcome & { readonly isFollowing: boolean })[];
   /** At the end. */
@@ -177,6 +186,7 @@ export const emptyRecord = (round: number, measurements: Measurement[] = []): Ro
   undos: [],
   recovery: '',
   recovered: [],
+  archived: { after: 0, upTo: 0, changes: [] },
   replicaReads: [],
   replicaCopies: [],
   quietCalls: [],

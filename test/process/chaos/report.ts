@@ -5,6 +5,7 @@ import { fileURLToPath } from 'node:url';
 import { counted, grouped } from '../../../common/text/amounts.js';
 import { momentText } from '../../../common/text/moments.js';
 import type { Breach } from './checks/all.js';
+import { hasWaitedInVain } from './patience.js';
 import type { RoundRecord, Struck } from './record.js';
 
 const DETAILS_SHOWN = 5;
@@ -31,7 +32,7 @@ export function roundText({ first, last, keys, watches }: RoundRecord): string {
 export function errorLines(error: unknown): string[] {
   if (!(error instanceof Error)) return [String(error)];
   // A wait that has run out says what is stuck, and its stack adds nothing.
-  const text = error.message.startsWith('waited ') ? error.message : (error.stack ?? error.message);
+  const text = hasWaitedInVain(error) ? error.message : (error.stack ?? error.message);
   return [text, ...(error.cause === undefined ? [] : errorLines(error.cause))];
 }
 

@@ -10,6 +10,8 @@ export interface Round {
   readonly record: RoundRecord;
   readonly ledger: Ledger;
   readonly keyCallers: KeyCallers;
+  /** For each kind of work beside that of `keyCallers`: when it last succeeded, in any round. */
+  readonly successes: Map<string, number>;
   /** Each caller and each fault has its own, so that the timing of one does not change the draws of another. */
   readonly chance: Chance;
   /** Aborts when the last fault has healed. */

@@ -6,6 +6,7 @@ import { pause } from '../../../server/process/clock.js';
 import { type Chance, createChance } from '../../../test-kit/testing/simulated/random.js';
 import { callers } from './callers/all.js';
 import { KeyCallers } from './callers/keys.js';
+import { untilAllWork } from './callers/repeat.js';
 import { Views } from './callers/views.js';
 import { startWatchers } from './callers/watchers.js';
 import { type Breach, breachesOf, breachesSoFar, type CheckName } from './checks/all.js';
@@ -13,7 +14,7 @@ import { Deployment } from './deployment.js';
 import { type FaultName, faultOf } from './faults/all.js';
 import { recoveries, type RecoveryName, rehearseRestores } from './faults/recoveries.js';
 import { Ledger, modelKv, readAll } from './ledger.js';
-import { inTime, insist, PATIENCE_MS } from './patience.js';
+import { hasWaitedInVain, inTime, insist, PATIENCE_MS } from './patience.js';
 import type { Plan } from './plans.js';
 import { DOCUMENTS, emptyRecord, KEYS, type Measurement, now_ms, RECIPES, type RoundRecord } from './record.js';
 import { errorLines, type Failure, keepFailure, newFailureDirectory, roundText } from './report.js';
@@ -27,6 +28,7 @@ const STEP_MS_MAX = 4 * PATIENCE_MS;
 const CALM_MS = 2_000;
 const MARKER = `${DOCUMENTS}marker`;
 const CHECKS_OF_RECOVERIES: CheckName[] = [
+  'the archive has every change',
   'a restore equals what callers saw',
   'a replica answers every local read, and ends equal to the cluster',
 ];
@@ -41,12 +43,12 @@ export interface Observer {
 export async function runChaos(plan: Plan, observer: Observer): Promise<Failure | null> {
   const deployment = await Deployment.layOut();
   const run = new Run(plan, deployment, observer);
-  const breaches = await run
-    .toEnd()
-    .catch((error: unknown) => [
-      { promise: 'everything recovers from a fault', details: errorLines(error) },
-      ...breachesSoFar(run.record),
-    ]);
+  const breaches = await run.toEnd().catch(async (error: unknown) => {
+    // A wait may have run out because a process has ended.
+    const ended = hasWaitedInVain(error) ? await deployment.assertRunning().then(() => [], errorLines) : [];
+    const stuck = { promise: 'everything recovers from a fault', details: [...errorLines(error), ...ended] };
+    return [stuck, ...breachesSoFar(run.record)];
+  });
   run.stop();
   if (breaches.length === 0) {
     await deployment.stop();
@@ -63,6 +65,7 @@ class Run {
   record = emptyRecord(0);
   readonly lines: string[] = [];
   readonly #measurements: Measurement[] = [];
+  readonly #successes = new Map<string, number>();
   readonly #chance: Chance;
   readonly #schedule: Schedule;
   readonly #recoveries: Deck<RecoveryName>;
@@ -140,7 +143,9 @@ class Run {
     const ledger = new Ledger(operator, record);
     const keyCallers = new KeyCallers(record.keys);
     const { signal } = this.#ending;
-    return { deployment, record, ledger, keyCallers, signal, chance: this.#chance.fork(), log: this.#log };
+    const successes = this.#successes;
+    const chance = this.#chance.fork();
+    return { deployment, record, ledger, keyCallers, successes, signal, chance, log: this.#log };
   }
 
   async #play(round: Round, views: Views, hasFaults: boolean): Promise<void> {
@@ -152,7 +157,7 @@ class Run {
     working.catch(() => this.#ending.abort());
     if (hasFaults) await this.#strikeInTurns(round);
     await Promise.race([working, round.keyCallers.oneWrites()]);
-    await Promise.race([working, round.keyCallers.allWrite()]);
+    await Promise.race([working, Promise.all([round.keyCallers.allWrite(), untilAllWork(round)])]);
     await pause(CALM_MS);
     this.#ending.abort();
     await inTime('the callers end', working, STEP_MS_MAX);
@@ -182,7 +187,7 @@ class Run {
     await pause(chance.below(0, this.plan.overlap > 0 ? 1_500 : 1));
     const struck = {
       name,
-      losesTimes: (restarts === true && strikes === 'members') || strikes === 'backups',
+      hindersArchive: (restarts === true && strikes === 'members') || strikes === 'backups',
       began_ms: now_ms(),
       firstRevision: ledger.revision,
       ended_ms: Infinity,

@@ -1,6 +1,7 @@
 /** A minute of `npm run soak`. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { GROWTH_MAX } from './checks/operation.js';
 import { leftOutOf, type Plan, wholeProduct } from './plans.js';
 import type { RoundRecord } from './record.js';
 import { failureText } from './report.js';
@@ -29,4 +30,6 @@ test('the whole product keeps its promises under faults, and through a restore',
     'recovered',
   ] as const;
   for (const part of parts) assert.notEqual(records[0]?.[part].length ?? 0, 0, `the first round has recorded ${part}`);
+  const measured = new Set(records[0]?.measurements.map(({ resource }) => resource));
+  assert.deepEqual(measured, new Set(Object.keys(GROWTH_MAX)), 'each resource is measured');
 });

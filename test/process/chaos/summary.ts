@@ -29,6 +29,7 @@ const evidence: Partial<Record<CheckName, (record: RoundRecord) => Counts>> = {
   'a lock has one holder': ({ locks }) => ({ 'guarded writes': locks.writes.length }),
   'a queue gives out each item once, in order': ({ queue }) => ({ items: queue.dequeued.length }),
   'undo puts a prefix back': ({ undos }) => ({ undos: undos.length }),
+  'the archive has every change': ({ archived }) => ({ changes: archived.changes.length }),
   'a restore equals what callers saw': ({ recovered }) => ({
     'to a revision': countOf(recovered, ({ target }) => 'revision' in target),
     'to a time': countOf(recovered, ({ target }) => 'time_ms' in target),

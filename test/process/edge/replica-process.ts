@@ -7,7 +7,7 @@ import { pause } from '../../../server/process/clock.js';
 import { hasEnded } from '../../../server/process/process-control.js';
 import { endWithThisProcess } from '../support/processes.js';
 
-const wait_max_ms = 60_000;
+const wait_max_ms = 120_000;
 
 interface Answer {
   readonly message?: string;

@@ -16,7 +16,7 @@ import { endChild, hasEnded } from '../../../server/process/process-control.js';
 import { endWithThisProcess } from './processes.js';
 import { makeRealDirectory } from './real-directory.js';
 
-const ready_max_ms = 60_000;
+const ready_max_ms = 120_000;
 const drain_max_ms = 15_000;
 
 type Flags = Readonly<Record<string, string>>;

@@ -3,7 +3,7 @@ import { op } from '../../../../client/index.js';
 import { toHex } from '../../../../common/base/bytes.js';
 import { DOCUMENTS } from '../record.js';
 import type { Round } from '../round.js';
-import { recordedPut, repeat } from './repeat.js';
+import { keepWorking, recordedPut } from './repeat.js';
 
 /** More keys together than `undo` writes in one transaction. */
 const FOLDERS = 10;
@@ -13,7 +13,7 @@ export async function writeDocuments(round: Round): Promise<void> {
   const { deployment, chance } = round;
   const client = await deployment.connect('app');
   const drawValue = (): string => toHex(chance.bytes(chance.below(8, 200)));
-  await repeat(round, 25, () => {
+  await keepWorking(round, 'a write of documents', 25, () => {
     const folder = `${DOCUMENTS}${chance.below(0, FOLDERS)}/`;
     if (chance.happens(0.02)) return client.kv.delete(folder, { prefix: true });
     if (chance.happens(0.95)) return recordedPut(round, client, folder + chance.below(0, FILES), drawValue());

@@ -3,7 +3,7 @@ import { Client, type ClientDuplexStream, credentials, Metadata, type ServiceErr
 import { fromText, prefixEnd } from '../../../../common/base/bytes.js';
 import { type Message, messageType, methodTypes } from '../../../../transport/etcd-api/schema.js';
 import type { ModelKv } from '../../../simulation/checks/model.js';
-import { PASSWORD } from '../deployment.js';
+import { type Deployment, PASSWORD } from '../deployment.js';
 import { modelKv } from '../ledger.js';
 
 const CHANNEL_OPTIONS = {
@@ -25,20 +25,37 @@ export interface WithHeader {
   readonly header: { readonly revision: number };
 }
 
+export interface RangeResponse extends WithHeader {
+  readonly kvs: readonly GrpcKv[];
+}
+
+export interface TxnResponse extends WithHeader {
+  readonly succeeded: boolean;
+  readonly responses: readonly { readonly response_range?: RangeResponse }[];
+}
+
 export const kvOfGrpc = ({ create_revision, mod_revision, ...kv }: GrpcKv): ModelKv =>
   modelKv({ ...kv, createRevision: create_revision, modRevision: mod_revision });
 
 export const rangeOf = (prefix: string) => ({ key: fromText(prefix), range_end: prefixEnd(fromText(prefix)) });
 
+export const endpointsOf = (deployment: Deployment): readonly string[] => [
+  ...deployment.members.map((name) => deployment.urlOf(name)),
+  ...deployment.sites.map(({ replica }) => replica.url),
+];
+
+export const isGrpcError = (error: unknown): boolean => (error as Partial<ServiceError>).metadata instanceof Metadata;
+
 /** The path and the codecs of a method, as gRPC's client takes them. */
 function methodOf<Response>(service: string, name: string) {
-  const types = methodTypes(`etcdserverpb.${service}`, name);
+  const fullName = `${service === 'Lock' ? 'v3lockpb' : 'etcdserverpb'}.${service}`;
+  const types = methodTypes(fullName, name);
   const request = messageType(types.request);
   const response = messageType(types.response);
   const encode = (message: Message): Buffer => Buffer.from(request.encode(message).finish());
   const decode = (bytes: Buffer) =>
     response.toObject(response.decode(bytes), { longs: Number, defaults: true }) as Response;
-  return [`/etcdserverpb.${service}/${name}`, encode, decode] as const;
+  return [`/${fullName}/${name}`, encode, decode] as const;
 }
 
 /** It calls as the user `app`, at whichever member or replica it is given. */

@@ -2,30 +2,23 @@
 import { fromText } from '../../../../common/base/bytes.js';
 import type { Message } from '../../../../transport/etcd-api/schema.js';
 import type { Input, ModelKv, Output } from '../../../simulation/checks/model.js';
-import type { Deployment } from '../deployment.js';
 import type { Round } from '../round.js';
-import { GrpcClient, type GrpcKv, kvOfGrpc, rangeOf, type WithHeader } from './grpc.js';
+import {
+  endpointsOf,
+  GrpcClient,
+  kvOfGrpc,
+  rangeOf,
+  type RangeResponse,
+  type TxnResponse,
+  type WithHeader,
+} from './grpc.js';
 
 const CALLERS = 3;
 const READER_TIMEOUT_MS = 1_000;
 /** The target `MOD` of a comparison. */
 const MOD_REVISION = 2;
 
-interface RangeResponse extends WithHeader {
-  readonly kvs: readonly GrpcKv[];
-}
-
-interface TxnResponse extends WithHeader {
-  readonly succeeded: boolean;
-  readonly responses: readonly { readonly response_range?: RangeResponse }[];
-}
-
 type Call = <Response>(method: string, request: Message) => Promise<Response>;
-
-export const endpointsOf = (deployment: Deployment): readonly string[] => [
-  ...deployment.members.map((name) => deployment.urlOf(name)),
-  ...deployment.sites.map(({ replica }) => replica.url),
-];
 
 /** Each call goes to a member or a replica that is drawn anew. */
 export async function callKeysOverGrpc({ deployment, record, keyCallers, chance, signal }: Round): Promise<void> {

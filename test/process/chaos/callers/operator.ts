@@ -3,6 +3,7 @@ import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { momentText } from '../../../../common/text/moments.js';
 import type { Diagnosis } from '../../../../server/doctor/rules/examination.js';
+import { parseArchiveName, parseBackupName } from '../../../../store/archive/names.js';
 import { PATIENCE_MS } from '../patience.js';
 import { DOCUMENTS, now_ms, type Resource } from '../record.js';
 import type { Round } from '../round.js';
@@ -78,6 +79,11 @@ export function measureResources(round: Round): Promise<void> {
     const owner = `${name}, started at ${momentText(1_000 * valueOf('process_start_time_seconds'))}`;
     for (const [metric, resource] of Object.entries(METRICS)) note(owner, resource, valueOf(metric));
     note(owner, 'data directory', bytesIn(cluster.dataDirectory(name)));
+    if (!deployment.members.includes(name)) return;
+    // The store is small, so files that are never removed show sooner by their number than by their size.
+    const files = readdirSync(deployment.backups);
+    note(owner, 'backups', files.filter((file) => parseBackupName(file)?.member === name).length);
+    note(owner, 'archive files', files.filter((file) => parseArchiveName(file)?.member === name).length);
   };
   return repeat(round, 2_000, async () => {
     note(`history ${deployment.history}`, 'backup directory', bytesIn(deployment.backups));

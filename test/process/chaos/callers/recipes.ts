@@ -1,4 +1,4 @@
-/** Callers of leases, of a lock and of a queue: one of each at the center, and one at each replica. */
+/** Callers of leases, of a lock and of a queue: at the center, at each replica, and over gRPC where it has them. */
 import { type Client, createMutex, createQueue, op, openSession, QuorateError } from '../../../../client/index.js';
 import { toText } from '../../../../common/base/bytes.js';
 import { pause } from '../../../../server/process/clock.js';
@@ -6,7 +6,8 @@ import { COUNTER, LOCK, type Written } from '../../support/fencing-judge.js';
 import { insist, until } from '../patience.js';
 import { type Lease, now_ms, RECIPES } from '../record.js';
 import type { Round } from '../round.js';
-import { repeat } from './repeat.js';
+import { GrpcRecipes, type HeldLease } from './recipes-over-grpc.js';
+import { keepWorking } from './repeat.js';
 
 const TTL_MS = 3_000;
 const LEASED = `${RECIPES}leased/`;
@@ -21,26 +22,45 @@ async function atEachPlace(round: Round, work: (client: Client, place: string) =
   await Promise.all([undefined, ...deployment.sites].map(workAt));
 }
 
+async function grantOverNats(client: Client, ttl_ms: number): Promise<HeldLease> {
+  const { id, ttlMs } = await client.lease.grant(ttl_ms);
+  return {
+    id,
+    ttl_ms: ttlMs,
+    attach: (key) => client.kv.put(key, '', { lease: id }),
+    renew: async () => (await client.lease.keepAliveOnce(id)).ttlMs,
+    revoke: () => client.lease.revoke(id),
+  };
+}
+
 /** Each lease is renewed a few times, and then revoked or left to expire. */
 export async function holdLeases(round: Round): Promise<void> {
   const { record, chance, deployment } = round;
-  const holdOne = async (client: Client): Promise<void> => {
+  const holdOne = async (grant: () => Promise<HeldLease>): Promise<void> => {
     const granted_ms = now_ms();
-    const { id, ttlMs } = await client.lease.grant(TTL_MS);
-    const lease: Lease = { key: `${LEASED}${id}`, promised_ms: granted_ms + ttlMs };
+    const held = await grant();
+    const lease: Lease = { key: `${LEASED}${held.id}`, promised_ms: granted_ms + held.ttl_ms };
     record.leases.push(lease);
-    await client.kv.put(lease.key, '', { lease: id });
-    for (let renewals = chance.below(0, 4); renewals > 0; renewals--) {
+    await held.attach(lease.key);
+    for (let renewals = chance.below(1, 4); renewals > 0; renewals--) {
       await pause(chance.below(0, TTL_MS / 2));
       const sent_ms = now_ms();
-      const renewed = await client.lease.keepAliveOnce(id);
-      lease.promised_ms = sent_ms + renewed.ttlMs;
+      const ttl_ms = await held.renew();
+      if (ttl_ms === 0) return;
+      lease.promised_ms = sent_ms + ttl_ms;
     }
     if (chance.happens(0.7)) return;
     lease.promised_ms = Math.min(lease.promised_ms, now_ms());
-    await client.lease.revoke(id);
+    await held.revoke();
   };
-  await atEachPlace(round, (client) => repeat(round, 100, () => holdOne(client)));
+  const hold = (api: string, grant: () => Promise<HeldLease>): Promise<void> =>
+    keepWorking(round, `a lease over ${api}`, 100, () => holdOne(grant));
+  const grpc = new GrpcRecipes(round);
+  await Promise.all([
+    atEachPlace(round, (client) => hold('NATS', () => grantOverNats(client, TTL_MS))),
+    hold('gRPC', () => grpc.grant(TTL_MS)),
+  ]);
+  grpc.close();
   await until('the leases that nobody renews have expired', async () => {
     const { count } = await insist(() => deployment.operator.kv.get(LEASED, { prefix: true, countOnly: true }));
     return count === 0;
@@ -59,10 +79,16 @@ export async function contendForLock(round: Round): Promise<void> {
     const { succeeded, header } = await client.kv.txn().if(isOwner()).then(raise).commit();
     if (succeeded) record.locks.writes.push({ ...written, key, revision: header.revision });
   };
-  await atEachPlace(round, (client, place) => {
+  const contendAt = (client: Client, place: string): Promise<void> => {
     const confined = client.namespace(record.locks.prefix);
-    return repeat(round, 150, () => holdOnce(confined, place));
-  });
+    return keepWorking(round, 'the lock over NATS', 150, () => holdOnce(confined, place));
+  };
+  const grpc = new GrpcRecipes(round);
+  await Promise.all([
+    atEachPlace(round, contendAt),
+    keepWorking(round, 'the lock over gRPC', 150, () => grpc.holdLock()),
+  ]);
+  grpc.close();
 }
 
 export async function useQueue(round: Round): Promise<void> {
@@ -85,6 +111,6 @@ export async function useQueue(round: Round): Promise<void> {
         throw error;
       }
     };
-    return Promise.all([repeat(round, 250, produce), repeat(round, 100, consume)]);
+    return Promise.all([keepWorking(round, 'enqueue', 250, produce), keepWorking(round, 'dequeue', 100, consume)]);
   });
 }

@@ -3,7 +3,7 @@ import { QuorateError } from '../../../../client/index.js';
 import { toHex } from '../../../../common/base/bytes.js';
 import { now_ms } from '../record.js';
 import type { Round } from '../round.js';
-import { recordedPut, repeat } from './repeat.js';
+import { keepWorking, recordedPut, repeat } from './repeat.js';
 
 const FLOODING_CALLERS = 24;
 
@@ -11,12 +11,13 @@ const FLOODING_CALLERS = 24;
 export async function callWithinLimits(round: Round): Promise<void> {
   const { deployment, record, chance } = round;
   const client = await deployment.connect('quiet');
-  await repeat(round, 100, async () => {
+  await keepWorking(round, 'a call of the quiet tenant', 100, async () => {
     const key = `tenants/quiet/${chance.below(0, 20)}`;
     const began_ms = now_ms();
     const call = chance.happens(0.5) ? client.kv.get(key) : recordedPut(round, client, key, `${began_ms}`);
     const error = await call.then(() => '', String);
     record.quietCalls.push({ caller: 'quiet', error, began_ms, ended_ms: now_ms() });
+    await call;
   });
   await deployment.disconnect(client);
 }

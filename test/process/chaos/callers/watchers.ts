@@ -5,8 +5,7 @@ import { changeOf, modelKv } from '../ledger.js';
 import { PAUSE_AFTER_FAILURE_MS, until } from '../patience.js';
 import { APPS, DOCUMENTS, type Watch } from '../record.js';
 import type { Round } from '../round.js';
-import { GrpcClient, type GrpcKv, kvOfGrpc, rangeOf, type WithHeader } from './grpc.js';
-import { endpointsOf } from './keys-over-grpc.js';
+import { endpointsOf, GrpcClient, type GrpcKv, kvOfGrpc, rangeOf, type WithHeader } from './grpc.js';
 
 /** The type `PUT` of an event. */
 const PUT = 0;

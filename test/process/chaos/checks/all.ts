@@ -1,6 +1,6 @@
 /** What users are promised, each with its check: a pure function that gives one sentence for each breach. */
 import type { RoundRecord } from '../record.js';
-import { checkReplicas, checkViews, checkWatchers } from './followers.js';
+import { checkArchive, checkReplicas, checkViews, checkWatchers } from './followers.js';
 import { checkRecoveries, checkUndos } from './going-back.js';
 import { checkLinearizable } from './linearizable.js';
 import { checkDoctor, checkQuietTenant, checkResources } from './operation.js';
@@ -18,6 +18,7 @@ export const checks = {
   'a lock has one holder': checkLock,
   'a queue gives out each item once, in order': checkQueue,
   'undo puts a prefix back': checkUndos,
+  'the archive has every change': checkArchive,
   'a restore equals what callers saw': checkRecoveries,
   'a tenant within its limits is not refused': checkQuietTenant,
   'doctor agrees with the writes': checkDoctor,

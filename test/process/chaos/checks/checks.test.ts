@@ -42,6 +42,11 @@ function restoreRevision5At({ recovered }: RoundRecord, time_ms: number): void {
   recovered.push({ how: 'a restore', target: { time_ms }, kvs: recovered[0]?.kvs ?? [] });
 }
 
+function killLeaderUntil({ faults }: RoundRecord, lastRevision: number): void {
+  const span = { began_ms: timeOf(6) + 100, ended_ms: timeOf(lastRevision), firstRevision: 6, lastRevision };
+  faults.push({ name: 'kill the leader', hindersArchive: true, ...span });
+}
+
 function timeOutAtReplica({ replicaReads }: RoundRecord, isFollowing: boolean): void {
   replicaReads.push({ caller: 'a replica', error: 'etcdserver: request timed out', isFollowing, ...SPAN });
 }
@@ -121,6 +126,12 @@ const errors: Record<CheckName, readonly (readonly [string, RegExp, Plant])[]> =
       /ended after revision 8/,
       (_, { watches }) => Object.assign(watches[0] ?? {}, { error: 'etcdserver: cluster ID mismatch' }),
     ],
+    [
+      'a watcher that is always cancelled',
+      /never got an event/,
+      (_, { watches }) =>
+        watches.push({ watcher: 'other', prefix: '', after: 8, upTo: 8, changes: [], error: 'compacted' }),
+    ],
   ],
   'a view is the store at its revision': [
     [
@@ -194,6 +205,21 @@ const errors: Record<CheckName, readonly (readonly [string, RegExp, Plant])[]> =
       },
     ],
   ],
+  'the archive has every change': [
+    [
+      'a gap without a fault',
+      /got revision 7 .*, where revision 6/,
+      (_, { archived }) => archived.changes.splice(1, 1),
+    ],
+    [
+      'half of a revision, also under a fault',
+      /got nothing, where revision 8/,
+      (_, record) => {
+        killLeaderUntil(record, 8);
+        record.archived.changes.pop();
+      },
+    ],
+  ],
   'a restore equals what callers saw': [
     [
       'the revision before its target',
@@ -218,6 +244,12 @@ const errors: Record<CheckName, readonly (readonly [string, RegExp, Plant])[]> =
       /space exceeded/,
       (_, { quietCalls }) => quietCalls.push({ caller: 'quiet', error: 'mvcc: database space exceeded', ...SPAN }),
     ],
+    [
+      'limits that refuse nobody',
+      /the flood was never refused/,
+      (_, { quietCalls }) =>
+        quietCalls.push(...Array.from({ length: 100 }, () => ({ caller: 'quiet', error: '', ...SPAN }))),
+    ],
   ],
   'doctor agrees with the writes': [
     [
@@ -239,6 +271,11 @@ const errors: Record<CheckName, readonly (readonly [string, RegExp, Plant])[]> =
       'sockets that stay open',
       /file descriptors/,
       (_, record) => measure(record, 'file descriptors', [40, 50, 60, 70, 80, 90]),
+    ],
+    [
+      'backups that are never removed',
+      /backups over 5 min: 0, 8, 16/,
+      (_, record) => measure(record, 'backups', [0, 4, 8, 12, 16, 20]),
     ],
     [
       'a heap that grows beneath its garbage',
@@ -279,9 +316,12 @@ const innocent: Record<string, Plant> = {
     );
   },
   'a restore to a time lacks a put whose time a killed member had noted': (_, record) => {
-    const span = { began_ms: timeOf(6) + 100, ended_ms: timeOf(7), firstRevision: 6, lastRevision: 7 };
-    record.faults.push({ name: 'kill the leader', losesTimes: true, ...span });
+    killLeaderUntil(record, 7);
     restoreRevision5At(record, timeOf(6) + 500);
+  },
+  'the archive lacks a revision from before a member was killed': (_, record) => {
+    killLeaderUntil(record, 7);
+    record.archived.changes.splice(1, 1);
   },
 };
 
@@ -316,7 +356,7 @@ test('a round that is cut short is judged as far as its changes are recorded', (
 test('a failure names its seed, the broken promise, the faults and its files', () => {
   const record = recordWith((_, { hashes, faults }) => {
     hashes.push({ member: 'n3', hash: '8' });
-    faults.push({ name: 'kill two', losesTimes: true, firstRevision: 4, lastRevision: 9, ...SPAN });
+    faults.push({ name: 'kill two', hindersArchive: true, firstRevision: 4, lastRevision: 9, ...SPAN });
   });
   const text = failureText({ seed: 77, breaches: breachesOf(record), record, directory: '/kept' });
   assert.match(

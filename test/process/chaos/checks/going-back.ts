@@ -69,7 +69,10 @@ function checkTime(record: RoundRecord, timeline: Timeline, { how, kvs }: Recove
 function revisionsAt({ first, last, changes, writes, faults }: RoundRecord, time_ms: number) {
   const later = writes.filter(({ began_ms }) => began_ms > time_ms + CLOCK_ERROR_MS);
   const highest = later.reduce((lowest, { revision }) => Math.min(lowest, revision - 1), last.revision);
-  const safeFrom_ms = Math.max(0, ...faults.filter(({ losesTimes }) => losesTimes).map(({ ended_ms }) => ended_ms));
+  const safeFrom_ms = Math.max(
+    0,
+    ...faults.filter(({ hindersArchive }) => hindersArchive).map(({ ended_ms }) => ended_ms),
+  );
   const earlier = changes.findLast(({ seen_ms }) => seen_ms > safeFrom_ms && seen_ms < time_ms - CLOCK_ERROR_MS);
   return { lowest: earlier?.revision ?? first.revision, highest };
 }

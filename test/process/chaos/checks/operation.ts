@@ -6,8 +6,14 @@ import type { Measurement, Resource, RoundRecord, Span, Write } from '../record.
 
 const MiB = 2 ** 20;
 
+/** While the quiet tenant has this many answers, the flood exceeds its limits on any machine. */
+const QUIET_ANSWERS_MIN = 100;
+
 /** Timeouts are no refusals: faults cause them too. */
-export function checkQuietTenant({ quietCalls }: RoundRecord): string[] {
+export function checkQuietTenant({ quietCalls, floodRefusals }: RoundRecord): string[] {
+  const answers = quietCalls.filter(({ error }) => error === '').length;
+  if (floodRefusals === 0 && answers >= QUIET_ANSWERS_MIN)
+    return ['the flood was never refused, so no limit is in force'];
   return quietCalls
     .filter(({ error }) => /too many requests|space exceeded/.test(error))
     .map(({ error, began_ms }) => `its call at ${momentText(began_ms)} failed with ${error}`);
@@ -46,14 +52,17 @@ export function didWritesSucceed(writes: readonly Write[], { began_ms, ended_ms 
  * By how much a resource may grow from one third of a process's time to the next, twice in a row. Each is over half of
  * what a sound process gains while its caches and its first log segment fill, however slowly they do.
  */
-const GROWTH_MAX: Record<Resource, number> = {
+export const GROWTH_MAX: Record<Resource, number> = {
   'resident memory': 160 * MiB,
   heap: 32 * MiB,
   'file descriptors': 12,
   store: 4 * MiB,
   'data directory': 96 * MiB,
   'backup directory': 24 * MiB,
+  backups: 3,
+  'archive files': 10,
 };
+const COUNTED: readonly Resource[] = ['file descriptors', 'backups', 'archive files'];
 const MEASURED_MS_MIN = 3 * MINUTE_MS;
 
 export interface Trend {
@@ -85,7 +94,7 @@ function trendOf(series: readonly Measurement[]): Trend {
 }
 
 export function trendText({ owner, resource, duration_ms, lows }: Trend): string {
-  const amounts = lows.map(resource === 'file descriptors' ? grouped : sizeText);
+  const amounts = lows.map(COUNTED.includes(resource) ? grouped : sizeText);
   return `${owner}: ${resource} over ${durationText(duration_ms)}: ${amounts.join(', ')}`;
 }
 

@@ -78,6 +78,7 @@ function writeDocuments(story: Story): void {
   record.undos.push({ prefix: DOCUMENTS, to: 5, seen: 7, revisions: [8], after: 8 });
   const changes = record.changes.filter(({ key }) => key.startsWith(DOCUMENTS));
   record.watches.push({ watcher: 'documents', prefix: DOCUMENTS, after: 1, upTo: 8, changes, error: 'compacted' });
+  record.archived = { after: 4, upTo: 8, changes: [...changes] };
   record.views.push({ holder: 'a view', prefix: DOCUMENTS, revision: 8, kvs: [{ key: DOCUMENT, value: 'old' }] });
   record.replicaCopies.push({ holder: 'a replica', prefix: DOCUMENTS, revision: 8, kvs: story.kvs(DOCUMENTS) });
 }

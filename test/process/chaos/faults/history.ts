@@ -1,7 +1,7 @@
 /** What an operator does to the history while the callers work. */
 import { isError } from '../../../../common/api/errors.js';
 import { pause } from '../../../../server/process/clock.js';
-import { insist } from '../patience.js';
+import { insist, until } from '../patience.js';
 import { DOCUMENTS, type Undo } from '../record.js';
 import type { Round } from '../round.js';
 
@@ -15,14 +15,22 @@ export async function compactEverything({ deployment, ledger, chance }: Round): 
   }
 }
 
-/** A revision that is compacted is read from the archive. Under another fault the command may fail, and says so. */
-export async function undoDocuments({ deployment, record, ledger, chance, log }: Round): Promise<void> {
+/** Under another fault the command may fail, and says so. It is then run again. */
+export const undoDocuments = (round: Round): Promise<void> => until('an undo succeeds', () => tryUndo(round));
+
+/** A revision that is compacted is read from the archive. */
+async function tryUndo({ deployment, record, ledger, chance, log }: Round): Promise<boolean> {
   const to = chance.below(record.first.revision, ledger.revision + 1);
   const words = ['undo', '--prefix', DOCUMENTS, `--to=${to}`, `--from=${deployment.backups}`, '-w', 'json'];
   const { stdout, stderr, code } = await deployment.ctl(...words);
   const report = stdout === '' ? undefined : (JSON.parse(stdout) as Omit<Undo, 'prefix' | 'after'>);
   // Keys that a caller has changed meanwhile are skipped, which is the only error after a whole undo.
-  if (report === undefined || (code !== 0 && !/meanwhile/.test(stderr))) return log(`undo failed: ${stderr.trim()}`);
+  if (report === undefined || (code !== 0 && !/meanwhile/.test(stderr))) {
+    log(`undo failed: ${stderr.trim()}`);
+    await pause(1_000);
+    return false;
+  }
   const { header } = await insist(() => deployment.operator.kv.get('x'));
   record.undos.push({ prefix: DOCUMENTS, to, seen: report.seen, revisions: report.revisions, after: header.revision });
+  return true;
 }

@@ -10,9 +10,11 @@ import type { ClusterId } from '../../../../common/raft-types.js';
 import { pause } from '../../../../server/process/clock.js';
 import { Archive } from '../../../../store/archive/archive.js';
 import { FileDisk } from '../../../../store/engine/file-disk.js';
+import { decodeRecord } from '../../../../store/state/revision-record.js';
+import { kvOfGrpc } from '../callers/grpc.js';
 import { readAtReplicas } from '../callers/operator.js';
 import { copyDirectory, type Deployment, emptyDirectory, FOUNDERS, PASSWORD } from '../deployment.js';
-import { readAll } from '../ledger.js';
+import { changeOf, readAll } from '../ledger.js';
 import { insist, until } from '../patience.js';
 import { DOCUMENTS, now_ms, type Recovered } from '../record.js';
 import type { Round } from '../round.js';
@@ -25,6 +27,7 @@ const PROBE = `${DOCUMENTS}0/0`;
 const BUMP = 1_000_000_000;
 /** Targets are well within the time for which the archive is kept. */
 const TARGET_AGE_MS_MAX = 45_000;
+const COMPARED_AGE_MS_MAX = 90_000;
 /** A time this long after the first revision of a round is after it at every member. */
 const TARGET_MARGIN_MS = 1_000;
 
@@ -83,7 +86,8 @@ async function restoreMembers(round: Round): Promise<void> {
 /** Restores to a revision and to a time, each into one node of another cluster name, while the cluster runs. */
 export async function rehearseRestores(round: Round): Promise<void> {
   const { record, chance } = round;
-  const { clusterId, candidates } = await surveyArchive(round);
+  const { id, clusterId, candidates } = await surveyArchive(round);
+  await readArchive(round, id);
   const flags = [`--cluster-id=${clusterId}`, `--cluster-name=${REHEARSAL}`];
   const revision = { revision: chance.pick(candidates).revision };
   await restore(round, REHEARSAL, revision, flags);
@@ -91,9 +95,27 @@ export async function rehearseRestores(round: Round): Promise<void> {
 
   // The check is exact only for a time after the last fault.
   const calm = candidates.filter(({ seen_ms }) => record.faults.every(({ ended_ms }) => ended_ms < seen_ms));
-  const time = { time_ms: Math.floor(chance.pick(calm).seen_ms) };
-  if (await restoreUnlessInDoubt(round, REHEARSAL, time, flags)) await readRehearsal(round, time);
+  await until('a restore to a time is accepted', async () => {
+    const time = { time_ms: Math.floor(chance.pick(calm).seen_ms) };
+    const isAccepted = await restoreUnlessInDoubt(round, REHEARSAL, time, flags);
+    if (isAccepted) await readRehearsal(round, time);
+    return isAccepted;
+  });
 }
+
+/** A restore replays only the few revisions after a backup. So the archive itself is compared too. */
+async function readArchive({ deployment, record }: Round, id: ClusterId): Promise<void> {
+  const oldest_ms = now_ms() - COMPARED_AGE_MS_MAX;
+  const after = record.changes.findLast(({ seen_ms }) => seen_ms < oldest_ms)?.revision ?? record.first.revision;
+  record.archived = { after, upTo: record.last.revision, changes: [] };
+  const walk = { first: after + 1, last: record.last.revision, onGap: () => undefined };
+  for await (const { revision, records } of archiveOf(deployment).revisions(id, walk)) {
+    const kvs = records.map((each) => kvOfGrpc(decodeRecord(each, revision)));
+    record.archived.changes.push(...kvs.map((kv) => changeOf(kv.version === 0 ? 'delete' : 'put', kv)));
+  }
+}
+
+const archiveOf = ({ backups }: Deployment): Archive => new Archive(new FileDisk('.'), [backups]);
 
 async function readRehearsal({ deployment, record }: Round, target: Target): Promise<void> {
   const { cluster } = deployment;
@@ -147,7 +169,7 @@ async function putDirectoriesBack({ deployment, record, chance }: Round): Promis
 /** Waits until the archive has the whole round. The candidates are the changes that a restore must reach. */
 async function surveyArchive({ deployment, record, log }: Round) {
   const { header } = await insist(() => deployment.operator.kv.get('x'));
-  const archive = new Archive(new FileDisk('.'), [deployment.backups]);
+  const archive = archiveOf(deployment);
   const id = header.clusterId as ClusterId;
   const end = record.last.revision;
   await until(`revision ${end} can be restored, and each member has archived it`, async () => {
@@ -166,7 +188,7 @@ async function surveyArchive({ deployment, record, log }: Round) {
     const isRestorable = restorable.some(({ first, last }) => first <= revision && revision <= last);
     return revision === end || (isRestorable && revision < end && seen_ms >= oldest_ms);
   });
-  return { clusterId: hex16(id), candidates };
+  return { id, clusterId: hex16(id), candidates };
 }
 
 /** The command may refuse a time that a fault has left in doubt. False if it does. */
