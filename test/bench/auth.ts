@@ -37,7 +37,7 @@ export async function benchAuth(options: BenchOptions): Promise<string> {
     return [
       '| calls a second | with authentication, over without (lowest to highest turn) |\n|---|--:|',
       ...rows,
-      `\nA check for a user with ${inShort(ROLES)} roles of ${RANGES} ranges each: ${measureCheck_us().toFixed(2)} µs.`,
+      `\nA permission check, with ${inShort(ROLES)} roles of ${RANGES} ranges: ${measureCheck_us().toFixed(2)} µs.`,
       `${LOGINS} logins at once, right: ${await logInAtOnce(root, servers, () => USER.userPassword)}`,
       `${LOGINS} logins at once, wrong: ${await logInAtOnce(root, servers, (login) => `wrong ${login}`)}\n`,
     ].join('\n');

@@ -42,7 +42,7 @@ export const watchingMeanings = {
     `to ${WATCH.watchers} watchers on ${WATCH.connections} connections, ${WATCH.rounds} rounds after ` +
     `a warm-up, the medians of ${WATCH_TURNS} turns`,
   stalled: `${STALLED.callers} callers put one key that one watcher watches and never reads`,
-  leases: `${LEASES.leases} leases of ${LEASES.ttl_seconds} s kept alive by one client`,
+  leases: `${LEASES.leases} leases of ${LEASES.ttl_seconds} s kept alive by one client (etcd's is at the leader)`,
 };
 
 export async function benchWatching(running: Running, options: BenchOptions): Promise<readonly Watching[]> {
@@ -113,7 +113,11 @@ async function benchLeases(
 
 /** What is no longer alive costs nothing: with many of them gone the figure means nothing. */
 async function keepAlive(system: System, cluster: Cluster, task: Omit<LeasesTask, 'pids'>): Promise<Results['leases']> {
-  const found = await perform(system, cluster, { ...task, pids: cluster.pids });
+  const { target, members, pids } = cluster;
+  const leader = members.indexOf(await cluster.leader());
+  // A follower of etcd passes each renewal on alone. That costs far more, and can be too slow to keep the leases.
+  const servers = system.name === 'etcd' ? target.servers.slice(leader, leader + 1) : target.servers;
+  const found = await perform(system, { target: { ...target, servers } }, { ...task, pids });
   if (found.alive >= task.leases * 0.95) return found;
   throw new Error(`${system.name}: of ${task.leases} leases that were kept alive ${found.alive} are left`);
 }
