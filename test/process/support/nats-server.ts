@@ -1,5 +1,6 @@
 /** A NATS server of a test's own: on a free port of the loopback interface, gone when the test is. */
 import { type ChildProcess, spawn } from 'node:child_process';
+import { rmSync } from 'node:fs';
 import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -68,7 +69,10 @@ async function start(directory: string, port: number, options: NatsServerOptions
   const child = spawn(findNatsServer().path, ['-c', file], { stdio: ['ignore', 'ignore', 'pipe'] });
   child.stderr?.resume();
   // A test that dies takes its server along, also when its runner ends it.
-  const endWithTest = () => child.kill('SIGKILL');
+  const endWithTest = () => {
+    child.kill('SIGKILL');
+    rmSync(directory, { recursive: true, force: true });
+  };
   const endedByRunner = () => process.exit(143);
   process.once('exit', endWithTest).once('SIGTERM', endedByRunner);
   child.once('exit', () => process.removeListener('exit', endWithTest).removeListener('SIGTERM', endedByRunner));

@@ -24,9 +24,9 @@ const FIRST_A = { key: 'a', value: 'first', create: 2, mod: 2, version: 1 };
 type Plant = (story: Story, record: RoundRecord) => unknown;
 
 /** A measurement each minute. */
-function measure({ measurements }: RoundRecord, resource: Resource, amounts: readonly number[]): void {
+function measure({ measurements }: RoundRecord, resource: Resource, amounts: readonly number[], unit = 1): void {
   for (const [minute, amount] of amounts.entries())
-    measurements.push({ owner: 'n1', resource, amount, at_ms: minute * 60_000 });
+    measurements.push({ owner: 'n1', resource, amount: amount * unit, at_ms: minute * 60_000 });
 }
 
 /** Writes of 10 ms each, from two seconds before `SPAN` until after it. */
@@ -278,14 +278,19 @@ const errors: Record<CheckName, readonly (readonly [string, RegExp, Plant])[]> =
       (_, record) => measure(record, 'backups', [0, 4, 8, 12, 16, 20]),
     ],
     [
+      'log segments that are never removed',
+      /data directory/,
+      (_, record) => measure(record, 'data directory', [0, 30, 60, 90, 120, 150], MiB),
+    ],
+    [
+      'archive files that are never removed',
+      /archive files/,
+      (_, record) => measure(record, 'archive files', [1, 6, 11, 16, 21, 26]),
+    ],
+    [
       'a heap that grows beneath its garbage',
       /heap/,
-      (_, record) =>
-        measure(
-          record,
-          'heap',
-          [50, 300, 100, 300, 150, 300].map((amount) => amount * MiB),
-        ),
+      (_, record) => measure(record, 'heap', [50, 300, 100, 300, 150, 300], MiB),
     ],
   ],
 };
@@ -309,11 +314,7 @@ const innocent: Record<string, Plant> = {
     undos.push({ prefix: DOCUMENTS, to: 5, seen, revisions: [after], after });
   },
   'memory grows, and then stays': (_, record) => {
-    measure(
-      record,
-      'resident memory',
-      [100, 300, 440, 450, 450, 460].map((amount) => amount * MiB),
-    );
+    measure(record, 'resident memory', [100, 300, 440, 450, 450, 460], MiB);
   },
   'a restore to a time lacks a put whose time a killed member had noted': (_, record) => {
     killLeaderUntil(record, 7);

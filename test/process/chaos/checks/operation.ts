@@ -57,10 +57,10 @@ export const GROWTH_MAX: Record<Resource, number> = {
   heap: 32 * MiB,
   'file descriptors': 12,
   store: 4 * MiB,
-  'data directory': 96 * MiB,
+  'data directory': 56 * MiB,
   'backup directory': 24 * MiB,
   backups: 3,
-  'archive files': 10,
+  'archive files': 9,
 };
 const COUNTED: readonly Resource[] = ['file descriptors', 'backups', 'archive files'];
 const MEASURED_MS_MIN = 3 * MINUTE_MS;
