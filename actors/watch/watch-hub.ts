@@ -36,11 +36,13 @@ export const watchHubActor = fromCallback<WatchHubMessage, WatchHubInput>((actor
   const { input, receive } = actor;
   const system: System = actor.system;
   const hub = newHub(input, system);
+  // The actors of a node that fails end before its streams do.
+  const send = (message: WatchHubMessage): void => postIfOpen(system, 'watchHub', message);
   input.inbound.watching = (stream, opening, opener) => {
-    post(system, 'watchHub', { type: 'opened', stream, opening, principal: opener });
+    send({ type: 'opened', stream, opening, principal: opener });
     return {
-      received: (request, principal) => post(system, 'watchHub', { type: 'received', stream, request, principal }),
-      gone: () => post(system, 'watchHub', { type: 'gone', stream }),
+      received: (request, principal) => send({ type: 'received', stream, request, principal }),
+      gone: () => send({ type: 'gone', stream }),
     };
   };
   input.inbound.watches = () => watchStats(hub);

@@ -130,6 +130,11 @@ export async function openHub(commit = 0) {
     write,
     deliver,
     open,
+    /** Ends the node's actors, as a full disk does. */
+    fail: () => {
+      actor.subscribe({ error: () => undefined });
+      deliver({ type: 'failed', error: new Error('no space') });
+    },
     tick: (ms: number) => deliver({ type: 'tick', now_ms: (now_ms += ms) }),
     /** Lets what the store was asked for come back. */
     settle: async () => {

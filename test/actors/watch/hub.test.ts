@@ -332,3 +332,13 @@ test('B-40 a learner takes no watcher, on a new stream or on one of before', asy
   assert.deepEqual([late.refused, late.said], [text, []]);
   await hub.kv.close();
 });
+
+test('streams that outlast the hub throw nothing, which would hide why the node has ended', async () => {
+  const hub = await openHub();
+  const watch = hub.open(create());
+  hub.fail();
+  assert.doesNotThrow(() => watch.pending({ type: 'acknowledge', number: 1 }));
+  assert.doesNotThrow(() => watch.gone());
+  assert.doesNotThrow(() => hub.open(create()));
+  await hub.kv.close();
+});
