@@ -320,6 +320,13 @@ const innocent: Record<string, Plant> = {
     killLeaderUntil(record, 7);
     restoreRevision5At(record, timeOf(6) + 500);
   },
+  'a restore to a time shows no trace of a key that came and went just before': (story, { recovered }) => {
+    const time_ms = timeOf(story.put(OTHER_DOCUMENT, 'lasting')) + 500;
+    story.change(['brief', '']);
+    story.change(['brief', null]);
+    story.change([DOCUMENT, null]);
+    recovered.push({ how: 'a restore', target: { time_ms }, kvs: story.kvs('') });
+  },
   'the archive lacks a revision from before a member was killed': (_, record) => {
     killLeaderUntil(record, 7);
     record.archived.changes.splice(1, 1);

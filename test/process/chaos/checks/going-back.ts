@@ -51,10 +51,7 @@ export function checkRecoveries(record: RoundRecord): string[] {
 function checkTime(record: RoundRecord, timeline: Timeline, { how, kvs }: Recovered, time_ms: number): string[] {
   const { lowest, highest } = revisionsAt(record, time_ms);
   const newestPut = kvs.reduce((newest, { mod }) => Math.max(newest, mod), lowest);
-  const laterPut = record.changes.find(({ revision, kv }) => revision > newestPut && kv !== null);
-  const last = Math.min(highest, laterPut === undefined ? highest : laterPut.revision - 1);
-  // Only deletions lie between these candidates.
-  for (let revision = newestPut; revision <= last; revision++) {
+  for (let revision = newestPut; revision <= highest; revision++) {
     if (timeline.differences(kvs, revision) === '') return [];
   }
   const expected = `${momentText(time_ms)}, which is a revision from ${lowest} to ${highest}`;
