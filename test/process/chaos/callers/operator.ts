@@ -11,12 +11,12 @@ import { repeat } from './repeat.js';
 
 const HEALTH_BY_EXIT_CODE = ['healthy', 'warning', 'down'];
 const KEPT_REVISIONS = 2_000;
-/** By the pattern of their names. */
 const METRICS = {
   process_resident_memory_bytes: 'resident memory',
   nodejs_heap_size_used_bytes: 'heap',
   process_open_fds: 'file descriptors',
-  '(?:etcd_mvcc_db_total_size_in_use_in|quorate_replica_db_size)_bytes': 'store',
+  // A replica reports no such metric. Its size includes free space that is not yet reclaimed, like its directory's.
+  etcd_mvcc_db_total_size_in_use_in_bytes: 'store',
 } as const;
 
 /** `doctor` runs in the callers' process. So a busy machine cannot hold it up while their writes go on. */
