@@ -47,8 +47,8 @@ const minutes = Number(flags.minutes ?? 60);
 if (!/^\d{1,10}$/.test(flags.seed ?? '0')) refuse(`--seed is "${flags.seed}": give a whole number`);
 if (!(minutes > 0 && Number.isFinite(minutes))) refuse(`--minutes is "${flags.minutes}": give a number above 0`);
 try {
-  if (flags.history !== undefined) writeFileSync(flags.history, '');
   findNatsServer();
+  if (flags.history !== undefined) writeFileSync(flags.history, '');
 } catch (error) {
   refuse((error as Error).message);
 }
