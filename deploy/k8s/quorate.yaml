@@ -1,5 +1,5 @@
 # Three members of Quorate, beside your NATS servers. See "Without Helm" in deploy/helm/quorate/README.md.
-# Rendered by `npm run manifests` from sources with the digest bfe7b5fe1b9a.
+# Rendered by `npm run manifests` from sources with the digest b2d2d3ee55d4.
 ---
 # Source: quorate/templates/disruption-budget.yaml
 apiVersion: policy/v1
