@@ -34,12 +34,14 @@ export async function benchAuth(options: BenchOptions): Promise<string> {
     const etcdApi = await findEtcdApi();
     if (etcdApi) rows.push(...(await compare(root, etcdApi, { servers: urls, cluster_name: '' }, options)));
     await root.auth.enable();
+    const right = await logInAtOnce(root, servers, () => USER.userPassword);
+    const wrong = await logInAtOnce(root, servers, (login) => `wrong ${login}`);
     return [
-      '| calls a second | with authentication, over without (lowest to highest turn) |\n|---|--:|',
+      '| calls | rate with authentication ÷ without (range of the rounds) |\n|---|--:|',
       ...rows,
       `\nA permission check, with ${inShort(ROLES)} roles of ${RANGES} ranges: ${measureCheck_us().toFixed(2)} µs.`,
-      `${LOGINS} logins at once, right: ${await logInAtOnce(root, servers, () => USER.userPassword)}`,
-      `${LOGINS} logins at once, wrong: ${await logInAtOnce(root, servers, (login) => `wrong ${login}`)}\n`,
+      `${LOGINS} logins at once, with the same right password: ${right}`,
+      `${LOGINS} logins at once, with different wrong ones and a timeout of 2 minutes: ${wrong}\n`,
     ].join('\n');
   } finally {
     await root.close();

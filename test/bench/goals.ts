@@ -75,7 +75,7 @@ export const goals: readonly Goal[] = [
   { work: 'one key, 1,000 watchers: events delivered, a second', of: 'events', least: 3 },
   { work: 'one key, 1,000 watchers: puts meanwhile, a second', of: 'putsWatched', least: 3 },
   {
-    work: 'put with a watcher that never reads (against Quorate without the watcher), a second',
+    work: 'put with a watcher that never reads, a second (× Quorate without it)',
     of: 'stalled',
     least: 0.95,
   },
@@ -85,7 +85,7 @@ export const goals: readonly Goal[] = [
   { work: 'restart of a node with KEYS keys, median ms', of: 'restart', keys: 1e6, most: 1.2 },
   { work: 'memory of a node with KEYS keys, MiB', of: 'memory', keys: 1e6, most: 1 },
   { work: 'first 100 of KEYS keys with their count, median ms', of: 'page', keys: 1e6, most_ms: 5 },
-  { work: 'start of one restored node with KEYS keys of 100 B, ms', of: 'start', keys: 1e7, most: 0.7 },
+  { work: 'second start of a restored node with KEYS keys of 100 B, ms', of: 'start', keys: 1e7, most: 0.7 },
   { work: 'three idle nodes, with their NATS server: CPU ms a second, median', of: 'idle', most: 2 },
   { work: 'transactions of 100 puts, 12 callers, one node, a second', of: 'bulk' },
   { work: "transactions of 100 puts by etcd's client, 12 callers, one node, a second", of: 'bulk', system: etcdApi },

@@ -110,13 +110,14 @@ export function joinAsMarkdown(join: Join): string {
   const rounded = (figure: number): string => Math.round(figure).toLocaleString('en');
   const row = (phase: Phase): string => `| ${phase.name} | ${phase.seconds.toFixed(1)} | ${share(phase).toFixed(2)} |`;
   const met = (is: boolean): string => (is ? 'yes' : 'no');
+  const votedInTime = join.votes ? met(joining.seconds <= GOAL.seconds) : 'no, it never voted';
   return [
-    `| a member joins, ${rounded(join.keys)} keys | seconds | puts by ${CALLERS} callers, over those before |`,
+    `| a member joins, ${rounded(join.keys)} keys | seconds | puts by ${CALLERS} callers ÷ those before |`,
     '|---|--:|--:|',
     ...[joining, ...join.steps, join.after].map(row),
     '',
-    `Puts above ${GOAL.share} of before, over the whole join: ${met(share(joining) > GOAL.share)}.`,
-    `Votes within ${GOAL.seconds} s: ${join.votes ? met(joining.seconds <= GOAL.seconds) : 'no, it never voted'}.`,
+    `Goal met, puts above ${GOAL.share} of before, over the whole join: ${met(share(joining) > GOAL.share)}.`,
+    `Goal met, a voter within ${GOAL.seconds} s: ${votedInTime}.`,
     `Snapshots fetched: ${join.snapshots}; elections: ${join.elections}; failed puts: ${join.errors}.`,
     '',
   ].join('\n');

@@ -70,7 +70,9 @@ export const goalHead = ['work', 'Quorate', 'etcd', '× etcd', 'goal', 'met'];
 
 export function goalCells(goal: Goal, { quorate, etcd, ratio, flaw }: Comparison, keys = goal.keys ?? 0): string[] {
   const [bound = '', met = ''] = verdict(goal, quorate, ratio);
-  const figures = [inShort(quorate), etcd === undefined ? '' : inShort(etcd), ratio?.toFixed(2) ?? ''];
+  // `stalled` compares Quorate with itself.
+  const showsEtcd = etcd !== undefined && goal.of !== 'stalled';
+  const figures = [inShort(quorate), showsEtcd ? inShort(etcd) : '', ratio?.toFixed(2) ?? ''];
   return [goal.work.replace('KEYS', inShort(keys)), ...figures, bound, flaw ?? met];
 }
 
@@ -251,7 +253,7 @@ export function bigTable(big: readonly Big[]): string {
     each.restart_ms.map(inShort).join(' '),
     inShort(each.restarted_MiB),
   ]);
-  const head = ['', 'put in s', 'MiB of each node then', 'restarts, ms each', 'MiB of that node then'];
+  const head = ['', 'time to fill, s', 'memory of each node, MiB', 'restarts, ms each', 'memory after them, MiB'];
   return table(head, 1, lines);
 }
 

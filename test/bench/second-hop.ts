@@ -38,7 +38,7 @@ export async function benchSecondHop(options: BenchOptions): Promise<string> {
       for (const each of options.hop_cases) rows.push(await compare(system, layouts, each, options));
     }
     return [
-      '\n| calls a second | own servers over one outside (lowest to highest turn) |',
+      '\n| calls | rate with own servers ÷ with a shared one (range of the rounds) |',
       '|---|--:|',
       ...rows,
       `\nIdle memory in MiB, with one outside server: ${outside}. With their own: ${own}.\n`,

@@ -59,7 +59,7 @@ function tableOf(sides: readonly Side[]): string {
   };
   return [
     `\nThree members take ${RATE} puts a second. They share one backup directory.\n`,
-    '| figure | with the archive, over without |\n|---|--:|',
+    '| figure | with the archive ÷ without |\n|---|--:|',
     `| CPU time of the cluster | ${ratio('cpu_us')} |`,
     `| p99 | ${ratio('p99_us')} |`,
     '',

@@ -65,7 +65,7 @@ export const electionRows: readonly ElectionRow[] = [
 ];
 
 export const electionHead = [
-  'leader killed, to the first acknowledged write',
+  'leader lost, to the first acknowledged write',
   ...['kills', 'median ms', 'worst ms', "etcd's median", "etcd's worst", 'ratio', 'goal', 'met'],
   ...['goal: worst below', 'met'],
 ];

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Column } from '../real-work/rounds.js';
-import { excerptAsMarkdown } from '../real-work/table.js';
+import { roundsAsMarkdown } from '../real-work/table.js';
 import { readOptions } from '../options.js';
 import { argumentsOf, steps } from '../sitting.js';
 import { figurePages, readRecorded } from './pages.js';
@@ -45,14 +45,14 @@ test('a run of one part changes its own figures on every page, and names their v
 test('a system that skips a case has an empty cell, and its other figures stay in their rows', () => {
   const measured = {
     etcd: { get: 1, put: 2 },
-    Quorate: { get: 3, put: 4, lone: 5, other: 6 },
+    Quorate: { get: 3, put: 4, lone: 5 },
     floor: { put: 3, lone: 1 },
   };
   const columns = Object.entries(measured).map(([label, values]) => {
     const samples = Object.entries(values).map(([work, value]) => ({ work, figure: 'ms', value }));
     return { label, isEtcd: label === 'etcd', rounds: [{ samples }] };
   });
-  assert.deepEqual(excerptAsMarkdown(columns, ['get', 'put', 'lone']).split('\n').slice(2, 6), [
+  assert.deepEqual(roundsAsMarkdown(columns).split('\n').slice(2, 6), [
     '| get | ms | 1.00 | 3.00 (3.00 ×) |  |',
     '| put | ms | 2.00 | 4.00 (2.00 ×) | 3.00 (1.50 ×) |',
     '| lone | ms |  | 5.00 | 1.00 |',

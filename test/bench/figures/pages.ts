@@ -57,7 +57,7 @@ function goalTable(records: Records, shown: readonly Goal[]): string {
 }
 
 function headlineTable(records: Records): string {
-  const shown = recordedGoals(records).filter(({ work }) => headlines.has(work));
+  const shown = [...headlines.keys()].flatMap((name) => recordedGoals(records).filter(({ work }) => work === name));
   const rows = shown.map((goal) => [goal.work, headlines.get(goal.work) ?? '', ...cellsOf(records, goal).slice(1, 3)]);
   return `${table(['work', "Quorate's client", 'Quorate', 'etcd'], 2, rows)}\n\n${versionsOf(records, shown)}`;
 }
@@ -108,7 +108,6 @@ export function figurePages(records: Records): readonly { page: string; is: stri
     'docs/performance.md': {
       everyday: goalTable(records, recordedGoals(records).filter(isEveryday)),
       warm: goalTable(records, warm),
-      floor: required(records['real']?.excerpt, 'the floor', 'real').join('\n'),
     },
     'docs/reference/benchmark-results.md': { parts: appendix(records) },
   };

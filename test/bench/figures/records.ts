@@ -5,8 +5,7 @@ import type { Operation } from '../cases.js';
 import { goals, partOf } from '../goals.js';
 import { type Join, joinAsMarkdown } from '../join.js';
 import { machineInWords } from '../machine.js';
-import { floorWorks } from '../real-work/calls.js';
-import { excerptAsMarkdown, roundsAsMarkdown } from '../real-work/table.js';
+import { roundsAsMarkdown } from '../real-work/table.js';
 import { bigTable, compare, type Comparison, electionTable, ratesTable, type Report } from '../report.js';
 
 export interface Run extends Report {
@@ -31,8 +30,6 @@ export interface PartRecord {
   readonly figures: Readonly<Record<string, Comparison>>;
   /** Lines of Markdown for the appendix. */
   readonly details: readonly string[];
-  /** Lines of Markdown for docs/performance.md. */
-  readonly excerpt?: readonly string[];
 }
 
 export type Records = Readonly<Record<string, PartRecord>>;
@@ -43,16 +40,11 @@ const rowsOf = (operation: Operation) => (run: Run) =>
 interface Part {
   readonly title: string;
   readonly details?: (run: Run) => string | undefined;
-  readonly excerpt?: (run: Run) => string;
 }
 
 /** By their names for `--only`, in the order of the appendix. */
 export const parts: Readonly<Record<string, Part>> = {
-  real: {
-    title: 'Everyday load',
-    details: (run) => roundsAsMarkdown(run.real),
-    excerpt: (run) => excerptAsMarkdown(run.real, floorWorks),
-  },
+  real: { title: 'Everyday load', details: (run) => roundsAsMarkdown(run.real) },
   kubernetes: { title: 'Kubernetes', details: (run) => roundsAsMarkdown(run.kubernetes) },
   put: { title: 'Puts', details: rowsOf('put') },
   get: { title: 'Linearizable gets', details: rowsOf('get') },
@@ -97,12 +89,11 @@ export function recordsOf(
     }
     const details = part.details?.(run)?.trim();
     if (!details && Object.keys(figures).length === 0) continue;
-    const excerpt = part.excerpt && { excerpt: part.excerpt(run).trim().split('\n') };
     const gap = wanted.find(({ work, keys = run.keys }) => figures[work]?.etcd === undefined || keys !== run.keys);
     if (gap) {
       const work = gap.work.replace('KEYS', String(gap.keys));
       incomplete.push(`${name} is not recorded: it needs Quorate's and etcd's figure for "${work}"`);
-    } else records[name] = { ...describe(name), ...setting, figures, details: details?.split('\n') ?? [], ...excerpt };
+    } else records[name] = { ...describe(name), ...setting, figures, details: details?.split('\n') ?? [] };
   }
   return { records, incomplete };
 }

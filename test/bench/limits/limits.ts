@@ -48,7 +48,7 @@ export async function benchLimits(options: BenchOptions): Promise<string> {
       ...costs,
       `\nBoth users have etcd's client at one follower. The quiet user puts ${RATE} keys a second.`,
       `The first ${START_SECONDS} seconds, with the noisy user's login and burst, have their own column.\n`,
-      '| the noisy user | its calls served | p99 of the quiet user | ratio | its failed puts | p99 at the start |',
+      '| the noisy user | its calls served | quiet user: p99 | × the first row | failed puts | p99 at the start |',
       '|---|--:|--:|--:|--:|--:|',
       ...(await floodRows(etcdApi, follower, options)),
       '',

@@ -26,9 +26,6 @@ const steadyCases: readonly SteadyCase[] = [
   { work: '500 puts a second, watched with `prev_kv`', task: { rate: 500, watched: true } },
 ];
 
-/** The cases that docs/performance.md shows beside the floor. */
-export const floorWorks = ['50 puts a second', '500 puts a second', lonePuts.work];
-
 export const benchCalls = (systems: readonly System[], options: BenchOptions): Promise<readonly Column[]> =>
   onFreshClusters('real', systems, options, (contender, cluster) => oneRound(contender, cluster, options));
 

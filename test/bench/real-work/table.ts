@@ -26,15 +26,6 @@ export function roundsAsMarkdown(all: readonly Column[]): string {
   return `${table(head, 2, rows)}\n\n${notes.join('; ')}.\n\n`;
 }
 
-/** The same table with only some kinds of work. */
-export const excerptAsMarkdown = (all: readonly Column[], works: readonly string[]): string =>
-  roundsAsMarkdown(
-    all.map((column) => ({
-      ...column,
-      rounds: column.rounds.map(({ samples }) => ({ samples: samples.filter(({ work }) => works.includes(work)) })),
-    })),
-  );
-
 const nameOf = ({ work, figure }: Sample): string => `${work}: ${figure}`;
 
 function medianOf({ rounds }: Column, row: Sample): number | undefined {

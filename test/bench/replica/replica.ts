@@ -131,7 +131,7 @@ async function offline(sites: Sites, keys: number, { value_bytes }: Plan): Promi
   const catchUp = () => replica.until('it has caught up', async () => (await replica.count('changed')) === 1_000);
   rows.push(await row('the link returns after 1,000 changes', catchUp, 'only the changes'));
   return [
-    `A replica holds ${keys.toLocaleString('en')} keys with values of ${value_bytes} B. The link has no delay.`,
+    `A replica copies ${keys.toLocaleString('en')} keys with values of ${value_bytes} B from one nearby member.`,
     table(['work', 'time', 'on the link', 'goal'], 1, rows),
   ];
 }
