@@ -23,7 +23,8 @@ export function countRequest(traffic: TrafficCounter, pending: PendingRequest, a
   const { request } = pending;
   const bytes_in = requestBytes(request);
   const bytes_out = weightOf(answer);
-  const bytes_scanned = Math.max(pending.tally?.examined_bytes ?? 0, answerCost(answer)) - bytes_out;
+  const { examined_bytes = 0, skipped_bytes = 0 } = pending.tally ?? {};
+  const bytes_scanned = skipped_bytes + Math.max(examined_bytes, answerCost(answer)) - bytes_out;
   const weight = traffic.sample(bytes_in + bytes_out + bytes_scanned);
   if (weight === 0 || pending.principal.type === 'member' || HOUSEKEEPING.has(request.op) || isProbe(request)) return;
   if (!answer.ok && PASSED_ON.some((name) => isError(answer.error, name))) return;

@@ -47,19 +47,20 @@ export function countEvents(
 }
 
 /**
- * Counts what a read of the store has examined and not sent. The limits count it only in the past that the watcher has
- * requested: one that had to pay for passing over all new writes of other teams might never catch up.
+ * Counts what a read of the store has examined and not sent. The limits count only the watcher's own keys, and only in
+ * the past that it has requested: otherwise the writes of other teams could keep it from catching up.
  */
 export function countUnsent(
   { traffic, rates }: Hub,
   { watchers, next, tally }: Group,
   sent: readonly WatchEvent[],
 ): void {
-  const bytes = tally.examined_bytes - eventsCost(sent);
-  if (bytes <= 0) return;
+  const own_bytes = Math.max(0, tally.examined_bytes - eventsCost(sent));
+  const bytes = own_bytes + tally.skipped_bytes;
+  if (bytes === 0) return;
   for (const watcher of watchers) {
     const isRequested = watcher.initial !== null || next <= watcher.created_revision;
-    if (isRequested) rates.chargeUnsent(watcher, bytes / watchers.length);
+    if (isRequested) rates.chargeUnsent(watcher, own_bytes / watchers.length);
   }
   const [first] = watchers;
   const weight = traffic.sample(bytes);

@@ -18,9 +18,11 @@ export const COUNTED_KEY_COST_BYTES = 2;
 /** The store adds to it what it examines for one call. It is no part of the replicated state. */
 export interface Tally {
   examined_bytes: number;
+  /** Other keys' changes that a search of the history has passed over. `top` shows them, but no limit counts them. */
+  skipped_bytes: number;
 }
 
-export const newTally = (): Tally => ({ examined_bytes: 0 });
+export const newTally = (): Tally => ({ examined_bytes: 0, skipped_bytes: 0 });
 
 export const pairCost = (pair: KeyValue): number => KEY_COST_BYTES + pairBytes(pair);
 

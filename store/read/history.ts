@@ -6,7 +6,7 @@ import type { KeyRange, RevisionEvents, WatchEvent } from '../../common/api/watc
 import { limits } from '../../common/limits.js';
 import { eventsBytes, pairBytes } from '../../common/api/sizes.js';
 import { RECORD_WORK } from '../../common/base/time-slices.js';
-import { type RevisionLocation, locationAt, visitFrom } from '../state/key-history.js';
+import { countFrom, type KeyHistory, type RevisionLocation, locationAt, visitFrom } from '../state/key-history.js';
 import { keyRange, type KeyRange as Span } from '../state/key-index.js';
 import { numberOfKey, partOfKey } from '../rows/keys.js';
 import { toLatin1 } from '../rows/bytes.js';
@@ -24,6 +24,9 @@ const SCANNED_BYTES_MAX = 4 * 1024 * 1024;
 const PAGE_BYTES = 64 * 1024;
 /** Records may be as large as requests. */
 const RECORDS_PER_FETCH = 16;
+/** Ranges of more keys, or with more changes to read, are scanned: each call would visit and sort them all again. */
+const INDEXED_KEYS_MAX = 2_000;
+const INDEXED_CHANGES_MAX = 256;
 
 export async function readHistory(state: StoreState, request: HistoryRequest): Promise<History> {
   const history = await readPart(state, request);
@@ -67,8 +70,9 @@ async function readPart(state: StoreState, request: HistoryRequest): Promise<His
   const end = before !== undefined && before.main <= revision ? before : { main: revision + 1, sub: 0 };
   const found = new Found(request, { main: from, sub }, end);
   if (from <= revision) {
-    if (spans.every((span) => span.single)) await collectFromIndex(state, spans, found);
-    else await scan(state, spans, found);
+    const histories = historiesOf(state, spans, from);
+    if (histories === null) await scan(state, spans, found);
+    else await collectFromIndex(state, histories, found);
   }
   // A concurrent compaction may have removed some of the events.
   refuseCompacted(state, from);
@@ -140,15 +144,29 @@ class Found {
 
 const compare = (a: RevisionLocation, b: RevisionLocation): number => a.main - b.main || a.sub - b.sub;
 
-/** Single keys: the index knows where their changes stand. */
-async function collectFromIndex(state: StoreState, spans: readonly Span[], found: Found): Promise<void> {
+/** The histories of single keys, or of small ranges with few changes from revision `from` on. Otherwise null. */
+function historiesOf({ index }: StoreState, spans: readonly Span[], from: number): readonly KeyHistory[] | null {
+  const histories: KeyHistory[] = [];
+  if (spans.every((span) => span.single)) {
+    for (const span of spans) {
+      const history = index.get(span.from);
+      if (history !== undefined) histories.push(history);
+    }
+    return histories;
+  }
+  const keys = spans.reduce((sum, span) => sum + index.measure(span.from, span.to).keys, 0);
+  if (keys > INDEXED_KEYS_MAX) return null;
+  for (const span of spans) index.visit(span.from, span.to, Infinity, (_key, each) => histories.push(each), from - 1);
+  const changes = histories.reduce<number>((sum, history) => sum + countFrom(history, from), 0);
+  return changes > INDEXED_CHANGES_MAX ? null : histories;
+}
+
+/** The index knows where the changes stand, so those of other keys are not read. */
+async function collectFromIndex(state: StoreState, histories: readonly KeyHistory[], found: Found): Promise<void> {
   const { start, end } = found;
   const from = start.main;
   const all: RevisionLocation[] = [];
-  for (const { from: key } of spans) {
-    const history = state.index.get(key);
-    if (history !== undefined) visitFrom(history, from, (location) => all.push(location));
-  }
+  for (const history of histories) visitFrom(history, from, (location) => all.push(location));
   const locations = all.filter((each) => compare(each, start) >= 0 && compare(each, end) < 0).sort(compare);
   for (let at = 0; at < locations.length; at += RECORDS_PER_FETCH) {
     const some = locations.slice(at, at + RECORDS_PER_FETCH);
@@ -167,7 +185,7 @@ async function collectFromIndex(state: StoreState, spans: readonly Span[], found
   }
 }
 
-/** Ranges: every change from the revision on is looked at, in the order in which they were made. */
+/** Every change from the revision on is looked at, in the order in which they were made. */
 async function scan(state: StoreState, spans: readonly Span[], found: Found): Promise<void> {
   const { start, end } = found;
   let scanned = 0;
@@ -188,7 +206,7 @@ async function scan(state: StoreState, spans: readonly Span[], found: Found): Pr
       scanned += record.length;
       const { key } = keyOfRecord(record);
       if (!spans.some((span) => key >= span.from && key < span.to)) {
-        found.tally.examined_bytes += skippedRecordCost(record);
+        found.tally.skipped_bytes += skippedRecordCost(record);
         continue;
       }
       const wantsMore = found.take(record, { main, sub });

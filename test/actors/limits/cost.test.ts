@@ -3,7 +3,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Client, compare, type GetOptions, op, type WatchOptions } from '../../../client/index.js';
 import { fetchTop } from '../../../client/maintenance.js';
-import { toText } from '../../../common/base/bytes.js';
+import { send } from '../../../client/operation-call.js';
+import { fromText, toText } from '../../../common/base/bytes.js';
 import { start } from './limited-cluster.js';
 
 const fill = (client: Client, prefix: string, keys: number, bytes: number) =>
@@ -137,22 +138,29 @@ test('a flood of short watchers does not starve one that waits for the same rate
   assert.equal(seen, 10);
 });
 
-test("a watcher pays for a search of others' old changes, and top names those who scan", async (t) => {
-  const { client, cluster, run } = await start(t, RATE);
-  await run(fill(client, '/t/b/', 400, 1));
-  await run(client.kv.put('/t/a/k', ''));
-  await cluster.advance(11_000);
-  const began_ms = cluster.now_ms;
-  for (let list = 0; list < 2; list++) await run(receive(client, '/t/a/', 1, { startRevision: 1 }));
-  assert.ok(cluster.now_ms - began_ms > 1_000);
-  await run(client.kv.get('/t/b/', oldest));
-  await run(fill(client, '/t/c/', 2, 1));
-  const top = await run(fetchTop(client.connection, ['n1'], 1_000));
-  assert.deepEqual(
-    top.prefixes.slice(0, 2).map((row) => row.prefix),
-    ['/t/a/', '/t/b/'],
-  );
-});
+/** The index finds a few changes, and the store is scanned for many. */
+for (const [changes, isScanned] of [
+  [1, false],
+  [300, true],
+] as const) {
+  test(`a search for ${changes} changes does not pay for a neighbour's, and top names it if it scans`, async (t) => {
+    const { client, cluster, run } = await start(t, { '/t/*/': { 'read-bytes-per-second': 150_000 } });
+    await run(fill(client, '/t/b/', 400, 10_000));
+    await run(fill(client, '/t/a/', changes, 1));
+    await cluster.advance(11_000);
+    const began_ms = cluster.now_ms;
+    const query = { ranges: [{ key: fromText('/t/a/'), range_end: fromText('/t/a0') }], start_revision: 1 };
+    const request = { op: 'watch.history', body: { ...query, prev_kv: false, limit: 0 } } as const;
+    for (let list = 0; list < 2; list++) {
+      await run(receive(client, '/t/a/', changes, { startRevision: 1 }));
+      await run(send(client.connection, request, undefined, () => undefined));
+    }
+    assert.equal(cluster.now_ms, began_ms);
+    await run(client.kv.get('/t/b/', oldest));
+    const top = await run(fetchTop(client.connection, ['n1'], 1_000));
+    assert.equal(top.prefixes[0]?.prefix, isScanned ? '/t/a/' : '/t/b/');
+  });
+}
 
 test("one team's wider reads and watchers use up nothing of another's", async (t) => {
   const { client, run, served, open } = await start(t, {
