@@ -1,4 +1,4 @@
-/** Automatic compaction by the leader (B-28): keeps either a period of time or a number of revisions. */
+/** Automatic compaction (B-28): keeps either a period of time or a number of revisions. */
 
 export type AutoCompaction =
   | { readonly mode: 'off' }
@@ -21,7 +21,7 @@ export interface Retention {
   readonly due_ms: number;
 }
 
-/** A member that has just become leader starts counting anew. */
+/** Every member counts from its start, so that a new leader can go on. */
 export const beginRetention = (mode: AutoCompaction, now_ms: number, revision: number): Retention => ({
   samples: [{ at_ms: now_ms, revision }],
   due_ms: now_ms + (mode.mode === 'periodic' ? mode.retention_ms : REVISION_PERIOD_MS),

@@ -3,8 +3,8 @@
  * its files have the size of the quota, and logs a full quota and a slow disk.
  */
 import { fromCallback } from 'xstate';
-import { beginRetention, retain, type Retention } from '../../machines/auto-compaction.js';
-import { errorOf } from '../../common/api/errors.js';
+import { beginRetention, retain } from '../../machines/auto-compaction.js';
+import { errorOf, isError } from '../../common/api/errors.js';
 import { fillsQuota } from '../../common/operations/status.js';
 import type { Term } from '../../common/raft-types.js';
 import { post } from '../dispatch.js';
@@ -26,7 +26,9 @@ export const compactorActor = fromCallback<CompactorMessage, CompactorInput>(({ 
   const logTroubles = logStorageTroubles(input.ports, input.settings);
   const logRules = logIdleRules(input.ports);
   let leading: Term | null = null;
-  let retention: Retention | null = null;
+  let retention = beginRetention(mode, clock.now_ms(), kv.status.revision);
+  /** The revision to compact at. A follower keeps it: the leader may change before its own compaction is due. */
+  let due: number | null = null;
 
   /** [safety] The proposal names the term it was made in, and is refused in any other. */
   const propose = (revision: number, term: Term): void => {
@@ -34,7 +36,9 @@ export const compactorActor = fromCallback<CompactorMessage, CompactorInput>(({ 
     const done = (outcome: ProposalResult): void => {
       const result = outcome.ok ? outcome.entry.result : null;
       const error = outcome.ok ? result?.type === 'error' && errorOf(result.error) : outcome.error;
-      if (error instanceof Error) logger.warn('automatic compaction failed', { revision, error: error.message });
+      // A new leader refuses proposals until its first entry is committed.
+      if (isError(error, 'NotLeader')) due ??= revision;
+      else if (error instanceof Error) logger.warn('automatic compaction failed', { revision, error: error.message });
       else logger.info('compacted', { revision, mode: mode.mode });
     };
     post(system, 'requests', {
@@ -45,9 +49,7 @@ export const compactorActor = fromCallback<CompactorMessage, CompactorInput>(({ 
 
   receive((message) => {
     if (message.type === 'reportStatus') {
-      const term = message.role === 'leader' ? message.term : null;
-      if (term !== leading) retention = term === null ? null : beginRetention(mode, clock.now_ms(), kv.status.revision);
-      leading = term;
+      leading = message.role === 'leader' ? message.term : null;
       return;
     }
     kv.noteAtQuota(fillsQuota(kv.status.db_size, quota_bytes));
@@ -56,9 +58,12 @@ export const compactorActor = fromCallback<CompactorMessage, CompactorInput>(({ 
     logTroubles(message.now_ms);
     // A follower's state may be too old to judge by.
     if (leading !== null) logRules(message.now_ms);
-    if (leading === null || retention === null) return;
     const [next, revision] = retain(mode, retention, message.now_ms, kv.status.revision);
     retention = next;
-    if (revision !== null) propose(revision, leading);
+    due = revision ?? due;
+    if (leading === null || due === null) return;
+    const target = due;
+    due = null;
+    propose(target, leading);
   });
 });
