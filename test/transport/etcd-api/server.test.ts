@@ -234,3 +234,38 @@ test('a JSON stream over HTTP/2 that ends without a message has a status', async
   const [headers] = (await once(stream.end().resume(), 'response')) as [IncomingHttpHeaders];
   assert.equal(headers[':status'], 200);
 });
+
+test('over HTTP/1.1, each message of a JSON watch is one chunk, and the connection serves on', async (t) => {
+  for (let n = 0; n < 3; n++) await put(`chunks/${n}`, 400_000);
+  const range = { key: base64('chunks/'), range_end: base64('chunks0') };
+  const deleted = await call('DeleteRange', 'DeleteRangeRequest', below('chunks'));
+  const { revision } = decode('DeleteRangeResponse', Buffer.concat(deleted.bodies))['header'] as Message;
+  const socket = connect(api.port, '127.0.0.1').setEncoding('latin1');
+  t.after(() => socket.destroy());
+  let received = '';
+  socket.on('data', (more: string) => (received += more));
+  const receiveUntil = async (end: string): Promise<void> => {
+    while (!received.endsWith(end)) await once(socket, 'data');
+  };
+  const send = (body: object): void => {
+    const json = JSON.stringify(body);
+    socket.write(`${json.length.toString(16)}\r\n${json}\r\n`);
+  };
+  socket.write('POST /v3/watch HTTP/1.1\r\nHost: localhost\r\nTransfer-Encoding: chunked\r\n\r\n');
+  send({ create_request: { ...range, start_revision: revision, prev_kv: true } });
+  await receiveUntil(']}}\n\r\n');
+  send({ cancel_request: { watch_id: 'wrong' } });
+  socket.write('0\r\n\r\n');
+  await receiveUntil('\r\n0\r\n\r\n');
+  const lines = received.slice(received.indexOf('\r\n\r\n') + 4, -'\r\n0\r\n\r\n'.length).split('\r\n');
+  const chunks = lines.filter((_, at) => at % 2 === 1);
+  assert.deepEqual(
+    lines.filter((_, at) => at % 2 === 0),
+    chunks.map(({ length }) => length.toString(16)),
+  );
+  const messages = chunks.map((chunk) => JSON.parse(chunk) as { result?: { events?: unknown[] }; error?: Message });
+  assert.equal(messages[1]?.result?.events?.length, 3);
+  assert.match(String(messages.at(-1)?.error?.['message']), /watch_id is "wrong"/);
+  socket.write('POST /v3/none HTTP/1.1\r\nHost: localhost\r\n\r\n');
+  while (!received.includes('HTTP/1.1 404')) await once(socket, 'data');
+});

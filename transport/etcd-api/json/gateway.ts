@@ -11,7 +11,7 @@ import { isGatewayPath, type Route, routes } from './gateway-routes.js';
 import { addCorsHeaders, admitHost, type HttpAccess, isForeignOrigin, refuse } from './http-access.js';
 import { fromJson, toJson } from './json-codec.js';
 import { createJsonCutter, parse } from './json-stream.js';
-import { lineWriter } from './json-lines.js';
+import { LineWriter } from './json-lines.js';
 import { sendLongJson } from './long-json.js';
 import { isLong } from '../long-responses.js';
 import type { Pacer } from '../pacer.js';
@@ -153,7 +153,7 @@ function openStream(
   caller: Caller,
 ): void {
   let over = false;
-  const lines = lineWriter(response, route.response);
+  const lines = new LineWriter(response, route.response);
   const close = (): void => {
     if (over) return;
     over = true;
@@ -168,10 +168,7 @@ function openStream(
     end: (error) => {
       if (over) return;
       if (error !== undefined && !response.headersSent) refuseStream(response, error);
-      else {
-        if (error !== undefined) lines.write({ error: errorLine(error) });
-        response.end();
-      }
+      else lines.end(error && { error: errorLine(error) });
       close();
     },
   };

@@ -16,6 +16,8 @@ export interface HttpRequest extends Readable {
 
 export interface HttpResponse extends Writable {
   readonly headersSent: boolean;
+  /** Over HTTP/1.1: Node.js frames what is written as chunks. `writeHead` sets it. */
+  chunkedEncoding?: boolean;
   setHeader(name: string, value: string): unknown;
   writeHead(status: number, headers?: Readonly<Record<string, string | number>>): this;
 }

@@ -1,26 +1,86 @@
-/** Writes the messages of a stream as lines of JSON. */
+/**
+ * Writes the messages of a stream as lines of JSON. Over HTTP/1.1 each line is exactly one chunk, as in etcd, because
+ * clients such as etcd3gw parse chunk by chunk. Node.js would cut a line at each write, or join lines, so the chunks
+ * are framed here.
+ */
 import type { HttpResponse } from './http-types.js';
 import { toJson } from './json-codec.js';
 
-/** `type` is the name of the stream's messages. Both functions report whether the client takes more. */
-export function lineWriter(response: HttpResponse, type: string) {
-  let isWithinLine = false;
-  const writeText = (text: string): boolean => {
-    if (!response.headersSent) response.writeHead(200, { 'content-type': 'application/json' });
-    return response.write(text);
-  };
-  return {
-    /** An error that ends the stream gets its own line, also in the middle of a long one. */
-    write: (line: unknown): boolean => writeText(`${isWithinLine ? '\n' : ''}${JSON.stringify(line)}\n`),
-    /** See `Streaming.sendInSteps`. */
-    writeInSteps: function* (head: Uint8Array, items: readonly Uint8Array[]): Generator<boolean> {
-      for (const [position, part] of items.entries()) {
-        const [[name, list]] = Object.entries(toJson(type, part)) as [[string, unknown]];
-        const before = position > 0 ? ',' : `{"result":${JSON.stringify(toJson(type, head)).slice(0, -1)},"${name}":[`;
-        const text = `${before}${JSON.stringify(list).slice(1, -1)}`;
-        isWithinLine = position < items.length - 1;
-        yield writeText(isWithinLine ? text : `${text}]}}\n`);
-      }
-    },
-  };
+const CRLF = '\r\n';
+
+export class LineWriter {
+  #isChunked = false;
+  #isWithinLine = false;
+
+  /** `type` is the name of the stream's messages. */
+  constructor(
+    private readonly response: HttpResponse,
+    private readonly type: string,
+  ) {}
+
+  /** Returns whether the client takes more. */
+  write(line: unknown): boolean {
+    this.#begin();
+    return this.response.write(this.#framed(`${JSON.stringify(line)}\n`));
+  }
+
+  /** See `Streaming.sendInSteps`. */
+  *writeInSteps(head: Uint8Array, items: readonly Uint8Array[]): Generator<boolean> {
+    this.#begin();
+    if (items.length === 1) {
+      yield this.response.write(this.#framed(this.#partOf(head, items, 0)));
+      return;
+    }
+    const size = this.#isChunked ? sizeLine(yield* this.#measure(head, items)) : '';
+    for (const position of items.keys()) {
+      this.#isWithinLine = position < items.length - 1;
+      const before = position === 0 ? size : '';
+      const after = this.#isChunked && !this.#isWithinLine ? CRLF : '';
+      yield this.response.write(before + this.#partOf(head, items, position) + after);
+    }
+  }
+
+  /** `last` gets its own line, also in the middle of a long one. Within a chunk, the connection is cut instead. */
+  end(last?: object): void {
+    if (this.#isWithinLine && this.#isChunked) {
+      this.response.destroy();
+      return;
+    }
+    if (this.#isWithinLine) this.response.write('\n');
+    if (last !== undefined) this.write(last);
+    this.response.end(this.#framed(''));
+  }
+
+  #begin(): void {
+    const { response } = this;
+    if (response.headersSent) return;
+    response.writeHead(200, { 'content-type': 'application/json' });
+    this.#isChunked = response.chunkedEncoding === true;
+    response.chunkedEncoding = false;
+  }
+
+  #framed(text: string): string {
+    return this.#isChunked ? sizeLine(Buffer.byteLength(text)) + text + CRLF : text;
+  }
+
+  /** A chunk begins with its size. The parts are encoded twice, since a whole line may not fit in memory. */
+  *#measure(head: Uint8Array, items: readonly Uint8Array[]): Generator<boolean, number> {
+    let bytes = 0;
+    for (const position of items.keys()) {
+      bytes += Buffer.byteLength(this.#partOf(head, items, position));
+      yield true;
+    }
+    return bytes;
+  }
+
+  /** Joined, the parts are the line. */
+  #partOf(head: Uint8Array, items: readonly Uint8Array[], position: number): string {
+    const { type } = this;
+    const [[name, list]] = Object.entries(toJson(type, items[position] as Uint8Array)) as [[string, unknown]];
+    const before = position > 0 ? ',' : `{"result":${JSON.stringify(toJson(type, head)).slice(0, -1)},"${name}":[`;
+    const after = position < items.length - 1 ? '' : ']}}\n';
+    return before + JSON.stringify(list).slice(1, -1) + after;
+  }
 }
+
+const sizeLine = (bytes: number): string => bytes.toString(16) + CRLF;
