@@ -25,6 +25,7 @@ export {
 export { type Isolation, type Stm, type StmOptions, transact, type Transacted } from './recipes/stm.js';
 export type { FailedAttempt, Task } from './recipes/task-records.js';
 export { createTaskScheduler, type ScheduleOptions, type TaskScheduler } from './recipes/task-scheduler.js';
+export type { LastingWorkerOptions } from './recipes/lasting-worker.js';
 export type { TaskHold, WorkerOptions } from './recipes/task-worker.js';
 export { followWork, type Progress, startWork, type WorkReporter } from './recipes/progress.js';
 export { type Inspect, openSession, type Session, type SessionOptions } from './recipes/session.js';

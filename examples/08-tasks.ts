@@ -1,27 +1,26 @@
 /** A task scheduler: two workers share the tasks; one task fails at first, and the failed attempt is recorded. */
-import { createTaskScheduler, openSession } from '../client/index.js';
+import { createTaskScheduler } from '../client/index.js';
 import { connectToCluster, print } from './connecting.js';
 
 const prefix = 'examples/tasks';
 await using client = await connectToCluster();
 await client.kv.delete(`${prefix}/`, { prefix: true });
-const scheduler = createTaskScheduler(client, prefix);
+const scheduler = createTaskScheduler<string>(client, prefix);
 
 const stop = new AbortController();
-const sessions = await Promise.all([openSession(client), openSession(client)]);
-const working = sessions.map((session, at) =>
-  scheduler.work(session, {
-    name: `worker-${at + 1}`,
+const working = ['worker-1', 'worker-2'].map((name) =>
+  scheduler.work({
+    name,
     signal: stop.signal,
     run: ({ work, attempt }) => {
       if (work === 'bake' && attempt === 1) throw new Error('the oven is cold');
-      return `${String(work)}: done`;
+      return `${work}: done`;
     },
   }),
 );
 
 for (const work of ['mix', 'bake', 'eat']) {
-  await scheduler.schedule(work, work);
+  await scheduler.schedule(work, work, { retryDelayMs: 2_000 });
   const states: string[] = [];
   for await (const task of scheduler.follow(work)) {
     if (states.at(-1) !== task.state) states.push(task.state);
@@ -32,4 +31,3 @@ for (const work of ['mix', 'bake', 'eat']) {
 }
 stop.abort();
 await Promise.all(working);
-await Promise.all(sessions.map((session) => session.close()));

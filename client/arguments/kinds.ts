@@ -24,7 +24,7 @@ export const hasMethods = (given: unknown, ...names: readonly string[]): boolean
 export const isClient = (given: unknown): boolean =>
   fieldOf(given, 'kv') !== undefined || hasMethods(given, 'watch') || hasMethods(fieldOf(given, 'lease'), 'grant');
 
-const isSession = (given: unknown): boolean => isClient(fieldOf(given, 'client'));
+export const isSession = (given: unknown): boolean => isClient(fieldOf(given, 'client'));
 
 /** Never shows the value, which may be secret. */
 export function describe(given: unknown): string {

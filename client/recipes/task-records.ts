@@ -13,14 +13,16 @@ export interface FailedAttempt {
 }
 
 /** A task's record. */
-export interface Task {
+export interface Task<Work = unknown> {
   readonly name: string;
   readonly state: TaskState;
   /** The task's input: any JSON value. */
-  readonly work: unknown;
+  readonly work: Work;
   /** The number of the attempt that is under way or was the last; 0 before the first. */
   readonly attempt: number;
   readonly attemptsMax: number;
+  /** As given to `schedule`. */
+  readonly retryDelayMs?: number | undefined;
   /** The current or last worker. */
   readonly worker: string | null;
   readonly failures: readonly FailedAttempt[];
@@ -29,15 +31,19 @@ export interface Task {
 }
 
 export const recordKey = (prefix: string, name: string): string => `${prefix}/task/${name}`;
-/** Attached to the worker's lease, so that it is deleted when the worker dies. */
+/**
+ * Attached to the worker's lease, so that it is deleted when the worker dies. After a failed attempt it moves to a
+ * lease that nobody renews. That delays the next attempt without a clock, and for workers of every version.
+ */
 export const claimKey = (prefix: string, name: string): string => `${prefix}/claim/${name}`;
 
-export const newTask = (name: string, work: unknown, attemptsMax: number): Task => ({
+export const newTask = (name: string, work: unknown, attemptsMax: number, retryDelayMs?: number): Task => ({
   name,
   state: 'Scheduled',
   work,
   attempt: 0,
   attemptsMax,
+  retryDelayMs,
   worker: null,
   failures: [],
   result: null,
@@ -45,18 +51,30 @@ export const newTask = (name: string, work: unknown, attemptsMax: number): Task 
 
 export const isOpen = ({ state }: Task): boolean => state !== 'Finished' && state !== 'Failed';
 
+const DEFAULT_RETRY_DELAY_MS = 5_000;
+const DOUBLED_DELAY_MS_MAX = 3_600_000;
+
+export const isDelay = (given: unknown): boolean => Number.isSafeInteger(given) && (given as number) >= 0;
+
+/** How long to wait after the task's last attempt, if another follows. */
+export function retryDelayOf({ state, attempt, retryDelayMs = DEFAULT_RETRY_DELAY_MS }: Task): number {
+  if (state !== 'Scheduled' || retryDelayMs === 0) return 0;
+  return Math.max(retryDelayMs, Math.min(retryDelayMs * 2 ** (attempt - 1), DOUBLED_DELAY_MS_MAX));
+}
+
 export const encodeTask = (task: Task): string => toJson(task);
 
 const STATES: readonly unknown[] = ['Scheduled', 'Starting', 'Running', 'Finished', 'Failed'] satisfies TaskState[];
 
 export const taskDecoder = (prefix: string): Decode<Task> =>
   recordDecoder<Task>((fields, key) => {
-    const { name, state, attempt, attemptsMax, worker = null, result = null } = fields;
+    const { name, state, attempt, attemptsMax, retryDelayMs = 0, worker = null, result = null } = fields;
     const failures = fields['failures'] ?? [];
     // A worker would claim a copy under its original's name, fail, and never get to the tasks behind it.
     if (typeof name !== 'string' || recordKey(prefix, name) !== key) return '"name" must be the end of the key';
     if (!STATES.includes(state)) return `"state" must be one of ${STATES.join(', ')}`;
     if (![attempt, attemptsMax].every(Number.isInteger)) return '"attempt" and "attemptsMax" must be whole numbers';
+    if (!isDelay(retryDelayMs)) return '"retryDelayMs" must be a whole number from 0';
     if (worker !== null && typeof worker !== 'string') return '"worker" must be a string or null';
     return Array.isArray(failures)
       ? ({ ...fields, worker, failures, result } as unknown as Task)
@@ -80,7 +98,7 @@ export function ended(task: Task, outcome: TaskOutcome): Task {
 }
 
 /**
- * Writes the record if the claim still exists, so that a worker that was paused for too long changes nothing. Returns
+ * Writes the record if the claim is unchanged, so that a worker that was paused for too long changes nothing. Returns
  * false otherwise.
  */
 export async function writeAs(
@@ -90,7 +108,7 @@ export async function writeAs(
   claim: TaskClaim,
   ...more: readonly Op[]
 ): Promise<boolean> {
-  const stands = compare.createRevision(claimKey(prefix, task.name)).equals(claim.fencingToken);
+  const stands = compare.modRevision(claimKey(prefix, task.name)).equals(claim.fencingToken);
   const write = op.put(recordKey(prefix, task.name), encodeTask(task));
   return (
     await client.kv

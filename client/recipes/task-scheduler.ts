@@ -2,14 +2,15 @@
 import { badRequest, QuorateError } from '../../common/api/errors.js';
 import { CALL_OPTIONS, SIGNAL_OPTION } from '../arguments/option-names.js';
 import { type OptionNames, optionsOf } from '../arguments/options.js';
-import { checkClient } from '../arguments/kinds.js';
-import { keyMissing, op } from '../txn.js';
+import { checkClient, isSession } from '../arguments/kinds.js';
+import { keyExists, keyMissing, op } from '../txn.js';
 import type { CallOptions, Client } from '../types.js';
 import { decodeEntry, isInvalid } from '../values/codec.js';
 import { mirror } from '../values/mirror.js';
+import { type LastingWorkerOptions, workUntilStopped } from './lasting-worker.js';
 import { RECORD_OPTIONS, type RecordOptions, validOnly } from './records.js';
 import type { Session } from './session.js';
-import { encodeTask, isOpen, newTask, recordKey, type Task, taskDecoder } from './task-records.js';
+import { claimKey, encodeTask, isDelay, isOpen, newTask, recordKey, type Task, taskDecoder } from './task-records.js';
 import { type WorkerOptions, workOn } from './task-worker.js';
 import { withinLimits } from '../connection/wait.js';
 
@@ -17,36 +18,69 @@ import { withinLimits } from '../connection/wait.js';
 export interface ScheduleOptions extends CallOptions {
   /** The maximum number of attempts; default 3. */
   readonly attemptsMax?: number | undefined;
+  /**
+   * The wait after the first attempt that throws; default 5,000. It doubles with each further attempt, up to an hour.
+   * Unless it is 0, it lasts at least as long as the cluster's shortest lease.
+   */
+  readonly retryDelayMs?: number | undefined;
 }
 
 /** Schedules tasks and runs them. A task may run again after its worker has died. */
-export interface TaskScheduler {
+export interface TaskScheduler<Work = unknown> {
   /** Rejects when there is a task of that name. */
-  schedule(name: string, work: unknown, options?: ScheduleOptions): Promise<void>;
+  schedule(name: string, work: Work, options?: ScheduleOptions): Promise<void>;
   /** The task's current record; undefined if there is none. Rejects if the value is no task. */
-  task(name: string, options?: CallOptions): Promise<Task | undefined>;
-  /** The task now and after each change, until it is finished or has failed. Intermediate states may be skipped. */
-  follow(name: string, options?: { readonly signal?: AbortSignal | undefined }): AsyncIterable<Task>;
-  /** Runs scheduled tasks until `options.signal` aborts or the session ends. Rejects if it cannot write a record. */
-  work(session: Session, options: WorkerOptions): Promise<void>;
+  task(name: string, options?: CallOptions): Promise<Task<Work> | undefined>;
+  /**
+   * Deletes the task's record, and resolves with whether there was one. An attempt that is under way goes on, but its
+   * outcome is discarded.
+   */
+  delete(name: string, options?: CallOptions): Promise<boolean>;
+  /**
+   * The task now and after each change, until it is finished or has failed. Intermediate states may be skipped. Throws
+   * if the task is deleted before that.
+   */
+  follow(name: string, options?: { readonly signal?: AbortSignal | undefined }): AsyncIterable<Task<Work>>;
+  /**
+   * Runs scheduled tasks until `options.signal` aborts, and carries on after an outage or a restore. Rejects if it
+   * cannot write a record, or when the client closes.
+   */
+  work(options: LastingWorkerOptions<Work>): Promise<void>;
+  /** Like `work` without a session, but it also resolves when the session ends, as after a long outage. */
+  work(session: Session, options: WorkerOptions<Work>): Promise<void>;
 }
 
-const SCHEDULE_OPTIONS: OptionNames<ScheduleOptions> = { attemptsMax: true, ...CALL_OPTIONS };
+const SCHEDULE_OPTIONS: OptionNames<ScheduleOptions> = { attemptsMax: true, retryDelayMs: true, ...CALL_OPTIONS };
 
 const DEFAULT_ATTEMPTS = 3;
 
-/** The tasks below `<prefix>/`. Workers and `follow` skip values that are no task records. */
+/**
+ * The tasks below `<prefix>/`. Workers and `follow` skip values that are no task records. `Work` is the type of
+ * `task.work`; it is not checked at run time.
+ */
+export function createTaskScheduler<Work = unknown>(
+  client: Client,
+  prefix: string,
+  records?: RecordOptions,
+): TaskScheduler<Work>;
 export function createTaskScheduler(client: Client, prefix: string, records: RecordOptions = {}): TaskScheduler {
   checkClient('createTaskScheduler', client, prefix);
   records = optionsOf('createTaskScheduler', records, RECORD_OPTIONS);
   return {
     schedule: async (name, work, options) => {
-      const { attemptsMax = DEFAULT_ATTEMPTS, ...call } = optionsOf('schedule', options, SCHEDULE_OPTIONS);
+      const {
+        attemptsMax = DEFAULT_ATTEMPTS,
+        retryDelayMs,
+        ...call
+      } = optionsOf('schedule', options, SCHEDULE_OPTIONS);
       if (!Number.isInteger(attemptsMax) || attemptsMax < 1) {
         throw badRequest(`client: attemptsMax is ${attemptsMax}; it must be a whole number from 1`);
       }
+      if (!isDelay(retryDelayMs ?? 0)) {
+        throw badRequest(`client: retryDelayMs is ${retryDelayMs}; it must be a whole number of milliseconds from 0`);
+      }
       const key = recordKey(prefix, name);
-      const put = op.put(key, encodeTask(newTask(name, work, attemptsMax)));
+      const put = op.put(key, encodeTask(newTask(name, work, attemptsMax, retryDelayMs ?? undefined)));
       const { succeeded } = await withinLimits(
         client,
         () => client.kv.txn().if(keyMissing(key)).then(put).commit(call),
@@ -60,11 +94,26 @@ export function createTaskScheduler(client: Client, prefix: string, records: Rec
       if (record === undefined || !isInvalid(record)) return record?.value;
       throw badRequest(`client: ${record.key} is no task: ${record.reason}`);
     },
+    delete: async (name, call) => {
+      const key = recordKey(prefix, name);
+      // [safety] Without its claim, a worker cannot write the record again.
+      const deletes = [op.delete(key), op.delete(claimKey(prefix, name))];
+      const commit = () =>
+        client.kv
+          .txn()
+          .if(keyExists(key))
+          .then(...deletes)
+          .commit(call);
+      return (await withinLimits(client, commit, call)).succeeded;
+    },
     async *follow(name, options) {
       const { signal } = optionsOf('follow', options, SIGNAL_OPTION);
       const key = recordKey(prefix, name);
-      for await (const { changes } of mirror(client, { key, prefix: false, decode: taskDecoder(prefix), signal })) {
-        for (const { now } of changes) {
+      const steps = mirror(client, { key, prefix: false, decode: taskDecoder(prefix), signal });
+      for await (const { changes, isNewHistory } of steps) {
+        for (const { before, now } of changes) {
+          const isDeleted = now === undefined && !isNewHistory && before !== undefined && !isInvalid(before);
+          if (isDeleted) throw new QuorateError('Aborted', `quorate: the task "${name}" was deleted`);
           const task = validOnly(now, records)?.value;
           if (task === undefined) continue;
           yield task;
@@ -72,6 +121,9 @@ export function createTaskScheduler(client: Client, prefix: string, records: Rec
         }
       }
     },
-    work: (session, options) => workOn(session, prefix, options, records),
+    work: (first: Session | LastingWorkerOptions, options?: WorkerOptions) =>
+      options === undefined && !isSession(first)
+        ? workUntilStopped(client, prefix, first as LastingWorkerOptions, records)
+        : workOn(first as Session, prefix, options as WorkerOptions, records),
   };
 }

@@ -1,12 +1,13 @@
 /** A worker runs one task at a time, each in its own chart, until its session ends. */
 import { createActor, fromPromise, waitFor } from 'xstate';
 import { type TaskClaim, taskMachine, type TaskOutcome } from '../../machines/client/task.machine.js';
-import { QuorateError } from '../../common/api/errors.js';
+import { isError, QuorateError } from '../../common/api/errors.js';
 import { checkFunction, checkSession } from '../arguments/kinds.js';
 import { checkOptions, type OptionNames } from '../arguments/options.js';
 import { clockOf } from '../clock.js';
-import { onAbort, retryAcrossRestores } from '../connection/wait.js';
+import { onAbort, pause, retryAcrossRestores } from '../connection/wait.js';
 import { compare, op } from '../txn.js';
+import type { Op } from '../types.js';
 import type { Decode } from '../values/codec.js';
 import { messageOf } from '../values/json.js';
 import { mirror } from '../values/mirror.js';
@@ -21,6 +22,7 @@ import {
   ended,
   isOpen,
   recordKey,
+  retryDelayOf,
   type Task,
   taskDecoder,
   claimedBy,
@@ -34,20 +36,20 @@ import {
 const OUTCOME_MS = 60_000;
 
 /** Options of `work`. */
-export interface WorkerOptions {
+export interface WorkerOptions<Work = unknown> {
   /** The worker's name in task records. */
   readonly name: string;
   /**
    * Does the work. The signal aborts when the claim may be lost. Effects that must not repeat need the fencing token.
    * The result is stored as JSON; if it cannot be, the attempt fails.
    */
-  readonly run: (task: Task, hold: TaskHold) => unknown;
+  readonly run: (task: Task<Work>, hold: TaskHold) => unknown;
   /** Ends the worker after its current task. */
   readonly signal?: AbortSignal | undefined;
   readonly inspect?: Inspect | undefined;
 }
 
-const OPTIONS: OptionNames<WorkerOptions> = { name: true, run: true, signal: true, inspect: true };
+export const WORKER_OPTIONS: OptionNames<WorkerOptions> = { name: true, run: true, signal: true, inspect: true };
 
 /** A worker's claim on the task that it runs. */
 export interface TaskHold {
@@ -63,7 +65,7 @@ export async function workOn(
   records: RecordOptions,
 ): Promise<void> {
   checkSession('work', session);
-  checkOptions('work', options, OPTIONS);
+  checkOptions('work', options, WORKER_OPTIONS);
   checkFunction('the option run of work', (options as Partial<WorkerOptions> | undefined)?.run);
   const signal = options.signal === undefined ? session.signal : AbortSignal.any([session.signal, options.signal]);
   const recordKeys = recordKey(prefix, '');
@@ -111,7 +113,7 @@ async function attempt(session: Session, prefix: string, seen: Entry<Task>, opti
   const key = claimKey(prefix, task.name);
   const record = async (held: TaskClaim, outcome: TaskOutcome) => {
     const now = ended(task, outcome);
-    const isWritten = await retry(() => writeAs(client, prefix, now, held, op.delete(key)));
+    const isWritten = await writeOutcome(session, prefix, now, held, options.signal);
     return isWritten ? now.state : null;
   };
   const provided = taskMachine.provide({
@@ -142,6 +144,35 @@ async function attempt(session: Session, prefix: string, seen: Entry<Task>, opti
   // The claim would keep other workers away for as long as the session lasts.
   if (held !== null) await retry(() => remove(client, { key, revision: held.fencingToken })).catch(() => undefined);
   throw refusal;
+}
+
+/** Writes the record of an attempt that has ended. The claim is deleted, at once or when the next attempt is due. */
+async function writeOutcome(
+  session: Session,
+  prefix: string,
+  task: Task,
+  held: TaskClaim,
+  stop: AbortSignal | undefined,
+): Promise<boolean> {
+  const { client, signal } = session;
+  const clock = clockOf(client);
+  const key = claimKey(prefix, task.name);
+  const write = (release: Op): Promise<boolean> =>
+    retryAcrossRestores(clock, signal, () => writeAs(client, prefix, task, held, release));
+  const delay_ms = retryDelayOf(task);
+  if (delay_ms === 0) return write(op.delete(key));
+  const lease = await retryAcrossRestores(clock, signal, () => client.lease.grant(delay_ms)).catch(() => null);
+  if (lease === null) {
+    // A limit of leases must not end the worker, so it waits itself.
+    await pause(clock, delay_ms, AbortSignal.any([signal, stop ?? signal]), 'background').catch(() => undefined);
+    signal.throwIfAborted();
+    return write(op.delete(key));
+  }
+  return write(op.put(key, '', { lease: lease.id })).catch((error: unknown) => {
+    // The delay has passed during an outage.
+    if (isError(error, 'LeaseNotFound')) return write(op.delete(key));
+    throw error;
+  });
 }
 
 /**

@@ -209,7 +209,7 @@ test('attempts that fail are named, and after the last the task has failed', asy
       throw new Error(`attempt ${attempt} broke`);
     },
   });
-  await scheduler.schedule('x', null, { attemptsMax: 2 });
+  await scheduler.schedule('x', null, { attemptsMax: 2, retryDelayMs: 0 });
   await collect(scheduler.follow('x')).ended;
   const task = await scheduler.task('x');
   assert.deepEqual(

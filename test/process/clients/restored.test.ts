@@ -64,6 +64,7 @@ test('views, configurations, observers, consumers and jobs outlast a restore', {
     quorate.createBarrier(reader, 'barrier').wait(),
     quorate.oncePerTick(client, 'ticks', () => counts.ticks++, { everyMs: 200, signal }),
     quorate.createTaskScheduler(client, 't').work(await quorate.openSession(client), { name: 'w', run: () => 0 }),
+    quorate.createTaskScheduler(client, 'lasting').work({ name: 'w', run: () => 'done', signal }),
   ];
   await cluster.kill('old');
   waits.push(quorate.exclusively(client, 'job', lead, { repeat: true, signal }));
@@ -80,6 +81,11 @@ test('views, configurations, observers, consumers and jobs outlast a restore', {
   await quorate.createElection(await quorate.openSession(writer), 'election').campaign('me');
   await quorate.createQueue(writer, 'queue').enqueue('item');
   await quorate.createBarrier(writer, 'barrier').release();
+  const tasks = quorate.createTaskScheduler(writer, 'lasting');
+  await tasks.schedule('a', null);
+  let result: unknown;
+  for await (const task of tasks.follow('a')) result = task.result;
+  assert.equal(result, 'done');
   stop.abort();
   await Promise.all(waits);
 });

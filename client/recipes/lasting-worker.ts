@@ -1,0 +1,65 @@
+/** A task worker that has its own sessions, and opens a new one whenever it has lost the last. */
+import { isError } from '../../common/api/errors.js';
+import { checkFunction } from '../arguments/kinds.js';
+import { type OptionNames, optionsOf } from '../arguments/options.js';
+import { clockOf } from '../clock.js';
+import { onAbort, retryAcrossRestores } from '../connection/wait.js';
+import type { Client } from '../types.js';
+import type { RecordOptions } from './records.js';
+import { openSession, type Session } from './session.js';
+import { WORKER_OPTIONS, type WorkerOptions, workOn } from './task-worker.js';
+
+/** Options of `work` without a session. */
+export interface LastingWorkerOptions<Work = unknown> extends WorkerOptions<Work> {
+  /** How long a task stays with a worker that died or is cut off; default 15,000. */
+  readonly ttlMs?: number | undefined;
+}
+
+const OPTIONS: OptionNames<LastingWorkerOptions> = { ...WORKER_OPTIONS, ttlMs: true };
+const DEFAULT_TTL_MS = 15_000;
+
+/** Resolves only when `signal` has aborted. */
+export async function workUntilStopped(
+  client: Client,
+  prefix: string,
+  given: LastingWorkerOptions,
+  records: RecordOptions,
+): Promise<void> {
+  const { ttlMs = DEFAULT_TTL_MS, name, run, signal, inspect } = optionsOf('work', given, OPTIONS);
+  checkFunction('the option run of work', run);
+  let running: unknown;
+  const runAndKeep: typeof run = (task, hold) => {
+    running = given.run(task, hold);
+    return running;
+  };
+  const stop = signal ?? new AbortController().signal;
+  while (!stop.aborted) {
+    const session = await openUnlessStopped(client, ttlMs, stop);
+    if (session === null) return;
+    try {
+      await workOn(session, prefix, { name, run: runAndKeep, signal, inspect }, records);
+    } catch (error) {
+      // A claim may find the lease gone before a renewal does.
+      if (!isError(error, 'LeaseNotFound')) throw error;
+    } finally {
+      await session[Symbol.asyncDispose]();
+    }
+    // The task of a lost session may still be running, and a worker runs one at a time.
+    await Promise.allSettled([running]);
+  }
+}
+
+/** `stop` ends only the wait. The session must outlast it, until the current task is done. */
+async function openUnlessStopped(client: Client, ttlMs: number, stop: AbortSignal): Promise<Session | null> {
+  const opening = new AbortController();
+  const unhook = onAbort(stop, () => opening.abort());
+  const { signal } = opening;
+  try {
+    return await retryAcrossRestores(clockOf(client), signal, () => openSession(client, { ttlMs, signal }));
+  } catch (error) {
+    if (signal.aborted) return null;
+    throw error;
+  } finally {
+    unhook();
+  }
+}
