@@ -11,6 +11,7 @@ import { serviceStatsOf, type NodeStats } from './stats/node-stats.js';
 import { post, type System } from './dispatch.js';
 import type { NodePorts } from './ports.js';
 import { Rates } from './limits/rates.js';
+import { ClusterTime } from './cluster-time.js';
 import { NatsTrouble } from './report/nats-trouble.js';
 import type { Observed } from './report/observer.js';
 import { createLogThrottle, type LogThrottle } from './stats/log-throttle.js';
@@ -54,6 +55,7 @@ export interface InboundHandlers {
   readonly nats: NatsTrouble;
   readonly traffic: TrafficCounter;
   readonly rates: Rates;
+  readonly time: ClusterTime;
   /** Requests that were dropped for their reply subject. */
   readonly misdirected: LogThrottle<Misdirected>;
   /** Unforeseen errors in decoding or answering a request. */
@@ -100,6 +102,7 @@ export const newInboundHandlers = (
       { quiet_ms: 60_000, kinds_max: 16 },
     ),
   ),
+  time: new ClusterTime(clock),
   nats: new NatsTrouble(clock, logger),
   traffic: new TrafficCounter(clock),
   misdirected: createLogThrottle<Misdirected>(
@@ -135,7 +138,7 @@ export const peerHandlers = (inbound: InboundHandlers): PeerHandlers => ({
   bootstrap: (from, message) => inbound.peers?.bootstrap(from, message),
   membership: (from, message) => inbound.peers?.membership?.(from, message),
   wrongKey: (of, from) => inbound.peers?.wrongKey?.(of, from),
-  addresses: (from, known) => inbound.peers?.addresses(from, known),
+  addresses: (from, known, wall_ms) => inbound.peers?.addresses(from, known, wall_ms),
   hash: (from, stateHash) => inbound.peers?.hash(from, stateHash),
   backupReport: (from, report) => inbound.peers?.backupReport?.(from, report),
   piece: (from, id, number) => inbound.peers?.piece(from, id, number) ?? Promise.resolve(null),

@@ -20,6 +20,7 @@ import type { NodePorts, NodeSettings } from './ports.js';
 import { raftActor } from './raft/raft.js';
 import { lostState, recover, type Recovered } from './recovery.js';
 import { nodeActorsMachine, type NodeActorsInput } from './node-actors.js';
+import type { ClusterTime } from './cluster-time.js';
 import { changeMachine } from '../machines/members/change.machine.js';
 
 export interface RunningNode {
@@ -33,6 +34,8 @@ export interface RunningNode {
   stats(): NodeStats | null;
   /** Whether it is a learner that waits for a command to promote it. */
   readonly isLearner: () => boolean;
+  /** The time by which its cluster's tokens expire. */
+  readonly time: Pick<ClusterTime, 'wall_ms'>;
   /** Submits the process's own requests, such as health checks. They may stay unanswered if the node ends. */
   request(requests: readonly PendingRequest[]): void;
   /** The way in for the node's etcd API. */
@@ -90,6 +93,7 @@ export function startNode(
     closed,
     stats: () => inbound.stats?.() ?? null,
     isLearner: () => inbound.isLearner,
+    time: inbound.time,
     request: (requests) => clientApiHandlers(inbound).received(requests),
     own: ownNodeOf(ports, inbound),
     stop: () => {

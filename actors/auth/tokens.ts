@@ -6,6 +6,7 @@ import { type Claims, isJwt, readToken, type Sign, writeToken } from '../../comm
 import { limits } from '../../common/limits.js';
 import type { ClusterId } from '../../common/raft-types.js';
 import type { OwnNode } from '../../transport/ports/own-node.js';
+import type { ClusterTime } from '../cluster-time.js';
 import type { NodePorts } from '../ports.js';
 
 export const withoutPeerKey = (): QuorateError =>
@@ -20,10 +21,12 @@ const continuesDownload = (op?: Operation): boolean => op === 'snapshot.read' ||
 export class Tokens {
   /** The tokens in use here. */
   readonly #used = new Map<string, { readonly user: UserPrincipal; expires_ms: number }>();
+  /** The last token of each user of a certificate. */
+  readonly #vouched = new WeakMap<UserPrincipal, { readonly token: string; readonly issued_ms: number }>();
   readonly #sign: Sign | null;
 
   constructor(
-    private readonly ports: Pick<NodePorts, 'secrets' | 'clock' | 'kv'>,
+    private readonly ports: Pick<NodePorts, 'secrets' | 'kv'> & { readonly clock: Pick<ClusterTime, 'wall_ms'> },
     cluster: ClusterId,
     readonly ttl_ms: number,
   ) {
@@ -55,8 +58,16 @@ export class Tokens {
     return { token, ttl_ms, jwt: sign && withJwt ? sign({ username: user.name, revision, exp, quorate: token }) : '' };
   }
 
-  readonly vouchFor: OwnNode['vouchFor'] = (user) =>
-    this.canSign && this.ports.kv.auth.isInUse ? { token: this.issue(user), ttl_ms: this.ttl_ms } : null;
+  /** A token is signed again at half of its TTL, also if the time has jumped that far. */
+  readonly vouchFor: OwnNode['vouchFor'] = (user) => {
+    if (!this.canSign || !this.ports.kv.auth.isInUse) return null;
+    const now_ms = this.ports.clock.wall_ms();
+    const last = this.#vouched.get(user);
+    if (last !== undefined && Math.abs(now_ms - last.issued_ms) < this.ttl_ms / 2) return last.token;
+    const token = this.issue(user);
+    this.#vouched.set(user, { token, issued_ms: now_ms });
+    return token;
+  };
 
   /** Replaces a valid token by its user. As in etcd, a use may extend it. Any other principal stays as it is. */
   readonly identify = (principal: Principal, op?: Operation): Principal => {

@@ -1,16 +1,18 @@
 /**
  * Gossips the members' URLs and log formats: each member sends its own and all that it has received. It keeps those
  * on disk too, so that a dead member is still listed with its URLs after the others have restarted.
+ * Each message also has its sender's wall clock, for the cluster's time.
  */
 import { limits } from '../../common/limits.js';
 import type { Configuration, MemberId } from '../../common/raft-types.js';
 import type { ClientAddresses, Self } from '../../transport/ports/peers.js';
 import type { NodePorts, NodeSettings } from '../ports.js';
 import { LOG_FORMAT } from '../../common/operations/commands.js';
+import type { ClusterTime } from '../cluster-time.js';
 
 export interface ClientUrls {
   /** Takes in the URLs that another member knows. */
-  receive(from: MemberId, known: readonly ClientAddresses[]): void;
+  receive(from: MemberId, known: readonly ClientAddresses[], wall_ms?: number): void;
   /** Takes in the current members and leader. */
   statusChanged(configuration: Configuration, leader: MemberId | null): void;
   tick(now_ms: number): void;
@@ -21,12 +23,13 @@ export interface ClientUrlsInput {
   readonly settings: Pick<NodeSettings, 'client_urls' | 'peer_urls'>;
   readonly self: Pick<Self, 'member' | 'epoch'>;
   readonly configuration: Configuration;
+  readonly time: ClusterTime;
   /** Called at once, and again on every change. */
   readonly changed: (reports: readonly ClientAddresses[]) => void;
 }
 
 /** Needs no consensus: each member is the only source of its own URLs, and its latest boot epoch wins. */
-export function gossipClientUrls({ ports, settings, self, changed, ...input }: ClientUrlsInput): ClientUrls {
+export function gossipClientUrls({ ports, settings, self, time, changed, ...input }: ClientUrlsInput): ClientUrls {
   const own = self.member.id;
   const byMember = new Map<MemberId, ClientAddresses>();
   let members = idsOf(input.configuration);
@@ -34,10 +37,12 @@ export function gossipClientUrls({ ports, settings, self, changed, ...input }: C
   let sent_ms = ports.clock.now_ms();
 
   const publish = (): void => changed([...byMember.values()]);
+  const send = (to: readonly MemberId[]): void =>
+    ports.peers.sendClientUrls(to, [...byMember.values()], Math.max(0, Math.floor(ports.clock.wall_ms())));
   const broadcast = (): void => {
     sent_ms = ports.clock.now_ms();
     const others = [...members].filter((member) => member !== own);
-    if (others.length > 0) ports.peers.sendClientUrls(others, [...byMember.values()]);
+    if (others.length > 0) send(others);
   };
   const isNews = ({ member, epoch, format, jwt }: ClientAddresses): boolean => {
     const known = byMember.get(member);
@@ -68,18 +73,20 @@ export function gossipClientUrls({ ports, settings, self, changed, ...input }: C
   });
   publish();
   return {
-    receive: (from, known) => {
+    receive: (from, known, wall_ms) => {
+      if (wall_ms !== undefined && members.has(from)) time.receive(from, wall_ms);
       const news = known.filter(isNews);
       for (const entry of news) byMember.set(entry.member, entry);
       if (news.length === 0) return;
       publish();
       keep();
       // The sender has just started and may know nothing. It replies only if this member's epoch is new to it.
-      if (news.some(({ member }) => member === from)) ports.peers.sendClientUrls([from], [...byMember.values()]);
+      if (news.some(({ member }) => member === from)) send([from]);
     },
     statusChanged: (configuration, current) => {
       const before = members;
       members = idsOf(configuration);
+      time.keepOnly(members);
       const hasGrown = members.has(own) && [...members].some((member) => !before.has(member));
       for (const member of byMember.keys()) if (member !== own && !members.has(member)) byMember.delete(member);
       const anew = current !== null && current !== leader;

@@ -51,6 +51,7 @@ export const peersActor = fromCallback<PeersMessage, PeersInput>(({ receive, inp
 
   const clientUrls = gossipClientUrls({
     ...input,
+    time: inbound.time,
     changed: (reports) => {
       post(system, 'requests', { type: 'stateUpdated', update: { reports } });
       post(system, 'members', { type: 'reported', reports });
@@ -143,7 +144,7 @@ function handlersOf(
       logDropped('signature of a request to join', from);
       post(system, 'members', { type: 'wrongKey' });
     },
-    addresses: (from, reports) => clientUrls.receive(from, reports),
+    addresses: (from, reports, wall_ms) => clientUrls.receive(from, reports, wall_ms),
     hash: (from, stateHash) => post(system, 'hashCheck', { type: 'hashed', from, report: stateHash }),
     backupReport: (from, report) => post(system, 'backupSchedule', { type: 'reported', from, report }),
     piece: (from, id, number) => requestPiece(system, from, id, number),

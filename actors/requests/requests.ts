@@ -56,7 +56,8 @@ export const requestsActor = fromCallback<RequestsMessage, RequestsInput>((actor
   const memberState = initialState();
   const requestFlush = (): void => post(system, 'state', { type: 'flushRequested' });
   const authLog = openAuthLog(input.ports);
-  const tokens = new Tokens(input.ports, input.cluster, input.settings.token_ttl_ms);
+  const { secrets, kv } = input.ports;
+  const tokens = new Tokens({ secrets, kv, clock: input.inbound.time }, input.cluster, input.settings.token_ttl_ms);
   Object.assign(input.inbound, { identify: tokens.identify, vouchFor: tokens.vouchFor });
   const reads = openReads({
     ...input,

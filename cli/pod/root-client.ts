@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto';
 import type { RunningNode } from '../../actors/node.js';
 import { connectionOver } from '../../client/client.js';
 import type { Connection } from '../../client/connection/connection.js';
-import { rootToken, withToken } from '../../server/auth/as-root.js';
+import { ROOT_TOKEN_MS, rootToken, withToken } from '../../server/auth/as-root.js';
 import { signerOf } from '../../server/auth/secrets.js';
 import type { NodeSetup } from '../../server/serve/container.js';
 import { connectLink } from '../../transport/nats/link.js';
@@ -19,6 +19,6 @@ export async function asRoot<T>(
   if (status === null) throw new Error('this member is not in its cluster');
   const inbox_prefix = `${etcdApiInbox(clusterName)}.${randomBytes(12).toString('hex')}`;
   const connection = await connectionOver({ clusterName }, (clock) => connectLink({ ...access, inbox_prefix }, clock));
-  const token = rootToken(signerOf(peerKey)(status.cluster));
+  const token = rootToken(signerOf(peerKey)(status.cluster), node.time.wall_ms() + ROOT_TOKEN_MS);
   return use(withToken(connection, token)).finally(() => connection.close());
 }

@@ -3,7 +3,7 @@ import { PROOFS, type UserPrincipal } from '../api/principal.js';
 
 export interface Claims {
   readonly user: UserPrincipal;
-  /** By the wall clock. */
+  /** By the members' wall clocks. */
   readonly expires_ms: number;
 }
 

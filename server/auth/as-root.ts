@@ -6,10 +6,10 @@ import { type Sign, writeToken } from '../../common/auth/tokens.js';
 import { realClock } from '../process/clock.js';
 
 /** Enough for a few requests, also if the members' clocks are a little ahead. */
-const TOKEN_MS = 5 * 60_000;
+export const ROOT_TOKEN_MS = 5 * 60_000;
 
 /** While auth is enabled, the user root always exists and has its role. */
-export const rootToken = (sign: Sign | null, expires_ms = realClock.wall_ms() + TOKEN_MS): string =>
+export const rootToken = (sign: Sign | null, expires_ms = realClock.wall_ms() + ROOT_TOKEN_MS): string =>
   sign === null ? '' : writeToken({ user: userBy('certificate', ROOT), expires_ms }, sign);
 
 /** The same connection, with a token on each of its calls. */

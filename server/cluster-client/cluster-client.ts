@@ -55,7 +55,7 @@ export async function openClusterClient(
   const remote = clusterClientOn(connection, client, { streams });
   if (own === null) return remote;
   const { state } = connection;
-  const overNats = certifiedCallers(own.node, state.clock);
+  const overNats = certifiedCallers(own.node);
   const request = ownCalls({ ...own, connection, checkPermission, overNats });
   /** The steps of a lock are calls and watches of its caller. */
   const clientOf = ({ principal, origin }: Contender): Client => {

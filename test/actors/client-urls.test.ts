@@ -1,6 +1,7 @@
 /** How members gossip their client URLs. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { ClusterTime } from '../../actors/cluster-time.js';
 import { gossipClientUrls } from '../../actors/peers/client-urls.js';
 import { limits } from '../../common/limits.js';
 import type { Configuration, Epoch, MemberId } from '../../common/raft-types.js';
@@ -31,6 +32,7 @@ function begin() {
     settings: { client_urls: ['http://one'], peer_urls: [] },
     self: { member: { id: one, name: 'n1' }, epoch: 2 as Epoch },
     configuration: all,
+    time: new ClusterTime(eagerClock),
     changed: (reports) => (shown = new Map(reports.map(({ member, urls }) => [member, urls]))),
   });
   return {

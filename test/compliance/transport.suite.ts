@@ -61,7 +61,7 @@ export function listener(pieces: PeerHandlers['piece'] = async () => null) {
   const bootstraps: { from: Member; message: BootstrapMessage }[] = [];
   const hashes: { from: MemberId; told: StateHash }[] = [];
   const backups: { from: MemberId; report: BackupReport }[] = [];
-  const addresses: { from: MemberId; known: readonly ClientAddresses[] }[] = [];
+  const addresses: { from: MemberId; known: readonly ClientAddresses[]; wall_ms: number | undefined }[] = [];
   const dropped: string[] = [];
   const refused: string[] = [];
   const links: string[] = [];
@@ -80,7 +80,7 @@ export function listener(pieces: PeerHandlers['piece'] = async () => null) {
     bootstrap: (from, message) => note(bootstraps, { from, message }),
     hash: (from, told) => note(hashes, { from, told }),
     backupReport: (from, report) => note(backups, { from, report }),
-    addresses: (from, known) => note(addresses, { from, known }),
+    addresses: (from, known, wall_ms) => note(addresses, { from, known, wall_ms }),
     piece: pieces,
     link: (link, state) => note(links, `${link} ${state}`),
     dropped: (reason) => note(dropped, reason),
@@ -261,7 +261,10 @@ export function transportSuite(name: string, begin: () => Promise<TransportWorld
       assert.deepEqual(received.addresses, []);
       a.sendClientUrls([bob.id], known);
       await received.until(() => received.addresses.length > 0);
-      assert.deepEqual(received.addresses, [{ from: alice.id, known }]);
+      a.sendClientUrls([bob.id], known, 2 ** 41);
+      await received.until(() => received.addresses.length > 1);
+      const sent = [undefined, 2 ** 41].map((wall_ms) => ({ from: alice.id, known, wall_ms }));
+      assert.deepEqual(received.addresses, sent);
       for (const compact_revision of [-1, 7]) {
         const told = { revision: 9, compact_revision, hash: 2 ** 32 - 1 };
         a.sendHash([bob.id], told);

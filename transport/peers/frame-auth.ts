@@ -5,10 +5,11 @@
 import type { BackupReport, StateHash } from '../../common/operations/status.js';
 import { decodePeerMessages, DecodeError, UnknownVersionError } from '../../common/formats/codec.js';
 import type { ClusterId, Configuration, Epoch, MemberId, PeerMessage } from '../../common/raft-types.js';
-import type { BootstrapMessage, ClientAddresses, Self } from '../ports/peers.js';
+import type { BootstrapMessage, Self } from '../ports/peers.js';
 import { keyOf, SIGNATURE_BYTES, signedContent, type SigningKey, signInPlace } from './signature.js';
 import {
   type PullResponse,
+  type Gossip,
   type PullRequest,
   readAddresses,
   readBackupReport,
@@ -109,7 +110,7 @@ export type Opened =
   | { readonly kind: 'membership'; readonly id: MemberId; readonly name: string; readonly message: MembershipMessage }
   | { readonly kind: 'pull'; readonly from: MemberId; readonly pull: PullRequest }
   | { readonly kind: 'piece'; readonly from: MemberId; readonly piece: PullResponse }
-  | { readonly kind: 'addresses'; readonly from: MemberId; readonly known: readonly ClientAddresses[] }
+  | ({ readonly kind: 'addresses'; readonly from: MemberId } & Gossip)
   | { readonly kind: 'hash'; readonly from: MemberId; readonly hash: StateHash }
   | { readonly kind: 'backup'; readonly from: MemberId; readonly report: BackupReport }
   | { readonly kind: 'dropped'; readonly reason: DropReason; readonly from?: string };
@@ -252,7 +253,7 @@ function openBody(auth: FrameAuth, head: Head, body: Uint8Array): Opened {
     case 'pull':
       return { kind: 'pull', from: head.from, pull: readPull(unpack(body)) };
     case 'addresses':
-      return { kind: 'addresses', from: head.from, known: readAddresses(unpack(body)) };
+      return { kind: 'addresses', from: head.from, ...readAddresses(unpack(body)) };
     case 'hash':
       return { kind: 'hash', from: head.from, hash: readHash(unpack(body)) };
     case 'backup':

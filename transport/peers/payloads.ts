@@ -10,6 +10,11 @@ import type { BootstrapMessage, ClientAddresses } from '../ports/peers.js';
 import { MalformedError, type Value } from '../../common/decoding/msgpack-decode.js';
 import { CATCH_UP_PHASES, type CatchUp, type MembershipMessage } from '../../common/api/members.js';
 
+export interface Gossip {
+  readonly known: readonly ClientAddresses[];
+  readonly wall_ms?: number;
+}
+
 export interface PullRequest {
   /** Repeated by the answer; never reused within the requester's epoch. */
   readonly question: number;
@@ -158,7 +163,8 @@ function readCatchUp(value: Value | undefined): CatchUp {
 }
 
 /** A map, so that a later version can add fields. */
-export const addressesBody = (known: readonly ClientAddresses[]): Value => ({
+export const addressesBody = (known: readonly ClientAddresses[], wall_ms?: number): Value => ({
+  ...(wall_ms !== undefined && { wall_ms }),
   known: known.map(({ urls, peer_urls, ...entry }) => ({
     ...entry,
     urls: [...urls],
@@ -166,8 +172,13 @@ export const addressesBody = (known: readonly ClientAddresses[]): Value => ({
   })),
 });
 
-export const readAddresses = (value: Value): readonly ClientAddresses[] =>
-  listOf(mapOf(value)['known'], (each) => {
+export function readAddresses(value: Value): Gossip {
+  const { known, wall_ms } = mapOf(value);
+  return { known: readKnown(known), ...(wall_ms !== undefined && { wall_ms: countOf(wall_ms) }) };
+}
+
+const readKnown = (value: Value | undefined): readonly ClientAddresses[] =>
+  listOf(value, (each) => {
     const entry = mapOf(each);
     return {
       member: readBig(entry['member']) as MemberId,

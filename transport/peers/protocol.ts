@@ -130,8 +130,8 @@ export abstract class PeerProtocol implements PeerTransport {
     this.sendValue([''], joinRouteOf(message), 'membership', message);
   }
 
-  sendClientUrls(to: readonly MemberId[], known: readonly ClientAddresses[]): void {
-    this.sendValue(to, 'addresses', 'addresses', addressesBody(known));
+  sendClientUrls(to: readonly MemberId[], known: readonly ClientAddresses[], wall_ms?: number): void {
+    this.sendValue(to, 'addresses', 'addresses', addressesBody(known, wall_ms));
   }
 
   sendHash(to: readonly MemberId[], { revision, compact_revision, hash, auth }: StateHash): void {
@@ -180,7 +180,7 @@ export abstract class PeerProtocol implements PeerTransport {
         if (opened.id === self.member.id) return;
         return handlers.membership?.({ id: opened.id, name: opened.name }, opened.message);
       case 'addresses':
-        return handlers.addresses(opened.from, opened.known);
+        return handlers.addresses(opened.from, opened.known, opened.wall_ms);
       case 'hash':
         return handlers.hash(opened.from, opened.hash);
       case 'backup':

@@ -24,7 +24,7 @@ export interface OwnNode {
    * A token for a user whose certificate the caller has verified. Null while the cluster has no users, because members
    * of earlier versions refuse tokens, and while the node's actors are not running.
    */
-  vouchFor(user: UserPrincipal): { readonly token: string; readonly ttl_ms: number } | null;
+  vouchFor(user: UserPrincipal): string | null;
   /** Calls back whenever the node stops accepting writes. */
   onStepDown(listener: () => void): void;
 }

@@ -50,7 +50,8 @@ export interface PeerHandlers {
   membership?(from: Member, message: MembershipMessage): void;
   /** A membership request or answer had a bad signature. `from` is the name that it claims. */
   wrongKey?(of: 'request' | 'answer', from?: string): void;
-  addresses(from: MemberId, known: readonly ClientAddresses[]): void;
+  /** `wall_ms` is the sender's wall clock. Earlier versions do not send it. */
+  addresses(from: MemberId, known: readonly ClientAddresses[], wall_ms?: number): void;
   /** Another member reports the hash of its state. */
   hash(from: MemberId, report: StateHash): void;
   backupReport?(from: MemberId, report: BackupReport): void;
@@ -122,7 +123,7 @@ export interface PeerTransport {
   /** The highest epoch seen in that member's frames; 0 if there were none. */
   epochOf(member: MemberId): Epoch;
   /** Sends all client URLs that this member knows. Members of earlier versions neither receive nor send them. */
-  sendClientUrls(to: readonly MemberId[], known: readonly ClientAddresses[]): void;
+  sendClientUrls(to: readonly MemberId[], known: readonly ClientAddresses[], wall_ms?: number): void;
   /** Sends the hash of this member's state. Members of earlier versions do not receive it. */
   sendHash(to: readonly MemberId[], report: StateHash): void;
   /** Sends the state of this member's backup schedule. Members of earlier versions do not receive it. */

@@ -48,7 +48,7 @@ const clocks: Rule = ({ reports }) => {
           `of ${middle?.name}`,
         {
           members: [name],
-          evidence: ['Raft and leases do not depend on it; tokens, certificates and the times in logs do'],
+          evidence: ['certificates and the times in logs depend on it; tokens go by the median of all clocks'],
           remedy: [`synchronise the clocks of the machines of ${name} and ${middle?.name}, for example with NTP`],
         },
       ),

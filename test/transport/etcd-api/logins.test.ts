@@ -83,6 +83,12 @@ test('a full table gives up its oldest login, but none that a stream holds', asy
   assert.notEqual(use(issue('oldest')), oldest);
 });
 
+test("the refusal of a member's token for a certificate names the clocks", () => {
+  const user = userBy('certificate', 'anna');
+  assert.match(String(refusalFor(user, errorOf('InvalidAuthToken'))), /their clocks differ/);
+  assert.deepEqual(refusalFor(user, errorOf('UserEmpty')), errorOf('NoLeader'));
+});
+
 test('a refused token is a timeout if an earlier attempt may have been applied', () => {
   for (const name of ['InvalidAuthToken', 'UserEmpty'] as const) {
     assert.deepEqual(refusalFor(ANONYMOUS, errorOf(name, true)), errorOf('Timeout', true));

@@ -14,14 +14,19 @@ import type { Request } from '../../ports/client-api.js';
 /** Shared, because making an error for each call of a flood is slow. */
 const OVER_RATE = errorOf('RequestTooManyRequests');
 
+const CLOCKS_DIFFER =
+  "quorate: another member refused this member's token for the certificate's user, probably because their clocks " +
+  'differ; run quoratectl doctor, and synchronize the clocks';
+
 export function refusalFor(principal: Principal, error: unknown): unknown {
   if (isOverRate(error)) return OVER_RATE;
   if (error instanceof QuorateError && isError(withoutDetail(error), 'NoSpace')) return withoutDetail(error);
   if (!needsLogin(error)) return error;
   // [safety] etcd's clients would log in and send the write again under a new id, so it could be applied twice.
   if ((error as QuorateError).maybe_applied) return errorOf('Timeout', true);
-  // A node that is still starting cannot vouch for a certificate.
-  return principal.type === 'user' ? errorOf('NoLeader') : error;
+  if (principal.type !== 'user') return error;
+  // A node that is still starting cannot vouch for a certificate. A token that it has just signed fails only by time.
+  return isError(error, 'InvalidAuthToken') ? new QuorateError('Unavailable', CLOCKS_DIFFER) : errorOf('NoLeader');
 }
 
 /** Its `user name is empty` is about the new user. */
