@@ -14,10 +14,11 @@ import {
 import type { Compare, DeleteRequest, PutRequest, RangeRequest, TxnOperation, TxnRequest } from '../api/store-types.js';
 import { badRequest, errorOf, QuorateError } from '../api/errors.js';
 import { field } from './field.js';
+import { keyRange, readKeyRange } from './key-range.js';
 import { readTtl, requestedTtl } from './lease-fields.js';
 import { listOf, propertiesOf, type RequestCodec, isZero } from './message.js';
 
-const NESTED_MAX = 64;
+export const NESTED_MAX = 64;
 export const SORT_ORDERS = ['none', 'ascend', 'descend'] as const;
 export const SORT_TARGETS = ['key', 'version', 'create', 'mod', 'value'] as const;
 export const COMPARE_RESULTS = ['equal', 'greater', 'less', 'not_equal'] as const;
@@ -28,8 +29,7 @@ const { bytes, flag, integer } = field;
 
 export const rangeRequest: RequestCodec<RangeRequest> = {
   properties: propertiesOf({
-    key: bytes,
-    range_end: bytes,
+    ...keyRange,
     limit: integer,
     revision: integer,
     sort_order: field.oneOf(SORT_ORDERS),
@@ -61,7 +61,7 @@ export const putRequest: RequestCodec<PutRequest> = {
 };
 
 export const deleteRequest: RequestCodec<DeleteRequest> = {
-  properties: propertiesOf({ key: bytes, range_end: bytes, prev_kv: flag }),
+  properties: propertiesOf({ ...keyRange, prev_kv: flag }),
   readRequest: readDelete,
   writeRequest: withoutDefaults,
 };
@@ -75,8 +75,7 @@ export const txnRequest: RequestCodec<TxnRequest> = {
 export const compareProperties = propertiesOf({
   result: field.oneOf(COMPARE_RESULTS),
   target: field.oneOf(COMPARE_TARGETS),
-  key: bytes,
-  range_end: bytes,
+  ...keyRange,
   version: integer,
   create_revision: integer,
   mod_revision: integer,
@@ -92,9 +91,10 @@ const COMPARE_FIELDS = new Set(Object.keys(compareProperties));
 
 function readRange(value: Value | undefined): RangeRequest {
   const body = readFields('range', value, RANGE_FIELDS);
+  const { key, range_end } = readKeyRange('range', body);
   return {
-    key: readBytes('range', body, 'key'),
-    range_end: readBytes('range', body, 'range_end'),
+    key,
+    range_end,
     limit: readInteger('range', body, 'limit'),
     revision: readInteger('range', body, 'revision'),
     sort_order: readSort(body, 'sort_order', SORT_ORDERS),
@@ -132,11 +132,8 @@ function readPut(value: Value | undefined): PutRequest {
 
 function readDelete(value: Value | undefined): DeleteRequest {
   const body = readFields('delete', value, DELETE_FIELDS);
-  return {
-    key: readBytes('delete', body, 'key'),
-    range_end: readBytes('delete', body, 'range_end'),
-    prev_kv: readFlag('delete', body, 'prev_kv'),
-  };
+  const { key, range_end } = readKeyRange('delete', body);
+  return { key, range_end, prev_kv: readFlag('delete', body, 'prev_kv') };
 }
 
 function readTxn(value: Value | undefined, nested: number): TxnRequest {
@@ -150,7 +147,7 @@ function readTxn(value: Value | undefined, nested: number): TxnRequest {
 }
 
 /** Errors say which item of the list is meant. */
-function readEach<T>(what: string, list: readonly Value[], read: (value: Value) => T): readonly T[] {
+export function readEach<T>(what: string, list: readonly Value[], read: (value: Value) => T): readonly T[] {
   return list.map((value, i) => {
     try {
       return read(value);
@@ -187,11 +184,12 @@ function readOperation(value: Value, nested: number): TxnOperation {
 
 function readCompare(value: Value): Compare {
   const body = readFields('compare', value, COMPARE_FIELDS);
+  const { key, range_end } = readKeyRange('compare', body);
   return {
     result: readWord('compare', body, 'result', COMPARE_RESULTS),
     target: readWord('compare', body, 'target', COMPARE_TARGETS),
-    key: readBytes('compare', body, 'key'),
-    range_end: readBytes('compare', body, 'range_end'),
+    key,
+    range_end,
     version: readInteger('compare', body, 'version'),
     create_revision: readInteger('compare', body, 'create_revision'),
     mod_revision: readInteger('compare', body, 'mod_revision'),

@@ -1,18 +1,18 @@
 /** The fields that `watch.history` and `kv.history` share with watch streams: key ranges and events. */
 import { NUL } from '../base/bytes.js';
 import type { Fields, Value } from '../decoding/msgpack-decode.js';
-import { readBytes, readFields, readFlag, readInteger, readList, readMap, readText } from '../decoding/read-fields.js';
+import { readFields, readFlag, readInteger, readList, readMap, readText } from '../decoding/read-fields.js';
 import type { DeleteCause, StoreEvent } from '../api/store-types.js';
 import { badRequest } from '../api/errors.js';
 import { limits } from '../limits.js';
 import type { KeyRange, WatchEvent } from '../api/watch-types.js';
 import { field, valueField } from './field.js';
 import { type Field, orNull, presentIf, propertiesOf } from './message.js';
+import { keyRange, readKeyRange } from './key-range.js';
 import { withoutDefaults } from './kv-request-codec.js';
 import { keyValue, readKeyValue, writeKeyValue } from './kv-response-codec.js';
 
-const range = { key: field.bytes, range_end: field.bytes };
-const RANGE_FIELDS = new Set(Object.keys(range));
+const RANGE_FIELDS = new Set(Object.keys(propertiesOf(keyRange)));
 
 /** The key and range end, unless only `ranges` are given; an empty key means the first of all keys, as in etcd. */
 export function readRanges(what: string, fields: Fields): readonly KeyRange[] {
@@ -22,13 +22,17 @@ export function readRanges(what: string, fields: Fields): readonly KeyRange[] {
   if (others.length >= limits.watch_ranges_max) {
     throw badRequest(`${what}: ${others.length} ranges given; at most ${limits.watch_ranges_max} go in one watcher`);
   }
-  const own = fields['key'] !== undefined || fields['range_end'] !== undefined || others.length === 0;
+  const own =
+    fields['key'] !== undefined ||
+    fields['range_end'] !== undefined ||
+    readFlag(what, fields, 'prefix') ||
+    others.length === 0;
   return own ? [readRange(what, fields), ...others] : others;
 }
 
 function readRange(what: string, fields: Fields): KeyRange {
-  const key = readBytes(what, fields, 'key');
-  return { key: key.length === 0 ? NUL : key, range_end: readBytes(what, fields, 'range_end') };
+  const { key, range_end } = readKeyRange(what, fields);
+  return { key: key.length === 0 ? NUL : key, range_end };
 }
 
 /** The first range is written as in etcd, the others in `ranges`. */
@@ -38,7 +42,7 @@ export function writeRanges([first, ...others]: readonly KeyRange[]): Fields {
 }
 
 export const keyRanges: Field<readonly KeyRange[]> = {
-  properties: () => propertiesOf({ ...range, ranges: field.list(field.map('range', range)) }),
+  properties: () => propertiesOf({ ...keyRange, ranges: field.list(field.map('range', keyRange)) }),
   read: ({ what }, fields) => readRanges(what, fields),
   write: writeRanges,
 };

@@ -2,6 +2,7 @@
 import { PERMISSION_TYPES } from '../auth/accounts.js';
 import { checkNewName, hashIn } from '../auth/passwords.js';
 import { checked, field } from '../fields/field.js';
+import { keyRange } from '../fields/key-range.js';
 import { operation } from './operation.js';
 
 const { text, texts, bytes, headerRevision: revision } = field;
@@ -129,7 +130,7 @@ export const authOperations = [
   }),
   operation('auth.rolegrantpermission', {
     ...change,
-    request: { name: text, perm: field.optionalMap('perm', permission) },
+    request: { name: text, perm: field.optionalMap('perm', { ...permission, ...keyRange }) },
     validate: ({ perm }) => (perm === null ? 'PermissionNotGiven' : null),
     toCommand: ({ name, perm }) => {
       const { type: access, key, range_end } = perm as NonNullable<typeof perm>;
@@ -139,7 +140,7 @@ export const authOperations = [
   }),
   operation('auth.rolerevokepermission', {
     ...change,
-    request: { role: text, key: bytes, range_end: bytes },
+    request: { role: text, ...keyRange },
     toCommand: (body) => ({ type: 'auth.rolerevokepermission', ...body }),
     grpc: grpc('RoleRevokePermission'),
   }),

@@ -9,7 +9,7 @@ import type { ClusterId } from '../../common/raft-types.js';
 import { BatchAnswers } from './batch-responses.js';
 import { createRequestMemory, type RequestMemory } from './request-memory.js';
 import { type Outbound, replyError, replyOne } from './responses.js';
-import { checkCluster, originsIn, principalIn, requestId, timeout } from './headers.js';
+import { checkCluster, mayBeOurClient, originsIn, principalIn, requestId, timeout } from './headers.js';
 import { createClientApiCounter } from './metrics.js';
 import { OpenRequests } from './open-requests.js';
 import {
@@ -164,7 +164,7 @@ function openStream({ options, sessions, counter }: HandlerState, message: Reque
 
 function receiveOne(state: HandlerState, message: RequestMessage, op: Operation): void {
   const { options } = state;
-  const { request, encoding } = decodeRequest(op, message.body);
+  const { request, encoding } = decodeRequest(op, message.body, !mayBeOurClient(message));
   const refusal = tooLarge(request, options.request_bytes_max);
   if (refusal !== null) throw refusal;
   const id = requestId(message);
@@ -180,7 +180,7 @@ function receiveOne(state: HandlerState, message: RequestMessage, op: Operation)
 
 function receiveBatch(state: HandlerState, message: RequestMessage): void {
   const { handlers, request_bytes_max, clock } = state.options;
-  const { client, items, encoding } = decodeBatch(message.body);
+  const { client, items, encoding } = decodeBatch(message.body, !mayBeOurClient(message));
   const timeout_ms = timeout(message);
   const originAt = originsIn(message);
   const shared = principalIn(message);

@@ -4,8 +4,8 @@
  */
 import { limits } from '../../common/limits.js';
 import type { WatchRequest } from '../../common/api/watch-types.js';
-import { type Encoding, headerNames } from '../wire/codec.js';
-import { takesPieces } from './large-responses.js';
+import { headerNames } from '../wire/codec.js';
+import { mayBeOurClient } from './headers.js';
 import type { RequestMessage } from './types.js';
 
 /** It counts heartbeats and not time, so a pause of this member is held against no client. */
@@ -17,9 +17,9 @@ export class Liveness {
   private acknowledged = -1;
   private unanswered = 0;
 
-  constructor(opening: RequestMessage, encoding: Encoding) {
+  constructor(opening: RequestMessage) {
     this.answers = opening.header(headerNames.answersHeartbeats) === 'yes';
-    this.mayBeOurs = encoding === 'msgpack' && takesPieces(opening);
+    this.mayBeOurs = mayBeOurClient(opening);
   }
 
   received(request: WatchRequest): void {

@@ -69,7 +69,10 @@ export function encodeBatch(batch: Batch, encoding: Encoding): Uint8Array {
 }
 
 /** Throws InvalidArgument if the message is not a batch. A malformed request becomes an item with its own error. */
-export function decodeBatch(body: Uint8Array): {
+export function decodeBatch(
+  body: Uint8Array,
+  strict = false,
+): {
   readonly client: Uint8Array | null;
   readonly items: readonly BatchItem[];
   readonly encoding: Encoding;
@@ -84,14 +87,14 @@ export function decodeBatch(body: Uint8Array): {
   if (requests.length > limits.batch_requests_max) {
     throw badRequest(`batch: ${requests.length} requests given; at most ${limits.batch_requests_max} go in one batch`);
   }
-  const items = requests.map((value) => readItem(value, since, client.length > 0));
+  const items = requests.map((value) => readItem(value, since, client.length > 0, strict));
   if (new Set(items.map((item) => item.number)).size !== items.length) {
     throw badRequest('batch: two requests have the same number');
   }
   return { client: client.length === 0 ? null : client, items, encoding: encodingOf(body) };
 }
 
-function readItem(value: Value, since: number, hasClient: boolean): BatchItem {
+function readItem(value: Value, since: number, hasClient: boolean, strict: boolean): BatchItem {
   if (!isMap(value)) throw badRequest(`batch: ${describe(value)} given where a request should be`);
   const number = readInteger('batch', value, 'number');
   try {
@@ -100,8 +103,11 @@ function readItem(value: Value, since: number, hasClient: boolean): BatchItem {
     if (!isOperation(op))
       throw badRequest(`batch: unknown op ${describe(op ?? null)}; known: ${OPERATIONS.join(', ')}`);
     const own = value['since'] === undefined ? since : readInteger('batch', value, 'since');
-    const request = readRequest(op, value['body']);
+    const request = readRequest(op, value['body'], strict);
     if (hasClient && isWrite(request)) checkRequestId({ number, since: own });
+    if (strict && !hasClient && own !== 0 && isWrite(request)) {
+      throw badRequest('batch: "since" is given without "client"; a write needs both to be safe to retry');
+    }
     const token = readText('batch', value, 'token');
     return token === '' ? { number, since: own, request } : { number, since: own, request, token };
   } catch (error) {

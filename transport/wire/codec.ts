@@ -70,8 +70,9 @@ export const messageBytes = (max_payload: number): number => Math.min(max_payloa
 export function decodeRequest(
   op: Operation,
   body: Uint8Array,
+  strict = false,
 ): { readonly request: Request; readonly encoding: Encoding } {
-  return { request: readRequest(op, parse(shortName(op), body)), encoding: encodingOf(body) };
+  return { request: readRequest(op, parse(shortName(op), body), strict), encoding: encodingOf(body) };
 }
 
 export const encodeRequest = (request: Request, encoding: Encoding): Uint8Array =>

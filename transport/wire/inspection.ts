@@ -48,14 +48,15 @@ export function decodeInspection(body: Uint8Array): InspectionRequest {
   };
 }
 
-/** Drills that have no duration ignore `for_ms`. Only `start` has a `member`. */
+/** Only `pause` and `isolate` have a duration, and only `start` has a `member`. */
 export function decodeDrill(drill: Drill, body: Uint8Array): { readonly for_ms: number; readonly member: string } {
   const what = `drill.${drill}`;
   const fields = readFields(what, parse(what, body), new Set(Object.keys(drillProperties(drill))));
-  return {
-    for_ms: readWithin(what, fields, 'for_ms', limits.drill_ms_max) || USUAL_DRILL_MS,
-    member: readText(what, fields, 'member'),
-  };
+  const for_ms = readWithin(what, fields, 'for_ms', limits.drill_ms_max);
+  if (for_ms !== 0 && drill !== 'pause' && drill !== 'isolate') {
+    throw badRequest(`${what}: for_ms is ${for_ms}, but only pause and isolate have a duration; leave it out`);
+  }
+  return { for_ms: for_ms || USUAL_DRILL_MS, member: readText(what, fields, 'member') };
 }
 
 function readWithin(what: string, fields: Fields, name: string, most: number): number {

@@ -2,14 +2,17 @@
 import type { Fields, Value } from '../../common/decoding/msgpack-decode.js';
 import { declarationOf, declarations } from '../../common/operations/registry.js';
 import type { Operation, Request } from '../ports/client-api.js';
+import { checkFields } from './ignored-fields.js';
 
 /** The names of each request's fields on the wire. */
 export const requestFields = Object.fromEntries(
   declarations.map(({ name, request }) => [name, new Set(Object.keys(request.properties))]),
 ) as Readonly<Record<Operation, Set<string>>>;
 
-/** Fills in every default. Throws only InvalidArgument. */
-export const readRequest = (op: Operation, value: Value | undefined): Request =>
-  ({ op, body: declarationOf(op).request.readRequest(value) }) as Request;
+/** Fills in every default. Throws only InvalidArgument; if `strict`, also for a field that would be ignored. */
+export function readRequest(op: Operation, value: Value | undefined, strict = false): Request {
+  const fields = strict ? checkFields(op, value) : value;
+  return { op, body: declarationOf(op).request.readRequest(fields) } as Request;
+}
 
 export const writeRequest = ({ op, body }: Request): Fields => declarationOf(op).request.writeRequest(body);
