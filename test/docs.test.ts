@@ -5,11 +5,11 @@ import { existsSync, readFileSync, readdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { connect } from 'nats';
 import { drawDocuments } from '../scripts/docs-gen/main.js';
 import { routes } from '../transport/etcd-api/json/gateway-routes.js';
 import { blocks } from './examples/blocks.js';
 import { conversations, type DocumentCluster, patternOf, startDocumentCluster } from './examples/document-cluster.js';
+import { runNats } from './examples/nats-commands.js';
 import { requestFields } from '../transport/wire/requests.js';
 
 const root = fileURLToPath(new URL('../../', import.meta.url));
@@ -119,10 +119,12 @@ describe('the examples run as they stand', () => {
   });
   after(() => cluster.stop());
 
-  for (const { command, answer } of [readme, requests].flatMap(conversations)) {
+  for (const { command, answer } of [readme, textOf('nats-service.md'), requests].flatMap(conversations)) {
     test(command, async () => {
-      const output = command.startsWith('nats req ') ? await natsRequest(command) : shell(command);
-      assert.match(output.trimEnd(), patternOf(answer));
+      const rows = answer.split('\n').length - 1;
+      const output = command.startsWith('nats ') ? await runNats(cluster.servers, command, rows) : shell(command);
+      const unpadded = (text: string): string => text.trimEnd().replace(/ +│/g, ' │');
+      assert.match(unpadded(output), patternOf(unpadded(answer)));
     });
   }
 
@@ -168,13 +170,5 @@ describe('the examples run as they stand', () => {
     return execFileSync(process.execPath, [program, '--servers', cluster.servers.join(','), ...args], {
       encoding: 'utf8',
     });
-  }
-
-  async function natsRequest(command: string): Promise<string> {
-    const [, subject = '', body = ''] = /^nats req (\S+) '(.*)'$/.exec(command) ?? [];
-    const connection = await connect({ servers: [...cluster.servers] });
-    const answer = await connection.request(subject, body, { timeout: 10_000 });
-    await connection.close();
-    return answer.string();
   }
 });

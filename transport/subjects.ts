@@ -5,6 +5,7 @@ import { badRequest } from '../common/api/errors.js';
 import type { Drill } from '../common/api/inspection.js';
 import { checkMemberName } from '../common/api/members.js';
 import type { MemberId } from '../common/raft-types.js';
+import type { Declaration } from '../common/operations/operation.js';
 import { declarations } from '../common/operations/registry.js';
 import type { SessionOperation } from '../common/operations/sessions.js';
 import type { Operation } from './ports/client-api.js';
@@ -22,7 +23,7 @@ export function checkName(kind: 'cluster name' | 'member name', name: string): s
 }
 
 /** A member's name as one token of a subject: `~`, which no name has, stands for a dot. */
-const tokenOf = (member: string): string => member.replaceAll('.', '~');
+export const tokenOf = (member: string): string => member.replaceAll('.', '~');
 
 /* ---- clients --------------------------------------------------------------------------------------------------- */
 
@@ -37,6 +38,16 @@ export const OPERATIONS: readonly Operation[] = [...servedBy('leader'), ...serve
 
 /** Only the leader serves these on the cluster's subjects; see nats/client-api.ts for reads. */
 export const LEADER_ENDPOINTS: readonly Endpoint[] = [...servedBy('leader'), 'batch'];
+
+/** Of the leader's endpoints, a follower refuses these also when it is asked by name. */
+export const LEADER_ONLY: readonly Endpoint[] = [
+  ...declarations
+    .filter(
+      (each: Declaration) => each.servedBy === 'leader' && (each.effect !== 'read' || each.route({}) !== 'readIndex'),
+    )
+    .map(({ name }) => name),
+  'batch',
+];
 
 /** Every member that knows a leader serves these on the cluster's subjects. The watch endpoints are listed together. */
 export const MEMBER_ENDPOINTS: readonly Endpoint[] = [

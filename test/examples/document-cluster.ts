@@ -26,6 +26,9 @@ export async function startDocumentCluster() {
   const areUrlsKnown = async () =>
     (await client.cluster.memberList({ member: 'n1' })).members.every(({ clientUrls }) => clientUrls.length > 0);
   while (!(await areUrlsKnown())) await pause(100);
+  // The documents show n1 as the leader.
+  await client.maintenance.moveLeader('n1');
+  await client.kv.get('key');
   await client.close();
   return { servers: cluster.servers, withRealPorts, stop: () => cluster.stop() };
 }

@@ -113,7 +113,7 @@ test('behind the wildcards, a subject that nobody serves has no responders, and 
   const unserved = async (subjects: readonly string[]) => {
     for (const subject of subjects) await assert.rejects(request(subject), { code: '503' }, subject);
   };
-  await unserved(['c.kv.none', 'c.snapshot.none', 'c.member.alice.none', 'c.member.alice.drill.pause', '$SRV.PING.x']);
+  await unserved(['c.member.alice.drill.pause', 'c.member.alice.leaderless', 'c.leaderless', '$SRV.PING.x']);
   let answers = 0;
   client.subscribe('once', { callback: () => void answers++ });
   for (const subject of ['c.lease.list', 'c.cluster.list']) client.publish(subject, '{}', { reply: 'once' });
@@ -122,6 +122,34 @@ test('behind the wildcards, a subject that nobody serves has no responders, and 
   api.retire(term(1));
   await api.findServing();
   await unserved(['c.kv.put', 'c.batch', 'c.lease.grant', 'c.cluster.add', 'c.maintenance.moveleader']);
+});
+
+test('a guessed subject gets one error that names the right subject, and is not served', async (t) => {
+  const { client, request } = await openLeader(t, {});
+  const guesses = {
+    'c.kv.get': 'use c.kv.range',
+    'c.kv.set': 'use c.kv.put',
+    'c.kv.del': 'use c.kv.delete',
+    'c.kv.list': 'use c.kv.range with "prefix": true',
+    'c.kv.watch': 'use c.watch.create',
+    'c.lease.create': 'use c.lease.grant',
+    'c.lock.acquire': 'use c.lock.lock',
+    'c.lease.keep-alive': 'did you mean c.lease.keepalive?',
+    'c.snapshot.none': 'use c.snapshot.begin, c.snapshot.read or c.snapshot.end',
+    'c.member.alice.status': 'use c.member.alice.maintenance.status',
+  };
+  for (const [subject, advice] of Object.entries(guesses)) {
+    const { error } = (await request(subject)).json<{ error: { code: string; message: string } }>();
+    assert.deepEqual(
+      [error.code, error.message],
+      ['Unimplemented', `quorate: unknown subject "${subject}"; ${advice}`],
+    );
+  }
+  const answers: string[] = [];
+  client.subscribe('_INBOX.anna.1', { callback: (_, message) => void answers.push(message.string()) });
+  client.publish('_quorate.c.as.anna.kv.get', '{}', { reply: '_INBOX.anna.1' });
+  while (answers.length === 0) await request('c.kv.range');
+  assert.match(answers.join(), /^[^\n]*; use _quorate\.c\.as\.anna\.kv\.range"[^{]*$/);
 });
 
 test('service discovery is answered where max_payload is too small for all of it', async (t) => {

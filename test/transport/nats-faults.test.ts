@@ -311,7 +311,8 @@ test('service discovery shows each member once and the leader beside, with the r
   const puts = leader.endpoints.find((each) => each.subject === 'faults.kv.put');
   assert.equal(puts?.queue_group, 'alice-1');
   assert.equal(puts.num_requests, 3);
-  assert.deepEqual(puts.data, { role: 'leader', refused_or_failed: 1 });
+  assert.deepEqual(puts.data, { refused_or_failed: 1 });
+  assert.deepEqual(leader.endpoints[0]?.data, { role: 'leader', refused_or_failed: 0 });
 });
 
 test('a failed dial reports which servers were tried, and no credential', async () => {

@@ -6,7 +6,8 @@ import type { QuorateError } from '../../common/api/errors.js';
 import { isLarge, rowsOf, weightOf } from '../ports/message-size.js';
 import { encodeIfPossible, type Outbound, SMALL_BYTES, whyHeldBack, withoutResult } from './responses.js';
 import type { RequestMessage } from './types.js';
-import { answerTooLarge, type LargeAnswer, takesPieces, wholeBytes } from './large-responses.js';
+import { answerTooLarge, type LargeAnswer, wholeBytes } from './large-responses.js';
+import { takesPieces } from './headers.js';
 import type { Operation } from '../ports/client-api.js';
 import { type BatchAnswer, encodeBatchAnswers, encodeHeld, lateBatchAnswer } from '../wire/batch.js';
 import { type Encoding, shortened } from '../wire/codec.js';
@@ -52,6 +53,14 @@ export class BatchAnswers {
     this.sendSoon();
   }
 
+  /** Sends a small answer at once in a message of its own, through `message`. */
+  addAlone(answer: BatchAnswer, message: RequestMessage): void {
+    if (this.ready.length > 0) this.sendReady(false);
+    this.left -= 1;
+    this.ready.push(answer);
+    this.sendReady(this.isLast(), message);
+  }
+
   /** Announces that a request waits for a rate limit, so that the client neither waits for it nor sends it again. */
   hold(number: number): void {
     this.held.push(number);
@@ -83,7 +92,7 @@ export class BatchAnswers {
     return this.left === 0 && this.in_flight === 0;
   }
 
-  private sendReady(done: boolean): void {
+  private sendReady(done: boolean, message = this.message): void {
     const bodies = this.encodeSound(this.ready, done);
     this.ready = [];
     this.ready_bytes = 0;
@@ -93,7 +102,7 @@ export class BatchAnswers {
       inPieces ||= body.length > wholeBytes(this.message, this.outbound.maxPayload());
       // The message marked `done` must not overtake the others.
       if (inPieces) this.sendLarge({ body, weight: body.length, pairs: 0, refuse: () => undefined });
-      else this.message.reply(body, NO_HEADERS);
+      else message.reply(body, NO_HEADERS);
     }
   }
 

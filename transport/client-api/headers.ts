@@ -5,7 +5,6 @@ import { type Principal, principalOf } from '../../common/api/principal.js';
 import { limits } from '../../common/limits.js';
 import type { ClusterId } from '../../common/raft-types.js';
 import type { RequestMessage, SessionMessage } from './types.js';
-import { takesPieces } from './large-responses.js';
 import { encodingOf, formatClusterId, headerNames, parseCount, parseRequestId } from '../wire/codec.js';
 import { type Origin, originOf } from '../../common/api/origin.js';
 import { readOrigins } from '../wire/origins.js';
@@ -39,6 +38,8 @@ export function principalIn(message: RequestMessage, token = ''): Principal {
 /** The client of the request at each position in `message`. A stream's sender is known from its `opening`. */
 export const originsIn = (message: SessionMessage, opening = message): ((position: number) => Origin) =>
   readOrigins(message.header(headerNames.origins), originOf(opening.header(headerNames.client), opening.inbox));
+
+export const takesPieces = (message: RequestMessage): boolean => message.header(headerNames.pieces) === 'yes';
 
 /** Every version of our client sends MessagePack and takes pieces. It also carries the requests of etcd's clients. */
 export const mayBeOurClient = (message: RequestMessage): boolean =>

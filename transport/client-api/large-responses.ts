@@ -5,7 +5,7 @@ import { limits } from '../../common/limits.js';
 import { makeSlices, makeTurns, type TakeTurn } from '../../common/base/time-slices.js';
 import type { RequestHandlerOptions, RequestMessage } from './types.js';
 import { failure } from './failure.js';
-import { timeout } from './headers.js';
+import { takesPieces, timeout } from './headers.js';
 import { openSession, type Sessions } from './sessions.js';
 import { partsOf, pieceHeaders } from '../wire/piece-headers.js';
 import { HeldMessages } from '../wire/held-messages.js';
@@ -46,8 +46,6 @@ export interface LargeAnswers {
    */
   send(answer: LargeAnswer): void;
 }
-
-export const takesPieces = (message: RequestMessage): boolean => message.header(headerNames.pieces) === 'yes';
 
 /** The largest piece for this client. */
 export function pieceBytes(message: RequestMessage, max_payload: number): number {

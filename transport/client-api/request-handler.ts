@@ -10,7 +10,7 @@ import { BatchAnswers } from './batch-responses.js';
 import { createRequestMemory, type RequestMemory } from './request-memory.js';
 import { type Outbound, replyError, replyOne } from './responses.js';
 import { checkCluster, mayBeOurClient, originsIn, principalIn, requestId, timeout } from './headers.js';
-import { createClientApiCounter } from './metrics.js';
+import { createClientApiCounter, type EndpointTally, newTally } from './metrics.js';
 import { OpenRequests } from './open-requests.js';
 import {
   type Answer,
@@ -28,6 +28,7 @@ import { failure } from './failure.js';
 import { createLargeRequests, type LargeRequests } from './large-requests.js';
 import { LeaderWaiters } from './leader-waiters.js';
 import type { RequestHandlerOptions, RequestMessage, SessionMessage } from './types.js';
+import { releasingUnclaimed } from './unclaimed-locks.js';
 import { openWatch } from './watch.js';
 import { drillOf, type Endpoint, isDrillEndpoint } from '../subjects.js';
 import { decodeBatch } from '../wire/batch.js';
@@ -46,14 +47,14 @@ export interface RequestHandler {
   readonly sessions: Sessions;
   /** Resolves when every request has its answer, or after limits.drain_max_ms. */
   settled(): Promise<void>;
-  /** Requests that were refused or failed, by endpoint. */
-  errors(endpoint: Endpoint): number;
+  /** The counters of an endpoint on all its subjects, since the node started. */
+  total(endpoint: Endpoint): EndpointTally;
   readonly counter: ClientApiCounter;
 }
 
 interface HandlerState {
   readonly options: RequestHandlerOptions;
-  readonly failed: Map<Endpoint, number>;
+  readonly totals: Map<Endpoint, EndpointTally>;
   readonly counter: ClientApiCounter;
   cluster: ClusterId | null;
   requiresClusterId: boolean;
@@ -78,7 +79,7 @@ export function createRequestHandler(options: RequestHandlerOptions): RequestHan
   };
   const state: HandlerState = {
     options,
-    failed: new Map(),
+    totals: new Map(),
     counter: createClientApiCounter(),
     cluster: null,
     requiresClusterId: false,
@@ -104,10 +105,13 @@ export function createRequestHandler(options: RequestHandlerOptions): RequestHan
     requireClusterId: (required) => {
       state.requiresClusterId = required;
     },
-    receive: (message) => receive(state, message, false),
+    receive: (message) => {
+      for (const tally of talliesOf(state, message)) tally.messages += 1;
+      receive(state, message, false);
+    },
     receiveAtSession: (name, message) => receiveAtSession(state, name, message),
     settled: () => state.open.settled(),
-    errors: (endpoint) => state.failed.get(endpoint) ?? 0,
+    total: (endpoint) => totalOf(state, endpoint),
     counter: state.counter,
   };
 }
@@ -172,9 +176,10 @@ function receiveOne(state: HandlerState, message: RequestMessage, op: Operation)
   const origin = originsIn(message)(0);
   const timeout_ms = timeout(message);
   const release = state.memory.hold(message.body.length, [request]);
-  const answer = answerOnce(state, message, kindOf(request), options.clock.now_ms(), release, (given) =>
-    replyOne(message, op, given, encoding, state.outbound),
-  );
+  const answer = answerOnce(state, message, kindOf(request), options.clock.now_ms(), release, (given) => {
+    const releasing = releasingUnclaimed(options, state.sessions, message, { request, principal, origin }, given);
+    replyOne(releasing ?? message, op, given, encoding, state.outbound);
+  });
   options.handlers.received([{ request, principal, origin, id, timeout_ms, term: message.term, answer }]);
 }
 
@@ -197,27 +202,32 @@ function receiveBatch(state: HandlerState, message: RequestMessage): void {
     held: (request: Request) => answers.hold(items[decoded.indexOf(request)]?.number ?? 0),
   };
   for (const [at, item] of items.entries()) {
+    const { number } = item;
     const kind = 'error' in item ? null : kindOf(item.request);
-    const answer = answerOnce(state, message, kind, arrived_ms, release, (given) =>
-      answers.add({ number: item.number, answer: given }),
-    );
     const error = 'error' in item ? item.error : refusalOf(message.endpoint, item.request, request_bytes_max);
     if ('error' in item || error !== null) {
+      const answer = answerOnce(state, message, kind, arrived_ms, release, (given) =>
+        answers.add({ number, answer: given }),
+      );
       refused.push(() => answer({ ok: false, error: error ?? errorOf('RequestTooLarge') }));
       continue;
     }
-    operations.set(item.number, item.request.op);
-    const id = client !== null && isWrite(item.request) ? { client, number: item.number, since: item.since } : null;
-    requests.push({
+    operations.set(number, item.request.op);
+    const pending: PendingRequest = {
       request: item.request,
       principal: principals[at] ?? shared,
       origin: originAt(at),
-      id,
+      id: client !== null && isWrite(item.request) ? { client, number, since: item.since } : null,
       batch,
       timeout_ms,
       term: message.term,
-      answer,
-    });
+      answer: answerOnce(state, message, kind, arrived_ms, release, (given) => {
+        const releasing = releasingUnclaimed(state.options, state.sessions, message, pending, given);
+        if (releasing === null) answers.add({ number, answer: given });
+        else answers.addAlone({ number, answer: given }, releasing);
+      }),
+    };
+    requests.push(pending);
   }
   if (items.length === 0) answers.end();
   for (const sendRefusal of refused) sendRefusal();
@@ -247,16 +257,27 @@ function answerOnce(
     const isLast = release();
     const took_ms = state.options.clock.now_ms() - arrived_ms;
     if (kind !== null) state.counter.answered(kind, took_ms, given.ok);
-    if (isLast && message.tally !== undefined) message.tally.took_ms += took_ms;
+    if (isLast) for (const tally of talliesOf(state, message)) tally.took_ms += took_ms;
     state.open.end();
   };
 }
 
-function countError(state: HandlerState, { endpoint, tally }: RequestMessage, { message }: QuorateError): void {
-  state.failed.set(endpoint, (state.failed.get(endpoint) ?? 0) + 1);
-  if (tally === undefined) return;
-  tally.errors += 1;
-  tally.last_error = message;
+function totalOf({ totals }: HandlerState, endpoint: Endpoint): EndpointTally {
+  const total = totals.get(endpoint) ?? newTally();
+  totals.set(endpoint, total);
+  return total;
+}
+
+function talliesOf(state: HandlerState, { endpoint, tally }: RequestMessage): readonly EndpointTally[] {
+  const total = totalOf(state, endpoint);
+  return tally === undefined ? [total] : [total, tally];
+}
+
+function countError(state: HandlerState, message: RequestMessage, error: QuorateError): void {
+  for (const tally of talliesOf(state, message)) {
+    tally.errors += 1;
+    tally.last_error = error.message;
+  }
 }
 
 const isRead = ({ op, body }: Request): boolean =>

@@ -6,7 +6,7 @@ import { fromText } from '../../common/base/bytes.js';
 import type { Endpoint } from '../subjects.js';
 import { requestSchema } from '../wire/json-schema.js';
 import type { EndpointTally } from './metrics.js';
-import type { Plan } from './services.js';
+import type { MemberStatus, Plan } from './services.js';
 
 export interface ServedEndpoint {
   readonly endpoint: Endpoint;
@@ -25,10 +25,10 @@ export interface Service {
   readonly endpoints: ReadonlyMap<string, ServedEndpoint>;
 }
 
-/** The sources of the custom data in `$SRV.STATS`. */
+/** What all services of a node report alike. */
 export interface Statistics {
-  member(): object;
-  errors(endpoint: Endpoint): number;
+  readonly status: MemberStatus;
+  total(endpoint: Endpoint): EndpointTally;
 }
 
 /** Questions to all services. */
@@ -52,22 +52,39 @@ export function discoveryAnswer(
   const head = { type: `io.nats.micro.v1.${verb.toLowerCase()}_response`, name: plan.service, id, version, metadata };
   if (verb === 'PING') return fromText(JSON.stringify(head));
   if (verb !== 'INFO' && verb !== 'STATS') return null;
-  const more = verb === 'INFO' ? { description: plan.description } : { started };
-  const member = verb === 'STATS' ? statistics.member() : {};
-  const endpoints = [...service.endpoints].map(([served, { endpoint, tally }]) => ({
-    name: endpoint.replaceAll('.', '-'),
-    subject: served,
-    queue_group: plan.queue,
-    ...(verb === 'INFO'
-      ? { metadata: { request: JSON.stringify(requestSchema(endpoint)), encodings: 'json, msgpack' } }
-      : { ...figuresOf(tally), data: { ...member, refused_or_failed: statistics.errors(endpoint) } }),
-  }));
+  const more = verb === 'INFO' ? { description: plan.describe(statistics.status) } : { started };
+  const endpoints = verb === 'INFO' ? endpointInfos(service, statistics) : endpointStats(service, statistics);
   const brief = endpoints.map((each) => ({ ...each, metadata: undefined, data: undefined }));
   for (const listed of [endpoints, brief, []]) {
     const body = fromText(JSON.stringify({ ...head, ...more, endpoints: listed }));
     if (body.length <= bytes_max) return body;
   }
   return null;
+}
+
+const addressOf = (plan: Plan, endpoint: Endpoint, status: MemberStatus) => ({
+  name: endpoint.replaceAll('.', '-'),
+  subject: plan.advertised?.(endpoint, status) ?? plan.subject(endpoint),
+  queue_group: plan.queue,
+});
+
+const endpointInfos = ({ plan }: Service, { status }: Statistics): readonly object[] =>
+  plan.endpoints.map((endpoint) => ({
+    ...addressOf(plan, endpoint, status),
+    metadata: { request: JSON.stringify(requestSchema(endpoint)), encodings: 'json, msgpack' },
+  }));
+
+/**
+ * Lists the first endpoint, which carries the member's status, and those that have had a request. The member's own
+ * service counts the requests on all of the member's subjects.
+ */
+function endpointStats({ plan, endpoints }: Service, { status, total }: Statistics): readonly object[] {
+  return [...endpoints.values()].flatMap(({ endpoint, tally }, position) => {
+    const counted = plan.service === 'quorate' ? total(endpoint) : tally;
+    if (position > 0 && counted.messages === 0) return [];
+    const data = { ...(position === 0 && status), refused_or_failed: total(endpoint).errors };
+    return [{ ...addressOf(plan, endpoint, status), ...figuresOf(counted), data }];
+  });
 }
 
 /** Times are in nanoseconds. */

@@ -6,6 +6,7 @@ import {
   clusterSubject,
   type Endpoint,
   LEADER_ENDPOINTS,
+  LEADER_ONLY,
   leaderGroup,
   leaderlessSubject,
   MEMBER_ENDPOINTS,
@@ -14,14 +15,19 @@ import {
   memberSubject,
   OPERATIONS,
   SHARED_FOR_USERS,
+  tokenOf,
   userRoot,
 } from '../subjects.js';
 import { formatClusterId } from '../wire/codec.js';
 
+/** As `ClientApiHandlers.stats` gives it; empty while the node is in no cluster. */
+export type MemberStatus = Readonly<Record<string, unknown>>;
+
 /** A service that should be there; it is opened again on every connection that is dialled. */
 export interface Plan {
   readonly service: 'quorate' | 'quorate-ready' | 'quorate-leader' | 'quorate-leaderless';
-  readonly description: string;
+  /** For people: `nats micro ls` shows it. */
+  describe(status: MemberStatus): string;
   readonly endpoints: readonly Endpoint[];
   /** Empty: none. */
   readonly queue: string;
@@ -29,6 +35,8 @@ export interface Plan {
   /** The subjects of its endpoints, also for NATS users, with wildcards where that takes fewer subscriptions. */
   readonly subscriptions: readonly string[];
   subject(endpoint: Endpoint): string;
+  /** The subject that service discovery gives, where a request to `subject` would be refused. */
+  advertised?(endpoint: Endpoint, status: MemberStatus): string | undefined;
 }
 
 export const planKey = (plan: Pick<Plan, 'service' | 'term'>): string => `${plan.service} ${plan.term ?? ''}`;
@@ -47,9 +55,22 @@ function byGroup(root: string, endpoints: readonly Endpoint[], avoided: readonly
 
 const anyUser = (self: Self): string => userRoot(self.cluster_name, '*');
 
+function describeRole({ cluster_name, member }: Self, { role = 'member', leader, draining }: MemberStatus): string {
+  const notes = [leader === '0' && 'no leader', draining === true && 'stopping'].filter(Boolean);
+  const text = `${member.name}: ${String(role)} in cluster ${cluster_name}`;
+  return notes.length === 0 ? text : `${text} (${notes.join(', ')})`;
+}
+
+/** Tools send a request to whichever member answered first, so its subject must work whatever that member's role. */
+function needsOtherMember(endpoint: Endpoint, { role }: MemberStatus): boolean {
+  if (LEADER_ONLY.includes(endpoint)) return true;
+  if (role !== 'learner' || endpoint.startsWith('maintenance.')) return false;
+  return LEADER_ENDPOINTS.includes(endpoint) || MEMBER_ENDPOINTS.includes(endpoint);
+}
+
 export const memberService = (self: Self, drills: boolean): Plan => ({
   service: 'quorate',
-  description: 'A member of a Quorate cluster, by name',
+  describe: (status) => describeRole(self, status),
   endpoints: [
     ...OPERATIONS,
     'batch',
@@ -63,11 +84,13 @@ export const memberService = (self: Self, drills: boolean): Plan => ({
   term: null,
   subscriptions: [self.cluster_name, anyUser(self)].map((root) => `${memberPrefix(root, self.member.name)}>`),
   subject: (endpoint) => memberSubject(self.cluster_name, self.member.name, endpoint),
+  advertised: (endpoint, status) =>
+    needsOtherMember(endpoint, status) ? clusterSubject(self.cluster_name, endpoint) : undefined,
 });
 
 export const readyService = (self: Self): Plan => ({
   service: 'quorate-ready',
-  description: 'Members of a Quorate cluster that hear a leader',
+  describe: () => `${self.member.name} serves watches for cluster ${self.cluster_name}`,
   endpoints: MEMBER_ENDPOINTS,
   queue: MEMBERS_GROUP,
   term: null,
@@ -82,7 +105,7 @@ export const readyService = (self: Self): Plan => ({
 /** Any answer means that the leader is lost. The answer itself is the member's status. */
 export const leaderlessService = (self: Self): Plan => ({
   service: 'quorate-leaderless',
-  description: 'Members of a Quorate cluster that has lost its leader',
+  describe: () => `${self.member.name} reports that cluster ${self.cluster_name} has no leader`,
   endpoints: ['maintenance.status'],
   queue: 'leaderless',
   term: null,
@@ -92,7 +115,7 @@ export const leaderlessService = (self: Self): Plan => ({
 
 export const leaderService = (self: Self, term: Term): Plan => ({
   service: 'quorate-leader',
-  description: 'The leader of a Quorate cluster',
+  describe: () => `${self.member.name} serves reads and writes for cluster ${self.cluster_name}`,
   endpoints: LEADER_ENDPOINTS,
   // [safety] A queue group of this term alone: no request passes from one term's leader to the next.
   queue: leaderGroup(self.member.name, term),
@@ -104,6 +127,10 @@ export const leaderService = (self: Self, term: Term): Plan => ({
   ],
   subject: (endpoint) => clusterSubject(self.cluster_name, endpoint),
 });
+
+/** `nats micro stats` shows only this id, so it names the member. `nats micro ls` sorts by it, members first. */
+export const serviceId = ({ member }: Self, { service }: Plan, unique: string): string =>
+  `${service === 'quorate' ? 'member' : service}-${tokenOf(member.name)}-${unique}`;
 
 /** The metadata of a service in service discovery. `term` is given for a leader's. */
 export const describeMember = (

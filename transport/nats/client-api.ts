@@ -3,7 +3,7 @@
  *
  * - `quorate`, from serve() on: everything at this member by name (`<cluster>.member.<name>.kv.put`, …). A
  *   linearizable read asked of a follower by name is served through a read index; a write is answered `not leader`,
- *   which is a hint only.
+ *   which is a hint only. So service discovery gives the cluster's subjects for writes.
  * - `quorate-ready`, while a leader is known: what any member serves (batch.read, cluster.list, maintenance.*), in
  *   one queue group of all such members.
  * - `quorate-leader`, one for each term of leadership, in a queue group of that term: writes, `batch`, and

@@ -9,6 +9,7 @@ import type { RequestHandler } from '../client-api/request-handler.js';
 import { replyError } from '../client-api/responses.js';
 import { discoveryAnswer, type Service } from '../client-api/service-discovery.js';
 import type { SessionMessage } from '../client-api/types.js';
+import { unknownOperation } from '../client-api/unknown-operation.js';
 import type { ClientApiHandlers } from '../ports/client-api.js';
 import type { Self } from '../ports/peers.js';
 import {
@@ -118,7 +119,7 @@ function receiveFromUser(receiver: Receiver, service: Service, message: Msg, use
 }
 
 function serve(receiver: Responder, { plan, endpoints }: Served, message: Msg, target: Target): void {
-  const { self, handler, line, link, sessionSubject } = receiver;
+  const { self, handler, line, sessionSubject } = receiver;
   const { subject, root, sender } = target;
   const { reply = '' } = message;
   const request = toSessionMessage(receiver, message, root);
@@ -129,12 +130,9 @@ function serve(receiver: Responder, { plan, endpoints }: Served, message: Msg, t
     // For NATS users the leader stands in for the members; see SHARED_FOR_USERS.
     const endpoint = plan.term === null ? undefined : endpointAt(self, subject, MEMBER_ENDPOINTS);
     if (endpoint !== undefined) return handler.receive({ endpoint, term: null, sender, ...request });
-    // What NATS would have answered without the wildcard.
-    if (reply !== '') link.publish(reply, EMPTY, { headers: natsHeaders(NO_RESPONDERS, 'No Responders') });
-    return;
+    return answerUnserved(receiver, message, target);
   }
   const { endpoint, tally } = served;
-  tally.messages += 1;
   // A stream ends when NATS reports to its session that nobody listens, so its messages must name that session.
   const isStream = endpoint === 'watch.create' || endpoint === 'inspect.start';
   if (isStream && !line.fits(reply, sessionSubject(root, SESSION_NAME))) {
@@ -145,14 +143,26 @@ function serve(receiver: Responder, { plan, endpoints }: Served, message: Msg, t
   handler.receive({ endpoint, term: plan.term, tally, sender, ...request });
 }
 
+/** Answers a request that only a wildcard has brought here. */
+function answerUnserved(receiver: Responder, message: Msg, { subject, root }: Target): void {
+  const { reply = '' } = message;
+  if (reply === '') return;
+  // The name of the operation follows the cluster's name, or that of this member or replica.
+  const name = subject.replace(/^[^.]+\.((member|replica)\.[^.]+\.)?/, '');
+  const error = unknownOperation(message.subject.slice(0, -name.length - 1), name);
+  if (error !== null) return replyError(toSessionMessage(receiver, message, root), error, encodingOf(message.data));
+  // What NATS would have answered without the wildcard.
+  receiver.link.publish(reply, EMPTY, { headers: natsHeaders(NO_RESPONDERS, 'No Responders') });
+}
+
 export function receiveDiscovery(receiver: Receiver, services: Iterable<Service>, message: Msg): void {
   const { handlers, handler, link } = receiver;
   const { subject, reply = '' } = message;
   if (reply === '') return;
   const isAdmitted = admitReply(receiver, message);
   if (!isAdmitted) return;
-  const statistics = { member: () => handlers.stats(), errors: handler.errors.bind(handler) };
   try {
+    const statistics = { status: handlers.stats(), total: handler.total };
     for (const service of services) {
       const body = discoveryAnswer(service, subject, statistics, messageBytes(link.max_payload));
       if (body !== null) link.publish(reply, body);

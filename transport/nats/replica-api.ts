@@ -157,11 +157,17 @@ export class NatsReplicaApi {
       // A replica that stops takes no new requests. The messages of open sessions still pass.
       receiveAtReplica(responder, this.isClosed ? new Map() : endpoints, message);
     });
+    // NATS sends "no responders" to no queue group, and sessions need it to learn that their client has left.
+    const receiveNoResponders = guarded((error, message) => {
+      if (error !== null || message.data.length > 0 || endpoints.has(message.subject)) return;
+      receiveAtReplica(responder, endpoints, message);
+    });
     const sendStatus = guarded((error, message) => {
       if (error === null) this.sendStatus(message);
     });
     return [
       nats.subscribe(`${root}.>`, { callback: receiveRequest, queue: QUEUE }),
+      nats.subscribe(responder.sessionSubject(root, '*'), { callback: receiveNoResponders }),
       nats.subscribe(`${root}.status`, { callback: sendStatus }),
       nats.subscribe(replicasSubject(options.cluster_name), { callback: sendStatus }),
     ];

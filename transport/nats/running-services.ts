@@ -1,8 +1,9 @@
 /** The services that a node runs, and their subscriptions, which are made again on every connection that is dialled. */
-import { type Msg, type NatsConnection, nuid, type Subscription } from 'nats';
+import { randomBytes } from 'node:crypto';
+import type { Msg, NatsConnection, Subscription } from 'nats';
 import { newTally } from '../client-api/metrics.js';
 import { ALL_SERVICES, discoverySubjects, type Service } from '../client-api/service-discovery.js';
-import { type Plan, planKey } from '../client-api/services.js';
+import { type Plan, planKey, serviceId } from '../client-api/services.js';
 import { probeSubject, userRoot, watchSubject } from '../subjects.js';
 import { guarded } from './messages.js';
 import { SUBSCRIPTIONS_MAX } from './errors.js';
@@ -27,7 +28,7 @@ export class RunningServices {
     if (this.running.has(key)) return;
     const service: Service = {
       plan,
-      id: nuid.next(),
+      id: serviceId(this.receiver.self, plan, randomBytes(4).toString('hex')),
       version: this.version,
       started: new Date(this.receiver.clock.wall_ms()).toISOString(),
       metadata,

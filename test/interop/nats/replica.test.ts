@@ -60,6 +60,14 @@ test('only answers from the copy have an age, also within one batch', async () =
   assert.deepEqual(errorsOf('kv.range.answer', await request(`${AT}.kv.range`, { key: 'in/a' })), []);
 });
 
+test('it names the right subject for a guessed one, and releases a lock whose caller has left', async () => {
+  assert.match(JSON.stringify(await request(`${AT}.kv.get`)), /use test\.replica\.shop~1\.kv\.range/);
+  const watcher = direct.watch('left/', { prefix: true, filters: ['noput'] });
+  await watcher.created;
+  nats.publish(`${AT}.lock.lock`, '{"name":"left","ttl":3600}', { reply: '_INBOX.left' });
+  assert.equal((await keysOf(watcher, 1)).length, 1);
+});
+
 test('it is found as a replica, and not as a member', async (t) => {
   const link = await connectLink({ servers: cluster.servers }, realClock);
   t.after(() => link.close());

@@ -67,6 +67,43 @@ test('a contender committed too late leaves no key behind either, though it ente
   assert.equal(count, 0);
 });
 
+/** Sends a request whose answer nobody will receive. Resolves when its key is in the queue. */
+async function askAndLeave(subject: string, body: unknown, name: string): Promise<void> {
+  const watcher = client.watch(`${name}/`, { prefix: true });
+  await watcher.created;
+  const given = headers();
+  given.set('Quorate-Timeout-Ms', '60000');
+  nats.publish(`${cluster.clusterName}.${subject}`, JSON.stringify(body), { reply: '_INBOX.left', headers: given });
+  for await (const { events } of watcher) if (events.length > 0) break;
+}
+
+const contending = { name: 'left', ttl: 3_600 };
+for (const [subject, body] of [
+  ['lock.lock', contending],
+  ['election.campaign', contending],
+  ['batch', { requests: [{ number: 1, op: 'lock.lock', body: contending }] }],
+] as const) {
+  test(`what ${subject} wins for a caller who has left goes to the next caller`, async () => {
+    const holder = await ask('lock.lock', { name: 'left' });
+    await askAndLeave(subject, body, 'left');
+    await ask('lock.unlock', { key: holder.key });
+    const next = await ask('lock.lock', { name: 'left' });
+    assert.equal(next.error, undefined);
+    await ask('lock.unlock', { key: next.key });
+  });
+}
+
+test('[safety] a lock stays held if its answer was received, or if its caller knows the lease', async () => {
+  const received = await ask('lock.lock', { name: 'received' });
+  const { id } = await client.lease.grant(3_600_000);
+  await askAndLeave('lock.lock', { name: 'known', lease: String(id) }, 'known');
+  for (const name of ['received', 'known']) {
+    assert.equal((await ask('lock.lock', { name }, 500)).error?.code, 'DeadlineExceeded', name);
+  }
+  await ask('lock.unlock', { key: received.key });
+  await client.lease.revoke(id);
+});
+
 test('the same lease again is the same lock, and a lease that is not there takes none', async () => {
   const lease = await client.lease.grant(60_000);
   const once = await ask('lock.lock', { name: 'c', lease: String(lease.id) });

@@ -97,6 +97,44 @@ test('an endpoint counts its requests, its errors, and the time until its answer
   assert.ok((after?.average_processing_time ?? 0) > 100_000, `${after?.average_processing_time} ns`);
 });
 
+test('each member names itself and its role, and gives only subjects that work whatever that role is', async () => {
+  const infos = await all<ServiceInfo>(services(3).info('quorate'));
+  const roles = infos.map(({ description }) => /^n\d: (\w+) in cluster test$/.exec(description)?.[1]);
+  assert.deepEqual(roles.sort(), ['follower', 'follower', 'leader']);
+  for (const { id, description, metadata, endpoints } of infos) {
+    assert.ok(id.includes(`-${metadata?.['member']}-`) && description.startsWith(`${metadata?.['member']}:`));
+    // Requests that lack their fields are mostly refused, but only after the role is checked.
+    const bodies: Data = { key: 'any', name: 'any', success: [{ put: { key: 'any' } }] };
+    for (const { name, subject, metadata: about } of endpoints) {
+      if (/^(lock-lock|election-(campaign|observe)|cluster-add|kv-(put|delete)|snapshot-begin)$/.test(name)) {
+        assert.equal(subject.includes('.member.'), name === 'snapshot-begin', name);
+        continue;
+      }
+      const { properties } = JSON.parse(about?.['request'] ?? '') as { properties: Data };
+      const body = Object.fromEntries(Object.entries(bodies).filter(([field]) => field in properties));
+      const answer = await nats.request(subject, JSON.stringify(body), { timeout: answer_max_ms });
+      assert.doesNotMatch(answer.string(), /not leader|unknown subject/, subject);
+    }
+  }
+});
+
+test('the statistics of a member count requests to the cluster, and leave out unused endpoints', async () => {
+  const count = async () => {
+    const reported = await all<ServiceStats>(services(3).stats('quorate'));
+    for (const { endpoints = [] } of reported) {
+      for (const { num_requests, data } of endpoints.slice(1)) {
+        assert.ok(num_requests > 0);
+        assert.deepEqual(Object.keys(data as Data), ['refused_or_failed']);
+      }
+    }
+    const puts = reported.flatMap(({ endpoints = [] }) => endpoints).filter(({ name }) => name === 'kv-put');
+    return puts.reduce((sum, { num_requests }) => sum + num_requests, 0);
+  };
+  const before = await count();
+  await nats.request(`${cluster.clusterName}.kv.put`, '{"key":"counted"}', { timeout: answer_max_ms });
+  assert.equal(await count(), before + 1);
+});
+
 test('one that drains says so, leaves the queue groups, and answers what it has taken', async () => {
   const stats = await statsOf();
   const roles = new Map([...stats].map(([name, data]) => [name, data['role']]));

@@ -1,0 +1,59 @@
+/**
+ * Releases a lock or a leadership whose answer reaches nobody. Only the answer names the lease that the member has
+ * granted for it, so nobody could release it, and it would block the others until that lease expires.
+ */
+import { limits } from '../../common/limits.js';
+import type { Answer, PendingRequest } from '../ports/client-api.js';
+import { openSession, type Sessions } from './sessions.js';
+import type { RequestHandlerOptions, RequestMessage } from './types.js';
+
+type Caller = Pick<PendingRequest, 'request' | 'principal' | 'origin'>;
+
+/** The lease that was granted for a caller who named none; null for any other answer. */
+function grantedLease({ request }: Caller, answer: Answer): bigint | null {
+  if (request.op !== 'lock.lock' && request.op !== 'election.campaign') return null;
+  if (request.body.lease !== 0n || !('result' in answer)) return null;
+  const { op, body } = answer.result;
+  if (op === 'lock.lock') return body.lease;
+  return op === 'election.campaign' ? body.leader.lease : null;
+}
+
+/** `message` with a reply that revokes the answer's lease if it is not delivered. Null: there is no such lease. */
+export function releasingUnclaimed(
+  options: RequestHandlerOptions,
+  sessions: Sessions,
+  message: RequestMessage,
+  caller: Caller,
+  answer: Answer,
+): RequestMessage | null {
+  const id = grantedLease(caller, answer);
+  if (id === null) return null;
+  const { clock, handlers } = options;
+  const { principal, origin } = caller;
+  const timeout_ms = limits.request_timeout_ms;
+  const session = openSession(options, sessions, message);
+  const timer = clock.setTimeout(() => session.end(), timeout_ms);
+  const end = (): void => {
+    clock.clearTimeout(timer);
+    session.end();
+  };
+  const release = (): void => {
+    if (!session.isOpen) return;
+    end();
+    const request = { op: 'lease.revoke', body: { id } } as const;
+    // If this fails, the lease expires by itself.
+    handlers.received([
+      { request, principal, origin, id: null, timeout_ms, term: message.term, answer: () => undefined },
+    ]);
+  };
+  // [safety] A client that acknowledges the answer has the lock, also if it later turns down a repeated copy.
+  session.begin({ receive: end, gone: release });
+  return {
+    ...message,
+    reply: (body, headers, other) => {
+      const isSent = message.reply(body, headers, other ?? session.name);
+      if (!isSent) clock.soon(release);
+      return isSent;
+    },
+  };
+}
