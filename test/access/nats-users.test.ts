@@ -82,7 +82,7 @@ test('with static permissions', async (t) => {
     for (const name of ['alice', 'zoë@shop']) await assertServed(await as(name), name);
     assert.match(await request('kv.put', '{"key":"alice/plain"}'), /^\{"header"/);
     assert.match(await request('auth.renew', '{}'), /"token":""/);
-    await assert.rejects(request('kv.none', '{}'), { code: '503' });
+    assert.match(await request('kv.get', '{}'), /use _quorate\.quorate\.as\.alice\.kv\.range/);
   });
 
   await t.test('[safety] not as another user, as root, without the role, or with a token', async () => {

@@ -48,7 +48,7 @@ export interface RequestHandler {
   /** Resolves when every request has its answer, or after limits.drain_max_ms. */
   settled(): Promise<void>;
   /** The counters of an endpoint on all its subjects, since the node started. */
-  total(endpoint: Endpoint): EndpointTally;
+  readonly total: (endpoint: Endpoint) => EndpointTally;
   readonly counter: ClientApiCounter;
 }
 

@@ -28,7 +28,7 @@ export interface Service {
 /** What all services of a node report alike. */
 export interface Statistics {
   readonly status: MemberStatus;
-  total(endpoint: Endpoint): EndpointTally;
+  readonly total: (endpoint: Endpoint) => EndpointTally;
 }
 
 /** Questions to all services. */
