@@ -14,6 +14,7 @@ import type { RestoredState } from '../common/lineage.js';
 import type { ClusterId, Member } from '../common/raft-types.js';
 import type { LogState } from '../store/ports.js';
 import { LinkError } from '../transport/ports/link.js';
+import { Backoff, failureOf } from '../transport/ports/reconnect-policy.js';
 import type { BootstrapMessage, Self } from '../transport/ports/peers.js';
 import { logDroppedFrames } from './peers/warnings.js';
 import { clientApiHandlers, peerHandlers, type InboundHandlers } from './inbound.js';
@@ -33,8 +34,6 @@ export interface JoinInput {
 
 export const START_ALL = 'start all first members: unlike in etcd, a majority of them does not found a cluster';
 
-const FIRST_WAIT_MS = 50;
-const LONGEST_WAIT_MS = 1_000;
 const ROUND_MS = 200;
 const ROUNDS_BETWEEN_LOGS = 25;
 
@@ -81,20 +80,21 @@ async function enter(input: JoinInput, { cluster, id, lineage }: Acceptance, sig
 
 /** Retries while NATS is unreachable, as it may start after the nodes. A refusal by NATS is final. */
 async function retryUntilConnected(
-  { clock, logger }: NodePorts,
+  { clock, logger, random }: NodePorts,
   signal: AbortSignal,
   open: () => Promise<void>,
 ): Promise<void> {
-  for (let wait_ms = FIRST_WAIT_MS; ; wait_ms = Math.min(2 * wait_ms, LONGEST_WAIT_MS)) {
+  const backoff = new Backoff(random);
+  for (let failures = 0; ; failures++) {
     try {
       await open();
-      if (wait_ms > FIRST_WAIT_MS) logger.info('a NATS server is there');
+      if (failures > 0) logger.info('a NATS server is there');
       return;
     } catch (error) {
       if (signal.aborted || !(error instanceof LinkError) || error.reason !== 'disconnected') throw error;
-      if (wait_ms === FIRST_WAIT_MS) logger.warn('waiting for a NATS server', { reason: error.message });
+      if (failures === 0) logger.warn('waiting for a NATS server', { reason: error.message });
+      await new Promise<void>((resolve) => void clock.setTimeout(resolve, backoff.next_ms(failureOf(error))));
     }
-    await new Promise<void>((resolve) => void clock.setTimeout(resolve, wait_ms));
   }
 }
 

@@ -6,7 +6,6 @@ export { UNTIL_OUTCOME } from './connection/call.js';
 export { adoptCluster } from './connection/lost-history.js';
 export { type Connection, dialled } from './connection/connection.js';
 export { routeFrom, routeTo, subjectOf } from './connection/destination.js';
-export { PROBE_BODY, PROBE_HEADERS } from './connection/late-answers.js';
 export { requestLeaderlessStatus } from './connection/leaderless.js';
 export { isOutcome } from './connection/retry-policy.js';
 export { FORWARDING, type OwnMember, type WatchSession } from './connection/server-options.js';

@@ -45,6 +45,7 @@ const bundle = (outDir, { input, output, packages = [], plugins = [] }) =>
 const clientPackages = [
   '@msgpack/msgpack',
   'nats',
+  'nats/lib/nats-base-client/protocol.js',
   'nats/lib/src/node_transport.js',
   'nkeys.js',
   'tweetnacl',

@@ -4,7 +4,7 @@ import type { LinkMeters, Refused } from '../../transport/ports/peers.js';
 import type { Logger } from '../ports.js';
 import { createLogThrottle, type LogThrottle } from '../stats/log-throttle.js';
 
-/** A refused dial or subscription is retried every two seconds, so a refusal that lasts is younger than this. */
+/** A refused dial or subscription is retried within four seconds, so a refusal that lasts is younger than this. */
 const REFUSAL_KEPT_MS = 10_000;
 const REFUSALS_MAX = 16;
 /** A connection that stays silent for so long counts as unreachable, even if no dial has failed. */

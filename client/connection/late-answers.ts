@@ -2,7 +2,7 @@
  * Finds out why an answer is late. A request that reached a member just before its process ended gets no "no
  * responders", but a probe that is sent a little later does, or is answered by the next leader.
  */
-import { fromText, NUL } from '../../common/base/bytes.js';
+import { NUL } from '../../common/base/bytes.js';
 import type { Header } from '../../common/api/store-types.js';
 import type { Request } from '../../transport/ports/client-api.js';
 import { LinkError } from '../../transport/ports/link.js';
@@ -31,10 +31,6 @@ interface Probes {
   /** When the last one was sent. */
   last_ms: number;
 }
-
-/** A probe that asks nothing. [safety] A member that does not know the header refuses the field, and does nothing. */
-export const PROBE_BODY = fromText('{"probe":true}');
-export const PROBE_HEADERS: ReadonlyMap<string, string> = new Map([[headerNames.probe, 'yes']]);
 
 /** The probe for a late call. Every version answers this read from memory, and to any user. Only the header matters. */
 const HEADER_READ: Request = {

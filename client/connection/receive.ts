@@ -51,9 +51,9 @@ export function receive(state: ConnectionState, attempt: Attempt, message: LinkM
     decoded.held?.forEach((number) => noteHeld(state, attempt, calls.get(number)));
     return decoded.done || attempt.calls.every((call) => call.settled) ? 'done' : 'more';
   } catch (error) {
-    // An undecodable answer settles nothing: the calls are resent, and report this error if they time out.
+    // An undecodable answer may be another program's, and settles nothing. Calls that time out report this error.
     for (const call of attempt.calls) call.lastError = asQuorateError(error, 'Internal');
-    return 'done';
+    return 'more';
   }
 }
 
@@ -176,8 +176,12 @@ export function endAttempt(state: ConnectionState, attempt: Attempt, error: unkn
     sendAgain(state, call);
   }
   if (reason === 'noResponders') repeatSentTo(state, attempt.subject, attempt.sent_ms);
+  if (reason === 'noResponders' && !isForOneMember(attempt)) state.link.unserved?.(attempt.subject);
   if (state.calls.size > 0) state.wake();
 }
+
+const isForOneMember = ({ member, queue: { destination } }: Attempt): boolean =>
+  member !== undefined || ('member' in destination && destination.member !== undefined);
 
 /** A message that left at `sent_ms` found nobody on this subject, so the member with the earlier ones may be gone. */
 export function repeatSentTo(state: ConnectionState, subject: string, sent_ms: number): void {

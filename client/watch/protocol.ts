@@ -67,7 +67,7 @@ const ACKNOWLEDGE_BYTES = 1024 * 1024;
 const LEADERLESS_MAX = 2;
 
 /** Handles a message that came over NATS. */
-export function receiveEncoded(stream: StreamState, { reply, body }: LinkMessage): void {
+export function receiveEncoded(stream: StreamState, { reply, body, headers }: LinkMessage): void {
   const { session } = stream;
   // [safety] An opening request delivered twice creates two streams, each with its own numbering: use only one.
   if (reply !== undefined && session !== null && reply !== session.subject) {
@@ -78,7 +78,9 @@ export function receiveEncoded(stream: StreamState, { reply, body }: LinkMessage
   try {
     message = decodeWatchMessage(body);
   } catch (error) {
-    return refused(stream, error);
+    // Without the header it is no refusal, but another program's message.
+    if (headers.has(headerNames.error)) refused(stream, error);
+    return;
   }
   receive(stream, message, body.length, session ?? (reply === undefined ? null : sessionAt(stream, reply)));
 }
@@ -96,9 +98,11 @@ const sessionAt = ({ connection }: StreamState, subject: string): WatchSession =
 export function receive(stream: StreamState, message: WatchMessage, bytes: number, session: WatchSession | null): void {
   stream.received_ms = stream.connection.clock.now_ms();
   if (message.ended !== '') return loseMember(stream, message.ended);
+  const expected = stream.number + (message.heartbeat === null ? 1 : 0);
+  // [safety] A message that is delivered again is not handled again.
+  if (message.number < expected) return;
   // [safety] A gap in the numbers is a lost response. It is not requested again: the stream resumes at another member.
-  if (message.number !== stream.number + (message.heartbeat === null ? 1 : 0))
-    return loseMember(stream, 'a response is missing');
+  if (message.number > expected) return loseMember(stream, 'a response is missing');
   stream.number = message.number;
   stream.term = message.header.raft_term;
   if (stream.session === null && session !== null) opened(stream, session);

@@ -153,6 +153,7 @@ function openOverNats(stream: StreamState, opening: WatchOpening, principal: Pri
       if (stream.link === link) receiveEncoded(stream, message);
     },
     ended: (error) => {
+      if (error.reason === 'noResponders' && member === undefined) connection.link.unserved?.(subject);
       if (stream.link === link) handleLinkError(stream, error);
     },
   });

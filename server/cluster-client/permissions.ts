@@ -3,7 +3,8 @@
  * the call would not pass through NATS.
  */
 import { LinkError } from '../../transport/ports/link.js';
-import { type ConnectionState, PROBE_BODY, PROBE_HEADERS } from '../../client/internal.js';
+import { PROBE_BODY, PROBE_HEADERS } from '../../transport/wire/probe.js';
+import type { ConnectionState } from '../../client/internal.js';
 
 const PROBE_TIMEOUT_MS = 500;
 /** Permissions can change at any time. A subject in use is probed again before its verdict expires. */

@@ -1,8 +1,8 @@
 /** A NATS link that exists before any server is reachable. Until then it behaves like a disconnected link. */
 import type { Clock } from '../../common/base/clock.js';
 import { type ClientLink, LinkError } from '../../transport/ports/link.js';
-
-const REDIAL_WAIT_MS = 250;
+import { Backoff, failureOf } from '../../transport/ports/reconnect-policy.js';
+import { realRandom } from '../process/clock.js';
 
 type Dial = () => Promise<ClientLink>;
 
@@ -33,6 +33,7 @@ export function linkLater(dial: Dial, clock: Clock, refused: (reason: LinkError)
       : new LinkError('disconnected', 'not connected to a NATS server', { cause: trouble });
 
   const keepDialling = async (): Promise<void> => {
+    const backoff = new Backoff(realRandom);
     while (!closed && link === null) {
       try {
         link = await dial();
@@ -43,7 +44,7 @@ export function linkLater(dial: Dial, clock: Clock, refused: (reason: LinkError)
           trouble = error;
           refused(error);
         }
-        await new Promise<void>((resolve) => void clock.setTimeout(resolve, REDIAL_WAIT_MS));
+        await new Promise<void>((resolve) => void clock.setTimeout(resolve, backoff.next_ms(failureOf(error))));
       }
     }
   };
@@ -73,6 +74,9 @@ export function linkLater(dial: Dial, clock: Clock, refused: (reason: LinkError)
       return { close };
     },
     publish: (...sent) => link?.publish(...sent) ?? false,
+    suspect: () => link?.suspect?.(),
+    unserved: (subject) => link?.unserved?.(subject),
+    check: () => link?.check?.() ?? Promise.reject(absent()),
     close: async () => {
       closed = true;
       await link?.close();

@@ -130,6 +130,7 @@ const natsSettings = (
   connection,
   silence_ms: settings.election_ticks * settings.tick_ms,
   peer_key,
+  event_feed: settings.event_feed,
   request_bytes_max: settings.request_bytes_max,
   request_memory_bytes_max: requestMemoryBytesMax(),
   version: settings.version,

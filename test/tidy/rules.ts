@@ -77,6 +77,7 @@ export const layers: readonly Layer[] = [
       'transport/wire/member-info.ts',
       'transport/wire/origins.ts',
       'transport/wire/piece-headers.ts',
+      'transport/wire/probe.ts',
       'transport/wire/watch-responses.ts',
       'transport/wire/watch-requests.ts',
       'transport/subjects.ts',

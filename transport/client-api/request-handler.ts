@@ -32,6 +32,7 @@ import { releasingUnclaimed } from './unclaimed-locks.js';
 import { openWatch } from './watch.js';
 import { drillOf, type Endpoint, isDrillEndpoint } from '../subjects.js';
 import { decodeBatch } from '../wire/batch.js';
+import { acknowledgingStream } from '../wire/jetstream-ack.js';
 import { decodeRequest, encodingOf, headerNames } from '../wire/codec.js';
 import { tooLarge } from '../ports/message-size.js';
 import { declarationOf } from '../../common/operations/registry.js';
@@ -153,6 +154,8 @@ function receiveAtSession(state: HandlerState, name: string, message: SessionMes
     const session = state.sessions.get(name);
     // An empty message means that the listener is gone. It comes from NATS, or from a client that closed its side.
     if (message.body.length === 0) return session?.gone();
+    // A stream that stores the client's inbox acknowledges each message to the session.
+    if (session !== undefined && acknowledgingStream(message.body) !== undefined) return;
     if (session !== undefined) return session.receive(message.body, message);
     const whole = state.largeRequests.add(name, message);
     if (whole !== undefined) receive(state, whole, true);

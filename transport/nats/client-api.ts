@@ -23,12 +23,13 @@ import type { ClusterId } from '../../common/raft-types.js';
 import { BaseClientApi, type OpenedApi } from '../client-api/base-client-api.js';
 import { createFeed } from '../client-api/event-feed.js';
 import { createRequestHandler } from '../client-api/request-handler.js';
-import { findForeignCluster } from './discovery.js';
+import { findForeignCluster, reachesOnlyOthers } from './discovery.js';
 import { serverOf } from './connection.js';
 import { ControlLine } from './control-line.js';
 import { CredentialsCheck } from './credentials-check.js';
 import type { Receiver } from './inbound.js';
 import { ProbedConnection } from './probed-connection.js';
+import { RouteCheck } from './route-check.js';
 import { RunningServices } from './running-services.js';
 import { NATS_SETTINGS, type NatsSettings } from './peers.js';
 import { LinkError } from '../ports/link.js';
@@ -42,7 +43,14 @@ import * as services from '../client-api/services.js';
 interface Opened extends OpenedApi {
   readonly receiver: Receiver;
   readonly running: RunningServices;
+  readonly feedLink: ProbedConnection | null;
 }
+
+/** NATS holds up the publisher of a frozen subscriber until it drops that, by default after 10 seconds. */
+const FEED_SILENCE_MS = 15_000;
+
+/** Among its own subjects: a node needs no permission for an inbox. */
+const inboxOf = (self: Self): string => probeSubject(self.cluster_name, self.member.id, 'door', nuid.next());
 
 @scoped(Lifecycle.ContainerScoped)
 export class NatsClientApi extends BaseClientApi<Opened> implements ClientApi {
@@ -50,6 +58,8 @@ export class NatsClientApi extends BaseClientApi<Opened> implements ClientApi {
   private silent = false;
   /** The link's count of interruptions when the control line was measured; null before the first probe. */
   private measured: number | null = null;
+  private routeCheck: RouteCheck | null = null;
+  private missesLeader = false;
 
   constructor(
     @inject(NATS_SETTINGS) private readonly settings: NatsSettings,
@@ -67,7 +77,10 @@ export class NatsClientApi extends BaseClientApi<Opened> implements ClientApi {
       probe_subject: probeSubject(cluster_name, self.member.id, 'door', nuid.next()),
       silence_ms: this.settings.silence_ms,
       clock: this.clock,
-      attach: (connection) => running.attach(connection),
+      attach: (connection) => {
+        this.routeCheck = new RouteCheck(connection, () => inboxOf(self), this.clock);
+        running.attach(connection);
+      },
       broke: () => running.regroup(),
       state: (state) => {
         this.silent = state === 'silent';
@@ -88,7 +101,8 @@ export class NatsClientApi extends BaseClientApi<Opened> implements ClientApi {
     const { clock, settings } = this;
     const prefix = `${probeSubject(cluster_name, self.member.id, 'control', nuid.next())}.`;
     const line = new ControlLine(settings.connection, `${cluster_name} ${name} line test`, prefix, clock);
-    const feed = createFeed(cluster_name, link, (subject) => line.fits(subject));
+    const feedLink = settings.event_feed ? this.feedConnection(self, handlers) : null;
+    const feed = createFeed(cluster_name, feedLink ?? link, (subject) => line.fits(subject));
     const credentials = new CredentialsCheck(link, settings.connection, `${cluster_name} ${name} credentials test`);
     const sessionSubject = (root: string, session: string): string => watchSubject(root, name, session);
     const receiver: Receiver = {
@@ -103,14 +117,38 @@ export class NatsClientApi extends BaseClientApi<Opened> implements ClientApi {
       misdirected: 0,
     };
     const running: RunningServices = new RunningServices(receiver, settings.version);
-    this.opened = { self, handlers, handler, feed, receiver, running };
+    this.opened = { self, handlers, handler, feed, receiver, running, feedLink };
     await link.open();
-    await line.measure(serverOf(link.nats));
+    await Promise.all([line.measure(serverOf(link.nats)), feedLink?.openOrRetry()]);
+  }
+
+  /** Answers must not wait behind events that NATS holds up. */
+  private feedConnection(self: Self, handlers: ClientApiHandlers): ProbedConnection {
+    return new ProbedConnection({
+      connection: this.settings.connection,
+      name: `${self.cluster_name} ${self.member.name} feed`,
+      probe_subject: inboxOf(self),
+      silence_ms: Math.max(FEED_SILENCE_MS, this.settings.silence_ms),
+      clock: this.clock,
+      attach: () => undefined,
+      state: () => undefined,
+      // The other connections report when an outage begins and ends.
+      refused: (kind, reason, trouble) => {
+        if (trouble !== 'unreachable') handlers.refused(kind, reason, trouble);
+      },
+    });
+  }
+
+  override missLeader(missed: boolean): void {
+    this.missesLeader = missed;
+    super.missLeader(missed);
   }
 
   get meters(): ClientApiMeters {
-    const { link, misdirected } = this.whenOpen().receiver;
-    return { ...this.counter.meters, misdirected, links: [{ link: 'door', ...link.meters }] };
+    const { receiver, feedLink } = this.whenOpen();
+    const { link, misdirected } = receiver;
+    const ofFeed = feedLink === null ? [] : [{ link: 'feed', ...feedLink.meters } as const];
+    return { ...this.counter.meters, misdirected, links: [{ link: 'door', ...link.meters }, ...ofFeed] };
   }
 
   async findServing(): Promise<ServingMember | null> {
@@ -122,9 +160,7 @@ export class NatsClientApi extends BaseClientApi<Opened> implements ClientApi {
   private async findOutside(own: ClusterId | null): Promise<ServingMember | null> {
     const { self, link } = this.whenOpen().receiver;
     const { nats } = link;
-    // Among its own subjects: a node needs no inbox.
-    const inbox = probeSubject(self.cluster_name, self.member.id, 'door', nuid.next());
-    return nats === null ? null : findForeignCluster(nats, inbox, self.cluster_name, own, this.clock);
+    return nats === null ? null : findForeignCluster(nats, inboxOf(self), self.cluster_name, own, this.clock);
   }
 
   async serve(cluster: ClusterId): Promise<void> {
@@ -142,6 +178,8 @@ export class NatsClientApi extends BaseClientApi<Opened> implements ClientApi {
     // A subscription may have been refused before the node's actors ran.
     if (this.measured === null && this.silent) handlers.link('silent');
     link.probe();
+    this.opened.feedLink?.probe();
+    if (this.missesLeader) this.checkRoutes();
     this.measured ??= 0;
     if (!link.connected || link.interruptions === this.measured) return;
     // This may be another server, or one with other settings.
@@ -149,18 +187,28 @@ export class NatsClientApi extends BaseClientApi<Opened> implements ClientApi {
     void line.measure(serverOf(link.nats));
   }
 
+  /** The other members may be at servers to which this member's server has lost its routes. */
+  private checkRoutes(): void {
+    const { self } = this.whenOpen();
+    this.routeCheck?.report({
+      isCutOff: () => Promise.resolve(this.missesLeader),
+      isReached: (other) => reachesOnlyOthers(other, self, this.cluster),
+    });
+  }
+
   async drain(): Promise<void> {
-    const { receiver, running } = this.whenOpen();
+    const { receiver, running, feedLink } = this.whenOpen();
     const { handler, link } = receiver;
     await atMost(this.clock, limits.drain_max_ms, running.drain());
     handler.leaderWaiters.answerAll();
     await handler.settled();
-    if (link.connected) await atMost(this.clock, limits.drain_max_ms, Promise.allSettled([link.nats?.flush()]));
+    const flushes = [link, feedLink].map(async (each) => each?.connected && each.nats?.flush());
+    await atMost(this.clock, limits.drain_max_ms, Promise.allSettled(flushes));
   }
 
   async close(): Promise<void> {
     this.opened?.running.forget();
-    await this.opened?.receiver.link.close();
+    await Promise.all([this.opened?.receiver.link.close(), this.opened?.feedLink?.close()]);
   }
 
   protected add(plan: services.Plan): void {

@@ -1,14 +1,12 @@
 /** Connects to NATS, for nodes and clients alike. */
 import { connect, type ConnectionOptions as NatsOptions, Events, type NatsConnection } from 'nats';
 import { Dialler } from './dialler.js';
-import { poolOf, type ServerPool } from './server-pool.js';
-import { isAddress, withoutSecrets } from './server-urls.js';
+import { dialledBy } from './dial/hooks.js';
+import type { ServerPool, Visit } from './dial/server-pool.js';
+import { isAddress } from './server-urls.js';
 import { type AccessNames, accessOptions, type ConnectionOptions, wrongAccess } from './credentials.js';
-import { requestRefusalReason } from './handshake.js';
-import { isTimeout, classifyDialError } from './errors.js';
 import { LinkError } from '../ports/link.js';
-
-const DIAL_TIMEOUT_MS = 2_000;
+import { LOGIN_TIMEOUT_MS } from '../ports/reconnect-policy.js';
 
 /**
  * Connects once, or throws a LinkError that names the servers, the reason and never a secret. Reconnects for ever after
@@ -17,32 +15,32 @@ const DIAL_TIMEOUT_MS = 2_000;
 export async function connectNats(options: ConnectionOptions, name: string): Promise<NatsConnection> {
   for (let retries = options.refusal_retries ?? 0; ; retries--) {
     try {
-      return await connectOnce(options, name);
+      const nats = await connectOnce(options, name);
+      void followServers(nats, diallerOf(nats).pool);
+      return nats;
     } catch (error) {
       if (retries <= 0 || !(error instanceof LinkError) || error.reason !== 'refused') throw error;
     }
   }
 }
 
-async function connectOnce(options: ConnectionOptions, name: string): Promise<NatsConnection> {
+/**
+ * Connects, as `nats` did, to a known server that is neither its own nor among the `visited` addresses, and adds the
+ * address. Throws a LinkError if none is left. The connection does not reconnect.
+ */
+export function visitOther(nats: NatsConnection, visited: Set<string>): Promise<NatsConnection> {
+  const { options, name, server } = diallerOf(nats);
+  return connectOnce(options, `route test of ${name}`, { own: server?.address ?? '', visited });
+}
+
+async function connectOnce(options: ConnectionOptions, name: string, visit?: Visit): Promise<NatsConnection> {
   const wrong = wrongAccess(options, fieldNames);
   if (wrong.length > 0) throw new LinkError('refused', `quorate: ${wrong.join('; ')}`);
-  const dialler = new Dialler(poolOf(options.servers));
-  try {
-    const nats = await connect(dialler.use(natsOptions(options, name)));
-    diallers.set(nats, dialler);
-    void followServers(nats, dialler.pool);
-    return nats;
-  } catch (thrown) {
-    const error = dialler.certificateError ?? thrown;
-    const servers = options.servers.map(withoutSecrets).join(', ');
-    const serverError = isTimeout(error) ? await firstServerError(options) : undefined;
-    const { reason, why } =
-      serverError === undefined
-        ? classifyDialError(error, options)
-        : { reason: 'disconnected' as const, why: serverError };
-    throw new LinkError(reason, `quorate: no NATS server of ${servers} lets ${name} in: ${why}`, { cause: error });
-  }
+  const given = { ...natsOptions(options, name), reconnect: visit === undefined };
+  const dialler = new Dialler(options, name, given.tls, visit);
+  const nats = await connect(dialledBy(dialler, given));
+  diallers.set(nats, dialler);
+  return nats;
 }
 
 const diallers = new WeakMap<NatsConnection, Dialler>();
@@ -56,17 +54,11 @@ export const serverOf = (nats: NatsConnection | null): string => (nats && dialle
 /** Tells the pool of the other servers that the connection's server announces. */
 async function followServers(nats: NatsConnection, pool: ServerPool): Promise<void> {
   const update = (): void => {
-    pool.discovered = nats.info?.connect_urls?.filter(isAddress) ?? pool.discovered;
+    const announced = nats.info?.connect_urls?.filter(isAddress);
+    if (announced !== undefined) pool.discover(announced);
   };
   update();
   for await (const { type } of nats.status()) if (type === Events.Update || type === Events.Reconnect) update();
-}
-
-/** The error text of the first server that sends one. */
-async function firstServerError(options: ConnectionOptions): Promise<string | undefined> {
-  const servers = options.servers.map(withoutSecrets);
-  const serverError = await Promise.all(servers.map((server) => requestRefusalReason(server, accessOptions(options))));
-  return serverError.find((each) => each !== undefined);
 }
 
 /** The option names of the client's API. */
@@ -87,14 +79,9 @@ function natsOptions(options: ConnectionOptions, name: string): NatsOptions {
   return {
     ...accessOptions(options),
     name,
-    timeout: options.dial_timeout_ms ?? DIAL_TIMEOUT_MS,
-    maxReconnectAttempts: -1,
-    reconnectTimeWait: 50,
-    reconnectJitter: 50,
-    reconnectJitterTLS: 100,
+    timeout: options.dial_timeout_ms ?? LOGIN_TIMEOUT_MS,
     pingInterval: 5_000,
     maxPingOut: 2,
     noAsyncTraces: true,
-    ignoreAuthErrorAbort: true,
   };
 }

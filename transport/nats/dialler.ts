@@ -1,75 +1,134 @@
-/**
- * Has nats.js 2 open our connections' sockets with handshake.ts. Its options cannot say "TLS as the server is set up",
- * and it checks an IP address against `localhost`. It also leaves the socket of a dial that timed out open: when a
- * frozen server later ends that, nats.js dials beside its working connection, and feeds both to one parser.
- */
-import type { ConnectionOptions } from 'nats';
-import { NodeTransport } from 'nats/lib/src/node_transport.js';
-import type { Reached, Server, ServerPool } from './server-pool.js';
-
 /** The dials of one connection: the first, and those of its reconnects. The pool chooses the server, not nats.js. */
-export class Dialler {
-  /** The likely reason if the dial then times out without a greeting. */
-  certificateError: unknown;
+import { randomInt } from 'node:crypto';
+import { setTimeout as delay } from 'node:timers/promises';
+import { type ConnectionOptions as NatsOptions, ErrorCode, NatsError } from 'nats';
+import {
+  Backoff,
+  DialError,
+  type Failure,
+  GREETING_TIMEOUT_MS,
+  SLOW_LOGIN_MS,
+  STABLE_MS,
+} from '../ports/reconnect-policy.js';
+import type { ConnectionOptions } from './credentials.js';
+import { classifyDialError, isTimeout, LoginEnded } from './errors.js';
+import { withoutSecrets } from './server-urls.js';
+import type { Dials, Protocol } from './dial/hooks.js';
+import { poolOf, type Reached, type Server, type ServerPool, type Visit } from './dial/server-pool.js';
+
+export const jitter = { below: (from: number, to: number): number => randomInt(from, to) };
+
+export class Dialler implements Dials {
+  readonly pool: ServerPool;
   /** The one that greeted last. nats.js's `getServer()` names the one that it would have dialled. */
   server: Server | undefined;
-  #tls: ConnectionOptions['tls'];
+  /** Called for each failed attempt to reconnect. */
+  onFailure: (error: DialError) => void = () => undefined;
+  /** The likely reason if the dial then times out without a greeting. */
+  #certificateError: unknown;
+  /** Set when the server of this attempt has greeted. It aborts when the login has become slow. */
+  #slowLogin: AbortSignal | undefined;
+  /** Aborts when the connection has lasted. */
+  #stable = AbortSignal.abort();
+  #backoff = new Backoff(jitter);
+  readonly #closed = new AbortController();
 
-  constructor(readonly pool: ServerPool) {}
-
-  /** The options with which nats.js uses this dialler. */
-  use(options: ConnectionOptions): ConnectionOptions {
-    if (!isInstalled) install();
-    this.#tls = options.tls;
-    return Object.assign({ [DIALLER]: this, resolve: false }, options);
+  constructor(
+    readonly options: ConnectionOptions,
+    readonly name: string,
+    private readonly tls: NatsOptions['tls'],
+    private readonly visit?: Visit,
+  ) {
+    this.pool = poolOf(options.servers);
   }
 
-  async dial(signal: AbortSignal): Promise<Reached> {
+  /** A server that fails the login goes last, so each configured server gets its turn. */
+  async connect(protocol: Protocol): Promise<void> {
+    protocol.onClose(() => this.#closed.abort());
+    for (let left = this.visit === undefined ? this.options.servers.length : 1; ; left--) {
+      const error = await this.#attempt(protocol);
+      if (error === undefined) return;
+      if (left <= 1) throw error;
+    }
+  }
+
+  /** Rejects only if the connection is closed meanwhile. */
+  async reconnect(protocol: Protocol): Promise<void> {
+    const { signal } = this.#closed;
+    if (this.#stable.aborted) this.#backoff = new Backoff(jitter, (this.options.refusal_retries ?? 0) + this.#others);
+    let failure: Failure = 'unreachable';
+    for (;;) {
+      const pause_ms = this.#backoff.next_ms(failure);
+      if (pause_ms > 0) await delay(pause_ms, undefined, { signal });
+      const error = await this.#attempt(protocol);
+      if (error === undefined) return;
+      if (protocol.isClosed()) throw error;
+      this.onFailure(error);
+      failure = error.failure;
+    }
+  }
+
+  async openSocket(signal: AbortSignal): Promise<Reached> {
     const guessFailed = (error: unknown): void => {
-      this.certificateError = error;
+      this.#certificateError = error;
     };
-    const reached = await this.pool.dial({ tls: this.#tls, signal, guessFailed });
-    this.certificateError = undefined;
+    const timeout_ms = this.options.dial_timeout_ms ?? GREETING_TIMEOUT_MS;
+    const late = delay(timeout_ms, undefined, { signal, ref: false }).then(() => {
+      throw NatsError.errorForCode(ErrorCode.Timeout);
+    });
+    const dial = { tls: this.tls, signal, guessFailed };
+    const dialling = this.visit === undefined ? this.pool.dial(dial) : this.pool.visit(this.visit, dial);
+    const reached = await Promise.race([dialling, late]);
+    this.#certificateError = undefined;
+    this.#slowLogin = AbortSignal.timeout(SLOW_LOGIN_MS);
     this.server = reached.server;
     return reached;
   }
 
   async leaveIfSilent(signal: AbortSignal): Promise<void> {
-    if (this.server !== undefined) await this.pool.leaveIfSilent(this.server, { tls: this.#tls, signal });
+    if (this.server !== undefined) await this.pool.leaveIfSilent(this.server, { tls: this.tls, signal });
   }
-}
 
-/** The option that marks our connections. The program's others share the class, and are left as they are. */
-const DIALLER = 'quorateDialler';
-let isInstalled = false;
+  get #others(): number {
+    return this.pool.size - 1;
+  }
 
-function install(): void {
-  isInstalled = true;
-  const prototype: { connect: typeof connectWith } = NodeTransport.prototype;
-  const { connect } = prototype;
-  prototype.connect = function (server, options) {
-    return (DIALLER in options ? connectWith : connect).call(this, server, options);
-  };
-}
+  /** Dials and logs in. Resolves with the error, if that fails. */
+  async #attempt(protocol: Protocol): Promise<DialError | undefined> {
+    const ended = new AbortController();
+    this.#slowLogin = undefined;
+    this.#watchLogin(ended.signal).catch(() => undefined); // It rejects when the attempt has ended.
+    try {
+      await protocol.dial();
+      this.#stable = AbortSignal.timeout(STABLE_MS);
+      return undefined;
+    } catch (error) {
+      if (this.#isGreeted() && this.server !== undefined) this.pool.tryLast(this.server);
+      return this.#explain(this.#certificateError ?? error);
+    } finally {
+      ended.abort();
+    }
+  }
 
-type Proposed = Parameters<NodeTransport['connect']>[0];
+  #isGreeted(): boolean {
+    return this.#slowLogin !== undefined;
+  }
 
-async function connectWith(this: NodeTransport, _proposed: Proposed, options: ConnectionOptions): Promise<void> {
-  const dialler = (options as Record<string, Dialler>)[DIALLER] as Dialler;
-  const abandoned = new AbortController();
-  const close = this.close.bind(this);
-  this.options = options;
-  this.close = (error) => {
-    if (!this.connected) abandoned.abort();
-    // The server has greeted, but the login has failed.
-    else if (error !== undefined && dialler.server !== undefined) dialler.pool.tryLast(dialler.server);
-    return close(error);
-  };
-  const { socket, greeting } = await dialler.dial(abandoned.signal);
-  this.socket = socket;
-  this.yields.push(greeting);
-  this.connected = true;
-  this.setupHandlers();
-  this.signal.resolve();
-  socket.resume();
+  /** A login may be slow because the server has frozen since its greeting. */
+  async #watchLogin(signal: AbortSignal): Promise<void> {
+    while (this.#others > 0 && this.visit === undefined) {
+      await delay(SLOW_LOGIN_MS, undefined, { signal });
+      if (this.#slowLogin?.aborted) void this.leaveIfSilent(AbortSignal.timeout(SLOW_LOGIN_MS));
+    }
+  }
+
+  #explain(error: unknown): DialError {
+    const { reason, why } = classifyDialError(error, this.options);
+    const isRefused = reason === 'refused' || (error instanceof LoginEnded && error.isRefusal);
+    const isOverloaded = this.#slowLogin?.aborted === true && (isRefused || isTimeout(error));
+    const otherwise = isRefused ? 'refused' : 'unreachable';
+    const servers = this.options.servers.map(withoutSecrets).join(', ');
+    const text = `quorate: no NATS server of ${servers} lets ${this.name} in: ${why}`;
+    return new DialError(isOverloaded ? 'overloaded' : otherwise, reason, text, { cause: error });
+  }
 }

@@ -1,10 +1,12 @@
-/** Uses NATS service discovery to find another cluster that serves under the same name. */
+/** Uses NATS service discovery to find another cluster of the same name, or members that this one does not reach. */
 import type { Msg, NatsConnection } from 'nats';
 import type { Clock } from '../../common/base/clock.js';
 import type { ClusterId } from '../../common/raft-types.js';
 import { headersOf } from './headers.js';
-import { DISCOVERY_SUBJECT, readMemberInfo } from '../wire/member-info.js';
+import { discoverMembers, DISCOVERY_SUBJECT, readMemberInfo } from '../wire/member-info.js';
 import type { ServingMember } from '../ports/client-api.js';
+import type { ClientLink } from '../ports/link.js';
+import type { Self } from '../ports/peers.js';
 
 const ANSWERS_WITHIN_MS = 300;
 /** The wait after a member of this cluster has answered. It is short, since that member found the name free. */
@@ -44,6 +46,17 @@ export function findForeignCluster(
     });
     nats.publish(DISCOVERY_SUBJECT, new Uint8Array(0), { reply: inbox });
   });
+}
+
+/** Whether members of `cluster` answer over the link, but not `self`: the link's server has no route to its own. */
+export async function reachesOnlyOthers(link: ClientLink, self: Self, cluster: ClusterId | null): Promise<boolean> {
+  const names = new Set<string | undefined>();
+  const searching = discoverMembers(link, ANSWERS_WITHIN_MS, (info) => {
+    if (info.cluster === self.cluster_name && info.cluster_id === String(cluster)) names.add(info.member);
+    return names.has(self.member.name) ? 'done' : 'more';
+  });
+  await searching.catch(() => undefined); // It rejects when its time is over.
+  return names.size > 0 && !names.has(self.member.name);
 }
 
 function hasNoResponders(message: Msg): boolean {

@@ -17,6 +17,21 @@ interface DialFailure {
 
 const refused = (why: string): DialFailure => ({ reason: 'refused', why });
 
+/** The socket was closed between the server's greeting and the end of the login. */
+export class LoginEnded extends Error {
+  /** The server has given a reason, such as `maximum connections exceeded`. */
+  readonly isRefusal: boolean;
+
+  constructor(refusal: string | undefined, options?: ErrorOptions) {
+    const isCertificate = isCertificateError(options?.cause);
+    const otherwise = isCertificate ? 'it ends the TLS handshake' : 'it closed the connection during the login';
+    super(refusal?.replace(/^'|'$/g, '') ?? otherwise, options);
+    this.isRefusal = refusal !== undefined || isCertificate;
+  }
+}
+
+export const isCertificateError = (error: unknown): boolean => /CERT|ALERT|ISSUER|SIGNATURE/.test(codeOf(error));
+
 /** Explains why dialling failed. */
 export function classifyDialError(error: unknown, options: ConnectionOptions): DialFailure {
   const text = error instanceof Error ? error.message : String(error);
@@ -32,7 +47,8 @@ export function classifyDialError(error: unknown, options: ConnectionOptions): D
   }
   if (/CERT_(HAS_EXPIRED|NOT_YET_VALID|REVOKED)|ALTNAME/.test(codes)) return refused(`its certificate: ${text}`);
   if (/CERTIFICATE|ALERT_|SSL_/.test(codes)) return refused(`TLS: ${text}${ownCertificate(options)}`);
-  return { reason: 'disconnected', why: codes.includes('TIMEOUT') ? silence(options) : text };
+  if (error instanceof LoginEnded) return { reason: 'disconnected', why: `${text}${certificateHint(error, options)}` };
+  return { reason: 'disconnected', why: codes.includes('TIMEOUT') ? 'no answer in time' : text };
 }
 
 /** A server at its limit of connections refuses too, although a later dial may succeed. */
@@ -46,7 +62,6 @@ export function reportFailedDial(error: unknown, report: Refused): void {
   else report('dial', text, 'unreachable');
 }
 
-/** The server did not answer in time, or nats.js swallowed its error. */
 export const isTimeout = (error: unknown): boolean => codeOf(error).includes('TIMEOUT');
 
 function codeOf(error: unknown): string {
@@ -54,11 +69,11 @@ function codeOf(error: unknown): string {
   return typeof code === 'string' ? code : '';
 }
 
-/** A server that wants a certificate and gets none just ends the connection, and nats.js waits on. */
-const silence = ({ tls }: ConnectionOptions): string =>
-  tls !== undefined && tls.cert_file === undefined
-    ? 'no answer in time; it may ask for a certificate of our own, and none was given'
-    : 'no answer in time';
+/** A server that wants a certificate and gets none may just end the connection. */
+function certificateHint({ cause, isRefusal }: LoginEnded, { tls }: ConnectionOptions): string {
+  const mayLackOne = !isRefusal && tls !== undefined && tls.cert_file === undefined;
+  return mayLackOne || isCertificateError(cause) ? '; it may ask for a certificate of our own' : '';
+}
 
 const ownCertificate = ({ tls }: ConnectionOptions): string =>
   tls?.cert_file === undefined ? '; no certificate of our own was given' : '';

@@ -1,10 +1,12 @@
 /** Dials NATS for a client's link. Bundlers for browsers take link/no-dialler.ts instead. */
-import { createInbox } from 'nats';
+import { createInbox, type NatsConnection } from 'nats';
 import type { Clock } from '../../common/base/clock.js';
 import type { ClientLink } from '../ports/link.js';
-import { connectNats } from './connection.js';
+import { probeService } from '../wire/probe.js';
+import { connectNats, serverOf, visitOther } from './connection.js';
 import type { ConnectionOptions } from './credentials.js';
 import { DEFAULT_NAME, NatsLink } from './link/nats-link.js';
+import { RouteCheck } from './route-check.js';
 import { ServerCheck } from './server-check.js';
 
 /**
@@ -12,10 +14,23 @@ import { ServerCheck } from './server-check.js';
  * goes through `clock`.
  */
 export async function connectLink(options: ConnectionOptions, clock: Clock, name = DEFAULT_NAME): Promise<ClientLink> {
-  const nats = await connectNats(options, name);
-  const check = new ServerCheck(nats, clock);
-  const dialled = { suspect: () => check.start(), close: () => nats.close() };
-  const link = new NatsLink(nats, createInbox(options.inbox_prefix), clock, dialled);
+  return linkOver(await connectNats(options, name), () => createInbox(options.inbox_prefix), clock);
+}
+
+async function linkOver(nats: NatsConnection, newInbox: () => string, clock: Clock): Promise<ClientLink> {
+  const serverCheck = new ServerCheck(nats, clock);
+  const routeCheck = new RouteCheck(nats, newInbox, clock);
+  const link: NatsLink = new NatsLink(nats, newInbox(), clock, {
+    server: () => serverOf(nats),
+    suspect: () => serverCheck.start(),
+    unserved: (subject) =>
+      routeCheck.report({
+        isCutOff: async () => (await probeService(link, subject)) === 'unserved',
+        isReached: async (other) => (await probeService(other, subject)) === 'served',
+      }),
+    visit: async (visited) => linkOver(await visitOther(nats, visited), newInbox, clock),
+    close: () => nats.close(),
+  });
   try {
     await link.admitted();
     return link;

@@ -29,6 +29,8 @@ export interface NatsSettings {
   readonly silence_ms: number;
   /** The cluster's secret; null: peer frames are not authenticated. */
   readonly peer_key: Uint8Array | null;
+  /** The event feed gets a connection of its own. */
+  readonly event_feed?: boolean;
   readonly request_bytes_max: number;
   readonly request_memory_bytes_max?: number;
   /** Quorate's version, as service discovery shows it. */

@@ -1,17 +1,17 @@
 /** A NATS connection that sends probes to itself, and is dialled anew when they do not return. */
 import { Events, type NatsConnection, type PublishOptions, type Status } from 'nats';
 import type { Clock } from '../../common/base/clock.js';
-import { connectNats } from './connection.js';
+import { connectNats, diallerOf } from './connection.js';
+import { jitter } from './dialler.js';
 import type { ConnectionOptions } from './credentials.js';
 import { Probes } from './probes.js';
 import { refusalIn, reportFailedDial } from './errors.js';
 import { flushed } from './waiting.js';
-import { LinkError } from '../ports/link.js';
+import { Backoff, failureOf } from '../ports/reconnect-policy.js';
 import type { LinkMeters, Refused } from '../ports/peers.js';
 
-const REDIAL_WAIT_MS = 100;
-/** The wait after a refusal, which lasts until the server's configuration changes. */
-const REFUSED_WAIT_MS = 2_000;
+/** The wait after a refused subscription, which stays refused until the server's configuration changes. */
+const DENIED_WAIT_MS = 2_000;
 
 export interface ProbedOptions {
   readonly connection: ConnectionOptions;
@@ -34,8 +34,8 @@ export interface ProbedOptions {
 
 /**
  * nats.js keeps what is published while disconnected in an unbounded buffer, loses some of it and sends the rest late;
- * its own reconnect can wait for ever on a socket that takes nothing. So: nothing is published unless connected, and a
- * connection whose probes no longer return is replaced by a new one.
+ * it can wait for ever to close a socket that takes nothing. So: nothing is published unless connected, and an open
+ * connection whose probes no longer return is replaced by a new one. One that has broken reconnects by itself.
  */
 export class ProbedConnection {
   private connection: NatsConnection | null = null;
@@ -45,6 +45,7 @@ export class ProbedConnection {
   private silent = false;
   private denied = false;
   private redial: unknown = null;
+  private backoff = new Backoff(jitter);
   private probes: Probes | null = null;
   private breaks = 0;
   private reconnects = 0;
@@ -144,9 +145,9 @@ export class ProbedConnection {
   private checkSilence(): void {
     if (this.closed) return;
     if (this.probes?.isOverdue() !== false) {
-      this.noteSlowness();
       this.fallSilent();
-      if (!this.dialling) void this.dial();
+      const isReconnecting = !this.online && this.connection?.isClosed() === false;
+      if (!this.dialling && !isReconnecting) void this.dial();
     }
     this.sendProbe();
   }
@@ -156,7 +157,7 @@ export class ProbedConnection {
     if (this.closed || this.denied || this.dialling) return;
     this.denied = true;
     this.fallSilent();
-    this.dialAfter(this.options.denied_wait_ms ?? REFUSED_WAIT_MS);
+    this.dialAfter(this.options.denied_wait_ms ?? DENIED_WAIT_MS);
   }
 
   private fallSilent(): void {
@@ -178,8 +179,12 @@ export class ProbedConnection {
       return;
     }
     const before = this.connection;
-    this.noteSlowness();
     this.connection = connection;
+    this.backoff = new Backoff(jitter);
+    diallerOf(connection).onFailure = (error) => {
+      // A short absence of the server is no outage.
+      if (this.silent || error.failure !== 'unreachable') reportFailedDial(error, this.options.refused);
+    };
     this.probes = new Probes(connection, this.options.clock, this.options.silence_ms);
     this.online = true;
     this.denied = false;
@@ -212,13 +217,18 @@ export class ProbedConnection {
     for await (const status of connection.status()) {
       if (this.connection !== connection) return;
       if (status.type === Events.Disconnect) this.fallOffline();
-      if (status.type === Events.Reconnect) {
-        this.online = !this.closed;
-        this.reconnects++;
-      }
-      this.handleRefusal(connection, status);
+      if (status.type === Events.Reconnect) this.comeOnline();
+      // The refusal of a login is reported as a failed dial.
+      if (this.online) this.handleRefusal(connection, status);
     }
     if (this.connection === connection) this.online = false;
+  }
+
+  private comeOnline(): void {
+    this.online = !this.closed;
+    this.reconnects++;
+    this.probes?.reconnected();
+    this.sendProbe();
   }
 
   private fallOffline(): void {
@@ -229,7 +239,7 @@ export class ProbedConnection {
     this.options.broke?.();
   }
 
-  /** Called when a connection breaks or is given up. */
+  /** Only for a connection that the server has closed. Probes are also late while a server holds up their sender. */
   private noteSlowness(): void {
     if (this.closed || this.probes?.fellBehind() !== true) return;
     this.slow_consumers++;
@@ -260,11 +270,11 @@ export class ProbedConnection {
     } catch (error) {
       if (this.closed) return;
       reportFailedDial(error, this.options.refused);
-      this.dialAfter(error instanceof LinkError && error.reason === 'refused' ? REFUSED_WAIT_MS : REDIAL_WAIT_MS);
+      this.dialAfter(this.backoff.next_ms(failureOf(error)));
     }
   }
 
-  /** nats.js would keep redialling in parallel, without reporting why it fails. */
+  /** It would keep reconnecting beside its replacement. */
   private dropOffline(): void {
     if (this.online || this.connection === null) return;
     void this.connection.close();

@@ -115,6 +115,11 @@ export class Probes {
     return this.socket?.bytesRead ?? 0;
   }
 
+  /** Silence counts anew. */
+  reconnected(): void {
+    this.awaited_ms = this.clock.now_ms();
+  }
+
   /** The connection broke: the probes in flight will not return. */
   lost(): void {
     this.in_flight = [];

@@ -19,6 +19,7 @@ import { clusterSubject, LEADER_ENDPOINTS, MEMBER_ENDPOINTS, replicaRoot, replic
 import { serverOf } from './connection.js';
 import { ControlLine } from './control-line.js';
 import type { ConnectionOptions } from './credentials.js';
+import { readStatus } from '../wire/replica-status.js';
 import { admitReply, receiveAtReplica, type Responder } from './inbound.js';
 import { guarded } from './messages.js';
 import { ProbedConnection } from './probed-connection.js';
@@ -63,6 +64,8 @@ export class NatsReplicaApi {
   /** The first check of the name on the present connection. */
   private nameCheck = Promise.resolve();
   private nameTimer: unknown = null;
+  /** The link's count of interruptions when the control line was measured. */
+  private measured: number | null = null;
 
   constructor(private readonly options: ReplicaApiOptions) {
     const { cluster_name, connection, clock, handlers, request_bytes_max } = options;
@@ -113,8 +116,13 @@ export class NatsReplicaApi {
 
   private probe(): void {
     if (this.isClosed) return;
-    const { link, clock } = this.responder;
+    const { link, line, clock } = this.responder;
     if (!link.isDenied) link.probe();
+    if (link.connected && link.interruptions !== this.measured) {
+      // This may be another server, or one with other settings.
+      this.measured = link.interruptions;
+      void line.measure(serverOf(link.nats));
+    }
     this.probeTimer = clock.setTimeout(() => this.probe(), PROBE_MS);
   }
 
@@ -122,7 +130,6 @@ export class NatsReplicaApi {
     // A replica that had its name takes it up again at once.
     if (this.serving !== null) this.serving = { ...this.serving, subscriptions: this.subscribe(nats) };
     this.nameCheck = this.checkName(nats);
-    void this.responder.line.measure(serverOf(nats));
   }
 
   private async checkName(nats: NatsConnection): Promise<void> {
@@ -185,8 +192,13 @@ export class NatsReplicaApi {
   }
 }
 
-const isAnswered = (nats: NatsConnection, subject: string, body: Uint8Array): Promise<boolean> =>
-  nats.request(subject, body, { timeout: NAME_CHECK_MS }).then(
-    () => true,
-    () => false,
-  );
+/** Whether a replica answers. Other programs that subscribe to the subject may answer too. */
+async function isAnswered(nats: NatsConnection, subject: string, body: Uint8Array): Promise<boolean> {
+  try {
+    const answers = await nats.requestMany(subject, body, { maxWait: NAME_CHECK_MS });
+    for await (const { data } of answers) if (readStatus(data) !== null) return true;
+    return false;
+  } catch {
+    return false;
+  }
+}

@@ -32,6 +32,12 @@ export interface ClientLink {
   readonly isOpenToAll?: boolean;
   /** The server is one of several, as far as it tells. */
   readonly isClustered?: boolean;
+  /** The server is set up as one of several, and names no other. */
+  readonly hasNoRoutes?: boolean;
+  /** The server as `host:port`, if the link has dialled it. */
+  readonly server?: string | undefined;
+  /** The JetStream streams that have stored a request of this link. */
+  readonly streams?: ReadonlySet<string>;
   /** One answer; rejects with NoResponders, Timeout or Disconnected (LinkError). */
   request(
     subject: string,
@@ -57,6 +63,12 @@ export interface ClientLink {
   publish(subject: string, body: Uint8Array, headers?: ReadonlyMap<string, string>): boolean;
   /** An expected answer is missing: checks the server, and dials another if it is silent for 500 ms. */
   suspect?(): void;
+  /** Nobody serves a subject that should be served. If that lasts, the link moves to a server where somebody does. */
+  unserved?(subject: string): void;
+  /** Opens a link to another known server, whose address it adds to `visited`. Rejects if none is left. */
+  visit?(visited: Set<string>): Promise<ClientLink>;
+  /** Resolves when the server has answered a ping. Rejects if the link is down, or may not receive answers. */
+  check?(): Promise<void>;
   close(): Promise<void>;
 }
 

@@ -77,7 +77,7 @@ export type Refused = (kind: string, reason: string, trouble?: 'unreachable' | '
 /** The counters of one connection to NATS. */
 export interface LinkMeters {
   /** `door` is the clients' connection. Subjects, logs and metric labels have that name. */
-  readonly link: 'control' | 'bulk' | 'snapshot' | 'door';
+  readonly link: 'control' | 'bulk' | 'snapshot' | 'door' | 'feed';
   readonly connected: boolean;
   /** How often it came back after it was lost. */
   readonly reconnects: number;

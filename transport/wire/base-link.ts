@@ -2,9 +2,15 @@
 import type { Clock } from '../../common/base/clock.js';
 import { TransientMap } from '../../common/base/transient-map.js';
 import { type ClientLink, LinkError, type LinkMessage, type LinkStream, type StreamHandlers } from '../ports/link.js';
-import { headerNames } from './codec.js';
+import { encodingOf, headerNames } from './codec.js';
+import { acknowledgingStream } from './jetstream-ack.js';
 import { wholeOf } from './piece-headers.js';
 import type { Assembly } from './pieces.js';
+
+const STREAMS_MAX = 8;
+
+/** A member answers in the request's encoding, and an announced large request with a session or an error. */
+type Expected = 'msgpack' | 'session' | 'any';
 
 /** A request or stream that still expects answers. */
 interface PendingAnswer {
@@ -13,6 +19,7 @@ interface PendingAnswer {
   readonly timer: unknown;
   /** The request promised to acknowledge large answers. */
   readonly acknowledges: boolean;
+  readonly expected: Expected;
   assembly: Assembly | undefined;
   readonly onPart?: (() => void) | undefined;
   onAnswer(message: LinkMessage): 'more' | 'done';
@@ -20,9 +27,21 @@ interface PendingAnswer {
   reject(error: unknown): void;
 }
 
+/** Other subscribers of a subject may answer too, and sooner than a member. */
+function expectedOf(body: Uint8Array, headers: ReadonlyMap<string, string>): Expected {
+  if (headers.has(headerNames.requestBytes)) return 'session';
+  return encodingOf(body) === 'msgpack' && !headers.has(headerNames.piece) ? 'msgpack' : 'any';
+}
+
+function isExpected(expected: Expected, { body, headers, reply }: LinkMessage): boolean {
+  if (expected === 'session') return Boolean(reply) || headers.has(headerNames.error);
+  return expected === 'any' || encodingOf(body) === 'msgpack' || headers.has(headerNames.piece);
+}
+
 export abstract class BaseLink implements ClientLink {
   private readonly waiting = new TransientMap<string, PendingAnswer>();
   private last_token = 0;
+  readonly streams = new Set<string>();
 
   constructor(protected readonly clock: Clock) {}
 
@@ -65,7 +84,18 @@ export abstract class BaseLink implements ClientLink {
         this.end(token)?.reject(new LinkError('timeout', `no answer from ${subject} in ${timeout_ms} ms`));
       const timer = this.clock.setTimeout(late, timeout_ms);
       const acknowledges = headers.get(headerNames.acknowledges) === 'yes';
-      this.waiting.set(token, { subject, timer, acknowledges, assembly: undefined, onAnswer, onPart, resolve, reject });
+      const expected = expectedOf(body, headers);
+      this.waiting.set(token, {
+        subject,
+        timer,
+        acknowledges,
+        expected,
+        assembly: undefined,
+        onAnswer,
+        onPart,
+        resolve,
+        reject,
+      });
       const error = this.send(token, { subject, body, headers });
       if (error !== undefined) this.end(token)?.reject(error);
     });
@@ -82,6 +112,7 @@ export abstract class BaseLink implements ClientLink {
       subject,
       timer: undefined,
       acknowledges: false,
+      expected: expectedOf(body, headers),
       assembly: undefined,
       onAnswer: (message) => {
         handlers.message(message);
@@ -100,6 +131,9 @@ export abstract class BaseLink implements ClientLink {
     const waiting = this.waiting.get(token);
     if (waiting === undefined) return false;
     const received = read(waiting.subject);
+    const stream = received.headers.has(headerNames.piece) ? undefined : acknowledgingStream(received.body);
+    if (stream !== undefined && this.streams.size < STREAMS_MAX) this.streams.add(stream);
+    if (stream !== undefined || !isExpected(waiting.expected, received)) return true;
     if (received.reply && waiting.acknowledges) this.acknowledge(received.reply, received);
     const { whole, assembly } = wholeOf(received, waiting.assembly);
     waiting.assembly = assembly;

@@ -36,15 +36,21 @@ export type Assembled =
 /** For one message. More would be so small that they only cause work. */
 const PIECES_MAX = 65_536;
 
+function isRepeated({ total, parts }: Assembly, piece: Piece): boolean {
+  const earlier = parts[piece.number - 1];
+  return earlier !== undefined && piece.total === total && piece.crc === crc32(earlier);
+}
+
 /**
- * A publisher's pieces arrive in order or are lost. A first piece starts a new message, and one out of order
- * discards the incomplete message.
+ * A publisher's pieces arrive in order or are lost. A piece that comes again is ignored. Any other first piece starts a
+ * new message, and one out of order discards the incomplete message.
  */
 export function addPiece(before: Assembly | undefined, piece: Piece, bytes_max: number): Assembled {
   const { number, total, crc, bytes } = piece;
   if (total > PIECES_MAX || (bytes.length === 0 && total > 1)) {
     return { state: 'broken', reason: `piece ${number} of ${total} with ${bytes.length} bytes` };
   }
+  if (before !== undefined && isRepeated(before, piece)) return { state: 'more', assembly: before };
   const so_far: Assembly | undefined = number === 1 ? { total, parts: [], bytes: 0 } : before;
   if (so_far === undefined || so_far.total !== total || so_far.parts.length + 1 !== number) {
     return { state: 'broken', reason: `piece ${number} of ${total} out of order` };

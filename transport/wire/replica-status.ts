@@ -52,7 +52,7 @@ const checks: Record<keyof ReplicaStatus, (value: unknown) => boolean> = {
 };
 
 /** Null if it is malformed. */
-function readStatus(body: Uint8Array): ReplicaStatus | null {
+export function readStatus(body: Uint8Array): ReplicaStatus | null {
   try {
     const status = JSON.parse(toText(body) ?? '') as ReplicaStatus & Record<string, unknown>;
     return Object.entries(checks).every(([name, isValid]) => isValid(status[name])) ? status : null;

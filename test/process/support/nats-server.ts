@@ -123,31 +123,55 @@ async function end(child: ChildProcess): Promise<void> {
 
 export interface TestNatsCluster {
   readonly urls: readonly string[];
+  readonly servers: readonly TestNatsServer[];
   /** For each connection whose name begins so, the index of its server. No server may be frozen. */
   placesOf(name: string): Promise<readonly number[]>;
   whileFrozen(server: number, work: () => Promise<void>): Promise<void>;
+  /** The server keeps its clients, and loses its routes: a new route password has reached only this one. */
+  whileCutOff(server: number, work: () => Promise<void>): Promise<void>;
+  /** Resolves when each server has a route to all others. */
+  meshed(): Promise<void>;
   stop(): Promise<void>;
 }
 
+export interface NatsClusterOptions {
+  /** More lines of a server's configuration. */
+  readonly config?: (index: number) => string;
+  /** The servers do not name each other to their clients. */
+  readonly isUnadvertised?: boolean;
+}
+
 /** Servers with NATS's default ping interval. Resolves when each has a route to all others. */
-export async function startNatsCluster(count: number): Promise<TestNatsCluster> {
+export async function startNatsCluster(count: number, options: NatsClusterOptions = {}): Promise<TestNatsCluster> {
   const ports = await freePorts(2 * count);
+  const indexes = Array.from({ length: count }, (_, index) => index);
   const address = (index: number): string => `127.0.0.1:${ports[index]}`;
+  const settings = (index: number, password = 'first'): NatsServerOptions => {
+    const others = indexes.filter((other) => other !== index);
+    const lines = [
+      `http: "${address(count + index)}"`,
+      `cluster { name: test, listen: "${address(index)}", no_advertise: ${options.isUnadvertised === true}`,
+      `  authorization { user: route, password: ${password} }`,
+      `  routes: [${others.map((other) => `"nats-route://route:${password}@${address(other)}"`).join()}] }`,
+      options.config?.(index) ?? '',
+    ];
+    return { config: lines.join('\n') };
+  };
   const servers: TestNatsServer[] = [];
-  for (let index = 0; index < count; index++) {
-    const routes = servers.map((_, other) => `"nats-route://${address(other)}"`).join();
-    const cluster = `cluster { name: test, listen: "${address(index)}", routes: [${routes}] }`;
-    servers.push(await startNatsServer({ config: `http: "${address(count + index)}"\n${cluster}` }));
-  }
+  for (const index of indexes) servers.push(await startNatsServer(settings(index)));
   const fromEach = <T>(page: string): Promise<T[]> =>
     Promise.all(servers.map(async (_, i) => (await fetch(`http://${address(count + i)}/${page}`)).json() as T));
-  const isMeshed = async (): Promise<boolean> =>
-    (await fromEach<{ routes?: { remote_id: string }[] }>('routez')).every(
-      ({ routes = [] }) => new Set(routes.map(({ remote_id }) => remote_id)).size === count - 1,
+  const routeCounts = async (): Promise<number[]> =>
+    (await fromEach<{ routes?: { remote_id: string }[] }>('routez')).map(
+      ({ routes = [] }) => new Set(routes.map(({ remote_id }) => remote_id)).size,
     );
-  while (!(await isMeshed())) await pause(20);
+  const meshed = async (): Promise<void> => {
+    while ((await routeCounts()).some((routes) => routes !== count - 1)) await pause(20);
+  };
+  await meshed();
   return {
     urls: servers.map(({ url }) => url),
+    servers,
     placesOf: async (wanted) =>
       (await fromEach<{ connections: { name?: string }[] }>('connz')).flatMap(({ connections }, index) =>
         connections.filter(({ name }) => name?.startsWith(wanted)).map(() => index),
@@ -157,6 +181,14 @@ export async function startNatsCluster(count: number): Promise<TestNatsCluster> 
       process.kill(pid, 'SIGSTOP');
       await work().finally(() => process.kill(pid, 'SIGCONT'));
     },
+    whileCutOff: async (index, work) => {
+      const server = servers[index] as TestNatsServer;
+      await server.reload(settings(index, 'second'));
+      while ((await routeCounts())[index] !== 0) await pause(20);
+      await work().finally(() => server.reload(settings(index)));
+      await meshed();
+    },
+    meshed,
     stop: async () => void (await Promise.all(servers.map((server) => server.stop()))),
   };
 }

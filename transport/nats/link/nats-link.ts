@@ -3,7 +3,7 @@ import type { Msg } from 'nats';
 import { EMPTY, toHex } from '../../../common/base/bytes.js';
 import type { Clock } from '../../../common/base/clock.js';
 import { BaseLink } from '../../wire/base-link.js';
-import { LinkError, type LinkMessage } from '../../ports/link.js';
+import { type ClientLink, LinkError, type LinkMessage } from '../../ports/link.js';
 import type { NatsConnectionLike } from '../../ports/nats-connection.js';
 import { acknowledgement } from '../../wire/piece-headers.js';
 import { notAllowed, type Refusal, refusalIn } from '../errors.js';
@@ -14,7 +14,10 @@ import { clientLabel } from '../../../common/api/origin.js';
 
 /** What a link may do only with a connection that was dialled for it. */
 interface Dialled {
+  server(): string;
   suspect(): void;
+  unserved(subject: string): void;
+  visit(visited: Set<string>): Promise<ClientLink>;
   close(): Promise<void>;
 }
 
@@ -77,6 +80,13 @@ export class NatsLink extends BaseLink {
     if (this.isInboxRefused && this.trouble !== undefined) throw this.trouble;
   }
 
+  async check(): Promise<void> {
+    if (!this.connected) throw this.offlineError();
+    if (this.isInboxRefused) this.listen();
+    this.suspect();
+    await this.admitted();
+  }
+
   /** After a refusal this is retried with each request, because permissions can change. */
   private listen(): void {
     const callback = guarded((error, message) => this.onMessage(error, message));
@@ -109,6 +119,15 @@ export class NatsLink extends BaseLink {
     return cluster !== undefined && connect_urls?.length !== 1;
   }
 
+  get hasNoRoutes(): boolean {
+    const { cluster, connect_urls } = this.nats.info ?? {};
+    return cluster !== undefined && connect_urls?.length === 1;
+  }
+
+  get server(): string | undefined {
+    return this.dialled?.server();
+  }
+
   get connected(): boolean {
     const { nats } = this;
     if (!nats.isClosed() && !nats.isDraining()) return this.online && !this.isClosed && nats.info !== undefined;
@@ -130,6 +149,14 @@ export class NatsLink extends BaseLink {
 
   suspect(): void {
     if (this.connected) this.dialled?.suspect();
+  }
+
+  unserved(subject: string): void {
+    this.dialled?.unserved(subject);
+  }
+
+  visit(visited: Set<string>): Promise<ClientLink> {
+    return this.dialled?.visit(visited) ?? Promise.reject(new LinkError('denied', 'the program chooses the server'));
   }
 
   /** If acknowledging is not permitted, the member falls back to a fixed rate. */

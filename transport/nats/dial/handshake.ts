@@ -2,15 +2,14 @@
 import { once } from 'node:events';
 import { connect, isIP, type Socket } from 'node:net';
 import { checkServerIdentity, connect as connectTls, type PeerCertificate, type SecureContextOptions } from 'node:tls';
-import { type ConnectionOptions as NatsOptions, ErrorCode, NatsError } from 'nats';
-import { hostAndPort } from './server-urls.js';
+import { ErrorCode, NatsError } from 'nats';
+import { isCertificateError } from '../errors.js';
 
 /**
  * A server that is silent for so long probably waits for TLS (`handshake_first`), for two seconds by default. A wrong
  * guess costs a second connection and a line in the server's log, so it comes later where nothing suggests TLS.
  */
 const GREETING_MS = { tlsDemanded: 100, otherwise: 400 };
-const REFUSAL_MS = 1_000;
 /** A server's greeting is a few hundred bytes. */
 const BYTES_MAX = 1024 * 1024;
 
@@ -49,9 +48,6 @@ export async function handshake(
   }
 }
 
-const isCertificateError = (error: unknown): boolean =>
-  /CERT|ALERT|ISSUER|SIGNATURE/.test(String((error as NodeJS.ErrnoException).code));
-
 async function open({ host, port }: Target, signal: AbortSignal): Promise<Socket> {
   const socket = connect({ host, port, signal, noDelay: true }).on('error', () => undefined);
   await once(socket, 'connect').catch((error: NodeJS.ErrnoException) => {
@@ -85,7 +81,7 @@ const greeted = async (socket: Socket): Promise<Greeted> => ({
   greeting: (await readGreeting(socket, 0)) as Buffer,
 });
 
-function infoIn(greeting: Buffer): { tls_required?: boolean; tls_available?: boolean; nonce?: string } {
+function infoIn(greeting: Buffer): { tls_required?: boolean; tls_available?: boolean } {
   const [, json] = /^INFO\s+(\{.*)\r\n/i.exec(greeting.toString()) ?? [];
   if (json === undefined) throw new Error('unexpected response from server');
   return JSON.parse(json) as ReturnType<typeof infoIn>;
@@ -126,29 +122,4 @@ async function secure(plain: Socket, { identities, tls }: Target): Promise<Socke
   }).on('error', () => undefined);
   await once(socket, 'secureConnect');
   return socket;
-}
-
-/**
- * Why a server refuses a connection, such as `maximum connections exceeded`; undefined if it sends no error. nats.js
- * reports only a timeout unless the credentials are at fault, so the login is repeated here.
- */
-export async function requestRefusalReason(server: string, options: NatsOptions): Promise<string | undefined> {
-  const { host, port } = hostAndPort(server);
-  const target: Target = { host, port, identities: [host], tls: options.tls ?? undefined };
-  let received = '';
-  try {
-    const { socket, greeting } = await handshake(target, AbortSignal.timeout(REFUSAL_MS));
-    received = greeting.toString();
-    const { user, pass, token: auth_token, authenticator } = options;
-    const login =
-      typeof authenticator === 'function' ? authenticator(infoIn(greeting).nonce) : { user, pass, auth_token };
-    socket.write(`CONNECT ${JSON.stringify({ verbose: false, pedantic: false, ...login })}\r\nPING\r\n`);
-    for await (const bytes of socket) {
-      received += String(bytes);
-      if (/^(-ERR|PONG).*\r\n/m.test(received) || received.length > BYTES_MAX) break;
-    }
-  } catch (error) {
-    if (isCertificateError(error)) return 'it ends the TLS handshake; it may ask for a certificate of our own';
-  }
-  return refusalIn(received);
 }

@@ -3,12 +3,13 @@
  * pool, so they use one server: the failure of another then does not touch it.
  */
 import { randomInt } from 'node:crypto';
+import type { LookupAddress } from 'node:dns';
 import { lookup } from 'node:dns/promises';
 import { isIP, type Socket } from 'node:net';
 import { type ConnectionOptions as NatsOptions, ErrorCode } from 'nats';
 import { type Greeted, handshake, type Target } from './handshake.js';
-import { hostAndPort, readAddress } from './server-urls.js';
-import { firstOf } from './waiting.js';
+import { hostAndPort, readAddress } from '../server-urls.js';
+import { firstOf } from '../waiting.js';
 
 /** Both are `host:port`. A name may have several addresses. */
 export interface Server {
@@ -26,9 +27,27 @@ interface Dial {
   readonly guessFailed?: (error: unknown) => void;
 }
 
+/** A look at another server than the one in use. */
+export interface Visit {
+  /** The address of the server in use. */
+  readonly own: string;
+  /** The addresses that have had their turn. The one that greets is added. */
+  readonly visited: Set<string>;
+}
+
 const RANDOM_RANKS = 2 ** 30;
 /** Discovered addresses come and go. The ranks of more than this many are forgotten, the oldest first. */
 const RANKS_MAX = 1024;
+const ANNOUNCED_MAX = 32;
+
+const lookups = new Map<string, Promise<readonly LookupAddress[]>>();
+
+/** A lookup cannot be cancelled, and Node.js runs only two at once. So a name that hangs may occupy only one. */
+function sharedLookup(host: string): Promise<readonly LookupAddress[]> {
+  const running = lookups.get(host) ?? lookup(host, { all: true }).finally(() => lookups.delete(host));
+  lookups.set(host, running);
+  return running;
+}
 
 const pools = new WeakMap<readonly string[], ServerPool>();
 
@@ -41,7 +60,9 @@ export function poolOf(urls: readonly string[]): ServerPool {
 
 export class ServerPool {
   /** Servers that another has named. They may be unreachable from here, so they begin behind the configured ones. */
-  discovered: readonly string[] = [];
+  #discovered: readonly string[] = [];
+  /** Also those that were named earlier, the latest first: a server that loses its routes stops naming the others. */
+  #announced: readonly string[] = [];
   readonly #configured: readonly string[];
   /** Of names and addresses; the lowest is tried first. */
   readonly #ranks = new Map<string, number>();
@@ -52,6 +73,17 @@ export class ServerPool {
 
   constructor(urls: readonly string[]) {
     this.#configured = urls.flatMap((url) => readAddress(url)?.bare ?? []).map((url) => join(hostAndPort(url)));
+  }
+
+  /** How many names of servers it knows. */
+  get size(): number {
+    return new Set([...this.#configured, ...this.#discovered]).size;
+  }
+
+  /** Takes the servers that the one in use announces now. */
+  discover(names: readonly string[]): void {
+    this.#discovered = names;
+    this.#announced = [...new Set([...names, ...this.#announced])].slice(0, ANNOUNCED_MAX);
   }
 
   /** Resolves with the first server that greets. Those that were tried before it go last. */
@@ -73,18 +105,35 @@ export class ServerPool {
     }
   }
 
+  /** Like `dial`, among the servers that are left to visit. It does not change their order. */
+  async visit({ own, visited }: Visit, dial: Dial): Promise<Reached> {
+    const greet: Greet = (server, signal) => this.#greet(server, dial, signal);
+    const names = new Set([...this.#names(), ...this.#announced]);
+    const reached = await firstOf([...names], dial.signal, (name, signal) =>
+      this.#dialName(name, signal, greet, [own, ...visited]),
+    );
+    visited.add(reached.server.address);
+    return reached;
+  }
+
   /** Dials `own`, and the others after it. If one of those greets first, every connection to `own` moves there. */
   async leaveIfSilent(own: Server, dial: Dial): Promise<void> {
     const greet: Greet = (server, signal) => this.#greet(server, dial, signal);
     const others = this.#names().filter((name) => name !== own.address);
     const reached = await firstOf([own, ...others], dial.signal, (choice, signal) =>
-      typeof choice === 'string' ? this.#dialName(choice, signal, greet, own.address) : greet(own, signal),
+      typeof choice === 'string' ? this.#dialName(choice, signal, greet, [own.address]) : greet(own, signal),
     ).catch(() => undefined);
     reached?.socket.destroy();
     if (reached === undefined || reached.server === own || dial.signal.aborted) return;
+    this.move(own, reached.server);
+  }
+
+  /** Has every connection to `own` reconnect, to `other` first. */
+  move(own: Server, other: Server): void {
+    if (!this.#names().includes(other.name)) this.#discovered = [...this.#discovered, other.name];
     this.tryLast(own);
-    this.#tryFirst(reached.server);
-    // Unlike nats.js's reconnect(), this does not wait until the frozen server has taken what was written.
+    this.#tryFirst(other);
+    // Unlike nats.js's reconnect(), this does not wait until a frozen server has taken what was written.
     for (const [socket, { address }] of this.#sockets) if (address === own.address) socket.destroy();
   }
 
@@ -102,10 +151,10 @@ export class ServerPool {
     }
   }
 
-  async #dialName(name: string, signal: AbortSignal, greet: Greet, except = ''): Promise<Reached> {
+  async #dialName(name: string, signal: AbortSignal, greet: Greet, except: string[] = []): Promise<Reached> {
     const { host, port } = hostAndPort(name);
-    const addresses = (await lookup(host, { all: true })).map(({ address }) => join({ host: address, port }));
-    const choices = this.#sorted(addresses.filter((address) => address !== except));
+    const addresses = (await sharedLookup(host)).map(({ address }) => join({ host: address, port }));
+    const choices = this.#sorted(addresses.filter((address) => !except.includes(address)));
     return firstOf(choices, signal, (address, own) => greet({ name, address }, own));
   }
 
@@ -121,13 +170,13 @@ export class ServerPool {
   }
 
   #names(): readonly string[] {
-    return this.#sorted([...this.#configured, ...this.discovered]);
+    return this.#sorted([...this.#configured, ...this.#discovered]);
   }
 
   /** What has no rank yet gets a random one, which spreads nodes and clients over the servers. */
   #sorted(keys: readonly string[]): readonly string[] {
     for (const key of keys) {
-      const behind = this.discovered.includes(key) && !this.#configured.includes(key) ? RANDOM_RANKS : 0;
+      const behind = this.#discovered.includes(key) && !this.#configured.includes(key) ? RANDOM_RANKS : 0;
       if (!this.#ranks.has(key)) this.#setRank(key, behind + randomInt(RANDOM_RANKS));
     }
     return [...new Set(keys)].sort((a, b) => (this.#ranks.get(a) ?? 0) - (this.#ranks.get(b) ?? 0));

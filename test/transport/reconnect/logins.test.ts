@@ -1,0 +1,157 @@
+/** Reconnects to a scripted server, whose logins are slow, refused or cut short. */
+import assert from 'node:assert/strict';
+import dns from 'node:dns/promises';
+import { EventEmitter, once } from 'node:events';
+import { syncBuiltinESMExports } from 'node:module';
+import { type AddressInfo, createServer, type Socket } from 'node:net';
+import { describe, test, type TestContext } from 'node:test';
+import { Events, type NatsConnection } from 'nats';
+import { pause, realClock } from '../../../server/process/clock.js';
+import { connectNats, diallerOf, serverOf } from '../../../transport/nats/connection.js';
+import { ProbedConnection } from '../../../transport/nats/probed-connection.js';
+import { type DialError, GREETING_TIMEOUT_MS, SLOW_LOGIN_MS } from '../../../transport/ports/reconnect-policy.js';
+
+type Login = (socket: Socket) => unknown;
+
+const accept: Login = (socket) =>
+  socket.on('data', (bytes) => bytes.includes('PING') && socket.write('PONG\r\n')).write('PONG\r\n');
+const refuse = (socket: Socket, reason: string): unknown => socket.end(`-ERR '${reason}'\r\n`);
+
+async function scriptedServer(t: TestContext) {
+  const sockets = new Set<Socket>();
+  const script = { login: accept, logins: 0, greets: true };
+  const server = createServer((socket) => {
+    sockets.add(socket.on('error', () => undefined));
+    if (script.greets) socket.write('INFO {"version":"2.9.10","headers":true,"max_payload":1048576}\r\n');
+    socket.once('data', () => {
+      script.logins++;
+      script.login(socket);
+    });
+  });
+  const drop = (): void => sockets.forEach((socket) => socket.destroy());
+  t.after(() => server.close());
+  t.after(drop);
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const { port } = server.address() as AddressInfo;
+  return Object.assign(script, { port, url: `nats://127.0.0.1:${port}`, drop });
+}
+
+async function open(t: TestContext, ...servers: string[]): Promise<NatsConnection> {
+  const nats = await connectNats({ servers }, 'test');
+  t.after(() => nats.close());
+  return nats;
+}
+
+async function reconnected(nats: NatsConnection): Promise<void> {
+  for await (const { type } of nats.status()) if (type === Events.Reconnect) return;
+  assert.fail('the connection was closed');
+}
+
+const nextFailure = (nats: NatsConnection): Promise<DialError> =>
+  new Promise((resolve) => (diallerOf(nats).onFailure = resolve));
+
+test('a connection comes back after the wall clock was set back', { timeout: 60_000 }, async (t) => {
+  const server = await scriptedServer(t);
+  const nats = await open(t, server.url);
+  const now_ms = Date.now();
+  t.mock.method(Date, 'now', () => now_ms - 3_600_000);
+  server.drop();
+  await reconnected(nats);
+  assert.equal(server.logins, 2);
+});
+
+test('a name that hangs in DNS is looked up once, and hides no other server', { timeout: 60_000 }, async (t) => {
+  const server = await scriptedServer(t);
+  const hung: string[] = [];
+  t.mock.method(dns, 'lookup', (host: string) => {
+    if (host === 'up.test') return Promise.resolve([{ address: '127.0.0.1', family: 4 }]);
+    hung.push(host);
+    return new Promise(() => undefined);
+  });
+  syncBuiltinESMExports();
+  t.after(() => {
+    t.mock.restoreAll();
+    syncBuiltinESMExports();
+  });
+  const [down, up] = [`down.test:${server.port}`, `up.test:${server.port}`];
+  await assert.rejects(connectNats({ servers: [down], dial_timeout_ms: 50 }, 'test'), /no answer in time/);
+  const all = await Promise.all(Array.from({ length: 20 }, () => open(t, down, up)));
+  assert.deepEqual(new Set(all.map(serverOf)), new Set([up]));
+  assert.deepEqual(hung, ['down.test']);
+});
+
+describe('logins', { concurrency: true, timeout: 60_000 }, () => {
+  test("a node's connection waits for a slow login, and does not repeat it", async (t) => {
+    const server = await scriptedServer(t);
+    const connection = new ProbedConnection({
+      connection: { servers: [server.url] },
+      name: 'test',
+      probe_subject: 'probe',
+      silence_ms: 100,
+      clock: realClock,
+      attach: () => undefined,
+      state: () => undefined,
+      refused: () => undefined,
+    });
+    t.after(() => connection.close());
+    await connection.open();
+    const logins = new EventEmitter();
+    server.login = (socket) => logins.emit('login', socket);
+    server.drop();
+    const [socket] = (await once(logins, 'login')) as [Socket];
+    const probing = setInterval(() => connection.probe(), 20);
+    await pause(GREETING_TIMEOUT_MS + 500);
+    clearInterval(probing);
+    accept(socket);
+    await reconnected(connection.nats ?? assert.fail('it was given up'));
+    assert.equal(server.logins, 2);
+  });
+
+  const failures: readonly (readonly [what: string, login: Login, failure: string, text: RegExp])[] = [
+    ['refused', (socket) => refuse(socket, 'Authorization Violation'), 'refused', /Authorization Violation/],
+    ['over a limit', (socket) => refuse(socket, 'maximum connections exceeded'), 'refused', /connections exceeded$/],
+    ['cut short', (socket) => socket.destroy(), 'unreachable', /closed the connection during the login$/],
+    [
+      'timed out by the server',
+      (socket) => pause(SLOW_LOGIN_MS + 500).then(() => refuse(socket, 'Authentication Timeout')),
+      'overloaded',
+      /Authentication Timeout$/,
+    ],
+  ];
+  for (const [what, login, failure, text] of failures) {
+    test(`a login that is ${what} is reported, and tried again`, async (t) => {
+      const server = await scriptedServer(t);
+      const nats = await open(t, server.url);
+      server.login = login;
+      server.drop();
+      const error = await nextFailure(nats);
+      assert.equal(error.failure, failure);
+      assert.match(error.message, text);
+      server.login = accept;
+      await reconnected(nats);
+      assert.equal(server.logins, 3);
+    });
+  }
+
+  test('a server that freezes after its greeting is left for another', async (t) => {
+    const servers = [await scriptedServer(t), await scriptedServer(t)];
+    const nats = await open(t, ...servers.map(({ url }) => url));
+    const own = servers.find(({ logins }) => logins > 0) ?? assert.fail('no login');
+    own.login = () => (own.greets = false);
+    own.drop();
+    assert.equal((await nextFailure(nats)).failure, 'unreachable', 'the login has not run into its timeout');
+    await reconnected(nats);
+    assert.notEqual(serverOf(nats), `127.0.0.1:${own.port}`);
+  });
+
+  test('a connection that is closed in a pause dials no more', async (t) => {
+    const server = await scriptedServer(t);
+    const nats = await open(t, server.url);
+    server.login = (socket) => socket.destroy();
+    server.drop();
+    await nextFailure(nats);
+    await nats.close();
+    await pause(300);
+    assert.equal(server.logins, 2);
+  });
+});

@@ -1,0 +1,114 @@
+/**
+ * Has nats.js 2 leave the dialling of our connections to dialler.ts. Its options cannot say "TLS as the server is set
+ * up", and it checks an IP address against `localhost`. It paces its dials by the wall clock, waits for its timeout
+ * when a server closes the socket during the login, and leaves the socket of a dial that timed out open.
+ */
+import type { ConnectionOptions } from 'nats';
+import { ProtocolHandler } from 'nats/lib/nats-base-client/protocol.js';
+import { NodeTransport } from 'nats/lib/src/node_transport.js';
+import { LoginEnded } from '../errors.js';
+import type { Greeted } from './handshake.js';
+
+/** What a dialler needs of nats.js's side of a connection. */
+export interface Protocol {
+  /** Calls `openSocket`, logs in and renews the subscriptions. */
+  dial(): Promise<void>;
+  isClosed(): boolean;
+  onClose(listener: () => void): void;
+}
+
+export interface Dials {
+  connect(protocol: Protocol): Promise<void>;
+  reconnect(protocol: Protocol): Promise<void>;
+  /** `signal` destroys the socket. */
+  openSocket(signal: AbortSignal): Promise<Greeted>;
+}
+
+/** The option that marks our connections. The program's others share the classes, and are left as they are. */
+const DIALS = 'quorateDials';
+let isInstalled = false;
+
+/** The options with which nats.js uses `dials`. */
+export function dialledBy(dials: Dials, options: ConnectionOptions): ConnectionOptions {
+  if (!isInstalled) install();
+  return Object.assign({ [DIALS]: dials }, options);
+}
+
+const dialsIn = (options: ConnectionOptions): Dials | undefined => (options as Record<string, Dials>)[DIALS];
+
+interface Handler {
+  dodialLoop: (this: ProtocolHandler) => Promise<void>;
+  disconnected: (this: ProtocolHandler, error?: Error) => Promise<void>;
+}
+
+interface Transport {
+  connect: (this: NodeTransport, ...given: Parameters<NodeTransport['connect']>) => Promise<void>;
+}
+
+function install(): void {
+  isInstalled = true;
+  const transport: Transport = NodeTransport.prototype;
+  const handler: Handler = ProtocolHandler.prototype;
+  const { connect } = transport;
+  const { dodialLoop, disconnected } = handler;
+  transport.connect = function (server, options) {
+    const dials = dialsIn(options);
+    return dials === undefined ? connect.call(this, server, options) : openTransport(this, dials, options);
+  };
+  handler.dodialLoop = function () {
+    const dials = dialsIn(this.options);
+    return dials === undefined ? dodialLoop.call(this) : dialLoop(this, dials);
+  };
+  handler.disconnected = async function (error) {
+    // `connectError` is set until a login has succeeded.
+    if (dialsIn(this.options) === undefined || this.connectError === undefined) await disconnected.call(this, error);
+    else this.connectError(new LoginEnded(undefined, { cause: error }));
+  };
+}
+
+/** A connection with `info` counts as connected. */
+function forgetInfo(handler: { info?: unknown }): void {
+  handler.info = undefined;
+}
+
+function dialLoop(handler: ProtocolHandler, dials: Dials): Promise<void> {
+  handler.server = handler.servers.getCurrentServer();
+  forgetInfo(handler);
+  // Its pings would give up on a slow login.
+  handler.heartbeats.cancel();
+  const protocol: Protocol = {
+    dial: () => dial(handler),
+    isClosed: () => handler.isClosed(),
+    onClose: (listener) => void handler.closed.then(listener),
+  };
+  return handler.connectedOnce ? dials.reconnect(protocol) : dials.connect(protocol);
+}
+
+async function dial(handler: ProtocolHandler): Promise<void> {
+  const { lastError } = handler;
+  try {
+    await handler.dial(handler.server);
+  } catch (error) {
+    forgetInfo(handler);
+    // nats.js only stores a server's error, unless the credentials are at fault.
+    const refusal = handler.lastError === lastError ? undefined : handler.lastError?.message;
+    throw error instanceof LoginEnded && refusal !== undefined ? new LoginEnded(refusal) : error;
+  }
+}
+
+async function openTransport(transport: NodeTransport, dials: Dials, options: ConnectionOptions): Promise<void> {
+  const abandoned = new AbortController();
+  const close = transport.close.bind(transport);
+  transport.options = options;
+  transport.close = (error) => {
+    if (!transport.connected) abandoned.abort();
+    return close(error);
+  };
+  const { socket, greeting } = await dials.openSocket(abandoned.signal);
+  transport.socket = socket;
+  transport.yields.push(greeting);
+  transport.connected = true;
+  transport.setupHandlers();
+  transport.signal.resolve();
+  socket.resume();
+}
