@@ -42,7 +42,7 @@ export interface ArchiveSettings {
   readonly bytes_max: number;
 }
 
-/** What the member's report says about its machine. Neither promise rejects. */
+/** What the member's report says about its machine. No promise rejects. */
 export interface HostFacts {
   /** The URLs at which other machines get access without a certificate or a NATS password. */
   readonly open_listeners: readonly string[];
@@ -50,6 +50,8 @@ export interface HostFacts {
   diskSpace(): Promise<{ readonly free_bytes: number; readonly total_bytes: number } | undefined>;
   /** As the files are now. One that cannot be read is left out. */
   certificates(): Promise<readonly { readonly flag: string; readonly file: string; readonly left_ms: number }[]>;
+  /** Why the etcd API cannot use its connection to NATS; empty if it can. */
+  readonly etcdApiTrouble?: (() => Promise<string>) | undefined;
   /** The latest warnings and errors of this process's log. */
   readonly warnings?: () => readonly LoggedWarning[];
 }

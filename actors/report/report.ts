@@ -31,13 +31,15 @@ export async function reportOf(node: {
   const { clock, kv, host } = ports;
   // Below a quarter of the quota, neither history nor any prefix is worth a finding.
   const isLarge = settings.quota_bytes > 0 && quotaUsed(ports) >= settings.quota_bytes / 4;
-  const [usage, space, certificates, awaited_locks = [], limited_prefixes = []] = await Promise.all([
-    inTime(clock, isLarge ? kv.estimateUsage() : undefined),
-    inTime(clock, host?.diskSpace()),
-    inTime(clock, host?.certificates()),
-    inTime(clock, awaitedLocks(node)),
-    inTime(clock, memberState.role === 'leader' ? limitedPrefixes(ports) : undefined),
-  ]);
+  const [usage, space, certificates, etcd_api_trouble = '', awaited_locks = [], limited_prefixes = []] =
+    await Promise.all([
+      inTime(clock, isLarge ? kv.estimateUsage() : undefined),
+      inTime(clock, host?.diskSpace()),
+      inTime(clock, host?.certificates()),
+      inTime(clock, host?.etcdApiTrouble?.()),
+      inTime(clock, awaitedLocks(node)),
+      inTime(clock, memberState.role === 'leader' ? limitedPrefixes(ports) : undefined),
+    ]);
   const now_ms = clock.now_ms();
   const backup_age_ms = Math.min(memberState.backup?.age_ms ?? Infinity, now_ms - memberState.snapshot_saved_ms);
   return {
@@ -47,6 +49,7 @@ export async function reportOf(node: {
     has_peer_key: node.tokens.canSign,
     auth_enabled: kv.auth.enabled,
     nats_refusals: inbound.nats.refusals(),
+    etcd_api_trouble,
     open_listeners: host?.open_listeners ?? [],
     compact_revision: Math.max(0, kv.status.compact_revision),
     auto_compaction: settings.auto_compaction.mode !== 'off',

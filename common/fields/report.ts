@@ -66,6 +66,8 @@ export const report = message('report', {
   auth_enabled: field.flag,
   /** What NATS refuses this member now, such as a subscription, with the subject. */
   nats_refusals: field.texts,
+  /** Why its etcd API cannot use its connection to NATS; empty if it can, or if there is no etcd API. */
+  etcd_api_trouble: field.text,
   /** Its listeners that other machines reach without a certificate or a NATS password. */
   open_listeners: field.texts,
   compact_revision: field.integer,

@@ -67,7 +67,9 @@ async function examineOnce(link: ClientLink, options: ExamineOptions, clock: Clo
     const reason = link.trouble?.message.replace(/^quorate: /, '') ?? 'the connection was lost';
     return unconnected(options, { is_refused: link.trouble?.reason === 'refused', reason });
   }
-  if (found.answers.length === 0 && survey.isNatsSilent) {
+  const streams = [...(link.streams ?? [])].sort();
+  // NATS reports "no responders" on no subject of a stream.
+  if (found.answers.length === 0 && survey.isNatsSilent && streams.length === 0) {
     link.suspect?.();
     return unconnected(options, { is_refused: false, reason: 'the connection is open, but the server is silent' });
   }
@@ -76,8 +78,9 @@ async function examineOnce(link: ClientLink, options: ExamineOptions, clock: Clo
     is_local: servers.split(',').every((server) => readAddress(server.trim())?.isLocal === true),
     is_open: link.isOpenToAll === true,
   };
+  const server_without_routes = link.hasNoRoutes ? link.server : undefined;
   const probes = probed.map((probe) => ({ ...probe, is_denied: probing.denied.has(probe.subject) }));
-  return { ...unconnected(options, null), nats, probes, replicas, ...found };
+  return { ...unconnected(options, null), nats, server_without_routes, streams, probes, replicas, ...found };
 }
 
 /** Adds what a data directory shows of its node, if one is given. */

@@ -42,7 +42,7 @@ export class Questions {
     const request = encodeRequest({ op, body } as Request, 'msgpack');
     const reply = await this.send(to.subject, request, headers, (answer) => {
       const read = readReply(op, answer);
-      return isError(read.error, 'ClusterIDMismatch') ? undefined : read;
+      return isError(read?.error, 'ClusterIDMismatch') ? undefined : read;
     });
     return reply instanceof LinkError ? { error: reply } : reply;
   }
@@ -98,13 +98,14 @@ export class Questions {
   }
 }
 
-function readReply<Op extends Operation>(op: Op, bytes: Uint8Array): Reply<Op> {
+/** Undefined for bytes that are no answer: another program may subscribe to the subject too. */
+function readReply<Op extends Operation>(op: Op, bytes: Uint8Array): Reply<Op> | undefined {
   try {
     const answer = decodeAnswer(op, bytes);
     if (!answer.ok) return { error: answer.error };
     if ('truncated' in answer) return { error: errorOf('AnswerTooLarge') };
     return { header: answer.header, body: answer.result.body as ResultBody<Op> };
-  } catch (error) {
-    return { error: error as Error };
+  } catch {
+    return undefined;
   }
 }

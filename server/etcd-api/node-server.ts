@@ -6,6 +6,7 @@ import type { HttpSettings } from '../../transport/etcd-api/json/gateway.js';
 import type { MethodMeters } from '../../transport/grpc/metrics.js';
 import type { ConnectionOptions } from '../../transport/nats/credentials.js';
 import type { OwnNode } from '../../transport/ports/own-node.js';
+import type { ClientLink } from '../../transport/ports/link.js';
 import { etcdApiInbox } from '../../transport/subjects.js';
 import { startingPages } from '../metrics/listener.js';
 import type { Listener } from '../metrics/listener.js';
@@ -15,6 +16,8 @@ export interface NodeEtcdApi extends Listener {
   /** Where it listens, with the ports that it got for 0. */
   readonly urls: readonly string[];
   readonly meters: readonly MethodMeters[];
+  /** Why its own connection to NATS is of no use; empty if it works. It waits for a pong, and never rejects. */
+  readonly trouble: () => Promise<string>;
   /** Called once the node runs and takes requests. */
   begin(node: RunningNode): void;
 }
@@ -60,6 +63,7 @@ export async function openNodeEtcdApi(
   return {
     urls: api.urls,
     meters: api.meters,
+    trouble: troubleOf(api.link),
     begin: (running) => {
       node = running;
       running.own.onStepDown(steppedDown);
@@ -67,5 +71,23 @@ export async function openNodeEtcdApi(
     },
     answer: (by) => pages.answer(by),
     close: () => api.close(),
+  };
+}
+
+/** Callers share one check, so that pings do not pile up on a silent connection. */
+function troubleOf(link: ClientLink): NodeEtcdApi['trouble'] {
+  let running: Promise<string> | undefined;
+  const check = async (): Promise<string> => {
+    try {
+      await link.check?.();
+      return '';
+    } catch (error) {
+      const { message } = link.trouble ?? (error as Error);
+      return message.replace(/^quorate: /, '');
+    }
+  };
+  return () => {
+    running ??= check().finally(() => (running = undefined));
+    return running;
   };
 }

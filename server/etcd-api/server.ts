@@ -12,6 +12,7 @@ import type { HttpSettings } from '../../transport/etcd-api/json/gateway.js';
 import type { HttpListener } from '../../transport/etcd-api/json/http-types.js';
 import type { MethodMeters } from '../../transport/grpc/metrics.js';
 import type { TlsRefusal } from '../../transport/http2/tls-refusals.js';
+import type { ClientLink } from '../../transport/ports/link.js';
 import type { OwnNode } from '../../transport/ports/own-node.js';
 import { every, realClock, within } from '../process/clock.js';
 import { errorText } from '../process/error-text.js';
@@ -55,7 +56,7 @@ export interface EtcdApi {
 }
 
 /** Throws a ConfigError that names what cannot be listened on, or a LinkError where NATS does not let it in. */
-export async function openEtcdApi(settings: EtcdApiSettings): Promise<EtcdApi> {
+export async function openEtcdApi(settings: EtcdApiSettings): Promise<EtcdApi & { readonly link: ClientLink }> {
   const { clusterName, own, logger } = settings;
   const member = own?.name ?? null;
   const owner = member ?? 'gateway';
@@ -68,7 +69,7 @@ export async function openEtcdApi(settings: EtcdApiSettings): Promise<EtcdApi> {
   cluster.onReplaced(() =>
     logger.warn('cluster ID mismatch: a new cluster has this name and is used from now on', { cluster: clusterName }),
   );
-  return serveEtcdApi(cluster, settings);
+  return { ...(await serveEtcdApi(cluster, settings)), link };
 }
 
 /** Serves the API in front of `cluster`, which is closed with it. */

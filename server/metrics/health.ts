@@ -1,5 +1,5 @@
 /** A node's health checks behind /livez, /readyz and /health, with etcd's names and texts. */
-import type { NodeSettings } from '../../actors/ports.js';
+import type { HostFacts, NodeSettings } from '../../actors/ports.js';
 import type { RunningNode } from '../../actors/node.js';
 import { NUL } from '../../common/base/bytes.js';
 import type { RangeRequest } from '../../common/api/store-types.js';
@@ -10,7 +10,7 @@ import type { Answer, PendingRequest, Request } from '../../transport/ports/clie
 import type { LinkMeters } from '../../transport/ports/peers.js';
 import { within } from '../process/clock.js';
 
-export interface CheckedNode extends Pick<RunningNode, 'stats' | 'request'> {
+export interface CheckedNode extends Pick<RunningNode, 'stats' | 'request'>, Pick<HostFacts, 'etcdApiTrouble'> {
   /** To NATS; none before they are first dialled. */
   connections(): readonly Pick<LinkMeters, 'link' | 'connected'>[];
 }
@@ -69,7 +69,7 @@ export function createHealth(node: CheckedNode, settings: NodeSettings, readines
       serializable_read: async () => (node.stats() === null ? notInCluster : read(true)),
       linearizable_read: async () => (node.stats() === null ? notInCluster : read(false)),
       non_learner: async () => (node.stats()?.status.is_learner === true ? 'this member is a learner' : null),
-      nats_connected: async () => withoutNats(node),
+      nats_connected: () => withoutNats(node),
       not_draining: async () => (node.stats()?.draining === true ? 'this member is draining' : null),
       ...readiness,
     },
@@ -117,12 +117,18 @@ function withoutAgreement(node: CheckedNode): string | null {
   return stats !== null && isCorrupt(stats.status) ? 'alarm activated: CORRUPT' : null;
 }
 
+/** As long as etcd waits for a read, at least. */
+const PONG_MS = 5_000;
+
 /** A node that cannot be reached may still read from its own state, and a cluster of one leads itself. */
-function withoutNats(node: CheckedNode): string | null {
+async function withoutNats(node: CheckedNode): Promise<string | null> {
   const connections = node.connections();
   const broken = connections.filter(({ connected }) => !connected).map(({ link }) => link);
-  if (connections.length > 0 && broken.length === 0) return null;
-  return `no connection to NATS${broken.length === 0 ? '' : ` (${broken.join(', ')})`}`;
+  if (connections.length === 0) return 'no connection to NATS';
+  if (broken.length > 0) return `no connection to NATS (${broken.join(', ')})`;
+  if (node.etcdApiTrouble === undefined) return null;
+  const trouble = (await within(PONG_MS, node.etcdApiTrouble())) ?? 'the server does not answer';
+  return trouble === '' ? null : `no connection to NATS (etcd API): ${trouble}`;
 }
 
 const notInCluster = 'this member is not in its cluster';
@@ -150,7 +156,7 @@ async function wrongOverall(
   const stats = node.stats();
   if (stats !== null && hasNoSpace(stats.status) && !excluded.has('NOSPACE')) return 'ALARM NOSPACE';
   if (stats !== null && isCorrupt(stats.status) && !excluded.has('CORRUPT')) return 'ALARM CORRUPT';
-  if (!serializable && withoutNats(node) !== null) return 'NATS NOT CONNECTED';
+  if (!serializable && (await withoutNats(node)) !== null) return 'NATS NOT CONNECTED';
   if (!serializable && (stats?.status.leader ?? 0n) === 0n) return 'RAFT NO LEADER';
   if (stats === null) return `RANGE ERROR:${notInCluster}`;
   const wrong = await read(serializable);

@@ -23,7 +23,7 @@ export function nodePages(
   grpc: View['grpc'] = [],
   readiness?: Checks,
 ): NodePages {
-  const checked = { ...node, connections: () => linksOf(ports) };
+  const checked = { ...node, connections: () => linksOf(ports), etcdApiTrouble: ports.host?.etcdApiTrouble };
   const health = createHealth(checked, settings, readiness);
   const exposition = createExposition(() => look(node, ports, settings, health.counts, grpc));
   return (version) => {

@@ -9,7 +9,7 @@ type Node = Pick<RunningNode, 'serving' | 'request' | 'isLearner'>;
 
 const BETWEEN_MS = 20;
 
-/** Resolves when the node has caught up and NATS refuses none of its subscriptions. Never, if the node ends first. */
+/** Resolves when the node has caught up and all its connections to NATS work. Never, if the node ends first. */
 export async function untilCaughtUp(
   node: Node,
   ports: NodePorts,
@@ -19,7 +19,9 @@ export async function untilCaughtUp(
   const isConnected = () =>
     [...ports.peers.meters.links, ...ports.clientApi.meters.links].every((link) => link.connected);
   // A read that takes longer shows only that the node has reached what was committed long ago.
-  while (!isConnected() || !(await hasCaughtUp(node, 2 * election_ticks * tick_ms))) await pause(BETWEEN_MS);
+  const isReady = async (): Promise<boolean> =>
+    isConnected() && !(await ports.host?.etcdApiTrouble?.()) && hasCaughtUp(node, 2 * election_ticks * tick_ms);
+  while (!(await isReady())) await pause(BETWEEN_MS);
 }
 
 /**

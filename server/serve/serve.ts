@@ -127,7 +127,7 @@ interface Surroundings {
 }
 
 async function runNode(
-  ports: NodePorts,
+  given: NodePorts,
   setup: NodeSetup,
   { values, apiListeners, own, stopped, companion }: Surroundings,
 ): Promise<number> {
@@ -138,6 +138,7 @@ async function runNode(
   const http = httpSettings(values);
   const listener = await listen(urls ?? [], metricsTls(withoutNatsCertificate(values), apiListeners), http, logger);
   const api = apiListeners === null ? null : await openNodeEtcdApi(apiListeners, http, access, settings, logger);
+  const ports = { ...given, host: given.host && { ...given.host, etcdApiTrouble: api?.trouble } };
   const node = startNode(ports, { ...settings, client_urls: values['advertise-client-urls'] ?? api?.urls ?? [] });
   own?.follow(node);
   api?.begin(node);

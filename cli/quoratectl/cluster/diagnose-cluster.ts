@@ -4,7 +4,8 @@ import { diagnose } from '../../../server/doctor/rules/diagnose.js';
 import type { Diagnosis, Examination } from '../../../server/doctor/rules/examination.js';
 import type { ClientLink } from '../../../transport/ports/link.js';
 import { realClock } from '../../../server/process/clock.js';
-import { examine, unconnected, withLocalNode } from '../../../server/doctor/examine.js';
+import { examineAcrossServers } from '../../../server/doctor/across-servers.js';
+import { unconnected, withLocalNode } from '../../../server/doctor/examine.js';
 import { failedFor } from '../../../server/doctor/questions.js';
 import { readPath } from '../../../server/config/spellings.js';
 import { type Globals } from '../globals.js';
@@ -47,7 +48,7 @@ async function examineCluster(globals: Globals, settings: Settings): Promise<Exa
   const times = settings.has('command-timeout')
     ? { timeout_ms: globals.commandTimeout }
     : { timeout_ms: left_ms, busy_ms: BUSY_MS };
-  const examination = await examine(link, { ...target, ...times, probes: true });
+  const examination = await examineAcrossServers(link, { ...target, ...times, probes: true });
   await link.close();
   return examination;
 }

@@ -91,8 +91,8 @@ export const absentVoters = ({ absent }: ClusterView): ClusterView['members'] =>
   absent.filter(({ state }) => state === 'voter');
 
 /** Only with one NATS server for all is no member out of the caller's sight. */
-export const hasOneServer = ({ nats, own }: ClusterView): boolean =>
-  !nats.is_clustered && !own.some(({ status }) => status.own_nats);
+export const hasOneServer = ({ nats, server_without_routes, own }: ClusterView): boolean =>
+  !nats.is_clustered && server_without_routes === undefined && !own.some(({ status }) => status.own_nats);
 
 export const highest = <T>(items: readonly T[], rank: (item: T) => number): T | undefined =>
   items.reduce<T | undefined>((best, item) => (best === undefined || rank(item) > rank(best) ? item : best), undefined);

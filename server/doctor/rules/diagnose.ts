@@ -12,6 +12,7 @@ import { longLockWaits } from './lock-rules.js';
 import { busiestClient } from './load-rules.js';
 import { memberRules } from './member-rules.js';
 import { loggedLines } from './logged.js';
+import { natsRules } from './nats-rules.js';
 import { largestPrefixes } from './quota-rules.js';
 import { isAtSite, replicaFacts, replicaRules, siteFacts, siteVerdict } from './replica-rules.js';
 import { resourceRules } from './resource-rules.js';
@@ -30,7 +31,7 @@ export function diagnose(examination: Examination): Diagnosis {
   const view = viewOf(examination);
   const hasAnswers = view.answers.length > 0;
   const withoutAnswers = isAtSite(view) ? [] : [unreached];
-  const all = [...(hasAnswers ? rules : withoutAnswers), ...replicaRules].flatMap((rule) => rule(view));
+  const all = [...(hasAnswers ? rules : withoutAnswers), ...replicaRules, ...natsRules].flatMap((rule) => rule(view));
   const findings = all.map(printableFinding).sort((a, b) => rankOf(b) - rankOf(a));
   const health = findings[0]?.severity ?? 'healthy';
   const facts = factsOf(view, findings).map(printable);

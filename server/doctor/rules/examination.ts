@@ -51,6 +51,12 @@ export interface Examination {
   readonly no_connection: { readonly is_refused: boolean; readonly reason: string } | null;
   /** Whether NATS is a cluster; whether all are on loopback; whether the caller needed no credentials. */
   readonly nats: { readonly is_clustered: boolean; readonly is_local: boolean; readonly is_open: boolean };
+  /** The server that was asked, if it is set up as one of several and names no other. */
+  readonly server_without_routes?: string | undefined;
+  /** The NATS servers at which nobody serves the cluster's subjects, while a member does at another. */
+  readonly cut_off_servers?: readonly string[];
+  /** The JetStream streams that have stored the examination's requests. */
+  readonly streams?: readonly string[];
   /** What NATS did not let the caller do, such as `publish to quorate.kv.range`. */
   readonly denied: readonly string[];
   /** The other clusters that answer at these servers. Null: NATS denies service discovery. */
