@@ -1,5 +1,6 @@
 /** Past events and previous values, as watchers that catch up read them. */
 import assert from 'node:assert/strict';
+import { newTally, type Tally } from '../../common/api/cost.js';
 import type { KeyRange } from '../../common/api/watch-types.js';
 import type { History } from '../../store/ports.js';
 import { bytesOf, compact, put, remove, txn } from '../store/kv-steps.js';
@@ -14,6 +15,7 @@ interface Asked {
   readonly prev_kv?: boolean;
   readonly bytes_max?: number;
   readonly revisions_max?: number;
+  readonly tally?: Tally;
 }
 
 const request = ({ store }: KvFixture, from: number, asked: Asked = {}): Promise<History> =>
@@ -53,6 +55,28 @@ export function describeHistory(kvTest: KvTest): void {
     const two = await request(fixture, 5, { ranges: [single('a'), { key: bytesOf('b'), range_end: bytesOf('\0') }] });
     assert.deepEqual(lines(two), ['5 b=2', '6 -b', '7 d=1']);
     assert.equal(two.upTo, 7);
+  });
+
+  kvTest('a small range is read by the index, and gives what a scan gives', async (fixture) => {
+    const filler = Array.from({ length: 2_100 }, (_, n) => ({ put: put(`z/${n}`, '').put }));
+    for (let at = 0; at < filler.length; at += 100) await fixture.run(txn([], filler.slice(at, at + 100)));
+    const first = fixture.store.status.revision + 1;
+    const both = txn([], [{ put: put('b2', '2').put }, { put: put('a', '2').put }, { put: put('b1', '2').put }]);
+    await fixture.run(put('b1', '1'), put('a', '1'), both, remove('b1'), put('c', '1'), put('b1', '3'), put('a', '3'));
+    const small = { key: bytesOf('b'), range_end: bytesOf('c') };
+    const read = async (from: number, ranges: readonly KeyRange[], revisions_max: number) => {
+      const tally = newTally();
+      const history = await request(fixture, from, { ranges, revisions_max, prev_kv: true, tally });
+      return { lines: lines(history), upTo: history.upTo, isScanned: tally.skipped_bytes > 0 };
+    };
+    for (let from = first; from < first + 7; from++) {
+      await fixture.run(compact(from));
+      for (const revisions_max of [1, 9]) {
+        const scanned = await read(from, [small, { key: bytesOf('z'), range_end: bytesOf('\0') }], revisions_max);
+        assert.deepEqual(await read(from, [small], revisions_max), { ...scanned, isScanned: false });
+        if (revisions_max > 1) assert.ok(scanned.isScanned);
+      }
+    }
   });
 
   kvTest('[safety] it stops between revisions, and says how far it looked', async (fixture) => {
