@@ -89,6 +89,9 @@ export const limits = {
   request_window_entries: 100_000,
   /** The outcome kept for a request id; a longer one is kept as its header, marked truncated. */
   outcome_bytes_max: 4 * KiB,
+  /** Timelines that the store remembers, and how many of them a compaction leaves. Both are replicated state. */
+  timelines_max: 1_000,
+  timelines_kept: 100,
 
   /* leases */
   /** B-46. */

@@ -148,6 +148,10 @@ export class MvccStore implements KvStore {
     return this.#state?.base.copied_revision;
   }
 
+  get copied_timeline(): number {
+    return this.#state?.copied_timeline ?? 0;
+  }
+
   async #writeBatch(state: StoreState, pending: Pending): Promise<FlushResult> {
     const batch = await writeBatch(state, pending).catch((error: unknown) => {
       // [safety] A failed sync is never tried again: what the disk holds now is not known.
@@ -191,6 +195,15 @@ export class MvccStore implements KvStore {
 
   readonly hashAuth: KvStore['hashAuth'] = (index) => this.#open().auth.hashAt(index);
   readonly hasAdmitted: KvStore['hasAdmitted'] = (id) => hasStarted(this.#open().applied_configuration, id);
+
+  timelineOf(revision: number): number | undefined {
+    return revision <= this.applied_revision ? this.#state?.timelines.current || undefined : undefined;
+  }
+
+  readonly judge: KvStore['judge'] = (position) => {
+    const { timelines, overlay } = this.#open();
+    return { revision: overlay.revision as Revision, verdict: timelines.judge(position, overlay.revision) };
+  };
 
   get leases(): LeaseView {
     return this.#open().leases;

@@ -2,6 +2,7 @@
  * The storage interfaces and their guarantees. All implementations (files, RocksDB, memory) run the same suites in
  * test/compliance/. The symbols are injection tokens for the composition root.
  */
+import type { Position, Verdict } from '../common/operations/timeline.js';
 import type { CommandObserver } from './apply/applied-command.js';
 import type {
   HashKvResult,
@@ -341,6 +342,10 @@ export interface KvStore {
   readonly leases: LeaseView;
   /** The users and roles as applied. */
   readonly auth: Accounts;
+  /** The id of the last applied timeline. Undefined if there is none, or if `revision` is not applied. */
+  timelineOf(revision: number): number | undefined;
+  /** Whether the applied history passes through this position. */
+  judge(position: Position): { readonly revision: Revision; readonly verdict: Verdict };
   /** Their hash at a log index, or at a later one if they may have changed since. Null before that index is flushed. */
   hashAuth(index: number): AuthHash | null;
   /** Whether the entry that took this member in is applied. [safety] No keys are served before: auth may be off. */

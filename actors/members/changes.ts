@@ -108,8 +108,9 @@ function finish(state: MembersState, { intent, callers }: Job, result: ChangeRes
 export function succeed(state: MembersState, callers: readonly Caller[], now: Configuration, subject: MemberId): void {
   const hardState = raftNow(state.system)?.context.hardState;
   if (hardState === undefined) return fail(callers, errorOf('Stopped', true));
-  const { revision } = state.ports.kv.status;
-  const header = headerOf(state.cluster, state.self.member.id, revision, hardState.currentTerm, hardState.commitIndex);
+  const { kv } = state.ports;
+  const { currentTerm, commitIndex } = hardState;
+  const header = headerOf(state.cluster, state.self.member.id, kv.status.revision, currentTerm, commitIndex, kv);
   const gossip = { reports: state.reports, catch_up: state.catchUp };
   const members = listMembers(state.settings.cluster_name, now, gossip);
   const member = members.find(({ id }) => id === subject);

@@ -117,7 +117,7 @@ function propose(
 
 function answerOfEntry(state: RequestsState, { request, tally }: PendingRequest, entry: AppliedEntry): Answer {
   if (tally !== undefined) tally.examined_bytes += entry.examined_bytes ?? 0;
-  const answer = toAnswer(state.cluster, state.self.member.id, request.op, entry);
+  const answer = toAnswer(state.cluster, state.self.member.id, request.op, entry, state.ports.kv);
   noteShown(state.reads, entry.index, answer.ok ? answer.header.revision : 0);
   return answer;
 }

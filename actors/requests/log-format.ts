@@ -4,23 +4,38 @@ import { errorOf, type QuorateError } from '../../common/api/errors.js';
 import { CONFIGURATION_FORMAT, membersOf } from '../../common/api/members.js';
 import type { Principal } from '../../common/api/principal.js';
 import { AUTH_FORMAT } from '../../common/auth/accounts.js';
+import { TIMELINE_FORMAT } from '../../common/operations/timeline.js';
+import type { KvStore } from '../../store/ports.js';
 import { membersKnowing, notCapable, UNGATED_COMMAND_FORMAT } from '../../machines/members/format-gate.js';
 import type { RequestsState } from './state.js';
+
+/** The newest format among the applied commands, which every member therefore knows. */
+function formatInUse(kv: KvStore): number {
+  if (kv.timelineOf(0) !== undefined) return TIMELINE_FORMAT;
+  return kv.auth.isInUse ? AUTH_FORMAT : UNGATED_COMMAND_FORMAT;
+}
 
 /** The error for a command that some member may be unable to read, or null. */
 export function errorInFormat({ memberState, ports }: RequestsState, body: CommandBody): QuorateError | null {
   const format = formatOf(body);
-  if (format <= (ports.kv.auth.isInUse ? AUTH_FORMAT : UNGATED_COMMAND_FORMAT)) return null;
+  if (format <= formatInUse(ports.kv)) return null;
   if (memberState.raftStatus === null) return errorOf('NotLeader');
   const capable = membersKnowing(format, memberState.reports, ports.peers);
   const lacking = membersOf(memberState.raftStatus.configuration).filter(({ id }) => !capable.has(id));
   return lacking.length === 0 ? null : notCapable(format, lacking);
 }
 
-/** [safety] From the moment that the first auth write is admitted, a node that cannot read it may not join. */
-export function formatNeeded({ ports, hasProposedAuth, reads, servingFrom }: RequestsState): number | null {
-  if (hasProposedAuth || ports.kv.auth.isInUse) return AUTH_FORMAT;
-  return reads.applied < servingFrom ? null : CONFIGURATION_FORMAT;
+/**
+ * The format that a node must know to join. Null while an entry of an earlier term may still raise it.
+ * [safety] A format counts from the moment that its first command is admitted.
+ */
+export function formatNeeded(state: RequestsState): number | null {
+  const { ports, memberState, timelineTerm } = state;
+  const inUse = formatInUse(ports.kv);
+  if (inUse === TIMELINE_FORMAT || (timelineTerm !== null && timelineTerm === memberState.serving))
+    return TIMELINE_FORMAT;
+  if (state.reads.applied < state.servingFrom) return null;
+  return state.hasProposedAuth || inUse === AUTH_FORMAT ? AUTH_FORMAT : CONFIGURATION_FORMAT;
 }
 
 /** [safety] A cluster that never had users logs no principal, so its entries keep their formats. */

@@ -52,6 +52,7 @@ const handlers: { readonly [Op in RoutedTo<'local' | 'readIndex' | 'leaderRead'>
   'kv.txn': (txn, { ports }, _applied, _principal, tally) => ports.kv.read(txn, tally),
   'kv.history': async (query, { ports, inbound }) => withStamps(inbound.archive, await ports.kv.keyChanges(query)),
   'kv.revision': ({ time_ms }, { ports, inbound }) => findRevision(inbound.archive, time_ms, ports.kv.status.revision),
+  'kv.timeline': (position, { ports }) => ports.kv.judge(position),
   'lease.keepalive': ({ ids }, { system }) =>
     new Promise((resolve, reject) => post(system, 'leaseTicker', { type: 'renew', ids, resolve, reject })),
   'lease.timetolive': async (body, { ports, system }) => {

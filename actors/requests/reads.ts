@@ -185,7 +185,7 @@ function serveWhenReached(reads: Reads, read: PendingRead, upTo: Index): void {
 
 /**
  * Every read passes here. [safety] None is answered before the state it promises is applied. That is enough for a
- * single key in memory; all other reads wait until it is flushed too.
+ * timeline, and for a single key in memory; all other reads wait until it is flushed too.
  */
 function tryToServe(reads: Reads, read: PendingRead): boolean {
   if (read.index > reads.applied) return false;
@@ -194,6 +194,10 @@ function tryToServe(reads: Reads, read: PendingRead): boolean {
     if (!checkAdmitted(reads) && !withoutState.has(request.op)) return false;
     const denied = denial(reads.of.ports.kv, principal, request);
     if (denied !== null && !(request.op === 'kv.range' && isHeaderProbe(request.body))) throw denied;
+    if (request.op === 'kv.timeline') {
+      answerAt(reads, read, reads.applied, handleRead(read.pending, reads.of, reads.applied) as Result);
+      return true;
+    }
     const cached = denied === null ? fromCache(reads, read) : headerOnly(reads);
     if (cached !== null) {
       noteShown(reads, cached.index, cached.result.revision);
@@ -241,7 +245,7 @@ export function headerAt(reads: Reads, at: Index, result: Result): Header {
   const revision = 'revision' in result.body ? result.body.revision : ports.kv.status.revision;
   const last = reads.header;
   if (last?.revision === revision && last.raft_index === at && last.raft_term === memberState.term) return last;
-  reads.header = headerOf(cluster, self.member.id, revision, memberState.term, at);
+  reads.header = headerOf(cluster, self.member.id, revision, memberState.term, at, ports.kv);
   return reads.header;
 }
 

@@ -43,6 +43,7 @@ import { RateGate } from '../limits/rate-gate.js';
 import { admitWithinRates } from './admit-rates.js';
 import { admitAll } from './admit.js';
 import { authorOf, errorInFormat, formatNeeded } from './log-format.js';
+import { beginTimeline } from './timeline.js';
 import { Tokens } from '../auth/tokens.js';
 import { MEMBER } from '../../common/api/principal.js';
 import { type RequestsState, requestsWaiting, statusOf } from './state.js';
@@ -87,6 +88,7 @@ export const requestsActor = fromCallback<RequestsMessage, RequestsInput>((actor
       postIfOpen(system, 'requests', { type: 'checkRates' }),
     ),
     repeats: new Set(),
+    timelineTerm: null,
     reads,
     transfers,
   };
@@ -170,6 +172,8 @@ function handle(state: RequestsState, message: RequestsMessage): void {
       // [safety] A proposal of an earlier term may be lost, and a node of an older format may have joined since.
       state.hasProposedAuth = false;
       beginTransfers(state.transfers);
+      beginTimeline(state);
+      flushSoon(state);
       return state.ports.clientApi.lead(message.term);
     case 'stopServing':
       memberState.serving = null;
@@ -229,6 +233,7 @@ function proposeOwn(state: RequestsState, proposals: readonly OwnProposal[]): vo
 /** Sends Raft all gathered writes in one message, and then the reads that came after them. */
 function flush(state: RequestsState, roundDue: boolean, readIndexDue: boolean): void {
   state.flushing = false;
+  beginTimeline(state);
   const now_ms = state.ports.clock.now_ms();
   if (roundDue && state.writes.gathered.length > 0) state.roundDelay.roundStarted(state.writes.gathered.length);
   for (const [term, batch] of roundDue ? takeWrites(state.writes, now_ms) : []) {
@@ -243,6 +248,7 @@ function tick(state: RequestsState, now_ms: number): void {
   state.ticks++;
   const missesLeader = countLeaderlessTick(state.memberState, state.settings);
   state.ports.clientApi.missLeader(missesLeader && !state.memberState.draining);
+  beginTimeline(state);
   // A round in flight may never complete, so gathered requests wait for it no longer than a tick.
   if (state.writes.gathered.length + state.reads.gathered.length > 0) flush(state, true, true);
   expireWrites(state.writes, now_ms);

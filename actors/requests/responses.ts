@@ -2,20 +2,27 @@
 import { errorOf, type QuorateError } from '../../common/api/errors.js';
 import { invariant } from '../../common/base/invariant.js';
 import type { ClusterId, MemberId, RejectionReason } from '../../common/raft-types.js';
-import type { AppliedEntry } from '../../store/ports.js';
+import type { AppliedEntry, KvStore } from '../../store/ports.js';
 import type { Answer, Operation, Result } from '../../transport/ports/client-api.js';
 import { headerOf } from '../status/header.js';
 
 /** `op` is the operation that proposed the entry. */
-export function toAnswer(cluster: ClusterId, member: MemberId, op: Operation, entry: AppliedEntry): Answer {
+export function toAnswer(
+  cluster: ClusterId,
+  member: MemberId,
+  op: Operation,
+  entry: AppliedEntry,
+  kv: Pick<KvStore, 'timelineOf'>,
+): Answer {
   const { result, term, index } = entry;
   invariant(result !== null, 'a command has a result', { index });
   if (result.type === 'error') return { ok: false, error: errorOf(result.error) };
   if (result.type === 'truncated') {
-    return { ok: true, header: headerOf(cluster, member, result.revision, term, index), truncated: true };
+    return { ok: true, header: headerOf(cluster, member, result.revision, term, index, kv), truncated: true };
   }
   const { body } = result;
-  return { ok: true, header: headerOf(cluster, member, body.revision, term, index), result: { op, body } as Result };
+  const header = headerOf(cluster, member, body.revision, term, index, kv);
+  return { ok: true, header, result: { op, body } as Result };
 }
 
 /** Why raft did not append: the attempt had no effect, and another member, or a later moment, may take it. */

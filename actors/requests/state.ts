@@ -10,6 +10,7 @@ import type { RoundDelay } from './round-delay.js';
 import type { Transfers } from './transfers.js';
 import { type Repeats, writesWaiting, type Writes } from './writes.js';
 import type { LeaderChoices } from '../../common/operations/operation.js';
+import type { Term } from '../../common/raft-types.js';
 import type { AuthLog } from '../auth/auth-log.js';
 
 export interface RequestsState extends RequestsInput {
@@ -27,6 +28,8 @@ export interface RequestsState extends RequestsInput {
   servingFrom: number;
   /** In that term. */
   hasProposedAuth: boolean;
+  /** The last term in which this member has proposed a timeline. Null after a failure. */
+  timelineTerm: Term | null;
   flushing: boolean;
   ticks: number;
   /** Ticks since draining began. The client API is drained once, when no request waits. */

@@ -33,7 +33,16 @@ export interface WatchPace {
 
 export type WatchedStore = Pick<
   NodePorts['kv'],
-  'status' | 'history' | 'previous' | 'page' | 'unflushed' | 'unflushed_bytes' | 'auth' | 'leases' | 'hasAdmitted'
+  | 'status'
+  | 'history'
+  | 'previous'
+  | 'page'
+  | 'unflushed'
+  | 'unflushed_bytes'
+  | 'auth'
+  | 'leases'
+  | 'hasAdmitted'
+  | 'timelineOf'
 >;
 
 export interface Hub {
@@ -130,4 +139,4 @@ export const indexNow = ({ flushed, ahead }: Hub): Index => Math.max(flushed, ah
 export const revisionNow = (hub: Hub): number => Math.max(hub.ports.kv.status.revision, hub.ahead.revision);
 
 export const headerNow = (hub: Hub, revision = revisionNow(hub)): Header =>
-  hub.header?.(revision) ?? headerOf(hub.cluster, hub.member, revision, hub.term, indexNow(hub));
+  hub.header?.(revision) ?? headerOf(hub.cluster, hub.member, revision, hub.term, indexNow(hub), hub.ports.kv);

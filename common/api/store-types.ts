@@ -84,6 +84,8 @@ export interface Header {
   readonly revision: number;
   readonly raft_term: number;
   readonly raft_index: number;
+  /** The id of a timeline that has `revision`. Absent until all members know timelines. */
+  readonly timeline?: number | undefined;
   /** Only from a replica's own copy: the answer may miss the changes of this many milliseconds. */
   readonly age_ms?: number;
 }

@@ -9,11 +9,13 @@ import { lockOperations } from './lock.js';
 import { maintenanceOperations } from './maintenance.js';
 import type { Declaration, Route, ValidationSettings } from './operation.js';
 import { snapshotOperations } from './snapshot.js';
+import { timelineCommands, timelineOperations } from './timeline.js';
 import { watchOperations } from './watch.js';
 
 /** In the order in which service discovery lists the endpoints. */
 export const declarations = [
   ...kvOperations,
+  ...timelineOperations,
   ...leaseOperations,
   ...lockOperations,
   ...clusterOperations,
@@ -23,7 +25,7 @@ export const declarations = [
   ...authOperations,
 ] as const;
 
-export const commandDeclarations = [...kvCommands, ...leaseCommands, ...authCommands] as const;
+export const commandDeclarations = [...kvCommands, ...leaseCommands, ...authCommands, ...timelineCommands] as const;
 
 type ByName = { [Each in (typeof declarations)[number] as Each['name']]: Each };
 

@@ -2,7 +2,7 @@
 import { hex16 } from '../../common/base/bytes.js';
 import { errorOf } from '../../common/api/errors.js';
 import { CONFIGURATION_FORMAT, findMember, type JoinRequest, membersOf } from '../../common/api/members.js';
-import { AUTH_FORMAT } from '../../common/auth/accounts.js';
+import { LOG_FORMAT } from '../../common/operations/commands.js';
 import type { Configuration, Member, MemberId } from '../../common/raft-types.js';
 import { holdersOf, isUrlOf } from './peer-urls.js';
 import { addLearner, awaitAnswers, isOnlyVoter, namesOf, promote, refuseWith, remove, update } from './plans.js';
@@ -37,8 +37,8 @@ export function planJoin(view: View, node: Member, { format, volunteers, peer_ur
   if (format < needed) {
     return refuseWith(`${name} knows log format ${format}, and the cluster needs ${needed}: upgrade it`, true);
   }
-  // [safety] An entry that is not applied yet may be the first auth command.
-  if (view.format_needed === null && format < AUTH_FORMAT) return { type: 'wait', error: errorOf('CatchingUp') };
+  // [safety] An entry that is not applied yet may be the first of a newer format.
+  if (view.format_needed === null && format < LOG_FORMAT) return { type: 'wait', error: errorOf('CatchingUp') };
   const announced = announcedFor(configuration, name, peer_urls);
   const holder = membersOf(configuration).find(
     (member) => member.name === name && member !== announced && member.id !== announced?.replaces,

@@ -106,6 +106,8 @@ const nodeRows: Record<keyof typeof limits, LimitDescription> = {
     'the recorded outcome of one request',
     'only its header is recorded, and a retry learns that the write was applied',
   ],
+  timelines_max: ['the remembered timelines, one for each election', 'an older position counts as compacted'],
+  timelines_kept: ['the timelines that a compaction leaves', 'the same'],
   lease_ttl_ms_max: ['the TTL of a lease', '`etcdserver: too large lease TTL`'],
   leases_expired_per_tick_max: TUNING,
   leases_noted_per_tick_max: TUNING,

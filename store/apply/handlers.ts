@@ -38,7 +38,15 @@ const handlers: { readonly [Type in CommandType]: Handler<Type> } = {
   put: (applying, { put }) => applyPut(applying, put),
   delete: (applying, command) => applyDelete(applying, command.delete),
   txn: (applying, { txn }) => applyTxn(applying, txn),
-  compact: ({ state }, { revision }) => applyCompact(state.overlay, revision),
+  compact: ({ state: { overlay, timelines } }, { revision }) => {
+    const result = applyCompact(overlay, revision);
+    if (typeof result !== 'string') timelines.compact(revision);
+    return result;
+  },
+  'timeline.begin': ({ state: { overlay, timelines } }, { id }) => {
+    timelines.begin(id, overlay.revision);
+    return { revision: overlay.revision as Revision };
+  },
   'lease.grant': ({ state }, { id, ttl_ms }) => applyGrant(state, id, ttl_ms),
   'lease.revoke': ({ state }, { id, expired }) => applyRevoke(state, id, expired),
   'lease.checkpoint': ({ state }, { leases }) => applyCheckpoint(state, leases),

@@ -27,10 +27,11 @@ const AUTH_BUCKETS = [
   ['authUsers', 'u'],
 ] as const;
 
-/** As flushed now. etcd has no place for request records. */
+/** As flushed now. etcd has no place for request records or timelines. */
 export const bucketsOf = ({ leases, auth }: Tables): Record<keyof Tables, readonly TableBucket[]> => ({
   requests: [],
   notes: [],
+  timelines: [],
   auth: AUTH_BUCKETS.map(([name, kind]) => ({
     name,
     range: [Buffer.from(`${authPrefix}${kind}`), Buffer.from(`${authPrefix}${kind}\xff`, 'latin1')],

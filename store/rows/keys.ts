@@ -6,10 +6,11 @@
  *     j <to:8>                  journal: one batch, as a link of the chain, and the keys it changed (index-journal.ts)
  *     k <generation:8> <n:4>    page: a piece of the key index, which replaces older journal rows (index-checkpoint.ts)
  *     l <lease:8>               lease: its TTL and what remained of it (lease-table.ts)
- *     m <name>                  single rows: start of the chain, membership, finished compaction (store-state.ts)
+ *     m <name>                  single rows, such as the start of the chain and the membership (store-state.ts)
  *     n <kind> <name>           notes about callers, outside the state's hash (auth-notes.ts)
  *     q <to:8>                  request records of one batch (request-dedup.ts)
  *     r <main:8> <sub:4>        revision: the record of one change of one key (revision-record.ts)
+ *     t <number:8>              timeline: its id and its first revision (timeline-table.ts)
  *     u <kind> <name>           users and roles (auth-table.ts)
  */
 import { invariant } from '../../common/base/invariant.js';
@@ -22,8 +23,9 @@ const namePrefix = 'm';
 export const notesPrefix = 'n';
 export const requestsPrefix = 'q';
 export const revisionPrefix = 'r';
+export const timelinePrefix = 't';
 export const authPrefix = 'u';
-type Prefix = 'a' | 'j' | 'k' | 'l' | 'm' | 'n' | 'q' | 'r' | 'u';
+type Prefix = 'a' | 'j' | 'k' | 'l' | 'm' | 'n' | 'q' | 'r' | 't' | 'u';
 
 const UINT32 = 2 ** 32;
 

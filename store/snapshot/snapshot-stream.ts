@@ -19,8 +19,8 @@ import type { EnginePair } from '../engine/ports.js';
 import type { StoreState } from '../state/store-state.js';
 
 export const STREAM_MAGIC = Buffer.from('QUORATE1', 'latin1');
-/** [safety] A state with users and roles has format 2, which a build that would overlook them refuses. */
-const formats = { plain: 1, withAuth: 2 } as const;
+/** [safety] A build that would overlook the state's users and roles, or its timelines, refuses the format. */
+const formats = { plain: 1, withAuth: 2, withTimelines: 3 } as const;
 export const CHUNK_HEAD = 8;
 export const PAIR_HEAD = 8;
 export const DIGEST_BYTES = 32;
@@ -29,13 +29,13 @@ export interface SnapshotHead extends SnapshotMark {
   readonly cluster: ClusterId;
   readonly cluster_name: string;
   readonly revision: Revision;
-  readonly has_auth?: true;
+  /** Absent for the plain format. */
+  readonly format?: number;
 }
 
 function encodeSnapshotHead(head: SnapshotHead): Uint8Array {
-  const { cluster, cluster_name, revision, index, term } = head;
+  const { cluster, cluster_name, revision, index, term, format = formats.plain } = head;
   const configuration = configurationToTuple(head.configuration);
-  const format = head.has_auth ? formats.withAuth : formats.plain;
   return pack({ format, cluster, cluster_name, revision, index, term, configuration });
 }
 
@@ -44,10 +44,10 @@ export function decodeSnapshotHead(bytes: Uint8Array): SnapshotHead {
   if (typeof value !== 'object' || value === null) return refuse('snapshot head', 'a map', value);
   const fields = value as Record<string, unknown>;
   const format = count(fields['format'], 'snapshot head.format');
-  if (format < formats.plain || format > formats.withAuth)
-    throw new UnknownVersionError('snapshot', format, formats.withAuth);
+  if (format < formats.plain || format > formats.withTimelines)
+    throw new UnknownVersionError('snapshot', format, formats.withTimelines);
   return {
-    ...(format === formats.withAuth && { has_auth: true }),
+    ...(format !== formats.plain && { format }),
     cluster: id64(fields['cluster'], 'snapshot head.cluster') as ClusterId,
     cluster_name: text(fields['cluster_name'], 'snapshot head.cluster_name'),
     revision: count(fields['revision'], 'snapshot head.revision') as Revision,
@@ -139,6 +139,11 @@ function uint32(value: number): Buffer {
 
 const AFTER_EVERY_KEY = Uint8Array.of(0xff);
 
+function formatOf({ timelines, auth }: StoreState): number {
+  if (timelines.hasRows) return formats.withTimelines;
+  return auth.hasRows ? formats.withAuth : formats.plain;
+}
+
 /** A snapshot of an open store, as flushed at the moment of the call. */
 export async function streamOf(
   state: StoreState,
@@ -155,7 +160,7 @@ export async function streamOf(
       index: state.flushed.index as Index,
       term: state.flushed.term as Term,
       configuration: state.configuration.configuration,
-      ...(state.auth.hasRows && { has_auth: true as const }),
+      format: formatOf(state),
     },
     pages: state.engine.iterate(Uint8Array.of(0), AFTER_EVERY_KEY)[Symbol.asyncIterator](),
   }));

@@ -21,10 +21,13 @@ import {
   decodeStoredConfiguration,
   EMPTY_BASE,
   FORMAT_WITH_AUTH,
+  FORMAT_WITH_TIMELINES,
   makeQueue,
   newTables,
   NOT_CONFIGURED,
+  positionKey,
   type StoreState,
+  timelineIn,
 } from './store-state.js';
 import { makeReadBudget } from './read-budget.js';
 import { makeValueCache } from './value-cache.js';
@@ -37,7 +40,8 @@ export async function recoverState(
   clock: Clock,
   memory_bytes_max: number = limits.request_memory_bytes_max,
 ): Promise<StoreState> {
-  const [baseRow, configurationRow, compactionRow] = await engine.getMany([baseKey, configurationKey, compactionKey]);
+  const singleKeys = [baseKey, configurationKey, compactionKey, positionKey];
+  const [baseRow, configurationRow, compactionRow, positionRow] = await engine.getMany(singleKeys);
   const base = baseRow === undefined ? EMPTY_BASE : readBase(baseRow);
   const index = await loadPages(engine, base);
   const { flushed, journal_bytes } = await replayJournal(engine, base, index);
@@ -69,6 +73,7 @@ export async function recoverState(
     ...readCompactionRow(compactionRow, flushed),
     configuration,
     base,
+    copied_timeline: timelineIn(positionRow, flushed.revision),
     journal_bytes,
     sizes: new PrefixSizes(),
     sweepHolds: new Set(),
@@ -79,10 +84,9 @@ export async function recoverState(
 
 function readBase(row: Uint8Array): Base {
   const base = decodeJson(row) as Base;
-  if ([1, FORMAT_WITH_AUTH].includes(base.format)) return base;
-  throw new DirectoryError(
-    `the store has format ${String(base.format)}; this build knows format ${FORMAT_WITH_AUTH}: start a newer build`,
-  );
+  if ([1, FORMAT_WITH_AUTH, FORMAT_WITH_TIMELINES].includes(base.format)) return base;
+  const formats = `format ${String(base.format)}; this build knows format ${FORMAT_WITH_TIMELINES}`;
+  throw new DirectoryError(`the store has ${formats}: start a newer build`);
 }
 
 async function loadPages(engine: Engine, base: Base): Promise<KeyIndex> {

@@ -3,19 +3,21 @@ import type { KeyValue } from '../../common/api/store-types.js';
 import type { StoredConfiguration } from '../../common/api/store-types.js';
 import type { Configuration } from '../../common/raft-types.js';
 import { encodeConfiguration, decodeConfiguration } from '../../common/formats/codec.js';
+import type { Position } from '../../common/operations/timeline.js';
 import type { Pace } from '../../common/base/time-slices.js';
 import type { StateOverlay } from './state-overlay.js';
 import { EMPTY_MARK, type Mark } from './index-journal.js';
 import type { KeyIndex } from './key-index.js';
 import { nameKey } from '../rows/keys.js';
 import { LeaseTable } from '../tables/lease-table.js';
-import type { Engine } from '../engine/ports.js';
+import type { Engine, EngineWrite } from '../engine/ports.js';
 import type { ReadBudget } from './read-budget.js';
 import { RequestTable } from '../tables/request-dedup.js';
 import type { ValueCache } from './value-cache.js';
 import type { RangeCache } from './range-cache.js';
 import type { ReplicatedTable } from '../tables/replicated-table.js';
 import { AuthTable } from '../tables/auth-table.js';
+import { TimelineTable } from '../tables/timeline-table.js';
 import type { PrefixSizes } from './prefix-sizes.js';
 
 /**
@@ -23,10 +25,12 @@ import type { PrefixSizes } from './prefix-sizes.js';
  * and serve everybody. Format 2 is not a state's: it is the engine's, for its checksums.
  */
 export const FORMAT_WITH_AUTH = 3;
+/** [safety] The format from the first timeline on. An earlier build would write on without beginning its own. */
+export const FORMAT_WITH_TIMELINES = 4;
 
 /** Where the chain begins: everything up to `mark` is in the pages of `generation`. */
 export interface Base {
-  readonly format: 1 | typeof FORMAT_WITH_AUTH;
+  readonly format: 1 | typeof FORMAT_WITH_AUTH | typeof FORMAT_WITH_TIMELINES;
   readonly mark: Mark;
   readonly generation: number;
   readonly pages: number;
@@ -48,7 +52,13 @@ export const EMPTY_BASE: Base = {
 /** The replicated tables. [safety] The state's hash takes them in this order, so a new one goes last. */
 export function newTables(now_ms?: () => number) {
   const auth = new AuthTable();
-  const tables = { requests: new RequestTable(), leases: new LeaseTable(now_ms), auth, notes: auth.notes } as const;
+  const tables = {
+    requests: new RequestTable(),
+    leases: new LeaseTable(now_ms),
+    auth,
+    notes: auth.notes,
+    timelines: new TimelineTable(),
+  } as const;
   return tables satisfies Record<string, ReplicatedTable>;
 }
 
@@ -80,6 +90,8 @@ export interface StoreState extends Tables {
   flushed: Mark;
   configuration: StoredConfiguration;
   base: Base;
+  /** Only in a replica's state: a timeline of the cluster that has the state's revision. 0 if none is known. */
+  copied_timeline: number;
   journal_bytes: number;
   /** While one is here, no sweep begins for a compaction after its revision. */
   readonly sweepHolds: Set<{ readonly revision: number }>;
@@ -107,12 +119,25 @@ export function makeQueue(): StoreState['inTurn'] {
 export const baseKey = nameKey('base');
 export const configurationKey = nameKey('configuration');
 export const compactionKey = nameKey('compaction');
+export const positionKey = nameKey('position');
 
 const NO_CONFIGURATION: Configuration = { voters: [], learners: [] };
 export const NOT_CONFIGURED: StoredConfiguration = { index: 0, configuration: NO_CONFIGURATION };
 
 export const encodeJson = (value: unknown): Buffer => Buffer.from(JSON.stringify(value));
 export const decodeJson = (row: Uint8Array): unknown => JSON.parse(Buffer.from(row).toString());
+
+export const positionWrite = (position: Position): EngineWrite => ({
+  type: 'put',
+  key: positionKey,
+  value: encodeJson(position),
+});
+
+/** [safety] A replica of an earlier version overlooks the row, and may have followed past the timeline's end. */
+export function timelineIn(row: Uint8Array | undefined, revision: number): number {
+  const position = row && (decodeJson(row) as Position);
+  return position?.revision === revision ? position.timeline : 0;
+}
 
 export const encodeStoredConfiguration = (stored: StoredConfiguration): Buffer =>
   encodeJson({

@@ -11,7 +11,7 @@ import type { EngineWrite } from '../engine/ports.js';
 import type { TableFlush } from '../tables/replicated-table.js';
 import { type Change, encodeRecord, eventOf, revisionKey } from './revision-record.js';
 import { type Base, baseKey, configurationKey, encodeJson, encodeStoredConfiguration } from './store-state.js';
-import { FORMAT_WITH_AUTH, type StoreState } from './store-state.js';
+import { FORMAT_WITH_AUTH, FORMAT_WITH_TIMELINES, positionWrite, type StoreState } from './store-state.js';
 
 export interface Pending {
   readonly changes: Change[];
@@ -65,8 +65,9 @@ export async function writeBatch(state: StoreState, pending: Pending): Promise<W
   const { records, record_bytes } = state.flushed;
   const mark = { index, term, revision, compact_revision, records: records + changes.length, record_bytes };
   const tables = state.tables.map((table) => table.flush(index));
-  const raisesFormat = state.auth.hasRows && state.base.format !== FORMAT_WITH_AUTH;
-  const base: Base = raisesFormat ? { ...state.base, format: FORMAT_WITH_AUTH } : state.base;
+  const format = formatOf(state);
+  const raisesFormat = format > state.base.format;
+  const base: Base = raisesFormat ? { ...state.base, format } : state.base;
   let journal_bytes = 0;
   async function* pages(): AsyncGenerator<readonly EngineWrite[]> {
     const journal: Buffer[] = [];
@@ -84,10 +85,16 @@ export async function writeBatch(state: StoreState, pending: Pending): Promise<W
     const link = encodeLink(state.flushed.index, mark, journal);
     journal_bytes = link.length;
     if (raisesFormat) yield [{ type: 'put', key: baseKey, value: encodeJson(base) }];
+    if (state.base.copied_revision !== undefined) yield [positionWrite({ timeline: state.copied_timeline, revision })];
     yield otherWrites(tables, pending, link);
   }
   await state.engine.write(pages(), true);
   return { mark, base, journal_bytes, tables };
+}
+
+function formatOf({ timelines, auth }: StoreState): Base['format'] {
+  if (timelines.hasRows) return FORMAT_WITH_TIMELINES;
+  return auth.hasRows ? FORMAT_WITH_AUTH : 1;
 }
 
 function otherWrites(tables: readonly TableFlush[], pending: Pending, link: Buffer): readonly EngineWrite[] {

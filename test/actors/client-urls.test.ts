@@ -16,7 +16,7 @@ const entry = (member: MemberId, epoch: number, ...urls: readonly string[]): Cli
   member,
   epoch: epoch as Epoch,
   urls,
-  format: 3,
+  format: 4,
 });
 
 /** n1 after its second boot, and the messages it sends. */

@@ -150,6 +150,7 @@ const bodies: Record<Operation, readonly Json[] | typeof OPEN> = {
   'kv.compact': [{ revision: 1 }],
   'kv.history': [{ key }],
   'kv.revision': [{ time_ms: 1 }],
+  'kv.timeline': OPEN,
   'lease.grant': [{ ttl: 60 }],
   'lease.revoke': [{ id: LEASE }],
   'lease.keepalive': [{ id: LEASE }],

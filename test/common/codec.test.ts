@@ -133,7 +133,7 @@ describe('what is not ours is refused', () => {
 
   test('[safety] an unknown version by name', () => {
     for (const [decode, version] of [
-      [decodeCommand, 4],
+      [decodeCommand, 5],
       [decodePeerMessages, 2],
     ] as const) {
       assert.throws(

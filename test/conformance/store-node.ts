@@ -83,7 +83,7 @@ function nodeOver(store: MvccStore): (asks: readonly PendingRequest[]) => void {
     const [decided] = await store.apply([entry]);
     await store.flush();
     if (decided === undefined) throw new Error('one entry was given and none was decided');
-    const answer = toAnswer(CLUSTER, SELF, ask.request.op, decided);
+    const answer = toAnswer(CLUSTER, SELF, ask.request.op, decided, store);
     if (ask.request.op === 'kv.compact' && ask.request.body.physical && answer.ok) {
       await store.compacted(ask.request.body.revision);
     }
@@ -97,7 +97,7 @@ function nodeOver(store: MvccStore): (asks: readonly PendingRequest[]) => void {
 async function read(store: MvccStore, request: Request, applied: number): Promise<Answer> {
   try {
     const result = await resultOf(store, request);
-    const header = headerOf(CLUSTER, SELF, store.status.revision, TERM, index(applied));
+    const header = headerOf(CLUSTER, SELF, store.status.revision, TERM, index(applied), store);
     return { ok: true, header, result };
   } catch (error) {
     if (error instanceof QuorateError) return { ok: false, error };

@@ -103,8 +103,8 @@ test('once there are users, a node of format 2 neither joins nor claims an annou
   };
   const refusal = 'quorate: n8 knows log format 2, and the cluster needs 3: upgrade it';
   assert.deepEqual([join(2, 3), join(2, 3, member(4, { name: 'n8', unstarted: true }))], [refusal, refusal]);
-  assert.deepEqual([join(2, 2), join(3, 2), join(3, 3), join(3, null)], Array(4).fill('append'));
-  assert.equal(join(2, null), errors.CatchingUp.message);
+  assert.deepEqual([join(2, 2), join(3, 2), join(3, 3), join(4, null)], Array(4).fill('append'));
+  assert.deepEqual([join(2, null), join(3, null)], Array(2).fill(errors.CatchingUp.message));
 });
 
 test('format 1 keeps its bytes, format 2 keeps every field, and format 3 is refused', () => {

@@ -88,6 +88,7 @@ const cases: Readonly<Record<string, CommandBody>> = {
   'role delete by root': { type: 'auth.roledelete', role: 'r' },
   'user delete by root': { type: 'auth.userdelete', name: 'ü' },
   'disable by root': { type: 'auth.disable' },
+  timeline: { type: 'timeline.begin', id: 2 ** 47 + 5 },
 };
 
 /** By the end of a case's name. */
@@ -113,8 +114,8 @@ test('every command is stored as released builds store it', async (t) => {
   const stored: Record<string, unknown> = {};
   for (const [name, operation] of Object.entries(cases)) {
     const request = { client: Uint8Array.of(1, 2, 3), number: driver.index + 1, since: 0 };
-    // Only the leader proposes checkpoints, and without a request id.
-    const id = name === 'checkpoint' ? {} : { request };
+    // Only the leader proposes checkpoints and timelines, and without a request id.
+    const id = name === 'checkpoint' || name === 'timeline' ? {} : { request };
     const principal = principals[name.split(' by ')[1] ?? ''];
     await driver.run({
       operation,

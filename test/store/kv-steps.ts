@@ -63,6 +63,7 @@ export const remove = (...given: Parameters<typeof deleteRequest>): CommandBody 
   delete: deleteRequest(...given),
 });
 export const compact = (revision: number): CommandBody => ({ type: 'compact', revision });
+export const beginTimeline = (id: number): CommandBody => ({ type: 'timeline.begin', id });
 export const txnRequest = (
   compares: readonly Compare[],
   success: readonly TxnOperation[],

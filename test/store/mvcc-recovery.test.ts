@@ -230,7 +230,7 @@ test('a write that fails ends the store: nothing is tried again', async () => {
 test('a newer format is refused by name', async () => {
   const disk = new MemoryEngineFactory();
   const engine: Engine = await disk.open(DIRECTORY);
-  await engine.write([{ type: 'put', key: Buffer.from('mbase'), value: Buffer.from('{"format":4}') }], true);
+  await engine.write([{ type: 'put', key: Buffer.from('mbase'), value: Buffer.from('{"format":5}') }], true);
   await engine.close();
-  await assert.rejects(open(disk), /format 4.*format 3/);
+  await assert.rejects(open(disk), /format 5.*format 4/);
 });

@@ -12,6 +12,7 @@ export const writeHeader = (header: Header): Fields => ({
   revision: header.revision,
   raft_term: header.raft_term,
   raft_index: header.raft_index,
+  ...(header.timeline !== undefined && { timeline: header.timeline }),
   ...(header.age_ms !== undefined && { age_ms: wholeAge(header.age_ms) }),
 });
 
@@ -22,6 +23,7 @@ export function difference(header: Header, shared: Header): Fields {
   if (header.revision !== shared.revision) fields['revision'] = header.revision;
   if (header.raft_term !== shared.raft_term) fields['raft_term'] = header.raft_term;
   if (header.raft_index !== shared.raft_index) fields['raft_index'] = header.raft_index;
+  if (header.timeline !== shared.timeline) fields['timeline'] = header.timeline ?? 0;
   if (header.age_ms !== undefined) fields['age_ms'] = wholeAge(header.age_ms);
   return fields;
 }
@@ -31,12 +33,15 @@ export function readHeader(value: Value | undefined, shared: Header | null): Hea
   if (value === undefined && shared !== null) return shared;
   const header = readMap('header', value);
   const age = 'age_ms' in header && { age_ms: readInteger('header', header, 'age_ms') };
+  const id = 'timeline' in header ? readInteger('header', header, 'timeline') : (shared?.timeline ?? 0);
+  const timeline = id !== 0 && { timeline: id };
   const own: Header = {
     cluster_id: readId('header', header, 'cluster_id', 'unsigned') as ClusterId,
     member_id: memberId(readId('header', header, 'member_id', 'unsigned')),
     revision: readInteger('header', header, 'revision'),
     raft_term: readInteger('header', header, 'raft_term'),
     raft_index: readInteger('header', header, 'raft_index'),
+    ...timeline,
     ...age,
   };
   if (shared === null) return own;
@@ -46,6 +51,7 @@ export function readHeader(value: Value | undefined, shared: Header | null): Hea
     revision: 'revision' in header ? own.revision : shared.revision,
     raft_term: 'raft_term' in header ? own.raft_term : shared.raft_term,
     raft_index: 'raft_index' in header ? own.raft_index : shared.raft_index,
+    ...timeline,
     ...age,
   };
 }

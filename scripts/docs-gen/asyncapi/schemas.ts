@@ -68,6 +68,7 @@ export const sharedSchemas = {
       raft_term: integer,
       raft_index: integer,
     }),
+    ...presentIf('all members know timelines', { timeline: integer }),
     ...presentIf('a replica answers from its copy', { age_ms: integer }),
   }),
   Error: answerMap({

@@ -136,5 +136,6 @@ function watchedStore(store: ReplicaStore): WatchedStore {
     auth: kv.auth,
     leases: kv.leases,
     hasAdmitted: () => true,
+    timelineOf: () => undefined,
   };
 }

@@ -157,6 +157,7 @@ test('members', async () => {
   await change('cluster.update', { name: 'n2', peer_urls: ['http://127.0.0.1:2380'] });
   const { member } = await change('cluster.replace', { name: 'n2' });
   await change('cluster.remove', { id: (member as Body)['id'] });
+  await call('kv.timeline', { timeline: 1, revision: 1 });
   await call('maintenance.usage');
   await call('maintenance.report');
   await call('maintenance.traffic');

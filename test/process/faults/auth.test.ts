@@ -60,7 +60,7 @@ function isNotCapable(error: unknown): true {
 test('from the first auth write on, an older node cannot join', async () => {
   cluster.launch('n4');
   assert.equal((await cluster.ended('n4')).code, exitCodes.badConfiguration);
-  assert.match(cluster.output('n4'), /n4 knows log format 2, and the cluster needs 3: upgrade it/);
+  assert.match(cluster.output('n4'), /n4 knows log format 2, and the cluster needs [34]: upgrade it/);
 });
 
 test('rights and logins hold through a change of leader, a restart, a repair, and at a member that joins', async () => {

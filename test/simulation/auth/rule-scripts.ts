@@ -125,11 +125,11 @@ async function readEarly(s: Scene, hold: Hold, stop: (name: string) => Promise<u
   must(isGuarded, 'a new member takes no drill from nobody', { early, late });
 }
 
-/** The nodes in `old` say that they know log format 2, as released ones do. */
+/** The nodes in `old` say that they know log format 2, and the others 3, as released ones do. So no timeline begins. */
 const withOldNodes = (twist: ClusterTwist | undefined, old: ReadonlySet<string>): ClusterTwist =>
   withPorts(twist, ({ peers }, name) => {
-    if (!old.has(name)) return {};
-    const asOld = (report: ClientAddresses) => (report.urls.includes(`http://${name}:2379`) ? { format: 2 } : {});
+    const format = old.has(name) ? 2 : 3;
+    const asOld = (report: ClientAddresses) => (report.urls.includes(`http://${name}:2379`) ? { format } : {});
     return {
       peers: replace(peers, {
         sendClientUrls: (to, known) =>
@@ -138,7 +138,7 @@ const withOldNodes = (twist: ClusterTwist | undefined, old: ReadonlySet<string>)
             known.map((report) => ({ ...report, ...asOld(report) })),
           ),
         sendMembership: (message) =>
-          peers.sendMembership(message.type === 'join.requested' ? { ...message, format: 2 } : message),
+          peers.sendMembership(message.type === 'join.requested' ? { ...message, format } : message),
       }),
     };
   });

@@ -150,7 +150,7 @@ function createDecider(kv: MvccStore): (sent: Sent) => Promise<void> {
         ? null
         : encodeCommand({ request: id, refused: null, operation: toCommand(request, noChoices) });
       const [entry] = await kv.apply([data === null ? { ...at, kind: 'empty' } : { ...at, kind: 'command', data }]);
-      const decided = entry?.result ? toAnswer(1n as ClusterId, memberId(1n), request.op, entry) : null;
+      const decided = entry?.result ? toAnswer(1n as ClusterId, memberId(1n), request.op, entry, kv) : null;
       answers.push({ number, answer: decided ?? emptyRange(last) });
     }
     sent.answer(answers, true);

@@ -44,6 +44,8 @@ async function join(round: Round, name: string): Promise<void> {
   };
   const earlier = await states();
   emptyDirectory(cluster.dataDirectory(name));
+  // The cluster may use a format by now that the released version lacks.
+  deployment.released.delete(name);
   cluster.launch(name);
   // A process takes longer to start than to join, so the kill is timed from its first effect on the list.
   await until(`${name} is taken in`, async () => (await states()) !== earlier);

@@ -77,7 +77,7 @@ export async function rollingRestart({ deployment, record, keyCallers, chance }:
   if (failed !== undefined) throw new Error(`a call failed during a rolling restart: ${failed.error}`);
 }
 
-/** A cluster that is already upgraded first goes back to 0.2.0, which knows all of today's formats. */
+/** While one member still runs 0.2.0, the others first go back to it. After that, the cluster has a newer format. */
 export async function rollingUpgrade({ deployment, chance }: Round): Promise<void> {
   const { members, released, cluster } = deployment;
   const restart = async (name: string): Promise<void> => {
@@ -85,7 +85,8 @@ export async function rollingUpgrade({ deployment, chance }: Round): Promise<voi
     await cluster.start(name);
     await pause(chance.below(0, 2_000));
   };
-  for (const name of members.filter((member) => !released.has(member))) {
+  const mayReturn = members.some((member) => released.has(member));
+  for (const name of members.filter((member) => mayReturn && !released.has(member))) {
     released.add(name);
     await restart(name);
   }

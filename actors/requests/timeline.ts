@@ -1,0 +1,31 @@
+/** Has the leader begin a timeline in each of its terms, as soon as every member knows that format. */
+import { MEMBER } from '../../common/api/principal.js';
+import { encodeCommand } from '../../common/formats/codec.js';
+import { limits } from '../../common/limits.js';
+import type { ProposalResult } from '../proposals.js';
+import { authorOf, errorInFormat } from './log-format.js';
+import type { RequestsState } from './state.js';
+import { gatherWrite } from './writes.js';
+
+/** The largest range that `Random.below` takes. */
+const IDS = 2 ** 48;
+
+/**
+ * Gathers the term's timeline, if it is due. [safety] It goes before the gathered writes. They would otherwise continue
+ * the previous timeline, which has other writes under the same revisions if the history went back.
+ */
+export function beginTimeline(state: RequestsState): void {
+  const { memberState, ports, writes } = state;
+  const term = memberState.serving;
+  if (term === null || state.timelineTerm === term) return;
+  if (errorInFormat(state, { type: 'timeline.begin', id: 0 }) !== null) return;
+  state.timelineTerm = term;
+  const operation = { type: 'timeline.begin', id: ports.random.below(1, IDS) } as const;
+  const data = encodeCommand({ request: null, refused: null, operation, principal: authorOf(state, MEMBER) });
+  const done = ({ ok }: ProposalResult): void => {
+    if (!ok && state.timelineTerm === term) state.timelineTerm = null;
+  };
+  const waiting = writes.gathered.splice(0);
+  gatherWrite(writes, { timeout_ms: limits.request_timeout_ms, done }, term, data, ports.clock.now_ms());
+  writes.gathered = writes.gathered.concat(waiting);
+}

@@ -1,0 +1,46 @@
+/**
+ * Timelines give the history an identity. Each leader logs a random id before its first write, so an id and a revision
+ * name one state, even if data directories are put back from a copy and revisions are used again.
+ */
+import { count } from '../decoding/decode-checks.js';
+import { field } from '../fields/field.js';
+import { command, tupleOf } from './command.js';
+import { operation } from './operation.js';
+
+export const TIMELINE_FORMAT = 4;
+
+/** A point of the history. `timeline` is 0 if it is unknown, as in a cluster that has not reached TIMELINE_FORMAT. */
+export interface Position {
+  readonly timeline: number;
+  readonly revision: number;
+}
+
+/** `lost`: the history went back to before the position. `compacted`: the position is too old to tell. */
+const VERDICTS = ['valid', 'lost', 'compacted'] as const;
+export type Verdict = (typeof VERDICTS)[number];
+
+export const timelineOperations = [
+  operation('kv.timeline', {
+    request: { timeline: field.integer, revision: field.integer },
+    response: { revision: field.headerRevision, verdict: field.oneOf(VERDICTS) },
+    // Clients send it in a batch, so it is not worth a subscription of its own.
+    servedBy: 'named',
+    // [safety] A member that lags would take a position that it has not reached for lost.
+    route: 'readIndex',
+    effect: 'read',
+    needs: 'nothing',
+    batched: true,
+  }),
+] as const;
+
+const TIMELINE = 7;
+
+export const timelineCommands = [
+  command('timeline.begin', {
+    tuple: tupleOf([TIMELINE], 'timeline', { id: count }),
+    needs: 'nothing',
+    format: TIMELINE_FORMAT,
+    // It never has a request id.
+    digest: (_, digest) => digest.number(11),
+  }),
+] as const;

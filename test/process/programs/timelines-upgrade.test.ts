@@ -1,0 +1,64 @@
+/** Timelines begin with the upgrade of the last member. Until then a member can go back to the released version. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { connect as connectToNats } from 'nats';
+import { pause } from '../../../server/process/clock.js';
+import { exitCodes } from '../../../server/process/exit-codes.js';
+import { buildReleased, hasCommit } from '../faults/released-build.js';
+import { withCluster } from '../support/with-cluster.js';
+
+const RELEASE = 'e5f54671';
+const skip = hasCommit(RELEASE) ? false : `not a clone with ${RELEASE}`;
+
+test('[safety] timelines wait for the last member, and then keep the released version out', { skip }, async (t) => {
+  const released = await buildReleased(RELEASE);
+  const older = new Set(['n2', 'n3', 'n4']);
+  const cluster = await withCluster({ program: (name) => (older.has(name) ? released.program : undefined) }, t);
+  const { servers, clusterName } = cluster;
+  const nats = await connectToNats({ servers: [...servers] });
+  cluster.beforeStop(() => nats.close());
+  const clients = [
+    await cluster.connect({ timeoutMs: 30_000 }),
+    await released.connect({ servers, clusterName, timeoutMs: 30_000 }),
+  ] as const;
+  cluster.beforeStop(() => clients[1].close());
+  const watchers = clients.map((client) => client.watch('k'));
+  await Promise.all(watchers.map(({ created }) => created));
+  const readers = watchers.map((watcher) => watcher[Symbol.asyncIterator]());
+
+  /** Both clients write and watch. Gives the timeline that n1 then shows as the leader. */
+  const timeline = async (): Promise<number | undefined> => {
+    await clients[0].maintenance.moveLeader('n1');
+    for (const { kv } of clients) {
+      const { header } = await kv.put('k', 'v');
+      for (const reader of readers) {
+        const next = await reader.next();
+        assert.equal(next.done !== true && next.value.events[0]?.kv.modRevision, header.revision);
+      }
+    }
+    const answer = await nats.request(`${clusterName}.member.n1.kv.range`, '{"key":"k"}', { timeout: 30_000 });
+    return answer.json<{ header: { timeline?: number } }>().header.timeline;
+  };
+  const restart = async (name: string, version: 'released' | 'current'): Promise<void> => {
+    await cluster.kill(name, 'SIGTERM');
+    if (version === 'released') older.add(name);
+    else older.delete(name);
+    await cluster.start(name);
+  };
+
+  for (const version of ['current', 'released', 'current'] as const) {
+    await restart('n2', version);
+    assert.equal(await timeline(), undefined);
+  }
+  await restart('n3', 'current');
+  while ((await timeline()) === undefined) await pause(20);
+  const first = await timeline();
+  await restart('n1', 'current');
+  assert.notEqual(await timeline(), first);
+
+  cluster.launch('n4', 'n4', { join: 'true' });
+  assert.equal((await cluster.ended('n4')).code, exitCodes.badConfiguration);
+  assert.match(cluster.output('n4'), /knows log format 3, and the cluster needs 4/);
+  await assert.rejects(restart('n3', 'released'), /the store has format 4/);
+  await restart('n3', 'current');
+});
