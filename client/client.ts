@@ -5,6 +5,7 @@ import { badRequest } from '../common/api/errors.js';
 import type { ClientLink } from '../transport/ports/link.js';
 import { authOf } from './auth.js';
 import { clientClock, clientRandom, keepClockOf } from './clock.js';
+import { keepHistoryOf } from './connection/timelines.js';
 import { clusterOf } from './cluster.js';
 import { type Connection, openConnection } from './connection/connection.js';
 import type { ServerOptions } from './connection/server-options.js';
@@ -84,6 +85,7 @@ export function clientOn(connection: Connection, background = connection, watche
     return disposable(confined, () => confined.close());
   };
   keepClockOf(client, connection.state.clock);
+  keepHistoryOf(client, connection.state);
   return client;
 }
 

@@ -1,16 +1,13 @@
 /** The client's watch API, and the pool of streams that its watchers share. */
 import type { QuorateError } from '../common/api/errors.js';
 import { rangeBytes } from '../common/api/sizes.js';
-import { EMPTY } from '../common/base/bytes.js';
 import type { WatchCreate } from '../common/api/watch-types.js';
-import type { KnownChange } from '../common/history-check.js';
 import type { Connection } from './connection/connection.js';
 import { wholeBytes } from './connection/large-request.js';
 import { toCreate } from './convert/requests.js';
 import type { Namespace } from './namespace.js';
 import type { Bytes } from './types.js';
 import type { Watcher, WatchOptions } from './watch-types.js';
-import { READ_BEFORE, type ReadBefore } from './watch/history-guard.js';
 import { openWatchStream } from './watch/stream.js';
 import type { WatchStream } from './watch/subscription.js';
 import { makeWatcher } from './watch/watcher.js';
@@ -64,21 +61,13 @@ export function watchesOf(
 ): WatchApi {
   return {
     watch: (key, given, namespace) => {
-      const options: WatchOptions & { readonly [READ_BEFORE]?: ReadBefore } = given ?? {};
+      const options = given ?? {};
       const create = toCreate(key, options);
       const within = namespace === undefined ? create : { ...create, ranges: create.ranges.map(namespace.range) };
       const takeStream = () => streams.take(within, options.requireLeader === true);
-      const before = withFullKeys(options[READ_BEFORE], namespace);
       const parts = { create: { ...within, origin }, takeStream, connection: connection.state, principal };
-      return makeWatcher({ ...parts, before, view: namespace?.response }, options.signal);
+      return makeWatcher({ ...parts, view: namespace?.response }, options.signal);
     },
     close: () => streams.close(),
   };
-}
-
-function withFullKeys(before: ReadBefore | undefined, namespace: Namespace | undefined): ReadBefore | undefined {
-  if (before === undefined || namespace === undefined) return before;
-  const withFullKey = (change: KnownChange | undefined): KnownChange | undefined =>
-    change && { ...change, key: namespace.range({ key: change.key, range_end: EMPTY }).key };
-  return { ...before, newest: withFullKey(before.newest), newestPut: withFullKey(before.newestPut) };
 }

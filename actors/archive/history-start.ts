@@ -1,5 +1,5 @@
 /** Finds where a member's archive goes on. Files of a history that the cluster has abandoned are moved aside first. */
-import { findDivergence } from '../../common/history-check.js';
+import { findDivergence } from '../../store/archive/divergence.js';
 import { stepOf } from '../../store/archive/accounts.js';
 import type { Archive } from '../../store/archive/archive.js';
 import { abandonedName } from '../../store/archive/names.js';
@@ -37,7 +37,7 @@ export class HistoryStart {
       }
     }
     let divergence = auth_step > stepOf(ports.kv.auth) ? "the cluster's users and roles went back" : null;
-    for (const each of known) divergence ??= await findDivergence((request) => ports.kv.range(request), each);
+    for (const each of known) divergence ??= await findDivergence(ports.kv, each);
     if (divergence === null) {
       // A member without files begins at the newest backup, so that a restore can go on from there.
       return members.get(nameInFile(member))?.revision ?? Math.min(backedUp ?? Infinity, this.revision);

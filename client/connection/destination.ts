@@ -16,7 +16,7 @@ export type Destination =
 /** The destination of a linearizable read when batches are not allowed. Other requests keep theirs. */
 export function unbatchedDestination(op: Operation, destination: Destination): Destination {
   const batched = destination.type === 'leader' || (destination.type === 'member' && !destination.serializable);
-  if (batched && (op === 'kv.history' || op === 'kv.revision')) {
+  if (batched && (op === 'kv.history' || op === 'kv.revision' || op === 'kv.timeline')) {
     // `batch.read` keeps it linearizable and needs no further permission. An older node refuses it there, where on the
     // operation's own subject it would be silent.
     return destination.type === 'leader' ? { type: 'anyMember' } : { ...destination, serializable: true };

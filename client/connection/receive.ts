@@ -6,7 +6,7 @@ import { clusterSubject } from '../../transport/subjects.js';
 import { decodeBatchAnswers } from '../../transport/wire/batch.js';
 import { decodeAnswer, headerNames, MESSAGE_BYTES_MAX } from '../../transport/wire/codec.js';
 import type { Attempt, Call, Succeeded } from './call.js';
-import { doubtHistory, followReplacement } from './lost-history.js';
+import { followReplacement } from './lost-history.js';
 import { rootOf, unbatchedDestination } from './destination.js';
 import { refusalIn } from './large-request.js';
 import { errorFor, logIn, mayLogInAgain, noteRefusedToken } from './login.js';
@@ -23,6 +23,7 @@ import {
   sendAgain,
   succeed,
 } from './state.js';
+import { continuesHistory, doubtHistory } from './timelines.js';
 
 /** The longest pause allowed between the parts of a large answer or request. */
 const NEXT_PART_MS = 1_000;
@@ -114,7 +115,10 @@ function accept(state: ConnectionState, attempt: Attempt, call: Call, answer: Su
     return;
   }
   const isFromLeader = call.queue.destination.type === 'leader';
-  if (isFromLeader && answer.header.raft_index < call.since) doubtHistory(state);
+  // A replica often has an older log index.
+  if (isFromLeader && answer.header.raft_index < call.since && state.replica === undefined) doubtHistory(state);
+  // The answer does not wait for a check: only watchers and leases rest on earlier ones.
+  continuesHistory(state, answer.header);
   noteAnswer(state, answer.header, isFromLeader || call === call.queue.primer);
   resetBackoff(attempt.queue);
   succeed(state, call, answer);

@@ -1,6 +1,7 @@
 /** The state of a client's connection, and the bookkeeping of its open, queued and in-flight calls. */
 import type { Clock, Random } from '../../common/base/clock.js';
 import type { Header, RequestId } from '../../common/api/store-types.js';
+import type { Position } from '../../common/operations/timeline.js';
 import type { ClusterId } from '../../common/raft-types.js';
 import { QuorateError } from '../../common/api/errors.js';
 import { ANONYMOUS, type Principal } from '../../common/api/principal.js';
@@ -41,6 +42,27 @@ export interface Login extends Credentials {
   /** The logins that gave a token, or showed that none is needed. */
   completed: number;
 }
+
+/** What the headers so far have shown of the history. */
+export interface SeenHistory {
+  /** Changed in place, because every answer moves it. */
+  readonly furthest: { timeline: number; revision: number };
+  /** Timelines that are known to precede it. 0 stands for headers without one. */
+  readonly earlier: Set<number>;
+  /** The furthest position in another timeline, which waits for a check. */
+  unchecked: Position | null;
+  check: Promise<void> | null;
+  /** When the last check failed, or -Infinity if it did not. */
+  failed_ms: number;
+}
+
+export const newSeenHistory = (): SeenHistory => ({
+  furthest: { timeline: 0, revision: 0 },
+  earlier: new Set(),
+  unchecked: null,
+  check: null,
+  failed_ms: -Infinity,
+});
 
 export interface ConnectionState extends ServerOptions {
   /** `undialled` until the first connection is made. */
@@ -83,16 +105,14 @@ export interface ConnectionState extends ServerOptions {
   refused: { readonly since_ms: number; readonly last_ms: number } | null;
   /** How often the cluster was replaced, or its history went back. Work begun before must end. */
   replacements: number;
+  /** How often the client's position was too old to be checked. Watchers that were under way must end. */
+  expiries: number;
+  history: SeenHistory;
   /** Called when watchers and leases cannot go on: the cluster was replaced, or the link has ended. */
   readonly onCutOff: Set<(error: QuorateError) => void>;
   /** The highest log index any answer showed, and when the leader last showed one. */
   highestIndex: number;
   index_seen_ms: number;
-  highestRevision: number;
-  /** `highestRevision` is being compared with the cluster's revision. */
-  isCheckingHistory: boolean;
-  /** The last of the failed reads of the watchers' checks. They are repeated one after the other. */
-  pacedChecks: Promise<void>;
   /** The highest term any answer showed. */
   term: number;
   held_bytes: number;
@@ -153,12 +173,11 @@ export const newConnectionState = ({ credentials, ...parts }: ConnectionParts): 
   clusterHeader: '',
   refused: null,
   replacements: 0,
+  expiries: 0,
+  history: newSeenHistory(),
   onCutOff: new Set(),
   highestIndex: 0,
   index_seen_ms: -Infinity,
-  highestRevision: 0,
-  isCheckingHistory: false,
-  pacedChecks: Promise.resolve(),
   term: 0,
   held_bytes: 0,
   inFlight: 0,
@@ -190,7 +209,6 @@ export function newRequestId(state: ConnectionState, since: number): RequestId {
 export function noteAnswer(state: ConnectionState, header: Header, isCurrent: boolean): void {
   state.refused = null;
   if (header.raft_index > state.highestIndex && !state.ignoresSeenIndex) state.highestIndex = header.raft_index;
-  if (header.revision > state.highestRevision) state.highestRevision = header.revision;
   if (isCurrent && header.age_ms === undefined) state.index_seen_ms = state.clock.now_ms();
   noteTerm(state, header);
 }

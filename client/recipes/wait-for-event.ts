@@ -2,7 +2,6 @@
 import type { Bytes, Client } from '../types.js';
 import type { WatchOptions } from '../watch-types.js';
 import { canceledError, isLimitedForNow, pause, POLL_MS } from '../connection/wait.js';
-import { READ_BEFORE } from '../watch/history-guard.js';
 import { isCompacted } from '../watch/watcher.js';
 import { clockOf } from '../clock.js';
 
@@ -17,8 +16,7 @@ export function awaitDeletion(
   startRevision: number,
   signal: AbortSignal,
 ): Promise<boolean> {
-  const before = { [READ_BEFORE]: { count: 1 } };
-  return firstEvent(client, key, { startRevision, filters: ['noput'], signal, ...before });
+  return firstEvent(client, key, { startRevision, filters: ['noput'], signal });
 }
 
 /** Like `awaitDeletion`, but for a put, to the key or to any that begins with it. */

@@ -3,7 +3,7 @@ import { errorOf } from '../../common/api/errors.js';
 import { pairBytes } from '../../common/api/sizes.js';
 import { clockOf } from '../clock.js';
 import { isForeign } from '../connection/retry-policy.js';
-import { type LastChanges, READ_BEFORE, withChanges } from '../watch/history-guard.js';
+import { historyOf } from '../connection/timelines.js';
 import { isCompacted } from '../watch/watcher.js';
 import { canceledError, isLimitedForNow, pause, POLL_MS, retryUntilDone, withinLimits } from '../connection/wait.js';
 import type { Bytes, Client, GetResponse, KeyValue } from '../types.js';
@@ -59,14 +59,16 @@ interface Copy<T> {
   bytes: number;
   /** The cluster that the copy was read from. It is set to 0 when that cluster has lost the copy's history. */
   clusterId: bigint;
-  /** The copy's watcher compares these with the cluster, to notice a history that went back. */
-  last: LastChanges;
+  /** The client's `historyOf` when the first page had been read. */
+  history: number;
 }
 
 /** The pause before a member that is behind is asked for its progress again. */
 const BEHIND_MS = 5;
 
-const emptyCopy = <T>(): Copy<T> => ({ held: new Map(), bytes: 0, clusterId: 0n, last: {} });
+const emptyCopy = <T>(): Copy<T> => ({ held: new Map(), bytes: 0, clusterId: 0n, history: 0 });
+
+const isSameHistory = <T>(a: Copy<T>, b: Copy<T>): boolean => a.clusterId === b.clusterId && a.history === b.history;
 
 /** Nothing is read ahead but the watcher's buffer, so a slow consumer costs no memory. */
 export async function* mirror<T>(client: Client, mirrored: Mirrored<T>): AsyncGenerator<Step<T>, void> {
@@ -77,11 +79,12 @@ export async function* mirror<T>(client: Client, mirrored: Mirrored<T>): AsyncGe
       const failsFast = isFirst && mirrored.failsFast === true;
       const { found, revision } = await readAll(client, mirrored, copy, signal, failsFast);
       const changes = differences(copy, found, revision);
-      const isNewHistory = found.clusterId !== copy.clusterId;
+      const isNewHistory = !isSameHistory(found, copy);
       copy = found;
       yield { revision, clusterId: copy.clusterId, isNewHistory, changes };
-      const before = { [READ_BEFORE]: { count: copy.held.size, ...copy.last } };
-      const watcher = client.watch(key, { prefix, startRevision: revision + 1, signal, ...before });
+      // [safety] A watcher ends only with a history that is lost after its start.
+      if (historyOf(client) !== copy.history) continue;
+      const watcher = client.watch(key, { prefix, startRevision: revision + 1, signal });
       onWatcher?.(watcher);
       try {
         // The cluster may have been replaced since the read. A failure comes from the iterator.
@@ -118,7 +121,7 @@ async function readAll<T>(
   let paged = 0;
   const insist = (get: () => Promise<GetResponse>) => (failsFast ? get() : retryUntilDone(clock, signal, get));
   const decodeNew = (kv: KeyValue) => {
-    const same = known.clusterId === found.clusterId ? known.held.get(keyText(kv.key))?.decoded : undefined;
+    const same = isSameHistory(known, found) ? known.held.get(keyText(kv.key))?.decoded : undefined;
     return same !== undefined && revisionOf(same) === kv.modRevision ? same : decodeEntry(decode, kv);
   };
   const copy = new PagedCopy<GetResponse & Page>(clock, {
@@ -126,6 +129,8 @@ async function readAll<T>(
       const page = await insist(() =>
         prefix ? getAfter(client.kv, key, after, { ...request, signal }) : client.kv.get(key, { signal }),
       );
+      if (after === undefined) found.history = historyOf(client);
+      else if (found.history !== historyOf(client)) throw errorOf('ClusterIDMismatch');
       return { ...page, clusterId: page.header.clusterId, revision: page.header.revision };
     },
     storePage: async ({ kvs, count, clusterId }) => {
@@ -133,7 +138,6 @@ async function readAll<T>(
       // `count` is the number of keys from this page on, so too large a prefix fails at its first page.
       checkSize?.(paged + count, found.bytes + kvs.reduce((sum, kv) => sum + pairBytes(kv), 0));
       paged += kvs.length;
-      found.last = withChanges(found.last, kvs);
       const values = await all(kvs.map(decodeNew));
       for (const [at, decoded] of values.entries()) hold(found, kvs[at] as KeyValue, decoded);
     },
@@ -168,8 +172,6 @@ function changesOf<T>(
       const next = await responses.next();
       if (next.done === true) throw canceledError(signal.reason);
       if (next.value.header.clusterId !== copy.clusterId) throw errorOf('ClusterIDMismatch');
-      const kvs = next.value.events.map(({ kv }) => kv);
-      copy.last = withChanges(copy.last, kvs);
       const { revision, changes } = await follow(copy, next.value, mirrored);
       if (changes.length === 0 && revision < wanted) await pause(clockOf(client), BEHIND_MS, signal);
       return revision;

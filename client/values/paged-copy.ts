@@ -25,8 +25,6 @@ export interface Page {
 
 /** A watcher of all the keys that are copied. */
 export interface Changes {
-  /** The watcher receives nothing until the next call of `storeNext`. */
-  readonly isInterrupted?: boolean;
   /** Stores some whole revisions on the way to `wanted`, and returns the revision that the copy then has. */
   storeNext(wanted: number, signal: AbortSignal): Promise<number>;
   close(): void;
@@ -108,8 +106,7 @@ export class PagedCopy<P extends Page> {
     const { revision } = this.#next;
     if (revision > 0) {
       this.#changes ??= this.ends.watchAfter(revision);
-      const isDue = this.#changes.isInterrupted === true || this.clock.now_ms() >= this.#due_ms;
-      if (isDue) await this.#moveOn(signal);
+      if (this.clock.now_ms() >= this.#due_ms) await this.#moveOn(signal);
     }
     const page = await this.#readPage(signal);
     if (page === null) return;
@@ -159,10 +156,10 @@ export class PagedCopy<P extends Page> {
     this.#due_ms = this.clock.now_ms() + CHANGES_MS;
   }
 
-  /** Stores changes until the copy has the revision `wanted`, and the watcher receives again. */
+  /** Stores changes until the copy has the revision `wanted`. */
   async #moveTo(wanted: number, signal: AbortSignal): Promise<void> {
     try {
-      while (this.#next.revision < wanted || this.#changes?.isInterrupted) {
+      while (this.#next.revision < wanted) {
         this.#changes ??= this.ends.watchAfter(this.#next.revision);
         const revision = await this.#changes.storeNext(wanted, signal);
         this.#next = { ...this.#next, revision };

@@ -11,6 +11,7 @@ import { isSilent, markSilent } from '../connection/members.js';
 import { isForeign } from '../connection/retry-policy.js';
 import type { WatchSession } from '../connection/server-options.js';
 import { errorFor, logIn, mayLogInAgain, noteRefusedToken, tokenToSend } from '../connection/login.js';
+import { continuesHistory, doubtHistory, goesOnUnchecked } from '../connection/timelines.js';
 import type { StreamState } from './stream-state.js';
 import { SharedResponse, type Subscription } from './subscription.js';
 import { writeOrigins } from '../../transport/wire/origins.js';
@@ -56,6 +57,7 @@ export function detach(stream: StreamState): void {
   stream.creating.clear();
   stream.accepted.clear();
   stream.unacknowledged_bytes = 0;
+  stream.unchecked = [];
 }
 
 /* ---- messages from the member ----------------------------------------------------------------------------------- */
@@ -105,7 +107,32 @@ export function receive(stream: StreamState, message: WatchMessage, bytes: numbe
   if (message.number > expected) return loseMember(stream, 'a response is missing');
   stream.number = message.number;
   stream.term = message.header.raft_term;
-  if (stream.session === null && session !== null) opened(stream, session);
+  const { link } = stream;
+  if (stream.session === null && session !== null) opened(stream, session, message.header);
+  if (stream.link !== link) return;
+  stream.unchecked.push({ message, bytes });
+  deliverChecked(stream);
+}
+
+/** [safety] A message of another timeline waits until that is known to continue what the client has seen. */
+function deliverChecked(stream: StreamState): void {
+  const { connection } = stream;
+  for (let [next] = stream.unchecked; next !== undefined; [next] = stream.unchecked) {
+    if (!continuesHistory(connection, next.message.header) && !goesOnUnchecked(connection)) return awaitCheck(stream);
+    stream.unchecked.shift();
+    deliver(stream, next.message, next.bytes);
+  }
+}
+
+/** After a check that has failed, the member's next heartbeat begins another. */
+function awaitCheck(stream: StreamState): void {
+  const { check } = stream.connection.history;
+  if (check === stream.awaitedCheck) return;
+  stream.awaitedCheck = check;
+  void check?.then(() => deliverChecked(stream));
+}
+
+function deliver(stream: StreamState, message: WatchMessage, bytes: number): void {
   const { link } = stream;
   for (const response of message.responses) {
     receiveResponse(stream, message, response);
@@ -128,7 +155,8 @@ export function refused(stream: StreamState, error: unknown): void {
   loseMember(stream, error instanceof Error ? error.message : String(error));
 }
 
-function opened(stream: StreamState, session: WatchSession): void {
+function opened(stream: StreamState, session: WatchSession, { timeline, revision }: WatchMessage['header']): void {
+  if (timeline === undefined && revision < stream.connection.history.furthest.revision) doubtHistory(stream.connection);
   stream.session = session;
   stream.failures = 0;
   stream.leaderless = 0;
@@ -160,6 +188,7 @@ function receiveCreated(stream: StreamState, header: WatchMessage['header'], res
     return;
   }
   if (response.canceled) return cancelled(stream, subscription, response);
+  if (subscription.isExpired) return subscription.end(new CompactedWatchError(response.revision));
   stream.accepted.set(id, subscription);
   subscription.created(header, response.revision);
   subscription.connected(stream.member ?? '');

@@ -1,5 +1,6 @@
 /** The state of a watch stream. */
 import type { WatchSessionEvent } from '../../machines/client/watch-session.machine.js';
+import type { WatchMessage } from '../../common/api/watch-types.js';
 import type { LinkStream } from '../../transport/ports/link.js';
 import type { WatchSession } from '../connection/server-options.js';
 import type { ConnectionState } from '../connection/state.js';
@@ -20,6 +21,9 @@ export interface StreamState {
   /** The number of the member's last message. */
   number: number;
   unacknowledged_bytes: number;
+  /** Messages that wait for a check of the history. They are not acknowledged, so the window limits them. */
+  unchecked: { readonly message: WatchMessage; readonly bytes: number }[];
+  awaitedCheck: Promise<void> | null;
   /** How many heartbeats in a row have reported no leader. */
   leaderless: number;
   received_ms: number;
@@ -54,6 +58,8 @@ export const newStream = (
   member: undefined,
   number: 0,
   unacknowledged_bytes: 0,
+  unchecked: [],
+  awaitedCheck: null,
   leaderless: 0,
   received_ms: 0,
   leader_seen_ms: connection.clock.now_ms(),

@@ -20,7 +20,7 @@ import { nextMember } from '../connection/members.js';
 import type { OwnMember } from '../connection/server-options.js';
 import { type ConnectionState, setTimer } from '../connection/state.js';
 import { tokenToSend } from '../connection/login.js';
-import { doubtHistory } from '../connection/lost-history.js';
+import { doubtHistory } from '../connection/timelines.js';
 import { checkMember } from './member-check.js';
 import { receive, receiveEncoded, refused, sendCreate, endAll, detach, loseMember, sendRequest } from './protocol.js';
 import { newStream, type StreamState } from './stream-state.js';
@@ -212,6 +212,8 @@ function timeoutReason(stream: StreamState): string | null {
   const now = stream.connection.clock.now_ms() - (stream.connection.slack_ms?.() ?? 0);
   const silence_ms = stream.session === null ? openingTimeout(stream) : SILENCE_MS;
   if (now - stream.received_ms > silence_ms) return 'nothing is heard from the member';
+  // The member's answers may be among the messages that wait for a check of the history.
+  if (stream.unchecked.length > 0) return null;
   const [first] = stream.creating.values();
   const creating_ms = stream.connection.replica === undefined ? OPENING_MS : REPLICA_CREATING_MS;
   return first !== undefined && now - first.sent_ms > creating_ms ? 'the member does not take a watcher' : null;
@@ -221,7 +223,7 @@ function checkTimeout(stream: StreamState): void {
   const reason = timeoutReason(stream);
   if (reason === null) return;
   // A member holds a new watcher back until it has the client's log index, which may be of an abandoned history.
-  if (stream.creating.size > 0) doubtHistory(stream.connection);
+  if (stream.creating.size > 0 && stream.connection.replica === undefined) doubtHistory(stream.connection);
   loseMember(stream, reason);
 }
 

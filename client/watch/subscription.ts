@@ -72,6 +72,8 @@ export class Subscription {
   private isCutOff = false;
   /** [safety] The position belongs to this cluster's history, and means nothing to a replacement. */
   private readonly replacements: number;
+  /** The connection's count when a member first accepted the watcher. */
+  private expiries = 0;
 
   constructor(
     private readonly subscriber: Subscriber,
@@ -136,12 +138,18 @@ export class Subscription {
     return { ...resume(this.create, this.position, this.id, this.connection.highestIndex), fragment: true };
   }
 
+  /** Its position is too old to tell whether it is part of the cluster's history. */
+  get isExpired(): boolean {
+    return this.begun && this.expiries !== this.connection.expiries;
+  }
+
   created(header: Header, revision: number): void {
     this.dropFragments();
     this.loginsBefore = -1;
     this.position = afterCreated(this.create, this.position, revision);
     if (this.begun) return;
     this.begun = true;
+    this.expiries = this.connection.expiries;
     this.subscriber.created(header, revision);
   }
 

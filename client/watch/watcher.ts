@@ -7,17 +7,12 @@ import { brandClass } from '../../common/base/copies.js';
 import { onAbort } from '../connection/wait.js';
 import { closedClient } from '../connection/retry-policy.js';
 import type { ConnectionState } from '../connection/state.js';
-import { checksHistory } from '../connection/lost-history.js';
 import { toHeader } from '../convert/responses.js';
 import { type Closing, disposable } from '../disposable.js';
 import type { ResponseHeader } from '../types.js';
 import type { CompactedError, Watcher, WatcherEvents, WatchResponse } from '../watch-types.js';
 import { type BufferOwner, WatchBuffer } from './buffer.js';
-import { HistoryGuard, type ReadBefore } from './history-guard.js';
 import { type WatchStream, type SharedResponse, type Subscriber, Subscription } from './subscription.js';
-
-/** No member restarts on another data directory in less time. */
-const RESTART_MS_MIN = 200;
 
 /** Ends a watch whose next revision was compacted. Read the state anew, and watch from `compactRevision` or later. */
 export class CompactedWatchError extends QuorateError implements CompactedError {
@@ -36,19 +31,9 @@ interface WatcherParts {
   readonly takeStream: () => WatchStream;
   readonly connection: ConnectionState;
   readonly principal: Principal;
-  readonly before: ReadBefore | undefined;
   /** Transforms responses for the caller, as a namespace does. */
   readonly view: ((response: WatchResponse) => WatchResponse) | undefined;
 }
-
-/** The responses that wait for the check of the history, and the position before them. */
-interface Unchecked {
-  readonly position: number;
-  readonly responses: WatchResponse[];
-}
-
-/** With so many unchecked responses, the watcher leaves its stream until the check has ended. */
-const UNCHECKED_MAX = 16;
 
 const DATA = ['response', 'put', 'delete'] as const;
 
@@ -67,20 +52,10 @@ class WatcherState implements Subscriber, BufferOwner {
   private begin: (header: ResponseHeader) => void = () => undefined;
   private refuse: (error: Error) => void = () => undefined;
   unhook: (() => void) | undefined;
-
-  unchecked: Unchecked | null = null;
-  private readonly guard: HistoryGuard | undefined;
   private readonly view: WatcherParts['view'];
-  private phase: 'new' | 'connected' | 'disconnected' = 'new';
-  private checks = 0;
-  /** Whether the read that this watcher continues is so old by now that the history may have gone back since. */
-  private readonly isReadOld: () => boolean;
 
-  constructor({ create, takeStream, connection, principal, before, view }: WatcherParts) {
+  constructor({ create, takeStream, connection, principal, view }: WatcherParts) {
     this.view = view;
-    const opened_ms = connection.clock.now_ms();
-    this.isReadOld = () => before !== undefined && connection.clock.now_ms() - opened_ms > RESTART_MS_MIN;
-    if (checksHistory(connection)) this.guard = new HistoryGuard(create, connection, principal, before);
     this.subscription = new Subscription(this, create, takeStream, connection, principal);
     this.buffer = new WatchBuffer(connection.watch_buffer_bytes, this);
     this.begun = new Promise((resolve, reject) => {
@@ -91,12 +66,7 @@ class WatcherState implements Subscriber, BufferOwner {
     this.begun.catch(() => undefined);
   }
 
-  get position(): number {
-    return this.unchecked?.position ?? this.subscription.position.upTo ?? 0;
-  }
-
   created(header: Header, revision: number): void {
-    this.guard?.noteCreated(this.position, revision);
     this.begin(toHeader({ ...header, revision }));
   }
 
@@ -122,41 +92,16 @@ class WatcherState implements Subscriber, BufferOwner {
   }
 
   connected(member: string): void {
-    const { phase, position } = this;
-    this.phase = 'connected';
-    const resumes = phase === 'disconnected' || (phase === 'new' && this.isReadOld());
-    if (resumes && this.guard !== undefined) {
-      void this.resumeAfterCheck(this.guard, member);
-      return;
-    }
-    // The watcher has left its stream by itself, for lack of a reader. Its events need not wait.
-    if (phase === 'connected') void this.guard?.check(position);
     this.emitter.emit('connected', member);
   }
 
-  /** [safety] The member may have another history by now, so its events are held back. */
-  private async resumeAfterCheck(guard: HistoryGuard, member: string): Promise<void> {
-    this.unchecked ??= { position: this.position, responses: [] };
-    const { position, responses } = this.unchecked;
-    this.checks++;
-    const check = this.checks;
-    await guard.check(position);
-    if (this.over || check !== this.checks) return;
-    this.unchecked = null;
-    if (this.phase === 'connected') this.emitter.emit('connected', member);
-    for (const response of responses) if (!this.over) this.deliver(response);
-    if (!this.buffer.isFull) this.subscription.attach();
-  }
-
   disconnected(reason: string): void {
-    this.phase = 'disconnected';
     this.emitter.emit('disconnected', reason);
   }
 
   ended(error: Error | null): void {
     this.over = true;
     this.unhook?.();
-    this.guard?.stop();
     this.refuse(error ?? errorOf('WatchCanceled'));
     this.buffer.end(error);
     if (error !== null) this.emitter.emit('error', error);
@@ -164,12 +109,6 @@ class WatcherState implements Subscriber, BufferOwner {
   }
 
   private deliver(whole: WatchResponse): void {
-    if (this.unchecked !== null) {
-      this.unchecked.responses.push(whole);
-      if (this.unchecked.responses.length >= UNCHECKED_MAX) this.subscription.detach();
-      return;
-    }
-    this.guard?.noteResponse(whole);
     const response = this.view === undefined ? whole : this.view(whole);
     if (this.listened) {
       emitResponse(this.emitter, response);
@@ -183,7 +122,7 @@ class WatcherState implements Subscriber, BufferOwner {
   }
 
   taken(): void {
-    if (this.buffer.isHalfEmpty && this.unchecked === null) this.subscription.attach();
+    if (this.buffer.isHalfEmpty) this.subscription.attach();
   }
 
   left(): void {
@@ -224,8 +163,8 @@ function watcherOf(state: WatcherState): Watcher {
   const methods: Omit<Watcher, keyof Closing> = {
     created: state.begun,
     get revision() {
-      const { initial } = subscription.position;
-      return buffer.isEmpty && initial === null ? Math.max(buffer.delivered, state.position) : buffer.delivered;
+      const { upTo, initial } = subscription.position;
+      return buffer.isEmpty && initial === null ? Math.max(buffer.delivered, upTo ?? 0) : buffer.delivered;
     },
     on: (event, listener) => {
       emitter.on(event, listener);

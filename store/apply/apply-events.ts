@@ -12,12 +12,16 @@ export interface EventBatch {
   /** The batch lacks no event up to this revision. */
   readonly upTo: number;
   readonly compact_revision: number;
+  /** A timeline that has `upTo`, or 0 if none is known. Absent in a batch that only compacts. */
+  readonly timeline?: number;
 }
 
 /** Revisions that the state has already are skipped. Null if nothing is new. */
 export async function applyEvents(state: StoreState, batch: EventBatch): Promise<Pending | null> {
   const { overlay, flushed, pace } = state;
   const pending = emptyPending();
+  // [safety] Before the revisions: the old timeline may lack them, but the new one has all earlier revisions too.
+  state.copied_timeline = batch.timeline ?? state.copied_timeline;
   for (const { revision, events } of batch.revisions) {
     if (revision <= flushed.revision) continue;
     invariant(revision > overlay.revision, 'revisions come whole and in order', { revision, last: overlay.revision });

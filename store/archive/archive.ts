@@ -4,7 +4,7 @@ import { hex16 } from '../../common/base/bytes.js';
 import type { ClusterId } from '../../common/raft-types.js';
 import { nameInFile } from '../member-file-name.js';
 import { coverageOf, keptFrom } from '../../common/archive-coverage.js';
-import type { KnownState } from '../../common/history-check.js';
+import type { KnownState } from './divergence.js';
 import { type ArchiveDisk, matchesHash, readLastChanges, readStamps } from './file-reader.js';
 import {
   type ArchivedRevision,

@@ -1,6 +1,6 @@
 /** Reads an archive file or a backup in pieces. Its member may append to the file or remove it meanwhile. */
 import { hex16 } from '../../common/base/bytes.js';
-import type { KnownChange, KnownState } from '../../common/history-check.js';
+import type { KnownChange, KnownState } from './divergence.js';
 import type { Disk } from '../engine/ports.js';
 import { findFrame, FRAME_HEAD, frameAt, payloadOf } from '../log/log-frames.js';
 import { asBuffer, toLatin1 } from '../rows/bytes.js';

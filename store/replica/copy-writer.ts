@@ -10,7 +10,7 @@ import { numberPartKey, pagePrefix } from '../rows/keys.js';
 import { EMPTY_MARK, page } from '../state/index-journal.js';
 import { append } from '../state/key-history.js';
 import { encodeRecord, revisionKey } from '../state/revision-record.js';
-import { type Base, baseKey, EMPTY_BASE, encodeJson } from '../state/store-state.js';
+import { type Base, baseKey, EMPTY_BASE, encodeJson, positionWrite } from '../state/store-state.js';
 import { compactionWrite } from '../state/usage.js';
 import { moveWrites } from '../tables/lease-table.js';
 
@@ -32,6 +32,7 @@ export class CopyWriter {
   constructor(
     private readonly engine: Engine,
     private readonly revision: number,
+    private readonly timeline: number,
   ) {}
 
   async add(kvs: readonly KeyValue[]): Promise<void> {
@@ -44,12 +45,12 @@ export class CopyWriter {
 
   /** The state is durable when this resolves. `index` is the number of its first batch. */
   async finish(index: number): Promise<void> {
-    const { revision } = this;
+    const { revision, timeline } = this;
     invariant(this.#unwritten === 0, 'a finished copy lacks no key', { unwritten: this.#unwritten });
     const mark = { ...EMPTY_MARK, ...this.#records, index, revision, compact_revision: revision };
     const base: Base = { ...EMPTY_BASE, ...this.#pages, mark, copied_revision: revision };
     const write: EngineWrite = { type: 'put', key: baseKey, value: encodeJson(base) };
-    await this.engine.write([write, compactionWrite(revision, mark)], true);
+    await this.engine.write([write, compactionWrite(revision, mark), positionWrite({ timeline, revision })], true);
   }
 
   #writesOf(kvs: readonly KeyValue[]): readonly EngineWrite[] {

@@ -92,6 +92,12 @@ export class ReplicaFile {
     this.save(isDue).catch(() => undefined);
   }
 
+  /** Resolves when a restart, too, would find no contact. */
+  forgetContact(): Promise<void> {
+    this.change({ contact_ms: 0 });
+    return this.save((saved) => saved.contact_ms !== 0);
+  }
+
   async save(isDue = (saved: FileContent): boolean => this.#current !== saved): Promise<void> {
     if (this.#isClosed) throw new Error('the store was closed');
     await this.#inTurn(async () => {

@@ -2,14 +2,12 @@
  * A replica's data directory: a revision store with a copy of some prefixes. It follows the cluster's changes, or is
  * replaced by a new copy. replica-file.ts has what is saved about the copy, and replica-states.ts its directories.
  */
-import { defaultRange } from '../../common/api/default-requests.js';
 import { pairBytes } from '../../common/api/sizes.js';
 import type { KeyValue } from '../../common/api/store-types.js';
 import type { KeyRange } from '../../common/api/watch-types.js';
-import { hex16, NUL, toHex } from '../../common/base/bytes.js';
+import { hex16, toHex } from '../../common/base/bytes.js';
 import type { Clock } from '../../common/base/clock.js';
 import { invariant } from '../../common/base/invariant.js';
-import type { KnownState } from '../../common/history-check.js';
 import { limits } from '../../common/limits.js';
 import type { ClusterId } from '../../common/raft-types.js';
 import type { EventBatch } from '../apply/apply-events.js';
@@ -61,8 +59,6 @@ export class ReplicaStore {
   readonly #inTurn = makeQueue();
   #held: readonly KeyRange[] = [];
   #cluster: ClusterId | null;
-  /** The last change in the copy, once it is known. */
-  #newest: KeyValue | undefined;
   /** Why the last attempt of `recover` failed, and when the next may begin. */
   #recovery: { readonly error: unknown; readonly retry_ms: number } | null = null;
 
@@ -146,6 +142,11 @@ export class ReplicaStore {
     return this.#store.status.revision;
   }
 
+  /** A timeline of the cluster that has the copy's revision, or 0 if none is known. */
+  get timeline(): number {
+    return this.#store.copied_timeline;
+  }
+
   /** The first revision whose events are known. A copy lacks the deletes of its own revision. */
   get eventsFrom(): number {
     return Math.max(this.#store.status.compact_revision, (this.#store.copied_revision ?? 0) + 1);
@@ -153,44 +154,20 @@ export class ReplicaStore {
 
   /* ---- following ------------------------------------------------------------------------------------------------- */
 
-  /** What the cluster must have at the copy's revision, if its history is the same. */
-  describe(): Promise<Omit<KnownState, 'revision'>> {
-    return this.#inTurn(async () => {
-      this.#newest ??= await this.#findNewest();
-      const last = this.#newest;
-      const known = { ranges: this.ranges, count: this.#store.status.keys };
-      if (last === undefined) return known;
-      // [safety] A deleted key, such as a lock, is also absent from a history that never had it.
-      const living = last.version === 0 ? await this.#findNewest() : undefined;
-      if (living === undefined) return { ...known, newest: [last], unchanged_after: last.mod_revision };
-      return { ...known, newest: [last, living], unchanged_after: living.mod_revision };
-    });
-  }
-
-  /** Of the keys that exist, the one that was changed last. The search reads no values. */
-  async #findNewest(): Promise<KeyValue | undefined> {
-    const last = { range_end: NUL, sort_target: 'mod', sort_order: 'descend', keys_only: true, limit: 1 } as const;
-    const search = await this.#store.range({ ...defaultRange(NUL), ...last });
-    const [found] = search.kvs;
-    if (found === undefined) return undefined;
-    const withValue = await this.#store.range(defaultRange(found.key));
-    return withValue.kvs[0];
-  }
-
   /** Writes whole revisions in one synced batch. After a failure, reads go on and writes fail until `recover`. */
-  apply(revisions: EventBatch['revisions'], upTo: number): Promise<FlushResult> {
+  apply(revisions: EventBatch['revisions'], upTo: number, timeline = 0): Promise<FlushResult> {
     return this.#inTurn(async () => {
       // Each time `history_bytes` of events have gathered, the events before them are compacted. So at least that
       // many bytes of events always stay, for watchers that are behind.
       const { history } = this.file.current;
       const isFull = history.bytes >= (this.options.history_bytes ?? limits.replica_history_bytes);
       const next = isFull ? { revision: this.revision, bytes: 0 } : { ...history };
-      const flushed = await this.#write({ revisions, upTo, compact_revision: isFull ? history.revision : -1 });
+      const compact_revision = isFull ? history.revision : -1;
+      const flushed = await this.#write({ revisions, upTo, timeline, compact_revision });
       for (const { events } of flushed.events) {
         for (const { kv } of events) next.bytes += limits.key_memory_bytes + pairBytes(kv);
       }
       this.file.change({ history: next });
-      this.#newest = flushed.events.at(-1)?.events.at(-1)?.kv ?? this.#newest;
       return flushed;
     });
   }
@@ -208,11 +185,11 @@ export class ReplicaStore {
   /* ---- a new copy ------------------------------------------------------------------------------------------------ */
 
   /** Removes an earlier unfinished copy. `replaced` names the cluster whose copy may be given up for another's. */
-  beginCopy(cluster: ClusterId, revision: number, replaced?: ClusterId | null): Promise<Copy> {
+  beginCopy(cluster: ClusterId, revision: number, replaced?: ClusterId | null, timeline = 0): Promise<Copy> {
     return this.#inTurn(async () => {
       this.#requireSuccessor(cluster, revision, replaced);
       const state = await this.#states.begin();
-      const writer = new CopyWriter(state.engine, revision);
+      const writer = new CopyWriter(state.engine, revision, timeline);
       const step = (work: () => Promise<void>): Promise<void> =>
         this.#inTurn(() =>
           this.#states.isUnfinished(state) ? work() : Promise.reject(new Error('the copy has ended')),
@@ -244,7 +221,6 @@ export class ReplicaStore {
     });
     this.#cluster = cluster;
     this.#held = this.ranges;
-    this.#newest = undefined;
     this.lost = null;
     await this.#states.sweep();
   }

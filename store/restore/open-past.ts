@@ -1,5 +1,5 @@
 /** Chooses the backup from which the archive leads to a revision, and reads the keys as of that revision. */
-import { isResultOf } from '../../common/history-check.js';
+import { isResultOf } from '../archive/divergence.js';
 import type { Archive } from '../archive/archive.js';
 import { ArchiveError, type ClusterFiles, type FoundFile } from '../archive/types.js';
 import { BadFileError } from '../bolt/format.js';

@@ -31,11 +31,11 @@ test('a watch has the server checked when a heartbeat is late, and not before', 
   link.suspect = () => void checks++;
   client.watch('k');
   await turn();
-  link.opened[0]?.send({ number: 1, heartbeat: null, responses: [watchResponse([1], 1, { created: true })] });
+  link.opened[0]?.send({ number: 1, heartbeat: null, responses: [watchResponse([1], 5, { created: true })] });
   for (const sent of link.sent.splice(0)) sent.answerAll();
   for (let second = 0; second < 5; second++) {
     await clock.pass(1_000);
-    link.opened[0]?.send({ number: 1, heartbeat: { leader: true, behind: [] }, responses: [] }, 1);
+    link.opened[0]?.send({ number: 1, heartbeat: { leader: true, behind: [] }, responses: [] }, 5);
   }
   assert.equal(checks, 0);
   await clock.pass(1_060);

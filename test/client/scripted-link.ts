@@ -37,7 +37,7 @@ export interface Opened extends WatchOpening {
   /** What the client asked of it since the last call of this. */
   asked(): readonly WatchRequest[];
   /** Sends the client a message, as the member that serves the stream. */
-  send(message: Omit<WatchMessage, 'header' | 'ended'>, revision?: number, session?: number): void;
+  send(message: Omit<WatchMessage, 'header' | 'ended'>, revision?: number, session?: number, timeline?: number): void;
 }
 
 export interface ScriptedLink extends ClientLink {
@@ -164,8 +164,8 @@ export function scriptedLink(): ScriptedLink {
       link.opened.push({
         ...decodeOpening(body).opening,
         asked: () => published.splice(0),
-        send: (message, revision = message.responses.at(-1)?.revision ?? 0, session = 1) => {
-          const whole = { ...message, header: { ...headerNow(), revision }, ended: '' };
+        send: (message, revision = message.responses.at(-1)?.revision ?? 0, session = 1, timeline) => {
+          const whole = { ...message, header: { ...headerNow(), revision, timeline }, ended: '' };
           handlers.message({
             body: encodeWatchMessage(whole, 'msgpack'),
             headers: new Map(),

@@ -1,16 +1,12 @@
 /** How a watcher handles its members' messages: its position advances only with what it has received. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { detailedError, errorOf } from '../../common/api/errors.js';
 import { fromText } from '../../common/base/bytes.js';
 import { revision } from '../../common/raft-types.js';
 import { type WatchEvent, watchResponse } from '../../common/api/watch-types.js';
 import type { CompactedError, WatchOptions, WatchResponse } from '../../client/index.js';
-import type { Answer, Request } from '../../transport/ports/client-api.js';
-import { READ_BEFORE } from '../../client/watch/history-guard.js';
 import { benchOf } from './client-of.js';
 import { turn } from './manual-clock.js';
-import { noAnswer, okAnswer } from './scripted-link.js';
 
 const VALUE = new Uint8Array(1_000);
 
@@ -21,15 +17,6 @@ const putAt = (at: number): WatchEvent => {
     prev_kv: null,
   };
 };
-
-/** Answers the reads with which a watcher compares its last event when it resumes. */
-const findsPutAt =
-  (at: number) =>
-  (request: Request): Answer => {
-    const answer = okAnswer(request);
-    const body = { revision: revision(5), kvs: [putAt(at).event.kv], more: false, count: 1 };
-    return answer.ok && request.op === 'kv.range' ? { ...answer, result: { op: 'kv.range', body } } : answer;
-  };
 
 async function next(reader: AsyncIterator<WatchResponse>): Promise<WatchResponse | undefined> {
   const { value } = (await reader.next()) as IteratorResult<WatchResponse, undefined>;
@@ -187,105 +174,10 @@ test('[safety] B-43 a response in parts is one; where the last of them is lost, 
   link.opened[0]?.send({ number: 9, heartbeat: null, responses: [] });
   await clock.pass(1_000);
   assert.equal(link.opened[1]?.create.start_revision, 3);
-  link.onSent = (message) => message.answerAll(findsPutAt(2));
   link.opened[1]?.send({ number: 1, heartbeat: null, responses: [watchResponse([1], 3, { created: true })] });
   link.opened[1]?.send({ number: 2, heartbeat: null, responses: [partOf(3, true)] });
   link.opened[1]?.send({ number: 3, heartbeat: null, responses: [partOf(3, false)] });
   assert.equal((await next(reader))?.events.length, 2, 'nothing of what was lost comes twice');
-  await client.close();
-});
-
-/** A watcher that has received the put at revision 2, and has lost its member. `resume` accepts it at the next. */
-async function interruptedWatcher(onPut: (value: Uint8Array) => void = () => undefined) {
-  const { client, link, clock } = await benchOf();
-  const seen: string[] = [];
-  const watcher = client.watch('k', { startRevision: 2 });
-  watcher.on('put', ({ kv }) => onPut(kv.value));
-  watcher.on('connected', () => seen.push('connected'));
-  watcher.on('error', ({ message }) => seen.push(message));
-  await turn();
-  const created = { number: 1, heartbeat: null, responses: [watchResponse([1], 2, { created: true })] };
-  link.opened[0]?.send(created);
-  link.opened[0]?.send({ number: 2, heartbeat: null, responses: [watchResponse([1], 2, { events: [putAt(2)] })] });
-  link.opened[0]?.send({ number: 9, heartbeat: null, responses: [] });
-  await clock.pass(1_000);
-  const resume = async (answer: (request: Request) => Answer): Promise<void> => {
-    link.onSent = (message) => message.answerAll(answer);
-    link.opened[1]?.send(created);
-    await clock.pass(500);
-    await client.close();
-  };
-  return { seen, resume };
-}
-
-test('[safety] a value that the application has overwritten does not look like another history', async () => {
-  const { seen, resume } = await interruptedWatcher((value) => value.fill(1));
-  await resume(findsPutAt(2));
-  assert.deepEqual(seen, ['connected', 'connected']);
-});
-
-test('[safety] a check of the history that a rate limit has refused is repeated', async () => {
-  const { seen, resume } = await interruptedWatcher();
-  const refusals = [noAnswer(detailedError('RequestTooManyRequests', 'the rule allows 1 reads-per-second'))];
-  await resume((request) => refusals.pop() ?? findsPutAt(3)(request));
-  assert.equal(seen.at(-1), 'etcdserver: cluster ID mismatch');
-});
-
-test('a check whose reads use up a rate repeats only the refused one, and so comes to an end', async () => {
-  const { client, link, clock } = await benchOf();
-  const before = { [READ_BEFORE]: { count: 1, newest: putAt(2).event.kv } };
-  client.watch('k', { startRevision: 3, ...before });
-  await clock.pass(600);
-  const overRate = noAnswer(detailedError('RequestTooManyRequests', 'the rule allows 1 read-bytes-per-second'));
-  let valueReads = 0;
-  let isInDebt = false;
-  const answer = (request: Request): Answer => {
-    const wasInDebt = isInDebt;
-    isInDebt = request.op === 'kv.range' && !request.body.keys_only && !request.body.count_only;
-    if (isInDebt) valueReads++;
-    return wasInDebt ? overRate : findsPutAt(2)(request);
-  };
-  link.onSent = (message) => message.answerAll(answer);
-  link.opened.at(-1)?.send({ number: 1, heartbeat: null, responses: [watchResponse([1], 5, { created: true })] });
-  await clock.pass(500);
-  assert.equal(valueReads, 1);
-  await client.close();
-});
-
-test('[safety] at a replica that is cut off, the checks of all watchers wait behind one, and end later', async () => {
-  const { client, link, clock } = await benchOf({ replica: 'shop' });
-  const before = { [READ_BEFORE]: { count: 1, newest: putAt(2).event.kv } };
-  const ids = Array.from({ length: 20 }, (_, at) => at + 1);
-  const errors: string[] = [];
-  const watchers = ids.map(() => client.watch('k', { startRevision: 3, ...before }));
-  for (const watcher of watchers) watcher.on('error', ({ message }) => errors.push(message));
-  await clock.pass(600);
-  let refused = 0;
-  const refuse = (): Answer => {
-    refused++;
-    return noAnswer(errorOf('NoLeader'));
-  };
-  link.onSent = (message) => message.answerAll(refuse);
-  const responses = ids.map((id) => watchResponse([id], 5, { created: true }));
-  link.opened.at(-1)?.send({ number: 1, heartbeat: null, responses });
-  await clock.pass(500);
-  assert.ok(refused >= ids.length && refused < 2 * ids.length, `${refused} reads were refused`);
-  link.onSent = (message) => message.answerAll(findsPutAt(3));
-  await clock.pass(200);
-  assert.deepEqual(errors, Array(ids.length).fill('etcdserver: cluster ID mismatch'));
-  await client.close();
-});
-
-test('[safety] a watcher that starts long after the read of its view compares that read', async () => {
-  const { client, link, clock } = await benchOf();
-  const before = { [READ_BEFORE]: { count: 1, newest: putAt(2).event.kv } };
-  const errors: string[] = [];
-  client.watch('k', { startRevision: 3, ...before }).on('error', ({ message }) => errors.push(message));
-  await clock.pass(600);
-  link.onSent = (message) => message.answerAll(findsPutAt(3));
-  link.opened.at(-1)?.send({ number: 1, heartbeat: null, responses: [watchResponse([1], 5, { created: true })] });
-  await clock.pass(100);
-  assert.deepEqual(errors, ['etcdserver: cluster ID mismatch']);
   await client.close();
 });
 

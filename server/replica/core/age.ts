@@ -13,6 +13,8 @@ export class Age {
   readonly now_ms: () => number;
   /** The copy has all that the cluster had at this time. */
   #current_ms = -Infinity;
+  /** When a write was last answered that the copy lacked. */
+  #missed_ms = -Infinity;
   /** The probes whose revisions the copy has not reached. */
   #awaited: { readonly revision: number; readonly began_ms: number }[] = [];
 
@@ -49,8 +51,15 @@ export class Age {
 
   noteWrite(reached = this.checkedRevision()): void {
     for (const { revision, began_ms } of this.#awaited)
-      if (revision <= reached) this.#current_ms = Math.max(this.#current_ms, began_ms);
+      if (revision <= reached && began_ms > this.#missed_ms) this.#current_ms = Math.max(this.#current_ms, began_ms);
     this.#awaited = this.#awaited.filter(({ revision }) => revision > reached);
+  }
+
+  /** [safety] The age is unknown until the copy has that write, so that `--stale-reads` serves no read without it. */
+  noteMissedWrite(): Promise<void> {
+    this.#missed_ms = this.now_ms();
+    this.#current_ms = -Infinity;
+    return this.store.file.forgetContact();
   }
 
   /** Stores the time of the last contact. It runs while cut off too, to follow a wall clock that is set back. */

@@ -8,7 +8,7 @@ import { compareBytes, concatBytes, NUL } from '../../../common/base/bytes.js';
 import type { Clock } from '../../../common/base/clock.js';
 import type { ClusterId } from '../../../common/raft-types.js';
 import type { ReplicaStore } from '../../../store/replica/replica-store.js';
-import { DivergedError, Feed } from './feed.js';
+import { Feed } from './feed.js';
 import type { Upstream } from './upstream.js';
 
 interface Parts {
@@ -17,6 +17,8 @@ interface Parts {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly cluster: ClusterId;
+  /** The upstream's `history` that is copied. */
+  readonly history: number;
   /** The highest revision that a client of the replica has seen. The new copy must not be older. */
   readonly floor: () => number;
 }
@@ -31,20 +33,16 @@ const REPORT_MS = 30_000;
 
 /** Makes one copy. After an outage it goes on at the page where it stopped. */
 export class Copier implements CopyEnds<RangePage> {
-  /** The new copy's revision is fixed, so a write that is answered from now on would be missing from it. */
-  isFinishing = false;
   /** A write has failed, so the draft is of no use. */
-  hasFailed = false;
+  #hasFailed = false;
   readonly #copy: PagedCopy<RangePage>;
   readonly #began_ms: number;
   #reported_ms: number;
   /** The position in `upstream.ranges` of the range that is being read. */
   #rangeIndex = 0;
   #keys = 0;
-  /** The last change in the draft. Undefined while the draft is empty. */
-  #newest: KeyValue | undefined;
+  #isEmpty = true;
   #feed: Feed | null = null;
-  #isInstalled = false;
 
   constructor(private readonly parts: Parts) {
     this.#copy = new PagedCopy(parts.clock, this);
@@ -52,8 +50,9 @@ export class Copier implements CopyEnds<RangePage> {
     this.#reported_ms = this.#began_ms;
   }
 
-  get cluster(): ClusterId {
-    return this.parts.cluster;
+  /** Whether it can go on with a copy of this cluster and history. */
+  copies(cluster: ClusterId, history: number): boolean {
+    return cluster === this.parts.cluster && history === this.parts.history && !this.#hasFailed;
   }
 
   get progress(): CopyProgress {
@@ -65,15 +64,13 @@ export class Copier implements CopyEnds<RangePage> {
   /** Resolves when the new copy serves, with the feed that goes on from it, if there is one. Calls must not overlap. */
   async run(signal: AbortSignal): Promise<Feed | null> {
     try {
-      if (this.#newest === undefined) await this.parts.store.draft.clear();
+      if (this.#isEmpty) await this.parts.store.draft.clear();
       const revision = await this.#copy.run(signal);
       await this.#install(revision);
       return this.#feed;
     } catch (error) {
-      this.hasFailed = !(error instanceof QuorateError);
+      this.#hasFailed = !(error instanceof QuorateError);
       throw error;
-    } finally {
-      this.isFinishing = false;
     }
   }
 
@@ -82,12 +79,11 @@ export class Copier implements CopyEnds<RangePage> {
   }
 
   async #install(revision: number): Promise<void> {
-    const { store, cluster } = this.parts;
-    const copy = await store.beginCopy(cluster, revision, store.cluster);
+    const { store, cluster, upstream, history } = this.parts;
+    const copy = await store.beginCopy(cluster, revision, store.cluster, upstream.timelineOf(revision, history));
     try {
       for await (const kvs of store.draft.pages()) await copy.add(kvs);
       await copy.finish();
-      this.#isInstalled = true;
     } finally {
       await copy.abort();
     }
@@ -98,13 +94,14 @@ export class Copier implements CopyEnds<RangePage> {
   /* ---- called by the paged copy --------------------------------------------------------------------------------- */
 
   async readPage({ revision, limit, after }: PageRequest, signal: AbortSignal): Promise<RangePage> {
-    const { upstream, cluster } = this.parts;
+    const { upstream, cluster, history } = this.parts;
     const { key = NUL, range_end } = upstream.ranges[this.#rangeIndex] ?? {};
     // At the beginning of a range, `after` is the last key of the range before.
     const from = after !== undefined && compareBytes(after, key) >= 0 ? concatBytes([after, NUL]) : key;
     const page = await upstream.range({ key: from, ...(range_end && { range_end }), revision, limit }, signal);
-    // [safety] Another cluster has answered. The next probe decides whether that one may be copied.
-    if (page.header.cluster_id !== cluster) throw errorOf('NoLeader');
+    await upstream.confirm(page.header);
+    // [safety] Another cluster or history has answered. The next probe decides whether that one may be copied.
+    if (page.header.cluster_id !== cluster || upstream.history !== history) throw errorOf('NoLeader');
     upstream.probes.noteData();
     const more = page.more || this.#rangeIndex + 1 < upstream.ranges.length;
     return { clusterId: cluster, revision: page.revision, kvs: page.kvs, more, endsRange: !page.more };
@@ -125,19 +122,13 @@ export class Copier implements CopyEnds<RangePage> {
   }
 
   watchAfter(revision: number): Changes {
-    const { upstream, cluster } = this.parts;
-    const feed = new Feed(upstream, cluster, revision, () => this.#describe());
+    const { upstream, cluster, history } = this.parts;
+    const feed = new Feed(upstream, cluster, revision, history);
     this.#feed = feed;
     return {
-      get isInterrupted() {
-        return feed.isInterrupted;
-      },
       storeNext: async (wanted, signal) => {
         feed.want(wanted);
-        const { revisions, upTo } = await feed.next(signal).catch((error: unknown) => {
-          // A history that went back halts a copy that serves. A draft only starts over, as in another cluster.
-          throw error instanceof DivergedError ? errorOf('ClusterIDMismatch') : error;
-        });
+        const { revisions, upTo } = await feed.next(signal);
         await this.#store(revisions.flatMap(({ events }) => events.map(({ kv }) => kv)));
         return upTo;
       },
@@ -149,28 +140,20 @@ export class Copier implements CopyEnds<RangePage> {
   }
 
   lastRevision(): number {
-    this.isFinishing = true;
     return this.parts.floor();
   }
 
   async startOver(why: unknown): Promise<void> {
     const { logger, store } = this.parts;
     logger.warn('the copy starts over, because it cannot follow the changes since it began', { reason: String(why) });
-    this.isFinishing = false;
     this.#rangeIndex = 0;
     this.#keys = 0;
-    this.#newest = undefined;
+    this.#isEmpty = true;
     await store.draft.clear();
   }
 
-  /** Describes the draft to the feed. The feed outlives the draft, and then gets the description of the store. */
-  async #describe(): ReturnType<ReplicaStore['describe']> {
-    const { store, upstream } = this.parts;
-    return this.#isInstalled ? store.describe() : { newest: this.#newest && [this.#newest], ranges: upstream.ranges };
-  }
-
   #store(kvs: readonly KeyValue[]): Promise<void> {
-    for (const kv of kvs) if (kv.mod_revision >= (this.#newest?.mod_revision ?? 0)) this.#newest = kv;
+    this.#isEmpty &&= kvs.length === 0;
     return this.parts.store.draft.write(kvs);
   }
 }

@@ -1,7 +1,7 @@
 /**
  * A running replica. Its tracker keeps the copy up to date, and `local-reads.ts` and `local-watches.ts` serve from it.
- * [safety] While the replica is cut off, the copy answers every read. So a write of its keys is answered only when
- * the copy has that write: a caller then reads its own writes, and a contender sees the holder of a lock.
+ * [safety] While the replica is cut off, the copy answers reads. So a write of its keys is answered only when the copy
+ * has that write: a caller then reads its own writes. A new copy may take long, so no answer waits for that.
  */
 import {
   adoptCluster,
@@ -48,6 +48,14 @@ const TICK_MS = 100;
 const REQUEST_TIMEOUT_MS = 10_000;
 /** How long a start waits for the cluster's first answer. */
 const FIRST_CONTACT_MS = 1_500;
+
+/** Reports the revision after which it starts, not the older one of the copy: its client resumes from there. */
+class WatchAfterFloor extends WatchAdapter {
+  override created(header: Header): void {
+    const { revision = header.revision } = this;
+    super.created({ ...header, revision }, revision);
+  }
+}
 
 export class Replica {
   readonly #tracker: Tracker;
@@ -178,8 +186,9 @@ export class Replica {
   /** The header names the cluster that gets the replica's requests. While cut off, it names that of the copy. */
   header(): Header {
     const { cluster, revision } = this.#tracker;
-    if (this.isConnected && cluster !== null) return { ...this.#headerOfCopy(revision || 1), cluster_id: cluster };
-    return this.#headerOfCopy(this.options.store.revision);
+    if (!this.isConnected || cluster === null) return this.#headerOfCopy(this.options.store.revision);
+    if (revision > 0) return this.#headerOfCopy(revision);
+    return { ...this.#headerOfCopy(1), cluster_id: cluster, timeline: undefined };
   }
 
   /** Whether the copy has all keys of this range. */
@@ -201,18 +210,10 @@ export class Replica {
     return this.#tracker.upstream.read(request, signal);
   }
 
-  /** Resolves when a write of these keys may be sent. Throws if its answer would wait long for a new copy. */
-  async admitWrite(changed: readonly KeyRange[], { signal }: WaitLimit): Promise<void> {
-    const maySend = (): boolean => this.#tracker.state !== 'copying' || !this.#isInCopy(changed);
-    if (maySend()) return;
-    await this.#waiters.until(maySend, { timeout_ms: this.#tracker.probes.patience_ms, signal }).catch(() => {
-      throw errorOf('NoLeader');
-    });
-  }
-
   /**
    * [safety] Resolves when an answer of the cluster may be passed on, which is when the copy has its revision. A copy
-   * that is far behind is awaited only if it holds a key that the request has `changed`. Throws if the link fails.
+   * that is far behind is awaited only if it holds a key that the request has `changed`, and a new copy
+   * never. Throws if the link fails.
    */
   async awaitCopy(header: Header, changed: readonly KeyRange[], limit: WaitLimit): Promise<void> {
     const tracker = this.#tracker;
@@ -220,21 +221,16 @@ export class Replica {
     const deadline_ms = tracker.revision < tracker.floor ? -Infinity : tracker.probes.catchUpDeadline();
     const isFarBehind = (): boolean => tracker.state !== 'following' || this.options.clock.now_ms() > deadline_ms;
     const isForeign = (): boolean => header.cluster_id !== tracker.cluster;
-    const mayPass = (): boolean =>
-      tracker.revision >= header.revision || (this.isConnected && isFarBehind() && !this.#isInCopy(changed));
+    const isInCopy = changed.some((range) => overlaps(this.options.store.ranges, range));
+    const mayOvertake = (): boolean => tracker.state === 'copying' || (this.isConnected && isFarBehind() && !isInCopy);
+    const mayPass = (): boolean => tracker.revision >= header.revision || mayOvertake();
     const isDecided = (): boolean => !this.isConnected || isForeign() || mayPass();
     if (!isForeign()) tracker.want(header.revision);
     while (!isDecided()) await this.#waiters.until(isDecided, limit);
     if (isForeign()) throw errorOf('ClusterIDMismatch', true);
     if (!mayPass()) throw cutOff('cannot reach this revision');
     tracker.noteAnswered(header.revision);
-  }
-
-  /** Whether the copy that serves, or the one that is about to, holds any of these keys. */
-  #isInCopy(ranges: readonly KeyRange[]): boolean {
-    const { store } = this.options;
-    const held = this.#tracker.isFinishingCopy ? store.ranges : store.held;
-    return ranges.some((range) => overlaps(held, range));
+    if (isInCopy && tracker.revision < header.revision) await tracker.age.noteMissedWrite();
   }
 
   /* ---- watches -------------------------------------------------------------------------------------------------- */
@@ -257,7 +253,8 @@ export class Replica {
     // [safety] A watcher that starts "now" must not get events from before an answer that was passed on.
     const isBehind = given.start_revision === 0 && this.isConnected && revision < floor;
     const create = isBehind ? { ...given, start_revision: floor + 1 } : given;
-    return new WatchAdapter(create, () => this.#streams.take(create, false), this.local.state, ANONYMOUS, listener);
+    const Adapter = isBehind ? WatchAfterFloor : WatchAdapter;
+    return new Adapter(create, () => this.#streams.take(create, false), this.local.state, ANONYMOUS, listener);
   }
 
   /** [safety] A watcher's revision means nothing in another cluster, whose revision may even be lower. */
@@ -283,7 +280,7 @@ export class Replica {
 
   /** A replica has no member id, term or log index, so it gives those of the last probe. */
   #headerOfCopy(revision: number): Header {
-    const { cluster } = this.options.store;
+    const { cluster, timeline } = this.options.store;
     const probed = this.#tracker.probedHeader;
     return {
       member_id: 0n as MemberId,
@@ -292,6 +289,7 @@ export class Replica {
       ...probed,
       cluster_id: cluster ?? probed?.cluster_id ?? (0n as ClusterId),
       revision,
+      timeline: timeline || undefined,
       age_ms: this.age_ms ?? Infinity,
     };
   }

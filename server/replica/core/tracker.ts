@@ -2,7 +2,7 @@
 import { type Actor, createActor, fromCallback } from 'xstate';
 import type { Logger } from '../../../actors/ports.js';
 import { REVISION_JUMP } from '../../../actors/succession/successor.js';
-import { type Connection, isCompacted, pause } from '../../../client/internal.js';
+import { type Connection, isCompacted, judgePosition, lossOf, pause } from '../../../client/internal.js';
 import { errorOf, isAboutRights, isError, QuorateError } from '../../../common/api/errors.js';
 import type { CopyProgress, ReplicaState } from '../../../common/api/replica-status.js';
 import type { Header } from '../../../common/api/store-types.js';
@@ -15,7 +15,7 @@ import type { FlushResult } from '../../../store/ports.js';
 import type { ReplicaStore } from '../../../store/replica/replica-store.js';
 import { Age } from './age.js';
 import { Copier } from './copier.js';
-import { DivergedError, Feed } from './feed.js';
+import { Feed } from './feed.js';
 import { Probes } from './probes.js';
 import { Upstream } from './upstream.js';
 
@@ -50,6 +50,8 @@ export class Tracker {
   #cluster: ClusterId | null;
   /** The highest revision of `#cluster` in an answer that was passed on. */
   #answered = 0;
+  /** The upstream's `history` that the copy is known to be part of. */
+  #checkedHistory = -1;
   #copier: Copier | null = null;
   #feed: Feed | null = null;
   /** The copying or following of the chart's last state. The next state's work begins when this has ended. */
@@ -103,7 +105,7 @@ export class Tracker {
 
   /** [safety] The copy's revision, but 0 while the cluster's history may have gone back unseen. */
   get checkedRevision(): number {
-    return this.#feed?.isChecked ? this.revision : 0;
+    return this.#checkedHistory === this.upstream.history ? this.revision : 0;
   }
 
   /** The highest revision of `cluster` that a client of this replica may have seen. */
@@ -113,10 +115,6 @@ export class Tracker {
 
   get progress(): CopyProgress | null {
     return this.#copier?.progress ?? null;
-  }
-
-  get isFinishingCopy(): boolean {
-    return this.#copier?.isFinishing === true;
   }
 
   /** The cluster's revision at a moment after this call. */
@@ -145,7 +143,6 @@ export class Tracker {
   /** Turns a failure of the cluster or of the store into an event of the chart. */
   fail(error: unknown): void {
     if (isCompacted(error)) return this.#send({ type: 'outdated' });
-    if (error instanceof DivergedError) return this.#haltForGood(error.message);
     const { store, clock } = this.options;
     const isOutage = error instanceof QuorateError && error.code === 'Unavailable';
     // The next probe decides about another cluster, so it is not put off.
@@ -215,11 +212,30 @@ export class Tracker {
       // [safety] The probe is linearizable, and `floor` was seen before it began. So the history has gone back.
       this.#noteWentBack(floor, header.revision);
     }
+    if (header.cluster_id === this.#cluster && !this.#hasDiverged) await this.#checkCopy(header);
     if (header.cluster_id !== this.#cluster || this.#hasDiverged) throw errorOf('NoLeader');
     this.probedHeader = header;
     this.age.noteProbe(header.revision, began_ms);
     this.want(header.revision);
     return header.revision;
+  }
+
+  /** Asks whether the copy is part of the history that has answered: at the start, and whenever a history is lost. */
+  async #checkCopy(header: Header): Promise<void> {
+    const { upstream } = this;
+    await upstream.confirm(header);
+    const { history } = upstream;
+    if (this.#checkedHistory === history) return;
+    const position = { timeline: this.options.store.timeline, revision: this.revision };
+    // Without a timeline, the probe's revision is all that can be compared.
+    const isKnown = position.revision > 0 && position.timeline !== 0;
+    const verdict = isKnown ? await judgePosition(upstream.connection.state, position) : 'valid';
+    if (upstream.history !== history) throw errorOf('NoLeader');
+    // Probes overlap, so another one may have come first.
+    if (this.#checkedHistory === history) return;
+    if (verdict === 'lost') return this.#haltForGood(lossOf(position));
+    if (verdict === 'compacted') this.#send({ type: 'outdated' });
+    this.#checkedHistory = history;
   }
 
   get #hasDiverged(): boolean {
@@ -296,9 +312,11 @@ export class Tracker {
 
   /** The copier that an outage has interrupted, if it can go on, or a new one. */
   #copierFor(cluster: ClusterId): Copier {
-    if (this.#copier?.cluster === cluster && !this.#copier.hasFailed) return this.#copier;
+    const history = this.#checkedHistory;
+    if (this.#copier?.copies(cluster, history)) return this.#copier;
+    const { upstream } = this;
     this.#copier?.close();
-    this.#copier = new Copier({ ...this.options, upstream: this.upstream, cluster, floor: () => this.floor });
+    this.#copier = new Copier({ ...this.options, upstream, cluster, history, floor: () => this.floor });
     return this.#copier;
   }
 
@@ -313,12 +331,12 @@ export class Tracker {
 
   async #storeChanges(signal: AbortSignal): Promise<void> {
     const { store } = this.options;
-    this.#feed ??= new Feed(this.upstream, store.cluster as ClusterId, store.revision, () => store.describe());
+    this.#feed ??= new Feed(this.upstream, store.cluster as ClusterId, store.revision, this.#checkedHistory);
     const feed = this.#feed;
     feed.want(this.probedHeader?.revision ?? 0);
     for (;;) {
-      const { revisions, upTo } = await feed.next(signal);
-      const flushed = await store.apply(revisions, upTo);
+      const { revisions, upTo, timeline } = await feed.next(signal);
+      const flushed = await store.apply(revisions, upTo, timeline);
       this.age.noteWrite();
       this.listener.written(flushed);
     }

@@ -3,6 +3,8 @@ import type { Logger } from '../../../actors/ports.js';
 import {
   CompactedWatchError,
   type Connection,
+  continuesHistory,
+  historyNumber,
   pause,
   routeTo,
   type StreamPool,
@@ -10,7 +12,7 @@ import {
   watchesOf,
 } from '../../../client/internal.js';
 import { defaultRange } from '../../../common/api/default-requests.js';
-import { isError, isOverRate, type QuorateError } from '../../../common/api/errors.js';
+import { errorOf, isError, isOverRate, type QuorateError } from '../../../common/api/errors.js';
 import type { Header, RangeRequest, RangeResult } from '../../../common/api/store-types.js';
 import { type KeyRange, WATCH_FILTERS } from '../../../common/api/watch-types.js';
 import { NUL } from '../../../common/base/bytes.js';
@@ -70,6 +72,27 @@ export class Upstream {
       this.#hasRateLimits = true;
       return this.header();
     }
+  }
+
+  /** Changes whenever the revisions that the cluster has shown so far lose their meaning. */
+  get history(): number {
+    return historyNumber(this.connection.state);
+  }
+
+  /** Resolves when `history` accounts for this header. Throws if the cluster does not answer the check for that. */
+  async confirm(header: Header): Promise<void> {
+    const { state } = this.connection;
+    while (!continuesHistory(state, header)) {
+      if (state.history.check === null) throw errorOf('NoLeader');
+      await state.history.check;
+    }
+  }
+
+  /** A timeline that has this revision of `history`, or 0. Throws if that history is lost. */
+  timelineOf(revision: number, history: number): number {
+    if (history !== this.history) throw errorOf('ClusterIDMismatch');
+    const { furthest } = this.connection.state.history;
+    return revision <= furthest.revision ? furthest.timeline : 0;
   }
 
   /** Repeats `run` after a refusal by a rate limit and after the loss of one member, because neither is an outage. */

@@ -76,7 +76,6 @@ export class Router implements ClusterPort {
 
   readonly contend: ClusterPort['contend'] = async (name, lease, value, by) => {
     const queue = [contenders(name)];
-    await this.replica.admitWrite(queue, by);
     if (!this.replica.isConnected) throw errorOf('NoLeader');
     try {
       const key = await this.#whileConnected(by.signal, (signal) =>
@@ -122,7 +121,6 @@ export class Router implements ClusterPort {
 
   /** Sends a request to the cluster, and holds its answer back until the copy has that answer's revision. */
   async #passOn(request: Request, how: RequestOptions, changed: readonly KeyRange[]): Promise<Answered> {
-    await this.replica.admitWrite(changed, how);
     const { floor } = this.replica;
     let answered: Answered;
     try {
@@ -207,7 +205,7 @@ function revealsKeys({ op }: Request, answered: Answered): boolean {
   if ('result' in answered && answered.result.op === 'lease.keepalive') {
     return answered.result.body.leases.some(({ ttl_ms }) => ttl_ms <= 0);
   }
-  return op !== 'maintenance.status' && op !== 'cluster.list' && !op.startsWith('auth.');
+  return op !== 'maintenance.status' && op !== 'cluster.list' && op !== 'kv.timeline' && !op.startsWith('auth.');
 }
 
 /** Lowers the answer's revision to the copy's, as if it came from a member that has applied no more. */

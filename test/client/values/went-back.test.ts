@@ -1,100 +1,208 @@
-/** A view whose last change is a deletion, and whose cluster comes back with the same or with another history. */
+/** A client whose cluster comes back with the same history or with another. Real stores answer its requests. */
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
-import { type Client, openView } from '../../../client/index.js';
-import { READ_BEFORE, type ReadBefore } from '../../../client/watch/history-guard.js';
+import { test, type TestContext } from 'node:test';
+import { type ConnectOptions, openView } from '../../../client/index.js';
+import { type ErrorName, errors } from '../../../common/api/errors.js';
 import { watchResponse } from '../../../common/api/watch-types.js';
 import { toText } from '../../../common/base/bytes.js';
+import { limits } from '../../../common/limits.js';
+import { mirror } from '../../../client/values/mirror.js';
 import { MemoryEngineFactory } from '../../../store/engine/memory-engine.js';
 import { MvccStore } from '../../../store/mvcc.js';
-import { testCluster } from '../../../test-kit/testing/index.js';
-import { bytesOf, Driver, eagerClock, put, remove, type Step } from '../../store/kv-steps.js';
+import type { Answer, Request, Result } from '../../../transport/ports/client-api.js';
+import { beginTimeline, bytesOf, compact, Driver, eagerClock, put, remove, type Step } from '../../store/kv-steps.js';
 import { benchOf } from '../client-of.js';
-import { okAnswer, type Sent } from '../scripted-link.js';
+import { noAnswer, okAnswer, type Sent } from '../scripted-link.js';
 
-const FIRST = put('f/a', 'old');
+const MISMATCH = errors.ClusterIDMismatch.message;
+/** Up to the copy of the data directory, and from there to revision 5. */
+const COPIED = [beginTimeline(1), put('f/a', 'old')];
 const LOCKED_WRITE = [put('f/a', 'new'), put('f/lock'), remove('f/lock')];
+const SEEN = [...COPIED, ...LOCKED_WRITE];
+const ELECTED = [...SEEN, beginTimeline(2), put('f/b', 'later')];
+const PUT_BACK = [...COPIED, beginTimeline(3), put('z'), put('z'), put('z'), put('f/b', 'other')];
+const RANGES = [{ key: bytesOf('f/'), range_end: bytesOf('f0') }];
 
-async function storeAfter(...steps: Step[]): Promise<MvccStore> {
+async function storeAfter(steps: readonly Step[]): Promise<MvccStore> {
   const kv = new MvccStore(new MemoryEngineFactory(), eagerClock);
   await kv.open('state');
   await new Driver(kv).run(...steps);
   return kv;
 }
 
-async function answerFrom(kv: MvccStore, message: Sent): Promise<void> {
-  const answers = [];
-  for (const { number, request } of message.requests) {
-    const answer = okAnswer(request);
-    if (answer.ok && request.op === 'kv.range') {
-      const body = await kv.range(request.body);
-      const header = { ...answer.header, revision: body.revision };
-      answers.push({ number, answer: { ok: true, header, result: { op: 'kv.range', body } } as const });
-    } else answers.push({ number, answer });
+async function answerFrom(kv: MvccStore, request: Request): Promise<Answer> {
+  const answer = okAnswer(request);
+  if (!answer.ok || (request.op !== 'kv.range' && request.op !== 'kv.timeline')) return answer;
+  const body = request.op === 'kv.range' ? await kv.range(request.body) : kv.judge(request.body);
+  const header = { ...answer.header, revision: body.revision, timeline: kv.timelineOf(body.revision) };
+  return { ok: true, header, result: { op: request.op, body } as Result };
+}
+
+async function clusterAfter(t: TestContext, steps: readonly Step[], options: ConnectOptions = {}) {
+  const { client, link, clock } = await benchOf({ ...options, unprimed: true });
+  t.after(() => client.close());
+  const cluster = { kv: await storeAfter(steps), asked: [] as string[], refusal: null as ErrorName | null };
+  const answerAll = async ({ requests, answer }: Sent): Promise<void> => {
+    const answers = [];
+    for (const { number, request } of requests) {
+      if (request.op.startsWith('kv.')) cluster.asked.push(request.op);
+      const refusal = request.op === 'kv.timeline' ? cluster.refusal : null;
+      answers.push({ number, answer: refusal === null ? await answerFrom(cluster.kv, request) : noAnswer(refusal) });
+    }
+    answer(answers, true);
+  };
+  link.onSent = (message) => void answerAll(message);
+
+  /** Accepts the watcher of the last stream, and sends it the events that this member has. */
+  const accept = async (kv = cluster.kv): Promise<void> => {
+    await clock.pass(600);
+    const stream = link.opened.at(-1);
+    assert.ok(stream !== undefined);
+    const { watch_id, start_revision: from } = stream.create;
+    const { revision } = kv.status;
+    const { revisions } = await kv.history({ ranges: RANGES, from, prev_kv: false, bytes_max: 1e6, revisions_max: 9 });
+    const events = revisions.flatMap((each) => each.events);
+    const responses = [
+      watchResponse([watch_id], revision, { created: true }),
+      watchResponse([watch_id], revision, { events }),
+    ];
+    stream.send({ number: 1, heartbeat: null, responses }, revision, 1, kv.timelineOf(revision));
+    await clock.pass(100);
+  };
+  const loseMember = (): void => link.opened.at(-1)?.send({ number: 9, heartbeat: null, responses: [] });
+  const resumeAfter = async (later: readonly Step[]): Promise<void> => {
+    cluster.kv = await storeAfter(later);
+    loseMember();
+    await accept();
+  };
+  const heartbeat = async (): Promise<void> => {
+    await clock.pass(1_000);
+    const { revision } = cluster.kv.status;
+    const message = { number: 1, heartbeat: { leader: true, behind: [] }, responses: [] };
+    link.opened.at(-1)?.send(message, revision, 1, cluster.kv.timelineOf(revision));
+    await clock.pass(100);
+  };
+  /** The values that a watcher gets after its start, and its error. */
+  const watch = async (): Promise<string[]> => {
+    const seen: string[] = [];
+    const watcher = client.watch('f/', { prefix: true, startRevision: cluster.kv.status.revision + 1 });
+    watcher.on('put', ({ kv }) => seen.push(toText(kv.value) ?? ''));
+    watcher.on('error', ({ message }) => seen.push(message));
+    await accept();
+    cluster.asked = [];
+    return seen;
+  };
+  return { client, link, clock, cluster, accept, loseMember, resumeAfter, heartbeat, watch };
+}
+
+test('a reconnect within a timeline asks nothing, and one after an election asks once', async (t) => {
+  const { cluster, watch, resumeAfter } = await clusterAfter(t, SEEN);
+  const seen = await watch();
+  await resumeAfter(SEEN);
+  assert.deepEqual(cluster.asked, []);
+  await resumeAfter(ELECTED);
+  await resumeAfter(ELECTED);
+  assert.deepEqual([seen, cluster.asked], [['later'], ['kv.timeline']]);
+});
+
+for (const [how, steps] of Object.entries({
+  'has passed its revision': PUT_BACK,
+  'has made the same changes again': [...COPIED, beginTimeline(3), ...LOCKED_WRITE],
+  'is compacted': [...PUT_BACK, compact(6)],
+  'is from before the first timeline': [put('z'), put('z'), put('z'), put('z'), put('f/b', 'other')],
+})) {
+  test(`[safety] a watcher gets no event of another history that ${how}`, async (t) => {
+    const { watch, resumeAfter } = await clusterAfter(t, SEEN);
+    const seen = await watch();
+    await resumeAfter(steps);
+    assert.deepEqual(seen, [MISMATCH]);
+  });
+}
+
+test('a member that lags raises no alarm, whichever timeline it shows', async (t) => {
+  const { cluster, watch, loseMember, accept } = await clusterAfter(t, ELECTED);
+  const seen = await watch();
+  for (const steps of [COPIED, [put('z')], COPIED]) {
+    loseMember();
+    await accept(await storeAfter(steps));
   }
-  message.answer(answers, true);
-}
+  assert.deepEqual([seen, cluster.asked], [[], ['kv.timeline', 'kv.timeline']]);
+});
 
-/** The view sees LOCKED_WRITE, loses its member, and resumes at one that has made these steps instead. */
-async function resumedAfter(...steps: Step[]) {
-  const { client, link, clock } = await benchOf();
-  let kv = await storeAfter(FIRST);
-  link.onSent = (message) => void answerFrom(kv, message);
+test('without timelines, only a member that is behind has the revision checked', async (t) => {
+  const steps = [put('z'), ...LOCKED_WRITE];
+  const { cluster, watch, loseMember, accept, resumeAfter } = await clusterAfter(t, steps);
+  const seen = await watch();
+  await resumeAfter(steps);
+  assert.deepEqual(cluster.asked, []);
+  loseMember();
+  await accept(await storeAfter([put('z')]));
+  assert.deepEqual([seen, cluster.asked], [[], ['kv.range']]);
+  await resumeAfter([put('z')]);
+  assert.deepEqual(seen, [MISMATCH]);
+});
+
+test('[safety] a position that is older than all timelines ends its watcher as compacted', async (t) => {
+  const { watch, resumeAfter } = await clusterAfter(t, SEEN);
+  const seen = await watch();
+  const elections = Array.from({ length: limits.timelines_max }, (_, at) => beginTimeline(at + 2));
+  await resumeAfter([...SEEN, ...elections, put('f/b', 'later')]);
+  assert.deepEqual(seen, [errors.Compacted.message]);
+  assert.deepEqual(await watch(), []);
+});
+
+test('[safety] events wait while the check gets no answer', async (t) => {
+  const { cluster, watch, resumeAfter, heartbeat } = await clusterAfter(t, SEEN);
+  const seen = await watch();
+  cluster.refusal = 'NoLeader';
+  await resumeAfter(ELECTED);
+  await heartbeat();
+  await heartbeat();
+  assert.deepEqual(seen, []);
+  cluster.refusal = null;
+  await heartbeat();
+  assert.deepEqual(seen, ['later']);
+});
+
+test('at a replica that is cut off, a watcher goes on, and ends when the check is answered', async (t) => {
+  const { cluster, watch, resumeAfter, heartbeat } = await clusterAfter(t, SEEN, { replica: 'shop' });
+  const seen = await watch();
+  cluster.refusal = 'NoLeader';
+  await resumeAfter(PUT_BACK);
+  assert.deepEqual(seen, ['other']);
+  cluster.refusal = null;
+  await heartbeat();
+  assert.deepEqual(seen, ['other', MISMATCH]);
+});
+
+test('where the check is refused for good, the revision is compared instead', async (t) => {
+  const { cluster, watch, resumeAfter } = await clusterAfter(t, SEEN);
+  const seen = await watch();
+  cluster.refusal = 'PermissionDenied';
+  await resumeAfter(ELECTED);
+  await resumeAfter([...COPIED, beginTimeline(3)]);
+  assert.deepEqual(seen, ['later', MISMATCH]);
+});
+
+test('[safety] a view gives up a lost overwrite, although its last change only deleted a lock', async (t) => {
+  const { client, clock, accept, resumeAfter } = await clusterAfter(t, SEEN);
   const opening = openView(client, 'f/');
-  await clock.pass(100);
-  kv = await storeAfter(FIRST, ...LOCKED_WRITE);
-  const ranges = [{ key: bytesOf('f/'), range_end: bytesOf('f0') }];
-  const { revisions } = await kv.history({ ranges, from: 3, prev_kv: false, bytes_max: 1e6, revisions_max: 10 });
-  const events = revisions.flatMap((each) => each.events);
-  const created = { number: 1, heartbeat: null, responses: [watchResponse([1], 5, { created: true })] };
-  link.opened[0]?.send(created);
-  link.opened[0]?.send({ number: 2, heartbeat: null, responses: [watchResponse([1], 5, { events })] });
-  const view = await opening;
-  await clock.pass(100);
+  await accept();
+  await using view = await opening;
   assert.equal(view.get('f/a'), 'new');
-
-  kv = await storeAfter(FIRST, ...steps);
-  link.opened[0]?.send({ number: 9, heartbeat: null, responses: [] });
+  await resumeAfter(PUT_BACK);
   await clock.pass(100);
-  link.opened[1]?.send(created);
-  await clock.pass(200);
-  const result = { value: view.get('f/a'), streams: link.opened.length };
-  view.close();
-  await client.close();
-  return result;
-}
-
-test('[safety] a lost overwrite is noticed, although the deleted key is absent from both histories', async () => {
-  assert.equal((await resumedAfter(put('z'), put('z'), put('z'))).value, 'old');
+  assert.deepEqual(Object.fromEntries(view), { 'f/a': 'old', 'f/b': 'other' });
 });
 
-test('in the same history the view goes on with its watcher', async () => {
-  assert.deepEqual(await resumedAfter(...LOCKED_WRITE), { value: 'new', streams: 2 });
-});
-
-test('[safety] a first read that has followed a deletion gives its watcher the last put too', async () => {
-  await using cluster = await testCluster({ members: 1 });
-  const client = await cluster.client();
-  await Promise.all(Array.from({ length: 200 }, (_, at) => client.text.put(`p/${1000 + at}`, 'old')));
-  let reads = 0;
-  const get: Client['kv']['get'] = async (key, options) => {
-    const page = await client.kv.get(key, options);
-    reads++;
-    // The changes are followed from the second page on, and stored when the third finds its revision compacted.
-    if (reads !== 2) return page;
-    await client.text.put('p/1000', 'new');
-    await client.kv.delete('p/1001');
-    await cluster.settle();
-    await client.kv.compact((await client.kv.put('other', '')).header.revision - 1);
-    return page;
-  };
-  let before: ReadBefore | undefined;
-  const watch: Client['watch'] = (key, options) => {
-    before = (options as { [READ_BEFORE]?: ReadBefore })[READ_BEFORE];
-    return client.watch(key, options);
-  };
-  await using _view = await openView({ ...client, watch, kv: { ...client.kv, get } }, 'p/');
-  await cluster.settle();
-  const keys = [before?.newest, before?.newestPut].map((change) => change && toText(change.key));
-  assert.deepEqual(keys, ['p/1001', 'p/1000']);
+test("[safety] a history that is lost between a view's read and its watcher is read again", async (t) => {
+  const { client, clock, cluster } = await clusterAfter(t, SEEN);
+  const steps = mirror(client, { key: 'f/', prefix: true, decode: (bytes) => ({ value: toText(bytes) }) });
+  await Promise.all([steps.next(), clock.pass(100)]);
+  // The same key at the same revision has another value.
+  cluster.kv = await storeAfter([...COPIED, beginTimeline(3), put('f/a', 'other'), put('z'), put('z')]);
+  await Promise.all([client.kv.get('z'), clock.pass(100)]);
+  const [{ value: step }] = await Promise.all([steps.next(), clock.pass(100)]);
+  assert.deepEqual([step?.isNewHistory, step?.changes.map(({ key }) => key)], [true, ['f/a']]);
+  await steps.return();
 });

@@ -24,9 +24,9 @@ test('a copy has one revision, and goes on after an outage', async (t) => {
   await becomes('following');
   assert.deepEqual(
     [await get('/b/k', { revision: copied }), await get('/b/k', { revision: copied - 1 })],
-    ['new', 'passed on'],
+    ['new', 'old'],
   );
-  assert.deepEqual([store.eventsFrom, replica.status().keys], [copied + 1, 201]);
+  assert.deepEqual([store.eventsFrom, replica.status().keys], [copied, 201]);
 });
 
 test('a linearizable read never joins a probe that was sent before it', async (t) => {

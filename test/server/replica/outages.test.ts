@@ -12,6 +12,8 @@ import { edge, prefixes, watch } from './memory-replica.js';
 const LOCAL = { serializable: true };
 const STALE = { stale_reads_ms: 3_600_000 };
 const SLOW_MS = 600;
+/** A timeline that the cluster does not have. */
+const ABANDONED = 1;
 
 type Edge = Awaited<ReturnType<typeof edge>>;
 
@@ -41,14 +43,38 @@ test('after a short return of the link the old copy serves, also the read that w
   assert.deepEqual(await run(Promise.all([underWay, site.get('/a/1000', LOCAL)])), ['old', 'old']);
 });
 
-test('a write that the old copy would miss is refused unsent, and other writes pass', async (t) => {
-  const { site, run, client, becomes } = await copyingAgain(t);
-  const [held, other] = [site.put('/a/lock'), site.put('/other')];
-  await assert.rejects(run(held), { message: 'etcdserver: no leader', maybe_applied: false });
-  const { header } = await run(other);
-  assert.equal((await run(client.kv.get('/a/lock'))).count, 0);
+test('writes pass during a new copy, and the new copy has them', async (t) => {
+  const { site, run, replica, becomes, get } = await copyingAgain(t);
+  await run(Promise.all([site.put('/a/1000', 'written'), site.put('/other')]));
+  assert.deepEqual([await run(site.get('/a/1000', LOCAL)), replica.status().state], ['written', 'copying']);
   await becomes('following');
-  assert.ok((await run(site.put('/a/lock'))).header.revision > header.revision);
+  assert.equal(await get('/a/1000'), 'written');
+  assert.notEqual(replica.age_ms, null);
+});
+
+test('[safety] a copy that has missed a write answers only serializable reads, also after a restart', async (t) => {
+  const { site, run, faults, becomes, start, stop, get } = await copyingAgain(t);
+  await run(site.put('/a/1000', 'written'));
+  faults.isDown = true;
+  await becomes('cutOff');
+  assert.equal(await get('/a/1000', LOCAL), 'old');
+  await assert.rejects(get('/a/1000'), /no leader/);
+  await stop();
+  await assert.rejects((await start('cutOff', STALE)).get('/a/1000'), /no leader/);
+});
+
+test('a watcher that starts while the copy is behind is told the revision after which it starts', async (t) => {
+  const { start, put, run, until, faults } = await edge(t);
+  const { site, router } = await start();
+  faults.dropsEvents = true;
+  const read = await put('/a/k');
+  assert.equal(await run(site.get('/a/k')), 'v');
+  const { seen } = watch(router);
+  await until(() => seen.length === 1);
+  faults.dropsEvents = false;
+  const next = await put('/a/k');
+  await until(() => seen.length === 2);
+  assert.deepEqual(seen, [`created ${read}`, `put ${next}`]);
 });
 
 test('an acknowledged write is in the copy, also after a restart, and one that the copy misses fails', async (t) => {
@@ -168,7 +194,7 @@ test('a history that went back halts it, although the revision is higher', async
   const { header } = await run(client.kv.put('/a/k', 'other history'));
   await put('/a/later');
   const store = await directory.open({ prefixes });
-  const copy = await store.beginCopy(header.clusterId as ClusterId, 2);
+  const copy = await store.beginCopy(header.clusterId as ClusterId, 2, null, ABANDONED);
   await copy.add([
     { key: fromText('/a/k'), value: fromText('kept'), create_revision: 2, mod_revision: 2, version: 1, lease: 0n },
   ]);
@@ -197,9 +223,30 @@ test('a history that went back halts it, although its last change only deleted a
   await copy.add([{ ...first, value: fromText('lost'), mod_revision: 3, version: 2 }, lock]);
   await copy.finish();
   const released = { ...lock, value: fromText(''), create_revision: 0, mod_revision: 5, version: 0 };
-  await store.apply([{ revision: 5, events: [{ type: 'delete', kv: released, cause: 'user' }] }], 5);
+  await store.apply([{ revision: 5, events: [{ type: 'delete', kv: released, cause: 'user' }] }], 5, ABANDONED);
   const { replica } = await start('halted', { store });
   assert.match(replica.status().reason, /history went back/);
+});
+
+test('it follows on after elections that it has missed, also across a restart', async (t) => {
+  const { start, put, cluster, faults, until, log } = await edge(t);
+  const elect = async (): Promise<number> => {
+    cluster.member('n1').kill();
+    cluster.member('n1').restart();
+    return put('/a/k');
+  };
+  const first = await start();
+  const { timeline } = first.store;
+  faults.isDown = true;
+  const missed = await elect();
+  faults.isDown = false;
+  await until(() => first.store.revision === missed);
+  assert.ok(timeline > 0 && first.store.timeline > 0 && first.store.timeline !== timeline);
+  await first.stop();
+  const later = await elect();
+  const { store } = await start();
+  await until(() => store.revision === later);
+  assert.deepEqual([store.eventsFrom, log.filter((line) => line.includes('halted'))], [2, []]);
 });
 
 test('a member that answers a header probe with an old revision, as 0.1.0 may, does not halt it', async (t) => {
@@ -214,7 +261,7 @@ test('a member that answers a header probe with an old revision, as 0.1.0 may, d
   assert.deepEqual([await get('/a/k'), replica.status().state], ['v', 'following']);
 });
 
-test('it follows on after an outage, although the check of its history uses up a rate limit', async (t) => {
+test('it follows on after an outage, although its last value has used up a rate limit', async (t) => {
   const { start, put, until, faults } = await edge(t, { '/a/': { 'read-bytes-per-second': 10_000 } });
   const { store, becomes } = await start();
   const large = await put('/a/large', 'x'.repeat(50_000));

@@ -35,7 +35,6 @@ function routed(cluster: Partial<ClusterPort>) {
     header: () => at(store.revision),
     holds: ({ key }) => toText(key)?.startsWith('/a/') === true,
     subscribe: (subscriber) => (changed = subscriber),
-    admitWrite: () => Promise.resolve(),
     awaitCopy: async ({ revision }) => {
       if (revision === UNREACHED) throw errorOf('NoLeader');
       store.floor = Math.max(store.floor, revision);

@@ -1,19 +1,18 @@
-/** The check for a history that went back, against real stores that have other changes under the same revisions. */
+/** The archive's check for a history that went back, against real stores that use revisions again. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { findDivergence, type KnownState } from '../../common/history-check.js';
-import { MemoryEngineFactory } from '../../store/engine/memory-engine.js';
-import { MvccStore } from '../../store/mvcc.js';
-import { bytesOf, compact, Driver, eagerClock, put, remove, type Step } from '../store/kv-steps.js';
+import { findDivergence, type KnownState } from '../../../store/archive/divergence.js';
+import { MemoryEngineFactory } from '../../../store/engine/memory-engine.js';
+import { MvccStore } from '../../../store/mvcc.js';
+import { bytesOf, compact, Driver, eagerClock, put, remove, type Step } from '../kv-steps.js';
 
 async function diverges(known: KnownState, ...steps: Step[]): Promise<boolean> {
   const kv = new MvccStore(new MemoryEngineFactory(), eagerClock);
   await kv.open('state');
   await new Driver(kv).run(...steps);
-  return (await findDivergence((request) => kv.range(request), known)) !== null;
+  return (await findDivergence(kv, known)) !== null;
 }
 
-const ranges = [{ key: bytesOf('a'), range_end: bytesOf('c') }];
 const change = (mod_revision: number, version: number, value = '') => [
   { key: bytesOf('a'), mod_revision, version, value: bytesOf(value) },
 ];
@@ -33,13 +32,4 @@ test('the newest change is compared as of the known revision', async () => {
   const deleted = { revision: 3, newest: change(3, 0) };
   assert.equal(await diverges(deleted, put('a'), remove('a'), put('a')), false);
   assert.equal(await diverges(deleted, put('a'), put('z')), true);
-});
-
-test('another count, an unknown put and an unknown deletion show it', async () => {
-  assert.equal(await diverges({ revision: 3, ranges, count: 2 }, put('a'), put('b'), remove('a')), false);
-  assert.equal(await diverges({ revision: 3, ranges, count: 2 }, put('a'), put('z')), true);
-  const quiet = { revision: 3, ranges, unchanged_after: 2 };
-  assert.equal(await diverges(quiet, put('a'), put('z'), put('b')), false);
-  assert.equal(await diverges(quiet, put('a'), put('a')), true);
-  assert.equal(await diverges(quiet, put('a'), remove('a')), true);
 });

@@ -1,0 +1,140 @@
+/**
+ * Follows the timelines in the headers that a client receives. Within one timeline the history cannot go back, so a
+ * reconnect needs no check. At another timeline, the client asks once whether the furthest position that it has seen
+ * is still part of the history.
+ */
+import { defaultRange } from '../../common/api/default-requests.js';
+import { ANONYMOUS } from '../../common/api/principal.js';
+import type { Header } from '../../common/api/store-types.js';
+import { NUL } from '../../common/base/bytes.js';
+import type { Position, Verdict } from '../../common/operations/timeline.js';
+import type { Request, Result } from '../../transport/ports/client-api.js';
+import type { Succeeded } from './call.js';
+import { TO_LEADER, unbatchedDestination } from './destination.js';
+import { forgetHistory } from './lost-history.js';
+import { isForeign } from './retry-policy.js';
+import type { ConnectionState, SeenHistory } from './state.js';
+import { submit } from './submit.js';
+import { isTemporary } from './wait.js';
+
+/** On a narrow link, the answer may wait behind a whole window of events. */
+const CHECK_MS = 40_000;
+/** The pause after a check that got no answer. */
+const RETRY_MS = 500;
+/** Members that lag show earlier timelines. One that is forgotten costs another check. */
+const EARLIER_MAX = 16;
+
+const HEADER_PROBE: Request = { op: 'kv.range', body: { ...defaultRange(NUL), keys_only: true, limit: 1 } };
+
+/** Changes whenever the revisions that the client has seen lose their meaning. */
+export const historyNumber = ({ replacements, expiries }: ConnectionState): number => replacements + expiries;
+
+/** A property survives a copy or proxy of a client, and both packages find it under the same symbol. */
+const HISTORY = Symbol.for('quorate.history');
+
+export function keepHistoryOf(client: object, state: ConnectionState): void {
+  Object.assign(client, { [HISTORY]: () => historyNumber(state) });
+}
+
+/** The `historyNumber` of a client's connection. */
+export const historyOf = (client: object): number => (client as { [HISTORY]?: () => number })[HISTORY]?.() ?? 0;
+
+/** Records a header. Returns false, and begins a check, unless it is known to continue what the client has seen. */
+export function continuesHistory(state: ConnectionState, { timeline = 0, revision }: Header): boolean {
+  // A client inside a member ends with that member.
+  if (state.own !== undefined) return true;
+  const { history } = state;
+  const { furthest } = history;
+  if (history.failed_ms > -Infinity) doubtHistory(state);
+  if (timeline === furthest.timeline || (furthest.timeline === 0 && revision >= furthest.revision)) {
+    furthest.timeline = timeline;
+    furthest.revision = Math.max(furthest.revision, revision);
+    return true;
+  }
+  if (history.earlier.has(timeline) && (timeline === 0 || revision <= furthest.revision)) return true;
+  if (revision > (history.unchecked?.revision ?? -1)) history.unchecked = { timeline, revision };
+  doubtHistory(state);
+  return false;
+}
+
+/** Begins a check, unless one is under way or has just failed. Also called when a member seems to be behind. */
+export function doubtHistory(state: ConnectionState): void {
+  const { history, clock } = state;
+  if (state.own !== undefined || history.furthest.revision === 0) return;
+  if (history.check !== null || clock.now_ms() < history.failed_ms + RETRY_MS) return;
+  history.check = check(state, history).finally(() => {
+    history.check = null;
+  });
+}
+
+/** A replica that is cut off cannot answer a check, and its watchers must go on. A later check may end them. */
+export const goesOnUnchecked = ({ replica, history }: ConnectionState): boolean =>
+  replica !== undefined && history.failed_ms > -Infinity;
+
+async function check(state: ConnectionState, history: SeenHistory): Promise<void> {
+  const position = { ...history.furthest };
+  let verdict: Verdict = 'valid';
+  try {
+    verdict = await judgePosition(state, position);
+    history.failed_ms = -Infinity;
+  } catch (error) {
+    // After a final refusal, as by NATS permissions, the client goes on unchecked.
+    if (isTemporary(error) || isForeign(error)) {
+      history.failed_ms = state.clock.now_ms();
+      return;
+    }
+  }
+  if (state.history !== history) return;
+  if (verdict === 'lost') return forgetHistory(state, lossOf(position));
+  if (verdict === 'compacted') state.expiries++;
+  acceptUnchecked(history);
+}
+
+export const lossOf = ({ revision }: Position): string =>
+  `the cluster's history went back: it has lost what was seen at revision ${revision}`;
+
+function acceptUnchecked(history: SeenHistory): void {
+  const { furthest, earlier, unchecked } = history;
+  if (unchecked === null) return;
+  history.unchecked = null;
+  if (earlier.size >= EARLIER_MAX) earlier.clear();
+  if (unchecked.timeline === 0 || unchecked.revision < furthest.revision) {
+    earlier.add(unchecked.timeline);
+    return;
+  }
+  if (furthest.timeline !== 0) earlier.add(furthest.timeline);
+  Object.assign(furthest, unchecked);
+}
+
+/** Asks the cluster, linearizably. Without timelines, only a lower revision shows that the history went back. */
+export async function judgePosition(state: ConnectionState, position: Position): Promise<Verdict> {
+  const { highestIndex } = state;
+  const answer =
+    position.timeline === 0 ? null : await read(state, { op: 'kv.timeline', body: position }).catch(unlessFinal);
+  if (answer === null) {
+    const { header } = await read(state, HEADER_PROBE);
+    return header.revision < position.revision ? 'lost' : 'valid';
+  }
+  // The log may have lost only entries without a revision, such as grants. A replica's log indexes are not in order.
+  if (state.replica === undefined && answer.header.raft_index < highestIndex) return 'lost';
+  return (answer as { result: Result<'kv.timeline'> }).result.body.verdict;
+}
+
+/** A member or a replica of an earlier version refuses the operation. */
+function unlessFinal(error: unknown): null {
+  if (isTemporary(error) || isForeign(error)) throw error;
+  return null;
+}
+
+const read = (state: ConnectionState, request: Request): Promise<Succeeded> =>
+  new Promise((succeed, fail) => {
+    submit(state, {
+      request,
+      write: false,
+      isInternal: true,
+      destination: state.unbatchedReads ? unbatchedDestination(request.op, TO_LEADER) : TO_LEADER,
+      options: { principal: ANONYMOUS, timeoutMs: CHECK_MS },
+      succeed,
+      fail,
+    });
+  });
