@@ -18,7 +18,7 @@ import { freePorts } from '../support/ports.js';
 import { mount, unmount } from '../support/small-disk.js';
 import { type Link, Links } from './links.js';
 import { inTime, insist, until } from './patience.js';
-import { APPS, DOCUMENTS, KEYS } from './record.js';
+import { APPS, DOCUMENTS, KEYS, WITNESSED } from './record.js';
 
 /** The commit of version 0.2.0. */
 export const RELEASE = 'e5f54671';
@@ -49,7 +49,7 @@ const LIMITS = `prefixes:
 `;
 
 /** The replicas with their prefixes. The empty prefix stands for all keys. */
-const REPLICAS = { whole: [''], part: [KEYS, DOCUMENTS] };
+const REPLICAS = { whole: [''], part: [KEYS, DOCUMENTS, WITNESSED] };
 
 export interface Site {
   readonly name: string;
@@ -169,9 +169,9 @@ export class Deployment {
     return inTime('a member leads', leaderOf(this.operator, this.members));
   }
 
-  /** Connects to the central NATS server, or to the replica of a site. */
-  async connect(username: User, site?: Site): Promise<Client> {
-    const place = site === undefined ? { servers: this.hub.url } : { servers: site.leaf.url, replica: site.name };
+  /** Connects to a NATS server, by default the central one, or to the replica of a site. */
+  async connect(username: User, site: Site | string = this.hub.url): Promise<Client> {
+    const place = typeof site === 'string' ? { servers: site } : { servers: site.leaf.url, replica: site.name };
     const login = { username, userPassword: PASSWORD };
     const client = await insist(() => connect({ clusterName: this.cluster.clusterName, ...place, ...login }));
     this.#clients.add(client);

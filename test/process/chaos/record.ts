@@ -148,6 +148,12 @@ export interface RoundRecord {
   /** The recovery that has followed the round, or empty. */
   recovery: string;
   readonly recovered: Recovered[];
+  /** When the recovery began, and the witnesses that have seen what it has lost. */
+  loss: { readonly at_ms: number; readonly witnesses: readonly string[] } | null;
+  /** The watchers of the witnesses that ended because the history was lost. */
+  readonly alarms: { readonly witness: string; readonly at_ms: number }[];
+  /** What a witness has received, and how many reads of keys it has sent, from a reconnect to its next events. */
+  readonly reconnects: { readonly bytes: number; readonly reads: number }[];
   /** What the archive has of the revisions above `after`, up to `upTo`. */
   archived: Pick<Watch, 'after' | 'upTo' | 'changes'>;
   /** `isFollowing`: the replica was connected when the read began, or when it failed. */
@@ -166,6 +172,8 @@ export interface RoundRecord {
 export const APPS = 'apps/';
 export const KEYS = `${APPS}keys/`;
 export const DOCUMENTS = `${APPS}documents/`;
+/** Both replicas hold these keys. */
+export const WITNESSED = `${APPS}witnessed/`;
 export const RECIPES = `${APPS}recipes/`;
 
 /** Some prefixes have the round's number, so that a write that arrives late cannot disturb the next round. */
@@ -186,6 +194,9 @@ export const emptyRecord = (round: number, measurements: Measurement[] = []): Ro
   undos: [],
   recovery: '',
   recovered: [],
+  loss: null,
+  alarms: [],
+  reconnects: [],
   archived: { after: 0, upTo: 0, changes: [] },
   replicaReads: [],
   replicaCopies: [],

@@ -9,6 +9,7 @@ import { KeyCallers } from './callers/keys.js';
 import { untilAllWork } from './callers/repeat.js';
 import { Views } from './callers/views.js';
 import { startWatchers } from './callers/watchers.js';
+import { Witnesses } from './callers/witnesses.js';
 import { type Breach, breachesOf, breachesSoFar, type CheckName } from './checks/all.js';
 import { Deployment } from './deployment.js';
 import { type FaultName, faultOf } from './faults/all.js';
@@ -30,6 +31,7 @@ const MARKER = `${DOCUMENTS}marker`;
 const CHECKS_OF_RECOVERIES: CheckName[] = [
   'the archive has every change',
   'a restore equals what callers saw',
+  'a lost history raises the alarm, and nothing else does',
   'a replica answers every local read, and ends equal to the cluster',
 ];
 
@@ -91,11 +93,12 @@ class Run {
     const hasSmallDisks = needs.includes('small disks');
     await deployment.start({ ...plan, hasSmallDisks, beginsReleased: needs.includes('version 0.2.0') });
     const views = await Views.open(deployment);
+    const witnesses = await Witnesses.open(deployment, this.#stopped.signal);
     this.#end_ms = now_ms() + plan.seconds * 1_000;
     let isRecovered = false;
     for (let number = 1; this.#hasTime || isRecovered; number++) {
       const hasFaults = this.#hasTime;
-      const round = await this.#begin(number, views);
+      const round = await this.#begin(number, views, witnesses);
       await this.#play(round, views, hasFaults);
       this.#log(`round ${number}: ${roundText(round.record)}`);
       const breaches = breachesOf(round.record);
@@ -132,7 +135,7 @@ class Run {
     this.observer.log(timed);
   };
 
-  async #begin(number: number, views: Views): Promise<Round> {
+  async #begin(number: number, views: Views, witnesses: Witnesses): Promise<Round> {
     const { deployment } = this;
     const { operator } = deployment;
     const record = emptyRecord(number, this.#measurements);
@@ -145,7 +148,7 @@ class Run {
     const { signal } = this.#ending;
     const successes = this.#successes;
     const chance = this.#chance.fork();
-    return { deployment, record, ledger, keyCallers, successes, signal, chance, log: this.#log };
+    return { deployment, record, ledger, keyCallers, witnesses, successes, signal, chance, log: this.#log };
   }
 
   async #play(round: Round, views: Views, hasFaults: boolean): Promise<void> {
@@ -162,6 +165,8 @@ class Run {
     this.#ending.abort();
     await inTime('the callers end', working, STEP_MS_MAX);
 
+    await round.witnesses.measureReconnect(record);
+    round.witnesses.collect(record);
     await watchers.finish(await this.#mark(views));
     views.sample(record);
     await this.#readReplicas();
@@ -210,6 +215,8 @@ class Run {
     const striking = this.#schedule.beside(beside).map((fault) => this.#strike(fault, withOwnChance(round)));
     this.#log(`${name} …`);
     await allEnded([inTime(`"${name}" is done`, run(withOwnChance(round)), STEP_MS_MAX), ...striking]);
+    await round.witnesses.showWrite();
+    round.witnesses.collect(round.record);
     round.record.recovery = name;
   }
 

@@ -28,6 +28,8 @@ test('the whole product keeps its promises under faults, and through a restore',
     'quietCalls',
     'diagnoses',
     'recovered',
+    'alarms',
+    'reconnects',
   ] as const;
   for (const part of parts) assert.notEqual(records[0]?.[part].length ?? 0, 0, `the first round has recorded ${part}`);
   const measured = new Set(records[0]?.measurements.map(({ resource }) => resource));

@@ -34,6 +34,14 @@ const evidence: Partial<Record<CheckName, (record: RoundRecord) => Counts>> = {
     'to a revision': countOf(recovered, ({ target }) => 'revision' in target),
     'to a time': countOf(recovered, ({ target }) => 'time_ms' in target),
   }),
+  'a lost history raises the alarm, and nothing else does': ({ faults, loss }) => ({
+    'faults without an alarm': faults.length,
+    'losses that a witness noticed': loss?.witnesses.length ?? 0,
+  }),
+  'a reconnect reads no keys, and takes few bytes': ({ reconnects }) => ({
+    reconnects: reconnects.length,
+    bytes: reconnects.reduce((sum, { bytes }) => sum + bytes, 0),
+  }),
   'a tenant within its limits is not refused': ({ quietCalls, floodRefusals }) => ({
     calls: quietCalls.length,
     'refusals of the flood': floodRefusals,

@@ -6,6 +6,7 @@ export class SiteLink {
   /** In each direction. */
   delay_ms = 0;
   bytesToEdge = 0;
+  onSentToHub: ((bytes: Buffer) => void) | undefined;
   #state: 'up' | 'stalled' | 'cut' = 'up';
   readonly #events = new EventEmitter();
   readonly #sockets = new Set<Socket>();
@@ -16,6 +17,7 @@ export class SiteLink {
       const hub = connect({ port: hubPort, host: '127.0.0.1', noDelay: true });
       this.#forward(edge, hub);
       this.#forward(hub, edge);
+      edge.on('data', (bytes: Buffer) => this.onSentToHub?.(bytes));
       hub.on('data', ({ length }: Buffer) => {
         this.bytesToEdge += length;
         this.#events.emit('data');

@@ -1,7 +1,7 @@
 /** What users are promised, each with its check: a pure function that gives one sentence for each breach. */
 import type { RoundRecord } from '../record.js';
 import { checkArchive, checkReplicas, checkViews, checkWatchers } from './followers.js';
-import { checkRecoveries, checkUndos } from './going-back.js';
+import { checkAlarms, checkReconnects, checkRecoveries, checkUndos } from './going-back.js';
 import { checkLinearizable } from './linearizable.js';
 import { checkDoctor, checkQuietTenant, checkResources } from './operation.js';
 import { checkLeases, checkLock, checkQueue } from './recipes.js';
@@ -20,6 +20,8 @@ export const checks = {
   'undo puts a prefix back': checkUndos,
   'the archive has every change': checkArchive,
   'a restore equals what callers saw': checkRecoveries,
+  'a lost history raises the alarm, and nothing else does': checkAlarms,
+  'a reconnect reads no keys, and takes few bytes': checkReconnects,
   'a tenant within its limits is not refused': checkQuietTenant,
   'doctor agrees with the writes': checkDoctor,
   'memory, file descriptors and disk space level off': checkResources,

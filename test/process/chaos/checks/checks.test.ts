@@ -233,6 +233,26 @@ const errors: Record<CheckName, readonly (readonly [string, RegExp, Plant])[]> =
     ],
     ['a put from after its time is there', /from 4 to 4/, (_, record) => restoreRevision5At(record, timeOf(4) + 500)],
   ],
+  'a lost history raises the alarm, and nothing else does': [
+    ['an alarm without a loss', /false alarm/, (_, { alarms }) => alarms.push({ witness: 'part', at_ms: 1 })],
+    [
+      'an alarm before the loss',
+      /false alarm/,
+      (_, record) => {
+        record.loss = { at_ms: 2, witnesses: ['part'] };
+        record.alarms.push({ witness: 'part', at_ms: 1 });
+      },
+    ],
+    ['a loss without an alarm', /has not noticed/, (_, record) => (record.loss = { at_ms: 2, witnesses: ['part'] })],
+  ],
+  'a reconnect reads no keys, and takes few bytes': [
+    [
+      'a value that is sent again',
+      /100000 bytes/,
+      (_, { reconnects }) => reconnects.push({ bytes: 100_000, reads: 0 }),
+    ],
+    ['a read', /1 reads/, (_, { reconnects }) => reconnects.push({ bytes: 5_000, reads: 1 })],
+  ],
   'a tenant within its limits is not refused': [
     [
       'a refusal for a rate',

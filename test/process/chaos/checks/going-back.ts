@@ -1,10 +1,27 @@
-/** Checks the ways back to an earlier state: `undo`, restores, and directories that were put back. */
+/** Checks the ways back to an earlier state: `undo`, restores, and directories that were put back. Also their alarm. */
 import { momentText } from '../../../../common/text/moments.js';
 import type { Recovered, RoundRecord, Undo } from '../record.js';
 import { kvText, Timeline } from './timeline.js';
 
 /** The members' clock is not the record's, and has whole milliseconds. */
 const CLOCK_ERROR_MS = 20;
+
+/** The answers for ten watchers, their next events, and the heartbeats of a slow machine. */
+const RECONNECT_BYTES_MAX = 50_000;
+
+export function checkAlarms({ alarms, loss }: RoundRecord): string[] {
+  const early = alarms.filter(({ at_ms }) => at_ms < (loss?.at_ms ?? Infinity));
+  const silent = loss?.witnesses.filter((name) => !alarms.some(({ witness }) => witness === name)) ?? [];
+  return [
+    ...early.map(({ witness, at_ms }) => `the witness at ${witness} raised a false alarm at ${momentText(at_ms)}`),
+    ...silent.map((witness) => `the witness at ${witness} has not noticed that the history was lost`),
+  ];
+}
+
+export const checkReconnects = ({ reconnects }: RoundRecord): string[] =>
+  reconnects
+    .filter(({ bytes, reads }) => bytes > RECONNECT_BYTES_MAX || reads > 0)
+    .map(({ bytes, reads }) => `a reconnect took ${bytes} bytes and ${reads} reads of keys`);
 
 export function checkUndos(record: RoundRecord): string[] {
   const timeline = new Timeline(record);

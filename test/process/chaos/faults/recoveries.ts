@@ -67,6 +67,8 @@ async function restoreMembers(round: Round): Promise<void> {
   const { clusterId, candidates } = await surveyArchive(round);
   const { revision, seen_ms } = chance.pick(candidates);
   await deployment.killMembers();
+  // A replica reports a restore to its watchers as a compaction.
+  record.loss = { at_ms: now_ms(), witnesses: ['the center'] };
   deployment.members = [...FOUNDERS];
   const flags = [
     `--cluster-id=${clusterId}`,
@@ -127,10 +129,10 @@ async function readRehearsal({ deployment, record }: Round, target: Target): Pro
 }
 
 /**
- * The members go back to copies of their directories, as after a snapshot of their volumes. The replicas have seen
- * later writes, so they must halt. They are then reset, as the manual advises.
+ * The members go back to copies of their directories, as after a snapshot of their volumes. The replicas and the
+ * witnesses have seen later writes, so they must notice it. The halted replicas are reset, as the manual advises.
  */
-async function putDirectoriesBack({ deployment, record, chance }: Round): Promise<void> {
+async function putDirectoriesBack({ deployment, record, chance, witnesses }: Round): Promise<void> {
   const { cluster, members, sites } = deployment;
   const directories = members.map((name) => cluster.dataDirectory(name));
   const writeOften = async (value: string): Promise<void> => {
@@ -141,9 +143,12 @@ async function putDirectoriesBack({ deployment, record, chance }: Round): Promis
   await deployment.startMembers();
   const abandoned = `abandoned after ${record.last.revision}`;
   await writeOften(abandoned);
+  await witnesses.showWrite();
   for (const { replica } of sites) await replica.follows(PROBE, abandoned);
 
   await deployment.killMembers();
+  record.loss = { at_ms: now_ms(), witnesses: witnesses.names };
+  witnesses.link.cut();
   for (const { link } of sites) await link.change({ type: 'cut' });
   for (const directory of directories) {
     emptyDirectory(directory);
@@ -153,9 +158,14 @@ async function putDirectoriesBack({ deployment, record, chance }: Round): Promis
   await deployment.startMembers();
   const { kvs } = await readAll(deployment.operator, record.last.revision);
   record.recovered.push({ how: 'the directories that were put back', target: { revision: record.last.revision }, kvs });
-  // Half of the time, the revision no longer shows the replicas that the cluster went back.
-  for (let turn = chance.pick([0, 2]); turn > 0; turn--) await writeOften('written anew');
+  // With timelines, the revision need not show that the cluster went back, nor the keys after a compaction.
+  const hasTimelines = members.every((name) => !deployment.released.has(name));
+  if (hasTimelines && chance.happens(2 / 3)) {
+    for (let turn = 0; turn < 4; turn++) await writeOften('written anew');
+    if (chance.happens(0.5)) await compactAll(deployment.operator);
+  }
 
+  witnesses.link.mend();
   for (const site of sites) {
     await site.link.change({ type: 'mend' });
     await until(`the replica ${site.name} halts`, () => site.replica.output.includes('halted'));
@@ -163,7 +173,12 @@ async function putDirectoriesBack({ deployment, record, chance }: Round): Promis
     emptyDirectory(site.replica.directory);
     await site.replica.start();
   }
+  await witnesses.untilAlarmed();
   beginHistory(deployment, 'abandoned-');
+}
+
+async function compactAll({ kv }: Client): Promise<void> {
+  await insist(async () => kv.compact((await kv.put(PROBE, 'compacted')).header.revision));
 }
 
 /** Waits until the archive has the whole round. The candidates are the changes that a restore must reach. */
