@@ -97,11 +97,13 @@ async function serveUntilStopped(setup: Setup): Promise<void> {
   );
 
   const router = new Router(replica, cluster);
-  await openPorts(setup, replica, router);
+  let servesNats = (): boolean => false;
+  await openPorts(setup, replica, router, () => servesNats());
   const request_bytes_max = values['max-request-bytes'];
   const warn: Logger['warn'] = (...line) => logger.warn(...line);
   const api = { cluster_name, name, connection: access, clock, request_bytes_max, router, replica, isNew, warn };
-  keep(await serveOverNats(api));
+  const natsApi = keep(await serveOverNats(api));
+  servesNats = () => natsApi.isConnected();
   void replica.ready().then(() => {
     process.stdout.write(`ready: replica ${name} of ${cluster_name}, revision ${store.revision}\n`);
     return notifyReady(logger);
@@ -127,11 +129,16 @@ async function openLink(dial: () => Promise<ClientLink>, hasCopy: boolean, logge
 }
 
 /** Opens the port of the metrics, and those of the etcd API if the flags name any. */
-async function openPorts({ values, logger, keep }: Setup, replica: Replica, router: Router): Promise<void> {
+async function openPorts(
+  { values, logger, keep }: Setup,
+  replica: Replica,
+  router: Router,
+  servesNats: () => boolean,
+): Promise<void> {
   const listeners = etcdApiListeners(values);
   const http = httpSettings(values);
   let grpc: EtcdApi['meters'] = [];
-  const pages = replicaPages(() => ({ ...replica.status(), counts: router.counts, grpc }));
+  const pages = replicaPages(() => ({ ...replica.status(), counts: router.counts, grpc }), servesNats);
   const metrics = keep(await listen(values['listen-metrics-urls'] ?? [], metricsTls(values, listeners), http, logger));
   metrics.answer(pages);
   if (listeners === null) return;

@@ -32,7 +32,7 @@ interface NatsApiParts extends Omit<ReplicaApiOptions, 'handlers' | 'cluster' | 
  * If NATS cannot be reached, this resolves too, and connects later. Throws a ConfigError if a new replica finds its
  * name in use. A replica with a copy then goes on, and serves only etcd's clients.
  */
-export async function serveOverNats(parts: NatsApiParts): Promise<{ close(): Promise<void> }> {
+export async function serveOverNats(parts: NatsApiParts): Promise<{ isConnected(): boolean; close(): Promise<void> }> {
   const { router, replica, clock, warn } = parts;
   const warnings = createLogThrottle(clock, (text) => warn(text));
   const source: WatchSource = {
@@ -75,6 +75,7 @@ export async function serveOverNats(parts: NatsApiParts): Promise<{ close(): Pro
     throw new ConfigError(taken);
   }
   return {
+    isConnected: () => api.connected,
     close: () => {
       for (const stream of source.streams) stream.end('the replica stops');
       return api.close();

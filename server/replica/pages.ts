@@ -48,10 +48,16 @@ export const replicaMetrics: readonly Metric<ReplicaView>[] = [
   ),
 ];
 
-export function replicaPages(look: () => ReplicaView): HttpListener {
+/** `servesNats`: whether the connection for its NATS clients is up, which is not the one that follows the cluster. */
+export function replicaPages(look: () => ReplicaView, servesNats: () => boolean): HttpListener {
   sampleLags();
   const exposition = expositionOf([...replicaMetrics, ...grpcMetrics], look);
-  const pages = { health: replicaHealth(look), exposition, version: etcdVersion, storageVersion: STORAGE_VERSION };
+  const pages = {
+    health: replicaHealth(look, servesNats),
+    exposition,
+    version: etcdVersion,
+    storageVersion: STORAGE_VERSION,
+  };
   return (request, response) => {
     const { age_ms } = look();
     if (age_ms !== null) response.setHeader('Quorate-Age-Ms', String(Math.ceil(age_ms)));
@@ -60,13 +66,14 @@ export function replicaPages(look: () => ReplicaView): HttpListener {
 }
 
 /** A replica is ready while it answers reads and is not halted, and healthy only while it is also connected. */
-function replicaHealth(look: () => ReplicaStatus): Health {
+function replicaHealth(look: () => ReplicaStatus, servesNats: () => boolean): Health {
   const read = (serializable: boolean) => () => Promise.resolve(obstacleToReads(look(), serializable));
   const halted = () => Promise.resolve(look().state === 'halted' ? disconnection(look()) : null);
+  const disconnected = () => disconnection(look()) ?? (servesNats() ? null : 'NATS NOT CONNECTED');
   const health = healthOf(
     { livez: {}, readyz: { serializable_read: read(true), linearizable_read: read(false), not_halted: halted } },
     (_excluded, serializable) =>
-      Promise.resolve((serializable ? null : disconnection(look())) ?? obstacleToReads(look(), true)),
+      Promise.resolve((serializable ? null : disconnected()) ?? obstacleToReads(look(), true)),
   );
   return {
     ...health,

@@ -104,6 +104,10 @@ export class NatsReplicaApi {
     await this.nameCheck;
   }
 
+  get connected(): boolean {
+    return this.responder.link.connected;
+  }
+
   async close(): Promise<void> {
     const { link, handler, clock } = this.responder;
     this.isClosed = true;
