@@ -13,8 +13,7 @@ import { invariant } from '../common/base/invariant.js';
 import type { RestoredState } from '../common/lineage.js';
 import type { ClusterId, Member } from '../common/raft-types.js';
 import type { LogState } from '../store/ports.js';
-import { LinkError } from '../transport/ports/link.js';
-import { Backoff, failureOf } from '../transport/ports/reconnect-policy.js';
+import { Backoff, failureOf, mayPass } from '../transport/ports/reconnect-policy.js';
 import type { BootstrapMessage, Self } from '../transport/ports/peers.js';
 import { logDroppedFrames } from './peers/warnings.js';
 import { clientApiHandlers, peerHandlers, type InboundHandlers } from './inbound.js';
@@ -78,7 +77,7 @@ async function enter(input: JoinInput, { cluster, id, lineage }: Acceptance, sig
   return { ...state, cluster, self };
 }
 
-/** Retries while NATS is unreachable, as it may start after the nodes. A refusal by NATS is final. */
+/** Retries while NATS is unreachable, as it may start after the nodes. A prompt refusal by NATS is final. */
 async function retryUntilConnected(
   { clock, logger, random }: NodePorts,
   signal: AbortSignal,
@@ -91,7 +90,7 @@ async function retryUntilConnected(
       if (failures > 0) logger.info('a NATS server is there');
       return;
     } catch (error) {
-      if (signal.aborted || !(error instanceof LinkError) || error.reason !== 'disconnected') throw error;
+      if (signal.aborted || !mayPass(error)) throw error;
       if (failures === 0) logger.warn('waiting for a NATS server', { reason: error.message });
       await new Promise<void>((resolve) => void clock.setTimeout(resolve, backoff.next_ms(failureOf(error))));
     }

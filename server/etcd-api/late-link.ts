@@ -1,7 +1,7 @@
 /** A NATS link that exists before any server is reachable. Until then it behaves like a disconnected link. */
 import type { Clock } from '../../common/base/clock.js';
 import { type ClientLink, LinkError } from '../../transport/ports/link.js';
-import { Backoff, failureOf } from '../../transport/ports/reconnect-policy.js';
+import { Backoff, failureOf, mayPass } from '../../transport/ports/reconnect-policy.js';
 import { realRandom } from '../process/clock.js';
 
 type Dial = () => Promise<ClientLink>;
@@ -15,12 +15,10 @@ export async function linkNowOrLater(
   try {
     return await dial();
   } catch (error) {
-    if (isAbsence(error)) return linkLater(dial, clock, refused);
+    if (mayPass(error)) return linkLater(dial, clock, refused);
     throw error;
   }
 }
-
-const isAbsence = (error: unknown): boolean => error instanceof LinkError && error.reason === 'disconnected';
 
 /** Dials in the background. */
 export function linkLater(dial: Dial, clock: Clock, refused: (reason: LinkError) => void): ClientLink {
@@ -40,7 +38,7 @@ export function linkLater(dial: Dial, clock: Clock, refused: (reason: LinkError)
         if (closed) await link.close();
       } catch (error) {
         if (!(error instanceof LinkError)) throw error;
-        if (!isAbsence(error) && trouble === undefined) {
+        if (!mayPass(error) && trouble === undefined) {
           trouble = error;
           refused(error);
         }

@@ -84,8 +84,9 @@ export class RouteCheck {
       return await visitOther(this.nats, visited);
     } catch (error) {
       if (!(error instanceof LinkError)) throw error;
-      if (visited.size === count) visited.clear();
-      return undefined;
+      if (visited.size > count || count === 0) return undefined;
+      visited.clear();
+      return this.#visit(visited);
     }
   }
 }

@@ -41,6 +41,10 @@ export function failureOf(error: unknown): Failure {
   return error instanceof LinkError && error.reason !== 'disconnected' ? 'refused' : 'unreachable';
 }
 
+/** Whether a process that starts should keep dialling. An auth callout that runs out of time causes a refusal too. */
+export const mayPass = (error: unknown): error is LinkError =>
+  error instanceof LinkError && (error.reason === 'disconnected' || failureOf(error) === 'overloaded');
+
 /** The pauses of one outage. */
 export class Backoff {
   readonly #failures = { unreachable: 0, refused: 0, overloaded: 0 };

@@ -6,8 +6,10 @@ import { syncBuiltinESMExports } from 'node:module';
 import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { describe, test, type TestContext } from 'node:test';
 import { Events, type NatsConnection } from 'nats';
+import { linkNowOrLater } from '../../../server/etcd-api/late-link.js';
 import { pause, realClock } from '../../../server/process/clock.js';
 import { connectNats, diallerOf, serverOf } from '../../../transport/nats/connection.js';
+import { connectLink } from '../../../transport/nats/link.js';
 import { ProbedConnection } from '../../../transport/nats/probed-connection.js';
 import { type DialError, GREETING_TIMEOUT_MS, SLOW_LOGIN_MS } from '../../../transport/ports/reconnect-policy.js';
 
@@ -132,6 +134,22 @@ describe('logins', { concurrency: true, timeout: 60_000 }, () => {
       assert.equal(server.logins, 3);
     });
   }
+
+  test('a refusal ends a start, unless it came after a long wait', async (t) => {
+    const server = await scriptedServer(t);
+    const start = () =>
+      linkNowOrLater(() => connectLink({ servers: [server.url] }, realClock), realClock, assert.ifError);
+    server.login = (socket) => refuse(socket, 'Authorization Violation');
+    await assert.rejects(start(), { reason: 'refused' });
+    server.login = async (socket) => {
+      server.login = accept;
+      await pause(SLOW_LOGIN_MS + 500);
+      refuse(socket, 'Authorization Violation');
+    };
+    const link = await start();
+    t.after(() => link.close());
+    while (!link.connected) await pause(10);
+  });
 
   test('a server that freezes after its greeting is left for another', async (t) => {
     const servers = [await scriptedServer(t), await scriptedServer(t)];
