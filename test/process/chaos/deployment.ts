@@ -1,6 +1,6 @@
 /**
  * What a chaos run runs against: members with users, limits, backups and the archive, and two replicas behind leaf
- * nodes. Each member and each leaf node reaches the central NATS server over a link of its own.
+ * nodes. Each member and each leaf node reaches the central NATS servers over a link of its own.
  */
 import { appendFileSync, cpSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
@@ -10,10 +10,10 @@ import { pause, within } from '../../../server/process/clock.js';
 import { describeEnd } from '../../../server/process/exit-codes.js';
 import { doctorOf } from '../../cli/doctor/doctor.js';
 import { ReplicaProcess } from '../edge/replica-process.js';
-import { startHub, startLeaf } from '../edge/sites.js';
+import { hubConfig, startLeaf } from '../edge/sites.js';
 import { buildReleased } from '../faults/released-build.js';
 import { type Ending, leaderOf, startTestCluster, type TestCluster } from '../support/cluster.js';
-import type { TestNatsServer } from '../support/nats-server.js';
+import { startNatsCluster, type TestNatsCluster, type TestNatsServer } from '../support/nats-server.js';
 import { freePorts } from '../support/ports.js';
 import { mount, unmount } from '../support/small-disk.js';
 import { type Link, Links } from './links.js';
@@ -94,14 +94,14 @@ export class Deployment {
   /** Runs `quoratectl` as root. */
   readonly ctl: ReturnType<typeof doctorOf>['ctl'];
   readonly #links = new Links();
-  readonly #addresses = new Map<string, { link: Link; natsUrl: string; url: string }>();
+  readonly #addresses = new Map<string, { link: Link; natsUrls: string; url: string }>();
   readonly #clients = new Set<Client>();
   readonly #mounted: string[] = [];
   #operator: Client | undefined;
   #releasedProgram: string | undefined;
 
   private constructor(
-    readonly hub: TestNatsServer,
+    readonly nats: TestNatsCluster,
     readonly cluster: TestCluster,
     private readonly leafPort: number,
   ) {
@@ -109,18 +109,21 @@ export class Deployment {
     this.ctl = doctorOf(cluster, `--user=root:${PASSWORD}`).ctl;
   }
 
-  /** Starts only the central NATS server. `start` does the rest, and `stop` cleans up after both. */
-  static async layOut(): Promise<Deployment> {
+  /** Starts only the central NATS servers. `start` does the rest, and `stop` cleans up after both. */
+  static async layOut(natsServers: number): Promise<Deployment> {
     // Nothing listens at the advertised port, so each leaf node stays with its own link.
     const [leafPort = 0, advertisedPort = 0] = await freePorts(2);
-    const hub = await startHub(leafPort, advertisedPort);
+    const config = (index: number): string => (index === 0 ? hubConfig(leafPort, advertisedPort) : '');
+    // A member that learned the servers' own addresses would go around its link too.
+    const nats = await startNatsCluster(natsServers, { config, isUnadvertised: true });
     const cluster = await startTestCluster({
       nodes: 0,
-      servers: [hub.url],
+      servers: nats.urls,
+      runtimeFlags: [...runtimeFlags, `--import=${new URL('wrong-clock.js', import.meta.url).href}`],
       flags: (name) => deployment.#flagsOf(name),
       program: (name) => (deployment.released.has(name) ? deployment.#releasedProgram : undefined),
     });
-    const deployment: Deployment = new Deployment(hub, cluster, leafPort);
+    const deployment: Deployment = new Deployment(nats, cluster, leafPort);
     return deployment;
   }
 
@@ -149,6 +152,11 @@ export class Deployment {
     await Promise.all(Object.entries(REPLICAS).map(([name, prefixes]) => this.#addSite(name, prefixes)));
   }
 
+  /** The NATS server to which the leaf nodes connect. */
+  get hub(): TestNatsServer {
+    return this.nats.servers[0] as TestNatsServer;
+  }
+
   /** Root's client. It lasts for the whole run, through all recoveries. */
   get operator(): Client {
     if (this.#operator === undefined) throw new Error('the deployment has not started');
@@ -169,8 +177,8 @@ export class Deployment {
     return inTime('a member leads', leaderOf(this.operator, this.members));
   }
 
-  /** Connects to a NATS server, by default the central one, or to the replica of a site. */
-  async connect(username: User, site: Site | string = this.hub.url): Promise<Client> {
+  /** Connects to a NATS server, by default any central one, or to the replica of a site. */
+  async connect(username: User, site: Site | string = this.nats.urls.join()): Promise<Client> {
     const place = typeof site === 'string' ? { servers: site } : { servers: site.leaf.url, replica: site.name };
     const login = { username, userPassword: PASSWORD };
     const client = await insist(() => connect({ clusterName: this.cluster.clusterName, ...place, ...login }));
@@ -224,7 +232,7 @@ export class Deployment {
     await Promise.all(cluster.launched().map((name) => cluster.kill(name)));
     await Promise.all(sites.map((site) => this.#endReplica(site, 'SIGKILL')));
     await this.#links.close();
-    await Promise.all([this.hub, ...sites.map(({ leaf }) => leaf)].map((server) => server.stop()));
+    await Promise.all([this.nats, ...sites.map(({ leaf }) => leaf)].map((server) => server.stop()));
     if (keepIn !== undefined) copyDirectory(cluster.directory, keepIn);
     process.off('exit', this.#removeFiles);
     this.#removeFiles();
@@ -238,9 +246,9 @@ export class Deployment {
 
   #flagsOf(name: string): Record<string, string> {
     if (!MEMBER_NAMES.includes(name)) return { 'cluster-name': name, 'initial-members': name };
-    const { natsUrl, url } = this.#addressesOf(name);
+    const { natsUrls, url } = this.#addressesOf(name);
     return {
-      servers: natsUrl,
+      servers: natsUrls,
       'listen-client-urls': url,
       'initial-members': FOUNDERS.join(),
       join: 'true',
@@ -262,8 +270,9 @@ export class Deployment {
 
   async #addLink(member: string): Promise<void> {
     const [port = 0] = await freePorts(1);
-    const link = await this.#links.add(this.hub.port);
-    this.#addresses.set(member, { link, natsUrl: `nats://127.0.0.1:${link.port}`, url: `http://127.0.0.1:${port}` });
+    const link = await this.#links.add(...this.nats.servers.map((server) => server.port));
+    const natsUrls = link.ports.map((each) => `nats://127.0.0.1:${each}`).join();
+    this.#addresses.set(member, { link, natsUrls, url: `http://127.0.0.1:${port}` });
   }
 
   async #addUsers(): Promise<void> {
@@ -295,7 +304,7 @@ export class Deployment {
     const { cluster } = this;
     const [port = 0] = await freePorts(1);
     const link = await this.#links.add(this.leafPort);
-    const leaf = await startLeaf(link.port);
+    const leaf = await startLeaf(link.ports[0] ?? 0);
     const flags = [
       `--name=${name}`,
       `--cluster-name=${cluster.clusterName}`,

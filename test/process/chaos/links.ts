@@ -3,13 +3,15 @@ import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';
 import { freePorts } from '../support/ports.js';
 
-type Change = { readonly type: 'cut' | 'stall' | 'mend' } | { readonly type: 'delay'; readonly delay_ms: number };
+type Change =
+  { readonly type: 'cut' | 'stall' | 'mend' } | { readonly type: 'delay' | 'delay logins'; readonly delay_ms: number };
 
-/** A link is known by its port. */
+/** Each proxy of a link is known by its port. */
 export type Order = { readonly port: number } & (Change | { readonly type: 'listen'; readonly hubPort: number });
 
 export interface Link {
-  readonly port: number;
+  /** One for each NATS server that it leads to. */
+  readonly ports: readonly number[];
   change(change: Change): Promise<void>;
 }
 
@@ -17,10 +19,14 @@ export class Links {
   readonly #thread = new Worker(new URL('links-thread.js', import.meta.url));
   #last: Promise<unknown> = Promise.resolve();
 
-  async add(hubPort: number): Promise<Link> {
-    const [port = 0] = await freePorts(1);
-    await this.#send({ port, type: 'listen', hubPort });
-    return { port, change: (change) => this.#send({ port, ...change }) };
+  async add(...hubPorts: number[]): Promise<Link> {
+    const ports = await freePorts(hubPorts.length);
+    for (const [index, port] of ports.entries())
+      await this.#send({ port, type: 'listen', hubPort: hubPorts[index] ?? 0 });
+    const change: Link['change'] = async (order) => {
+      for (const port of ports) await this.#send({ port, ...order });
+    };
+    return { ports, change };
   }
 
   async close(): Promise<void> {

@@ -12,6 +12,8 @@ export interface Plan {
   readonly seconds: number;
   /** In this last part of that time no process is restarted, so that a leak can show. */
   readonly steady_seconds: number;
+  /** More than one are a cluster. */
+  readonly natsServers: number;
   readonly hasReplicas: boolean;
   readonly callers: readonly CallerName[];
   readonly faults: readonly FaultName[];
@@ -33,6 +35,7 @@ export const membersAlone = (seed: number, seconds: number): Plan => ({
   seed,
   seconds,
   steady_seconds: 0,
+  natsServers: 1,
   hasReplicas: false,
   callers: ['keys over NATS'],
   faults: [
@@ -63,6 +66,7 @@ export function wholeProduct(seed: number, seconds: number): Plan {
     seed,
     seconds,
     steady_seconds: steadySecondsOf(seconds),
+    natsServers: 3,
     hasReplicas: true,
     callers: Object.keys(callers) as CallerName[],
     faults: (Object.keys(faults) as FaultName[]).filter(fits),

@@ -5,6 +5,8 @@ import { connect, createServer, type Socket } from 'node:net';
 export class SiteLink {
   /** In each direction. */
   delay_ms = 0;
+  /** For the first bytes that the edge sends on a connection, which are a NATS client's login. */
+  login_delay_ms = 0;
   bytesToEdge = 0;
   onSentToHub: ((bytes: Buffer) => void) | undefined;
   #state: 'up' | 'stalled' | 'cut' = 'up';
@@ -15,6 +17,10 @@ export class SiteLink {
     const server = createServer({ noDelay: true }, (edge) => {
       if (this.#state !== 'up') return void edge.destroy();
       const hub = connect({ port: hubPort, host: '127.0.0.1', noDelay: true });
+      if (this.login_delay_ms > 0) {
+        hub.cork();
+        setTimeout(() => hub.uncork(), this.login_delay_ms);
+      }
       this.#forward(edge, hub);
       this.#forward(hub, edge);
       edge.on('data', (bytes: Buffer) => this.onSentToHub?.(bytes));

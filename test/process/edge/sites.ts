@@ -10,16 +10,16 @@ import { ReplicaProcess } from './replica-process.js';
 
 export type Sites = Awaited<ReturnType<typeof startSites>>;
 
-/** The central NATS server. A leaf node that learned its address would go around the link, so it names another port. */
-export const startHub = (port: number, advertisedPort: number): Promise<TestNatsServer> =>
-  startNatsServer({ config: `leafnodes { listen: "127.0.0.1:${port}", advertise: "127.0.0.1:${advertisedPort}" }` });
+/** Of the central NATS server. A leaf node that learned its address would go around the link, so it names another. */
+export const hubConfig = (port: number, advertisedPort: number): string =>
+  `leafnodes { listen: "127.0.0.1:${port}", advertise: "127.0.0.1:${advertisedPort}" }`;
 
 export const startLeaf = (linkPort: number): Promise<TestNatsServer> =>
   startNatsServer({ config: `leafnodes { remotes: [{ url: "nats://127.0.0.1:${linkPort}" }] }` });
 
 export async function startSites({ runtimeFlags = shortLivedFlags, ...options }: TestClusterOptions) {
   const [hubPort = 0, linkPort = 0] = await freePorts(2);
-  const hub = await startHub(hubPort, linkPort);
+  const hub = await startNatsServer({ config: hubConfig(hubPort, linkPort) });
   const link = new SiteLink();
   await link.listen(linkPort, hubPort);
   const leaf = await startLeaf(linkPort);

@@ -1,5 +1,6 @@
 /** The faults by name. A fault breaks something, waits, and heals it. It throws if the product does not recover. */
 import type { Round } from '../round.js';
+import { cutRoutes, setClockBack, slowLogins } from './connections.js';
 import { fillBackupDisk, fillMemberDisk, fillReplicaDisk } from './disks.js';
 import { compactEverything, undoDocuments } from './history.js';
 import { breakLink, memberLink, siteLink, slowLink } from './links.js';
@@ -37,9 +38,11 @@ export const faults = {
     strikes: 'members',
     run: async (round) => pauseMember(round, await round.deployment.leader(), 1_200, 4_000),
   },
+  "set a member's clock back": { strikes: 'members', run: setClockBack },
 
   'kill NATS': { strikes: 'NATS', run: processes.killNats },
   'pause NATS': { strikes: 'NATS', run: processes.pauseNats },
+  "cut a NATS server's routes": { strikes: 'NATS', run: cutRoutes },
 
   "cut a member's link": {
     strikes: 'member links',
@@ -50,6 +53,7 @@ export const faults = {
     run: async (round) => breakLink(round, await memberLink(round), 'stall'),
   },
   "slow a member's link": { strikes: 'member links', run: async (round) => slowLink(round, await memberLink(round)) },
+  "slow a member's logins": { strikes: 'member links', run: slowLogins },
 
   'kill a replica': { strikes: 'replicas', restarts: true, run: processes.killReplica },
   'pause a replica': { strikes: 'replicas', run: processes.pauseReplica },

@@ -1,4 +1,4 @@
-/** Faults of the link between the central NATS server and a member or a leaf node. */
+/** Faults of the link between the central NATS servers and a member or a leaf node. */
 import { pause } from '../../../../server/process/clock.js';
 import type { Link } from '../links.js';
 import type { Round } from '../round.js';

@@ -97,16 +97,18 @@ export async function rollingUpgrade({ deployment, chance }: Round): Promise<voi
 }
 
 export async function killNats(round: Round): Promise<void> {
-  await round.deployment.hub.stop();
+  const { nats } = round.deployment;
+  await nats.stop();
   await outage(round, () => pause(round.chance.below(0, 3_000)));
-  await round.deployment.hub.restart();
+  await Promise.all(nats.servers.map((server) => server.restart()));
+  await nats.meshed();
 }
 
 export async function pauseNats(round: Round): Promise<void> {
-  const { pid } = round.deployment.hub;
-  process.kill(pid, 'SIGSTOP');
+  const { servers } = round.deployment.nats;
+  for (const { pid } of servers) process.kill(pid, 'SIGSTOP');
   await outage(round, () => pause(round.chance.below(200, 5_000)));
-  process.kill(pid, 'SIGCONT');
+  for (const { pid } of servers) process.kill(pid, 'SIGCONT');
 }
 
 export async function killLeafNode({ deployment, chance }: Round): Promise<void> {
