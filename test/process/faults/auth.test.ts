@@ -14,7 +14,8 @@ import { leaderOf } from '../support/cluster.js';
 import { withCluster } from '../support/with-cluster.js';
 
 const flags: Record<string, Record<string, string>> = { n3: { join: 'true' }, n4: { join: 'true' } };
-const older = new Set(['n2', 'n3', 'n4']);
+// Such a node takes itself for current, so it must see an older peer, or it would begin a timeline as the leader.
+const older = new Set(['n1', 'n2', 'n3', 'n4']);
 const cluster = await withCluster({
   nodes: 0,
   program: (name) => (older.has(name) ? fileURLToPath(new URL('older-node.js', import.meta.url)) : undefined),
@@ -43,7 +44,7 @@ test('beside older members, nodes join and keys are written, but auth writes wai
   await client.kv.put('key', 'value');
   await assert.rejects(client.auth.roleAdd('app'), /not capable; log format 3 is not confirmed by .*: upgrade/);
   assert.deepEqual((await client.auth.roleList()).roles, []);
-  for (const name of ['n2', 'n3']) {
+  for (const name of names) {
     await cluster.kill(name, 'SIGTERM');
     older.delete(name);
     await cluster.start(name);
