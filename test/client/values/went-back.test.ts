@@ -42,14 +42,14 @@ async function clusterAfter(t: TestContext, steps: readonly Step[], options: Con
   const { client, link, clock } = await benchOf({ ...options, unprimed: true });
   t.after(() => client.close());
   const cluster = { kv: await storeAfter(steps), asked: [] as string[], refusal: null as ErrorName | null };
-  const answerAll = async ({ requests, answer }: Sent): Promise<void> => {
+  const answerAll = async (message: Sent): Promise<void> => {
     const answers = [];
-    for (const { number, request } of requests) {
+    for (const { number, request } of message.requests) {
       if (request.op.startsWith('kv.')) cluster.asked.push(request.op);
       const refusal = request.op === 'kv.timeline' ? cluster.refusal : null;
       answers.push({ number, answer: refusal === null ? await answerFrom(cluster.kv, request) : noAnswer(refusal) });
     }
-    answer(answers, true);
+    message.answer(answers, true);
   };
   link.onSent = (message) => void answerAll(message);
 

@@ -60,6 +60,11 @@ export class Witnesses {
     }
   }
 
+  /** Without timelines, a client learns of a restore only by its next call. */
+  async read(): Promise<void> {
+    for (const { client } of this.#all) await insist(() => client.kv.get(WITNESSED));
+  }
+
   /** Moves the alarms so far into the record. */
   collect(record: RoundRecord): void {
     record.alarms.push(...this.#alarms.splice(0));

@@ -56,6 +56,7 @@ async function restoreCluster(round: Round): Promise<void> {
     const value = `history ${deployment.history}`;
     await insist(() => deployment.operator.kv.put(PROBE, value));
     for (const { replica } of deployment.sites) await replica.follows(PROBE, value);
+    await round.witnesses.read();
   } finally {
     restored.abort();
     await reading;
@@ -162,7 +163,7 @@ async function putDirectoriesBack({ deployment, record, chance, witnesses }: Rou
   const hasTimelines = members.every((name) => !deployment.released.has(name));
   if (hasTimelines && chance.happens(2 / 3)) {
     for (let turn = 0; turn < 4; turn++) await writeOften('written anew');
-    if (chance.happens(0.5)) await compactAll(deployment.operator);
+    if (chance.happens(0.5)) await compactAll(deployment);
   }
 
   witnesses.link.mend();
@@ -177,7 +178,9 @@ async function putDirectoriesBack({ deployment, record, chance, witnesses }: Rou
   beginHistory(deployment, 'abandoned-');
 }
 
-async function compactAll({ kv }: Client): Promise<void> {
+/** The archive compares keys, so it must have noticed the loss before they are compacted. */
+async function compactAll({ operator: { kv }, backups }: Deployment): Promise<void> {
+  await until('the archive has begun anew', () => readdirSync(backups).some((name) => name.startsWith('abandoned-')));
   await insist(async () => kv.compact((await kv.put(PROBE, 'compacted')).header.revision));
 }
 
