@@ -40,9 +40,8 @@ type Streams = Map<string, Stream>;
 /** A fetch can be given up at any moment, also while it waits for a piece that never comes. */
 interface Fetch {
   readonly index: Index;
-  /** Rejects once it is given up. */
-  readonly givenUp: Promise<never>;
-  giveUp(): void;
+  /** Ends the wait for the piece that is being pulled. */
+  giveUp: () => void;
 }
 
 const PULL_TRIES = 5;
@@ -153,7 +152,7 @@ async function closeStreams(
 
 function install(state: SnapshotsState, effect: EffectOf<'fetchSnapshot'>): void {
   const { index, size_bytes } = effect.snapshot;
-  const fetching = beginFetch(index);
+  const fetching: Fetch = { index, giveUp: () => undefined };
   state.ports.logger.info('fetching a snapshot', { from: effect.from, index, size_bytes });
   state.fetching = fetching;
   state.ended = state.ended
@@ -164,16 +163,6 @@ function install(state: SnapshotsState, effect: EffectOf<'fetchSnapshot'>): void
       if (state.fetching !== fetching) return;
       fail(state, fetching, error instanceof Error ? error.message : String(error));
     });
-}
-
-function beginFetch(index: Index): Fetch {
-  let giveUp = (): void => undefined;
-  const givenUp = new Promise<never>((_, reject) => {
-    giveUp = () => reject(new Error('given up'));
-  });
-  // Avoids an unhandled rejection: it is awaited only while a piece is pulled.
-  givenUp.catch(() => undefined);
-  return { index, givenUp, giveUp };
 }
 
 /** A snapshot that was fully received is still installed, and Raft is notified as usual. */
@@ -196,7 +185,7 @@ async function fetch(state: SnapshotsState, effect: EffectOf<'fetchSnapshot'>, f
   const sink = await state.ports.snapshots.receive();
   try {
     for (let number = 0; ; number++) {
-      const piece = await Promise.race([pull(state, effect, number, fetching), fetching.givenUp]);
+      const piece = await pullUnlessGivenUp(state, effect, number, fetching);
       if (piece === null) break;
       await sink.add(piece);
     }
@@ -211,6 +200,14 @@ async function fetch(state: SnapshotsState, effect: EffectOf<'fetchSnapshot'>, f
     throw error;
   }
 }
+
+/** Not a race against one promise for the whole fetch: before Node.js 26, that promise would keep every piece. */
+const pullUnlessGivenUp: typeof pull = (state, effect, number, fetching) =>
+  new Promise((resolve, reject) => {
+    fetching.giveUp = () => reject(new Error('given up'));
+    if (state.fetching === fetching) pull(state, effect, number, fetching).then(resolve, reject);
+    else fetching.giveUp();
+  });
 
 async function pull(
   state: SnapshotsState,
