@@ -36,8 +36,8 @@ test('a run of one part changes its own figures on every page, and names their v
   assert.deepEqual(
     shouldBe.split('\n').filter((line) => line.startsWith('|') && !is.includes(line)),
     [
-      '| Kubernetes, 1,000 pods: CPU time of the store, s | 777 | 500 | 1.55 | ≤ 2 | yes |',
-      '| Kubernetes, 1,000 pods: mean time of a request, ms | 777 | 500 | 1.55 | ≤ 1.2 | no |',
+      '| Kubernetes, 1,000 pods: CPU time of the store, s | 777 | 500 | 1.55 |',
+      '| Kubernetes, 1,000 pods: mean time of a request, ms | 777 | 500 | 1.55 |',
     ],
   );
 });
@@ -60,10 +60,10 @@ test('a system that skips a case has an empty cell, and its other figures stay i
   ]);
 });
 
-test('a figure with failed requests meets no goal', () => {
+test('a figure with failed requests says so', () => {
   const { records } = record({ kubernetes: [column('etcd', 500), column('Quorate', 100, true)] });
   const pages = figurePages({ ...readRecorded(), ...records });
-  assert.ok(pages.some(({ shouldBe }) => shouldBe.includes('| 0.20 | ≤ 2 | failed requests |')));
+  assert.ok(pages.some(({ shouldBe }) => shouldBe.includes('(failed requests) | 100 | 500 | 0.20 |')));
 });
 
 test('a part without etcd, or with another number of keys, is not recorded', () => {

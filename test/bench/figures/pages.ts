@@ -51,9 +51,14 @@ function versionsOf(records: Records, shown: readonly Goal[]): string {
   return `Measured with ${usual?.[0]}.${exceptions.join('')}`;
 }
 
+/** Without the goals themselves, which are the project's concern and not a user's. */
 function goalTable(records: Records, shown: readonly Goal[]): string {
-  const rows = shown.map((goal) => cellsOf(records, goal));
-  return `${table(goalHead, 1, rows)}\n\n${versionsOf(records, shown)}`;
+  const rows = shown.map((goal) => {
+    const { flaw } = recordOf(records, partOf(goal)).figures[goal.work] ?? {};
+    const [work = '', ...figures] = cellsOf(records, goal).slice(0, 4);
+    return [flaw === undefined ? work : `${work} (${flaw})`, ...figures];
+  });
+  return `${table(goalHead.slice(0, 4), 1, rows)}\n\n${versionsOf(records, shown)}`;
 }
 
 function headlineTable(records: Records): string {
