@@ -44,7 +44,7 @@ export const limits = {
   /** The size of all messages that hold unanswered requests. */
   requests_waiting_bytes_max: 256 * MiB,
   batch_requests_max: 4_096,
-  /** What one request may hold for the keys that it reads or deletes. Half of the heap's limit where that is less. */
+  /** What one request may hold for the keys that it reads or deletes, and the store for its data, in a large heap. */
   request_memory_bytes_max: 2048 * MiB,
   /** What each of these keys counts for, besides its own bytes. */
   key_memory_bytes: 448,
@@ -89,6 +89,8 @@ export const limits = {
   request_window_entries: 100_000,
   /** The outcome kept for a request id; a longer one is kept as its header, marked truncated. */
   outcome_bytes_max: 4 * KiB,
+  /** The newest of these outcomes stay in memory. */
+  remembered_answers_bytes_max: 16 * MiB,
   /** Timelines that the store remembers, and how many of them a compaction leaves. Both are replicated state. */
   timelines_max: 1_000,
   timelines_kept: 100,

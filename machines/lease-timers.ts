@@ -38,6 +38,8 @@ export interface LeaseTimers {
 }
 
 const TURN_MS = 50;
+/** A distant timer waits in a turn that is a multiple of this, so that not each lease needs a set of its own. */
+const DISTANT_TURNS = 256;
 /** The first checkpoint is at half of the TTL, so a client that renews at every third never causes one. */
 const FIRST_CHECKPOINT = 4;
 
@@ -86,7 +88,8 @@ const dueAt = (timer: LeaseTimer): number => timer.deadline_ms - (timer.eighths 
 
 /** Puts the timer on the wheel, in a turn after `last`. */
 function schedule(timers: LeaseTimers, timer: LeaseTimer, last: number): void {
-  timer.turn = Math.max(last + 1, turnOf(dueAt(timer)));
+  const due = Math.max(last + 1, turnOf(dueAt(timer)));
+  timer.turn = due - last > DISTANT_TURNS ? due - (due % DISTANT_TURNS) : due;
   timers.wheel.set(timer.turn, (timers.wheel.get(timer.turn) ?? new Set()).add(timer));
 }
 

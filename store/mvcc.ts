@@ -33,7 +33,7 @@ import { verifyState } from './state/verify.js';
 import { makeWaiters } from './state/compaction.js';
 import { SizesOfState } from './state/prefix-scan.js';
 import { EMPTY_MARK } from './state/index-journal.js';
-import { bytesInUse } from './state/usage.js';
+import { bytesInUse, memoryInUse } from './state/usage.js';
 
 export class MvccStore implements KvStore {
   #state: StoreState | null = null;
@@ -180,6 +180,11 @@ export class MvccStore implements KvStore {
   get stored_bytes(): number {
     const state = this.#open();
     return Math.min(this.status.db_size, bytesInUse(state) - state.requests.bytes);
+  }
+
+  get memory(): KvStore['memory'] {
+    const state = this.#open();
+    return { memory_in_use: memoryInUse(state), memory_limit: state.memory_bytes_max };
   }
 
   get status(): KvStatus {

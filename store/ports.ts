@@ -20,6 +20,7 @@ import type { Lease } from '../common/api/leases.js';
 import type { ClientAddresses } from '../common/api/members.js';
 import type { RequestBody, ResultBody } from '../common/operations/registry.js';
 import type { KeyRange, RevisionEvents, WatchEvent } from '../common/api/watch-types.js';
+import type { Eventually } from '../common/base/eventually.js';
 import type { Clock } from '../common/base/clock.js';
 import type { Lineage, RestoredState } from '../common/lineage.js';
 import type {
@@ -315,7 +316,7 @@ export interface KvStore {
   /** Whether the outcome of a write with this id is recorded. */
   hasApplied(id: RequestId): boolean;
   /** What a repetition of the command would get. Null if it would be carried out. */
-  recordedResult(command: Command): CommandResult | null;
+  recordedResult(command: Command): Eventually<CommandResult> | null;
   /** Writes everything applied so far in one synced batch with its applied index. One call at a time. */
   flush(): Promise<FlushResult>;
   /** What the next flushes will return, but only the revisions after `after`. The log has these changes already. */
@@ -324,6 +325,8 @@ export interface KvStore {
   readonly unflushed_bytes: number;
   /** Like `db_size_in_use`, without the remembered answers of writes. */
   readonly stored_bytes: number;
+  /** The bytes of memory that its keys, history and leases take, and that the leader lets them take. */
+  readonly memory: { readonly memory_in_use: number; readonly memory_limit: number };
   readonly status: KvStatus;
   /** The flushed state, durable and visible. Throws QuorateError (Compacted, FutureRev). */
   range(request: RangeRequest, tally?: Tally): Promise<RangeResult>;

@@ -1,5 +1,5 @@
-/** Logs a slow disk and a full quota, each once when it begins and once when it ends. */
-import { diskTrouble, fillsQuota } from '../../common/operations/status.js';
+/** Logs a slow disk, a full quota and full memory, each once when it begins and once when it ends. */
+import { diskTrouble, fillsMemory, fillsQuota, MEMORY_WARNING_SHARE } from '../../common/operations/status.js';
 import type { Logger, NodePorts, NodeSettings } from '../ports.js';
 import { quotaUsed } from '../limits/quota.js';
 
@@ -14,6 +14,12 @@ export function logStorageTroubles(
 ): (now_ms: number) => void {
   const disk = lasting(ports.logger, 'the disk is slow', 'the disk is fast again');
   const quota = lasting(ports.logger, 'the quota is full: puts are refused', 'the quota has space again');
+  const scarceMemory = lasting(
+    ports.logger,
+    'memory is nearly full: compact, delete keys or leases, or give the members more memory',
+    'memory is no longer nearly full',
+  );
+  const fullMemory = lasting(ports.logger, 'memory is full: the leader refuses puts', 'memory has space again');
   let checked_ms = -Infinity;
   return (now_ms) => {
     if (now_ms - checked_ms < CHECK_EVERY_MS) return;
@@ -24,6 +30,9 @@ export function logStorageTroubles(
     disk(now_ms, isSlow, { log_sync_p50_ms, log_sync_under_way_ms, store_write_p50_ms, store_write_under_way_ms });
     const db_size_in_use = quotaUsed(ports);
     quota(now_ms, fillsQuota(db_size_in_use, quota_bytes), { db_size_in_use, quota_bytes });
+    const { memory } = ports.kv;
+    scarceMemory(now_ms, memory.memory_in_use >= MEMORY_WARNING_SHARE * memory.memory_limit, memory);
+    fullMemory(now_ms, fillsMemory(memory), memory);
   };
 }
 

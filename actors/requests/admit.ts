@@ -103,12 +103,20 @@ function propose(
     forbidden === null ? checkLimits(state, pending, operation) : { refused: forbidden };
   if (detailed !== undefined && pending.id === null) throw detailed;
   const logged = toLog(state, pending, command, data, refused);
-  const done = (outcome: ProposalResult): void => {
-    release?.();
-    const answer = outcome.ok ? answerOfEntry(state, pending, logged.outcomeOf(outcome.entry)) : outcome;
+  const finish = (answer: Answer): void => {
     if (answer.ok && operation.type.startsWith('auth.')) state.authLog.changed(pending.principal, operation);
     if (!answer.ok && detailed && refused && isError(answer.error, refused)) failures.fail(pending, detailed);
     else answerWrite(state, pending, answer);
+  };
+  const done = (outcome: ProposalResult): void => {
+    release?.();
+    if (!outcome.ok) return finish(outcome);
+    const entry = logged.outcomeOf(outcome.entry);
+    if (!(entry instanceof Promise)) return finish(answerOfEntry(state, pending, entry));
+    // If the recorded result cannot be read from the disk, the outcome is unknown.
+    entry
+      .then((read) => answerOfEntry(state, pending, read))
+      .then(finish, () => failures.fail(pending, errorOf('Timeout', true)));
   };
   const term = pending.term ?? memberState.serving ?? memberState.term;
   const gather = pending.id === null ? gatherWrite : gatherOnce(state.repeats);

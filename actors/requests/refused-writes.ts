@@ -5,6 +5,7 @@
 import type { ErrorName, QuorateError } from '../../common/api/errors.js';
 import { ANONYMOUS } from '../../common/api/principal.js';
 import { deny } from '../../common/auth/rights.js';
+import { after, type Eventually } from '../../common/base/eventually.js';
 import { encodeCommand } from '../../common/formats/codec.js';
 import { type Command, type CommandBody, commandOf } from '../../common/operations/commands.js';
 import type { AppliedEntry } from '../../store/ports.js';
@@ -27,24 +28,28 @@ export interface Decision {
   readonly release?: () => void;
 }
 
-/** Checks what applying would cost, and the limits of prefixes and leases. */
+/** Checks what applying would cost, and the limits of memory, prefixes and leases. */
 export function checkLimits(state: RequestsState, pending: PendingRequest, operation: CommandBody): Decision {
   const { ports, settings, memberState } = state;
   const tooCostly = ports.kv.errorInCost(operation);
   if (tooCostly !== null) return { refused: 'RequestTooLarge', detailed: tooCostly };
+  const memory = memberState.memoryLimit.check(ports, operation);
+  if (memory?.error) return { refused: 'NoSpace', detailed: memory.error };
   const size = memberState.sizeLimits.check(ports, pending);
   if (size?.error) {
+    memory?.release();
     state.inbound.prefixFull.note(size.error.message, size.error.message);
     return { refused: 'NoSpace', detailed: size.error };
   }
   const leases = memberState.leaseLimit.check(ports, settings.quota_bytes, pending, operation);
   if (leases?.error) {
+    memory?.release();
     size?.release();
     state.inbound.leasesFull.note('lease', leases.error.message);
     return { refused: 'NoSpace', detailed: leases.error };
   }
-  if (size === null && leases === null) return { refused: null };
   const release = (): void => {
+    memory?.release();
     size?.release();
     leases?.release();
   };
@@ -54,7 +59,7 @@ export function checkLimits(state: RequestsState, pending: PendingRequest, opera
 export interface LoggedWrite {
   readonly data: Uint8Array;
   /** The applied entry with the result that the client is to get. */
-  readonly outcomeOf: (entry: AppliedEntry) => AppliedEntry;
+  readonly outcomeOf: (entry: AppliedEntry) => Eventually<AppliedEntry>;
 }
 
 /** `data` is the encoded `command`, which has no refusal. No follower gets the bytes of a large write that fails. */
@@ -77,9 +82,10 @@ export function toLog(
   const standIn = { ...command, refused: denied ?? refused, operation: STAND_IN };
   const isRefused = standIn.refused !== null;
   // [safety] Another attempt of the request may have been logged in the other form. Its recorded result is the outcome.
-  const outcomeOf = (entry: AppliedEntry): AppliedEntry => {
+  const outcomeOf = (entry: AppliedEntry): Eventually<AppliedEntry> => {
     if (entry.result?.type !== 'error' || entry.result.error !== 'RequestIdReused') return entry;
-    return { ...entry, result: kv.recordedResult(isRefused ? command : standIn) ?? entry.result };
+    const recorded = kv.recordedResult(isRefused ? command : standIn);
+    return recorded === null ? entry : after(recorded, (result) => ({ ...entry, result }));
   };
   return { data: isRefused ? encodeCommand(standIn) : data, outcomeOf };
 }

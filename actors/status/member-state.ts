@@ -5,6 +5,7 @@ import type { NodePorts, NodeSettings } from '../ports.js';
 import type { CatchUp, ClientAddresses } from '../../common/api/members.js';
 import { SizeLimits } from '../limits/size-limits.js';
 import { LeaseLimit } from '../limits/lease-limit.js';
+import { MemoryLimit } from '../limits/memory-limit.js';
 import { quotaUsed } from '../limits/quota.js';
 
 export interface BackupState {
@@ -41,6 +42,7 @@ export interface MemberState {
   snapshot_saved_ms: number;
   readonly sizeLimits: SizeLimits;
   readonly leaseLimit: LeaseLimit;
+  readonly memoryLimit: MemoryLimit;
 }
 
 export const initialState = (): MemberState => ({
@@ -60,6 +62,7 @@ export const initialState = (): MemberState => ({
   snapshot_saved_ms: -Infinity,
   sizeLimits: new SizeLimits(),
   leaseLimit: new LeaseLimit(),
+  memoryLimit: new MemoryLimit(),
 });
 
 export const admissionStateOf = (

@@ -1,5 +1,11 @@
 /** A member's answer to `maintenance.status`, with its alarms and errors. */
-import { fillsQuota, type StatusResult, STORAGE_VERSION, type VitalSigns } from '../../common/operations/status.js';
+import {
+  fillsMemory,
+  fillsQuota,
+  type StatusResult,
+  STORAGE_VERSION,
+  type VitalSigns,
+} from '../../common/operations/status.js';
 import { type Index, type MemberId, revision } from '../../common/raft-types.js';
 import type { NodePorts, NodeSettings } from '../ports.js';
 import type { MemberState } from './member-state.js';
@@ -20,6 +26,8 @@ export function statusOf(of: {
   const leader = of.memberState.raftStatus?.leader ?? null;
   const vitals = of.ports.vitals.read();
   const db_size_in_use = quotaUsed(of.ports);
+  const { memory } = kv;
+  const hasNoSpace = fillsQuota(db_size_in_use, of.settings.quota_bytes) || fillsMemory(memory);
   return {
     name: of.settings.name,
     version: of.settings.version,
@@ -35,7 +43,7 @@ export function statusOf(of: {
     is_learner: of.memberState.role === 'learner' || of.memberState.joining,
     errors: [
       ...(leader === null ? ['etcdserver: no leader'] : []),
-      ...(fillsQuota(db_size_in_use, of.settings.quota_bytes) ? [`memberID:${of.self.member.id} alarm:NOSPACE`] : []),
+      ...(hasNoSpace ? [`memberID:${of.self.member.id} alarm:NOSPACE`] : []),
       ...(of.memberState.corrupt ? [`memberID:${of.self.member.id} alarm:CORRUPT`] : []),
       ...stalledWrites(vitals, of.settings),
       ...(of.ports.clientApi.meters.links.every(({ connected }) => connected) ? [] : [WITHOUT_NATS]),
@@ -43,6 +51,7 @@ export function statusOf(of: {
     own_nats: of.settings.own_nats === true,
     is_successor: lineage.restored === true || lineage.predecessors.length > 0,
     backup_error: of.memberState.backup?.error ?? '',
+    ...memory,
     role: of.memberState.joining ? 'learner' : of.memberState.role,
     revision: revision(Math.max(kv.status.revision, of.memberState.shown_revision)),
     vitals,

@@ -34,6 +34,7 @@ export interface WatchPace {
 export type WatchedStore = Pick<
   NodePorts['kv'],
   | 'status'
+  | 'memory'
   | 'history'
   | 'previous'
   | 'page'
@@ -93,6 +94,8 @@ export interface Hub {
   /** The rights that all watchers were checked against. */
   generation: object | null;
   readonly pace: WatchPace;
+  /** The memory that all watchers count for. */
+  watcher_bytes: number;
   /** The total of events sent. */
   events: number;
 }

@@ -1,4 +1,5 @@
 /** Handles the requests on a watch stream: create, cancel, progress, acknowledge and end. */
+import { watcherBytes } from '../../common/api/memory.js';
 import { errors } from '../../common/api/errors.js';
 import { unreachable } from '../../common/base/invariant.js';
 import { limits } from '../../common/limits.js';
@@ -22,6 +23,10 @@ import { channelOf, type Hub } from './hub-state.js';
 import { acknowledge, assignId, refusalByStream, refusalOf, enqueue } from './served-stream.js';
 import type { Bundle, WatcherRecord, Session } from './session.js';
 import { countCreate } from './watch-traffic.js';
+
+/** Watchers may take this much memory for each byte that the stored data may take. */
+const WATCHERS_SHARE = 1 / 4;
+const NO_MEMORY = "quorate: this member's memory for watchers is full; cancel watchers, or give the member more memory";
 
 /** Requests are handled in order, except `acknowledge` and `end`, which need no store and never wait. */
 export function receiveRequest(hub: Hub, session: Session, request: WatchRequest, principal: Principal): void {
@@ -135,6 +140,7 @@ function addWatcher(
     responded_ms: hub.ports.clock.now_ms(),
   };
   hub.rates.addWatcher(watcher, beginsInPast(hub, create));
+  hub.watcher_bytes += watcherBytes(bundle.create);
   bundle.watchers.add(watcher);
   session.watchers.set(id, watcher);
   if (create.progress_notify) session.notified.add(watcher);
@@ -146,6 +152,7 @@ function reasonAgainst(hub: Hub, session: Session, create: WatchCreate): string 
   if (create.ranges.some(isEmptyRange)) return 'mvcc: watcher range is empty';
   if (create.start_revision < 0) return errors.Compacted.message;
   if (create.initial_state && create.start_revision > hub.ports.kv.status.revision) return errors.FutureRev.message;
+  if (hub.watcher_bytes + watcherBytes(create) > WATCHERS_SHARE * hub.ports.kv.memory.memory_limit) return NO_MEMORY;
   return refusalByStream(session, create);
 }
 

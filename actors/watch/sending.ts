@@ -1,4 +1,5 @@
 /** Sends responses to a session's watchers, holds watchers back, and ends them. */
+import { watcherBytes } from '../../common/api/memory.js';
 import type { StoreEvent } from '../../common/api/store-types.js';
 import { type WatchResponse, watchResponse } from '../../common/api/watch-types.js';
 import { advance } from '../../machines/watchers.js';
@@ -82,6 +83,7 @@ function removeWatcher(hub: Hub, watcher: WatcherRecord): void {
   const { bundle } = watcher;
   const { session } = bundle;
   if (watcher.state.phase !== 'closed') watcher.state = advance(watcher.state, { type: 'cancelled' });
+  if (session.watchers.get(watcher.id) === watcher) hub.watcher_bytes -= watcherBytes(bundle.create);
   session.watchers.delete(watcher.id);
   session.lagging.delete(watcher);
   session.notified.delete(watcher);

@@ -96,6 +96,7 @@ function newHub({ ports, settings, self, cluster, raft, inbound, header }: Watch
     draining: false,
     generation: null,
     pace: newPace(),
+    watcher_bytes: 0,
     events: 0,
   };
 }

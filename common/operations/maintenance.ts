@@ -48,6 +48,9 @@ const status = message('status', {
   own_nats: field.flag,
   /** Not in etcd: its cluster began with a restore or `--force-new-cluster`. False from 0.2.0 and earlier. */
   is_successor: field.flag,
+  /** Not in etcd: the memory that its keys, history and leases take, and may take. 0 from 0.3.0 and earlier. */
+  memory_in_use: field.integer,
+  memory_limit: field.integer,
   /** Not in etcd: the Raft role, and the revision of the store. */
   role: field.text,
   revision: field.integer,

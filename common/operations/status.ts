@@ -41,13 +41,21 @@ export const isCorrupt = ({ errors }: Pick<StatusResult, 'errors'>): boolean =>
 /** The etcd storage version that members report and snapshot files have. etcd 3.6 would refuse a later one. */
 export const STORAGE_VERSION = '3.6.0';
 
-/** Etcd's alarm NOSPACE: the bytes in use fill the quota. */
+/** Etcd's alarm NOSPACE: the bytes in use fill the quota, or the data fills its memory. */
 export const hasNoSpace = ({ errors }: Pick<StatusResult, 'errors'>): boolean =>
   errors.some((error) => error.endsWith(' alarm:NOSPACE'));
 
 /** Whether the largest request would not fit beside `bytes` (B-76), or less than an eighth of a small quota is left. */
 export const fillsQuota = (bytes: number, quota_bytes: number): boolean =>
   quota_bytes > 0 && bytes + Math.min(limits.request_bytes_max, quota_bytes / 8) > quota_bytes;
+
+type MemoryUse = Pick<StatusResult, 'memory_in_use' | 'memory_limit'>;
+
+export const fillsMemory = ({ memory_in_use, memory_limit }: MemoryUse): boolean =>
+  fillsQuota(memory_in_use, memory_limit);
+
+/** A node's log and `doctor` warn from this share of the memory on. */
+export const MEMORY_WARNING_SHARE = 0.8;
 
 /** A disk is slow if the median of its syncs is this long. A healthy disk under load has slow moments too. */
 export const SLOW_DISK_MS = 100;

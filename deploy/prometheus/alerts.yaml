@@ -74,6 +74,14 @@ groups:
           runbook: docs/troubleshooting.md#quota
           summary: 'the state of {{ $labels.instance }} fills {{ $value | humanizePercentage }} of its quota'
           description: Puts are refused from the quota on. Compact, delete, or raise --quota-backend-bytes.
+      - alert: QuorateMemoryNearlyFull
+        expr: quorate_memory_in_use_bytes{job="quorate"} / quorate_memory_limit_bytes{job="quorate"} > 0.8
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          runbook: docs/troubleshooting.md#memory
+          summary: 'the data of {{ $labels.instance }} fills {{ $value | humanizePercentage }} of the memory that it may take'
+          description: Puts are refused when it is full. Compact, delete keys or leases, or give the members more memory.
       - alert: QuorateLimitNearlyReached
         expr: max by (job, kind, rule, limit) (quorate_limit_used_ratio{job="quorate"}) > 0.8
         for: 10m

@@ -57,7 +57,8 @@ const nodeRows: Record<keyof typeof limits, LimitDescription> = {
   ],
   batch_requests_max: ['requests in one message', 'InvalidArgument; the TypeScript client sends several messages'],
   request_memory_bytes_max: [
-    'memory for the keys that one request reads or deletes; at most half of the heap’s limit',
+    'memory for the keys that one request reads or deletes, and as much for stored data; ' +
+      '[less in a small heap](../planning.md#memory)',
     'ResourceExhausted, and nothing is changed: see [below](#what-a-write-may-cost)',
     'node --max-old-space-size',
   ],
@@ -102,6 +103,7 @@ const nodeRows: Record<keyof typeof limits, LimitDescription> = {
     'log entries for which a request id’s outcome is recorded',
     '`request expired`: this attempt is not applied',
   ],
+  remembered_answers_bytes_max: ['recorded outcomes in memory', 'older ones are read from disk'],
   outcome_bytes_max: [
     'the recorded outcome of one request',
     'only its header is recorded, and a retry learns that the write was applied',

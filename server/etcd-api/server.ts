@@ -16,7 +16,7 @@ import type { ClientLink } from '../../transport/ports/link.js';
 import type { OwnNode } from '../../transport/ports/own-node.js';
 import { every, realClock, within } from '../process/clock.js';
 import { errorText } from '../process/error-text.js';
-import { requestMemoryBytesMax } from '../process/heap.js';
+import { memoryShareBytes } from '../process/heap.js';
 import { listenAtUrl } from '../process/listen.js';
 import { etcdVersion } from '../process/version.js';
 import { linkNowOrLater } from './late-link.js';
@@ -89,7 +89,7 @@ export async function serveEtcdApi(
     hasCertifiedUsers: own !== null && listeners.some(({ namesUser }) => namesUser),
     version: etcdVersion,
     request_bytes_max: settings.request_bytes_max,
-    request_memory_bytes_max: requestMemoryBytesMax(),
+    request_memory_bytes_max: memoryShareBytes(),
     clock: realClock,
     ...(settings.started === undefined ? {} : { started: settings.started }),
     http: settings.http,

@@ -28,6 +28,16 @@ export const storeMetrics: readonly Metric[] = [
     'The part of the state on disk that is in use; the quota counts this.',
     fact(({ status }) => status.db_size_in_use),
   ),
+  gauge(
+    'quorate_memory_in_use_bytes',
+    'The memory that keys, history and leases take.',
+    fact(({ status }) => status.memory_in_use),
+  ),
+  gauge(
+    'quorate_memory_limit_bytes',
+    'The most that they may take before puts are refused.',
+    fact(({ status }) => status.memory_limit),
+  ),
   counter('etcd_mvcc_put_total', 'Puts that were applied here.', ({ counts }) => counts.puts),
   counter('etcd_mvcc_delete_total', 'Deletions that were applied here.', ({ counts }) => counts.deletes),
   counter('etcd_mvcc_txn_total', 'Transactions of several operations.', ({ counts }) => counts.txns),

@@ -29,7 +29,7 @@ import type { NatsSettings } from '../../transport/nats/peers.js';
 import { CLIENT_API, type ClientApi } from '../../transport/ports/client-api.js';
 import { PEER_TRANSPORT, type PeerTransport } from '../../transport/ports/peers.js';
 import { realClock, realRandom } from '../process/clock.js';
-import { requestMemoryBytesMax } from '../process/heap.js';
+import { memoryShareBytes } from '../process/heap.js';
 import { requestStart } from '../process/start-requests.js';
 import { openRuntimeStats } from '../metrics/runtime.js';
 import { openSecrets } from '../auth/secrets.js';
@@ -82,7 +82,7 @@ export function composeNode(
   node.register<LogStore>(LOG_STORE, injected(RaftLog, DISK, LOG_OPTIONS));
   node.register<KvStore>(KV_STORE, {
     useFactory: instanceCachingFactory(
-      (parts) => new MvccStore(parts.resolve(ENGINE_FACTORY), parts.resolve(CLOCK), requestMemoryBytesMax()),
+      (parts) => new MvccStore(parts.resolve(ENGINE_FACTORY), parts.resolve(CLOCK), memoryShareBytes()),
     ),
   });
   node.register<SnapshotStore>(SNAPSHOT_STORE, injected(StateDirectories, DISK, ENGINE_FACTORY));
@@ -132,7 +132,7 @@ const natsSettings = (
   peer_key,
   event_feed: settings.event_feed,
   request_bytes_max: settings.request_bytes_max,
-  request_memory_bytes_max: requestMemoryBytesMax(),
+  request_memory_bytes_max: memoryShareBytes(),
   version: settings.version,
 });
 

@@ -88,6 +88,7 @@ function commit(
   }
   // A short command may change many keys, or keep a large value.
   if (entry.kind === 'command') pending.bytes += Math.max(entry.data.length, bytes);
+  if (record?.result instanceof Uint8Array) pending.bytes += record.result.length;
   state.applied_index = entry.index;
   pending.index = entry.index;
   pending.term = entry.term;
@@ -97,19 +98,22 @@ function commit(
   return { index: entry.index, term: entry.term, result, executed, leases, examined_bytes };
 }
 
-export function recordedResult(state: StoreState, { request, operation, principal }: Command): CommandResult | null {
+export function recordedResult(
+  state: StoreState,
+  { request, operation, principal }: Command,
+): Eventually<CommandResult> | null {
   if (request === null) return null;
   const revision = state.overlay.revision as Revision;
-  return state.requests.lookup(request, digestOf(operation, principal), state.applied_index, revision);
+  return state.requests.lookup(state.engine, request, digestOf(operation, principal), state.applied_index, revision);
 }
 
 /** [safety] Checks for a duplicate request before anything reads the state. */
 function applyCommand(state: StoreState, index: number, command: Command, answer: AnswerReader): Eventually<Step> {
-  const { overlay, requests, pace } = state;
+  const { engine, overlay, requests, pace } = state;
   const { request, operation } = command;
   const digest = request === null ? 0 : digestOf(operation, command.principal);
-  const known = request === null ? null : requests.lookup(request, digest, index, overlay.revision as Revision);
-  if (known !== null) return { result: known, record: null };
+  const known = request === null ? null : requests.lookup(engine, request, digest, index, overlay.revision as Revision);
+  if (known !== null) return after(known, (result) => ({ result, record: null }));
   return after(execute({ state, pace, share: UNCOUNTED, tally: answer.tally, answer }, command), (executed): Step => {
     const result = answer.isGivenUp ? truncated(executed) : executed;
     // The client logs in, and sends the same id again.

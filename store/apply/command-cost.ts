@@ -24,8 +24,6 @@ import type { StoreState } from '../state/store-state.js';
 const MiB = 1024 * 1024;
 /** Finding the ends of a range takes as long as looking at this many keys. */
 const RANGE_WORK = 50;
-/** What a key takes in the lease table besides its bytes. */
-const ATTACHMENT_BYTES = 128;
 
 /** The error for a command that would cost too much, or null. */
 export function errorInCost(state: StoreState, operation: CommandBody): QuorateError | null {
@@ -70,7 +68,7 @@ class Estimate {
     if (ignore_value) this.#kept_values++;
     if (lease === 0n) return;
     const { leases, memory_bytes_max } = this.state;
-    const bytes = Math.max(leases.countOf(lease) * limits.key_memory_bytes, leases.attachedBytes(ATTACHMENT_BYTES));
+    const bytes = leases.countOf(lease) * limits.key_memory_bytes;
     if (bytes >= memory_bytes_max && leases.leaseOf(toLatin1(key)) !== lease) this.#fullLease = lease;
   }
 
@@ -117,7 +115,7 @@ class Estimate {
     }
     if (this.#fullLease === null) return null;
     const lease = this.#fullLease.toString(16);
-    return tooCostly(`attach a key to lease ${lease}, and attached keys take ${most}; revoke some, or use more leases`);
+    return tooCostly(`attach a key to lease ${lease}, whose end would then take more than ${most}; use more leases`);
   }
 }
 

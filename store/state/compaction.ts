@@ -2,9 +2,17 @@
  * The physical side of compaction (B-24 … B-26): in the background, in batches with pauses, old changes leave the
  * engine and then the key index. Nothing reads them any more: the compaction was applied and flushed before.
  */
+import { newKeyBytes } from '../../common/api/memory.js';
 import { limits } from '../../common/limits.js';
 import type { Clock } from '../../common/base/clock.js';
-import { compactHistory, isCompactable, type RevisionLocation } from './key-history.js';
+import {
+  compactHistory,
+  countCompactable,
+  isDeleted,
+  type KeyHistory,
+  locationAtNumber,
+  newestMain,
+} from './key-history.js';
 import { FIRST_KEY, PAST_LAST_KEY } from './key-index.js';
 import type { EngineWrite } from '../engine/ports.js';
 import { revisionKey } from './revision-record.js';
@@ -16,14 +24,16 @@ export async function sweep(state: StoreState, clock: Clock): Promise<void> {
   const revision = state.flushed.compact_revision;
   const isHeld = (): boolean => [...state.sweepHolds].some((hold) => hold.revision < revision);
   while (!state.closed && isHeld()) await pause(clock, limits.compaction_pause_ms);
+  const lingering = { bytes: 0 };
   let next: string | undefined = FIRST_KEY;
   while (next !== undefined && !state.closed) {
-    next = await sweepSome(state, revision, next);
+    next = await sweepSome(state, revision, next, lingering);
     if (next !== undefined) await pause(clock, limits.compaction_pause_ms);
   }
   if (state.closed) return;
   // Synced, because the caller of a physical compaction is promised that the data is gone.
   await state.inTurn(() => state.engine.write([compactionWrite(revision, state.flushed)], true));
+  state.index.lingering_bytes = lingering.bytes;
   state.finished_compaction = revision;
 }
 
@@ -34,25 +44,50 @@ export function holdLaterSweeps(state: StoreState): () => void {
   return () => void state.sweepHolds.delete(hold);
 }
 
+/** A key whose oldest `count` changes go. A history only grows at its end until the sweep itself cuts it. */
+interface Compactable {
+  readonly key: string;
+  readonly history: KeyHistory;
+  readonly count: number;
+}
+
+/** In batches, because one key may have more changes than fit in memory as rows. */
+function* rowsOf(found: readonly Compactable[]): Iterable<readonly Uint8Array[]> {
+  const rows: Uint8Array[] = [];
+  for (const { history, count } of found) {
+    for (let number = 0; number < count; number++) {
+      const { main, sub } = locationAtNumber(history, number);
+      rows.push(revisionKey(main, sub));
+      if (rows.length === limits.compaction_batch_keys) yield rows.splice(0);
+    }
+  }
+  if (rows.length > 0) yield rows;
+}
+
 /** One batch of keys. Returns where to go on. */
-async function sweepSome(state: StoreState, revision: number, from: string): Promise<string | undefined> {
-  const keys: string[] = [];
-  const taken: RevisionLocation[] = [];
+async function sweepSome(
+  state: StoreState,
+  revision: number,
+  from: string,
+  lingering: { bytes: number },
+): Promise<string | undefined> {
+  const found: Compactable[] = [];
   let next: string | undefined = from;
+  let changes = 0;
   let visited = 0;
-  while (next !== undefined && taken.length < limits.compaction_batch_keys && visited < limits.keys_per_turn_max) {
+  while (next !== undefined && changes < limits.compaction_batch_keys && visited < limits.keys_per_turn_max) {
     const some = Math.min(limits.compaction_batch_keys, limits.keys_per_turn_max - visited);
     next = state.index.visit(next, PAST_LAST_KEY, some, (key, history) => {
-      if (!isCompactable(history, revision)) return;
-      keys.push(key);
-      compactHistory(history, revision, taken);
+      if (isDeleted(history) && newestMain(history) === revision) lingering.bytes += newKeyBytes(key.length);
+      const count = countCompactable(history, revision);
+      if (count > 0) found.push({ key, history, count });
+      changes += count;
     });
     visited += some;
   }
-  if (keys.length === 0) return next;
-  // One key may have any number of changes.
-  for (let at = 0; at < taken.length && !state.closed; at += limits.compaction_batch_keys) {
-    const rows = taken.slice(at, at + limits.compaction_batch_keys).map(({ main, sub }) => revisionKey(main, sub));
+  if (found.length === 0) return next;
+  for (const rows of rowsOf(found)) {
+    if (state.closed) break;
     const gone = await measureRecords(state.engine, rows, (record) => state.sizes.current.addRecord(record, -1));
     const deletes = rows.map((key): EngineWrite => ({ type: 'delete', key }));
     await state.inTurn(() => writeUncounting(state, gone, deletes));
@@ -60,8 +95,8 @@ async function sweepSome(state: StoreState, revision: number, from: string): Pro
   // The engine first: a later index checkpoint must not omit a record that still exists.
   await state.inTurn(async () => {
     if (state.closed) return;
-    for (const key of keys) {
-      state.index.update(key, (history) => (history === undefined ? undefined : compactHistory(history, revision, [])));
+    for (const { key } of found) {
+      state.index.update(key, (history) => (history === undefined ? undefined : compactHistory(history, revision)));
     }
   });
   return next;

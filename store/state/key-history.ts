@@ -124,32 +124,25 @@ export function isNewestAt(history: KeyHistory, revision: number, main: number, 
 }
 
 /**
- * Compacts at `revision` (B-24): removes all changes with main ≤ revision but the last, and that too if it is a
- * tombstone older than `revision`. Adds their locations to `taken`. Returns undefined if nothing is left.
+ * How many of the oldest changes a compaction at `revision` removes (B-24): all with main ≤ revision but the last, and
+ * that too if it is a tombstone older than `revision`.
  */
-export function compactHistory(
-  history: KeyHistory,
-  revision: number,
-  taken: RevisionLocation[],
-): KeyHistory | undefined {
+export function countCompactable(history: KeyHistory, revision: number): number {
+  if (typeof history === 'number' || (history[HEAD] as number) > revision) return 0;
+  const at = lastUpTo(history, revision);
+  const isOldTombstone = (history[at + 1] as number) % 2 === 1 && (history[at] as number) < revision;
+  return (at - HEAD) / 2 + Number(isOldTombstone);
+}
+
+/** The history without those changes; undefined if nothing is left. */
+export function compactHistory(history: KeyHistory, revision: number): KeyHistory | undefined {
   if (typeof history === 'number') return history;
-  let at = lastUpTo(history, revision);
-  if (at < HEAD) return history;
-  const tombstone = (history[at + 1] as number) % 2 === 1;
-  if (tombstone && (history[at] as number) < revision) at += 2;
-  for (let i = HEAD; i < at; i += 2) taken.push({ main: history[i] as number, sub: (history[i + 1] as number) >>> 1 });
+  const at = HEAD + 2 * countCompactable(history, revision);
   if (at === history.length) return undefined;
   if (at + 2 === history.length && history[0] === 1 && history[1] === history[at] && history[at + 1] === 0) {
     return history[at];
   }
-  return at === HEAD ? history : [history[0] as number, history[1] as number, ...history.slice(at)];
-}
-
-/** A cheap test of whether `compactHistory` would remove anything. */
-export function isCompactable(history: KeyHistory, revision: number): boolean {
-  if (typeof history === 'number' || (history[HEAD] as number) > revision) return false;
-  const at = lastUpTo(history, revision);
-  return at > HEAD || ((history[at + 1] as number) % 2 === 1 && (history[at] as number) < revision);
+  return at === HEAD ? history : history.toSpliced(HEAD, at - HEAD);
 }
 
 function lastUpTo(history: readonly number[], revision: number): number {

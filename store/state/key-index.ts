@@ -52,6 +52,8 @@ interface Slice {
 export class KeyIndex {
   /** Of the last change that was added. */
   revision = 0;
+  /** The memory of the keys that were deleted at the revision of the last sweep. Only a later one removes them. */
+  lingering_bytes = 0;
   #root: IndexNode;
 
   constructor(root: IndexNode) {

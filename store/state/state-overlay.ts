@@ -4,6 +4,7 @@
  */
 import SortedBTree from 'sorted-btree';
 import type { DeleteCause, KeyValue } from '../../common/api/store-types.js';
+import { newKeyBytes } from '../../common/api/memory.js';
 import { invariant } from '../../common/base/invariant.js';
 import { limits } from '../../common/limits.js';
 import { type Pace, RECORD_WORK } from '../../common/base/time-slices.js';
@@ -25,6 +26,8 @@ export class StateOverlay {
   compact_revision: number;
   /** The current command's changes so far. */
   changes: Change[] = [];
+  /** The most memory that the key index will need for the unflushed changes. */
+  index_bytes = 0;
   /** Oldest first. Most keys have one change, which then needs no list. */
   #byKey = new Map<string, Change | Change[]>();
   /** Keys are sorted only when a range needs them. */
@@ -93,6 +96,7 @@ export class StateOverlay {
     const sub = this.changes.length;
     const change: Change = { key, main, sub, tombstone: cause !== undefined, kv, cause, moved };
     this.changes.push(change);
+    this.index_bytes += newKeyBytes(key.length);
     const known = this.#byKey.get(key);
     if (Array.isArray(known)) known.push(change);
     else this.#byKey.set(key, known === undefined ? change : [known, change]);
@@ -112,6 +116,7 @@ export class StateOverlay {
     const known = this.#byKey.get(change.key);
     const oldest = Array.isArray(known) ? known.shift() : known;
     invariant(oldest === change, 'changes are flushed oldest first', { main: change.main, sub: change.sub });
+    this.index_bytes -= newKeyBytes(change.key.length);
     if (!Array.isArray(known) || known.length === 0) this.#byKey.delete(change.key);
   }
 

@@ -1,8 +1,10 @@
-/** Counts the bytes of a state that are in use: what the engine would hold if it were rewritten now. */
+/** Counts what a state takes: of the disk, if the engine were rewritten now, and of the memory. */
+import { memoryCosts } from '../../common/api/memory.js';
 import type { Engine, EngineWrite } from '../engine/ports.js';
 import type { Mark } from './index-journal.js';
 import { prefixRange, revisionPrefix } from '../rows/keys.js';
 import { compactionKey, decodeJson, encodeJson, type StoreState } from './store-state.js';
+import { FIRST_KEY, PAST_LAST_KEY } from './key-index.js';
 import { ROW_BYTES } from '../tables/replicated-table.js';
 
 export type RecordCounts = Pick<Mark, 'records' | 'record_bytes'>;
@@ -16,6 +18,18 @@ export function bytesInUse({ flushed, base, journal_bytes, tables }: StoreState)
   const records = flushed.record_bytes + flushed.records * ROW_BYTES;
   const index = base.page_bytes + journal_bytes;
   return tables.reduce((sum, { bytes }) => sum + bytes, records + index);
+}
+
+/**
+ * The memory of all that grows with the state. Lingering keys do not count: a full member makes no later revision, so
+ * they would keep it full for ever.
+ */
+export function memoryInUse({ index, overlay, flushed, leases, auth, notes }: StoreState): number {
+  const { key, key_byte, change, grantor, account_byte } = memoryCosts;
+  const { keys, bytes } = index.measure(FIRST_KEY, PAST_LAST_KEY);
+  const indexed = Math.max(0, keys * key + bytes * key_byte + flushed.records * change - index.lingering_bytes);
+  const accounts = auth.bytes * account_byte + notes.size * grantor + notes.bytes;
+  return Math.round(indexed + overlay.index_bytes + leases.memory_bytes + accounts);
 }
 
 /** Counts those of the records that exist: a sweep that is repeated after a restart names deleted ones too. */

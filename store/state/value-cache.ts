@@ -6,7 +6,8 @@ import type { RevisionLocation } from './key-history.js';
 
 /** A record larger than this share of the bound is not kept. */
 const SHARE_MAX = 16;
-const OVERHEAD = 128;
+/** What a record takes besides its key and value: its object, two views, and its entry in the map. */
+const OVERHEAD = 384;
 /** Reads of up to this many rows always fill the cache. */
 const FEW_ROWS = 16;
 /** Of reads up to this size, one in `ADMITTED_EVERY` does: a repeated range soon gets in, and a scan evicts little. */

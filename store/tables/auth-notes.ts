@@ -17,6 +17,10 @@ export class AuthNotesTable implements ReplicatedTable, AuthNotes {
   readonly #changed: EngineWrite[] = [];
   readonly #unflushed: { readonly index: number; readonly writes: readonly EngineWrite[] }[] = [];
 
+  get size(): number {
+    return this.#rows.size;
+  }
+
   grantorOf(lease: bigint): string | undefined {
     return this.#rows.get(`g${lease}`);
   }

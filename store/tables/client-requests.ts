@@ -30,12 +30,13 @@ export class ClientRequests<Request extends { readonly number: number }> {
   }
 
   add(request: Request): void {
-    if (request.number > this.#highest && this.#late?.has(request.number) !== true) {
-      this.#rising.push(request);
-    } else {
+    if (request.number <= this.#highest || this.#late?.has(request.number) === true) {
       this.#late ??= new Map();
       this.#late.set(request.number, request);
-    }
+    } else if (this.#rising.length === 0) {
+      // Many clients write only once, and `push` would reserve 17 slots.
+      this.#rising = [request];
+    } else this.#rising.push(request);
   }
 
   /** `request` must be the oldest. */

@@ -6,6 +6,7 @@
  */
 import SortedBTree from 'sorted-btree';
 import type { Lease } from '../../common/api/leases.js';
+import { memoryCosts } from '../../common/api/memory.js';
 import { compareNames } from '../../common/api/ranges.js';
 import { invariant } from '../../common/base/invariant.js';
 import { asBuffer, fromLatin1, readLatin1 } from '../rows/bytes.js';
@@ -23,7 +24,7 @@ export interface Move {
 
 // The package is CommonJS: its class is the `default` of what Node gives as default.
 const BTree = SortedBTree.default;
-type Tree<Key, Value> = InstanceType<typeof BTree<Key, Value>>;
+type SortedKeys = InstanceType<typeof BTree<string, undefined>>;
 
 const SLICE_KEYS = 1_000;
 
@@ -46,8 +47,12 @@ export class LeaseTable implements ReplicatedTable {
   readonly #unflushed: { readonly index: number; readonly changes: readonly LeaseChange[] }[] = [];
   readonly #leases = new Map<bigint, Lease>();
   readonly #byKey = new Map<string, bigint>();
-  /** Kept sorted: sorting a large lease's keys on demand would block the event loop. */
-  readonly #byLease = new Map<bigint, Tree<string, undefined>>();
+  /**
+   * Most leases have one key, which needs no tree. Several are kept sorted: sorting a large lease's keys on demand
+   * would block the event loop.
+   */
+  readonly #byLease = new Map<bigint, string | SortedKeys>();
+  #trees = 0;
   #key_bytes = 0;
   readonly locks: LockIndex;
 
@@ -59,20 +64,36 @@ export class LeaseTable implements ReplicatedTable {
   readonly all = (): Iterable<Lease> => this.#leases.values();
   /** 0 for none. */
   readonly leaseOf = (key: string): bigint => (this.#byKey.size === 0 ? 0n : (this.#byKey.get(key) ?? 0n));
+
   /** In order, in slices, as they are at the call: a clone shares its nodes until one of the two is changed. */
-  readonly keysOf = (id: bigint) => slicesOf(this.#byLease.get(id)?.clone().keys() ?? []);
-  readonly countOf = (id: bigint): number => this.#byLease.get(id)?.size ?? 0;
-  readonly keyFrom = (id: bigint, from: string): string | undefined =>
-    this.#byLease.get(id)?.getPairOrNextHigher(from)?.[0];
-  /** The bytes of all attached keys, with `overhead` for each. */
-  readonly attachedBytes = (overhead: number): number => this.#key_bytes + this.#byKey.size * overhead;
+  keysOf(id: bigint): Iterable<readonly string[]> {
+    const keys = this.#byLease.get(id);
+    return typeof keys === 'string' ? [[keys]] : slicesOf(keys?.clone().keys() ?? []);
+  }
+
+  countOf(id: bigint): number {
+    const keys = this.#byLease.get(id);
+    return typeof keys === 'string' ? 1 : (keys?.size ?? 0);
+  }
+
+  keyFrom(id: bigint, from: string): string | undefined {
+    const keys = this.#byLease.get(id);
+    if (typeof keys === 'string') return keys >= from ? keys : undefined;
+    return keys?.getPairOrNextHigher(from)?.[0];
+  }
 
   get size(): number {
     return this.#leases.size;
   }
 
   get bytes(): number {
-    return this.size * (LEASE_BYTES + ROW_BYTES) + this.attachedBytes(ROW_BYTES);
+    return this.size * (LEASE_BYTES + ROW_BYTES) + this.#byKey.size * ROW_BYTES + this.#key_bytes;
+  }
+
+  get memory_bytes(): number {
+    const { lease, attachment, sorted_keys, contender } = memoryCosts;
+    const attached = this.#byKey.size * attachment + this.#key_bytes + this.#trees * sorted_keys;
+    return this.size * lease + attached + this.locks.keys * contender;
   }
 
   /** Makes, changes or ends a lease. */
@@ -85,23 +106,39 @@ export class LeaseTable implements ReplicatedTable {
   /** The attachment is flushed with the key's change (`moveWrites`), because one command may move very many. */
   move(key: string, to: bigint, is_loaded = false): void {
     const from = this.#byKey.get(key);
-    if (from !== undefined) {
-      this.#key_bytes -= key.length;
-      const keys = this.#byLease.get(from);
-      keys?.delete(key);
-      if (keys?.size === 0) this.#byLease.delete(from);
-      if (to === 0n) this.locks.detach(key, from);
-    }
+    if (from !== undefined) this.#detach(key, from);
     if (to === 0n) {
       this.#byKey.delete(key);
+      if (from !== undefined) this.locks.detach(key, from);
       return;
     }
+    const lease = this.get(to);
+    // Equal bigints are separate objects, so all keys of a lease share its own.
+    this.#attach(key, lease?.id ?? to);
+    this.locks.attach(key, to, lease?.ttl_ms, is_loaded);
+  }
+
+  #attach(key: string, id: bigint): void {
     this.#key_bytes += key.length;
-    this.#byKey.set(key, to);
-    this.locks.attach(key, to, this.get(to)?.ttl_ms, is_loaded);
-    const keys = this.#byLease.get(to);
-    if (keys === undefined) this.#byLease.set(to, new BTree([[key, undefined]], compareNames));
-    else keys.set(key, undefined);
+    this.#byKey.set(key, id);
+    const keys = this.#byLease.get(id);
+    if (keys === undefined) this.#byLease.set(id, key);
+    else if (typeof keys === 'string') {
+      const both = [keys, key].map((each): [string, undefined] => [each, undefined]);
+      this.#byLease.set(id, new BTree(both, compareNames));
+      this.#trees++;
+    } else keys.set(key, undefined);
+  }
+
+  #detach(key: string, id: bigint): void {
+    this.#key_bytes -= key.length;
+    const keys = this.#byLease.get(id);
+    if (typeof keys === 'object') {
+      keys.delete(key);
+      if (keys.size > 0) return;
+      this.#trees--;
+    }
+    this.#byLease.delete(id);
   }
 
   async load(engine: Engine): Promise<void> {

@@ -13,6 +13,8 @@ interface Queue extends SeenQueue {
 
 export class LockIndex {
   readonly #queues = new SortedBTree.default<string, Queue>();
+  /** In all queues. */
+  keys = 0;
 
   constructor(private readonly now_ms: () => number) {}
 
@@ -32,7 +34,9 @@ export class LockIndex {
       queue = { keys: new Map(), passed_ms: this.now_ms() };
       this.#queues.set(found.name, queue);
     }
-    if (!queue.keys.has(key)) queue.keys.set(key, { queued_ms: this.now_ms(), is_loaded });
+    if (queue.keys.has(key)) return;
+    queue.keys.set(key, { queued_ms: this.now_ms(), is_loaded });
+    this.keys++;
   }
 
   detach(key: string, lease: bigint): void {
@@ -41,7 +45,8 @@ export class LockIndex {
     if (found === undefined || queue === undefined) return;
     const mayHaveHeld = queue.keys.get(key)?.is_loaded !== false || queue.keys.keys().next().value === key;
     if (mayHaveHeld) queue.passed_ms = this.now_ms();
-    queue.keys.delete(key);
+    const wasQueued = queue.keys.delete(key);
+    if (wasQueued) this.keys--;
     if (queue.keys.size === 0) this.#queues.delete(found.name);
   }
 }

@@ -1,11 +1,14 @@
 /**
  * Deduplication by request id: replicated state that makes a write sent twice apply once. A record counts as soon as it
- * is applied. Once outside the window, it is dropped when the flush that covers it is durable.
+ * is applied. Once outside the window, it is dropped when the flush that covers it is durable. Only the newest results
+ * stay in memory. An older one is read from its row when a retry asks for it.
  */
 import type { RequestId } from '../../common/api/store-types.js';
 import type { CommandResult } from '../../common/operations/commands.js';
 import { limits } from '../../common/limits.js';
 import { EMPTY } from '../../common/base/bytes.js';
+import type { Eventually } from '../../common/base/eventually.js';
+import { DamagedStateError } from '../errors.js';
 import type { Revision } from '../../common/raft-types.js';
 import { BytesReader, makeWriter } from '../rows/varint.js';
 import { readResult, type RecordedResult } from './recorded-result.js';
@@ -28,6 +31,14 @@ export interface RequestRecord {
   readonly result: RecordedResult;
 }
 
+/** A record in memory. */
+interface Remembered extends Omit<RequestRecord, 'result'> {
+  /** Null once it is only in the engine. */
+  result: RecordedResult | null;
+  /** 0 for a result that is a number. */
+  readonly result_bytes: number;
+}
+
 /** Records with an index at or below it are forgotten by the entry at `index`. */
 export const oldestForgotten = (index: number): number => Math.max(0, index - WINDOW);
 
@@ -44,38 +55,72 @@ export function clientName(client: Uint8Array): string {
 /** What `encodeRecords` makes of the numbers and lengths of a usual record. */
 const NUMBERS_BYTES = 16;
 
-const storedBytes = ({ client, result }: RequestRecord): number =>
-  NUMBERS_BYTES + client.length + (typeof result === 'number' ? 0 : result.length);
+/** What a packed result takes in memory besides its bytes. */
+const VIEW_BYTES = 112;
+
+const storedBytes = ({ client, result_bytes }: Remembered): number => NUMBERS_BYTES + client.length + result_bytes;
+
+const heldBytes = ({ result }: Remembered): number => (result instanceof Uint8Array ? VIEW_BYTES + result.length : 0);
 
 export class RequestTable implements ReplicatedTable {
-  readonly #clients = new Map<string, ClientRequests<RequestRecord>>();
+  readonly #clients = new Map<string, ClientRequests<Remembered>>();
   /** Oldest first. The first `#dropped` slots are empty. */
-  #order: (RequestRecord | undefined)[] = [];
+  #order: (Remembered | undefined)[] = [];
   #dropped = 0;
+  /** The records in the slots before this one hold no packed result. */
+  #released = 0;
+  #held_bytes = 0;
   #record_bytes = 0;
   /** Its rows in the engine, oldest first, by the index that each ends at. */
   readonly #rows: number[] = [];
+  /** Retries come in runs, and so mostly need the row that was read last. */
+  #lastRead: { readonly to: number; readonly row: WeakRef<Uint8Array> } | null = null;
 
   get bytes(): number {
     return this.#record_bytes + this.#rows.length * ROW_BYTES;
   }
 
   /** The result for a request met at log index `index`, or null if it is new and must be applied. */
-  lookup(request: RequestId, digest: number, index: number, revision: Revision): CommandResult | null {
+  lookup(
+    engine: Engine,
+    request: RequestId,
+    digest: number,
+    index: number,
+    revision: Revision,
+  ): Eventually<CommandResult> | null {
     const oldest = oldestForgotten(index);
     const known = this.#clients.get(clientName(request.client))?.get(request.number);
     if (known !== undefined && known.index > oldest) {
-      return known.digest === digest ? readResult(known.result) : { type: 'error', error: 'RequestIdReused', revision };
+      if (known.digest !== digest) return { type: 'error', error: 'RequestIdReused', revision };
+      return known.result === null ? this.#read(engine, known.index) : readResult(known.result);
     }
     // [safety] A request first sent before the window began may have been applied and forgotten.
     return request.since < oldest ? { type: 'error', error: 'RequestExpired', revision } : null;
+  }
+
+  /** [safety] The row stays while its record is in the window, and every member reads the same result from it. */
+  async #read(engine: Engine, index: number): Promise<CommandResult> {
+    const to = this.#rows.find((end) => end >= index) ?? 0;
+    let row = this.#lastRead?.to === to ? this.#lastRead.row.deref() : undefined;
+    row ??= (await engine.getMany([numberKey(requestsPrefix, to)]))[0] ?? EMPTY;
+    this.#lastRead = { to, row: new WeakRef(row) };
+    for (const record of decodeRecords(row)) if (record.index === index) return readResult(record.result);
+    throw new DamagedStateError(`store: the remembered answer of log entry ${index} is missing`);
   }
 
   has({ client, number }: RequestId): boolean {
     return this.#clients.get(clientName(client))?.get(number) !== undefined;
   }
 
-  add(record: RequestRecord): void {
+  add({ index, client, number, digest, result }: RequestRecord): void {
+    const record = {
+      index,
+      client,
+      number,
+      digest,
+      result,
+      result_bytes: typeof result === 'number' ? 0 : result.length,
+    };
     let numbers = this.#clients.get(record.client);
     if (numbers === undefined) {
       numbers = new ClientRequests();
@@ -84,6 +129,7 @@ export class RequestTable implements ReplicatedTable {
     numbers.add(record);
     this.#order.push(record);
     this.#record_bytes += storedBytes(record);
+    this.#held_bytes += heldBytes(record);
   }
 
   async load(engine: Engine, index: number): Promise<void> {
@@ -93,6 +139,7 @@ export class RequestTable implements ReplicatedTable {
         this.#rows.push(numberOfKey(key));
         for (const record of decodeRecords(row)) if (record.index > oldest) this.add(record);
       }
+      this.#release(index);
     }
   }
 
@@ -110,16 +157,19 @@ export class RequestTable implements ReplicatedTable {
       writes.push({ type: 'put', key: numberKey(requestsPrefix, index), value: encodeRecords(records) });
       this.#rows.push(index);
     }
-    return { writes, done: () => this.#forget(oldest) };
+    const done = (): void => {
+      this.#forget(oldest);
+      this.#release(index);
+    };
+    return { writes, done };
   }
 
   /** The records, and not the rows: these end where this member happened to flush. */
-  hashed(_engine: Engine, index: number): readonly Pages[] {
-    const page: EnginePair[] = [[EMPTY, encodeRecords(this.#between(oldestForgotten(index), index))]];
-    return [[page]];
+  hashed(engine: Engine, index: number): readonly Pages[] {
+    return [recordsAfter(oldestForgotten(index), engine.iterate(...prefixRange(requestsPrefix), PAGE_BYTES))];
   }
 
-  /** The records of the entries after `after`, up to `last`. */
+  /** The records of the entries after `after`, up to `last`. They are not flushed, so they have their results. */
   #between(after: number, last: number): readonly RequestRecord[] {
     const end = (index: number): number => this.#order.findLastIndex((each) => (each?.index ?? 0) <= index) + 1;
     return this.#order.slice(end(after), end(last)) as RequestRecord[];
@@ -133,13 +183,37 @@ export class RequestTable implements ReplicatedTable {
       numbers?.remove(record);
       if (numbers?.isEmpty) this.#clients.delete(record.client);
       this.#record_bytes -= storedBytes(record);
+      this.#held_bytes -= heldBytes(record);
       this.#order[this.#dropped] = undefined;
       this.#dropped++;
     }
+    this.#released = Math.max(this.#released, this.#dropped);
     if (this.#dropped < 1024 || this.#dropped < this.#order.length / 2) return;
     this.#order = this.#order.slice(this.#dropped);
+    this.#released -= this.#dropped;
     this.#dropped = 0;
   }
+
+  /** Lets go of the oldest flushed results until the rest fit. Small ones go too, because they share their buffers. */
+  #release(flushed: number): void {
+    while (this.#held_bytes > limits.remembered_answers_bytes_max) {
+      const record = this.#order[this.#released];
+      if (record === undefined || record.index > flushed) return;
+      this.#held_bytes -= heldBytes(record);
+      if (record.result_bytes > 0) record.result = null;
+      this.#released++;
+    }
+  }
+}
+
+/** The encoded records of the entries after `oldest`, under empty keys. */
+async function* recordsAfter(oldest: number, pages: Pages): AsyncIterable<readonly EnginePair[]> {
+  const withoutOld = (row: Uint8Array): Uint8Array => {
+    const [first] = decodeRecords(row);
+    if (first === undefined || first.index > oldest) return row;
+    return encodeRecords([...decodeRecords(row)].filter(({ index }) => index > oldest));
+  };
+  for await (const rows of pages) yield rows.map(([, row]) => [EMPTY, withoutOld(row)]);
 }
 
 const writer = makeWriter();

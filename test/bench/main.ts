@@ -3,8 +3,8 @@
  *
  *   --only put,get,… --skip big    parts: put, get, get-serializable, mixed, txn, range, delay, idle, watch, stalled,
  *                                  leases, election, bulk, big, real; only if --only names them: kubernetes, crash,
- *                                  start, join, backup, rewind, auth, hop, limits, archive, replica, soak;
- *                                  none measures nothing
+ *                                  start, join, backup, rewind, memory, auth, hop, limits, archive, replica,
+ *                                  soak; none measures nothing
  *   --systems quorate,etcd-api,etcd,jetstream   --callers 1,10,100,1000   --rounds 1   --connections N
  *   --seconds 5 (of a case; warm-ups and the other timed parts go by it)
  *   --leases 100000 (with `--only leases`: so many, and what they cost the puts beside them)
@@ -43,6 +43,7 @@ import { benchJoin, joinAsMarkdown } from './join.js';
 import { benchArchive } from './backup/archive-cost.js';
 import { benchLimits } from './limits/limits.js';
 import { describeMachine } from './machine.js';
+import { benchMemory } from './limits/memory.js';
 import { benchBulk, benchStart } from './one-node.js';
 import { readOptions } from './options.js';
 import type { BenchOptions } from './options.js';
@@ -135,6 +136,7 @@ function save(...remarks: readonly string[]): string {
     (report.auth ?? '') +
     (report.hop ?? '') +
     (report.rewind ?? '') +
+    (report.memory ?? '') +
     (report.limits ?? '') +
     (report.replica ?? '') +
     (report.archive ?? '') +
@@ -224,6 +226,7 @@ if (options.start_keys > 0)
   await part('start', async () => ({ start: await benchStart(systems.filter(hasMembers), options) }));
 if (options.backup_keys.length > 0) await part('backup', async () => ({ backup: await benchBackup(systems, options) }));
 if (options.rewind_keys > 0) await part('rewind', async () => ({ rewind: await benchRewind(options.rewind_keys) }));
+if (options.memory_keys > 0) await part('memory', async () => ({ memory: await benchMemory(options.memory_keys) }));
 if (options.join_keys > 0) await part('join', async () => ({ join: await benchJoin(options) }));
 if (options.auth_cases.length > 0) await part('auth', async () => ({ auth: await benchAuth(options) }));
 if (options.archive) await part('archive', async () => ({ archive: await benchArchive(options) }));

@@ -15,6 +15,7 @@ const namedParts = [
   'join',
   'backup',
   'rewind',
+  'memory',
   'auth',
   'hop',
   'limits',
@@ -58,6 +59,7 @@ export interface BenchOptions {
   readonly limits: boolean;
   readonly archive: boolean;
   readonly rewind_keys: number;
+  readonly memory_keys: number;
   readonly replica_keys: number;
   /** Empty unless `--only` names `hop`. */
   readonly hop_cases: readonly Case[];
@@ -135,6 +137,7 @@ export function readOptions(args: readonly string[] = process.argv.slice(2)): Be
     crash_keys: only?.includes('crash') ? Math.ceil(whole('keys', values.keys) / 10) : 0,
     start_keys: only?.includes('start') ? whole('keys', values.keys) : 0,
     rewind_keys: only?.includes('rewind') ? whole('keys', values.keys) : 0,
+    memory_keys: only?.includes('memory') ? whole('keys', values.keys) : 0,
     replica_keys: only?.includes('replica') ? whole('keys', values.keys) : 0,
     join_keys: only?.includes('join') ? whole('keys', values.keys) : 0,
     backup_keys: only?.includes('backup') ? values.keys.split(',').map((text) => whole('keys', text)) : [],

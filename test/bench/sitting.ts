@@ -42,6 +42,7 @@ export const steps: readonly Step[] = [
   { parts: 'auth', flags: '--seconds 1 --rounds 3 --callers 1,100', minutes: 4 },
   { parts: 'join', flags: '--seconds 5', minutes: 2 },
   { parts: 'rewind', flags: '--keys 1000000', minutes: 2 },
+  { parts: 'memory', flags: '--keys 200000', minutes: 2 },
   { parts: 'backup', flags: '--keys 1000000', minutes: 4 },
   { parts: 'start', flags: '--keys 10000000 --restarts 1', minutes: 7 },
 ];

@@ -112,6 +112,8 @@ const leaderlessStatus: StatusResult = {
   leader: 0n,
   leader_lost: true,
   own_nats: false,
+  memory_in_use: 7,
+  memory_limit: 9,
   is_successor: false,
   backup_error: '',
   raft_index: 1,

@@ -217,3 +217,17 @@ function noted(): LeaseTimers {
   assert.equal(pass(timers, -600, 0).length, 1);
   return timers;
 }
+
+test('distant leases share few turns of the wheel, and each still expires in its own', () => {
+  const TTL_MS = 120_000;
+  const timers = startTimers([], 0);
+  for (let id = 0; id < 1_000; id++) addLease(timers, lease(id, TTL_MS + id * TURN_MS), 0);
+  assert.ok(timers.wheel.size < 5, `${timers.wheel.size} turns`);
+  const expiries = pass(timers, 0, 2 * TTL_MS, TURN_MS).flatMap(({ at_ms, due }) =>
+    due.expired.map((id) => [id, at_ms]),
+  );
+  assert.deepEqual(
+    expiries,
+    Array.from({ length: 1_000 }, (_, id) => [BigInt(id), TTL_MS + id * TURN_MS]),
+  );
+});

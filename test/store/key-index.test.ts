@@ -32,10 +32,10 @@ class Pair {
   compact(revision: number): void {
     this.compacted = revision;
     for (const [key, history] of this.model) {
-      const rest = compactHistory(history, revision, []);
+      const rest = compactHistory(history, revision);
       if (rest === undefined) this.model.delete(key);
       else this.model.set(key, rest);
-      this.index.update(key, (own) => compactHistory(own as KeyHistory, revision, []));
+      this.index.update(key, (own) => compactHistory(own as KeyHistory, revision));
     }
   }
 

@@ -166,3 +166,31 @@ test('a grant repeated with its request id is the same lease, whatever id the ne
   const other = await driver.run({ operation: grant(11n, 6_000), request: id(1) });
   assert.equal(other.type, 'error', 'another TTL is another request');
 });
+
+test('[safety] an answer that has left the memory is read from the disk, also after a restart', async () => {
+  const disk = new MemoryEngineFactory();
+  const { store, driver } = await open(disk);
+  const value = (number: number): string => String(number).padEnd(3_800, '.');
+  const write = (number: number) => ({ operation: put('a', value(number), { prev_kv: true }), request: id(number) });
+  const first: unknown[] = [];
+  for (let from = 0; from * 3_800 < 1.5 * limits.remembered_answers_bytes_max; from += 500) {
+    first.push(...(await driver.apply(...Array.from({ length: 500 }, (_, at) => write(from + at)))));
+    await store.flush();
+  }
+  const { revision } = store.status;
+  const repeat = async (opened: Driver, numbers: readonly number[]) => {
+    for (const number of numbers) assert.deepEqual(await opened.run(write(number)), first[number], String(number));
+  };
+  const numbers = [0, 1, 499, 500, 1_200, first.length - 1];
+  await repeat(driver, numbers);
+  const command = { ...write(7), refused: null };
+  assert.ok(store.recordedResult(command) instanceof Promise, 'it is not in memory');
+  const { hash } = await store.hashState();
+  await store.close();
+
+  const again = await open(disk);
+  assert.ok(again.store.recordedResult(command) instanceof Promise, 'it is not loaded');
+  assert.equal((await again.store.hashState()).hash, hash);
+  await repeat(again.driver, numbers);
+  assert.equal(again.store.status.revision, revision);
+});

@@ -167,6 +167,8 @@ const answers: readonly (readonly [Operation, Answer])[] = [
           leader: 2n ** 63n,
           leader_lost: true,
           own_nats: true,
+          memory_in_use: 7,
+          memory_limit: 9,
           is_successor: true,
           backup_error: 'no space',
           raft_index: 9,

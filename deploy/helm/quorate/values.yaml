@@ -91,6 +91,7 @@ service:
   # Of the members' Service, which is always headless.
   headlessAnnotations: {}
 
+# By docs/planning.md, the request covers 50 MiB of keys and leases, and puts are refused at 448 MiB.
 resources:
   requests: { cpu: 100m, memory: 512Mi }
   limits: { memory: 2Gi }

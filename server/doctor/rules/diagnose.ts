@@ -61,7 +61,7 @@ const printableFinding = (finding: Finding): Finding => ({
 /** [safety] It says no more than was seen: an operator who gives a cluster up may force a new one. */
 function outageOf(view: ClusterView, { kind }: Finding): string {
   if (view.own.length === 0) return 'cannot be reached from here';
-  if (kind === 'quota') return 'serves only reads and deletes';
+  if (kind === 'quota' || kind === 'memory') return 'serves only reads and deletes';
   if (kind === 'slow-disk') return 'takes no writes';
   if (kind === 'states-differ' || hasOneServer(view)) return 'does not serve';
   return `cannot serve through ${listed(view.own.map(({ status }) => status.name))}`;

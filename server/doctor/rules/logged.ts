@@ -6,7 +6,8 @@ import type { ClusterView } from './cluster-view.js';
 /** A node logs a lasting trouble with a peer once a minute, so a trouble that lasts has a line this young. */
 const RECENT_MS = 150_000;
 /** Every restart of a member causes these warnings, and other rules see whether they last. */
-const PASSING = /^(waiting |no leader|a member is silent|a peer cannot|the disk is slow|the quota is full|NATS )/;
+const PASSING =
+  /^(waiting |no leader|a member is silent|a peer cannot|the disk is slow|the quota is full|memory is |NATS )/;
 /** These end when the node enters a cluster. Until then another rule has the remedy. */
 const BEFORE_ENTERING = /is in a cluster already|must restore the same file|all must list the same/;
 /** The details of the refusals that `doctor` itself causes when it runs without the role root. */

@@ -1,5 +1,11 @@
 /** Rules about the quota: what fills it, and history that nobody compacts. */
-import { hasNoSpace, type MemberReport, type StatusResult } from '../../../common/operations/status.js';
+import {
+  fillsMemory,
+  fillsQuota,
+  hasNoSpace,
+  type MemberReport,
+  type StatusResult,
+} from '../../../common/operations/status.js';
 import { counted, percent, sizeText } from '../../../common/text/amounts.js';
 import { quotedKey } from '../../../common/text/escaping.js';
 import { type ClusterView, down, highest, type Reported, type Rule, warning } from './cluster-view.js';
@@ -87,9 +93,13 @@ function waysToFreeSpace(member: Reported): readonly string[] {
   return [...remedy, remedy.length === 0 ? DELETE_KEYS : `if that is not enough, ${DELETE_KEYS}`];
 }
 
+/** Full memory raises the same alarm. */
+const hasFullQuota = (status: StatusResult): boolean =>
+  hasNoSpace(status) && (!fillsMemory(status) || fillsQuota(status.db_size_in_use, status.db_size_quota));
+
 /** Only the leader refuses puts, so its quota counts before that of a member that is fuller. */
 function fullestMember({ own, leader }: ClusterView): MemberAnswer | undefined {
-  if (leader !== undefined && hasNoSpace(leader.status)) return leader;
+  if (leader !== undefined && hasFullQuota(leader.status)) return leader;
   const limited = own.filter(({ status }) => status.db_size_quota > 0);
   return highest(limited, ({ status }) => status.db_size_in_use / status.db_size_quota);
 }
@@ -104,7 +114,7 @@ export const quota: Rule = (view) => {
   const fullest = fullestMember(view);
   if (fullest === undefined) return [];
   const { name, db_size_in_use, db_size_quota } = fullest.status;
-  const isFull = hasNoSpace(fullest.status);
+  const isFull = hasFullQuota(fullest.status);
   if (!isFull && db_size_in_use < QUOTA_WARNING_SHARE * db_size_quota) return [];
 
   const evidence = [`${name} uses ${sizeText(db_size_in_use)} of ${sizeText(db_size_quota)}`];

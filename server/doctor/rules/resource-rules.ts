@@ -6,6 +6,7 @@ import { quorumSize } from '../../../machines/raft/quorum.js';
 import { absentVoters, type ClusterView, type Rule, warning } from './cluster-view.js';
 import { limitRules } from './limit-rules.js';
 import { busyClient, fillingUp } from './load-rules.js';
+import { memoryRules } from './memory-rules.js';
 import { noCompaction, quota } from './quota-rules.js';
 
 /** Medians are judged, because a healthy member under load has slow moments too. */
@@ -150,6 +151,7 @@ const speedRules = [slowDisk, lateLoop, slowLink];
 
 export const resourceRules: readonly Rule[] = [
   quota,
+  ...memoryRules,
   busyClient(speedRules),
   fillingUp,
   ...limitRules,

@@ -2,6 +2,7 @@
 import { type Actor, createActor } from 'xstate';
 import { Rates } from '../../../actors/limits/rates.js';
 import { TrafficCounter } from '../../../actors/traffic/traffic-counter.js';
+import { memoryShareBytes } from '../../process/heap.js';
 import type { WatchedStore } from '../../../actors/watch/hub-state.js';
 import { watchHubActor, type WatchHubInput } from '../../../actors/watch/watch-hub.js';
 import { errorOf } from '../../../common/api/errors.js';
@@ -133,6 +134,7 @@ function watchedStore(store: ReplicaStore): WatchedStore {
     page: (request) => kv.page(request),
     unflushed: (after) => kv.unflushed(after),
     unflushed_bytes: 0,
+    memory: { memory_in_use: 0, memory_limit: memoryShareBytes() },
     auth: kv.auth,
     leases: kv.leases,
     hasAdmitted: () => true,

@@ -18,6 +18,7 @@ export interface Run extends Report {
   readonly replica?: string;
   readonly archive?: string;
   readonly rewind?: string;
+  readonly memory?: string;
   readonly soak?: string;
 }
 
@@ -61,6 +62,7 @@ export const parts: Readonly<Record<string, Part>> = {
   election: { title: 'Failover', details: (run) => electionTable(run.elections) },
   crash: { title: 'After a crash of all members', details: (run) => run.crash },
   big: { title: 'A large store', details: (run) => bigTable(run.big) },
+  memory: { title: 'Memory', details: (run) => run.memory },
   start: { title: 'Start after a restore' },
   join: { title: 'While a member joins', details: (run) => run.join && joinAsMarkdown(run.join) },
   backup: { title: 'Backup and restore', details: (run) => backupAsMarkdown(run.backup) },

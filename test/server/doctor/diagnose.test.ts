@@ -111,6 +111,17 @@ const troubles: readonly (readonly [kind: string, changes: Changes, text: RegExp
     },
     /serves only reads.*logs\/.* 90 MiB.*delete keys/,
   ],
+  [
+    'memory',
+    { statuses: { n2: { memory_in_use: 360 * MiB } }, reports: { n2: { leases: 900_000 } } },
+    /n2 uses 90 % of its memory.*900,?000 leases/,
+  ],
+  [
+    'memory',
+    { statuses: { n1: { memory_in_use: 400 * MiB, errors: ['memberID:1 alarm:NOSPACE'] } } },
+    /^(?!.*quota).*serves only reads.*memory of the leader n1 is full.*more memory/,
+  ],
+  ['unequal-memory', { statuses: { n3: { memory_limit: 64 * MiB } } }, /n3 has much less memory.*400 MiB.*64 MiB/],
   ['no-compaction', { statuses: { n1: { revision: 2_000_000 } } }, /--auto-compaction-retention/],
   ['little-disk', { reports: { n3: { disk_free_bytes: 50 * MiB } } }, /n3 has 50 MiB of disk left/],
   ['no-recent-backup', { reports: { n1: { backup_interval_ms: 60_000, backup_age_ms: 600_000 } } }, /10 min old/],

@@ -31,6 +31,7 @@ export function examined(changes: Changes): Examination {
   const status = (name: string) => ({
     ...{ name, version: '0.1.0', role: name === 'n1' ? 'leader' : 'follower', raft_term: 5, raft_index: 60 },
     ...{ revision: 50, db_size: 1_000, db_size_in_use: 1_000, db_size_quota: 100 * 1024 * 1024 },
+    ...{ memory_in_use: 1_000, memory_limit: 400 * 1024 * 1024 },
     ...{ leader: changes.top?.has_read === false ? 0n : 1n, is_learner: false },
     ...{ errors: [], backup_error: '', own_nats: false, vitals: { ...calm, ...changes.vitals?.[name] } },
     ...changes.statuses?.[name],
