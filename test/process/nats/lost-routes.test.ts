@@ -35,7 +35,8 @@ test('its clients move to a server that reaches the cluster, and doctor names it
       assert.deepEqual(kindsOf(found), ['cut-off-server']);
       assert.ok(found.findings.some(({ what }) => what === `the NATS server ${address} is cut off from the cluster`));
     }
-    await doctorOf({ ...cluster, servers: [third] }).finds('cut-off-server', /has no route to another server/);
+    // NATS 2.9 may or may not go on naming the servers that it has lost.
+    await doctorOf({ ...cluster, servers: [third] }).finds('cut-off-server', new RegExp(`server ${address} `));
   });
   await doctorOf(cluster).clears('cut-off-server');
 });

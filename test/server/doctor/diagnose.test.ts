@@ -347,6 +347,13 @@ test('what stops requests comes first, and makes the verdict', () => {
   );
 });
 
+test('a server without routes is named, and the members behind it are not given up', () => {
+  const top = { nats: ONE_SERVER, has_read: false, gone: ['n1', 'n2'], server_without_routes: 'c:4222' };
+  const text = JSON.stringify(diagnose(examined({ down: ['n1', 'n2'], top })).findings);
+  assert.match(text, /the NATS server c:4222 has no route to another server/);
+  assert.doesNotMatch(text, /force-new-cluster/);
+});
+
 test('each kind of finding and each alert has its section in the manual', () => {
   const read = (path: string): string => readFileSync(path, 'utf8');
   const all = (text: string, pattern: RegExp): string[] => [...text.matchAll(pattern)].map(([, found = '']) => found);
