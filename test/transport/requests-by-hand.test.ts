@@ -79,6 +79,8 @@ test('the target of a comparison follows from its operand, also from a zero, at 
     [{ value: '' }, 'value'],
     [{ lease: '0' }, 'lease'],
     [{ target: 'create' }, 'create'],
+    [{ version: 2, create_revision: 0, mod_revision: 0, value: '', lease: '0' }, 'version'],
+    [{ version: 0, create_revision: 0, mod_revision: 0, value: '', lease: '0' }, 'version'],
     [{ target: 'mod', mod_revision: 7, version: 0, create_revision: 0, value: '', lease: '0' }, 'mod'],
   ] as const;
   for (const [fields, target] of cases) {
@@ -97,6 +99,8 @@ const ignored: readonly (readonly [Endpoint, object, RegExp])[] = [
   ['kv.txn', compare({ target: 'value', version: 0 }), /"version" is given, but the target "value"/],
   ['kv.txn', compare({ target: 'mod', mod_revision: 7, lease: '5' }), /"lease" is given/],
   ['kv.txn', compare({ version: 1, value: 'blue' }), /"version" and "value" are given/],
+  ['kv.txn', compare({ version: 0, mod_revision: 7 }), /"version" and "mod_revision" are given/],
+  ['kv.txn', compare({ mod_revision: 0, value: '' }), /"mod_revision" and "value" are given/],
   ['kv.txn', { success: [{ put: { key: 'a', ttl: -1 } }] }, /success\[0\].*"ttl": -1/],
   ['kv.txn', { success: [{ range: { key: 'a', count_only: true, max_mod_revision: 3 } }] }, /"max_mod_revision"/],
   ['kv.range', { key: 'a', count_only: true, min_create_revision: 3 }, /"min_create_revision".*"count_only"/],

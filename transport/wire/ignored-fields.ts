@@ -101,14 +101,16 @@ function checkOperation(operation: Fields, nested: number): Fields {
 /** Infers a missing target from the operand, and refuses an operand that belongs to another target. */
 function withTarget(compare: Fields): Fields {
   const given = COMPARE_TARGETS.filter((target) => isPresent(compare, OPERANDS[target]));
+  const hasValue = (each: CompareTarget): boolean =>
+    each === 'lease' ? hasLease('compare', compare) : isSet(compare, OPERANDS[each]);
   if (!isPresent(compare, 'target')) {
-    if (given.length <= 1) return { ...compare, target: given[0] ?? 'version' };
+    const [first = 'version', ...others] = given;
+    // Zeros beside `version` are unused fields, and `version` is the default.
+    if (others.length === 0 || (first === 'version' && !others.some(hasValue))) return { ...compare, target: first };
     const operands = given.map((target) => `"${OPERANDS[target]}"`).join(' and ');
     throw badRequest(`compare: ${operands} are given; use one comparison for each`);
   }
   const target = readWord('compare', compare, 'target', COMPARE_TARGETS);
-  const hasValue = (each: CompareTarget): boolean =>
-    each === 'lease' ? hasLease('compare', compare) : isSet(compare, OPERANDS[each]);
   const stray = given.find((each) => each !== target && (hasValue(each) || !given.includes(target)));
   if (stray === undefined) return compare;
   throw badRequest(
