@@ -153,7 +153,7 @@ function receiveAtSession(state: HandlerState, name: string, message: SessionMes
   try {
     const session = state.sessions.get(name);
     // An empty message means that the listener is gone. It comes from NATS, or from a client that closed its side.
-    if (message.body.length === 0) return session?.gone();
+    if (message.body.length === 0) return session?.gone(message);
     // A stream that stores the client's inbox acknowledges each message to the session.
     if (session !== undefined && acknowledgingStream(message.body) !== undefined) return;
     if (session !== undefined) return session.receive(message.body, message);

@@ -4,8 +4,8 @@ import type { RequestHandlerOptions, RequestMessage, SessionMessage } from './ty
 export interface Session {
   /** A message to its subject. */
   receive(body: Uint8Array, message?: SessionMessage): void;
-  /** The client no longer listens. */
-  gone(): void;
+  /** The client no longer listens, as the empty message `notice` says. */
+  gone(notice?: SessionMessage): void;
 }
 
 /** By name. */

@@ -20,6 +20,8 @@ export interface RequestMessage {
    * Publishes a message to the client, with the subject of `session` as its reply subject. False if it was not sent.
    */
   reply(body: Uint8Array, headers: ReadonlyMap<string, string>, session?: string): boolean;
+  /** Whether this is NATS's own report that a message with this reply subject had no subscriber. */
+  isNoResponders?(): boolean;
   /** Identifies the client's connection, if the adapter knows it. */
   readonly inbox?: string;
   /** The endpoint's counters for `$SRV.STATS`. */

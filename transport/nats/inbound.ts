@@ -31,7 +31,7 @@ import { encodingOf, headerNames, messageBytes } from '../wire/codec.js';
 import type { ControlLine } from './control-line.js';
 import type { CredentialsCheck } from './credentials-check.js';
 import { headerReader, toNatsHeaders } from './headers.js';
-import { NO_RESPONDERS, plainBytes } from './messages.js';
+import { isNoResponders, NO_RESPONDERS, plainBytes } from './messages.js';
 import type { ProbedConnection } from './probed-connection.js';
 
 /** A member or a replica. */
@@ -209,6 +209,7 @@ function toSessionMessage(
     inbox: (imported && connectionOf(header)) || reply.slice(0, reply.lastIndexOf('.')),
     body: plainBytes(message.data),
     header,
+    isNoResponders: () => isNoResponders(message),
     reply: (body, given, session) => {
       // The bound may have fallen since the request came.
       if (reply === '' || !line.fits(reply)) return false;

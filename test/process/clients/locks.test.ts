@@ -104,6 +104,13 @@ test('[safety] a lock stays held if its answer was received, or if its caller kn
   await client.lease.revoke(id);
 });
 
+test('[safety] a lock stays held if its caller confirms the answer with an empty message', async () => {
+  const answer = await nats.request(`${cluster.clusterName}.lock.lock`, '{"name":"confirmed"}', { timeout: 20_000 });
+  answer.respond();
+  assert.equal((await ask('lock.lock', { name: 'confirmed' }, 500)).error?.code, 'DeadlineExceeded');
+  await ask('lock.unlock', { key: answer.json<Reply>().key });
+});
+
 test('the same lease again is the same lock, and a lease that is not there takes none', async () => {
   const lease = await client.lease.grant(60_000);
   const once = await ask('lock.lock', { name: 'c', lease: String(lease.id) });
