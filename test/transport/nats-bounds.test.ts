@@ -136,6 +136,7 @@ test('a guessed subject gets one error that names the right subject, and is not 
     'c.lock.acquire': 'use c.lock.lock',
     'c.lease.keep-alive': 'did you mean c.lease.keepalive?',
     'c.snapshot.none': 'use c.snapshot.begin, c.snapshot.read or c.snapshot.end',
+    'c.member.alice.watch.start': 'use c.member.alice.watch.create',
     'c.member.alice.status': 'use c.member.alice.maintenance.status',
   };
   for (const [subject, advice] of Object.entries(guesses)) {

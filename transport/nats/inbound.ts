@@ -54,7 +54,7 @@ export interface Receiver extends Responder {
 
 type Served = Pick<Service, 'endpoints'> & { readonly plan: Pick<Service['plan'], 'term'> };
 
-/** As long as any session's name. */
+/** As long as every session's name. */
 const SESSION_NAME = 'x'.repeat(24);
 /** The server keeps a record of each reply subject that passes an import, for minutes. So few messages have one. */
 const IMPORTED_REPLY_EVERY_MS = 1_000;
@@ -126,7 +126,8 @@ function serve(receiver: Responder, { plan, endpoints }: Served, message: Msg, t
   const served = endpoints.get(subject);
   if (served === undefined) {
     const sessions = sessionSubject(self.cluster_name, '');
-    if (subject.startsWith(sessions)) return handler.receiveAtSession(subject.slice(sessions.length), request);
+    const isSession = subject.startsWith(sessions) && subject.length === sessions.length + SESSION_NAME.length;
+    if (isSession) return handler.receiveAtSession(subject.slice(sessions.length), request);
     // For NATS users the leader stands in for the members; see SHARED_FOR_USERS.
     const endpoint = plan.term === null ? undefined : endpointAt(self, subject, MEMBER_ENDPOINTS);
     if (endpoint !== undefined) return handler.receive({ endpoint, term: null, sender, ...request });
