@@ -25,8 +25,12 @@ const PAGE_BYTES = 64 * 1024;
 /** Records may be as large as requests. */
 const RECORDS_PER_FETCH = 16;
 /** Ranges of more keys, or with more changes to read, are scanned: each call would visit and sort them all again. */
-const INDEXED_KEYS_MAX = 2_000;
-const INDEXED_CHANGES_MAX = 256;
+const SMALL = { keys: 2_000, changes: 256 };
+/** No limit counts what a scan passes over. After this much, the index takes over for ranges up to `LARGE`. */
+const SKIPPED_BYTES_MAX = 64 * 1024;
+const LARGE = { keys: 20_000, changes: 10_000 };
+/** Where more than one in this many changes is of the ranges, scanning is cheaper than fetching each. */
+const SPARSE = 16;
 
 export async function readHistory(state: StoreState, request: HistoryRequest): Promise<History> {
   const history = await readPart(state, request);
@@ -70,9 +74,9 @@ async function readPart(state: StoreState, request: HistoryRequest): Promise<His
   const end = before !== undefined && before.main <= revision ? before : { main: revision + 1, sub: 0 };
   const found = new Found(request, { main: from, sub }, end);
   if (from <= revision) {
-    const histories = historiesOf(state, spans, from);
+    const histories = historiesOf(state, spans, from, SMALL);
     if (histories === null) await scan(state, spans, found);
-    else await collectFromIndex(state, histories, found);
+    else await collectFromIndex(state, histories, found.start, found);
   }
   // A concurrent compaction may have removed some of the events.
   refuseCompacted(state, from);
@@ -144,8 +148,13 @@ class Found {
 
 const compare = (a: RevisionLocation, b: RevisionLocation): number => a.main - b.main || a.sub - b.sub;
 
-/** The histories of single keys, or of small ranges with few changes from revision `from` on. Otherwise null. */
-function historiesOf({ index }: StoreState, spans: readonly Span[], from: number): readonly KeyHistory[] | null {
+/** The histories of single keys, or of ranges within `most`, with changes counted from `from` on. Otherwise null. */
+function historiesOf(
+  { index }: StoreState,
+  spans: readonly Span[],
+  from: number,
+  most: typeof SMALL,
+): readonly KeyHistory[] | null {
   const histories: KeyHistory[] = [];
   if (spans.every((span) => span.single)) {
     for (const span of spans) {
@@ -155,15 +164,20 @@ function historiesOf({ index }: StoreState, spans: readonly Span[], from: number
     return histories;
   }
   const keys = spans.reduce((sum, span) => sum + index.measure(span.from, span.to).keys, 0);
-  if (keys > INDEXED_KEYS_MAX) return null;
+  if (keys > most.keys) return null;
   for (const span of spans) index.visit(span.from, span.to, Infinity, (_key, each) => histories.push(each), from - 1);
   const changes = histories.reduce<number>((sum, history) => sum + countFrom(history, from), 0);
-  return changes > INDEXED_CHANGES_MAX ? null : histories;
+  return changes > most.changes ? null : histories;
 }
 
 /** The index knows where the changes stand, so those of other keys are not read. */
-async function collectFromIndex(state: StoreState, histories: readonly KeyHistory[], found: Found): Promise<void> {
-  const { start, end } = found;
+async function collectFromIndex(
+  state: StoreState,
+  histories: readonly KeyHistory[],
+  start: RevisionLocation,
+  found: Found,
+): Promise<void> {
+  const { end } = found;
   const from = start.main;
   const all: RevisionLocation[] = [];
   for (const history of histories) visitFrom(history, from, (location) => all.push(location));
@@ -189,6 +203,9 @@ async function collectFromIndex(state: StoreState, histories: readonly KeyHistor
 async function scan(state: StoreState, spans: readonly Span[], found: Found): Promise<void> {
   const { start, end } = found;
   let scanned = 0;
+  let skipped = 0;
+  let skipped_bytes = 0;
+  let mayUseIndex = true;
   let last = start.main;
   const inOrder = makeOrderCheck(state, start);
   const from = revisionKey(start.main, start.sub);
@@ -203,10 +220,18 @@ async function scan(state: StoreState, spans: readonly Span[], found: Found): Pr
       }
       last = main;
       inOrder(main, sub);
+      if (mayUseIndex && skipped_bytes >= SKIPPED_BYTES_MAX && skipped >= SPARSE * found.events.length) {
+        mayUseIndex = false;
+        const histories = historiesOf(state, spans, main, LARGE);
+        if (histories !== null) return collectFromIndex(state, histories, { main, sub }, found);
+      }
       scanned += record.length;
       const { key } = keyOfRecord(record);
       if (!spans.some((span) => key >= span.from && key < span.to)) {
-        found.tally.skipped_bytes += skippedRecordCost(record);
+        const cost = skippedRecordCost(record);
+        skipped++;
+        skipped_bytes += cost;
+        found.tally.skipped_bytes += cost;
         continue;
       }
       const wantsMore = found.take(record, { main, sub });

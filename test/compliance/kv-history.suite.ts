@@ -79,6 +79,29 @@ export function describeHistory(kvTest: KvTest): void {
     }
   });
 
+  kvTest("a large range passes over few of its neighbours' changes, and finds all its own", async (fixture) => {
+    const fill = async (prefix: string, keys: number, value: string): Promise<void> => {
+      const puts = Array.from({ length: keys }, (_, n) => ({ put: put(`${prefix}${n}`, value).put }));
+      for (let at = 0; at < keys; at += 100) await fixture.run(txn([], puts.slice(at, at + 100)));
+    };
+    await fill('a/', 2_100, '');
+    const from = fixture.store.status.revision + 1;
+    await fixture.run(put('a/1', 'before'));
+    await fill('b/', 500, 'x'.repeat(4_000));
+    await fixture.run(remove('a/2'), put('b/1'), put('a/1', 'after'));
+    const ranges = [{ key: bytesOf('a/'), range_end: bytesOf('a0') }];
+    const all = [`${from} a/1=before`, `${from + 6} -a/2`, `${from + 8} a/1=after`];
+    for (const [revisions_max, upTo] of [
+      [2, from + 7],
+      [3, from + 8],
+    ] as const) {
+      const tally = newTally();
+      const history = await request(fixture, from, { ranges, revisions_max, tally });
+      assert.deepEqual([lines(history), history.upTo], [all.slice(0, revisions_max), upTo]);
+      assert.ok(tally.skipped_bytes < 150_000, String(tally.skipped_bytes));
+    }
+  });
+
   kvTest('[safety] it stops between revisions, and says how far it looked', async (fixture) => {
     const pair = txn([], [{ put: put('a', 'xxxx').put }, { put: put('b', 'xxxx').put }]);
     await fixture.run(pair, pair, pair);
