@@ -112,6 +112,8 @@ export function receive(stream: StreamState, message: WatchMessage, bytes: numbe
   if (stream.link !== link) return;
   stream.unchecked.push({ message, bytes });
   deliverChecked(stream);
+  // Also for a heartbeat that waits: the check needs a leader.
+  if (stream.link === link && message.heartbeat !== null) noteLeader(stream, message.heartbeat.leader);
 }
 
 /** [safety] A message of another timeline waits until that is known to continue what the client has seen. */
@@ -215,11 +217,14 @@ function receiveHeartbeat(
   // back for long. Until then the heartbeat answers for the others.
   markAll(stream, header, header.revision, heartbeat.behind, heartbeat.behind.length > 0);
   if (stream.unacknowledged_bytes > 0) acknowledge(stream);
+}
+
+function noteLeader(stream: StreamState, hasLeader: boolean): void {
   const { own, members, replica } = stream.connection;
   if (replica !== undefined && !stream.requireLeader)
-    return stream.accepted.forEach((subscription) => subscription.noteReplica(replica, !heartbeat.leader));
-  stream.leaderless = heartbeat.leader ? 0 : stream.leaderless + 1;
-  if (heartbeat.leader) stream.leader_seen_ms = stream.received_ms;
+    return stream.accepted.forEach((subscription) => subscription.noteReplica(replica, !hasLeader));
+  stream.leaderless = hasLeader ? 0 : stream.leaderless + 1;
+  if (hasLeader) stream.leader_seen_ms = stream.received_ms;
   if (stream.leaderless >= LEADERLESS_MAX) loseMember(stream, 'the member hears no leader');
   else if (stream.session?.subject && own?.isReady() && !isSilent(members, own.name, stream.received_ms)) {
     stream.member = undefined;

@@ -75,17 +75,17 @@ async function clusterAfter(t: TestContext, steps: readonly Step[], options: Con
     loseMember();
     await accept();
   };
-  const heartbeat = async (): Promise<void> => {
+  const heartbeat = async (leader = true): Promise<void> => {
     await clock.pass(1_000);
     const { revision } = cluster.kv.status;
-    const message = { number: 1, heartbeat: { leader: true, behind: [] }, responses: [] };
+    const message = { number: 1, heartbeat: { leader, behind: [] }, responses: [] };
     link.opened.at(-1)?.send(message, revision, 1, cluster.kv.timelineOf(revision));
     await clock.pass(100);
   };
   /** The values that a watcher gets after its start, and its error. */
-  const watch = async (): Promise<string[]> => {
+  const watch = async (requireLeader = false): Promise<string[]> => {
     const seen: string[] = [];
-    const watcher = client.watch('f/', { prefix: true, startRevision: cluster.kv.status.revision + 1 });
+    const watcher = client.watch('f/', { prefix: true, startRevision: cluster.kv.status.revision + 1, requireLeader });
     watcher.on('put', ({ kv }) => seen.push(toText(kv.value) ?? ''));
     watcher.on('error', ({ message }) => seen.push(message));
     await accept();
@@ -162,6 +162,19 @@ test('[safety] events wait while the check gets no answer', async (t) => {
   cluster.refusal = null;
   await heartbeat();
   assert.deepEqual(seen, ['later']);
+});
+
+test('while the check waits for a leader, a watcher that requires one ends', async (t) => {
+  const { link, cluster, watch, resumeAfter, heartbeat, accept } = await clusterAfter(t, SEEN);
+  const seen = await watch(true);
+  cluster.refusal = 'NoLeader';
+  await resumeAfter(ELECTED);
+  for (let beats = 0; beats < 10 && seen.length === 0; beats++) {
+    const streams = link.opened.length;
+    await heartbeat(false);
+    if (link.opened.length > streams) await accept();
+  }
+  assert.deepEqual(seen, [errors.NoLeader.message]);
 });
 
 test('at a replica that is cut off, a watcher goes on, and ends when the check is answered', async (t) => {
