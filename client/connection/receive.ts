@@ -176,6 +176,9 @@ export function endAttempt(state: ConnectionState, attempt: Attempt, error: unkn
     if (call.settled || call.attempt !== attempt) continue;
     // The member may still be at the frozen server that this client has left, so the next attempt gets half the time.
     if (reason === 'disconnected') call.attempts = call.bytes < MESSAGE_BYTES_MAX ? -1 : 0;
+    // Watchers wait for this check, also where a leaf node or an import passes only reads on.
+    if (reason === 'noResponders' && call.request.op === 'kv.timeline')
+      call.queue = sendQueueTo(state, unbatchedDestination(call.request.op, attempt.queue.destination));
     noteFailure(state, attempt);
     sendAgain(state, call);
   }

@@ -177,6 +177,16 @@ test('while the check waits for a leader, a watcher that requires one ends', asy
   assert.deepEqual(seen, [errors.NoLeader.message]);
 });
 
+test('where only reads reach the cluster, as through a leaf node, the check is sent as one', async (t) => {
+  const { link, watch, resumeAfter } = await clusterAfter(t, SEEN);
+  const seen = await watch();
+  const { onSent } = link;
+  link.onSent = (message) => (message.subject.endsWith('.batch') ? message.fail('noResponders') : onSent?.(message));
+  await resumeAfter(ELECTED);
+  await resumeAfter([...SEEN, beginTimeline(3), put('z')]);
+  assert.deepEqual(seen, ['later', MISMATCH]);
+});
+
 test('at a replica that is cut off, a watcher goes on, and ends when the check is answered', async (t) => {
   const { cluster, watch, resumeAfter, heartbeat } = await clusterAfter(t, SEEN, { replica: 'shop' });
   const seen = await watch();
