@@ -45,6 +45,9 @@ const FIRST_CHECKPOINT = 4;
 
 const turnOf = (at_ms: number): number => Math.ceil(at_ms / TURN_MS);
 
+/** A whole number, which V8 keeps inside the timer. It is rounded up, because a lease never expires early. */
+const deadlineAfter = (now_ms: number, left_ms: number): number => Math.ceil(now_ms + left_ms);
+
 /** Starts a new leader's timers: each lease gets its checkpointed time, or else its full TTL. */
 export function startTimers(leases: Iterable<Lease>, now_ms: number): LeaseTimers {
   const timers: LeaseTimers = { rows: new Map(), wheel: new Map(), turn: Math.floor(now_ms / TURN_MS) };
@@ -59,7 +62,7 @@ export function addLease(timers: LeaseTimers, lease: Lease, now_ms: number): voi
     id,
     ttl_ms,
     phase: 'live',
-    deadline_ms: now_ms + left_ms,
+    deadline_ms: deadlineAfter(now_ms, left_ms),
     checkpointed: remaining_ms > 0,
     eighths: 0,
     turn: 0,
@@ -179,7 +182,7 @@ export function confirmCleared(timers: LeaseTimers, id: bigint, now_ms: number):
 }
 
 function extend(timer: LeaseTimer, now_ms: number): void {
-  timer.deadline_ms = now_ms + timer.ttl_ms;
+  timer.deadline_ms = deadlineAfter(now_ms, timer.ttl_ms);
   timer.eighths = FIRST_CHECKPOINT;
 }
 
