@@ -29,8 +29,8 @@ export async function connectNats(options: ConnectionOptions, name: string): Pro
  * address. Throws a LinkError if none is left. The connection does not reconnect.
  */
 export function visitOther(nats: NatsConnection, visited: Set<string>): Promise<NatsConnection> {
-  const { options, name, server } = diallerOf(nats);
-  return connectOnce(options, `route test of ${name}`, { own: server?.address ?? '', visited });
+  const { options, name, server, closed } = diallerOf(nats);
+  return connectOnce(options, `route test of ${name}`, { own: server?.address ?? '', visited, signal: closed });
 }
 
 async function connectOnce(options: ConnectionOptions, name: string, visit?: Visit): Promise<NatsConnection> {

@@ -2,6 +2,7 @@
 import { randomInt } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
 import { type ConnectionOptions as NatsOptions, ErrorCode, NatsError } from 'nats';
+import { LinkError } from '../ports/link.js';
 import {
   Backoff,
   DialError,
@@ -45,11 +46,26 @@ export class Dialler implements Dials {
   /** A server that fails the login goes last, so each configured server gets its turn. */
   async connect(protocol: Protocol): Promise<void> {
     protocol.onClose(() => this.#closed.abort());
-    for (let left = this.visit === undefined ? this.options.servers.length : 1; ; left--) {
+    if (this.visit !== undefined) return this.#connectVisit(protocol, this.visit.signal);
+    for (let left = this.options.servers.length; ; left--) {
       const error = await this.#attempt(protocol);
       if (error === undefined) return;
       if (left <= 1) throw error;
     }
+  }
+
+  async #connectVisit(protocol: Protocol, signal: AbortSignal): Promise<void> {
+    if (signal.aborted) throw new LinkError('closed', 'the connection was closed');
+    const close = (): void => protocol.close();
+    signal.addEventListener('abort', close);
+    const error = await this.#attempt(protocol);
+    signal.removeEventListener('abort', close);
+    if (error !== undefined) throw error;
+  }
+
+  /** Aborts when the connection is closed for good. */
+  get closed(): AbortSignal {
+    return this.#closed.signal;
   }
 
   /** Rejects only if the connection is closed meanwhile. */

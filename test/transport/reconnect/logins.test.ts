@@ -8,9 +8,10 @@ import { describe, test, type TestContext } from 'node:test';
 import { Events, type NatsConnection } from 'nats';
 import { linkNowOrLater } from '../../../server/etcd-api/late-link.js';
 import { pause, realClock } from '../../../server/process/clock.js';
-import { connectNats, diallerOf, serverOf } from '../../../transport/nats/connection.js';
+import { connectNats, diallerOf, serverOf, visitOther } from '../../../transport/nats/connection.js';
 import { connectLink } from '../../../transport/nats/link.js';
 import { ProbedConnection } from '../../../transport/nats/probed-connection.js';
+import { LinkError } from '../../../transport/ports/link.js';
 import { type DialError, GREETING_TIMEOUT_MS, SLOW_LOGIN_MS } from '../../../transport/ports/reconnect-policy.js';
 
 type Login = (socket: Socket) => unknown;
@@ -160,6 +161,16 @@ describe('logins', { concurrency: true, timeout: 60_000 }, () => {
     assert.equal((await nextFailure(nats)).failure, 'unreachable', 'the login has not run into its timeout');
     await reconnected(nats);
     assert.notEqual(serverOf(nats), `127.0.0.1:${own.port}`);
+  });
+
+  test('closing a connection ends its login at another server', async (t) => {
+    const servers = [await scriptedServer(t), await scriptedServer(t)];
+    const nats = await open(t, ...servers.map(({ url }) => url));
+    const other = servers.find(({ logins }) => logins === 0) ?? assert.fail('two logins');
+    other.login = (socket) => nats.close().then(() => accept(socket));
+    const visiting = visitOther(nats, new Set()).then((visit) => visit.close());
+    await assert.rejects(visiting, LinkError);
+    await assert.rejects(visitOther(nats, new Set()), { reason: 'closed' });
   });
 
   test('a connection that is closed in a pause dials no more', async (t) => {

@@ -13,6 +13,7 @@ import type { Greeted } from './handshake.js';
 export interface Protocol {
   /** Calls `openSocket`, logs in and renews the subscriptions. */
   dial(): Promise<void>;
+  close(): void;
   isClosed(): boolean;
   onClose(listener: () => void): void;
 }
@@ -78,6 +79,7 @@ function dialLoop(handler: ProtocolHandler, dials: Dials): Promise<void> {
   handler.heartbeats.cancel();
   const protocol: Protocol = {
     dial: () => dial(handler),
+    close: () => void handler.close(),
     isClosed: () => handler.isClosed(),
     onClose: (listener) => void handler.closed.then(listener),
   };

@@ -33,6 +33,8 @@ export interface Visit {
   readonly own: string;
   /** The addresses that have had their turn. The one that greets is added. */
   readonly visited: Set<string>;
+  /** Ends its dial or login, which would keep the process from exiting. */
+  readonly signal: AbortSignal;
 }
 
 const RANDOM_RANKS = 2 ** 30;
