@@ -83,7 +83,7 @@ export function putRequest(key: Bytes, value: Bytes, given?: PutOptions): PutReq
 }
 
 /** A shorter lease could hardly be renewed in time, so its TTL was probably meant in seconds. */
-const PLAUSIBLE_TTL_MS = 100;
+export const PLAUSIBLE_TTL_MS = 100;
 
 export function ttlMs(given: number): number {
   if (!Number.isSafeInteger(given) || given <= 0) {

@@ -6,6 +6,7 @@ import { checkFunction, checkSession } from '../arguments/kinds.js';
 import { checkOptions, type OptionNames } from '../arguments/options.js';
 import { clockOf } from '../clock.js';
 import { onAbort, pause, retryAcrossRestores } from '../connection/wait.js';
+import { PLAUSIBLE_TTL_MS } from '../convert/requests.js';
 import { compare, op } from '../txn.js';
 import type { Op } from '../types.js';
 import type { Decode } from '../values/codec.js';
@@ -161,7 +162,8 @@ async function writeOutcome(
     retryAcrossRestores(clock, signal, () => writeAs(client, prefix, task, held, release));
   const delay_ms = retryDelayOf(task);
   if (delay_ms === 0) return write(op.delete(key));
-  const lease = await retryAcrossRestores(clock, signal, () => client.lease.grant(delay_ms)).catch(() => null);
+  const ttl_ms = Math.max(delay_ms, PLAUSIBLE_TTL_MS);
+  const lease = await retryAcrossRestores(clock, signal, () => client.lease.grant(ttl_ms)).catch(() => null);
   if (lease === null) {
     // A limit of leases must not end the worker, so it waits itself.
     await pause(clock, delay_ms, AbortSignal.any([signal, stop ?? signal]), 'background').catch(() => undefined);

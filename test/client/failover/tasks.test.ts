@@ -63,6 +63,16 @@ test('a task between attempts is claimed, as earlier workers expect, and holds u
     await assert.rejects(tasks.schedule('c', '', { retryDelayMs }), /retryDelayMs is .*; it must be a whole number/);
 });
 
+test('a short delay causes no warning about a TTL', async (t) => {
+  const { cluster, tasks } = await stage(t);
+  const warn = t.mock.method(process, 'emitWarning', () => undefined);
+  follow(tasks.work({ name: 'w', run: fail }));
+  await tasks.schedule('a', '', { retryDelayMs: 10 });
+  await cluster.advance('10s');
+  assert.equal((await tasks.task('a'))?.state, 'Failed');
+  assert.equal(warn.mock.callCount(), 0);
+});
+
 test('a worker that is refused a lease for the delay waits itself', async (t) => {
   const { cluster, client, run } = await start(t, {});
   const session = await run(quorate.openSession(client));
