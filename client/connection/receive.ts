@@ -183,7 +183,8 @@ export function endAttempt(state: ConnectionState, attempt: Attempt, error: unkn
     sendAgain(state, call);
   }
   if (reason === 'noResponders') repeatSentTo(state, attempt.subject, attempt.sent_ms);
-  if (reason === 'noResponders' && !isForOneMember(attempt)) state.link.unserved?.(attempt.subject);
+  if (reason === 'noResponders' && !isForOneMember(attempt))
+    state.link.unserved?.(attempt.subject, state.clusterHeader);
   if (state.calls.size > 0) state.wake();
 }
 

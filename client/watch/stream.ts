@@ -153,7 +153,8 @@ function openOverNats(stream: StreamState, opening: WatchOpening, principal: Pri
       if (stream.link === link) receiveEncoded(stream, message);
     },
     ended: (error) => {
-      if (error.reason === 'noResponders' && member === undefined) connection.link.unserved?.(subject);
+      if (error.reason === 'noResponders' && member === undefined)
+        connection.link.unserved?.(subject, connection.clusterHeader);
       if (stream.link === link) handleLinkError(stream, error);
     },
   });

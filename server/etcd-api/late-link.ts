@@ -73,7 +73,7 @@ export function linkLater(dial: Dial, clock: Clock, refused: (reason: LinkError)
     },
     publish: (...sent) => link?.publish(...sent) ?? false,
     suspect: () => link?.suspect?.(),
-    unserved: (subject) => link?.unserved?.(subject),
+    unserved: (...given) => link?.unserved?.(...given),
     check: () => link?.check?.() ?? Promise.reject(absent()),
     close: async () => {
       closed = true;

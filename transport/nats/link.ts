@@ -2,7 +2,7 @@
 import { createInbox, type NatsConnection } from 'nats';
 import type { Clock } from '../../common/base/clock.js';
 import type { ClientLink } from '../ports/link.js';
-import { probeService } from '../wire/probe.js';
+import { isServedBy, probeService } from '../wire/probe.js';
 import { connectNats, serverOf, visitOther } from './connection.js';
 import type { ConnectionOptions } from './credentials.js';
 import { DEFAULT_NAME, NatsLink } from './link/nats-link.js';
@@ -23,10 +23,14 @@ async function linkOver(nats: NatsConnection, newInbox: () => string, clock: Clo
   const link: NatsLink = new NatsLink(nats, newInbox(), clock, {
     server: () => serverOf(nats),
     suspect: () => serverCheck.start(),
-    unserved: (subject) =>
+    unserved: (subject, cluster_id) =>
       routeCheck.report({
         isCutOff: async () => (await probeService(link, subject)) === 'unserved',
-        isReached: async (other) => (await probeService(other, subject)) === 'served',
+        // [safety] The address of a former server may now belong to another system.
+        isReached: async (other) =>
+          cluster_id === ''
+            ? (await probeService(other, subject)) === 'served'
+            : isServedBy(other, subject, cluster_id),
       }),
     visit: async (visited) => linkOver(await visitOther(nats, visited), newInbox, clock),
     close: () => nats.close(),

@@ -63,8 +63,11 @@ export interface ClientLink {
   publish(subject: string, body: Uint8Array, headers?: ReadonlyMap<string, string>): boolean;
   /** An expected answer is missing: checks the server, and dials another if it is silent for 500 ms. */
   suspect?(): void;
-  /** Nobody serves a subject that should be served. If that lasts, the link moves to a server where somebody does. */
-  unserved?(subject: string): void;
+  /**
+   * Nobody serves a subject that should be served. If that lasts, the link moves to a server where the cluster does.
+   * `cluster_id` is as in the header; if it is empty, any cluster will do.
+   */
+  unserved?(subject: string, cluster_id: string): void;
   /** Opens a link to another known server, whose address it adds to `visited`. Rejects if none is left. */
   visit?(visited: Set<string>): Promise<ClientLink>;
   /** Resolves when the server has answered a ping. Rejects if the link is down, or may not receive answers. */

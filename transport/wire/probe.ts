@@ -1,4 +1,5 @@
 /** Probes: requests that ask nothing, and show only whether a member serves a subject. */
+import { errors } from '../../common/api/errors.js';
 import { fromText } from '../../common/base/bytes.js';
 import { type ClientLink, LinkError } from '../ports/link.js';
 import { headerNames } from './codec.js';
@@ -17,4 +18,14 @@ export const probeService = (
   link.request(subject, PROBE_BODY, PROBE_HEADERS, ANSWER_WITHIN_MS).then(
     () => 'served',
     (error: unknown) => (error instanceof LinkError && error.reason === 'noResponders' ? 'unserved' : 'unknown'),
+  );
+
+/** [safety] A member checks the cluster's id, then refuses this body, and does nothing. */
+const UNDECODABLE = fromText('?');
+
+/** Whether the cluster with that id serves the subject, and not another of the same name. Never rejects. */
+export const isServedBy = (link: Pick<ClientLink, 'request'>, subject: string, cluster_id: string): Promise<boolean> =>
+  link.request(subject, UNDECODABLE, new Map([[headerNames.clusterId, cluster_id]]), ANSWER_WITHIN_MS).then(
+    ({ headers }) => headers.get(headerNames.error) !== errors.ClusterIDMismatch.message,
+    () => false,
   );

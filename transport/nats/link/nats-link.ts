@@ -16,7 +16,7 @@ import { clientLabel } from '../../../common/api/origin.js';
 interface Dialled {
   server(): string;
   suspect(): void;
-  unserved(subject: string): void;
+  unserved(subject: string, cluster_id: string): void;
   visit(visited: Set<string>): Promise<ClientLink>;
   close(): Promise<void>;
 }
@@ -151,8 +151,8 @@ export class NatsLink extends BaseLink {
     if (this.connected) this.dialled?.suspect();
   }
 
-  unserved(subject: string): void {
-    this.dialled?.unserved(subject);
+  unserved(subject: string, cluster_id: string): void {
+    this.dialled?.unserved(subject, cluster_id);
   }
 
   visit(visited: Set<string>): Promise<ClientLink> {
