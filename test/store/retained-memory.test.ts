@@ -1,12 +1,14 @@
 /** What a store keeps for long must not keep the buffers alive that it came in: no bound counts those. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { defaultWatch } from '../../common/api/default-requests.js';
 import { encodeCommand } from '../../common/formats/codec.js';
 import type { Revision } from '../../common/raft-types.js';
 import { recordResult } from '../../store/tables/recorded-result.js';
 import { makeValueCache } from '../../store/state/value-cache.js';
+import { decodeOpening, encodeOpening } from '../../transport/wire/watch-requests.js';
 import { kv } from '../compliance/kv-fixture.js';
-import { put } from './kv-steps.js';
+import { bytesOf, put } from './kv-steps.js';
 
 const pinnedBytes = (views: readonly Uint8Array[]): number =>
   [...new Set(views.map(({ buffer }) => buffer))].reduce((sum, { byteLength }) => sum + byteLength, 0);
@@ -33,4 +35,10 @@ test('cached records that are read again and again keep neither their messages n
     readAll();
   }
   assert.ok(pinnedBytes(readAll()) <= bytes_max);
+});
+
+test('the keys of a watcher do not keep the message alive that created it', () => {
+  const create = { ...defaultWatch({ key: bytesOf('a'), range_end: bytesOf('b') }), initial_after: bytesOf('a') };
+  const { ranges, initial_after } = decodeOpening(encodeOpening({ create, window_bytes: 0 }, 'msgpack')).opening.create;
+  assert.equal(pinnedBytes([initial_after, ...ranges.flatMap(({ key, range_end }) => [key, range_end])]), 3);
 });

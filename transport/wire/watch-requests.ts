@@ -12,6 +12,7 @@ import {
   readList,
   readText,
 } from '../../common/decoding/read-fields.js';
+import { EMPTY } from '../../common/base/bytes.js';
 import { withoutDefaults } from '../../common/fields/kv-request-codec.js';
 import { keyRanges, readRanges, writeRanges } from '../../common/fields/watch-fields.js';
 import { field } from '../../common/fields/field.js';
@@ -82,9 +83,15 @@ export function decodeWatchRequest(body: Uint8Array): WatchRequest & { readonly 
 const readNumberOf = (value: Value | undefined, what: string, name: string): number =>
   readInteger(`watch: ${what}`, readFields(`watch: ${what}`, value, new Set([name])), name);
 
+/** A watcher lives long, and a view would keep alive all that the socket delivered with its request. */
+const copyOf = (bytes: Uint8Array): Uint8Array => (bytes.length === 0 ? EMPTY : new Uint8Array(bytes));
+
 function readCreate(fields: Fields): WatchCreate {
   return {
-    ranges: readRanges('watch', fields),
+    ranges: readRanges('watch', fields).map(({ key, range_end }) => ({
+      key: copyOf(key),
+      range_end: copyOf(range_end),
+    })),
     start_revision: readInteger('watch', fields, 'start_revision'),
     prev_kv: readFlag('watch', fields, 'prev_kv'),
     filters: readList('watch', fields, 'filters').map(readFilter),
@@ -92,7 +99,7 @@ function readCreate(fields: Fields): WatchCreate {
     fragment: readFlag('watch', fields, 'fragment'),
     watch_id: readInteger('watch', fields, 'watch_id'),
     initial_state: readFlag('watch', fields, 'initial_state'),
-    initial_after: readBytes('watch', fields, 'initial_after'),
+    initial_after: copyOf(readBytes('watch', fields, 'initial_after')),
     after_index: readInteger('watch', fields, 'after_index'),
   };
 }
