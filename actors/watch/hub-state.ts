@@ -94,7 +94,7 @@ export interface Hub {
   /** The rights that all watchers were checked against. */
   generation: object | null;
   readonly pace: WatchPace;
-  /** The memory that all watchers count for. */
+  /** The memory that all watchers count for, also those whose `create` waits. */
   watcher_bytes: number;
   /** The total of events sent. */
   events: number;

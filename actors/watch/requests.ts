@@ -21,7 +21,7 @@ import { startReads, releaseLagging } from './catch-up.js';
 import { cancelWatcher, endSession, flushOrEnd, queueWatcher } from './sending.js';
 import { channelOf, type Hub } from './hub-state.js';
 import { acknowledge, assignId, refusalByStream, refusalOf, enqueue } from './served-stream.js';
-import type { Bundle, WatcherRecord, Session } from './session.js';
+import type { Bundle, WaitingRequest, WatcherRecord, Session } from './session.js';
 import { countCreate } from './watch-traffic.js';
 
 /** Watchers may take this much memory for each byte that the stored data may take. */
@@ -34,9 +34,23 @@ export function receiveRequest(hub: Hub, session: Session, request: WatchRequest
   const index = Math.max(indexNeeded(hub, request), indexOf(principal));
   if (session.waiting.length === 0 && index <= hub.flushed) return answer(hub, session, request, principal);
   if (session.waiting.length >= limits.watchers_per_session_max) return endSession(hub, session);
-  session.waiting.push({ request, principal, index });
+  const waiting = toWaiting(hub, request, principal, index);
+  hub.watcher_bytes += waiting.bytes;
+  session.waiting.push(waiting);
   postIfOpen(hub.system, 'state', { type: 'flushRequested' });
 }
+
+/** A refusal waits too, because a client that chooses no ids matches responses by their order. */
+function toWaiting(hub: Hub, request: WatchRequest, principal: Principal, index: number): WaitingRequest {
+  if (request.type !== 'create') return { request, principal, index, bytes: 0 };
+  const { create } = request;
+  if (hasMemoryFor(hub, create)) return { request, principal, index, bytes: watcherBytes(create) };
+  countCreate(hub, create, principal, true);
+  return { request: { type: 'noMemory', watch_id: create.watch_id }, principal, index, bytes: 0 };
+}
+
+const hasMemoryFor = (hub: Hub, create: WatchCreate): boolean =>
+  hub.watcher_bytes + watcherBytes(create) <= WATCHERS_SHARE * hub.ports.kv.memory.memory_limit;
 
 /**
  * [safety] No watcher starts on a state older than this member has answered from or the client has seen. Otherwise
@@ -57,6 +71,7 @@ export function answerWaiting(hub: Hub): void {
       const [first] = session.waiting;
       if (first === undefined || first.index > hub.flushed) break;
       session.waiting.shift();
+      hub.watcher_bytes -= first.bytes;
       answer(hub, session, first.request, first.principal);
     }
     needsFlush ||= session.waiting.length > 0;
@@ -64,10 +79,13 @@ export function answerWaiting(hub: Hub): void {
   if (needsFlush) postIfOpen(hub.system, 'state', { type: 'flushRequested' });
 }
 
-function answer(hub: Hub, session: Session, request: WatchRequest, principal: Principal): void {
+function answer(hub: Hub, session: Session, request: WaitingRequest['request'], principal: Principal): void {
   switch (request.type) {
     case 'create':
       createWatcher(hub, session, request.create, principal);
+      break;
+    case 'noMemory':
+      enqueue(session, refusalOf(request, hub.ports.kv.status.revision, { cancel_reason: NO_MEMORY }));
       break;
     case 'cancel': {
       // As in etcd, an unknown id gets no response.
@@ -152,7 +170,7 @@ function reasonAgainst(hub: Hub, session: Session, create: WatchCreate): string 
   if (create.ranges.some(isEmptyRange)) return 'mvcc: watcher range is empty';
   if (create.start_revision < 0) return errors.Compacted.message;
   if (create.initial_state && create.start_revision > hub.ports.kv.status.revision) return errors.FutureRev.message;
-  if (hub.watcher_bytes + watcherBytes(create) > WATCHERS_SHARE * hub.ports.kv.memory.memory_limit) return NO_MEMORY;
+  if (!hasMemoryFor(hub, create)) return NO_MEMORY;
   return refusalByStream(session, create);
 }
 

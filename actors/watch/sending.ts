@@ -76,6 +76,7 @@ export function endSession(hub: Hub, session: Session): void {
   session.ended = true;
   hub.sessions.delete(session.stream);
   for (const watcher of [...session.watchers.values()]) removeWatcher(hub, watcher);
+  for (const { bytes } of session.waiting.splice(0)) hub.watcher_bytes -= bytes;
   session.stream.close();
 }
 

@@ -56,7 +56,11 @@ export function refusalByStream({ watchers }: ServedStream, { watch_id }: WatchC
 }
 
 /** The response to a watcher that is not created. */
-export const refusalOf = ({ watch_id }: WatchCreate, revision: number, why: Partial<WatchResponse>): WatchResponse =>
+export const refusalOf = (
+  { watch_id }: Pick<WatchCreate, 'watch_id'>,
+  revision: number,
+  why: Partial<WatchResponse>,
+): WatchResponse =>
   watchResponse([NO_WATCH_ID], revision, { ...why, created: true, canceled: true, asked_id: watch_id });
 
 /** The id that the client has chosen, or a free one. */

@@ -65,6 +65,15 @@ export interface Transfer extends Group {
   whole: LongResponse | null;
 }
 
+/** A request in a session's queue. Of a `create` for which there is no memory, only the id is kept. */
+export interface WaitingRequest {
+  readonly request: WatchRequest | { readonly type: 'noMemory'; readonly watch_id: number };
+  readonly principal: Principal;
+  readonly index: number;
+  /** What it counts for in the memory for watchers. */
+  readonly bytes: number;
+}
+
 export interface Session extends ServedStream<WatcherRecord> {
   readonly bundles: Map<string, Bundle>;
   /** Watchers that the window holds back. */
@@ -76,7 +85,7 @@ export interface Session extends ServedStream<WatcherRecord> {
   beat_ms: number;
   progressRequested: boolean;
   /** Requests queued, in order, from a `create` on that waits for the state to reach its index. */
-  waiting: { readonly request: WatchRequest; readonly principal: Principal; readonly index: number }[];
+  waiting: WaitingRequest[];
   ended: boolean;
 }
 

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { errors } from '../../../common/api/errors.js';
+import { watcherBytes } from '../../../common/api/memory.js';
 import { limits } from '../../../common/limits.js';
 import type { Index } from '../../../common/raft-types.js';
 import { bytesOf, compact, put, remove } from '../../store/kv-steps.js';
@@ -340,5 +341,27 @@ test('streams that outlast the hub throw nothing, which would hide why the node 
   assert.doesNotThrow(() => watch.pending({ type: 'acknowledge', number: 1 }));
   assert.doesNotThrow(() => watch.gone());
   assert.doesNotThrow(() => hub.open(create()));
+  await hub.kv.close();
+});
+
+test('a create that waits takes memory for watchers, until it is answered or its stream ends', async () => {
+  const hub = await openHub();
+  const memory = { memory_in_use: 0, memory_limit: 4 * 2 * watcherBytes(create()) };
+  Object.defineProperty(hub.kv, 'memory', { value: memory });
+  const reasons = ({ said }: ReturnType<typeof hub.open>): string[] =>
+    said.flatMap(({ responses }) => responses.filter(({ created }) => created).map((each) => each.cancel_reason));
+  const stuck = hub.open(create({ after_index: 1_000 }));
+  const waiting = hub.open(create({ after_index: 1 }));
+  waiting.pending({ type: 'create', create: create() });
+  stuck.gone();
+  waiting.pending({ type: 'create', create: create() });
+  await hub.run(put('a'));
+  await hub.settle();
+  assert.deepEqual(
+    reasons(waiting).map((reason) => reason.includes('memory for watchers is full')),
+    [false, true, false],
+  );
+  waiting.gone();
+  assert.deepEqual(reasons(hub.open(create())), ['']);
   await hub.kv.close();
 });
