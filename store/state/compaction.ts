@@ -5,14 +5,7 @@
 import { newKeyBytes } from '../../common/api/memory.js';
 import { limits } from '../../common/limits.js';
 import type { Clock } from '../../common/base/clock.js';
-import {
-  compactHistory,
-  countCompactable,
-  isDeleted,
-  type KeyHistory,
-  locationAtNumber,
-  newestMain,
-} from './key-history.js';
+import { compactHistory, countCompactable, isDeletedAt, type KeyHistory, locationAtNumber } from './key-history.js';
 import { FIRST_KEY, PAST_LAST_KEY } from './key-index.js';
 import type { EngineWrite } from '../engine/ports.js';
 import { revisionKey } from './revision-record.js';
@@ -24,7 +17,7 @@ export async function sweep(state: StoreState, clock: Clock): Promise<void> {
   const revision = state.flushed.compact_revision;
   const isHeld = (): boolean => [...state.sweepHolds].some((hold) => hold.revision < revision);
   while (!state.closed && isHeld()) await pause(clock, limits.compaction_pause_ms);
-  const lingering = { bytes: 0 };
+  const lingering = { revision, bytes: 0 };
   let next: string | undefined = FIRST_KEY;
   while (next !== undefined && !state.closed) {
     next = await sweepSome(state, revision, next, lingering);
@@ -33,7 +26,7 @@ export async function sweep(state: StoreState, clock: Clock): Promise<void> {
   if (state.closed) return;
   // Synced, because the caller of a physical compaction is promised that the data is gone.
   await state.inTurn(() => state.engine.write([compactionWrite(revision, state.flushed)], true));
-  state.index.lingering_bytes = lingering.bytes;
+  state.index.lingering = lingering;
   state.finished_compaction = revision;
 }
 
@@ -78,7 +71,7 @@ async function sweepSome(
   while (next !== undefined && changes < limits.compaction_batch_keys && visited < limits.keys_per_turn_max) {
     const some = Math.min(limits.compaction_batch_keys, limits.keys_per_turn_max - visited);
     next = state.index.visit(next, PAST_LAST_KEY, some, (key, history) => {
-      if (isDeleted(history) && newestMain(history) === revision) lingering.bytes += newKeyBytes(key.length);
+      if (isDeletedAt(history, revision)) lingering.bytes += newKeyBytes(key.length);
       const count = countCompactable(history, revision);
       if (count > 0) found.push({ key, history, count });
       changes += count;

@@ -36,6 +36,10 @@ export const newestMain = (history: KeyHistory): number =>
 
 export const isDeleted = (history: KeyHistory): boolean => typeof history !== 'number' && history[0] === 0;
 
+/** Whether the newest change is a deletion at exactly this revision. */
+export const isDeletedAt = (history: KeyHistory | undefined, revision: number): boolean =>
+  history !== undefined && isDeleted(history) && newestMain(history) === revision;
+
 export const versionOf = (history: KeyHistory): number => (typeof history === 'number' ? 1 : (history[0] as number));
 
 export const createOf = (history: KeyHistory): number =>

@@ -3,11 +3,12 @@
  * know how many of their keys exist, so counting a range reads only the leaves at its two ends. At an earlier revision
  * it also reads, once, the leaves in which a key was created or deleted since.
  */
+import { newKeyBytes } from '../../common/api/memory.js';
 import { isNul } from '../../common/base/bytes.js';
 import { workOfBytes } from '../../common/base/time-slices.js';
 import { Branch, CHILDREN_MAX, type IndexNode } from './index-branch.js';
 import { Leaf, type Update } from './index-leaf.js';
-import { append, isNewer, type KeyHistory } from './key-history.js';
+import { append, isDeletedAt, isNewer, type KeyHistory } from './key-history.js';
 import { toLatin1 } from '../rows/bytes.js';
 import type { Change } from './revision-record.js';
 
@@ -52,8 +53,8 @@ interface Slice {
 export class KeyIndex {
   /** Of the last change that was added. */
   revision = 0;
-  /** The memory of the keys that were deleted at the revision of the last sweep. Only a later one removes them. */
-  lingering_bytes = 0;
+  /** The keys that were deleted at the revision of the last sweep, and not put again. Only a later one removes them. */
+  lingering = { revision: 0, bytes: 0 };
   #root: IndexNode;
 
   constructor(root: IndexNode) {
@@ -90,9 +91,12 @@ export class KeyIndex {
   add(change: Pick<Change, 'key' | 'main' | 'sub' | 'tombstone'>, create: number, version: number): void {
     const { key, main, sub, tombstone } = change;
     this.revision = main;
-    this.update(key, (history) =>
-      isNewer(history, main, sub) ? append(history, { main, sub, tombstone, create, version }) : history,
-    );
+    this.update(key, (history) => {
+      if (!isNewer(history, main, sub)) return history;
+      const { lingering } = this;
+      if (lingering.bytes > 0 && isDeletedAt(history, lingering.revision)) lingering.bytes -= newKeyBytes(key.length);
+      return append(history, { main, sub, tombstone, create, version });
+    });
   }
 
   /**

@@ -27,7 +27,7 @@ export function bytesInUse({ flushed, base, journal_bytes, tables }: StoreState)
 export function memoryInUse({ index, overlay, flushed, leases, auth, notes }: StoreState): number {
   const { key, key_byte, change, grantor, account_byte } = memoryCosts;
   const { keys, bytes } = index.measure(FIRST_KEY, PAST_LAST_KEY);
-  const indexed = Math.max(0, keys * key + bytes * key_byte + flushed.records * change - index.lingering_bytes);
+  const indexed = Math.max(0, keys * key + bytes * key_byte + flushed.records * change - index.lingering.bytes);
   const accounts = auth.bytes * account_byte + notes.size * grantor + notes.bytes;
   return Math.round(indexed + overlay.index_bytes + leases.memory_bytes + accounts);
 }

@@ -169,3 +169,16 @@ test('closing the store ends the wait for a reclaim(), at any step of it', async
     await Promise.all([store.close(), ended]);
   }
 });
+
+test('keys that are put again after their deletion and its compaction count for their memory again', async (t) => {
+  const fixture = await openKvFixture(await engines(t));
+  const { store, run } = fixture;
+  await run(...puts(100, 1));
+  const full = store.memory.memory_in_use;
+  await run(remove(ALL, { range_end: ALL }));
+  await compactAll(fixture);
+  assert.ok(store.memory.memory_in_use < full / 10);
+  await run(...puts(100, 1));
+  assert.ok(store.memory.memory_in_use >= full);
+  await store.close();
+});
