@@ -14,14 +14,16 @@ export class ClusterTime {
 
   constructor(private readonly clock: Pick<Clock, 'now_ms' | 'wall_ms'>) {}
 
-  /** [safety] Of two clocks in the middle, the later one counts: a token rather ends early than late. */
+  /** [safety] Between two clocks in the middle, the one nearer to its own counts: no single member moves it. */
   wall_ms(): number {
     const own_ms = this.clock.wall_ms();
     const now_ms = this.clock.now_ms();
     const times = [own_ms];
     for (const offset_ms of this.#offsets_ms.values()) times.push(now_ms + offset_ms);
     times.sort((a, b) => a - b);
-    const median_ms = times[Math.floor(times.length / 2)] as number;
+    const earlier_ms = times[Math.floor((times.length - 1) / 2)] as number;
+    const later_ms = times[Math.floor(times.length / 2)] as number;
+    const median_ms = Math.min(Math.max(own_ms, earlier_ms), later_ms);
     return Math.abs(median_ms - own_ms) < TOLERANCE_MS ? own_ms : median_ms;
   }
 

@@ -45,12 +45,14 @@ for (const days of [-2, 2]) {
   });
 }
 
-test('of two clocks the later counts, until its member is removed', () => {
-  const time = new ClusterTime({ now_ms: () => 7, wall_ms: () => DAY_MS });
-  const seen = [0, DAY_MS + 500, 2 * DAY_MS].map((wall_ms) => {
-    time.receive(memberId(2n), wall_ms);
-    return time.wall_ms();
-  });
-  time.keepOnly(new Set());
-  assert.deepEqual([...seen, time.wall_ms()], [DAY_MS, DAY_MS, 2 * DAY_MS, DAY_MS]);
+test('one other clock changes nothing, and two that agree count until a member is removed', () => {
+  for (const wall_ms of [0, 2 * DAY_MS]) {
+    const time = new ClusterTime({ now_ms: () => 7, wall_ms: () => DAY_MS });
+    const seen = [2n, 3n].map((id) => {
+      time.receive(memberId(id), wall_ms);
+      return time.wall_ms();
+    });
+    time.keepOnly(new Set([memberId(2n)]));
+    assert.deepEqual([...seen, time.wall_ms()], [DAY_MS, wall_ms, DAY_MS]);
+  }
 });
