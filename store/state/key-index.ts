@@ -66,6 +66,11 @@ export class KeyIndex {
     return this.#root.alive;
   }
 
+  /** The size of the whole index, in constant time. */
+  get total(): Readonly<Measure> {
+    return this.#root;
+  }
+
   /** Changes that were overwritten at or before revision `since` may be left out, which makes it cheaper. */
   get(key: string, since = 0): KeyHistory | undefined {
     return this.#root.get(key, since);

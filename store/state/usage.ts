@@ -4,7 +4,6 @@ import type { Engine, EngineWrite } from '../engine/ports.js';
 import type { Mark } from './index-journal.js';
 import { prefixRange, revisionPrefix } from '../rows/keys.js';
 import { compactionKey, decodeJson, encodeJson, type StoreState } from './store-state.js';
-import { FIRST_KEY, PAST_LAST_KEY } from './key-index.js';
 import { ROW_BYTES } from '../tables/replicated-table.js';
 
 export type RecordCounts = Pick<Mark, 'records' | 'record_bytes'>;
@@ -26,7 +25,7 @@ export function bytesInUse({ flushed, base, journal_bytes, tables }: StoreState)
  */
 export function memoryInUse({ index, overlay, flushed, leases, auth, notes }: StoreState): number {
   const { key, key_byte, change, grantor, account_byte } = memoryCosts;
-  const { keys, bytes } = index.measure(FIRST_KEY, PAST_LAST_KEY);
+  const { keys, bytes } = index.total;
   const indexed = Math.max(0, keys * key + bytes * key_byte + flushed.records * change - index.lingering.bytes);
   const accounts = auth.bytes * account_byte + notes.size * grantor + notes.bytes;
   return Math.round(indexed + overlay.index_bytes + leases.memory_bytes + accounts);
