@@ -7,6 +7,7 @@ import type { HttpListener } from './json/http-types.js';
 import type { MethodMeters } from '../grpc/metrics.js';
 import { createGrpcServer, isGrpc } from '../grpc/server.js';
 import { type Acceptor, type AcceptorOptions, createAcceptor } from '../http2/acceptor.js';
+import { limits } from '../../common/limits.js';
 import { http2Limits } from '../http2/limits.js';
 import { createHttp2Server } from '../http2/server.js';
 import type { RequestHead } from '../http2/types.js';
@@ -85,6 +86,10 @@ export interface EtcdServer extends Pick<Acceptor, 'renew'> {
   close(grace_ms: number): void;
 }
 
+/** What stalled clients may leave unread follows the memory, but the largest read always fits. */
+const unsentBytesMax = (memory_bytes = Infinity): number =>
+  Math.min(http2Limits.unsent_total_bytes_max, Math.max(memory_bytes, limits.read_bytes_max));
+
 export function openEtcdServer(options: EtcdServerOptions): EtcdServer {
   const message_bytes_max = options.request_bytes_max + OVERHEAD_BYTES;
   const { member, version, started, clock, otherwise, onError, intercept = (service) => service } = options;
@@ -103,7 +108,8 @@ export function openEtcdServer(options: EtcdServerOptions): EtcdServer {
   const routes = createGateway({ http, pacer, logins, services, body_bytes_max: 2 * message_bytes_max, otherwise });
   const http1 = createHttp1Server(routes);
   const { streams_max = http2Limits.streams_max } = http;
-  const http2 = createHttp2Server({ clock, limits: { streams_max }, onError });
+  const unsent_total_bytes_max = unsentBytesMax(options.request_memory_bytes_max);
+  const http2 = createHttp2Server({ clock, limits: { streams_max, unsent_total_bytes_max }, onError });
   const forHttp = new WeakSet<Socket>();
   const detector = createProtocolDetector({
     http1: (socket) => http1.serve(socket),
