@@ -23,8 +23,7 @@ export const timelineOperations = [
   operation('kv.timeline', {
     request: { timeline: field.integer, revision: field.integer },
     response: { revision: field.headerRevision, verdict: field.oneOf(VERDICTS) },
-    // Clients send it in a batch, so it is not worth a subscription of its own.
-    servedBy: 'named',
+    servedBy: 'leader',
     // [safety] A member that lags would take a position that it has not reached for lost.
     route: 'readIndex',
     effect: 'read',

@@ -67,8 +67,6 @@ test('the leader serves every operation that is batched or changes the cluster',
   for (const each of declarations) {
     // These change only the member that serves them.
     if (each.name.startsWith('snapshot.') || each.name === 'maintenance.defragment') continue;
-    // Any member can answer it, in a batch too.
-    if (each.name === 'kv.timeline') continue;
     if (each.batched || each.effect !== 'read') assert.equal(each.servedBy, 'leader', each.name);
   }
 });
