@@ -21,16 +21,14 @@ const OPERANDS: Readonly<Record<CompareTarget, string>> = {
 const REVISION_FILTERS = ['min_mod_revision', 'max_mod_revision', 'min_create_revision', 'max_create_revision'];
 const TTLS = ['ttl', 'ttl_ms'];
 
-/** Throws InvalidArgument, or returns the request with the target of each comparison. Types are left to the decoder. */
-export function checkFields(op: Operation, value: Value | undefined): Value | undefined {
-  if (!isMap(value)) return value;
-  if (op === 'kv.txn') return checkTxn(value, 0);
-  checks[op]?.(value);
-  return value;
+/** Throws InvalidArgument, and fills in the target of each comparison. Types are left to the decoder. */
+export function checkFields(op: Operation, value: Value | undefined): void {
+  if (isMap(value)) checks[op]?.(value);
 }
 
 const checks: Partial<Record<Operation, (fields: Fields) => void>> = {
   'kv.range': checkRange,
+  'kv.txn': (fields) => checkTxn(fields, 0),
   'kv.put': (fields) => checkTtl('put', fields),
   'lock.lock': (fields) => checkContender('lock', fields),
   'election.campaign': (fields) => checkContender('campaign', fields),
@@ -78,41 +76,40 @@ export function checkWatch({ initial_state, initial_after }: WatchCreate): void 
   throw badRequest('watch: "initial_after" is given without "initial_state"; set "initial_state" to true');
 }
 
-function checkTxn(fields: Fields, nested: number): Fields {
+function checkTxn(fields: Fields, nested: number): void {
   // The decoder refuses it.
-  if (nested > NESTED_MAX) return fields;
-  const checkEach = (name: string, check: (item: Fields) => Fields): readonly Value[] =>
-    readEach(`txn: ${name}`, readList('txn', fields, name), (item) => (isMap(item) ? check(item) : item));
-  return {
-    ...fields,
-    compare: checkEach('compare', withTarget),
-    success: checkEach('success', (operation) => checkOperation(operation, nested)),
-    failure: checkEach('failure', (operation) => checkOperation(operation, nested)),
-  };
+  if (nested > NESTED_MAX) return;
+  checkList(fields, 'compare', (compare) => Object.assign(compare, { target: targetOf(compare) }));
+  checkList(fields, 'success', (operation) => checkOperation(operation, nested));
+  checkList(fields, 'failure', (operation) => checkOperation(operation, nested));
 }
 
-function checkOperation(operation: Fields, nested: number): Fields {
-  const { range, put, txn } = operation;
+function checkList(txn: Fields, name: string, check: (item: Fields) => void): void {
+  const list = readList('txn', txn, name);
+  if (list.length > 0) readEach(`txn: ${name}`, list, (item) => (isMap(item) ? check(item) : undefined));
+}
+
+function checkOperation({ range, put, txn }: Fields, nested: number): void {
   if (isMap(range)) checkRange(range);
   if (isMap(put)) checkTtl('put', put);
-  return isMap(txn) ? { ...operation, txn: checkTxn(txn, nested + 1) } : operation;
+  if (isMap(txn)) checkTxn(txn, nested + 1);
 }
 
 /** Infers a missing target from the operand, and refuses an operand that belongs to another target. */
-function withTarget(compare: Fields): Fields {
+function targetOf(compare: Fields): CompareTarget {
   const given = COMPARE_TARGETS.filter((target) => isPresent(compare, OPERANDS[target]));
   const hasValue = (each: CompareTarget): boolean =>
     each === 'lease' ? hasLease('compare', compare) : isSet(compare, OPERANDS[each]);
   if (!isPresent(compare, 'target')) {
     const [first = 'version', ...others] = given;
     // Zeros beside `version` are unused fields, and `version` is the default.
-    if (others.length === 0 || (first === 'version' && !others.some(hasValue))) return { ...compare, target: first };
+    if (others.length === 0 || (first === 'version' && !others.some(hasValue))) return first;
     const operands = given.map((target) => `"${OPERANDS[target]}"`).join(' and ');
     throw badRequest(`compare: ${operands} are given; use one comparison for each`);
   }
   const target = readWord('compare', compare, 'target', COMPARE_TARGETS);
   const stray = given.find((each) => each !== target && (hasValue(each) || !given.includes(target)));
-  if (stray === undefined) return compare;
+  if (stray === undefined) return target;
   throw badRequest(
     `compare: "${OPERANDS[stray]}" is given, but the target "${target}" compares "${OPERANDS[target]}"; ` +
       `set the target to "${stray}", or leave it out`,

@@ -11,8 +11,8 @@ export const requestFields = Object.fromEntries(
 
 /** Fills in every default. Throws only InvalidArgument; if `strict`, also for a field that would be ignored. */
 export function readRequest(op: Operation, value: Value | undefined, strict = false): Request {
-  const fields = strict ? checkFields(op, value) : value;
-  return { op, body: declarationOf(op).request.readRequest(fields) } as Request;
+  if (strict) checkFields(op, value);
+  return { op, body: declarationOf(op).request.readRequest(value) } as Request;
 }
 
 export const writeRequest = ({ op, body }: Request): Fields => declarationOf(op).request.writeRequest(body);
