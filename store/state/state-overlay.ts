@@ -4,7 +4,7 @@
  */
 import SortedBTree from 'sorted-btree';
 import type { DeleteCause, KeyValue } from '../../common/api/store-types.js';
-import { newKeyBytes } from '../../common/api/memory.js';
+import { memoryCosts, newKeyBytes } from '../../common/api/memory.js';
 import { invariant } from '../../common/base/invariant.js';
 import { limits } from '../../common/limits.js';
 import { type Pace, RECORD_WORK } from '../../common/base/time-slices.js';
@@ -18,6 +18,9 @@ type SortedKeys = SortedBTree.default<string, undefined>;
 const noKeys = (): SortedKeys => new SortedBTree.default();
 
 const SLICE_KEYS = 1_000;
+
+/** Only the first put of a generation can add a key to the index. */
+const indexBytes = ({ key, kv }: Change): number => (kv.version === 1 ? newKeyBytes(key.length) : memoryCosts.change);
 
 export class StateOverlay {
   /** The applied revision, before the current command. */
@@ -96,7 +99,7 @@ export class StateOverlay {
     const sub = this.changes.length;
     const change: Change = { key, main, sub, tombstone: cause !== undefined, kv, cause, moved };
     this.changes.push(change);
-    this.index_bytes += newKeyBytes(key.length);
+    this.index_bytes += indexBytes(change);
     const known = this.#byKey.get(key);
     if (Array.isArray(known)) known.push(change);
     else this.#byKey.set(key, known === undefined ? change : [known, change]);
@@ -116,7 +119,7 @@ export class StateOverlay {
     const known = this.#byKey.get(change.key);
     const oldest = Array.isArray(known) ? known.shift() : known;
     invariant(oldest === change, 'changes are flushed oldest first', { main: change.main, sub: change.sub });
-    this.index_bytes -= newKeyBytes(change.key.length);
+    this.index_bytes -= indexBytes(change);
     if (!Array.isArray(known) || known.length === 0) this.#byKey.delete(change.key);
   }
 
