@@ -114,8 +114,11 @@ export const statusReport = (changes: Partial<StatusReport>): StatusReport => ({
 });
 
 /** The changes for a store that need not be opened, because only its status is read. */
-export const storeAt = (at: number): Pick<KvStore, 'status' | 'stored_bytes' | 'unflushed_bytes' | 'auth'> => ({
+export const storeAt = (
+  at: number,
+): Pick<KvStore, 'status' | 'stored_bytes' | 'unflushed_bytes' | 'auth' | 'memory'> => ({
   auth: new AuthTable(),
+  memory: { memory_in_use: 0, memory_limit: 2 ** 30 },
   status: { revision: revision(at), compact_revision: -1, db_size: 0, db_size_in_use: 0, keys: 0 },
   stored_bytes: 0,
   unflushed_bytes: 0,
