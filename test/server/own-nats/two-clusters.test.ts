@@ -67,21 +67,29 @@ test('with a version whose routes take no password', { skip: releasedIsMissing }
     await n1.stop();
     await n1.launch({}, released).ready();
     await (await nodes.connect(n2)).kv.put('key', 'value');
+    // One member stays older throughout, or the cluster would move to a log format that the older version lacks.
+    await n2.stop();
+    await n2.launch({}, released).ready();
     await Promise.all([n1.stop(), n2.stop()]);
     await Promise.all([startAll(n1), n2.launch({}, released).ready()]);
   });
 
   await t.test('it joins this version', async () => {
-    await (await nodes.connect(n1)).cluster.memberRemove('n2');
-    await n2.stop();
-    n2.wipe();
-    await announce(nodes, n1, n2);
-    await n2.launch({}, released).ready();
+    const n3 = await nodes.add('n3', { ...drawing, ...existing, 'initial-cluster': listOf(n1) });
+    const { cluster } = await nodes.connect(n1);
+    await cluster.memberPromote('n2');
+    await announce(nodes, n1, n3);
+    await n3.launch({}, released).ready();
+    assert.match(n3.output, /the peer key was handed over by: "n1"/);
     assert.doesNotMatch(n1.output, /another key/);
+    await cluster.memberRemove('n3');
+    await cluster.memberRemove('n2');
+    await Promise.all([n2.stop(), n3.stop()]);
   });
 
   await t.test('another cluster of that version is no longer dialled', async () => {
-    await Promise.all([n1.stop(), n2.stop()]);
+    await announce(nodes, n1, n2);
+    await n1.stop();
     n2.wipe();
     await n2.launch({ 'initial-cluster-state': 'new', 'initial-cluster': listOf(n2) }, released).ready();
     await startAll(n1);
