@@ -79,8 +79,10 @@ test('with a version whose routes take no password', { skip: releasedIsMissing }
     const { cluster } = await nodes.connect(n1);
     await cluster.memberPromote('n2');
     await announce(nodes, n1, n3);
-    await n3.launch({}, released).ready();
-    assert.match(n3.output, /the peer key was handed over by: "n1"/);
+    // Any member may hand the key over, so the older one is down until this version has done so.
+    await n2.stop();
+    await n3.launch({}, released).logged(/the peer key was handed over by: "n1"/);
+    await Promise.all([n2.launch({}, released).ready(), n3.ready()]);
     assert.doesNotMatch(n1.output, /another key/);
     await cluster.memberRemove('n3');
     await cluster.memberRemove('n2');
