@@ -25,14 +25,13 @@ async function fill(client: Client): Promise<void> {
     const each = region === 's/' ? 125 : 1;
     const put = (n: number) => op.put(keyIn(region as Region, n), 'v'.repeat(value_bytes), each > 1 ? { lease } : {});
     const puts = (first: number) => times(each, (n) => put(first * each + n));
-    await Promise.all(
-      times(count / each, (n) =>
-        client.kv
-          .txn()
-          .then(...puts(n))
-          .commit(),
-      ),
-    );
+    // One at a time: the state nearly fills the node's memory, and writes under way reserve their share of it too.
+    for (let n = 0; n < count / each; n++) {
+      await client.kv
+        .txn()
+        .then(...puts(n))
+        .commit();
+    }
   }
 }
 
