@@ -101,9 +101,9 @@ test('a stall of the process is no silence, and a frozen server is still found',
     // With the probes that are left out after one has returned, 1.2 s are allowed.
     for (let heartbeat = 0; heartbeat < 12; heartbeat++) await probeAfter(100);
     assert.deepEqual(states, []);
-    // The signal takes effect a little later, so the first probes may still have returned.
-    for (let heartbeat = 0; heartbeat < 100 && states.length === 0; heartbeat++) await probeAfter(100);
-    assert.deepEqual(states, ['silent']);
+    // The signal takes effect a little later. Until then probes return, and one of them may even end the silence.
+    for (let heartbeat = 0; heartbeat < 10_000 && states.length === 0; heartbeat++) await probeAfter(100);
+    assert.equal(states[0], 'silent');
   } finally {
     process.kill(server.pid, 'SIGCONT');
   }
