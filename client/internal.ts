@@ -5,7 +5,7 @@ export { canceledError, onAbort, onTimeoutOrAbort, pause, retryUntilDone, unless
 export { UNTIL_OUTCOME } from './connection/call.js';
 export { adoptCluster } from './connection/lost-history.js';
 export { type Connection, dialled } from './connection/connection.js';
-export { routeFrom, routeTo, subjectOf } from './connection/destination.js';
+export { destinationOf, forwardingDestination, needsRequestId, subjectOf } from './connection/destination.js';
 export { requestLeaderlessStatus } from './connection/leaderless.js';
 export { isOutcome } from './connection/retry-policy.js';
 export { FORWARDING, type OwnMember, type WatchSession } from './connection/server-options.js';

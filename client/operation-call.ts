@@ -6,7 +6,7 @@ import { checkName } from '../transport/subjects.js';
 import { checkCallOptions } from './arguments/option-names.js';
 import type { Succeeded } from './connection/call.js';
 import type { Connection } from './connection/connection.js';
-import { routeTo } from './connection/destination.js';
+import { destinationOf, needsRequestId } from './connection/destination.js';
 import { type CamelCased, camelCased, toHeader } from './convert/responses.js';
 import type { CallOptions, ResponseHeader } from './types.js';
 
@@ -35,8 +35,7 @@ export function send<T>(
 ): Promise<T> {
   checkCallOptions(request.op, options);
   const member = options?.member === undefined ? undefined : checkName('member name', options.member);
-  const { write, destination } = routeTo(request, member);
-  return connection.request(request, write, destination, options, read);
+  return connection.request(request, needsRequestId(request), destinationOf(request, member), options, read);
 }
 
 /** Makes a reader of answers to `op`. It throws if the node no longer keeps the result. */

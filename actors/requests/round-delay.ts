@@ -1,64 +1,76 @@
-/** Decides when gathered writes are proposed. A round costs every member as much as dozens of the writes in it. */
+/**
+ * Decides when gathered writes are proposed. A round (one append and one sync at every member) costs as much as dozens
+ * of the writes in it, so concurrent writers should share rounds. A single writer never waits.
+ */
 import type { Clock } from '../../common/base/clock.js';
 import type { Writes } from './writes.js';
 
-const DELAY_MS_MAX = 3;
-/** After a delay in which no write arrived, this many rounds start without one. */
-const UNDELAYED_ROUNDS = 16;
+const WAIT_MS_MAX = 3;
+/** After a wait in which no further write arrived, this many rounds start without waiting. */
+const SKIPPED_WAITS = 16;
+
+/** The next round's wait for more writes. */
+interface Wait {
+  readonly timer: unknown;
+  readonly gatheredAtStart: number;
+  hasTimedOut: boolean;
+}
 
 export class RoundDelay {
-  #expected = 0;
-  #delay_ms = 0;
-  #started_ms = 0;
-  #undelayed = 0;
-  #waiting: { readonly timer: unknown; readonly gathered: number; isOver: boolean } | null = null;
+  #roundStarted_ms = 0;
+  /** The next round waits for this many writes, and at most this long. */
+  #target = { writes: 0, wait_ms: 0 };
+  #wait: Wait | null = null;
+  #waitsToSkip = 0;
 
-  /** `onOver` is called when a delay has passed. */
+  /** `onTimeout` should call `isDue` again. */
   constructor(
     private readonly clock: Clock,
-    private readonly onOver: () => void,
+    private readonly onTimeout: () => void,
   ) {}
 
-  /**
-   * New writes wait until they are as many as those in flight, or until those are applied. A single writer never waits,
-   * and rounds grow with the load.
-   */
+  /** Whether to propose now. A round is never smaller than the writes in flight, so rounds grow with the load. */
   isDue({ gathered, in_flight }: Writes): boolean {
-    return (gathered.length >= in_flight.count || gathered[0]?.term !== in_flight.term) && this.allows(gathered.length);
+    if (gathered.length < in_flight.count && gathered[0]?.term === in_flight.term) return false;
+    return !this.waitsForMore(gathered.length);
   }
 
   /**
-   * Writers that were answered together come back one by one, and the first would start a round alone. So a round waits
-   * briefly for as many writes as were pending when the last one ended.
+   * Writers that were answered together send their next writes one by one, and the first would get a round to itself.
+   * So it waits briefly for the others. Starts the timer if that wait begins now.
    */
-  allows(gathered: number): boolean {
-    if (gathered === 0 || gathered >= this.#expected) return true;
-    if (this.#waiting !== null) return this.#waiting.isOver;
-    if (this.#delay_ms === 0 || this.#undelayed > 0) return true;
-    const timer = this.clock.setTimeout(() => {
-      waiting.isOver = true;
-      this.onOver();
-    }, this.#delay_ms);
-    const waiting = { timer, gathered, isOver: false };
-    this.#waiting = waiting;
-    return false;
+  waitsForMore(gathered: number): boolean {
+    const { writes, wait_ms } = this.#target;
+    if (gathered === 0 || gathered >= writes) return false;
+    if (wait_ms > 0 && this.#waitsToSkip === 0) this.#wait ??= this.#startWait(gathered, wait_ms);
+    return this.#wait !== null && !this.#wait.hasTimedOut;
   }
 
   roundStarted(writes: number): void {
-    const wasInVain = this.#waiting?.isOver === true && this.#waiting.gathered === writes;
-    this.#undelayed = wasInVain ? UNDELAYED_ROUNDS : Math.max(0, this.#undelayed - 1);
-    this.#started_ms = this.clock.now_ms();
+    const waitedInVain = this.#wait?.hasTimedOut === true && this.#wait.gatheredAtStart === writes;
+    if (waitedInVain) this.#waitsToSkip = SKIPPED_WAITS;
+    else if (this.#waitsToSkip > 0) this.#waitsToSkip--;
+    this.#roundStarted_ms = this.clock.now_ms();
     this.cancel();
   }
 
-  /** `pending` includes the writes of the round that ended. No delay is longer than a round takes. */
+  /** `pending` counts this round's writes and those behind it. The next round waits no longer than this one took. */
   roundEnded(pending: number): void {
-    this.#expected = pending;
-    this.#delay_ms = Math.min(DELAY_MS_MAX, Math.round(this.clock.now_ms() - this.#started_ms));
+    const took_ms = Math.round(this.clock.now_ms() - this.#roundStarted_ms);
+    this.#target = { writes: pending, wait_ms: Math.min(took_ms, WAIT_MS_MAX) };
   }
 
   cancel(): void {
-    if (this.#waiting !== null) this.clock.clearTimeout(this.#waiting.timer);
-    this.#waiting = null;
+    if (this.#wait !== null) this.clock.clearTimeout(this.#wait.timer);
+    this.#wait = null;
+  }
+
+  #startWait(gatheredAtStart: number, wait_ms: number): Wait {
+    const timer = this.clock.setTimeout(() => {
+      wait.hasTimedOut = true;
+      this.onTimeout();
+    }, wait_ms);
+    const wait = { timer, gatheredAtStart, hasTimedOut: false };
+    return wait;
   }
 }

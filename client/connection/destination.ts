@@ -1,7 +1,7 @@
-/** Where the client sends a request: its destination, and the NATS subject of that. */
+/** Chooses the destination of a request, and the NATS subject for a destination. */
 import type { Operation, Request } from '../../transport/ports/client-api.js';
 import { clusterSubject, memberSubject, replicaRoot } from '../../transport/subjects.js';
-import { declarationOf } from '../../common/operations/registry.js';
+import { declarationOf, isWrite, routeOf } from '../../common/operations/registry.js';
 
 export type Destination =
   /** The leader: writes and linearizable reads, in the order issued. */
@@ -12,6 +12,31 @@ export type Destination =
   | { readonly type: 'member'; readonly member: string; readonly serializable: boolean }
   /** An operation that is not batched, at one member or at any. */
   | { readonly type: 'single'; readonly op: Operation; readonly member: string | undefined };
+
+export const TO_LEADER: Destination = { type: 'leader' };
+const TO_ANY_MEMBER: Destination = { type: 'anyMember' };
+
+/** Where a client sends a request: to `member` if the caller names one, and else to whichever member can serve it. */
+export function destinationOf(request: Request, member?: string): Destination {
+  const { op } = request;
+  if (!declarationOf(op).batched) return { type: 'single', op, member };
+  const serializable = routeOf(request) === 'local';
+  if (member !== undefined) return { type: 'member', member, serializable };
+  return serializable ? TO_ANY_MEMBER : TO_LEADER;
+}
+
+/** Where the etcd API of `member` sends a request: to that member, unless only the leader can serve it. */
+export function forwardingDestination(request: Request, member: string | undefined): Destination {
+  const route = routeOf(request);
+  const needsLeader = declarationOf(request.op).servedBy === 'leader' && route !== 'local' && route !== 'transfer';
+  return destinationOf(request, needsLeader ? undefined : member);
+}
+
+/** True for writes. A read-only transaction is not replicated, so it needs no request id (B-17). */
+export function needsRequestId(request: Request): boolean {
+  const route = routeOf(request);
+  return isWrite(request) && route !== 'local' && route !== 'readIndex';
+}
 
 /** The destination of a linearizable read when batches are not allowed. Other requests keep theirs. */
 export function unbatchedDestination(op: Operation, destination: Destination): Destination {
@@ -38,8 +63,8 @@ export function sendQueueName(destination: Destination): string {
   }
 }
 
-/** What the subjects of a client begin with. A request that names a member bypasses the client's replica. */
-export function rootOf(
+/** The prefix of the cluster, or of the client's replica if it has one. A request for a named member bypasses that. */
+export function subjectPrefixOf(
   { cluster, replica }: { readonly cluster: string; readonly replica?: string | undefined },
   destination: Destination,
 ): string {
@@ -47,51 +72,18 @@ export function rootOf(
   return replica === undefined || namesMember ? cluster : replicaRoot(cluster, replica);
 }
 
-/** `chosen` is the member that this attempt at `anyMember` goes to, if one is known. */
-export function subjectOf(cluster: string, destination: Destination, chosen: string | undefined): string {
+/** `chosen` is the member picked for this attempt at `anyMember`. Without one, NATS picks. */
+export function subjectOf(prefix: string, destination: Destination, chosen: string | undefined): string {
   switch (destination.type) {
     case 'leader':
-      return clusterSubject(cluster, 'batch');
+      return clusterSubject(prefix, 'batch');
     case 'anyMember':
-      return chosen === undefined
-        ? clusterSubject(cluster, 'batch.read')
-        : memberSubject(cluster, chosen, 'batch.read');
+      return chosen === undefined ? clusterSubject(prefix, 'batch.read') : memberSubject(prefix, chosen, 'batch.read');
     case 'member':
-      return memberSubject(cluster, destination.member, destination.serializable ? 'batch.read' : 'batch');
+      return memberSubject(prefix, destination.member, destination.serializable ? 'batch.read' : 'batch');
     case 'single': {
       const { op, member } = destination;
-      return member === undefined ? clusterSubject(cluster, op) : memberSubject(cluster, member, op);
+      return member === undefined ? clusterSubject(prefix, op) : memberSubject(prefix, member, op);
     }
   }
-}
-
-/* ---- the destination that an operation's declaration implies ----------------------------------------------------- */
-
-export interface Route {
-  /** The request is replicated, so it gets a request id. */
-  readonly write: boolean;
-  readonly destination: Destination;
-}
-
-export const TO_LEADER: Destination = { type: 'leader' };
-const TO_ANY_MEMBER: Destination = { type: 'anyMember' };
-
-/** The request goes to `member`, if one is named. */
-export function routeTo({ op, body }: Request, member: string | undefined): Route {
-  const declaration = declarationOf(op);
-  const route = declaration.route(body);
-  const serializable = route === 'local';
-  // A read-only transaction is not replicated, so it needs no request id (B-17).
-  const write = declaration.effect === 'write' && !serializable && route !== 'readIndex';
-  if (!declaration.batched) return { write, destination: { type: 'single', op, member } };
-  if (member !== undefined) return { write, destination: { type: 'member', member, serializable } };
-  return { write, destination: serializable ? TO_ANY_MEMBER : TO_LEADER };
-}
-
-/** For the etcd API, which names a `member` unless the request has to be forwarded to the leader. */
-export function routeFrom(member: string | undefined, request: Request): Route {
-  const declaration = declarationOf(request.op);
-  const route = declaration.route(request.body);
-  const isForwarded = declaration.servedBy === 'leader' && route !== 'local' && route !== 'transfer';
-  return routeTo(request, isForwarded ? undefined : member);
 }

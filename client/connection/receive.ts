@@ -7,7 +7,7 @@ import { decodeBatchAnswers } from '../../transport/wire/batch.js';
 import { decodeAnswer, headerNames, MESSAGE_BYTES_MAX } from '../../transport/wire/codec.js';
 import type { Attempt, Call, Succeeded } from './call.js';
 import { followReplacement } from './lost-history.js';
-import { rootOf, unbatchedDestination } from './destination.js';
+import { subjectPrefixOf, unbatchedDestination } from './destination.js';
 import { refusalIn } from './large-request.js';
 import { errorFor, logIn, mayLogInAgain, noteRefusedToken } from './login.js';
 import { markSilent, nextMember } from './members.js';
@@ -96,7 +96,7 @@ function handleAnswer(state: ConnectionState, attempt: Attempt, call: Call | und
 }
 
 const isCutOff = (state: ConnectionState, { queue }: Attempt, error: QuorateError): boolean =>
-  rootOf(state, queue.destination) !== state.cluster && isError(error, 'NoLeader');
+  subjectPrefixOf(state, queue.destination) !== state.cluster && isError(error, 'NoLeader');
 
 /** A replica has already waited through an election, and says whether it passed this attempt on. */
 function handleCutOff(state: ConnectionState, attempt: Attempt, call: Call, error: QuorateError): void {

@@ -9,7 +9,7 @@ import { type BatchRequest, encodeBatch } from '../../transport/wire/batch.js';
 import { encodeRequest, headerNames, MESSAGE_BYTES_MAX } from '../../transport/wire/codec.js';
 import { rangeRequest } from '../convert/requests.js';
 import type { Attempt, Call, SendQueue } from './call.js';
-import { rootOf, subjectOf } from './destination.js';
+import { subjectPrefixOf, subjectOf } from './destination.js';
 import { type Outgoing, sendLarge, wholeBytes } from './large-request.js';
 import { refreshMembers } from './member-discovery.js';
 import { nextMember } from './members.js';
@@ -155,7 +155,7 @@ function sendBatch(state: ConnectionState, queue: SendQueue, calls: readonly Cal
   const attempt: Attempt = {
     queue,
     calls,
-    subject: subjectOf(rootOf(state, queue.destination), queue.destination, member),
+    subject: subjectOf(subjectPrefixOf(state, queue.destination), queue.destination, member),
     term: state.term,
     member,
     logins: state.login?.completed ?? 0,

@@ -13,7 +13,7 @@ import type { LinkError, LinkStream } from '../../transport/ports/link.js';
 import { clusterSubject, memberSubject } from '../../transport/subjects.js';
 import { headerNames } from '../../transport/wire/codec.js';
 import { encodeOpening } from '../../transport/wire/watch-requests.js';
-import { rootOf } from '../connection/destination.js';
+import { subjectPrefixOf } from '../connection/destination.js';
 import { openStream, refusalIn } from '../connection/large-request.js';
 import { refreshMembers } from '../connection/member-discovery.js';
 import { nextMember } from '../connection/members.js';
@@ -139,7 +139,7 @@ function openOverNats(stream: StreamState, opening: WatchOpening, principal: Pri
   refreshMembers(connection, connection.clock.now_ms(), principal);
   const subject =
     member === undefined
-      ? clusterSubject(rootOf(connection, { type: 'anyMember' }), 'watch.create')
+      ? clusterSubject(subjectPrefixOf(connection, { type: 'anyMember' }), 'watch.create')
       : memberSubject(connection.cluster, member, 'watch.create');
   const headers = new Map<string, string>([
     [headerNames.pieces, 'yes'],

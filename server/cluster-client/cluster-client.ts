@@ -11,9 +11,10 @@ import {
   type Connection,
   connectionOver,
   FORWARDING,
+  forwardingDestination,
   kvOf,
+  needsRequestId,
   requestLeaderlessStatus,
-  routeFrom,
   type StreamPool,
   streamPool,
   UNTIL_OUTCOME,
@@ -99,7 +100,8 @@ export function clusterClientOn(connection: Connection, client: Client, options:
   };
   return {
     request: async (request, how) => {
-      const { write, destination } = routeFrom(how.member, request);
+      const write = needsRequestId(request);
+      const destination = forwardingDestination(request, how.member);
       const call = { timeoutMs: how.timeout_ms, signal: how.signal, principal: how.principal, origin: how.origin };
       return connection.request(request, write, destination, { ...call, passedId: how.id }, (answer) => answer);
     },

@@ -1,10 +1,11 @@
 /**
- * Routes a call that has arrived at a node's etcd API: to that node if it can serve the call, and otherwise over NATS
- * like a call of any client.
+ * Routes the calls of a node's etcd API. The node itself gets reads, and writes while it leads. Every other call is
+ * forwarded over NATS, and so is a call that the node fails to finish.
  */
 import type { RequestId } from '../../common/api/store-types.js';
 import { errorOf, isError } from '../../common/api/errors.js';
 import type { Principal } from '../../common/api/principal.js';
+import type { Route } from '../../common/operations/operation.js';
 import { routeOf } from '../../common/operations/registry.js';
 import { TransientMap } from '../../common/base/transient-map.js';
 import type { Answered, RequestOptions } from '../../transport/etcd-api/cluster-port.js';
@@ -12,175 +13,174 @@ import type { Answer, Request } from '../../transport/ports/client-api.js';
 import type { OwnNode } from '../../transport/ports/own-node.js';
 import {
   type Connection,
+  forwardingDestination,
   isOutcome,
+  needsRequestId,
   newRequestId,
   noteAnswer,
   pinCluster,
-  routeFrom,
   subjectOf,
   UNTIL_OUTCOME,
 } from '../../client/internal.js';
 import type { CheckPermission } from './permissions.js';
 
-/** A read may be waiting for a leader that is gone. After this time it goes to the cluster. */
+/** A read at the node may be waiting for a leader that is gone. It is forwarded after this time. */
 const READ_TIMEOUT_MS = 1_000;
-/** After a transfer of leadership, open writes are still answered. A deposed leader may never learn their outcome. */
+/** After a handover, open writes are still answered. If the leader was deposed, they are forwarded after this time. */
 const STEP_DOWN_GRACE_MS = 200;
 
-interface Calls {
+const LEADER_ROUTES: ReadonlySet<Route> = new Set(['propose', 'delegate', 'leaderRead']);
+
+interface Parts {
   readonly connection: Connection;
   readonly node: OwnNode;
   readonly name: string;
   readonly checkPermission: CheckPermission;
-  /** The principal with which a call can go over NATS. */
+  /** Converts a caller's principal to one that can be sent over NATS. */
   readonly overNats: (principal: Principal) => Principal;
-  /** The calls that the node has taken as leader, by number. */
-  readonly open: TransientMap<number, (answer: Answer) => void>;
-  /** The highest log index in any answer that came over NATS, and when that answer came. */
-  newestAnswer: { readonly index: number; readonly at_ms: number };
-  /** The log index that a serializable read has last waited for in vain. */
+}
+
+interface Router extends Parts {
+  /** Answers a call that is open at the node as leader, by its request number. */
+  readonly openAtLeader: TransientMap<number, (answer: Answer) => void>;
+  /** The highest log index in the answer to a forwarded call, and when that answer arrived. */
+  lastForwarded: { readonly index: number; readonly at_ms: number };
+  /** The log index for which a serializable read last timed out. */
   missedIndex: number;
 }
 
-interface OwnOptions extends RequestOptions {
+interface Options extends RequestOptions {
   readonly untilOutcome?: boolean | undefined;
 }
 
-/** What became of a call at the node. */
-interface Attempt {
-  readonly answer: Answer;
-  /** The id that the call had there, which a retry over NATS must have too. */
-  readonly first?: RequestId;
+interface Call {
+  readonly request: Request;
+  readonly route: Route;
+  readonly options: Options;
+  readonly started_ms: number;
 }
 
-export function ownCalls(parts: Omit<Calls, 'open' | 'newestAnswer' | 'missedIndex'>) {
-  const calls: Calls = {
+export function ownCalls(parts: Parts): (request: Request, options: Options) => Promise<Answered> {
+  const { clock } = parts.connection.state;
+  const router: Router = {
     ...parts,
-    open: new TransientMap(),
-    newestAnswer: { index: 0, at_ms: -Infinity },
+    openAtLeader: new TransientMap(),
+    lastForwarded: { index: 0, at_ms: -Infinity },
     missedIndex: 0,
   };
   parts.node.onStepDown(() => {
-    const open = [...calls.open.values()];
-    parts.connection.state.clock.setTimeout(() => {
+    const open = [...router.openAtLeader.values()];
+    clock.setTimeout(() => {
       for (const answer of open) answer({ ok: false, error: errorOf('LeaderChanged', true) });
     }, STEP_DOWN_GRACE_MS);
   });
-  return (request: Request, options: OwnOptions) => call(calls, request, options);
+  return (request, options) => {
+    const call = { request, route: routeOf(request), options, started_ms: clock.now_ms() };
+    // The connection rejects an aborted call without sending it.
+    if (options.signal?.aborted) return forward(router, call);
+    return LEADER_ROUTES.has(call.route) ? callLeader(router, call) : callMember(router, call);
+  };
 }
 
-function call(calls: Calls, request: Request, options: OwnOptions): Promise<Answered> {
-  const { state } = calls.connection;
-  const deadline_ms = state.clock.now_ms() + options.timeout_ms;
-  const route = routeOf(request);
-  const needsLeader = route === 'propose' || route === 'delegate' || route === 'leaderRead';
-  const tryAtNode = needsLeader ? atLeader : atMember;
-  const atNode = options.signal?.aborted ? null : tryAtNode(calls, request, options);
-  if (atNode === null) return forward(calls, request, options, options.timeout_ms);
-  return atNode.then((attempt) => {
-    if (attempt?.answer.ok === true) {
-      noteAnswer(state, attempt.answer.header, route !== 'local');
-      return attempt.answer;
-    }
-    const left_ms = options.untilOutcome === true ? options.timeout_ms : deadline_ms - state.clock.now_ms();
-    if (attempt !== null) {
-      const { error } = attempt.answer;
-      const othersMayServe = !isOutcome(error) || isError(error, 'NotSupportedForLearner');
-      // As in etcd, a request to hand over leadership is not forwarded.
-      if (!othersMayServe || route === 'transfer' || left_ms <= 0) throw error;
-    }
-    return forward(calls, request, options, left_ms, attempt?.first);
+/** A call that only the leader can serve. If NATS forbids it, it is forwarded, so that the caller gets NATS's error. */
+async function callLeader(router: Router, call: Call): Promise<Answered> {
+  const { node, name, connection, openAtLeader } = router;
+  const { request, options } = call;
+  if (!node.status()?.isLeader) return forward(router, call);
+  const subject = subjectOf(connection.state.cluster, forwardingDestination(request, options.member), name);
+  const refusal = await router.checkPermission(subject);
+  // The node may have stepped down during the check.
+  const status = node.status();
+  if (refusal !== null || !status?.isLeader) return forward(router, call);
+
+  pinCluster(connection.state, status.cluster);
+  const id = newRequestId(connection.state, status.commit);
+  const { principal, origin, timeout_ms } = options;
+  const result = await new Promise<Answer>((answer) => {
+    openAtLeader.set(id.number, answer);
+    const writeId = needsRequestId(request) ? id : null;
+    node.request({ request, principal, origin, id: writeId, timeout_ms, term: null, answer });
   });
+  openAtLeader.delete(id.number);
+  // [safety] A forwarded retry keeps the id, so the write is applied at most once.
+  return settleOrForward(router, call, result, id);
 }
 
-/** Sends the call over NATS. */
-function forward(
-  calls: Calls,
-  request: Request,
-  options: OwnOptions,
-  left_ms: number,
-  first?: RequestId,
-): Promise<Answered> {
-  const { connection } = calls;
-  const { write, destination } = routeFrom(options.member, request);
+/** A call that any member can serve. */
+async function callMember(router: Router, call: Call): Promise<Answered> {
+  const { node, name, connection } = router;
+  const { route, options } = call;
+  const namesAnotherMember = (options.member ?? name) !== name;
+  if (namesAnotherMember || node.status() === null) return forward(router, call);
+  const timeout_ms = route === 'transfer' ? options.timeout_ms : READ_TIMEOUT_MS;
+  const result = await (route === 'local'
+    ? readSerializably(router, call)
+    : requestAtNode(router, call, connection.state.highestIndex, timeout_ms));
+  return settleOrForward(router, call, result);
+}
+
+/**
+ * As in etcd, a client reads its own writes at the same member, so the read waits until the node has applied the
+ * forwarded writes. A node without a quorum never does. So reads wait only shortly after such a write, and after a
+ * timeout not again until the node has caught up. The caller checks the answer against what its client has seen.
+ */
+async function readSerializably(router: Router, call: Call): Promise<Answer> {
+  const { index, at_ms } = router.lastForwarded;
+  const wait_ms = at_ms + READ_TIMEOUT_MS - call.started_ms;
+  const hasCaughtUp = (router.node.status()?.commit ?? 0) >= router.missedIndex;
+  if (wait_ms > 0 && hasCaughtUp) {
+    const answer = await requestAtNode(router, call, index, wait_ms);
+    if (answer.ok || !isError(answer.error, 'Timeout')) return answer;
+    router.missedIndex = index;
+  }
+  return requestAtNode(router, call, 0, READ_TIMEOUT_MS);
+}
+
+/** The node answers once it has applied the log up to `after_index`. */
+function requestAtNode(
+  { node }: Router,
+  { request, options }: Call,
+  after_index: number,
+  wait_ms: number,
+): Promise<Answer> {
+  const { principal, origin } = options;
+  const timeout_ms = Math.min(options.timeout_ms, wait_ms);
+  return new Promise((answer) =>
+    node.request({ request, principal, origin, id: null, timeout_ms, term: null, after_index, answer }),
+  );
+}
+
+/** Settles the call with the node's answer, unless that is an error and another member may do better. */
+function settleOrForward(router: Router, call: Call, answer: Answer, id?: RequestId): Answered | Promise<Answered> {
+  if (answer.ok) {
+    noteAnswer(router.connection.state, answer.header, call.route !== 'local');
+    return answer;
+  }
+  const isFinal = isOutcome(answer.error) && !isError(answer.error, 'NotSupportedForLearner');
+  // As in etcd, a request to hand over leadership is not forwarded.
+  if (isFinal || call.route === 'transfer' || timeLeft(router, call) <= 0) throw answer.error;
+  return forward(router, call, id);
+}
+
+const timeLeft = ({ connection }: Router, { options, started_ms }: Call): number =>
+  options.untilOutcome ? options.timeout_ms : started_ms + options.timeout_ms - connection.state.clock.now_ms();
+
+/** Sends the call over NATS. `id` is the request id under which the node has already tried it. */
+function forward(router: Router, call: Call, id?: RequestId): Promise<Answered> {
+  const { connection } = router;
+  const { request, options } = call;
+  const destination = forwardingDestination(request, options.member);
   const callOptions = {
-    timeoutMs: Math.max(1, left_ms),
+    timeoutMs: Math.max(1, timeLeft(router, call)),
     signal: options.signal,
-    principal: calls.overNats(options.principal),
+    principal: router.overNats(options.principal),
     origin: options.origin,
     [UNTIL_OUTCOME]: options.untilOutcome,
   };
-  const note = (answer: Answered): Answered => {
+  const noteIndex = (answer: Answered): Answered => {
     const index = answer.header.raft_index;
-    if (index > calls.newestAnswer.index) calls.newestAnswer = { index, at_ms: connection.state.clock.now_ms() };
+    if (index > router.lastForwarded.index) router.lastForwarded = { index, at_ms: connection.state.clock.now_ms() };
     return answer;
   };
-  return connection.request(request, write, destination, callOptions, note, first);
-}
-
-/** Tries a call that any member can serve. Null: the call names another member, or this node is not running. */
-function atMember(calls: Calls, request: Request, options: RequestOptions): Promise<Attempt> | null {
-  const { node, name, connection } = calls;
-  const { principal, origin, member = name } = options;
-  if (member !== name || node.status() === null) return null;
-  const route = routeOf(request);
-  const limit_ms = route === 'transfer' ? options.timeout_ms : Math.min(options.timeout_ms, READ_TIMEOUT_MS);
-  const read: ReadAfter = (after_index, within_ms = limit_ms) =>
-    new Promise((resolve) => {
-      const answer = (given: Answer): void => resolve({ answer: given });
-      const timeout_ms = Math.min(within_ms, limit_ms);
-      node.request({ request, principal, origin, id: null, timeout_ms, term: null, after_index, answer });
-    });
-  return route === 'local' ? readLocally(calls, read) : read(connection.state.highestIndex);
-}
-
-/** Reads at the node once it has applied the log up to `index`. */
-type ReadAfter = (index: number, within_ms?: number) => Promise<Attempt>;
-
-/**
- * A serializable read. As in etcd, a client reads its own writes at the same member, so the read waits until this node
- * has applied the writes that it forwarded. But a node without a quorum never catches up. So a read waits only just
- * after such a write, and not at all while the node still lacks an index that an earlier read waited for in vain. It
- * then gets the state that the node has; the caller knows what its own client has seen.
- */
-async function readLocally(calls: Calls, read: ReadAfter): Promise<Attempt> {
-  const { index, at_ms } = calls.newestAnswer;
-  const left_ms = at_ms + READ_TIMEOUT_MS - calls.connection.state.clock.now_ms();
-  const keepsUp = (calls.node.status()?.commit ?? 0) >= calls.missedIndex;
-  if (left_ms > 0 && keepsUp) {
-    const { answer } = await read(index, left_ms);
-    if (answer.ok || !isError(answer.error, 'Timeout')) return { answer };
-    calls.missedIndex = index;
-  }
-  return read(0);
-}
-
-/**
- * Tries a call that only the leader can serve. Null: this node does not lead, or the NATS permissions forbid the call.
- * A forbidden call is forwarded too, so that NATS refuses it in its own words.
- */
-function atLeader(calls: Calls, request: Request, options: RequestOptions): Promise<Attempt | null> | null {
-  const { node, name, connection, open } = calls;
-  const { state } = connection;
-  const status = node.status();
-  if (status?.isLeader !== true) return null;
-  const { write, destination } = routeFrom(options.member, request);
-  const verdict = calls.checkPermission(subjectOf(state.cluster, destination, name));
-  if (verdict instanceof Promise) {
-    // The node may have stopped leading while the permission was checked, so the attempt begins again.
-    return verdict.then((refusal) => (refusal === null ? atLeader(calls, request, options) : null));
-  }
-  if (verdict !== null) return null;
-  pinCluster(state, status.cluster);
-  // [safety] A retry over NATS has the same id and the same `since`, so it is applied once.
-  const first = newRequestId(state, status.commit);
-  const { principal, origin, timeout_ms } = options;
-  return new Promise((resolve) => {
-    const answer = (given: Answer): void => {
-      open.delete(first.number);
-      resolve({ answer: given, first });
-    };
-    open.set(first.number, answer);
-    node.request({ request, principal, origin, id: write ? first : null, timeout_ms, term: null, answer });
-  });
+  return connection.request(request, needsRequestId(request), destination, callOptions, noteIndex, id);
 }

@@ -1,6 +1,6 @@
 /** A cluster in memory with its endpoints, from one reset to the next. Decides when its time moves. */
 import { clientOn, connectionOver } from '../../client/client.js';
-import { routeTo } from '../../client/connection/destination.js';
+import { destinationOf } from '../../client/connection/destination.js';
 import type { Client } from '../../client/types.js';
 import { rootToken, withToken } from '../../server/auth/as-root.js';
 import { pause, realClock } from '../../server/process/clock.js';
@@ -108,7 +108,7 @@ export class ServedCluster {
     const client = clientOn({
       ...connection,
       request: (request, write, _to, ...rest) =>
-        connection.request(request, write, routeTo(request, leader).destination, ...rest),
+        connection.request(request, write, destinationOf(request, leader), ...rest),
     });
     const controller = new AbortController();
     const outcome = work(client, { signal: controller.signal });

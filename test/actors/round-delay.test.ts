@@ -15,14 +15,14 @@ async function afterRound(writes: number, took_ms: number) {
 }
 
 test('a single writer does not wait', async () => {
-  assert.equal((await afterRound(1, 5)).delay.allows(1), true);
+  assert.equal((await afterRound(1, 5)).delay.waitsForMore(1), false);
 });
 
 test('a round starts as soon as the writers of the last one are back', async () => {
   const { clock, delay, wakes } = await afterRound(3, 5);
   assert.deepEqual(
-    [1, 2, 3].map((writes) => delay.allows(writes)),
-    [false, false, true],
+    [1, 2, 3].map((writes) => delay.waitsForMore(writes)),
+    [true, true, false],
   );
   delay.roundStarted(3);
   await clock.pass(10);
@@ -37,17 +37,17 @@ test('a round waits as long as the last one took, and at most 3 ms', async () =>
   ] as const) {
     const { clock, delay, wakes } = await afterRound(3, took_ms);
     let waited_ms = 0;
-    for (; !delay.allows(1) && waited_ms < 10; waited_ms++) await clock.pass(1);
+    for (; delay.waitsForMore(1) && waited_ms < 10; waited_ms++) await clock.pass(1);
     assert.deepEqual([waited_ms, wakes()], [expected_ms, Math.sign(expected_ms)]);
   }
 });
 
 test('a delay in which no write arrived is not repeated for 16 rounds', async () => {
   const { clock, delay } = await afterRound(3, 5);
-  delay.allows(1);
+  delay.waitsForMore(1);
   await clock.pass(3);
   delay.roundStarted(1);
   let rounds = 0;
-  for (; delay.allows(1) && rounds < 100; rounds++) delay.roundStarted(1);
+  for (; !delay.waitsForMore(1) && rounds < 100; rounds++) delay.roundStarted(1);
   assert.equal(rounds, 16);
 });

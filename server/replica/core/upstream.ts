@@ -4,9 +4,9 @@ import {
   CompactedWatchError,
   type Connection,
   continuesHistory,
+  destinationOf,
   historyNumber,
   pause,
-  routeTo,
   type StreamPool,
   streamPool,
   watchesOf,
@@ -44,8 +44,7 @@ export class Upstream {
   }
 
   read(request: Request, signal?: AbortSignal): Promise<Answered> {
-    const { destination } = routeTo(request, undefined);
-    return this.connection.request(request, false, destination, { signal }, (answer) => answer);
+    return this.connection.request(request, false, destinationOf(request), { signal }, (answer) => answer);
   }
 
   async range(fields: Partial<RangeRequest>, signal?: AbortSignal): Promise<RangeResult & { readonly header: Header }> {

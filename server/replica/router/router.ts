@@ -1,5 +1,5 @@
 /** Sends each call at a replica, on either API, to the copy or to the cluster, or refuses it. */
-import { onAbort, routeFrom, unlessAborted } from '../../../client/internal.js';
+import { needsRequestId, onAbort, unlessAborted } from '../../../client/internal.js';
 import { isHeaderProbe } from '../../../common/api/default-requests.js';
 import { asQuorateError, errorOf, isRefusal, withoutDetail } from '../../../common/api/errors.js';
 import { MEMBER } from '../../../common/api/principal.js';
@@ -144,7 +144,7 @@ export class Router implements ClusterPort {
     try {
       await this.replica.awaitCopy(answered.header, changed, how);
     } catch {
-      throw routeFrom(undefined, request).write ? unknownOutcome() : errorOf('NoLeader');
+      throw needsRequestId(request) ? unknownOutcome() : errorOf('NoLeader');
     }
     return answered;
   }
