@@ -1,4 +1,4 @@
-/** Handles answers: an outcome settles its call, and anything else has it resent until its deadline. */
+/** Handles answers: an outcome settles its call. After any other answer the call is resent until its deadline. */
 import { asQuorateError, errorOf, isError, needsLogin, type QuorateError } from '../../common/api/errors.js';
 import { LinkError, type LinkMessage } from '../../transport/ports/link.js';
 import type { Answer } from '../../transport/ports/client-api.js';
@@ -30,7 +30,7 @@ const NEXT_PART_MS = 1_000;
 /** A member holds a request back for less than half of this time. */
 const HELD_MS = 2_000;
 
-/** One message of answers. Several may come to one attempt, and late ones still count. */
+/** Handles one message of answers. An attempt may get several, and late ones still count. */
 export function receive(state: ConnectionState, attempt: Attempt, message: LinkMessage): 'more' | 'done' {
   noteAnswered(attempt, state.clock.now_ms());
   if (attempt.queue.waiting.length > 0) state.wake();
@@ -90,9 +90,25 @@ function handleAnswer(state: ConnectionState, attempt: Attempt, call: Call | und
   if (call === undefined || call.settled) return;
   if (answer.ok) accept(state, attempt, call, answer);
   else if (needsLogin(answer.error)) handleRefusedToken(state, attempt, call, answer.error);
+  else if (hadStaleIndex(state, attempt, call, answer.error)) resendAsNew(state, call);
   else if (isOutcome(answer.error)) fail(state, call, outcomeError(call, answer.error));
   else if (isCutOff(state, attempt, answer.error)) handleCutOff(state, attempt, call, answer.error);
   else retry(state, attempt, call, answer.error);
+}
+
+/** The leader has refused the only copy of a write, whose `since` came from an own member that lags far behind. */
+const hadStaleIndex = (state: ConnectionState, attempt: Attempt, call: Call, error: QuorateError): boolean =>
+  isError(error, 'RequestExpired') &&
+  state.ownCommit !== undefined &&
+  call.attempt === attempt &&
+  call.possibleDeliveries === 1;
+
+/** [safety] Only a write that was certainly not applied may get a later `since`. */
+function resendAsNew(state: ConnectionState, call: Call): void {
+  call.since = -1;
+  call.possibleDeliveries = 0;
+  sendAgain(state, call);
+  state.wake();
 }
 
 const isCutOff = (state: ConnectionState, { queue }: Attempt, error: QuorateError): boolean =>
@@ -117,7 +133,7 @@ function accept(state: ConnectionState, attempt: Attempt, call: Call, answer: Su
   const isFromLeader = call.queue.destination.type === 'leader';
   // A replica often has an older log index.
   if (isFromLeader && answer.header.raft_index < call.since && state.replica === undefined) doubtHistory(state);
-  // The answer does not wait for a check: only watchers and leases rest on earlier ones.
+  // The answer does not wait for a check: only watchers and leases depend on earlier history.
   continuesHistory(state, answer.header);
   noteAnswer(state, answer.header, isFromLeader || call === call.queue.primer);
   resetBackoff(attempt.queue);
@@ -161,7 +177,7 @@ export function endAttempt(state: ConnectionState, attempt: Attempt, error: unkn
   const reason = error instanceof LinkError ? error.reason : undefined;
   const undelivered = reason === 'noResponders' || reason === 'tooLarge';
   const refusal = refusalIn(error);
-  // An attempt that the deadline ended before it was overdue does not tell whether anybody serves.
+  // An attempt that the deadline ended before it was overdue does not show whether the subject is served.
   const isCutShort = reason === 'timeout' && !attempt.answered && !attempt.failureNoted;
   if (!isCutShort) attempt.queue.unserved = reason === 'noResponders';
   for (const call of attempt.calls) {
@@ -191,7 +207,7 @@ export function endAttempt(state: ConnectionState, attempt: Attempt, error: unkn
 const isForOneMember = ({ member, queue: { destination } }: Attempt): boolean =>
   member !== undefined || ('member' in destination && destination.member !== undefined);
 
-/** A message that left at `sent_ms` found nobody on this subject, so the member with the earlier ones may be gone. */
+/** A message that left at `sent_ms` got "no responders", so the member that received earlier ones may be gone. */
 export function repeatSentTo(state: ConnectionState, subject: string, sent_ms: number): void {
   for (const attempt of state.attempts.values())
     if (attempt.sent_ms < sent_ms && probeSubjectOf(state, attempt) === subject) {
@@ -202,7 +218,7 @@ export function repeatSentTo(state: ConnectionState, subject: string, sent_ms: n
 
 /**
  * Resends the open calls of an attempt without a pause. [safety] They keep their request ids, and the attempt still
- * counts as possibly delivered: it was another message that found nobody.
+ * counts as possibly delivered: "no responders" was the reply to another message.
  */
 export function repeatAttempt(state: ConnectionState, attempt: Attempt): void {
   attempt.failureNoted = true;
@@ -216,7 +232,7 @@ const SHORT_READS: ReadonlySet<string> = new Set(['maintenance.status', 'cluster
 
 /**
  * Where to probe for the open calls of an attempt: on a subject that the client has used, so that it needs no further
- * NATS permission. Undefined if there are none, or if they may wait by nature, as a lock does.
+ * NATS permission. Undefined if there are none, or if they may block, as a lock does.
  */
 export function probeSubjectOf(state: ConnectionState, attempt: Attempt): string | undefined {
   if (!attempt.calls.some((call) => call.attempt === attempt)) return undefined;

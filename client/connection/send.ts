@@ -25,27 +25,27 @@ import {
   noteSent,
   pruneUnanswered,
 } from './send-queue.js';
-import { bounds, type ConnectionState, fail, markInFlight } from './state.js';
+import { bounds, type ConnectionState, fail, markInFlight, pinCluster } from './state.js';
 import { submit } from './submit.js';
 import { tokenToSend } from './login.js';
 import { writeOrigins } from '../../transport/wire/origins.js';
 
 const ATTEMPT_MS = 1_000;
-/** Added for each full message of a large request, which takes long to replicate and much to send again. */
+/** Added for each full message of a large request, which is slow to replicate and expensive to resend. */
 const ATTEMPT_MS_PER_MESSAGE = 250;
 const ANY_MEMBER_ATTEMPT_MS = 300;
 /**
- * A frozen NATS server swallows a share of the requests to the members' queue group, until the other servers give it
- * up. These cost a member little, so their first attempts follow each other quickly.
+ * A frozen NATS server swallows a share of the requests to the members' queue group, until the other servers drop
+ * it. These operations are cheap, so their first retries come quickly.
  */
 const CHEAP_OPERATIONS: ReadonlySet<string> = new Set(['cluster.list', 'maintenance.status', 'auth.renew']);
-/** Operations that wait by nature. A second attempt at a lock would queue with a second lease. */
+/** Blocking operations. They are not retried, because a second attempt at a lock would queue with a second lease. */
 const WAITING_OPERATIONS: ReadonlySet<string> = new Set(['lock.lock', 'election.campaign']);
 const QUICK_ATTEMPTS = 10;
 const QUICK_ATTEMPT_MS = 200;
 /** After "no responders", only this many bytes of calls are sent, as a probe. The other calls wait. */
 const PROBE_BYTES = 64 * 1024;
-/** Nodes remember requests for a number of log entries: a write must not name an index that was learned long ago. */
+/** Nodes remember request ids for a limited number of log entries, so the `since` of a write must be recent. */
 const INDEX_FRESH_MS = 1_000;
 
 /** Sends the waiting calls of every queue that may send now. */
@@ -61,7 +61,9 @@ export function sendWaiting(state: ConnectionState): void {
 
 function flushQueue(state: ConnectionState, queue: SendQueue, now_ms: number): void {
   if (queue.destination.type === 'anyMember') refreshMembers(state, now_ms, queue.waiting[0]?.principal);
-  const unprimed = now_ms - state.index_seen_ms > INDEX_FRESH_MS && queue.waiting.some(isNewWrite);
+  const isIndexStale = now_ms - state.index_seen_ms > INDEX_FRESH_MS;
+  if (isIndexStale) useOwnCommit(state, queue);
+  const unprimed = isIndexStale && queue.waiting.some(isNewWrite);
   if (unprimed) queue.primer ??= primer(state, queue);
   const bytes_max = wholeBytes(state.link);
   const most = queue.destination.type === 'single' ? 1 : limits.batch_requests_max;
@@ -71,7 +73,7 @@ function flushQueue(state: ConnectionState, queue: SendQueue, now_ms: number): v
   const loggingIn = state.login?.pending ? state.login.principal : undefined;
   for (const call of takeWaiting(queue)) {
     state.full ||= isFull(state, call, batch.length, bytes);
-    // Once one call stays behind, so do all that were issued after it.
+    // Once a call is held back, so are all later ones.
     probed ||= queue.unserved && batch.length > 0 && bytes + call.bytes > PROBE_BYTES;
     const awaitsPrimer = unprimed && call.since < 0 && call !== queue.primer;
     if (state.full || probed || awaitsPrimer || call.principal === loggingIn) {
@@ -91,7 +93,7 @@ function flushQueue(state: ConnectionState, queue: SendQueue, now_ms: number): v
   if (batch.length > 0) sendBatch(state, queue, batch, now_ms);
 }
 
-/** A batch has the id of one client, and each number once. */
+/** A batch belongs to one client id, and holds each request number once. */
 function mayFollow(last: Call | undefined, { passedId }: Call): boolean {
   if (last === undefined) return true;
   if (last.passedId === undefined || passedId === undefined) return last.passedId === passedId;
@@ -112,6 +114,17 @@ function isFull(state: ConnectionState, call: Call, batched: number, batched_byt
   const inFlight = state.inFlight + batched;
   const over = state.in_flight_bytes + batched_bytes + call.bytes > bounds.in_flight_bytes_max;
   return inFlight > 0 && (over || inFlight >= bounds.in_flight_max);
+}
+
+/**
+ * Gives new writes the own member's commit index as their `since`, so that they need no primer. [safety] They are
+ * logged after any committed index. If the member lags so far that the leader refuses one, its retry gets a primer.
+ */
+function useOwnCommit(state: ConnectionState, { waiting }: SendQueue): void {
+  const own = state.ownCommit?.();
+  if (!own || pinCluster(state, own.cluster) !== own.cluster) return;
+  const since = Math.max(own.commit, state.highestIndex);
+  for (const call of waiting) if (isNewWrite(call) && call.attempts === 0) call.since = since;
 }
 
 /** Submits a read to learn the log index and the cluster's id, both of which a write must name. */
@@ -169,7 +182,7 @@ function sendBatch(state: ConnectionState, queue: SendQueue, calls: readonly Cal
   let deadline_ms = now_ms;
   for (const call of calls) {
     call.attempts++;
-    // [safety] From here on it may have been applied, until every attempt is known to have reached nobody.
+    // [safety] From here on it may have been applied, unless no attempt turns out to have been delivered.
     call.possibleDeliveries++;
     call.overdue_ms = now_ms + attemptTimeout(call);
     attempt.overdue_ms = Math.min(attempt.overdue_ms, call.overdue_ms);
@@ -263,7 +276,7 @@ function headers(
   return fields;
 }
 
-/** How long an attempt may be silent: well under the budget, and longer each time. */
+/** How long to wait for an answer before resending: well under the call's timeout, and longer each time. */
 function attemptTimeout(call: Call): number {
   if (WAITING_OPERATIONS.has(call.request.op)) return call.budget_ms;
   const { attempt_ms } = declarationOf(call.request.op);

@@ -4,6 +4,7 @@ import type { Principal } from '../../common/api/principal.js';
 import type { WatchMessage, WatchRequest } from '../../common/api/watch-types.js';
 import type { WatchOpening } from '../../transport/ports/client-api.js';
 import type { LinkError, LinkStream } from '../../transport/ports/link.js';
+import type { NodeStatus } from '../../transport/ports/own-node.js';
 
 export interface ServerOptions {
   /** The calls come from many clients, so one may pass another that waits for a rate limit. */
@@ -15,6 +16,8 @@ export interface ServerOptions {
    * [safety] The connection belongs to that member's cluster, and never follows a replacement.
    */
   readonly own?: OwnMember;
+  /** That member's cluster and commit index, while it knows a leader. A write then needs no read to learn them. */
+  readonly ownCommit?: () => Pick<NodeStatus, 'cluster' | 'commit'> | null;
   /** A call is sent without waiting for earlier answers to fill a batch. The caller shares its calls itself. */
   readonly sendsAtOnce?: boolean;
   /**

@@ -1,4 +1,4 @@
-/** Implements the etcd API's `ClusterPort`: with the client, and on a node with the direct way into that node. */
+/** Implements the etcd API's `ClusterPort`: with the client, and on a node with direct calls to that node. */
 import type { WatchCreate } from '../../common/api/watch-types.js';
 import type { Clock } from '../../common/base/clock.js';
 import type { ClusterPort, Contender } from '../../transport/etcd-api/cluster-port.js';
@@ -32,14 +32,14 @@ import { WatchAdapter, type WatchObserver } from './watch-adapter.js';
 export interface ClusterClient extends ClusterPort {
   /** Calls back whenever the cluster is replaced by a new one of the same name. */
   onReplaced(listener: () => void): void;
-  /** Uses this cluster from now on, without waiting for the one before to stay silent. */
+  /** Uses this cluster from now on, without waiting for the previous one to fall silent. */
   adopt(cluster: bigint): void;
   close(): Promise<void>;
 }
 
 /**
  * Uses a link that is already connected; the cluster may still be without a leader. `own` is the node that the server
- * runs in. Watches stay there as long as it serves, as an etcd client's stay on its endpoint.
+ * runs in. Watches stay on that node as long as it serves, as they do on an etcd member.
  */
 export async function openClusterClient(
   link: ClientLink,
@@ -49,7 +49,11 @@ export async function openClusterClient(
 ): Promise<ClusterClient> {
   const checkPermission = permissionsOf({ link, clock });
   const member = own && ownWatches({ clock, cluster: clusterName }, own.node, own.name, checkPermission);
-  const options = { ...FORWARDING, ...(member && { own: member }) };
+  const ownCommit = () => {
+    const status = own?.node.status();
+    return status?.isReady ? status : null;
+  };
+  const options = { ...FORWARDING, ...(member && { own: member, ownCommit }) };
   const connection = await connectionOver({ link, clusterName, clock }, () => Promise.resolve(link), options);
   const client = clientOn(connection);
   const streams = streamPool(connection);
@@ -58,7 +62,7 @@ export async function openClusterClient(
   const { state } = connection;
   const overNats = certifiedCallers(own.node);
   const request = ownCalls({ ...own, connection, checkPermission, overNats });
-  /** The steps of a lock are calls and watches of its caller. */
+  /** A client that runs the steps of a lock in the name of its caller. */
   const clientOf = ({ principal, origin }: Contender): Client => {
     const direct: Connection['request'] = (given, _write, _destination, options, read) =>
       request(given, {

@@ -15,7 +15,7 @@ import { headerNames } from '../../transport/wire/codec.js';
 import { bytesOf } from '../store/kv-steps.js';
 import { follow } from '../client/client-of.js';
 import { manualClock, turn } from '../client/manual-clock.js';
-import { noAnswer, okAnswer, scriptedLink, TERM } from '../client/scripted-link.js';
+import { noAnswer, okAnswer, type ScriptedLink, scriptedLink, TERM } from '../client/scripted-link.js';
 
 const range: Request = { op: 'kv.range', body: defaultRange(bytesOf('a')) };
 const write: Request = { op: 'kv.compact', body: { revision: 1, physical: false } };
@@ -76,6 +76,54 @@ test('a follower serves reads, and a node that does not run yet serves nothing',
   assert.equal(starting.link.sent.length, 1);
 });
 
+/** The operation and the `since` of each request that was sent over NATS. */
+const sentOver = (link: ScriptedLink) =>
+  link.sent.flatMap(({ requests }) => requests.map(({ request, since }) => [request.op, since]));
+
+test('a follower forwards a write at once, with its own commit index and cluster, also after a pause', async () => {
+  const follower = { ...leading, isLeader: false };
+  const { link, clock, own, call } = await apiOf(follower);
+  await call(write);
+  assert.equal(link.sent[0]?.headers.get(headerNames.clusterId), String(0xc0ffee));
+  link.sent[0]?.answerAll();
+  await clock.pass(10_000);
+  own.status = { ...follower, commit: index(900_000) };
+  await call(write);
+  assert.deepEqual(sentOver(link), [
+    [write.op, 40],
+    [write.op, 900_000],
+  ]);
+});
+
+test('a node that knows no leader, or does not run, reads the index before it forwards a write', async () => {
+  for (const status of [{ ...leading, isLeader: false, isReady: false }, null]) {
+    const { link, call } = await apiOf(status);
+    await call(write);
+    assert.deepEqual(sentOver(link), [['kv.range', 0]]);
+  }
+});
+
+test("a write that expires because its follower lags is sent again with the leader's index", async () => {
+  const { link, call } = await apiOf({ ...leading, isLeader: false });
+  link.onSent = (sent) =>
+    sent.answerAll((request) => (sent.requests[0]?.since === 40 ? noAnswer('RequestExpired') : okAnswer(request)));
+  const { outcome } = await call(write);
+  while (outcome.state === 'open') await turn();
+  assert.deepEqual([outcome.state, sentOver(link).map(([op]) => op)], ['ok', [write.op, 'kv.range', write.op]]);
+});
+
+test('[safety] a write that expires after two deliveries is not sent again, and stays in doubt', async () => {
+  const { link, clock, call } = await apiOf({ ...leading, isLeader: false });
+  const { outcome } = await call(write);
+  link.onSent = (sent) => sent.answerAll(() => noAnswer('RequestExpired'));
+  await clock.pass(4_000);
+  assert.deepEqual([outcome.error?.message, outcome.error?.maybe_applied], [errorOf('RequestExpired').message, true]);
+  assert.deepEqual(sentOver(link), [
+    [write.op, 40],
+    [write.op, 40],
+  ]);
+});
+
 test('a follower probes for a late answer after 50 ms, or as soon as its node loses that leader', async () => {
   for (const [change, wait_ms] of [
     [{}, 30],
@@ -84,10 +132,11 @@ test('a follower probes for a late answer after 50 ms, or as soon as its node lo
   ] as const) {
     const follower = { ...leading, isLeader: false };
     const { link, clock, own, call } = await apiOf(follower);
+    await call(range).then(({ pending }) => pending?.answer(okAnswer(range)));
+    await turn();
     await call(write);
-    link.sent[0]?.answerAll();
     await clock.pass(30);
-    assert.deepEqual([link.sent.length, link.probed.length], [2, 0]);
+    assert.deepEqual([link.sent.length, link.probed.length], [1, 0]);
     own.status = { ...follower, ...change };
     await clock.pass(wait_ms);
     assert.ok(link.probed.length > 0, JSON.stringify(change));
