@@ -16,17 +16,24 @@ import type { LogState } from '../store/ports.js';
 import { Backoff, failureOf, mayPass } from '../transport/ports/reconnect-policy.js';
 import type { BootstrapMessage, Self } from '../transport/ports/peers.js';
 import { logDroppedFrames } from './peers/warnings.js';
-import { clientApiHandlers, peerHandlers, type InboundHandlers } from './inbound.js';
+import { clientHandlers } from './client-handlers.js';
+import type { System } from './dispatch.js';
+import { peerHandlers } from './peer-handlers.js';
+import type { PeerEvent } from './peer-events.js';
+import type { NodeServices } from './services.js';
 import type { NodePorts, NodeSettings } from './ports.js';
 import { type Acceptance, attemptJoin, type JoinAttempt } from './members/join.js';
 import { hex16 } from '../common/base/bytes.js';
 
 export interface JoinInput {
   readonly ports: NodePorts;
+  readonly services: NodeServices;
   readonly settings: NodeSettings;
   readonly self: Self;
   readonly state: LogState;
-  readonly inbound: InboundHandlers;
+  readonly system: System;
+  /** The step of joining that listens to the peers now. */
+  readonly inbox: { receive: ((event: PeerEvent) => void) | null };
   /** Its list of members counts in place of the flags. */
   readonly restored?: RestoredState | undefined;
 }
@@ -49,9 +56,12 @@ export async function join(input: JoinInput, signal: AbortSignal): Promise<Enter
   return { ...state, cluster };
 }
 
-export async function openTransports({ ports, self, inbound }: JoinInput, signal: AbortSignal): Promise<void> {
-  await retryUntilConnected(ports, signal, () => ports.peers.open(self, peerHandlers(inbound)));
-  await retryUntilConnected(ports, signal, () => ports.clientApi.open(self, clientApiHandlers(inbound)));
+export async function openTransports(input: JoinInput, signal: AbortSignal): Promise<void> {
+  const { ports, services, self, system, inbox } = input;
+  const fromPeers = peerHandlers(system, ports, services, (event) => inbox.receive?.(event));
+  const fromClients = clientHandlers(system, ports, services);
+  await retryUntilConnected(ports, signal, () => ports.peers.open(self, fromPeers));
+  await retryUntilConnected(ports, signal, () => ports.clientApi.open(self, fromClients));
 }
 
 /**
@@ -114,7 +124,7 @@ interface BootstrapState extends JoinInput {
 }
 
 function awaitBootstrap(input: JoinInput, signal: AbortSignal): Promise<LogState | Acceptance> {
-  const { inbound, ports, self, settings, restored } = input;
+  const { inbox, ports, self, settings, restored } = input;
   return new Promise((resolve, reject) => {
     // [safety] The first round is random, so an answer meant for a wiped data directory matches no round here.
     const round = ROUNDS_BETWEEN_LOGS * ports.random.below(0, 2 ** 26);
@@ -138,17 +148,12 @@ function awaitBootstrap(input: JoinInput, signal: AbortSignal): Promise<LogState
     };
     signal.addEventListener('abort', () => end(state), { once: true });
     const logDropped = logDroppedFrames(ports, self.member.name);
-    inbound.peers = {
-      message: () => undefined,
-      bootstrap: (from, message) => receive(state, from, message),
-      membership: (_from, message) => state.joining?.receive(message),
-      wrongKey: (of) => (of === 'answer' ? state.joining?.wrongKey() : undefined),
-      addresses: () => undefined,
-      hash: () => undefined,
-      piece: () => Promise.resolve(null),
-      link: () => undefined,
+    inbox.receive = (event) => {
+      if (event.type === 'bootstrap') receive(state, event.from, event.message);
+      if (event.type === 'membership') state.joining?.receive(event.message);
+      if (event.type === 'wrongKey' && event.of === 'answer') state.joining?.wrongKey();
       // The leader's frames may arrive before the news that this node is a member.
-      dropped: (reason, from) => (reason === 'foreign cluster' ? undefined : logDropped(reason, from)),
+      if (event.type === 'dropped' && event.reason !== 'foreign cluster') logDropped(event.reason, event.from);
     };
     startRound(state);
   });
@@ -156,8 +161,8 @@ function awaitBootstrap(input: JoinInput, signal: AbortSignal): Promise<LogState
 
 /** A new round: all listed members are asked again, and only answers to this round will count. */
 function startRound(state: BootstrapState): void {
-  const { ports, self, known, inbound } = state;
-  inbound.nats.tick();
+  const { ports, self, known, services } = state;
+  services.nats.tick();
   const verdict = verdictOf(known);
   const isLogDue = !state.hasMetCluster && known.round % ROUNDS_BETWEEN_LOGS === 1;
   if (isLogDue && verdict.type === 'waiting' && verdict.missing.length > 0) {
@@ -228,5 +233,5 @@ function bootstrap(state: BootstrapState, members: readonly Member[]): void {
 function end(state: BootstrapState): void {
   state.settled = true;
   state.ports.clock.clearTimeout(state.timer);
-  state.inbound.peers = null;
+  state.inbox.receive = null;
 }

@@ -10,13 +10,13 @@ import { backupScheduleActor } from './backup/schedule.js';
 import { compactorActor } from './apply/compactor.js';
 import { lockServiceActor } from './locks/service.js';
 import { eventFeedActor } from './watch/event-feed.js';
-import type { InboundHandlers } from './inbound.js';
+import type { NodeServices } from './services.js';
 import { hashCheckActor } from './apply/hash-check.js';
 import { inspectorActor } from './inspector/inspector.js';
 import { leaseTickerActor } from './leases/lease-ticker.js';
 import { logWriterActor } from './log/log-writer.js';
 import { peersActor } from './peers/peers.js';
-import type { NodePorts, NodeSettings } from './ports.js';
+import type { NodePorts, NodeSettings, Owner } from './ports.js';
 import type { raftActor } from './raft/raft.js';
 import { requestsActor } from './requests/requests.js';
 import { snapshotActor } from './raft/snapshots.js';
@@ -27,9 +27,10 @@ import type { changeMachine } from '../machines/members/change.machine.js';
 
 export interface NodeActorsInput {
   readonly ports: NodePorts;
+  readonly services: NodeServices;
+  readonly owner: Owner;
   readonly settings: NodeSettings;
   readonly self: Self;
-  readonly inbound: InboundHandlers;
   readonly cluster: ClusterId;
   readonly configuration: Configuration;
   readonly raft: RaftInput;
@@ -38,14 +39,14 @@ export interface NodeActorsInput {
 type Raft = typeof raftActor;
 type Change = typeof changeMachine;
 
-export function nodeActorsMachine(ports: NodePorts, inbound: InboundHandlers, raft: Raft, change: Change) {
+export function nodeActorsMachine(ports: NodePorts, raft: Raft, change: Change) {
   const barrier = createFlushBarrier();
   return setup({
     types: { context: {} as NodeActorsInput, input: {} as NodeActorsInput },
     actors: {
       raft,
       log: logWriterActor(ports.log, ports.vitals),
-      apply: applyActor(ports, barrier, inbound),
+      apply: applyActor(ports, barrier),
       state: stateWriterActor(ports.kv, barrier, ports.vitals),
       backup: backupActor,
       requests: requestsActor,

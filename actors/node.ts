@@ -9,14 +9,16 @@ import type { PendingRequest } from '../transport/ports/client-api.js';
 import type { OwnNode } from '../transport/ports/own-node.js';
 import { ownNodeOf } from './own-node.js';
 import type { NodeStats } from './stats/node-stats.js';
-import { clientApiHandlers, newInboundHandlers, type InboundHandlers } from './inbound.js';
+import { clientHandlers } from './client-handlers.js';
+import type { NodeServices } from './services.js';
+import { statusNow } from './shared-status.js';
 import { join, openTransports } from './bootstrap.js';
 import { clusterToReplace, forceNewCluster } from './succession/force.js';
 import { serveUnderName } from './succession/name-search.js';
 import { foundOnRestored } from './succession/restored.js';
 import { post, type System } from './dispatch.js';
 import { SupersededError } from './peers/warnings.js';
-import type { NodePorts, NodeSettings } from './ports.js';
+import type { NodePorts, NodeSettings, Owner } from './ports.js';
 import { raftActor } from './raft/raft.js';
 import { lostState, recover, type Recovered } from './recovery.js';
 import { nodeActorsMachine, type NodeActorsInput } from './node-actors.js';
@@ -44,18 +46,25 @@ export interface RunningNode {
   stop(): Promise<Ending>;
 }
 
+type LastWork = Parameters<Owner['atClose']>[0];
+
+/** What a node is made of. */
+export interface NodeParts {
+  readonly ports: NodePorts;
+  readonly services: NodeServices;
+  readonly settings: NodeSettings;
+}
+
 /** Starts a node. Only tests replace the charts: `raft`, with its effects wired, and that of a membership `change`. */
-export function startNode(
-  ports: NodePorts,
-  settings: NodeSettings,
-  raft: typeof raftActor = raftActor,
-  change = changeMachine,
-): RunningNode {
+export function startNode(parts: NodeParts, raft: typeof raftActor = raftActor, change = changeMachine): RunningNode {
+  const { ports, services, settings } = parts;
   let leaderKnown = (): void => undefined;
   const serving = new Promise<void>((resolve) => (leaderKnown = resolve));
-  const inbound = newInboundHandlers(ports, leaderKnown);
-  const consensus = withDirectSteps(raft, () => inbound.isInspected?.() ?? false);
-  const actors = nodeActorsMachine(ports, inbound, consensus, change);
+  let steppedDown = (): void => undefined;
+  const lastWork: LastWork[] = [];
+  const owner: Owner = { leaderKnown, steppedDown: () => steppedDown(), atClose: (work) => lastWork.push(work) };
+  const consensus = withDirectSteps(raft, () => (statusNow(system)?.inspections() ?? 0) > 0);
+  const actors = nodeActorsMachine(ports, consensus, change);
   const lifecycle = lifecycleMachine<Recovered, NodeActorsInput>(actors).provide({
     guards: {
       isRepairable: ({ context }) => context.failure?.error instanceof DamagedStateError,
@@ -65,12 +74,12 @@ export function startNode(
       join: fromPromise(({ input, signal }) => {
         const { recovered } = input;
         invariant(recovered !== null, 'a node joins after it has recovered');
-        return joinCluster(ports, settings, inbound, recovered, signal);
+        return joinCluster({ ...parts, owner, system }, recovered, signal);
       }),
-      close: fromPromise(({ input }) => close(ports, inbound, input.error, input.retired)),
+      close: fromPromise(({ input }) => close(ports, lastWork.splice(0), input.error, input.retired)),
     },
     actions: {
-      leave: ({ system }) => {
+      leave: () => {
         post(system, 'raft', { type: 'transferLeadership', target: null });
         post(system, 'watchHub', { type: 'drain' });
         post(system, 'requests', { type: 'drain' });
@@ -78,6 +87,7 @@ export function startNode(
     },
   });
   const actor = createActor(lifecycle, { systemId: 'node', clock: ports.clock });
+  const system: System = actor.system;
   const closed = new Promise<Ending>((resolve) => {
     actor.subscribe({
       next: (snapshot) => {
@@ -88,14 +98,19 @@ export function startNode(
   });
   actor.start();
   return {
-    system: actor.system as System,
+    system,
     serving,
     closed,
-    stats: () => inbound.stats?.() ?? null,
-    isLearner: () => inbound.isLearner,
-    time: inbound.time,
-    request: (requests) => clientApiHandlers(inbound).received(requests),
-    own: ownNodeOf(ports, inbound),
+    stats: () => statusNow(system)?.stats() ?? null,
+    isLearner: () => statusNow(system)?.isLearner() ?? false,
+    time: services.time,
+    request: clientHandlers(system, ports, services).received,
+    own: {
+      ...ownNodeOf(system, ports, services),
+      onStepDown: (listener) => {
+        steppedDown = listener;
+      },
+    },
     stop: () => {
       actor.send({ type: 'stop' });
       return closed;
@@ -104,13 +119,11 @@ export function startNode(
 }
 
 async function joinCluster(
-  ports: NodePorts,
-  settings: NodeSettings,
-  inbound: InboundHandlers,
+  { ports, services, settings, owner, system }: NodeParts & { readonly owner: Owner; readonly system: System },
   recovered: Recovered,
   signal: AbortSignal,
 ): Promise<NodeActorsInput> {
-  const input = { ports, settings, inbound, ...recovered };
+  const input = { ports, services, settings, system, inbox: { receive: null }, ...recovered };
   const { restored } = recovered;
   if (recovered.state.cluster !== null && !restored) await recordCluster(ports, recovered.state.cluster);
   const old = restored ? null : clusterToReplace(input);
@@ -128,11 +141,13 @@ async function joinCluster(
     throw lostState(`it ends at entry ${String(applied)}`, state.stateDirectory);
   }
   const hardState = { ...joined.hardState, commitIndex: index(Math.max(joined.hardState.commitIndex, applied)) };
+  services.tokens.join(joined.cluster);
   return {
     ports,
+    services,
+    owner,
     settings,
     self,
-    inbound,
     cluster: joined.cluster,
     configuration: latest,
     raft: {
@@ -155,7 +170,7 @@ const recordCluster = ({ identity, log, clock }: NodePorts, cluster: ClusterId):
   identity.join(cluster, log.last <= 1 ? Math.floor(clock.wall_ms()) : 0);
 
 /** Closes the transports first, so that nothing more is acknowledged, then the stores. A failure skips none. */
-async function close(ports: NodePorts, inbound: InboundHandlers, cause: unknown, retired: boolean): Promise<void> {
+async function close(ports: NodePorts, lastWork: readonly LastWork[], cause: unknown, retired: boolean): Promise<void> {
   const failures: unknown[] = [];
   if (cause instanceof SupersededError || cause instanceof LostDataError) {
     await ports.identity.markOutdated(cause.message).catch((error: unknown) => failures.push(error));
@@ -163,10 +178,8 @@ async function close(ports: NodePorts, inbound: InboundHandlers, cause: unknown,
   if (retired) {
     await ports.identity.markRemoved().catch((error: unknown) => failures.push(error));
   }
-  const { archive } = inbound;
-  inbound.archive = undefined;
-  const archives = archive ? [{ close: () => archive.close(cause === undefined) }] : [];
-  for (const part of [ports.clientApi, ports.peers, ...archives, ports.kv, ports.log, ports.identity]) {
+  const others = lastWork.map((work) => ({ close: () => work(cause === undefined) }));
+  for (const part of [ports.clientApi, ports.peers, ...others, ports.kv, ports.log, ports.identity]) {
     try {
       await part.close();
     } catch (error) {

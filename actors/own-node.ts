@@ -1,13 +1,17 @@
 /** Passes the calls and watch streams of a node's etcd API to its actors, and counts them like those over NATS. */
 import { kindOf } from '../transport/ports/client-api.js';
 import type { OwnNode } from '../transport/ports/own-node.js';
-import { clientApiHandlers, type InboundHandlers } from './inbound.js';
+import { clientHandlers } from './client-handlers.js';
+import type { System } from './dispatch.js';
 import type { NodePorts } from './ports.js';
+import type { NodeServices } from './services.js';
+import { statusNow } from './shared-status.js';
 
-export function ownNodeOf({ clientApi, clock }: NodePorts, inbound: InboundHandlers): OwnNode {
-  const handlers = clientApiHandlers(inbound);
+export function ownNodeOf(system: System, ports: NodePorts, services: NodeServices): Omit<OwnNode, 'onStepDown'> {
+  const { clientApi, clock } = ports;
+  const handlers = clientHandlers(system, ports, services);
   return {
-    status: () => inbound.clientApi?.status() ?? null,
+    status: () => statusNow(system)?.routing() ?? null,
     request: (pending) => {
       const began_ms = clock.now_ms();
       const answer: typeof pending.answer = (given) => {
@@ -20,9 +24,6 @@ export function ownNodeOf({ clientApi, clock }: NodePorts, inbound: InboundHandl
       clientApi.counter.streamOpened();
       return handlers.watching(...opening);
     },
-    vouchFor: (user) => inbound.vouchFor(user),
-    onStepDown: (listener) => {
-      inbound.steppedDown = listener;
-    },
+    vouchFor: services.tokens.vouchFor,
   };
 }

@@ -36,6 +36,16 @@ export interface NodePorts {
   readonly limits?: LimitsSource | undefined;
 }
 
+/** How the actors reach the code that has started the node. */
+export interface Owner {
+  /** A leader is known, so the node can serve requests. */
+  leaderKnown(): void;
+  /** The node has stopped accepting writes. */
+  steppedDown(): void;
+  /** Has `work` run after the actors have stopped, while the stores are open. `isClean`: the node has not failed. */
+  atClose(work: (isClean: boolean) => Promise<void>): void;
+}
+
 export interface ArchiveSettings {
   readonly keep_ms: number;
   /** Of this member's files. */

@@ -5,7 +5,7 @@ import type { AppliedEntry, FlushResult } from '../../store/ports.js';
 import { countApplied, timed } from '../stats/metric-counters.js';
 import { groupCommitActor } from '../log/group-commit.js';
 import { post } from '../dispatch.js';
-import type { InboundHandlers } from '../inbound.js';
+import { statusNow } from '../shared-status.js';
 import type { ApplyJob } from './messages.js';
 import type { NodePorts } from '../ports.js';
 
@@ -75,12 +75,11 @@ function groupSize(waiting: readonly ApplyJob[]): number {
 export const applyActor = (
   { kv, snapshots, vitals }: Pick<NodePorts, 'kv' | 'snapshots' | 'vitals'>,
   barrier: FlushBarrier,
-  inbound: Pick<InboundHandlers, 'isAwaited'>,
 ) => {
   let lastTerm = 0;
   return groupCommitActor<ApplyJob, Applied>({
     groupSize,
-    write: async (jobs) => {
+    write: async (jobs, system) => {
       const [first] = jobs;
       if (first?.type === 'switch') {
         // [safety] A flush meant for the old state must not run on the new one: it would report the new index to Raft.
@@ -95,7 +94,7 @@ export const applyActor = (
       const isBacklog = entries.length >= limits.apply_lag_entries_max;
       const unflushed_max = isBacklog ? limits.unflushed_bytes_before_flush : limits.unflushed_bytes_max;
       while (kv.unflushed_bytes > unflushed_max) await barrier.nextFlush();
-      const applied = await timed(vitals, 'apply', () => kv.apply(entries, inbound.isAwaited));
+      const applied = await timed(vitals, 'apply', () => kv.apply(entries, statusNow(system)?.isAwaited));
       return { applied, switched: null, left: entries.slice(applied.length) };
     },
     leftOver: ({ left }) => (left.length === 0 ? [] : [{ type: 'apply', entries: left }]),

@@ -49,6 +49,8 @@ export interface ArchiverInput extends ArchiveSetup {
   readonly catchUp: () => Promise<void>;
 }
 
+export type ArchiveReader = Pick<Archiver, 'state' | 'stamps' | 'revisionAt'>;
+
 type Job = 'write' | 'upkeep';
 
 export class Archiver {

@@ -4,11 +4,11 @@ import { momentText } from '../../common/text/moments.js';
 import { stampFields } from '../../common/fields/watch-fields.js';
 import type { ResultBody } from '../../common/operations/registry.js';
 import { revision } from '../../common/raft-types.js';
-import type { Archiver } from './archiver.js';
+import type { ArchiveReader } from './archiver.js';
 
 type Page = ResultBody<'kv.history'>;
 
-export async function withStamps(archive: Archiver | undefined, page: Page): Promise<Page> {
+export async function withStamps(archive: ArchiveReader | undefined, page: Page): Promise<Page> {
   if (archive === undefined) return page;
   const stamps = await archive.stamps(page.events.map(({ kv }) => kv.mod_revision));
   const events = page.events.map((event) => {
@@ -22,7 +22,7 @@ export async function withStamps(archive: Archiver | undefined, page: Page): Pro
 const unknown = (why: string): QuorateError => new QuorateError('FailedPrecondition', `quorate: ${why}`);
 
 export async function findRevision(
-  archive: Archiver | undefined,
+  archive: ArchiveReader | undefined,
   time_ms: number,
   latest: number,
 ): Promise<ResultBody<'kv.revision'>> {

@@ -13,7 +13,7 @@ import type { MemberState } from '../status/member-state.js';
 
 interface Node {
   readonly ports: Pick<NodePorts, 'kv' | 'secrets'>;
-  readonly tokens: Tokens;
+  readonly services: { readonly tokens: Tokens };
   readonly memberState: Pick<MemberState, 'raftStatus' | 'reports'>;
 }
 
@@ -25,7 +25,7 @@ const allVerifyJwts = ({ raftStatus, reports }: Node['memberState']): boolean =>
 /** `index` is one at which the state has the user. */
 export async function authenticate(
   { name, password }: RequestBody<'auth.authenticate'>,
-  { ports, tokens, memberState }: Node,
+  { ports, services: { tokens }, memberState }: Node,
   index: number,
 ): Promise<ResultBody<'auth.authenticate'>> {
   const { enabled, users, revision } = ports.kv.auth;
@@ -45,7 +45,7 @@ export async function authenticate(
 }
 
 /** [safety] A NATS user gets no token, with which it could leave its subject. */
-export function renew({ ports, tokens }: Node, principal: Principal): ResultBody<'auth.renew'> {
+export function renew({ ports, services: { tokens } }: Node, principal: Principal): ResultBody<'auth.renew'> {
   const hasToken = ports.kv.auth.enabled && principal.type === 'user' && principal.proof !== 'nats';
   return { token: hasToken && tokens.canExtend ? tokens.issue(principal) : '', ttl_ms: tokens.ttl_ms };
 }

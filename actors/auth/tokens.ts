@@ -22,16 +22,20 @@ export class Tokens {
   /** The tokens in use here. */
   readonly #used = new Map<string, { readonly user: UserPrincipal; expires_ms: number }>();
   /** The last token of each user of a certificate. */
-  readonly #vouched = new WeakMap<UserPrincipal, { readonly token: string; readonly issued_ms: number }>();
-  readonly #sign: Sign | null;
+  #vouched = new WeakMap<UserPrincipal, { readonly token: string; readonly issued_ms: number }>();
+  /** Null without a peer key, and until the node is in a cluster. */
+  #sign: Sign | null = null;
 
   constructor(
     private readonly ports: Pick<NodePorts, 'secrets' | 'kv'> & { readonly clock: Pick<ClusterTime, 'wall_ms'> },
-    cluster: ClusterId,
     readonly ttl_ms: number,
-  ) {
-    // [safety] A restored cluster has another id, so no token outlives a restore.
-    this.#sign = ports.secrets.signerFor(cluster);
+  ) {}
+
+  /** [safety] Only this cluster's tokens count. A restored cluster has another id, so none outlives a restore. */
+  join(cluster: ClusterId): void {
+    this.#sign = this.ports.secrets.signerFor(cluster);
+    this.#used.clear();
+    this.#vouched = new WeakMap();
   }
 
   get canSign(): boolean {

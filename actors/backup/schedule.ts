@@ -6,19 +6,21 @@ import type { Self } from '../../transport/ports/peers.js';
 import { Archiver } from '../archive/archiver.js';
 import { Lateness } from '../archive/lateness.js';
 import { SerialDisk } from '../archive/serial-disk.js';
-import type { InboundHandlers } from '../inbound.js';
-import { postIfOpen, type System } from '../dispatch.js';
+import { post, postIfOpen, type System } from '../dispatch.js';
 import type { Schedule } from '../../machines/backup/schedule.js';
 import type { BackupScheduleMessage } from './messages.js';
-import type { NodePorts, NodeSettings } from '../ports.js';
+import type { NodePorts, NodeSettings, Owner } from '../ports.js';
 import { catchUp, writeBackup } from './backup.js';
 import { ScheduleRunner } from './schedule-runner.js';
 
 export interface BackupScheduleInput {
-  readonly ports: NodePorts;
+  readonly ports: Pick<
+    NodePorts,
+    'kv' | 'log' | 'peers' | 'backupDirectory' | 'archiveDisk' | 'vitals' | 'clock' | 'logger'
+  >;
   readonly settings: NodeSettings;
   readonly self: Self;
-  readonly inbound: InboundHandlers;
+  readonly owner: Pick<Owner, 'atClose'>;
   readonly cluster: ClusterId;
 }
 
@@ -79,14 +81,14 @@ export const backupScheduleActor = fromCallback<BackupScheduleMessage, BackupSch
 });
 
 function startArchive(
-  { ports, settings, cluster, inbound }: BackupScheduleInput,
+  { ports, settings, cluster, owner }: BackupScheduleInput,
   system: System,
   isCorrupt: () => boolean,
 ) {
   const schedule = settings.backup_schedule;
   if (schedule?.archive === undefined || ports.archiveDisk === undefined) return undefined;
   const lateness = new Lateness(ports, settings.tick_ms, () => catchUp(system));
-  inbound.archive = new Archiver({
+  const archiver = new Archiver({
     ...schedule.archive,
     ports,
     cluster,
@@ -98,5 +100,7 @@ function startArchive(
     catchUp: () => catchUp(system),
     requestFlush: () => postIfOpen(system, 'state', { type: 'flushRequested' }),
   });
-  return { archiver: inbound.archive, lateness };
+  owner.atClose((isClean) => archiver.close(isClean));
+  post(system, 'requests', { type: 'stateUpdated', update: { archive: archiver } });
+  return { archiver, lateness };
 }

@@ -5,8 +5,7 @@ import { unreachable } from '../../common/base/invariant.js';
 import type { Role } from '../../common/raft-types.js';
 import type { RaftContext } from '../../machines/raft/context.js';
 import { roleOf } from '../../machines/raft/raft.machine.js';
-import { denial } from '../../machines/guard.js';
-import type { Principal } from '../../common/api/principal.js';
+import type { DrillOrder } from './messages.js';
 import { post, type System } from '../dispatch.js';
 import type { NodePorts } from '../ports.js';
 import { raftNow } from '../raft/raft.js';
@@ -14,55 +13,50 @@ import { raftNow } from '../raft/raft.js';
 /** Lets the answer be sent before the fault begins. */
 const FAULT_DELAY_MS = 50;
 
-export type OrderDrill = (drill: Drill, for_ms: number, principal: Principal, member?: string) => Promise<string>;
-
-/** A drill resolves with a description of its effect, or rejects with InvalidArgument if it cannot run here now. */
-export function drillsOf(
-  { drill: faults, kv, clock, logger }: NodePorts,
-  system: System,
+/** Resolves with a description of the drill's effect, or rejects with InvalidArgument if it cannot run here now. */
+export async function runDrill(
+  { ports, system }: { readonly ports: Pick<NodePorts, 'drill' | 'clock' | 'logger'>; readonly system: System },
+  { drill, for_ms, member }: DrillOrder,
   endInspections: (why: string) => void,
-): OrderDrill {
+): Promise<string> {
+  const { drill: faults, clock, logger } = ports;
   const soon = (work: () => void): void => void clock.setTimeout(work, FAULT_DELAY_MS);
-  return async (drill, for_ms, principal, member = '') => {
-    const denied = denial(kv, principal, { op: `drill.${drill}`, body: null });
-    if (denied !== null) throw denied;
-    if (faults === null) throw badRequest(`drill.${drill}: this member was not started with --drill`);
-    logger.warn('a drill is ordered', { drill, for_ms });
-    switch (drill) {
-      case 'pause':
-        soon(() => faults.pause(for_ms));
-        return `it stands still for ${for_ms} ms`;
-      case 'isolate':
-        faults.isolate(for_ms);
-        return `it neither hears nor reaches the other members for ${for_ms} ms`;
-      case 'stop':
-        soon(() => system.get('node')?.send({ type: 'stop' }));
-        return 'it leaves in good order';
-      case 'kill':
-        soon(() => {
-          // Their last frames tell the time of the kill.
-          endInspections(KILLED);
-          clock.soon(() => faults.kill());
-        });
-        return 'its process ends at once, as by kill -9';
-      case 'start':
-        await faults.start(member);
-        return 'quorate up starts it again';
-      case 'transfer':
-        contextAs('leader', system, drill, 'leads');
-        post(system, 'raft', { type: 'transferLeadership', target: null });
-        return 'it hands its leadership over';
-      case 'campaign': {
-        const { leader, hardState } = contextAs('follower', system, drill, 'follows a leader');
-        if (leader === null) throw badRequest(`drill.campaign: no leader is heard: this member campaigns by itself`);
-        // The message that the leader would send to transfer leadership to this member (thesis §3.10).
-        post(system, 'raft', { type: 'timeoutNow', from: leader, term: hardState.currentTerm });
-        return 'it campaigns, as if its leader had asked it to';
-      }
-      default:
-        return unreachable(drill);
+  if (faults === null) throw badRequest(`drill.${drill}: this member was not started with --drill`);
+  logger.warn('a drill is ordered', { drill, for_ms });
+  switch (drill) {
+    case 'pause':
+      soon(() => faults.pause(for_ms));
+      return `it stands still for ${for_ms} ms`;
+    case 'isolate':
+      faults.isolate(for_ms);
+      return `it neither hears nor reaches the other members for ${for_ms} ms`;
+    case 'stop':
+      soon(() => system.get('node')?.send({ type: 'stop' }));
+      return 'it leaves in good order';
+    case 'kill':
+      soon(() => {
+        // Their last frames tell the time of the kill.
+        endInspections(KILLED);
+        clock.soon(() => faults.kill());
+      });
+      return 'its process ends at once, as by kill -9';
+    case 'start':
+      await faults.start(member);
+      return 'quorate up starts it again';
+    case 'transfer':
+      contextAs('leader', system, drill, 'leads');
+      post(system, 'raft', { type: 'transferLeadership', target: null });
+      return 'it hands its leadership over';
+    case 'campaign': {
+      const { leader, hardState } = contextAs('follower', system, drill, 'follows a leader');
+      if (leader === null) throw badRequest(`drill.campaign: no leader is heard: this member campaigns by itself`);
+      // The message that the leader would send to transfer leadership to this member (thesis §3.10).
+      post(system, 'raft', { type: 'timeoutNow', from: leader, term: hardState.currentTerm });
+      return 'it campaigns, as if its leader had asked it to';
     }
-  };
+    default:
+      return unreachable(drill);
+  }
 }
 
 /** Returns Raft's context. Throws unless this member has the role that the drill needs. */

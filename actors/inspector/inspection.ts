@@ -172,6 +172,8 @@ function observeMessage(
   view.following = null;
   // About ten actors receive twenty ticks a second, so ticks are only counted.
   if (event.type === 'tick') return;
+  // Raft gets the same message next.
+  if (event.type === 'heard') return;
   if (wants(view, target, 'event')) {
     const isInBudget = budget.take(`${target.sessionId} ${event.type}`);
     if (isInBudget) {

@@ -3,15 +3,13 @@
  */
 import { fromCallback } from 'xstate';
 import type { InspectionEvent } from 'xstate';
-import { errorOf } from '../../common/api/errors.js';
 import { unreachable } from '../../common/base/invariant.js';
 import { limits } from '../../common/limits.js';
 import type { ClusterId } from '../../common/raft-types.js';
 import { denial } from '../../machines/guard.js';
 import type { InspectionStream } from '../../transport/ports/client-api.js';
 import type { Self } from '../../transport/ports/peers.js';
-import { drillsOf } from './drills.js';
-import type { InboundHandlers } from '../inbound.js';
+import { runDrill } from './drills.js';
 import { type CreateInspector, type Inspection, type InspectedActor, openInspection } from './inspection.js';
 import { failIn, postIfOpen, type System } from '../dispatch.js';
 import type { InspectorMessage } from './messages.js';
@@ -19,10 +17,9 @@ import type { NodePorts } from '../ports.js';
 import { memberName, memberSummaryOf } from './member-summary.js';
 
 export interface InspectorInput {
-  readonly ports: NodePorts;
+  readonly ports: Pick<NodePorts, 'kv' | 'drill' | 'clock' | 'logger'>;
   readonly self: Self;
   readonly cluster: ClusterId;
-  readonly inbound: InboundHandlers;
 }
 
 /** The actor system with XState's inspection hook. */
@@ -40,30 +37,20 @@ const CLOSING = 'the member closes';
 export const inspectorActor = fromCallback<InspectorMessage, InspectorInput>((actor) => {
   const system = actor.system as OpenSystem;
   const state: InspectorState = { ...actor.input, system, open: new Map() };
-  const { inbound } = state;
-  inbound.inspecting = (stream, request, principal) => {
-    const denied = denial(state.ports.kv, principal, { op: 'inspect.start', body: null });
-    if (denied !== null) throw denied;
-    if (state.open.size >= limits.inspections_max) throw errorOf('RequestTooManyRequests');
-    state.open.set(stream, () => undefined);
-    postIfOpen(system, 'inspector', { type: 'opened', stream, request, principal });
-    return { gone: () => postIfOpen(system, 'inspector', { type: 'gone', stream }) };
-  };
-  inbound.isInspected = () => state.open.size > 0;
-  const endAll = (why: string): void => state.open.forEach((end) => end(why));
-  inbound.drill = drillsOf(state.ports, system, endAll);
   actor.receive((message) => handle(state, message));
-  return () => {
-    inbound.inspecting = null;
-    inbound.isInspected = null;
-    inbound.drill = null;
-    endAll(CLOSING);
-  };
+  return () => endAll(state, CLOSING);
 });
+
+const endAll = ({ open }: InspectorState, why: string): void => open.forEach((end) => end(why));
+
+const reportCount = ({ system, open }: InspectorState): void =>
+  postIfOpen(system, 'requests', { type: 'stateUpdated', update: { inspections: open.size } });
 
 function handle(state: InspectorState, message: InspectorMessage): void {
   switch (message.type) {
     case 'opened':
+      state.open.set(message.stream, () => undefined);
+      reportCount(state);
       // Loaded on first use, because most nodes are never inspected.
       import('@statelyai/inspect').then(
         ({ createInspector }) => begin(state, message, createInspector as unknown as CreateInspector),
@@ -73,7 +60,9 @@ function handle(state: InspectorState, message: InspectorMessage): void {
     case 'gone':
       state.open.get(message.stream)?.(CLOSING);
       state.open.delete(message.stream);
-      return;
+      return reportCount(state);
+    case 'drill':
+      return message.answer(runDrill(state, message, (why) => endAll(state, why)));
     case 'failed':
       throw message.error;
     default:
@@ -112,6 +101,7 @@ function begin(
     sendFrame(state, stream, withEvents ? inspection : { frame: () => ({ events: [], untold: 0 }) }, why);
     stream.close();
     state.open.delete(stream);
+    reportCount(state);
   };
   const next = (): void => {
     const denied = denial(ports.kv, principal, { op: 'inspect.start', body: null });

@@ -22,7 +22,7 @@ export function memberName(system: System, id: MemberId): string {
 
 export function memberSummaryOf(
   system: System,
-  { kv }: NodePorts,
+  { kv }: Pick<NodePorts, 'kv'>,
   cluster: ClusterId,
   requests: number,
 ): Omit<MemberSummaryReport, 'type' | 'createdAt'> | null {

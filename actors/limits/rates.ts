@@ -49,7 +49,7 @@ const hasCredit = (meters: WatcherMeters): boolean => meters.credit_bytes > port
 
 export class Rates {
   /** The open watchers, which are counted again when the rules change. */
-  watchers: () => Iterable<Watcher> = () => [];
+  readonly #watchers = new Set<Watcher>();
   #meters: Meters | null = null;
   readonly #counted = new Map<Watcher, WatcherMeters>();
   /** The meters that a watcher waits for. No other watcher may take their tokens before the next turn. */
@@ -57,7 +57,7 @@ export class Rates {
 
   constructor(
     private readonly ports: Pick<NodePorts, 'clock' | 'kv' | 'limits'>,
-    private readonly log: { note(kind: string, reason: string): void; tick(): void },
+    private readonly log: { note(kind: string, fields: { reason: string }): void; tick(): void },
   ) {}
 
   get meters(): Meters {
@@ -65,7 +65,7 @@ export class Rates {
     if (this.#meters?.rules === rules) return this.#meters;
     this.#meters = new Meters(rules);
     this.#counted.clear();
-    for (const watcher of this.watchers()) this.addWatcher(watcher, false);
+    for (const watcher of this.#watchers) this.#count(watcher, false);
     return this.#meters;
   }
 
@@ -76,7 +76,7 @@ export class Rates {
 
   refuse(meter: Meter): QuorateError {
     const error = meter.refuse(this.ports.clock.now_ms());
-    this.log.note(error.message, error.message);
+    this.log.note(error.message, { reason: error.message });
     return error;
   }
 
@@ -90,6 +90,11 @@ export class Rates {
   }
 
   addWatcher(watcher: Watcher, beginsInPast: boolean): void {
+    this.#count(watcher, beginsInPast);
+    this.#watchers.add(watcher);
+  }
+
+  #count(watcher: Watcher, beginsInPast: boolean): void {
     const meters = this.#metersOf(watcher.principal, watcher.bundle.ranges, beginsInPast);
     if (meters === null) return;
     for (const meter of meters.watchers) meter.open++;
@@ -99,6 +104,7 @@ export class Rates {
   removeWatcher(watcher: Watcher): void {
     for (const meter of this.#counted.get(watcher)?.watchers ?? []) meter.open--;
     this.#counted.delete(watcher);
+    this.#watchers.delete(watcher);
   }
 
   get limitsWatchers(): boolean {

@@ -17,7 +17,7 @@ export interface UsageSources {
   readonly ports: NodePorts;
   readonly settings: NodeSettings;
   readonly memberState: { readonly role: Role; readonly sizeLimits: SizeLimits; readonly leaseLimit: LeaseLimit };
-  readonly inbound: { readonly rates: { readonly meters: Meters } };
+  readonly services: { readonly rates: { readonly meters: Meters } };
 }
 
 const ROWS_MAX = 2_000;
@@ -58,7 +58,7 @@ export function usageRows(member: UsageSources): UsageRow[] {
   const unused = new Set(rules.values());
   const rows = joinRows([
     ...sizeRows(member),
-    ...member.inbound.rates.meters.usage(member.ports.clock.now_ms()),
+    ...member.services.rates.meters.usage(member.ports.clock.now_ms()),
   ]).flatMap((row) => {
     const rule = rules.get(row.kind + row.rule);
     if (rule === undefined) return [];

@@ -12,7 +12,7 @@ export interface GroupCommitOptions<Item, Written> {
   readonly items_max?: number;
   /** How many of the waiting items the next write takes, at least one. Default: all. */
   readonly groupSize?: (waiting: readonly Item[]) => number;
-  readonly write: (items: readonly Item[]) => Promise<Written>;
+  readonly write: (items: readonly Item[], system: System) => Promise<Written>;
   /** Called after each write, before the next one begins. */
   readonly written: (system: System, items: readonly Item[], outcome: Written) => void;
   /** What a write has left for the next. Default: nothing. */
@@ -43,7 +43,7 @@ export const groupCommitActor = <Item, Written>({
       writing = items;
       // Messages emitted with the write leave in the next microtask. The write begins one microtask later.
       RESOLVED.then(() => items)
-        .then(write)
+        .then((group) => write(group, system))
         .then(
           (outcome) => self.send({ type: 'written', outcome }),
           (error: unknown) => self.send({ type: 'failed', error }),

@@ -154,7 +154,7 @@ function noteCommitted(state: MembersState, committed: Configuration): void {
   state.committed = committed;
   state.removed = removedIds(committed, ports.log.firstMembers);
   state.catchUp = new Map([...state.catchUp].filter(([id]) => !state.removed.includes(id)));
-  if (state.removed.length > 0) post(state.system, 'peers', { type: 'removed', ids: state.removed });
+  post(state.system, 'requests', { type: 'stateUpdated', update: { removed: new Set(state.removed) } });
   if (state.removed.includes(state.self.member.id)) return retire(state);
   if (before === null || before.voters.length === 0) return;
   const log = ({ id, name }: Member, now: string): void =>

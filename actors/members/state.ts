@@ -11,18 +11,20 @@ import { membersKnowing } from '../../machines/members/format-gate.js';
 import type { PendingRequest } from '../../transport/ports/client-api.js';
 import type { ClientAddresses, Self } from '../../transport/ports/peers.js';
 import type { System } from '../dispatch.js';
-import type { InboundHandlers } from '../inbound.js';
+import { statusNow } from '../shared-status.js';
 import type { LogThrottle } from '../stats/log-throttle.js';
 import { advertisedUrls } from './member-list.js';
 import type { NodePorts, NodeSettings } from '../ports.js';
 import type { NameGuard } from '../succession/name-conflicts.js';
 
 export interface MembersInput {
-  readonly ports: NodePorts;
+  readonly ports: Pick<
+    NodePorts,
+    'kv' | 'log' | 'identity' | 'peers' | 'clientApi' | 'vitals' | 'random' | 'clock' | 'logger'
+  >;
   readonly settings: NodeSettings;
   readonly self: Self;
   readonly cluster: ClusterId;
-  readonly inbound: Pick<InboundHandlers, 'formatNeeded'>;
 }
 
 export interface Caller {
@@ -99,7 +101,7 @@ function viewOf(state: MembersState, raft: RaftContext, hasAnswered: (of: Progre
     answered: withSelf(answering),
     caughtUp: withSelf(answering.filter(([, { matchIndex: match }]) => match >= needed)),
     advertised: advertisedUrls(state.reports),
-    format_needed: state.inbound.formatNeeded(),
+    format_needed: statusNow(state.system)?.formatNeeded() ?? null,
     capable: membersKnowing(CONFIGURATION_FORMAT, state.reports, state.ports.peers),
   };
 }

@@ -12,8 +12,11 @@ import type { EffectOf, MemberId, PeerMessage, ReadId } from '../../common/raft-
  * an interval, to get its notices at once. A leader that does not know this answers as usual, and Raft
  * ignores the answer.
  */
-export const WATCHING = 0 as ReadId;
+const WATCHING = 0 as ReadId;
 export const WATCHING_INTERVAL_MS = 1_000;
+
+export const reportsWatching = (message: PeerMessage): boolean =>
+  message.type === 'readIndex' && message.id === WATCHING;
 
 /** A message to another member. */
 export interface Outgoing {

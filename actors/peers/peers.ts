@@ -1,163 +1,157 @@
-/** The actor between Raft and the peer transport: sends Raft's messages, and passes on those received. */
+/** The actor that sends Raft's messages to the other members, and keeps track of what comes from them. */
 import { fromCallback } from 'xstate';
-import { limits } from '../../common/limits.js';
-import type { ClusterId, Configuration, EffectOf, Member, MemberId, PeerMessage } from '../../common/raft-types.js';
-import type { PeerHandlers, Self } from '../../transport/ports/peers.js';
-import { type ClientUrls, gossipClientUrls } from './client-urls.js';
+import { unreachable } from '../../common/base/invariant.js';
+import type { ClusterId, Configuration, EffectOf, Member, MemberId } from '../../common/raft-types.js';
+import type { Self } from '../../transport/ports/peers.js';
+import { gossipClientUrls } from './client-urls.js';
 import { newerFormatError, supersededError, logDroppedFrames, logUnknownMembers } from './warnings.js';
-import { linkChanged, type InboundHandlers } from '../inbound.js';
+import type { NodeServices } from '../services.js';
 import { failIn, post, type System } from '../dispatch.js';
+import type { PeerEvent } from '../peer-events.js';
 import type { PeersMessage } from './messages.js';
 import { LeaderProbe } from './leader-probe.js';
 import { nameOf } from '../members/member-list.js';
 import { logRoleChanges, reasonOf } from './role-log.js';
-import { holdNotices, type Notices, type Outgoing, WaitingReports, WATCHING } from './commit-notices.js';
+import { holdNotices, type Outgoing, reportsWatching, WaitingReports } from './commit-notices.js';
 import type { NodePorts, NodeSettings } from '../ports.js';
 import { Observer } from '../report/observer.js';
 import { findMember } from '../../common/api/members.js';
 
 export interface PeersInput {
-  readonly ports: NodePorts;
+  readonly ports: Pick<NodePorts, 'peers' | 'log' | 'identity' | 'secrets' | 'clock' | 'logger'>;
+  readonly services: Pick<NodeServices, 'time' | 'nats'>;
   readonly settings: NodeSettings;
   readonly self: Self;
-  readonly inbound: InboundHandlers;
   readonly cluster: ClusterId;
   readonly configuration: Configuration;
 }
 
-interface KnownMembers {
-  configuration: Configuration;
-  /** The members whose removal is committed. */
-  removed: ReadonlySet<MemberId>;
-}
-
-export const peersActor = fromCallback<PeersMessage, PeersInput>(({ receive, input, system }) => {
-  const { ports, settings, inbound, cluster } = input;
-  const known: KnownMembers = { configuration: input.configuration, removed: new Set() };
-  let ticks = 0;
-  let hadLeader = false;
-  const logLeader = logLeaderChanges(ports);
-  const logRole = logRoleChanges(ports);
-
-  const observer = new Observer(input, system);
-  const notices = holdNotices(ports.clock, (envelopes) => ports.peers.send(envelopes));
-  const send = (envelopes: readonly Outgoing[]): void => {
-    const leaving = notices.takeSendable(envelopes);
-    observer.sent(leaving);
-    if (leaving.length > 0) ports.peers.send(leaving);
-  };
-  const waiting = new WaitingReports(input.self.member.id, ports.clock);
-  const leaderProbe = new LeaderProbe(ports.clock, ports.peers, settings, (event) => post(system, 'raft', event));
-
+function openPeers(input: PeersInput, system: System) {
+  const { ports, services, settings, self } = input;
   const clientUrls = gossipClientUrls({
     ...input,
-    time: inbound.time,
+    time: services.time,
     changed: (reports) => {
       post(system, 'requests', { type: 'stateUpdated', update: { reports } });
       post(system, 'members', { type: 'reported', reports });
     },
   });
+  return {
+    ...input,
+    system,
+    ticks: 0,
+    hadLeader: false,
+    clientUrls,
+    observer: new Observer(input, system),
+    notices: holdNotices(ports.clock, (envelopes) => ports.peers.send(envelopes)),
+    waiting: new WaitingReports(self.member.id, ports.clock),
+    leaderProbe: new LeaderProbe(ports.clock, ports.peers, settings, (event) => post(system, 'raft', event)),
+    logLeader: logLeaderChanges(ports),
+    logRole: logRoleChanges(ports),
+    logDropped: logDroppedFrames(ports, self.member.name),
+    logUnknown: logUnknownMembers(ports),
+  };
+}
 
-  ports.peers.join(cluster, known.configuration);
-  inbound.peers = handlersOf(input, system, known, { clientUrls, notices, leaderProbe, observer });
-  inbound.observed = () => observer.report();
+type Peers = ReturnType<typeof openPeers>;
 
-  receive((message) => {
-    switch (message.type) {
-      case 'send':
-        return send(message.messages);
-      case 'waiting':
-        return send(waiting.take());
-      case 'reportStatus':
-        waiting.statusChanged(message);
-        leaderProbe.statusChanged(message);
-        observer.statusChanged(message);
-        if (message.configuration !== known.configuration) {
-          known.configuration = message.configuration;
-          ports.peers.join(cluster, known.configuration);
-        }
-        hadLeader ||= message.leader !== null;
-        clientUrls.statusChanged(known.configuration, message.leader);
-        logRole(message);
-        return logLeader(message);
-      case 'removed':
-        known.removed = new Set(message.ids);
-        return;
-      case 'tick': {
-        inbound.nats.tick();
-        clientUrls.tick(message.now_ms);
-        leaderProbe.tick(message.now_ms);
-        const isProbeDue = ticks % settings.heartbeat_ticks === 0;
-        ticks++;
-        if (!isProbeDue) return;
-        ports.peers.probe();
-        observer.tick();
-        if (!hadLeader) post(system, 'raft', { type: 'discoverLeader' });
-      }
-    }
-  });
-
+export const peersActor = fromCallback<PeersMessage, PeersInput>(({ receive, input, system }) => {
+  const peers = openPeers(input, system);
+  input.ports.peers.join(input.cluster, input.configuration);
+  receive((message) => handle(peers, message));
   return () => {
-    inbound.peers = null;
-    inbound.observed = null;
-    notices.close();
-    leaderProbe.close();
+    peers.notices.close();
+    peers.leaderProbe.close();
   };
 });
 
-interface Parts {
-  readonly clientUrls: ClientUrls;
-  readonly notices: Notices;
-  readonly leaderProbe: LeaderProbe;
-  readonly observer: Observer;
+function handle(peers: Peers, message: PeersMessage): void {
+  switch (message.type) {
+    case 'send':
+      return send(peers, message.messages);
+    case 'waiting':
+      return send(peers, peers.waiting.take());
+    case 'reportStatus':
+      return statusChanged(peers, message);
+    case 'report':
+      return message.answer(peers.observer.report());
+    case 'tick':
+      return tick(peers, message.now_ms);
+    default:
+      return received(peers, message);
+  }
 }
 
-function handlersOf(
-  input: PeersInput,
-  system: System,
-  known: KnownMembers,
-  { clientUrls, notices, leaderProbe, observer }: Parts,
-): Omit<PeerHandlers, 'refused'> {
-  const { ports, self } = input;
-  const logDropped = logDroppedFrames(ports, self.member.name);
-  const logUnknown = logUnknownMembers(ports);
-  const hasCapacity = spaceInLog(ports);
-  return {
-    message: (message) => {
-      // [safety] A removed member disturbs nobody, whatever its term.
-      if (known.removed.has(message.from)) return;
-      observer.received(message);
-      leaderProbe.received(message);
-      if (message.type === 'readIndex' && message.id === WATCHING) notices.markWatching(message.from);
-      else if (hasCapacity(message)) post(system, 'raft', message);
-    },
-    noResponders: (number) => leaderProbe.noResponders(number),
-    bootstrap: (from, message) => {
-      if (message.type !== 'birth.asked') return;
-      logUnknown(known.configuration, from);
-      answerBootstrap(input, from, message.round);
-    },
-    membership: (from, message) => post(system, 'members', { type: 'received', from, message }),
-    wrongKey: (of, from) => {
-      if (of === 'answer') return;
-      if (from !== undefined) observer.wrongKey(from);
-      logDropped('signature of a request to join', from);
-      post(system, 'members', { type: 'wrongKey' });
-    },
-    addresses: (from, reports, wall_ms) => clientUrls.receive(from, reports, wall_ms),
-    hash: (from, stateHash) => post(system, 'hashCheck', { type: 'hashed', from, report: stateHash }),
-    backupReport: (from, report) => post(system, 'backupSchedule', { type: 'reported', from, report }),
-    piece: (from, id, number) => requestPiece(system, from, id, number),
-    link: (link, state) => linkChanged(system, link, state),
-    dropped: (reason, from) => {
-      if (reason === 'superseded') return failIn(system, 'requests')(supersededError(self.member.name));
-      // [safety] A member that cannot read the log must not go on answering heartbeats as if it could.
-      if (reason === 'newer format') return failIn(system, 'requests')(newerFormatError());
-      if (reason === 'signature' && from !== undefined) observer.wrongKey(from);
-      // A node that is still catching up does not know the members yet.
-      if (reason !== 'not a member' || findMember(known.configuration, self.member.id)) logDropped(reason, from);
-    },
-  };
+function send({ notices, observer, ports }: Peers, envelopes: readonly Outgoing[]): void {
+  const leaving = notices.takeSendable(envelopes);
+  observer.sent(leaving);
+  if (leaving.length > 0) ports.peers.send(leaving);
+}
+
+function statusChanged(peers: Peers, status: EffectOf<'reportStatus'>): void {
+  const { configuration, leader } = status;
+  peers.waiting.statusChanged(status);
+  peers.leaderProbe.statusChanged(status);
+  peers.observer.statusChanged(status);
+  if (configuration !== peers.configuration) peers.ports.peers.join(peers.cluster, configuration);
+  peers.configuration = configuration;
+  peers.hadLeader ||= leader !== null;
+  peers.clientUrls.statusChanged(configuration, leader);
+  peers.logRole(status);
+  peers.logLeader(status);
+}
+
+function tick(peers: Peers, now_ms: number): void {
+  peers.services.nats.tick();
+  peers.clientUrls.tick(now_ms);
+  peers.leaderProbe.tick(now_ms);
+  const isProbeDue = peers.ticks % peers.settings.heartbeat_ticks === 0;
+  peers.ticks++;
+  if (!isProbeDue) return;
+  peers.ports.peers.probe();
+  peers.observer.tick();
+  if (!peers.hadLeader) post(peers.system, 'raft', { type: 'discoverLeader' });
+}
+
+function received(peers: Peers, event: PeerEvent): void {
+  const { system, observer, leaderProbe } = peers;
+  switch (event.type) {
+    case 'heard':
+      observer.received(event.message);
+      leaderProbe.received(event.message);
+      if (reportsWatching(event.message)) peers.notices.markWatching(event.message.from);
+      return;
+    case 'noResponders':
+      return leaderProbe.noResponders(event.number);
+    case 'bootstrap':
+      if (event.message.type !== 'birth.asked') return;
+      peers.logUnknown(peers.configuration, event.from);
+      return answerBootstrap(peers, event.from, event.message.round);
+    case 'membership':
+      return post(system, 'members', { type: 'received', from: event.from, message: event.message });
+    case 'wrongKey':
+      if (event.of === 'answer') return;
+      if (event.from !== undefined) observer.wrongKey(event.from);
+      peers.logDropped('signature of a request to join', event.from);
+      return post(system, 'members', { type: 'wrongKey' });
+    case 'addresses':
+      return peers.clientUrls.receive(event.from, event.reports, event.wall_ms);
+    case 'dropped':
+      return frameDropped(peers, event.reason, event.from);
+    default:
+      return unreachable(event);
+  }
+}
+
+function frameDropped(peers: Peers, reason: string, from: string | undefined): void {
+  const { id, name } = peers.self.member;
+  const stopNode = failIn(peers.system, 'requests');
+  if (reason === 'superseded') return stopNode(supersededError(name));
+  // [safety] A member that cannot read the log must not go on answering heartbeats as if it could.
+  if (reason === 'newer format') return stopNode(newerFormatError());
+  if (reason === 'signature' && from !== undefined) peers.observer.wrongKey(from);
+  // A node that is still catching up does not know the members yet.
+  if (reason !== 'not a member' || findMember(peers.configuration, id)) peers.logDropped(reason, from);
 }
 
 /** A member that missed the bootstrap learns of it from any member that did not. */
@@ -167,11 +161,8 @@ function answerBootstrap({ ports, settings, cluster }: PeersInput, from: Member,
   ports.peers.sendBootstrap(from.name, { type: 'birth.answered', round, members: settings.initial_members, cluster });
 }
 
-const requestPiece = (system: System, from: Member['id'], id: string, number: number): Promise<Uint8Array | null> =>
-  new Promise((answer) => post(system, 'snapshot', { type: 'pieceRequested', from, id, number, answer }));
-
 /** Logs each change of leader. */
-function logLeaderChanges({ logger }: NodePorts) {
+function logLeaderChanges({ logger }: Pick<NodePorts, 'logger'>) {
   let leader: MemberId | null = null;
   return (status: EffectOf<'reportStatus'>): void => {
     const { leader: current, term, role, cause, configuration } = status;
@@ -181,23 +172,5 @@ function logLeaderChanges({ logger }: NodePorts) {
     if (current === null) return logger.warn('no leader is heard', { term, role, ...why });
     const name = nameOf(current, configuration);
     logger.info(role === 'leader' ? 'this member leads' : 'a leader is heard', { leader: name, term });
-  };
-}
-
-/**
- * Returns a check that refuses entries while the log is full; the leader sends them again. The log fills up when the
- * state lags, because it cannot be trimmed then.
- */
-export function spaceInLog({ log, logger }: Pick<NodePorts, 'log' | 'logger'>): (message: PeerMessage) => boolean {
-  let full = false;
-  return (message) => {
-    if (message.type !== 'appendEntries' || message.entries.length === 0) return true;
-    const before = full;
-    full = log.bytes > limits.log_bytes_max;
-    if (full && !before) {
-      const fields = { log_bytes: log.bytes };
-      logger.warn('the state does not keep up with the log: no more entries are accepted until it does', fields);
-    }
-    return !full;
   };
 }

@@ -1,6 +1,6 @@
 /** Gathers what the peers actor sees in passing, for the member's report and for the log of lasting troubles. */
 import { membersOf } from '../../common/api/members.js';
-import type { MemberReport } from '../../common/operations/status.js';
+import type { MemberObservations } from '../../common/operations/status.js';
 import type { EffectOf, MemberId, PeerMessage } from '../../common/raft-types.js';
 import type { RaftContext } from '../../machines/raft/context.js';
 import type { Self } from '../../transport/ports/peers.js';
@@ -14,7 +14,11 @@ const WRONG_KEY_KEPT_MS = 60_000;
 /** Anybody who can publish can claim any number of names. Those of members are kept beyond this. */
 const WRONG_KEY_NAMES_MAX = 16;
 
-export type Observed = Pick<MemberReport, 'members' | 'departures' | 'wrong_key_from'>;
+interface ObserverInput {
+  readonly ports: Pick<NodePorts, 'peers' | 'clock' | 'logger'>;
+  readonly settings: NodeSettings;
+  readonly self: Self;
+}
 
 export class Observer {
   readonly #members: MemberWatch;
@@ -26,7 +30,7 @@ export class Observer {
   readonly #heartbeat_ms: number;
 
   constructor(
-    private readonly node: { readonly ports: NodePorts; readonly settings: NodeSettings; readonly self: Self },
+    private readonly node: ObserverInput,
     private readonly system: System,
   ) {
     const { ports, settings, self } = node;
@@ -74,7 +78,7 @@ export class Observer {
     this.#check(this.#leading());
   }
 
-  report(): Observed {
+  report(): MemberObservations {
     return {
       members: this.#members.report(this.#leading()),
       departures: this.#departures.report(),

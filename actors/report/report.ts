@@ -2,13 +2,12 @@
 import { type PrefixSize, rulesOf } from '../../common/api/limit-rules.js';
 import { fromName } from '../../common/api/ranges.js';
 import type { Clock } from '../../common/base/clock.js';
-import type { MemberReport } from '../../common/operations/status.js';
+import type { MemberObservations, MemberReport } from '../../common/operations/status.js';
 import type { ArchiveState } from '../archive/archiver.js';
-import type { Tokens } from '../auth/tokens.js';
 import type { NodeSettings, NodePorts } from '../ports.js';
 import type { MemberState } from '../status/member-state.js';
-import type { InboundHandlers } from '../inbound.js';
-import type { System } from '../dispatch.js';
+import type { NodeServices } from '../services.js';
+import { postIfOpen, type System } from '../dispatch.js';
 import { awaitedLocks } from '../locks/list-locks.js';
 import { quotaUsed } from '../limits/quota.js';
 
@@ -22,12 +21,11 @@ const LIMITED_PREFIXES_MAX = 3;
 export async function reportOf(node: {
   readonly ports: NodePorts;
   readonly settings: NodeSettings;
-  readonly inbound: InboundHandlers;
+  readonly services: Pick<NodeServices, 'started_ms' | 'tokens' | 'nats'>;
   readonly memberState: MemberState;
-  readonly tokens: Tokens;
   readonly system: System;
 }): Promise<MemberReport> {
-  const { ports, settings, inbound, memberState } = node;
+  const { ports, settings, services, memberState } = node;
   const { clock, kv, host } = ports;
   // Below a quarter of the quota, neither history nor any prefix is worth a finding.
   const isLarge = settings.quota_bytes > 0 && quotaUsed(ports) >= settings.quota_bytes / 4;
@@ -40,15 +38,18 @@ export async function reportOf(node: {
       inTime(clock, awaitedLocks(node)),
       inTime(clock, memberState.role === 'leader' ? limitedPrefixes(ports) : undefined),
     ]);
+  const observed = await new Promise<MemberObservations>((answer) =>
+    postIfOpen(node.system, 'peers', { type: 'report', answer }),
+  );
   const now_ms = clock.now_ms();
   const backup_age_ms = Math.min(memberState.backup?.age_ms ?? Infinity, now_ms - memberState.snapshot_saved_ms);
   return {
     wall_ms: clock.wall_ms(),
-    uptime_ms: now_ms - inbound.started_ms,
-    ...(inbound.observed?.() ?? { members: [], departures: [], wrong_key_from: [] }),
-    has_peer_key: node.tokens.canSign,
+    uptime_ms: now_ms - services.started_ms,
+    ...observed,
+    has_peer_key: services.tokens.canSign,
     auth_enabled: kv.auth.enabled,
-    nats_refusals: inbound.nats.refusals(),
+    nats_refusals: services.nats.refusals(),
     etcd_api_trouble,
     open_listeners: host?.open_listeners ?? [],
     compact_revision: Math.max(0, kv.status.compact_revision),
@@ -62,7 +63,7 @@ export async function reportOf(node: {
     disk_total_bytes: space?.total_bytes ?? 0,
     backup_interval_ms: settings.backup_schedule?.interval_ms ?? 0,
     backup_age_ms: backup_age_ms === Infinity ? -1 : backup_age_ms,
-    archive: inbound.archive ? archiveReport(inbound.archive.state()) : null,
+    archive: memberState.archive ? archiveReport(memberState.archive.state()) : null,
     certificates: certificates ?? [],
     settings: Object.entries(sharedSettings(settings)).map(([flag, value]) => ({ flag, value: String(value) })),
     election_timeout_ms: settings.election_ticks * settings.tick_ms,

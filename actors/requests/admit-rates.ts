@@ -44,16 +44,16 @@ const isFree = ({ ports, settings }: RequestsState, { request, id }: PendingRequ
  * attempt may still be on its way. Only the client knows whether it made one, so the error says `maybe_applied`.
  */
 function refuse(state: RequestsState, pending: PendingRequest, meter: Meter): void {
-  const { ports, inbound, memberState, reads } = state;
+  const { ports, services, memberState, reads } = state;
   const { id } = pending;
   const fail = (error: QuorateError): void => reads.of.failures.fail(pending, error);
-  if (id === null || !isWrite(pending.request)) return fail(inbound.rates.refuse(meter));
+  if (id === null || !isWrite(pending.request)) return fail(services.rates.refuse(meter));
   const term = pending.term ?? memberState.serving;
   const answer = (read: Answer): void => {
     if (!read.ok) return fail(read.error);
     if (term === null || memberState.serving !== term) return fail(errorOf('NotLeader'));
     if (ports.kv.hasApplied(id)) return postIfOpen(state.system, 'requests', { type: 'received', requests: [pending] });
-    const { code, message } = inbound.rates.refuse(meter);
+    const { code, message } = services.rates.refuse(meter);
     fail(stacklessError(code, message, true));
   };
   const request = { op: 'kv.range', body: defaultRange(NUL) } as const;

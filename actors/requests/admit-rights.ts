@@ -11,11 +11,14 @@ import { type WithPassword, withHash } from '../auth/new-passwords.js';
 import { withoutPeerKey } from '../auth/tokens.js';
 import { postIfOpen } from '../dispatch.js';
 import { addRead } from './reads.js';
-import { type RequestsState, statusOf } from './state.js';
+import { raftNow } from '../raft/raft.js';
+import type { RequestsState } from './state.js';
 import { hasTokenEnded } from '../../machines/guard.js';
 
-const rightsIndex = (state: RequestsState, { principal }: PendingRequest): number =>
-  Math.max(indexOf(principal), state.memberState.serving === null ? (statusOf(state)?.commit ?? 0) : state.servingFrom);
+function rightsIndex({ memberState, servingFrom, system }: RequestsState, { principal }: PendingRequest): number {
+  if (memberState.serving !== null) return Math.max(indexOf(principal), servingFrom);
+  return Math.max(indexOf(principal), raftNow(system)?.context.hardState.commitIndex ?? 0);
+}
 
 export const hasCurrentRights = (state: RequestsState, pending: PendingRequest): boolean =>
   state.reads.applied >= rightsIndex(state, pending);
@@ -45,7 +48,7 @@ export function errorOnArrival(
   const { auth } = ports.kv;
   if (auth.enabled && (principal.type === 'token' || hasTokenEnded(auth, principal)))
     return errorOf('InvalidAuthToken');
-  return request.op === 'auth.enable' && !reads.of.tokens.canSign ? withoutPeerKey() : null;
+  return request.op === 'auth.enable' && !reads.of.services.tokens.canSign ? withoutPeerKey() : null;
 }
 
 /** [safety] A lease does not expire while its renewal or revocation is under way, so a denied one must not count. */

@@ -70,7 +70,7 @@ function admit(
     const forbidden = leaseDenial(state, pending) ?? (overQuota(admission, pending.request) ? 'NoSpace' : null);
     if (forbidden === 'NoSpace') {
       const { db_size_in_use, quota_bytes } = admission;
-      state.inbound.overQuota.note('write', { db_size_in_use, quota_bytes });
+      state.services.logs.overQuota.note('write', { db_size_in_use, quota_bytes });
     }
     return propose(state, pending, forbidden, now_ms, group);
   }

@@ -5,6 +5,7 @@ import { CONFIGURATION_FORMAT, membersOf } from '../../common/api/members.js';
 import type { Principal } from '../../common/api/principal.js';
 import { AUTH_FORMAT } from '../../common/auth/accounts.js';
 import { TIMELINE_FORMAT } from '../../common/operations/timeline.js';
+import type { Member } from '../../common/raft-types.js';
 import type { KvStore } from '../../store/ports.js';
 import { membersKnowing, notCapable, UNGATED_COMMAND_FORMAT } from '../../machines/members/format-gate.js';
 import type { RequestsState } from './state.js';
@@ -15,13 +16,19 @@ function formatInUse(kv: KvStore): number {
   return kv.auth.isInUse ? AUTH_FORMAT : UNGATED_COMMAND_FORMAT;
 }
 
-/** The error for a command that some member may be unable to read, or null. */
-export function errorInFormat({ memberState, ports }: RequestsState, body: CommandBody): QuorateError | null {
-  const format = formatOf(body);
-  if (format <= formatInUse(ports.kv)) return null;
-  if (memberState.raftStatus === null) return errorOf('NotLeader');
+/** The members that may be unable to read this format. Null until Raft has reported who the members are. */
+export function membersLacking({ memberState, ports }: RequestsState, format: number): readonly Member[] | null {
+  if (format <= formatInUse(ports.kv)) return [];
+  if (memberState.raftStatus === null) return null;
   const capable = membersKnowing(format, memberState.reports, ports.peers);
-  const lacking = membersOf(memberState.raftStatus.configuration).filter(({ id }) => !capable.has(id));
+  return membersOf(memberState.raftStatus.configuration).filter(({ id }) => !capable.has(id));
+}
+
+/** The error for a command that some member may be unable to read, or null. */
+export function errorInFormat(state: RequestsState, body: CommandBody): QuorateError | null {
+  const format = formatOf(body);
+  const lacking = membersLacking(state, format);
+  if (lacking === null) return errorOf('NotLeader');
   return lacking.length === 0 ? null : notCapable(format, lacking);
 }
 

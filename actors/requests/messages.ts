@@ -6,6 +6,10 @@ import type { AppliedEntry, FlushResult } from '../../store/ports.js';
 import type { PendingRequest } from '../../transport/ports/client-api.js';
 import type { OwnProposal } from '../proposals.js';
 
+/** The parts of the member state that other actors report. */
+type FromOthers =
+  'archive' | 'backup' | 'catch_up' | 'corrupt' | 'inspections' | 'leaderless_ticks' | 'removed' | 'reports';
+
 export type RequestsMessage =
   /** From clients. These count against the rates, unlike the requests that other actors send as `received`. */
   | { readonly type: 'arrived'; readonly requests: readonly PendingRequest[] }
@@ -19,10 +23,7 @@ export type RequestsMessage =
   | { readonly type: 'delivered'; readonly index: Index; readonly revision: number }
   | { readonly type: 'drain' }
   /** An update of the member state from another actor. */
-  | {
-      readonly type: 'stateUpdated';
-      readonly update: Partial<Pick<MemberState, 'backup' | 'catch_up' | 'corrupt' | 'leaderless_ticks' | 'reports'>>;
-    }
+  | { readonly type: 'stateUpdated'; readonly update: Partial<Pick<MemberState, FromOthers>> }
   /** A read or a compaction failed through a fault of the node, which ends the node. */
   | { readonly type: 'failed'; readonly error: unknown }
   | Tick

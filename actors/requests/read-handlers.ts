@@ -17,17 +17,16 @@ import type { RequestsInput } from './input.js';
 import { statusOf } from '../status/status.js';
 import type { Principal } from '../../common/api/principal.js';
 import { authenticate, permissionsOf, renew, rolesOf } from '../auth/auth-reads.js';
-import type { Tokens } from '../auth/tokens.js';
 import { listLocks } from '../locks/list-locks.js';
 import { deny } from '../../common/auth/rights.js';
 import { usageOf } from '../limits/usage.js';
 import { findRevision, withStamps } from '../archive/time-reads.js';
+import type { WatcherSample } from '../traffic/traffic-counter.js';
 import type { Tally } from '../../common/api/cost.js';
 
 export interface ReadContext extends RequestsInput {
   readonly system: System;
   readonly memberState: MemberState;
-  readonly tokens: Tokens;
   /** The latest committed configuration, which is never older than the applied state. */
   readonly committedMembers: () => Configuration | null;
 }
@@ -50,8 +49,10 @@ export const ofKeys: ReadonlySet<Operation> = new Set(['kv.range', 'kv.txn', 'ma
 const handlers: { readonly [Op in RoutedTo<'local' | 'readIndex' | 'leaderRead'>]: ReadHandler<Op> } = {
   'kv.range': (range, { ports }, _applied, _principal, tally) => ports.kv.range(range, tally),
   'kv.txn': (txn, { ports }, _applied, _principal, tally) => ports.kv.read(txn, tally),
-  'kv.history': async (query, { ports, inbound }) => withStamps(inbound.archive, await ports.kv.keyChanges(query)),
-  'kv.revision': ({ time_ms }, { ports, inbound }) => findRevision(inbound.archive, time_ms, ports.kv.status.revision),
+  'kv.history': async (query, { ports, memberState }) =>
+    withStamps(memberState.archive, await ports.kv.keyChanges(query)),
+  'kv.revision': ({ time_ms }, { ports, memberState }) =>
+    findRevision(memberState.archive, time_ms, ports.kv.status.revision),
   'kv.timeline': (position, { ports }) => ports.kv.judge(position),
   'lease.keepalive': ({ ids }, { system }) =>
     new Promise((resolve, reject) => post(system, 'leaseTicker', { type: 'renew', ids, resolve, reject })),
@@ -68,10 +69,11 @@ const handlers: { readonly [Op in RoutedTo<'local' | 'readIndex' | 'leaderRead'>
   'cluster.list': memberList,
   'maintenance.status': (_, node, applied) => statusOf({ ...node, applied }),
   'maintenance.report': (_, node) => reportOf(node),
-  'maintenance.traffic': (_, { inbound, ports }, _applied, principal) =>
-    inbound.traffic.report(
-      principal.type === 'user' && deny(ports.kv, principal, 'root', null) ? principal.name : null,
-    ),
+  'maintenance.traffic': async (_, { services, ports, system }, _applied, principal) => {
+    const user = principal.type === 'user' && deny(ports.kv, principal, 'root', null) ? principal.name : null;
+    const watchers = await new Promise<WatcherSample>((answer) => post(system, 'watchHub', { type: 'sample', answer }));
+    return services.traffic.report(user, watchers);
+  },
   'maintenance.usage': (_, node, _applied, principal) => usageOf(node, principal),
   'maintenance.hashkv': (body, { ports }) => ports.kv.hashKv(body.revision),
   'maintenance.defragment': (_, { ports }) => ports.kv.reclaim().then(() => ({})),

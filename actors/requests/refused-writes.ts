@@ -38,14 +38,14 @@ export function checkLimits(state: RequestsState, pending: PendingRequest, opera
   const size = memberState.sizeLimits.check(ports, pending);
   if (size?.error) {
     memory?.release();
-    state.inbound.prefixFull.note(size.error.message, size.error.message);
+    state.services.logs.prefixFull.note(size.error.message, { error: size.error.message });
     return { refused: 'NoSpace', detailed: size.error };
   }
   const leases = memberState.leaseLimit.check(ports, settings.quota_bytes, pending, operation);
   if (leases?.error) {
     memory?.release();
     size?.release();
-    state.inbound.leasesFull.note('lease', leases.error.message);
+    state.services.logs.leasesFull.note('lease', { error: leases.error.message });
     return { refused: 'NoSpace', detailed: leases.error };
   }
   const release = (): void => {

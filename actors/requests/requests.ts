@@ -1,5 +1,4 @@
 /** The requests actor: admits client requests, batches those of one event loop turn for Raft, and answers them. */
-import { fromCallback } from 'xstate';
 import { encodeCommand } from '../../common/formats/codec.js';
 import { errorOf } from '../../common/api/errors.js';
 import { unreachable } from '../../common/base/invariant.js';
@@ -7,15 +6,13 @@ import { limits } from '../../common/limits.js';
 import { requestError } from './responses.js';
 import { raftNow } from '../raft/raft.js';
 import { committedConfiguration } from '../members/state.js';
-import { nodeStatsOf } from '../stats/node-stats.js';
-import { linkChanged } from '../inbound.js';
+import { withView } from '../with-view.js';
 import { failIn, post, postIfOpen, type System } from '../dispatch.js';
 import type { OwnProposal } from '../proposals.js';
 import type { RequestsMessage } from './messages.js';
 import type { RequestsInput } from './input.js';
 import {
   expireReads,
-  checkAdmitted,
   isReadIndexDue,
   noteShown,
   openReads,
@@ -42,30 +39,26 @@ import { trackFailures } from './failures.js';
 import { RateGate } from '../limits/rate-gate.js';
 import { admitWithinRates } from './admit-rates.js';
 import { admitAll } from './admit.js';
-import { authorOf, errorInFormat, formatNeeded } from './log-format.js';
+import { authorOf, errorInFormat } from './log-format.js';
 import { beginTimeline } from './timeline.js';
-import { Tokens } from '../auth/tokens.js';
 import { MEMBER } from '../../common/api/principal.js';
-import { type RequestsState, requestsWaiting, statusOf } from './state.js';
+import { type RequestsState, requestsWaiting } from './state.js';
+import { sharedStatusOf } from './shared-status.js';
 import { isJoining } from '../../common/api/members.js';
 import type { EffectOf } from '../../common/raft-types.js';
 import { openAuthLog } from '../auth/auth-log.js';
 
-export const requestsActor = fromCallback<RequestsMessage, RequestsInput>((actor) => {
-  const { input, receive } = actor;
-  const system: System = actor.system;
+export const requestsActor = withView({ open, view: sharedStatusOf, handle, close });
+
+function open(input: RequestsInput, system: System): RequestsState {
   const memberState = initialState();
   const requestFlush = (): void => post(system, 'state', { type: 'flushRequested' });
   const authLog = openAuthLog(input.ports);
-  const { secrets, kv } = input.ports;
-  const tokens = new Tokens({ secrets, kv, clock: input.inbound.time }, input.cluster, input.settings.token_ttl_ms);
-  Object.assign(input.inbound, { identify: tokens.identify, vouchFor: tokens.vouchFor });
   const reads = openReads({
     ...input,
-    tokens,
     system,
     memberState,
-    failures: trackFailures(input.inbound.failed, authLog, failIn(system, 'requests')),
+    failures: trackFailures(input.services.logs.failed, authLog, failIn(system, 'requests')),
     requestFlush,
     committedMembers: () => {
       const raft = raftNow(system);
@@ -84,7 +77,7 @@ export const requestsActor = fromCallback<RequestsMessage, RequestsInput>((actor
     leaderChoices: { min_lease_ttl_ms: input.settings.min_lease_ttl_ms, random: input.ports.random },
     writes,
     roundDelay: new RoundDelay(input.ports.clock, () => flushSoon(state)),
-    rateGate: new RateGate(input.ports, input.inbound.rates, () =>
+    rateGate: new RateGate(input.ports, input.services.rates, () =>
       postIfOpen(system, 'requests', { type: 'checkRates' }),
     ),
     repeats: new Set(),
@@ -92,41 +85,13 @@ export const requestsActor = fromCallback<RequestsMessage, RequestsInput>((actor
     reads,
     transfers,
   };
-  input.inbound.clientApi = {
-    received: (requests) => post(system, 'requests', { type: 'arrived', requests }),
-    link: (change) => linkChanged(system, 'door', change),
-    status: () => statusOf(state),
-  };
-  input.inbound.formatNeeded = () => formatNeeded(state);
-  // Auth cannot be enabled without a peer key.
-  input.inbound.knowsRights = () => !tokens.canSign || (checkAdmitted(reads) && reads.applied >= input.committed);
-  input.inbound.isAwaited = (index) => writes.appended.get(index) !== undefined;
-  input.inbound.stats = () =>
-    nodeStatsOf({
-      ...input,
-      system,
-      memberState,
-      applied: reads.flushed,
-      proposals_pending: writesWaiting(state.writes),
-    });
-  receive((message) => {
-    try {
-      handle(state, message);
-    } catch (error) {
-      // XState runs no cleanup for an actor that fails, and the transport calls its handlers until it is closed.
-      detach(state);
-      throw error;
-    }
-  });
-  return () => detach(state);
-});
+  return state;
+}
 
-function detach(state: RequestsState): void {
+function close(state: RequestsState): void {
   state.roundDelay.cancel();
   state.rateGate.clear();
-  state.inbound.clientApi = null;
-  state.inbound.stats = null;
-  state.inbound.steppedDown?.();
+  state.owner.steppedDown();
 }
 
 function handle(state: RequestsState, message: RequestsMessage): void {
@@ -177,7 +142,7 @@ function handle(state: RequestsState, message: RequestsMessage): void {
       return state.ports.clientApi.lead(message.term);
     case 'stopServing':
       memberState.serving = null;
-      state.inbound.steppedDown?.();
+      state.owner.steppedDown();
       return state.ports.clientApi.retire(message.term);
     case 'reportStatus':
       return handleRaftStatus(state, message);
@@ -198,15 +163,14 @@ function handle(state: RequestsState, message: RequestsMessage): void {
 }
 
 function handleRaftStatus(state: RequestsState, raftStatus: EffectOf<'reportStatus'>): void {
-  const { memberState, inbound, ports } = state;
+  const { memberState, owner, ports } = state;
   if (updateLeader(memberState, raftStatus, state.settings.election_ticks)) ports.vitals.counts.leader_changes++;
   memberState.joining = isJoining(raftStatus, state.self.member.id);
-  inbound.isLearner = raftStatus.role === 'learner' && !memberState.joining;
   const isReady = raftStatus.leader !== null && !memberState.joining;
-  if (isReady) inbound.leaderKnown();
+  if (isReady) owner.leaderKnown();
   noteLeader(state.transfers);
   // A learner serves only requests that name it.
-  ports.clientApi.noteLeader(isReady && !inbound.isLearner && !memberState.draining);
+  ports.clientApi.noteLeader(isReady && raftStatus.role !== 'learner' && !memberState.draining);
 }
 
 function flushSoon(state: RequestsState): void {
@@ -254,9 +218,9 @@ function tick(state: RequestsState, now_ms: number): void {
   expireWrites(state.writes, now_ms);
   expireReads(state.reads, now_ms);
   expireTransfers(state.transfers, now_ms);
-  state.inbound.failed.tick();
+  state.services.logs.failed.tick();
   state.authLog.tick();
-  state.inbound.rates.tick(now_ms);
+  state.services.rates.tick(now_ms);
   if (state.memberState.draining && !state.drained) drain(state);
 }
 

@@ -1,7 +1,5 @@
 /** The state of the requests actor: every request that it has admitted and not yet answered. */
 import type { RateGate } from '../limits/rate-gate.js';
-import type { NodeStatus } from '../../transport/ports/own-node.js';
-import { isFetchingState, raftNow } from '../raft/raft.js';
 import type { System } from '../dispatch.js';
 import type { RequestsInput } from './input.js';
 import { readsWaiting, type Reads } from './reads.js';
@@ -39,12 +37,3 @@ export interface RequestsState extends RequestsInput {
 
 export const requestsWaiting = ({ writes, reads, transfers }: RequestsState): number =>
   writesWaiting(writes) + readsWaiting(reads) + transfers.waiting.size;
-
-export function statusOf({ cluster, system, memberState }: RequestsState): NodeStatus | null {
-  const { role, joining, draining, raftStatus, serving, term } = memberState;
-  const commit = raftNow(system)?.context.hardState.commitIndex;
-  if (commit === undefined) return null;
-  const isVoter = role !== 'learner' && role !== 'removed' && !joining && !draining;
-  const isReady = isVoter && (raftStatus?.leader ?? null) !== null && !isFetchingState(system);
-  return { cluster, term, commit, isReady, isLeader: serving !== null && !draining };
-}

@@ -2,8 +2,9 @@
 import { MEMBER } from '../../common/api/principal.js';
 import { encodeCommand } from '../../common/formats/codec.js';
 import { limits } from '../../common/limits.js';
+import { TIMELINE_FORMAT } from '../../common/operations/timeline.js';
 import type { ProposalResult } from '../proposals.js';
-import { authorOf, errorInFormat } from './log-format.js';
+import { authorOf, membersLacking } from './log-format.js';
 import type { RequestsState } from './state.js';
 import { gatherWrite } from './writes.js';
 
@@ -18,7 +19,7 @@ export function beginTimeline(state: RequestsState): void {
   const { memberState, ports, writes } = state;
   const term = memberState.serving;
   if (term === null || state.timelineTerm === term) return;
-  if (errorInFormat(state, { type: 'timeline.begin', id: 0 }) !== null) return;
+  if (membersLacking(state, TIMELINE_FORMAT)?.length !== 0) return;
   state.timelineTerm = term;
   const operation = { type: 'timeline.begin', id: ports.random.below(1, IDS) } as const;
   const data = encodeCommand({ request: null, refused: null, operation, principal: authorOf(state, MEMBER) });

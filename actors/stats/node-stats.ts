@@ -1,11 +1,12 @@
 /** A node's current statistics, for NATS service discovery and for metrics. */
 import type { StatusResult } from '../../common/operations/status.js';
 import type { Index, MemberId } from '../../common/raft-types.js';
-import type { Archiver, ArchiveState } from '../archive/archiver.js';
+import type { ArchiveState } from '../archive/archiver.js';
 import { statusOf } from '../status/status.js';
 import type { System } from '../dispatch.js';
 import type { NodePorts, NodeSettings } from '../ports.js';
 import { isFetchingState, raftNow } from '../raft/raft.js';
+import { viewOf } from '../with-view.js';
 import type { MemberState } from '../status/member-state.js';
 import type { WatchStats } from '../watch/hub-state.js';
 import type { UsageRow } from '../../common/fields/usage.js';
@@ -45,10 +46,7 @@ export function nodeStatsOf(of: {
   readonly ports: NodePorts;
   readonly settings: NodeSettings;
   readonly self: { readonly member: { readonly id: MemberId } };
-  readonly inbound: UsageSources['inbound'] & {
-    readonly watches: (() => WatchStats) | null;
-    readonly archive?: Archiver | undefined;
-  };
+  readonly services: UsageSources['services'];
   readonly system: System;
   readonly memberState: MemberState;
   readonly applied: Index;
@@ -76,9 +74,9 @@ export function nodeStatsOf(of: {
     rebuilding: of.applied < of.committed || isFetchingState(of.system),
     partners: partnersOf(of.memberState, id),
     backup: of.memberState.backup,
-    archive: of.inbound.archive?.state(),
+    archive: of.memberState.archive?.state(),
     limits: of.ports.limits && { error: of.ports.limits.error, rows: rowsOnce },
-    ...(of.inbound.watches?.() ?? noWatchers),
+    ...(viewOf<() => WatchStats>(of.system, 'watchHub')?.() ?? noWatchers),
   };
 }
 

@@ -3,6 +3,7 @@ import type { AdmissionState } from '../../machines/admission.js';
 import type { EffectOf, MemberId, Role, Term } from '../../common/raft-types.js';
 import type { NodePorts, NodeSettings } from '../ports.js';
 import type { CatchUp, ClientAddresses } from '../../common/api/members.js';
+import type { ArchiveReader } from '../archive/archiver.js';
 import { SizeLimits } from '../limits/size-limits.js';
 import { LeaseLimit } from '../limits/lease-limit.js';
 import { MemoryLimit } from '../limits/memory-limit.js';
@@ -36,8 +37,14 @@ export interface MemberState {
   reports: readonly ClientAddresses[];
   /** The learners' progress, as the leader last reported it. */
   catch_up: ReadonlyMap<MemberId, CatchUp>;
+  /** The members whose removal is committed. */
+  removed: ReadonlySet<MemberId>;
+  /** The number of open inspections. */
+  inspections: number;
   /** Null without a backup schedule. */
   backup: BackupState | null;
+  /** Absent without `--archive`. */
+  archive?: ArchiveReader;
   /** When a client last read a snapshot of this member to its end. */
   snapshot_saved_ms: number;
   readonly sizeLimits: SizeLimits;
@@ -58,6 +65,8 @@ export const initialState = (): MemberState => ({
   corrupt: false,
   reports: [],
   catch_up: new Map(),
+  removed: new Set(),
+  inspections: 0,
   backup: null,
   snapshot_saved_ms: -Infinity,
   sizeLimits: new SizeLimits(),

@@ -56,7 +56,13 @@ export interface NameGuard {
 }
 
 export function guardName(
-  { peers, clientApi, identity, clock, logger }: NodePorts,
+  {
+    peers,
+    clientApi,
+    identity,
+    clock,
+    logger,
+  }: Pick<NodePorts, 'peers' | 'clientApi' | 'identity' | 'clock' | 'logger'>,
   { election_ticks }: NodeSettings,
   cluster: ClusterId,
 ): NameGuard {

@@ -1,11 +1,12 @@
 /** Looks for other clusters under this node's cluster name before the node serves. */
 import { type NameClaim, reasonToYield } from '../../common/lineage.js';
 import type { ClusterId } from '../../common/raft-types.js';
-import { NameInUseError, type PeerHandlers } from '../../transport/ports/peers.js';
+import { NameInUseError } from '../../transport/ports/peers.js';
 import type { JoinInput } from '../bootstrap.js';
+import type { PeerEvent } from '../peer-events.js';
 import { IDLE_AFTER_TIMEOUTS, yieldError } from './name-conflicts.js';
 
-type SearchInput = Pick<JoinInput, 'ports' | 'settings' | 'inbound'>;
+type SearchInput = Pick<JoinInput, 'ports' | 'settings' | 'inbox'>;
 
 interface RunningMember {
   readonly member: string;
@@ -13,25 +14,15 @@ interface RunningMember {
   readonly cluster: ClusterId | null;
 }
 
-const ignore = (): undefined => undefined;
-
-/** Yields once a heartbeat for `timeouts` election timeouts. Meanwhile `handlers` receive the peers' frames. */
+/** Yields once a heartbeat for `timeouts` election timeouts. Meanwhile `receive` gets what the peers send. */
 async function* rounds(
-  { ports: { clock }, settings, inbound }: SearchInput,
+  { ports: { clock }, settings, inbox }: SearchInput,
   timeouts: number,
-  handlers: Partial<PeerHandlers>,
+  receive: (event: PeerEvent) => void,
   signal: AbortSignal,
 ): AsyncGenerator<void> {
   const { tick_ms, heartbeat_ticks, election_ticks } = settings;
-  const ignored = {
-    message: ignore,
-    bootstrap: ignore,
-    addresses: ignore,
-    hash: ignore,
-    link: ignore,
-    dropped: ignore,
-  };
-  inbound.peers = { ...ignored, piece: () => Promise.resolve(null), ...handlers };
+  inbox.receive = receive;
   try {
     yield;
     // Counted in ticks, so that a stall of this process does not end the search.
@@ -41,7 +32,7 @@ async function* rounds(
       yield;
     }
   } finally {
-    inbound.peers = null;
+    inbox.receive = null;
   }
 }
 
@@ -49,10 +40,11 @@ async function* rounds(
 export async function findRunningMember(input: SearchInput, signal: AbortSignal): Promise<RunningMember | null> {
   const senders: RunningMember[] = [];
   // A leader's heartbeats arrive even where NATS permissions forbid service discovery.
-  const dropped = (reason: string, member = 'a member'): void => {
-    if (reason === 'foreign cluster') senders.push({ member, cluster: null });
+  const receive = (event: PeerEvent): void => {
+    if (event.type !== 'dropped' || event.reason !== 'foreign cluster') return;
+    senders.push({ member: event.from ?? 'a member', cluster: null });
   };
-  for await (const _ of rounds(input, 1, { dropped }, signal)) {
+  for await (const _ of rounds(input, 1, receive, signal)) {
     const found = (await input.ports.clientApi.findServing()) ?? senders[0];
     if (found !== undefined) return found;
   }
@@ -65,14 +57,15 @@ export async function serveUnderName(input: SearchInput, cluster: ClusterId, sig
   // Not `lone`: a node that does not serve yet is refused anyway unless the other cluster stops.
   const own: NameClaim = { cluster, lineage: identity.lineage, has_leader: false, lone: false };
   const verdicts: Error[] = [];
-  const membership: PeerHandlers['membership'] = (from, other) => {
-    if (other.type !== 'name.claimed') return;
+  const receive = (event: PeerEvent): void => {
+    if (event.type !== 'membership' || event.message.type !== 'name.claimed') return;
+    const { from, message: other } = event;
     const reason = reasonToYield(own, other, true);
     if (reason !== null) verdicts.push(yieldError(reason, cluster, other.cluster, from));
   };
   let refusal: unknown;
   const timeouts = 2 + (own.lineage.restored ? IDLE_AFTER_TIMEOUTS : 0);
-  for await (const _ of rounds(input, timeouts, { membership }, signal)) {
+  for await (const _ of rounds(input, timeouts, receive, signal)) {
     if (verdicts[0] !== undefined) throw verdicts[0];
     try {
       return await clientApi.serve(cluster);

@@ -30,9 +30,10 @@ export const sourceOf = (
   prefix: range === undefined ? '' : prefixOf(range),
 });
 
+/** The open watchers, or a sample of which each stands for `weight`. */
+export type WatcherSample = readonly (readonly [source: Source, weight: number])[];
+
 export class TrafficCounter {
-  /** Set by the watch hub: the open watchers, or a sample of which each stands for `weight`. */
-  watchers: (() => Iterable<readonly [source: Source, weight: number]>) | null = null;
   #seed = 1;
   /** A number from 0 to 1. The node's source of randomness is too slow to ask for each request. */
   readonly draw = (): number => {
@@ -68,7 +69,7 @@ export class TrafficCounter {
   }
 
   /** The flows of one user, or with null those of all. */
-  report(user: string | null): MemberTraffic {
+  report(user: string | null, watchers: WatcherSample = []): MemberTraffic {
     const window_ms = Math.max(1_000, this.#advance() + (this.#previous === null ? 0 : PERIOD_MS));
     const shows = (source: Source): boolean => user === null || source.user === user;
     const sum = new FlowTable(this.draw);
@@ -77,7 +78,7 @@ export class TrafficCounter {
       for (const { source, load } of table.flows.values())
         if (shows(source)) addLoad(sum.loadOf(source), load, 1_000 / window_ms);
     }
-    for (const [source, weight] of this.watchers?.() ?? []) {
+    for (const [source, weight] of watchers) {
       sum.isEstimated ||= weight > 1;
       if (shows(source)) sum.loadOf(source).watchers += weight;
     }

@@ -18,15 +18,17 @@ import { type Accounts, EVENTS_ROLE } from '../../common/auth/accounts.js';
 import { single } from '../../common/auth/key-rules.js';
 import { mayRoleRead } from '../../common/auth/rights.js';
 
+type FeedPorts = Pick<NodePorts, 'clientApi' | 'kv' | 'clock'>;
+
 export interface EventFeedInput {
-  readonly ports: NodePorts;
+  readonly ports: FeedPorts;
   readonly settings: NodeSettings;
   readonly raft: Pick<RaftInput, 'flushedIndex' | 'hardState'>;
 }
 
 /** The feed's state during one term. */
 interface FeedState {
-  readonly ports: NodePorts;
+  readonly ports: FeedPorts;
   readonly term: Term;
   readonly numbers: Numbers;
   readonly backlog: Backlog;
@@ -74,7 +76,7 @@ export const eventFeedActor = fromCallback<EventFeedMessage, EventFeedInput>(
 );
 
 /** The previous leader may not have published everything, so all earlier revisions count as unsent. */
-function begin(ports: NodePorts, term: Term, backlog: Backlog): FeedState {
+function begin(ports: FeedPorts, term: Term, backlog: Backlog): FeedState {
   const { revision } = ports.kv.status;
   const { interruptions } = ports.clientApi.feed;
   const numbers = newNumbers();
@@ -107,7 +109,7 @@ const isPublic = ({ enabled, roles }: Accounts, key: Uint8Array): boolean =>
   !enabled || mayRoleRead(roles.get(EVENTS_ROLE), single(key));
 
 /** An event that cannot be encoded is lost like any other. */
-function publish({ clientApi }: NodePorts, event: FeedEvent): boolean {
+function publish({ clientApi }: FeedPorts, event: FeedEvent): boolean {
   try {
     return clientApi.feed.send(event);
   } catch {

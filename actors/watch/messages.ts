@@ -3,6 +3,7 @@ import type { RevisionEvents, WatchRequest } from '../../common/api/watch-types.
 import type { EffectOf, Index } from '../../common/raft-types.js';
 import type { Principal } from '../../common/api/principal.js';
 import type { Tick } from '../tick.js';
+import type { WatcherSample } from '../traffic/traffic-counter.js';
 import type { Group, Transfer } from './session.js';
 import type { FlushResult, History, Page } from '../../store/ports.js';
 import type { WatchOpening, WatchStream } from '../../transport/ports/client-api.js';
@@ -45,6 +46,8 @@ export type WatchHubMessage =
   | { readonly type: 'responseSent'; readonly transfer: Transfer; readonly bytes: number }
   | { readonly type: 'previous'; readonly round: number; readonly writes: readonly RevisionEvents[] }
   | { readonly type: 'failed'; readonly error: unknown }
+  /** Asks for the open watchers, for `maintenance.traffic`. */
+  | { readonly type: 'sample'; answer(watchers: WatcherSample): void }
   | { readonly type: 'drain' }
   | EffectOf<'reportStatus'>
   | Tick;

@@ -1,5 +1,4 @@
 /** The actor that holds the clients' watch streams and sends each write to the watchers of its keys. */
-import { fromCallback } from 'xstate';
 import { errorOf, QuorateError } from '../../common/api/errors.js';
 import { unreachable } from '../../common/base/invariant.js';
 import { limits } from '../../common/limits.js';
@@ -9,7 +8,8 @@ import { advance, hasBegun } from '../../machines/watchers.js';
 import type { FlushResult } from '../../store/ports.js';
 import type { WatchOpening, WatchStream } from '../../transport/ports/client-api.js';
 import { isFetchingState } from '../raft/raft.js';
-import type { InboundHandlers } from '../inbound.js';
+import type { NodeServices } from '../services.js';
+import { withView } from '../with-view.js';
 import { post, postIfOpen, type System } from '../dispatch.js';
 import type { WatchHubMessage } from './messages.js';
 import { answerWaiting, receiveRequest, sendProgress } from './requests.js';
@@ -27,45 +27,28 @@ import { sampleWatchers } from './watch-traffic.js';
 
 export interface WatchHubInput extends Pick<Hub, 'ports' | 'settings' | 'cluster'> {
   readonly self: { readonly member: { readonly id: MemberId } };
-  readonly inbound: Pick<InboundHandlers, 'watching' | 'watches' | 'traffic' | 'rates'>;
+  readonly services: Pick<NodeServices, 'traffic' | 'rates'>;
   readonly raft: { readonly flushedIndex: number; readonly hardState: { readonly commitIndex: number } };
   readonly header?: Hub['header'];
 }
 
-export const watchHubActor = fromCallback<WatchHubMessage, WatchHubInput>((actor) => {
-  const { input, receive } = actor;
-  const system: System = actor.system;
-  const hub = newHub(input, system);
-  // The actors of a node that fails end before its streams do.
-  const send = (message: WatchHubMessage): void => postIfOpen(system, 'watchHub', message);
-  input.inbound.watching = (stream, opening, opener) => {
-    send({ type: 'opened', stream, opening, principal: opener });
-    return {
-      received: (request, principal) => send({ type: 'received', stream, request, principal }),
-      gone: () => send({ type: 'gone', stream }),
-    };
-  };
-  input.inbound.watches = () => watchStats(hub);
-  hub.traffic.watchers = () => sampleWatchers(hub);
-  hub.rates.watchers = () => [...hub.sessions.values()].flatMap(({ watchers }) => [...watchers.values()]);
-  receive((message) => handle(hub, message));
-  return () => {
-    endPace(hub);
-    input.inbound.watching = null;
-    input.inbound.watches = null;
-    hub.traffic.watchers = null;
-  };
-});
+export const watchHubActor = withView({ open: newHub, view: (hub) => () => watchStats(hub), handle, close });
 
-function newHub({ ports, settings, self, cluster, raft, inbound, header }: WatchHubInput, system: System): Hub {
+function close(hub: Hub): void {
+  endPace(hub);
+  // The rates outlast the actors, which a repair starts again.
+  for (const { watchers } of hub.sessions.values()) for (const each of watchers.values()) hub.rates.removeWatcher(each);
+}
+
+function newHub({ ports, settings, self, cluster, raft, services, header }: WatchHubInput, system: System): Hub {
   const { flushedIndex: applied, hardState } = raft;
   const { revision } = ports.kv.status;
   return {
     ports,
-    traffic: inbound.traffic,
+    traffic: services.traffic,
     settings,
     system,
-    rates: inbound.rates,
+    rates: services.rates,
     cluster,
     member: self.member.id,
     header,
@@ -147,6 +130,8 @@ function handle(hub: Hub, message: WatchHubMessage): void {
       return undefined;
     case 'tick':
       return tick(hub, message.now_ms);
+    case 'sample':
+      return message.answer([...sampleWatchers(hub)]);
     case 'drain':
       return drain(hub);
     case 'failed':

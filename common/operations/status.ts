@@ -70,3 +70,6 @@ export function diskTrouble(vitals: VitalSigns, election_timeout_ms: number): 's
   const usual_ms = Math.max(vitals.log_sync_p50_ms, vitals.store_write_p50_ms / 4) - vitals.event_loop_delay_p50_ms;
   return usual_ms < SLOW_DISK_MS ? null : 'slow';
 }
+
+/** The part of a member's report that tells what it has seen of the others. */
+export type MemberObservations = Pick<MemberReport, 'members' | 'departures' | 'wrong_key_from'>;

@@ -5,6 +5,8 @@
 import 'reflect-metadata';
 import { container, type DependencyContainer, instanceCachingFactory } from 'tsyringe';
 import type { ArchiveDisk } from '../../actors/archive/serial-disk.js';
+import type { NodeParts } from '../../actors/node.js';
+import { createServices } from '../../actors/services.js';
 import type { Jwt, Logger, NodePorts, NodeSettings } from '../../actors/ports.js';
 import { CLOCK, RANDOM } from '../../common/base/clock.js';
 import type { Clock, Random } from '../../common/base/clock.js';
@@ -45,6 +47,7 @@ export interface NodeSetup {
   readonly logger: Logger;
   /** Allows fault injection (`--drill`). */
   readonly drill?: boolean;
+  readonly limits?: NodePorts['limits'];
 }
 
 /**
@@ -59,13 +62,13 @@ const injected = <Parts extends unknown[], T>(
 });
 
 /**
- * The ports of one node, not yet opened: the node's lifecycle opens them in order. Tests use `adapt` to replace
+ * The ports and services of one node. The node's lifecycle opens the ports, in order. Tests use `adapt` to replace
  * adapters.
  */
 export function composeNode(
-  { directory, rocksdb, access, peerKey, jwt, settings, logger, drill = false }: NodeSetup,
+  { directory, rocksdb, access, peerKey, jwt, settings, logger, drill = false, limits }: NodeSetup,
   adapt: (node: DependencyContainer) => void = () => undefined,
-): NodePorts {
+): NodeParts {
   const node = container.createChildContainer();
   node.register<Clock>(CLOCK, { useValue: realClock });
   node.register<Random>(RANDOM, { useValue: realRandom });
@@ -93,7 +96,7 @@ export function composeNode(
 
   adapt(node);
   const peers = node.resolve<PeerTransport>(PEER_TRANSPORT);
-  return {
+  const ports: NodePorts = {
     identity: node.resolve<IdentityStore>(IDENTITY_STORE),
     log: node.resolve<LogStore>(LOG_STORE),
     kv: node.resolve<KvStore>(KV_STORE),
@@ -110,7 +113,9 @@ export function composeNode(
     archiveDisk: settings.backup_schedule?.archive && archiveDiskAt(settings.backup_schedule.directory),
     backupDirectory:
       settings.backup_schedule && new FileBackupDirectory(settings.backup_schedule.directory, settings.name),
+    limits,
   };
+  return { ports, services: createServices(ports, settings), settings };
 }
 
 const archiveDiskAt = (directory: string): ArchiveDisk =>

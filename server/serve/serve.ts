@@ -1,7 +1,7 @@
 /** `quorate serve`: one node in this process, until it is told to stop or cannot go on. */
 import { setFlagsFromString } from 'node:v8';
-import { type RunningNode, startNode } from '../../actors/node.js';
-import type { Logger, NodePorts } from '../../actors/ports.js';
+import { type NodeParts, type RunningNode, startNode } from '../../actors/node.js';
+import type { HostFacts, Logger, NodePorts } from '../../actors/ports.js';
 import { withoutSecrets } from '../../transport/nats/server-urls.js';
 import { collectTexts, resolveOptions } from '../config/config.js';
 import type { Given } from '../config/config.js';
@@ -101,9 +101,9 @@ export async function serve(given: Given, compose = composeNode, companion?: Com
     if (peerKey instanceof Error) return endedBy(peerKey, logger);
     const access = own?.access ?? outside;
     const settings = own?.settings ?? flagged;
-    const setup = { directory, rocksdb, access, peerKey, jwt, settings, logger, drill: values.drill };
+    const setup = { directory, rocksdb, access, peerKey, jwt, settings, logger, drill: values.drill, limits };
     const host = { ...hostFacts(directory, values, apiListeners ?? []), warnings: record.warnings };
-    return await runNode({ ...compose(setup), host, limits }, setup, { values, apiListeners, own, stopped, companion });
+    return await runNode(compose(setup), setup, { host, values, apiListeners, own, stopped, companion });
   } finally {
     // Last, because the node needs it to hand over.
     await own?.stop();
@@ -118,6 +118,7 @@ function withoutNatsCertificate(values: ServeValues): ServeValues {
 }
 
 interface Surroundings {
+  readonly host: HostFacts;
   readonly values: ServeValues;
   readonly apiListeners: ReturnType<typeof etcdApiListeners>;
   readonly own: OwnNats | null;
@@ -127,9 +128,9 @@ interface Surroundings {
 }
 
 async function runNode(
-  given: NodePorts,
+  parts: NodeParts,
   setup: NodeSetup,
-  { values, apiListeners, own, stopped, companion }: Surroundings,
+  { host, values, apiListeners, own, stopped, companion }: Surroundings,
 ): Promise<number> {
   const { access, settings, logger } = setup;
   const urls = values['listen-metrics-urls'];
@@ -138,8 +139,9 @@ async function runNode(
   const http = httpSettings(values);
   const listener = await listen(urls ?? [], metricsTls(withoutNatsCertificate(values), apiListeners), http, logger);
   const api = apiListeners === null ? null : await openNodeEtcdApi(apiListeners, http, access, settings, logger);
-  const ports = { ...given, host: given.host && { ...given.host, etcdApiTrouble: api?.trouble } };
-  const node = startNode(ports, { ...settings, client_urls: values['advertise-client-urls'] ?? api?.urls ?? [] });
+  const ports = { ...parts.ports, host: { ...host, etcdApiTrouble: api?.trouble } };
+  const client_urls = values['advertise-client-urls'] ?? api?.urls ?? [];
+  const node = startNode({ ...parts, ports, settings: { ...settings, client_urls } });
   own?.follow(node);
   api?.begin(node);
   companion?.begin(node, setup, ports);

@@ -3,6 +3,7 @@ import { raftNow } from '../../actors/raft/raft.js';
 import { postIfOpen } from '../../actors/dispatch.js';
 import { newCounts } from '../../actors/stats/metric-counters.js';
 import { type RunningNode, startNode } from '../../actors/node.js';
+import { createServices } from '../../actors/services.js';
 import type { Logger, NodePorts, NodeSettings } from '../../actors/ports.js';
 import type { Sign } from '../../common/auth/tokens.js';
 import type { Clock } from '../../common/base/clock.js';
@@ -164,7 +165,8 @@ export class Member extends Host {
   #start(): void {
     this.#ports = this.#newPorts();
     const ports = { ...this.#ports, ...this.parts.morePorts?.(this.#ports, this.name) };
-    const node = startNode(ports, this.parts.settings);
+    const { settings } = this.parts;
+    const node = startNode({ ports, services: createServices(ports, settings), settings });
     this.node = node;
     void node.closed.then((ending) => {
       if (this.node !== node) return;

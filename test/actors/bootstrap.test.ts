@@ -1,7 +1,7 @@
 /** Coming into a cluster: which answers a founder counts. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { join } from '../../actors/bootstrap.js';
+import { join, type JoinInput } from '../../actors/bootstrap.js';
 import type { ClusterId } from '../../common/raft-types.js';
 import type { LogState } from '../../store/ports.js';
 import type { BootstrapMessage } from '../../transport/ports/peers.js';
@@ -26,12 +26,17 @@ test('an answer to a data directory that is gone is no answer to the one that to
     },
   });
   const input = testInput(ports, testSettings({ initial_members: names }));
-  const { inbound } = input;
-  const joined = join({ ...input, state: empty }, new AbortController().signal);
+  const inbox: JoinInput['inbox'] = { receive: null };
+  const joined = join(
+    { ...input, system: { get: () => undefined }, inbox, state: empty },
+    new AbortController().signal,
+  );
   await new Promise(setImmediate);
   const receive = (round: number): void => {
     const answer = { type: 'birth.answered', round, members: names, cluster: null } as const;
-    for (const [i, name] of ['n2', 'n3'].entries()) inbound.peers?.bootstrap(memberOf(BigInt(i + 2), name), answer);
+    for (const [i, name] of ['n2', 'n3'].entries()) {
+      inbox.receive?.({ type: 'bootstrap', from: memberOf(BigInt(i + 2), name), message: answer });
+    }
   };
   // The directory that was wiped had asked in its first rounds too.
   for (let round = 0; round < 1_000; round++) receive(round);

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createActor } from 'xstate';
-import { spaceInLog } from '../../actors/peers/peers.js';
+import { spaceInLog } from '../../actors/peer-handlers.js';
 import type { NodePorts, NodeSettings } from '../../actors/ports.js';
 import { requestsActor } from '../../actors/requests/requests.js';
 import { fromText } from '../../common/base/bytes.js';

@@ -31,7 +31,7 @@ function startActors(kv: MvccStore, received: (message: Received) => void): Syst
   const listener = fromCallback<Received>(({ receive }) => receive(received));
   const actors = setup({
     actors: {
-      apply: applyActor({ kv, snapshots, vitals: stillVitals }, barrier, { isAwaited: () => true }),
+      apply: applyActor({ kv, snapshots, vitals: stillVitals }, barrier),
       state: stateWriterActor(kv, barrier, stillVitals),
       raft: listener,
       requests: listener,

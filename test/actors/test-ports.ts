@@ -1,7 +1,7 @@
 /** What an actor is given, for a test of it alone: the real parts in memory, of which a test replaces a few. */
 import type { Logger, NodePorts, NodeSettings } from '../../actors/ports.js';
 import { newCounts } from '../../actors/stats/metric-counters.js';
-import { newInboundHandlers } from '../../actors/inbound.js';
+import { createServices } from '../../actors/services.js';
 import type { RequestsInput } from '../../actors/requests/input.js';
 import { trackFailures } from '../../actors/requests/failures.js';
 import { initialState } from '../../actors/status/member-state.js';
@@ -26,7 +26,6 @@ import { manualClock, sameChance } from '../client/manual-clock.js';
 import { replace } from '../model/replace.js';
 import { memoryDisk } from '../store/engine/memory-disk.js';
 import { small } from '../store/log/log-support.js';
-import { Tokens } from '../../actors/auth/tokens.js';
 import { AuthTable } from '../../store/tables/auth-table.js';
 import { instantSecrets } from '../../test-kit/testing/simulated/instant-secrets.js';
 
@@ -73,15 +72,13 @@ export const testSettings = (changes: Partial<NodeSettings> = {}): NodeSettings 
 });
 
 /** The input of the requests actor of a new member. Other actors take parts of it. */
-export const testInput = (ports: NodePorts, settings = testSettings()): RequestsInput => ({
-  ports,
-  settings,
-  self: testSelf,
-  inbound: newInboundHandlers(ports, ignore),
-  cluster: 1n as ClusterId,
-  applied: index(0),
-  committed: index(0),
-});
+export function testInput(ports: NodePorts, settings = testSettings()): RequestsInput {
+  const cluster = 1n as ClusterId;
+  const services = createServices(ports, settings);
+  services.tokens.join(cluster);
+  const owner = { leaderKnown: ignore, steppedDown: ignore };
+  return { ports, services, owner, settings, self: testSelf, cluster, applied: index(0), committed: index(0) };
+}
 
 /** Raft's state at the start of a member that has flushed nothing. */
 export const startedAt = (commit: number): Pick<RaftInput, 'flushedIndex' | 'hardState'> => ({
@@ -97,7 +94,6 @@ export const testReads = (ports: NodePorts, changes: Partial<Reads['of']> = {}):
     memberState: initialState(),
     committedMembers: () => null,
     failures: trackFailures(createLogThrottle(ports.clock, ignore), { refused: ignore }, ignore),
-    tokens: new Tokens(ports, testInput(ports).cluster, 60_000),
     requestFlush: ignore,
     ...changes,
   });

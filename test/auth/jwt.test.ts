@@ -38,7 +38,8 @@ function member(options: string, cluster = 1n) {
   const time = { now_ms: Date.now() };
   const clock = { ...realClock, wall_ms: () => time.now_ms };
   const ports = { secrets: { ...instantSecrets, jwt }, clock, kv: {} as KvStore };
-  const tokens = new Tokens(ports, clusterOf(cluster), 86_400_000);
+  const tokens = new Tokens(ports, 86_400_000);
+  tokens.join(clusterOf(cluster));
   const identify = (token = '') => tokens.identify(principalOf(token));
   const accepts = (token?: string): boolean => identify(token).type === 'user';
   return { time, tokens, identify, accepts, sign: jwt?.sign, logIn: () => tokens.logIn(user, 7, true) };

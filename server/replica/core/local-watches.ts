@@ -32,18 +32,18 @@ const withoutIndex = (create: WatchCreate): WatchCreate => ({ ...create, after_i
 export class LocalWatches {
   /** Started by the first stream, and again after a failure. */
   #hub: Actor<typeof watchHubActor> | null = null;
-  readonly #inbound: WatchHubInput['inbound'];
+  readonly #services: WatchHubInput['services'];
   /** The last revision that the hub was sent. */
   #revision = 0;
 
   constructor(private readonly parts: Parts) {
     const { clock, store } = parts;
     const rates = new Rates({ clock, kv: store.kv }, { note: ignore, tick: ignore });
-    this.#inbound = { watching: null, watches: null, traffic: new TrafficCounter(clock), rates };
+    this.#services = { traffic: new TrafficCounter(clock), rates };
   }
 
   get count(): number {
-    return this.#inbound.watches?.().watchers ?? 0;
+    return this.#hub?.getSnapshot().view().watchers ?? 0;
   }
 
   open(stream: WatchStream, opening: WatchOpening): WatchListener {
@@ -107,7 +107,7 @@ export class LocalWatches {
       settings: { watch_progress_ms },
       cluster: cluster_id,
       self: { member: { id: member_id } },
-      inbound: this.#inbound,
+      services: this.#services,
       raft: { flushedIndex: store.revision, hardState: { commitIndex: 0 } },
       header,
     };

@@ -5,6 +5,7 @@ import { toText } from '../../../common/base/bytes.js';
 import type { CommandBody } from '../../../common/operations/commands.js';
 import type { Index } from '../../../common/raft-types.js';
 import type { WatchCreate, WatchEvent, WatchMessage, WatchRequest } from '../../../common/api/watch-types.js';
+import { clientHandlers } from '../../../actors/client-handlers.js';
 import { post, type System } from '../../../actors/dispatch.js';
 import type { WatchHubMessage } from '../../../actors/watch/messages.js';
 import { watchHubActor } from '../../../actors/watch/watch-hub.js';
@@ -35,7 +36,6 @@ export async function openHub(commit = 0) {
   await kv.open('store/0');
   const driver = new Driver(kv);
   const input = { ...testInput(ports, testSettings({ watch_progress_ms: 5_000 })), raft: startedAt(commit) };
-  const { inbound } = input;
   let flushRequested = 0;
   const state = fromCallback(({ receive }) => receive(() => void flushRequested++));
   const shown: number[] = [];
@@ -92,8 +92,11 @@ export async function openHub(commit = 0) {
       complain: (error) => assert.fail(error.message),
       close: () => (closed = true),
     };
-    const listener = inbound.watching?.(stream, { create: first, window_bytes }, ANONYMOUS);
-    assert.ok(listener !== undefined);
+    const listener = clientHandlers(system, ports, input.services).watching(
+      stream,
+      { create: first, window_bytes },
+      ANONYMOUS,
+    );
     return {
       said: received,
       pending: (request: WatchRequest, principal = ANONYMOUS) => listener.received(request, principal),

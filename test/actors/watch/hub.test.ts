@@ -340,7 +340,8 @@ test('streams that outlast the hub throw nothing, which would hide why the node 
   hub.fail();
   assert.doesNotThrow(() => watch.pending({ type: 'acknowledge', number: 1 }));
   assert.doesNotThrow(() => watch.gone());
-  assert.doesNotThrow(() => hub.open(create()));
+  // The transports answer this error to the client.
+  assert.throws(() => hub.open(create()), /no leader/);
   await hub.kv.close();
 });
 

@@ -1,9 +1,10 @@
 /** Times what a member spends on counting for `top`. Two runs of a cluster differ by more than that through noise. */
-import { clientApiHandlers, type InboundHandlers } from '../../../actors/inbound.js';
+import { clientHandlers } from '../../../actors/client-handlers.js';
 import { TrafficCounter } from '../../../actors/traffic/traffic-counter.js';
 import { originOf } from '../../../common/api/origin.js';
-import { ANONYMOUS, type Principal } from '../../../common/api/principal.js';
+import { ANONYMOUS } from '../../../common/api/principal.js';
 import type { Answer, PendingRequest } from '../../../transport/ports/client-api.js';
+import { testInput, testPorts } from '../../actors/test-ports.js';
 import { putRequest } from '../../store/kv-steps.js';
 
 const ROUNDS = 200;
@@ -14,9 +15,11 @@ export function countingCost(puts_per_second: number): number {
   let puts = 0;
   // The real clock is read too, because a node pays for that.
   const traffic = new TrafficCounter({ now_ms: () => 0 * performance.now() + (1_000 * puts++) / puts_per_second });
-  const clientApi = { received: (all: PendingRequest[]) => all.forEach((each) => each.answer(ANSWER)) };
-  const inbound = { traffic, clientApi, nats: {}, identify: (principal: Principal) => principal };
-  const handlers = clientApiHandlers(inbound as unknown as InboundHandlers);
+  const send = (message: object): void => {
+    for (const each of (message as { requests: PendingRequest[] }).requests) each.answer(ANSWER);
+  };
+  const { ports, services } = testInput(testPorts());
+  const handlers = clientHandlers({ get: () => ({ send }) }, ports, { ...services, traffic });
   const requests = Array.from({ length: 5_000 }, (_, at): PendingRequest => ({
     request: { op: 'kv.put', body: putRequest(`/tenants/${at}/key`, 'value') },
     principal: ANONYMOUS,

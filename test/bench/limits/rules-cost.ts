@@ -23,7 +23,7 @@ export async function rulesCost(operation: 'put' | 'get', plan: Plan): Promise<n
   const clock = { ...manualClock(), now_ms: () => performance.now() };
   const ports = { ...testPorts({ clock }), limits: { rules, error: '' } };
   await ports.kv.open('state');
-  const { inbound } = testInput(ports);
+  const { services } = testInput(ports);
   const value = new Uint8Array(plan.value_bytes);
   const body = { kvs: [{ key: Buffer.from(keyAt(0)), value }], prev_kv: null };
   const answer = { ok: true, result: { op: operation === 'put' ? 'kv.put' : 'kv.range', body } } as unknown as Answer;
@@ -36,7 +36,7 @@ export async function rulesCost(operation: 'put' | 'get', plan: Plan): Promise<n
     return { request, principal: ANONYMOUS, id: null, timeout_ms: 1_000, term: null, answer: ignore };
   });
 
-  const [gate, exits] = [new RateGate(ports, inbound.rates, ignore), { admit: ignore, refuse: ignore }];
+  const [gate, exits] = [new RateGate(ports, services.rates, ignore), { admit: ignore, refuse: ignore }];
   const [{ sizeLimits }, counts] = [initialState(), new PrefixCounts(rules)];
   const rules_us = time_us(calls, (pending) => {
     gate.pass(pending, exits, clock.now_ms())?.answer(answer);

@@ -5,6 +5,7 @@ import { raftChart } from '../../../machines/raft/raft.machine.js';
 import type { ConfigurationAt, Effect, MemberId, Role } from '../../../common/raft-types.js';
 import { dispatch, type System } from '../../../actors/dispatch.js';
 import { startNode, type RunningNode } from '../../../actors/node.js';
+import { createServices } from '../../../actors/services.js';
 import type { NodePorts, NodeSettings } from '../../../actors/ports.js';
 import { MemoryEngineFactory } from '../../../store/engine/memory-engine.js';
 import { FileIdentity } from '../../../store/identity.js';
@@ -269,7 +270,8 @@ export function createCluster(seed: number, size: number, options: ClusterOption
       member.kv = ports.kv;
       member.ending = null;
       const settings = { ...settingsOf(member.name, names, trims), ...member.settings };
-      const node = startNode(ports, settings, raftOf(twist.machine ?? raftChart), twist.change);
+      const services = createServices(ports, settings);
+      const node = startNode({ ports, services, settings }, raftOf(twist.machine ?? raftChart), twist.change);
       member.node = node;
       if (twist.rewriteMessage !== undefined) intercept(node.system, twist.rewriteMessage);
       carriers.set(node.system, (effects) => {

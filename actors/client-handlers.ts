@@ -1,0 +1,88 @@
+/** Turns what clients send into messages for the actors. [safety] Every principal from outside is identified here. */
+import { newTally } from '../common/api/cost.js';
+import { errorOf } from '../common/api/errors.js';
+import type { Drill } from '../common/api/inspection.js';
+import type { Principal } from '../common/api/principal.js';
+import { limits } from '../common/limits.js';
+import { denial } from '../machines/guard.js';
+import type { ClientApiHandlers, PendingRequest } from '../transport/ports/client-api.js';
+import { post, postIfOpen, type System } from './dispatch.js';
+import { linkChanged } from './peer-handlers.js';
+import type { NodePorts } from './ports.js';
+import type { NodeServices } from './services.js';
+import { type SharedStatus, statusNow } from './shared-status.js';
+import { serviceStatsOf } from './stats/node-stats.js';
+import { countRequest } from './traffic/count-request.js';
+
+/** The most characters to log of a subject that a client chose. */
+const SHOWN_MAX = 128;
+
+export function clientHandlers(
+  system: System,
+  { kv, drill: faults }: Pick<NodePorts, 'kv' | 'drill'>,
+  services: Pick<NodeServices, 'tokens' | 'traffic' | 'nats' | 'logs'>,
+): ClientApiHandlers {
+  const { tokens, nats, logs } = services;
+  /** Throws unless the principal may inspect this member, or order that drill. */
+  const authorize = (op: 'inspect.start' | `drill.${Drill}`, principal: Principal): SharedStatus => {
+    const status = statusNow(system);
+    if (status === undefined) throw errorOf('NoLeader');
+    if (!status.knowsRights()) throw errorOf('CatchingUp');
+    const denied = denial(kv, principal, { op, body: null });
+    if (denied !== null) throw denied;
+    return status;
+  };
+  return {
+    received: (given) => {
+      if (system.get('requests') === undefined) {
+        for (const pending of given) pending.answer({ ok: false, error: errorOf('NoLeader') });
+        return;
+      }
+      post(system, 'requests', { type: 'arrived', requests: given.map((each) => identified(services, each)) });
+    },
+    watching: (stream, opening, opener) => {
+      if (system.get('watchHub') === undefined) throw errorOf('NoLeader');
+      post(system, 'watchHub', { type: 'opened', stream, opening, principal: tokens.identify(opener) });
+      // The actors of a node that fails stop before its streams end.
+      return {
+        received: (request, sender) =>
+          postIfOpen(system, 'watchHub', { type: 'received', stream, request, principal: tokens.identify(sender) }),
+        gone: () => postIfOpen(system, 'watchHub', { type: 'gone', stream }),
+      };
+    },
+    inspecting: (stream, request, sender) => {
+      const principal = tokens.identify(sender);
+      const status = authorize('inspect.start', principal);
+      if (status.inspections() >= limits.inspections_max) throw errorOf('RequestTooManyRequests');
+      post(system, 'inspector', { type: 'opened', stream, request, principal });
+      return { gone: () => postIfOpen(system, 'inspector', { type: 'gone', stream }) };
+    },
+    drills: faults !== null,
+    drill: async (drill, for_ms, sender, member = '') => {
+      authorize(`drill.${drill}`, tokens.identify(sender));
+      return new Promise((answer) => post(system, 'inspector', { type: 'drill', drill, for_ms, member, answer }));
+    },
+    link: (state) => linkChanged(system, nats, 'door', state),
+    stats: () => serviceStatsOf(statusNow(system)?.stats() ?? null),
+    refused: nats.refused,
+    misdirected: (subject, reply) => logs.misdirected.note('reply', { subject, reply: reply.slice(0, SHOWN_MAX) }),
+    failed: (error) => logs.failed.note('request', error),
+  };
+}
+
+/** The request with its user, for whom it is counted when it is answered. */
+function identified(
+  { tokens, traffic }: Pick<NodeServices, 'tokens' | 'traffic'>,
+  given: PendingRequest,
+): PendingRequest {
+  const pending: PendingRequest = {
+    ...given,
+    principal: tokens.identify(given.principal, given.request.op),
+    tally: newTally(),
+    answer: (answer) => {
+      countRequest(traffic, pending, answer);
+      given.answer(answer);
+    },
+  };
+  return pending;
+}

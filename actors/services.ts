@@ -1,0 +1,57 @@
+/** A node's services: objects without a lifecycle, which are built once and given to the actors and the handlers. */
+import { Tokens } from './auth/tokens.js';
+import { ClusterTime } from './cluster-time.js';
+import { Rates } from './limits/rates.js';
+import type { NodePorts, NodeSettings } from './ports.js';
+import { NatsTrouble } from './report/nats-trouble.js';
+import { createLogThrottle, type LogThrottle } from './stats/log-throttle.js';
+import { TrafficCounter } from './traffic/traffic-counter.js';
+
+export interface NodeServices {
+  readonly started_ms: number;
+  readonly time: ClusterTime;
+  readonly tokens: Tokens;
+  readonly rates: Rates;
+  readonly traffic: TrafficCounter;
+  readonly nats: NatsTrouble;
+  readonly logs: RequestLogs;
+}
+
+type Fields = Record<string, unknown>;
+
+/** Log lines that a client can cause as often as it likes, so each is throttled. */
+interface RequestLogs {
+  /** Unforeseen errors in decoding or answering a request. */
+  readonly failed: LogThrottle<unknown>;
+  /** A request was dropped for its reply subject. */
+  readonly misdirected: LogThrottle<Fields>;
+  /** A large write is refused before the quota counts as full. */
+  readonly overQuota: LogThrottle<Fields>;
+  readonly prefixFull: LogThrottle<Fields>;
+  readonly leasesFull: LogThrottle<Fields>;
+}
+
+export function createServices(ports: NodePorts, settings: Pick<NodeSettings, 'token_ttl_ms'>): NodeServices {
+  const { clock, logger, secrets, kv } = ports;
+  const eachMinute = (what: string, kinds_max = 1): LogThrottle<Fields> =>
+    createLogThrottle<Fields>(clock, (fields, times) => logger.warn(what, { ...fields, times }), {
+      quiet_ms: 60_000,
+      kinds_max,
+    });
+  const time = new ClusterTime(clock);
+  return {
+    started_ms: clock.now_ms(),
+    time,
+    tokens: new Tokens({ secrets, kv, clock: time }, settings.token_ttl_ms),
+    rates: new Rates(ports, eachMinute('a request is refused by a rule of the limits file', 16)),
+    traffic: new TrafficCounter(clock),
+    nats: new NatsTrouble(clock, logger),
+    logs: {
+      failed: createLogThrottle<unknown>(clock, (error, times) => logger.error('a request failed', { error, times })),
+      misdirected: eachMinute('requests dropped: nodes do not answer at such a reply subject'),
+      overQuota: eachMinute('a write is refused: the quota has no space for it'),
+      prefixFull: eachMinute('a write is refused: its prefix is full', 8),
+      leasesFull: eachMinute('a lease is refused: there are too many'),
+    },
+  };
+}
