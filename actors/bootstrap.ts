@@ -101,7 +101,7 @@ async function retryUntilConnected(
       return;
     } catch (error) {
       if (signal.aborted || !mayPass(error)) throw error;
-      if (failures === 0) logger.warn('waiting for a NATS server', { reason: error.message });
+      if (failures === 0) logger.warn('waiting for a NATS server', { code: 'waiting-for-nats', reason: error.message });
       await new Promise<void>((resolve) => void clock.setTimeout(resolve, backoff.next_ms(failureOf(error))));
     }
   }
@@ -167,6 +167,7 @@ function startRound(state: BootstrapState): void {
   const isLogDue = !state.hasMetCluster && known.round % ROUNDS_BETWEEN_LOGS === 1;
   if (isLogDue && verdict.type === 'waiting' && verdict.missing.length > 0) {
     ports.logger.info('waiting for all first members before the cluster is born', {
+      code: 'waiting-for-members',
       missing: verdict.missing,
       do: START_ALL,
     });
@@ -212,7 +213,7 @@ function receive(state: BootstrapState, from: Member, message: BootstrapMessage)
 function act(state: BootstrapState, verdict: Verdict): void {
   if (state.settled || verdict.type === 'waiting') return;
   if (verdict.type === 'found') return bootstrap(state, verdict.members);
-  if (!state.warned.has(verdict.reason)) state.ports.logger.warn(verdict.reason);
+  if (!state.warned.has(verdict.reason)) state.ports.logger.warn(verdict.reason, { code: verdict.code });
   state.warned.add(verdict.reason);
 }
 

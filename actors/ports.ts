@@ -1,4 +1,5 @@
 /** The ports and settings of a node. Each node has its own, so several nodes can run in one process. */
+import type { LogCode } from '../common/log-codes.js';
 import type { AutoCompaction } from '../machines/auto-compaction.js';
 import type { Buckets } from '../common/base/histogram.js';
 import type { LoggedWarning, VitalSigns } from '../common/operations/status.js';
@@ -143,10 +144,12 @@ export interface Counts {
 }
 
 /** The log for operators, one line a call. server/ writes it as JSON. */
+type LogFields = Record<string, unknown> & { readonly code?: LogCode };
+
 export interface Logger {
-  info(what: string, fields?: Record<string, unknown>): void;
-  warn(what: string, fields?: Record<string, unknown>): void;
-  error(what: string, fields?: Record<string, unknown>): void;
+  info(what: string, fields?: LogFields): void;
+  warn(what: string, fields?: LogFields): void;
+  error(what: string, fields?: LogFields): void;
 }
 
 export interface NodeSettings {

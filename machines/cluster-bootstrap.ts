@@ -3,6 +3,7 @@
  * listed members, in one round of requests, that their logs are empty. The first entry then records each name and id.
  */
 import type { RestoredState } from '../common/lineage.js';
+import type { BootstrapConflict } from '../common/log-codes.js';
 import type { ClusterId, Member } from '../common/raft-types.js';
 
 /** The responses that a member without a cluster has collected in one round. */
@@ -26,7 +27,7 @@ export type Verdict =
   /** All logs are empty, and this member is the founder. */
   | { readonly type: 'found'; readonly members: readonly Member[] }
   /** The members contradict each other; an operator has to resolve it. */
-  | { readonly type: 'conflict'; readonly reason: string };
+  | { readonly type: 'conflict'; readonly code: BootstrapConflict; readonly reason: string };
 
 export const founderOf = (names: readonly string[]): string => [...names].sort()[0] ?? '';
 
@@ -50,13 +51,13 @@ export const answerOf = ({ names, restored }: Gathering, round: number): Bootstr
 /** [safety] Only answers to this very round count: an earlier one may come from an identity that is gone. */
 export function withAnswer(known: Gathering, from: Member, answer: BootstrapAnswer): readonly [Gathering, Verdict] {
   if (answer.round !== known.round || !known.names.includes(from.name)) return [known, verdictOf(known)];
-  if (answer.cluster !== null) return [known, conflict(alreadyBootstrapped(known, from))];
+  if (answer.cluster !== null) return [known, alreadyBootstrapped(known, from)];
   // [safety] All first members begin with the same state: no log entry would ever correct a difference.
-  if (answer.restored?.digest !== known.restored?.digest) return [known, conflict(otherState(known, from, answer))];
+  if (answer.restored?.digest !== known.restored?.digest) return [known, otherState(known, from, answer)];
   const { members } = answer.restored ?? answer;
-  if ([...members].sort().join() !== known.names.join()) return [known, conflict(otherList(known, from, members))];
+  if ([...members].sort().join() !== known.names.join()) return [known, otherList(known, from, members)];
   const earlier = known.answered.get(from.name);
-  if (earlier !== undefined && earlier.id !== from.id) return [known, conflict(twoOfOneName(from))];
+  if (earlier !== undefined && earlier.id !== from.id) return [known, twoOfOneName(from)];
   const next = { ...known, answered: new Map(known.answered).set(from.name, from) };
   return [next, verdictOf(next)];
 }
@@ -72,25 +73,31 @@ export function verdictOf(known: Gathering): Verdict {
 export const isFirstMember = (self: Member, members: readonly Member[]): boolean =>
   members.some((member) => member.name === self.name && member.id === self.id);
 
-const conflict = (reason: string): Verdict => ({ type: 'conflict', reason });
+const conflict = (code: BootstrapConflict, reason: string): Verdict => ({ type: 'conflict', code, reason });
 
-const alreadyBootstrapped = (known: Gathering, from: Member): string =>
-  known.restored
-    ? `${from.name} is in a cluster already, and a restored directory joins none: stop and restore it too, ` +
-      'or start this node on an empty directory to join that cluster'
-    : `${from.name} is in a cluster already, and this data directory of ${known.self.name} is new: ` +
-      `it takes part once the cluster has taken in its identity (quoratectl member replace ${known.self.name})`;
+function alreadyBootstrapped({ restored, self }: Gathering, from: Member): Verdict {
+  const exists = `${from.name} is in a cluster already`;
+  if (restored) {
+    const advice = 'stop and restore it too, or start this node on an empty directory to join that cluster';
+    return conflict('restored-beside-cluster', `${exists}, and a restored directory joins none: ${advice}`);
+  }
+  const advice = `it takes part once the cluster has taken in its identity (quoratectl member replace ${self.name})`;
+  return conflict('cluster-exists', `${exists}, and this data directory of ${self.name} is new: ${advice}`);
+}
 
 const describeState = (restored: RestoredState | undefined): string =>
   restored ? `the restored state ${restored.digest} at revision ${restored.revision}` : 'an empty data directory';
 
-const otherState = (known: Gathering, from: Member, answer: BootstrapAnswer): string =>
-  `${from.name} has ${describeState(answer.restored)}, this node has ${describeState(known.restored)}: ` +
-  'all listed members must restore the same file, with the same --bump-revision';
+function otherState(known: Gathering, from: Member, answer: BootstrapAnswer): Verdict {
+  const states = `${from.name} has ${describeState(answer.restored)}, this node has ${describeState(known.restored)}`;
+  const advice = 'all listed members must restore the same file, with the same --bump-revision';
+  return conflict('restored-states-differ', `${states}: ${advice}`);
+}
 
-const otherList = (known: Gathering, from: Member, members: readonly string[]): string =>
-  `${from.name} lists the members ${members.join()}, this node lists ${known.names.join()}: ` +
-  'all must list the same';
+function otherList(known: Gathering, from: Member, members: readonly string[]): Verdict {
+  const lists = `${from.name} lists the members ${members.join()}, this node lists ${known.names.join()}`;
+  return conflict('member-lists-differ', `${lists}: all must list the same`);
+}
 
-const twoOfOneName = (from: Member): string =>
-  `two data directories answer to the name ${from.name}: each member needs a name of its own`;
+const twoOfOneName = ({ name }: Member): Verdict =>
+  conflict('duplicate-name', `two data directories answer to the name ${name}: each member needs a name of its own`);

@@ -4,6 +4,7 @@ import { toHex } from '../../common/base/bytes.js';
 import { errorOf, type QuorateError } from '../../common/api/errors.js';
 import { type Configuration, type MemberId, memberId } from '../../common/raft-types.js';
 import { type ChangeEvent, type ChangeResult, resultOf } from '../../machines/members/change.machine.js';
+import { isNameTaken } from '../../machines/members/joins.js';
 import type { MemberOperation } from '../../machines/members/types.js';
 import type { RaftContext } from '../../machines/raft/context.js';
 import type { PendingRequest, Result } from '../../transport/ports/client-api.js';
@@ -99,8 +100,9 @@ function finish(state: MembersState, { intent, callers }: Job, result: ChangeRes
   fail(callers, result.error);
   if (!isRefusal || intent.type === 'advance') return;
   const reason = result.error.message;
-  if (intent.type === 'command') return warnings.note(reason, `${intent.request.op} is refused: ${reason}`);
-  warnings.note(reason, `${intent.node.name} may not join: ${reason}`);
+  if (intent.type === 'command') return warnings.note(reason, [`${intent.request.op} is refused: ${reason}`]);
+  const fields = isNameTaken(reason) ? ({ code: 'name-claimed', member: intent.node.name } as const) : {};
+  warnings.note(reason, [`${intent.node.name} may not join: ${reason}`, fields]);
   const final = result.final ?? false;
   ports.peers.sendMembership({ type: 'join.refused', cluster, to: intent.node.id, reason, final });
 }

@@ -3,6 +3,7 @@ import type { Lineage } from '../../common/lineage.js';
 import { type JoinRequest, type MembershipMessage } from '../../common/api/members.js';
 import type { ClusterId, MemberId } from '../../common/raft-types.js';
 import { LOG_FORMAT } from '../../common/operations/commands.js';
+import { isNameTaken } from '../../machines/members/joins.js';
 import { RemovedError } from '../../store/errors.js';
 import { createLogThrottle } from '../stats/log-throttle.js';
 import type { NodePorts, NodeSettings } from '../ports.js';
@@ -52,7 +53,12 @@ export function attemptJoin(
   settle: (outcome: Acceptance | Error) => void,
 ): JoinAttempt {
   const mayBootstrap = settings.initial_members.length > 0;
-  const waiting = createLogThrottle(clock, (reason) => logger.warn('waiting to join the cluster', { reason }));
+  const waiting = createLogThrottle(clock, (reason) =>
+    logger.warn('waiting to join the cluster', {
+      code: isNameTaken(reason) ? 'name-taken' : 'waiting-to-join',
+      reason,
+    }),
+  );
   const noAnswer =
     `no leader of cluster ${settings.cluster_name} answers: check --cluster-name and --servers, that the cluster has ` +
     'a quorum, and that its version can add members';

@@ -56,7 +56,7 @@ export const membersActor = (machine: typeof changeMachine) =>
         },
       }),
       nameGuard: guardName(input.ports, input.settings, input.cluster),
-      warnings: createLogThrottle(clock, (text) => logger.warn(text), { quiet_ms: 60_000, kinds_max: 64 }),
+      warnings: createLogThrottle(clock, (line) => logger.warn(...line), { quiet_ms: 60_000, kinds_max: 64 }),
       progressLog: createLogThrottle(clock, (fields) => logger.info('catching up', fields), {
         quiet_ms: 2_000,
         kinds_max: 64,
@@ -176,7 +176,7 @@ function receiveMessage(state: MembersState, from: Member, message: MembershipMe
   if (message.type === 'name.claimed') return state.nameGuard.receive(from, message);
   const isOwn = 'to' in message && message.to === state.self.member.id;
   if (message.cluster !== state.cluster) {
-    if (isOwn && message.type === 'join.refused') state.warnings.note('foreign cluster', message.reason);
+    if (isOwn && message.type === 'join.refused') state.warnings.note('foreign cluster', [message.reason]);
   } else if (message.type === 'member.removed' && isOwn) retire(state);
   else if (message.type === 'learner.progressed') noteProgress(state, message.id, message.progress);
   else if (message.type === 'leave.requested' && message.term === state.serving && !state.removed.includes(from.id)) {
@@ -194,7 +194,7 @@ function answerJoin(state: MembersState, node: Member, request: JoinRequest): vo
     const reason =
       `the directory of ${node.name} belongs to cluster ${hex16(request.cluster)}, but ${state.self.member.name} ` +
       `is in cluster ${hex16(cluster)} of the same name: only an empty directory can join another cluster`;
-    state.warnings.note(`foreign ${to}`, reason);
+    state.warnings.note(`foreign ${to}`, [reason]);
     return peers.sendMembership({ type: 'join.refused', cluster, to, reason, final: false });
   }
   if (state.removed.includes(to)) return peers.sendMembership({ type: 'member.removed', cluster, to });

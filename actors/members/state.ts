@@ -51,7 +51,7 @@ export interface MembersState extends MembersInput {
   readonly actor: AnyActorRef;
   readonly machine: typeof changeMachine;
   readonly nameGuard: NameGuard;
-  readonly warnings: LogThrottle;
+  readonly warnings: LogThrottle<Parameters<NodePorts['logger']['warn']>>;
   readonly progressLog: LogThrottle<Record<string, unknown>>;
   /** The term this member serves as leader, or null. */
   serving: Term | null;

@@ -78,7 +78,7 @@ export function logUnknownMembers({ logger }: Pick<NodePorts, 'logger'>) {
   return (configuration: Configuration, from: Member): void => {
     if (!isStranger(configuration, from) || warned.has(from.id) || warned.size >= KINDS_MAX) return;
     warned.add(from.id);
-    logger.warn(strangerText(from));
+    logger.warn(strangerText(from), { code: 'name-claimed', member: from.name });
   };
 }
 

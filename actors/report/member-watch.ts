@@ -131,7 +131,7 @@ export class MemberWatch {
     else if (!hasNats) watched.heard_ms = this.#awake_ms;
     else if (this.#awake_ms - watched.heard_ms >= SILENT_TIMEOUTS * this.election_ms) {
       watched.isLoggedSilent = true;
-      this.ports.logger.warn('a member is silent', this.#logFields(watched));
+      this.ports.logger.warn('a member is silent', { ...this.#logFields(watched), code: 'member-silent' });
     }
   }
 

@@ -1,5 +1,6 @@
 /** Logs a node's trouble with NATS for all its connections together, and remembers what NATS refuses it. */
 import type { Clock } from '../../common/base/clock.js';
+import type { LogCode } from '../../common/log-codes.js';
 import type { LinkMeters, Refused } from '../../transport/ports/peers.js';
 import type { Logger } from '../ports.js';
 import { createLogThrottle, type LogThrottle } from '../stats/log-throttle.js';
@@ -25,10 +26,10 @@ export class NatsTrouble {
     private readonly clock: Clock,
     private readonly logger: Logger,
   ) {
-    const throttled = (what: string): LogThrottle =>
-      createLogThrottle(clock, (reason, times) => logger.warn(what, times === 1 ? { reason } : { reason, times }));
-    this.#refusalLog = throttled('NATS refuses');
-    this.#slowLog = throttled('NATS has dropped a slow connection');
+    const throttled = (code: LogCode, what: string): LogThrottle =>
+      createLogThrottle(clock, (reason, times) => logger.warn(what, { code, reason, ...(times > 1 && { times }) }));
+    this.#refusalLog = throttled('nats-refused', 'NATS refuses');
+    this.#slowLog = throttled('nats-slow-consumer', 'NATS has dropped a slow connection');
   }
 
   readonly refused: Refused = (kind, reason, trouble) => {
@@ -74,6 +75,6 @@ export class NatsTrouble {
   #beginOutage(reason: string): void {
     if (this.#unreachable_ms !== null) return;
     this.#unreachable_ms = Math.min(this.clock.now_ms(), ...this.#silent.values());
-    this.logger.warn('NATS is unreachable', { reason });
+    this.logger.warn('NATS is unreachable', { code: 'nats-unreachable', reason });
   }
 }

@@ -1,4 +1,5 @@
 /** Logs a slow disk, a full quota and full memory, each once when it begins and once when it ends. */
+import type { LogCode } from '../../common/log-codes.js';
 import { diskTrouble, fillsMemory, fillsQuota, MEMORY_WARNING_SHARE } from '../../common/operations/status.js';
 import type { Logger, NodePorts, NodeSettings } from '../ports.js';
 import { quotaUsed } from '../limits/quota.js';
@@ -12,14 +13,21 @@ export function logStorageTroubles(
   ports: Pick<NodePorts, 'kv' | 'limits' | 'logger' | 'vitals'>,
   { quota_bytes, election_ticks, tick_ms }: NodeSettings,
 ): (now_ms: number) => void {
-  const disk = lasting(ports.logger, 'the disk is slow', 'the disk is fast again');
-  const quota = lasting(ports.logger, 'the quota is full: puts are refused', 'the quota has space again');
+  const { logger } = ports;
+  const disk = lasting(logger, 'disk-slow', 'the disk is slow', 'the disk is fast again');
+  const quota = lasting(logger, 'quota-full', 'the quota is full: puts are refused', 'the quota has space again');
   const scarceMemory = lasting(
-    ports.logger,
+    logger,
+    'memory-low',
     'memory is nearly full: compact, delete keys or leases, or give the members more memory',
     'memory is no longer nearly full',
   );
-  const fullMemory = lasting(ports.logger, 'memory is full: the leader refuses puts', 'memory has space again');
+  const fullMemory = lasting(
+    logger,
+    'memory-full',
+    'memory is full: the leader refuses puts',
+    'memory has space again',
+  );
   let checked_ms = -Infinity;
   return (now_ms) => {
     if (now_ms - checked_ms < CHECK_EVERY_MS) return;
@@ -36,11 +44,11 @@ export function logStorageTroubles(
   };
 }
 
-function lasting(logger: Logger, begins: string, ends: string) {
+function lasting(logger: Logger, code: LogCode, begins: string, ends: string) {
   let span: { readonly first_ms: number; readonly last_ms: number } | null = null;
   return (now_ms: number, isPresent: boolean, figures: Record<string, number>): void => {
     if (isPresent) {
-      if (span === null) logger.warn(begins, figures);
+      if (span === null) logger.warn(begins, { code, ...figures });
       span = { first_ms: span?.first_ms ?? now_ms, last_ms: now_ms };
     } else if (span !== null && now_ms - span.last_ms >= CALM_MS) {
       logger.info(ends, { ...figures, lasted_ms: Math.round(span.last_ms - span.first_ms) });

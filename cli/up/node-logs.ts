@@ -6,8 +6,6 @@ import { dirname } from 'node:path';
 const FILE_BYTES_MAX = 8 * 1024 * 1024;
 
 const WARNING = 'warning: ';
-/** Every node is listed as a first member, so one that merely joins also gets this advice to replace it. */
-const ALREADY_FOUNDED = ' is in a cluster already, ';
 
 export class NodeLog {
   private size_bytes: number;
@@ -66,8 +64,9 @@ function worthSeeing(text: string, serves: boolean): string | undefined {
   if (text.startsWith('ready: ')) return undefined;
   const line = readLogLine(text);
   if (line === undefined) return text;
-  const { level, msg, fields } = line;
-  if (level !== 'error' && (level !== 'warn' || serves || msg.includes(ALREADY_FOUNDED))) return undefined;
+  const { level, msg, code, fields } = line;
+  // Every node is listed as an initial member, so a node that merely joins also logs that the cluster exists.
+  if (level !== 'error' && (level !== 'warn' || serves || code === 'cluster-exists')) return undefined;
   const more = Object.entries(fields).map(([key, value]) => `${key}: ${inWords(value)}`);
   return `${level === 'warn' ? WARNING : 'error: '}${msg}${more.length === 0 ? '' : ` (${more.join(', ')})`}`;
 }
@@ -77,13 +76,14 @@ const inWords = (value: unknown): string => (typeof value === 'string' ? value :
 interface LogLine {
   readonly level: unknown;
   readonly msg: string;
+  readonly code: unknown;
   readonly fields: Readonly<Record<string, unknown>>;
 }
 
 function readLogLine(text: string): LogLine | undefined {
   try {
-    const { level, msg, time: _time, name: _name, ...fields } = JSON.parse(text) as Record<string, unknown>;
-    return typeof msg === 'string' ? { level, msg, fields } : undefined;
+    const { level, msg, code, time: _time, name: _name, ...fields } = JSON.parse(text) as Record<string, unknown>;
+    return typeof msg === 'string' ? { level, msg, code, fields } : undefined;
   } catch {
     return undefined;
   }

@@ -54,6 +54,15 @@ const archive = field.optionalMap('archive', {
   abandoned: field.texts,
 });
 
+/** A log line. `code` and `member` are its fields of these names, which 0.3.0 does not send. */
+export const warningFields = {
+  code: field.text,
+  member: field.text,
+  text: field.text,
+  details: field.text,
+  advice: field.text,
+};
+
 export const report = message('report', {
   wall_ms: field.number,
   uptime_ms: field.number,
@@ -97,7 +106,5 @@ export const report = message('report', {
   settings: field.list(field.map('setting', { flag: field.text, value: field.text })),
   election_timeout_ms: field.number,
   /** The latest warnings and errors of its log, without repeats. `advice` may be empty. */
-  warnings: field.list(
-    field.map('warning', { age_ms: field.number, text: field.text, details: field.text, advice: field.text }),
-  ),
+  warnings: field.list(field.map('warning', { age_ms: field.number, ...warningFields })),
 });

@@ -56,6 +56,9 @@ export function planJoin(view: View, node: Member, { format, volunteers, peer_ur
   return addLearner(view, { id: node.id, name, auto_promote: true, ...(peer_urls.length > 0 && { peer_urls }) });
 }
 
+/** A refusal is sent as text, also between versions, so the beginning of this one must not change. */
+export const isNameTaken = (reason: string): boolean => /^quorate: the name \S+ belongs to member /.test(reason);
+
 function nameTaken(view: View, { id, name }: Member, volunteers: boolean): Plan {
   const advice = `choose another --name, or run \`quoratectl member replace ${name}\` to take its place`;
   if (!view.answered.has(id)) return refuseWith(`the name ${name} belongs to member ${hex16(id)}: ${advice}`);

@@ -2,6 +2,7 @@
 import { join } from 'node:path';
 import { field } from '../../common/fields/field.js';
 import { message } from '../../common/fields/message.js';
+import { warningFields } from '../../common/fields/report.js';
 import type { Value } from '../../common/decoding/msgpack-decode.js';
 import { readJson } from '../own-nats/files.js';
 
@@ -12,9 +13,7 @@ const lastRun = message('last run', {
   servers: field.text,
   /** The last starts, the newest last. All times are those of the wall clock. */
   starts: field.list(field.number),
-  warnings: field.list(
-    field.map('warning', { at_ms: field.number, text: field.text, details: field.text, advice: field.text }),
-  ),
+  warnings: field.list(field.map('warning', { at_ms: field.number, ...warningFields })),
   /** The last end that a process could note. A killed one leaves that of an earlier start, or 0. */
   ended_ms: field.number,
   exit_code: field.integer,

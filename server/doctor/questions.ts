@@ -19,6 +19,11 @@ export interface Addressed {
   readonly token?: string;
 }
 
+export type AddressOf = (op: Operation, token?: string) => Addressed;
+
+/** The pause before a request is repeated. An answer that takes longer counts as slow. */
+export const RETRY_MS = 100;
+
 export const failedFor = (error: unknown, reason: LinkError['reason']): boolean =>
   error instanceof LinkError && error.reason === reason;
 

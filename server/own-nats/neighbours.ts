@@ -97,7 +97,7 @@ export class Neighbours {
     const isNews = routes.avoid(urls);
     if (!isNews) return;
     const advice = 'upgrade that cluster, and take its address out of this one with `member update` or `member remove`';
-    logger.warn('a peer has drawn another key', { peer: name, urls, do: advice });
+    logger.warn('a peer has drawn another key', { code: 'peer-refused', peer: name, urls, do: advice });
     dropRoutes();
   }
 
@@ -133,6 +133,7 @@ export class Neighbours {
         const unlisted = this.#strangers.size > 0 && { not_in_initial_cluster: [...this.#strangers] };
         const missing = settings.initial_members.filter((name) => name !== settings.name && !this.#heard.has(name));
         logger.warn('waiting for the peer key', {
+          code: 'waiting-for-peer-key',
           heard: [...this.#heard.keys()],
           ...(missing.length > 0 && { missing }),
           ...unlisted,

@@ -12,7 +12,7 @@ const KINDS_MAX = 64;
  */
 const REFUSED_AGAIN_MS = { from: 1_500, to: 15_000 };
 
-type Complaint = readonly [text: string, fields: Record<string, string>];
+type Complaint = Parameters<Logger['warn']>;
 
 export interface ServerLog {
   add(line: string): void;
@@ -78,11 +78,13 @@ function complaintOf(said: string): Complaint | null {
   if (reason !== undefined) {
     // A starting node, or a health check, has tried whether the port is open.
     if (/EOF$|connection reset|broken pipe/.test(reason)) return null;
-    if (!/certificate|x509/.test(reason)) return ['the TLS handshake with a peer failed', { address, reason }];
+    if (!/certificate|x509/.test(reason))
+      return ['the TLS handshake with a peer failed', { code: 'peer-refused', address, reason }];
     const advice = 'give all members the same peer key and cluster name, or certificates of one CA for their peer URLs';
     // A client that was given the peer port may try only once. Operators search etcd's log for the words of `event`.
-    const text = /provide a certificate/.test(reason) ? 'a caller at the peer port has shown no certificate' : REFUSED;
-    return [text, { event: 'rejected connection on peer endpoint', address, reason, do: advice }];
+    const fields = { event: 'rejected connection on peer endpoint', address, reason, do: advice };
+    if (/provide a certificate/.test(reason)) return ['a caller at the peer port has shown no certificate', fields];
+    return [REFUSED, { code: 'peer-refused', ...fields }];
   }
   const peer = LOGIN_FAILED.exec(said)?.[1];
   if (peer !== undefined) {
@@ -91,10 +93,10 @@ function complaintOf(said: string): Complaint | null {
     const advice =
       'if one cluster lists an address of the other, correct that with `member update` or `member remove`. ' +
       'If they should be one cluster, see "Two clusters" in docs/own-nats.md';
-    return [FOREIGN, { address: peer, do: advice }];
+    return [FOREIGN, { code: 'peer-refused', address: peer, do: advice }];
   }
   const dial = /^Error trying to connect to route[^:]*: (.*)/.exec(said)?.[1];
-  if (dial !== undefined) return ['a peer cannot be reached', { reason: dial }];
+  if (dial !== undefined) return ['a peer cannot be reached', { code: 'peer-unreachable', reason: dial }];
   const reload = /^Failed to reload server configuration: (.*)/.exec(said)?.[1];
   if (reload === undefined) return ['the NATS server reports', { said }];
   return ['the NATS server refuses to reload, and keeps its former routes and certificates', { reason: reload }];

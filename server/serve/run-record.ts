@@ -44,7 +44,7 @@ class RunRecord {
   /** A logger that also keeps the latest lines that tell of trouble. */
   recording(logger: Logger): Logger {
     const at = (level: keyof Logger) => (text: string, fields: Fields) => {
-      const isTrouble = level !== 'info' || text.startsWith('waiting ');
+      const isTrouble = level !== 'info' || fields?.code === 'waiting-for-members';
       if (isTrouble) this.#note(textOf(text), fields);
       logger[level](text, fields);
     };
@@ -57,11 +57,14 @@ class RunRecord {
   }
 
   #note(text: string, fields: Fields): void {
-    const { do: advice, ...rest } = plain(fields);
-    const details = Object.entries(rest).map(([name, value]) => `${name}: ${textOf(value)}`);
-    const warning = { at_ms: realClock.wall_ms(), text, details: textOf(details.join(', ')), advice: textOf(advice) };
+    // `doctor` takes a line without a code for one of an older version, and goes by its text.
+    const { code = 'other', do: advice, ...rest } = plain(fields);
+    const pairs = Object.entries(rest).map(([name, value]) => `${name}: ${textOf(value)}`);
+    const details = textOf(pairs.join(', '));
+    const texts = { code: textOf(code), member: textOf(rest['member']), text, details, advice: textOf(advice) };
+    const warning = { at_ms: realClock.wall_ms(), ...texts };
     // A warning that is repeated replaces its earlier entry.
-    const gist = withoutNumbers(warning.details);
+    const gist = withoutNumbers(details);
     const variants = this.#run.warnings.filter((each) => each.text === text && withoutNumbers(each.details) !== gist);
     const latestVariants = variants.slice(-(VARIANTS_MAX - 1));
     const kept = this.#run.warnings.filter((each) => each.text !== text || latestVariants.includes(each));

@@ -24,6 +24,7 @@ test('all of it is in the file; warnings and last words are shown until the node
   const log = new NodeLog('n1', file, false, new Set(), show);
   const begin = [
     line('info', 'role', { from: 'follower' }),
+    line('warn', 'in any words', { code: 'cluster-exists' }),
     line('warn', 'the data directory is in memory', { directory: '/tmp/x', times: 2 }),
     'quorate serve: --name is missing',
     'ready: node n1, cluster quorate',

@@ -20,7 +20,7 @@ const whyUnreached: Rule = (view) => {
 };
 
 const noAnswer: Rule = (view) => {
-  const { no_connection, denied, mute, has_read } = view;
+  const { no_connection, denied, unresponsive, has_read } = view;
   if (no_connection !== null) return noConnection(view);
   if (has_read) {
     const what = 'no member gave its status, so nothing else was examined';
@@ -30,15 +30,15 @@ const noAnswer: Rule = (view) => {
   }
   if (denied.length > 0)
     return [down('missing-permission', 'NATS does not let this client reach the members', permissionFor(denied))];
-  return mute.length > 0 || view.has_subscribers ? muteCluster(view) : noCluster(view);
+  return unresponsive.length > 0 || view.has_silent_subscribers ? muteCluster(view) : noCluster(view);
 };
 
-const muteCluster: Rule = ({ mute, cluster_name }) => [
+const muteCluster: Rule = ({ unresponsive, cluster_name }) => [
   down('mute-node', 'members are connected to NATS, but none answers', {
-    members: namesOf(mute),
+    members: namesOf(unresponsive),
     evidence:
-      mute.length > 0
-        ? mute.map(({ name, reason }) => `${name}: ${reason}`)
+      unresponsive.length > 0
+        ? unresponsive.map(({ name, reason }) => `${name}: ${reason}`)
         : [`NATS passes requests for "${cluster_name}" on, and no answer comes`],
     remedy: [
       'see whether their processes are paused, swapped out or without processor time; let them go on, or restart them',
@@ -119,12 +119,12 @@ const loginFailed: Rule = ({ login_failure }) =>
 
 /** A member that gives no status is judged by whether the leader hears it. */
 const muteNodes: Rule = (view) => {
-  const { mute, members, answers } = view;
+  const { unresponsive, members, answers } = view;
   const refused = refusedByNats(view).flatMap((finding) => finding.members);
   const known = [...namesOf(members), ...answers.map(({ status }) => status.name), ...refused];
   // Without the member list, such a node may be a member that is too busy to answer.
   const cure = members.length > 0 ? 'stop it if it is not meant to be a member' : `if it is busy: ${OVERLOADED}`;
-  return mute
+  return unresponsive
     .filter(({ name }) => !known.includes(name))
     .map(({ name, reason }) =>
       warning('mute-node', `${name} runs under this cluster's name, but gives no status`, {

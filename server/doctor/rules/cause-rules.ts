@@ -2,16 +2,11 @@
 import { listed } from '../../../common/text/amounts.js';
 import { type ClusterView, namesOf, type Rule, warning } from './cluster-view.js';
 import type { Finding } from './examination.js';
-import { adviceIn, lineOf, type Logged, recentlyLogged } from './logged.js';
-import { RESTORED_BESIDE_CLUSTER, stoppedNode, waitingNode } from './node-rules.js';
+import { adviceIn, claimedName, hasCode, lineOf, type Logged, recentlyLogged } from './logged.js';
+import { stoppedNode, waitingNode } from './node-rules.js';
 
 /** A node logs a lasting refusal by NATS every ten seconds. */
 const REFUSAL_LOGGED_WITHIN_MS = 30_000;
-const REFUSED_PEER = /^(a peer (has|is|belongs) |the TLS handshake with a peer)/;
-/** What a member logs of a node that has a member's name and another identity. The group is that name. */
-const NAMESAKE = /^(?:a process with an empty data directory asks to be|\S+ may not join: .*?the name) ([\w.-]+)[; ]/;
-/** What that node logs itself. */
-const NAME_IS_TAKEN = /this data directory of \S+ is new|the name \S+ belongs to member/;
 
 /** What shows that NATS refuses a node something. Only the first source that has seen the node counts. */
 function refusalsOf(view: ClusterView, name: string): readonly string[] {
@@ -21,18 +16,18 @@ function refusalsOf(view: ClusterView, name: string): readonly string[] {
   const isInService = answer !== undefined && view.has_read && !namesOf(view.absent).includes(name);
   if (isInService && admitted.length === 0) return [];
   const logged = recentlyLogged(view).filter(
-    (each) => each.name === name && each.text === 'NATS refuses' && each.age_ms < REFUSAL_LOGGED_WITHIN_MS,
+    (each) => each.name === name && hasCode(each, 'nats-refused') && each.age_ms < REFUSAL_LOGGED_WITHIN_MS,
   );
   if (logged.length > 0) return logged.map(lineOf);
   // A paused node answers nothing, and NATS keeps its subscriptions.
-  if (namesOf(view.mute).includes(name) && view.gone.includes(name)) {
+  if (namesOf(view.unresponsive).includes(name) && view.disconnected.includes(name)) {
     return [`${name} answers service discovery, but has no subscription for requests; its log names the subject`];
   }
   return admitted.map((error) => `${name}: ${error}`);
 }
 
 export const refusedByNats: Rule = (view) => {
-  const nodes = [...view.own.map(({ status }) => status), ...view.mute, ...(view.local ? [view.local] : [])];
+  const nodes = [...view.own.map(({ status }) => status), ...view.unresponsive, ...(view.local ? [view.local] : [])];
   const members = [...new Set(namesOf(nodes))].filter((name) => refusalsOf(view, name).length > 0).sort();
   if (members.length === 0) return [];
   const evidence = members.flatMap((name) => refusalsOf(view, name));
@@ -60,7 +55,7 @@ function cureOfRefusedPeer(refusals: readonly Logged[]): readonly string[] {
 }
 
 export const refusedPeer: Rule = (view) => {
-  const refusals = recentlyLogged(view).filter(({ text }) => REFUSED_PEER.test(text));
+  const refusals = recentlyLogged(view).filter((each) => hasCode(each, 'peer-refused'));
   const [first] = refusals;
   const hasAllMembers = view.absent.length === 0 && view.members.every(({ state }) => state !== 'unstarted');
   if (first === undefined || (view.has_read && hasAllMembers)) return [];
@@ -114,12 +109,12 @@ function signsOfNamesake(view: ClusterView, name: string): readonly string[] {
   const { local } = view;
   const isLocal = local?.name === name && local.is_running && !local.is_member;
   // The members take a restored directory for an empty one.
-  if (isLocal && local.warnings.some(({ text }) => RESTORED_BESIDE_CLUSTER.test(text))) return [];
+  if (isLocal && local.warnings.some((each) => hasCode(each, 'restored-beside-cluster'))) return [];
   // A line from before the member fell silent is about an earlier trouble.
   const silent_ms = view.members.find((member) => member.name === name)?.silent_ms ?? 0;
   const logged = recentlyLogged(view)
     .filter(({ age_ms }) => age_ms <= silent_ms + view.election_timeout_ms)
-    .filter(({ text }) => NAMESAKE.exec(text)?.[1] === name);
+    .filter((each) => claimedName(each) === name);
   return [
     ...(isLocal ? [`the node of this data directory is named ${name}, and is in no cluster`] : []),
     ...logged.map(lineOf),
@@ -127,10 +122,10 @@ function signsOfNamesake(view: ClusterView, name: string): readonly string[] {
 }
 
 /** Without the member list, only the log of the caller's node shows that it has the name of a missing member. */
-function emptiedLocalMember({ local, own, mute }: ClusterView): readonly string[] {
+function emptiedLocalMember({ local, own, unresponsive }: ClusterView): readonly string[] {
   if (!local?.is_running || local.is_member) return [];
-  const running = namesOf([...own.map(({ status }) => status), ...mute]);
-  const isTaken = local.warnings.some(({ text, details }) => NAME_IS_TAKEN.test(`${text} ${details}`));
+  const running = namesOf([...own.map(({ status }) => status), ...unresponsive]);
+  const isTaken = local.warnings.some((each) => hasCode(each, 'cluster-exists', 'name-taken'));
   return isTaken && !running.includes(local.name) ? [local.name] : [];
 }
 
@@ -138,7 +133,7 @@ function emptiedLocalMember({ local, own, mute }: ClusterView): readonly string[
 export function emptiedMembers(view: ClusterView): readonly string[] {
   if (view.members.length === 0) return emptiedLocalMember(view);
   const names = namesOf(view.members);
-  const missing = namesOf(view.absent).filter((name) => view.gone.includes(name));
+  const missing = namesOf(view.absent).filter((name) => view.disconnected.includes(name));
   const unreplaced = missing.filter((name) => names.indexOf(name) === names.lastIndexOf(name));
   return unreplaced.filter((name) => signsOfNamesake(view, name).length > 0);
 }

@@ -20,7 +20,7 @@ export interface ClusterView extends Examination {
   /** Undefined if that leader is only followed, and there is no member list. */
   readonly leader_name: string | undefined;
   /** NATS says that the leader is not connected. */
-  readonly is_leader_gone: boolean;
+  readonly is_leader_disconnected: boolean;
   /** A read was answered, or a leader within reach was seen to commit while the read waited. */
   readonly is_serving: boolean;
   /** With the leader's figures for each, if it gave a report. */
@@ -51,22 +51,22 @@ export function viewOf(examination: Examination): ClusterView {
   const term = Math.max(0, ...own.map(({ status }) => status.raft_term));
   const leader = own.find(({ status }) => status.role === 'leader' && status.raft_term === term);
   const best = leader?.report ?? highest(reports, ({ status }) => status.raft_index)?.report;
-  const members: ClusterView['members'] = best?.members ?? examination.listed;
+  const members: ClusterView['members'] = best?.members ?? examination.member_list;
   const voters = members.filter(({ state }) => state === 'voter');
   const election_timeout_ms = best?.election_timeout_ms ?? USUAL_ELECTION_TIMEOUT_MS;
   const follower = own.find(({ status }) => status.raft_term === term && status.leader !== 0n);
   const leader_id = leader?.id ?? follower?.status.leader;
   const leader_name = leader?.status.name ?? members.find(({ id }) => id === leader_id)?.name;
-  const is_leader_gone = leader_name !== undefined && examination.gone.includes(leader_name);
-  const isCommitting = leader_id !== undefined && !is_leader_gone && examination.has_commits === true;
+  const is_leader_disconnected = leader_name !== undefined && examination.disconnected.includes(leader_name);
+  const isCommitting = leader_id !== undefined && !is_leader_disconnected && examination.has_commits === true;
   // The leader's word counts before the caller's: a busy member may answer the caller late.
   const isAbsent = ({ id, name, state, silent_ms = 0 }: ClusterView['members'][number]): boolean => {
     const hasAnswered = own.some((answer) => answer.id === id);
     if (state === 'unstarted') return false;
-    if (id === leader_id) return is_leader_gone;
+    if (id === leader_id) return is_leader_disconnected;
     if (!leader?.report) return !hasAnswered;
     // A new leader has not missed anybody yet. A node that joins serves clients only later.
-    if (!hasAnswered && state !== 'joining' && examination.gone.includes(name)) return true;
+    if (!hasAnswered && state !== 'joining' && examination.disconnected.includes(name)) return true;
     return silent_ms >= (hasAnswered ? SILENT_TIMEOUTS : 1) * election_timeout_ms;
   };
   return {
@@ -77,7 +77,7 @@ export function viewOf(examination: Examination): ClusterView {
     leader,
     has_leader: leader_id !== undefined,
     leader_name,
-    is_leader_gone,
+    is_leader_disconnected,
     is_serving: examination.has_read || isCommitting,
     members,
     voters,

@@ -81,7 +81,7 @@ function verdictOf(view: ClusterView, findings: readonly Finding[]): string {
 }
 
 function factsOf(view: ClusterView, findings: readonly Finding[]): readonly string[] {
-  const { leader, own, reports, nats, is_limited } = view;
+  const { leader, own, reports, nats, is_report_denied } = view;
   const status = (leader ?? own[0])?.status;
   if (status === undefined) return isAtSite(view) ? siteFacts(view) : [];
   const quota = status.db_size_quota > 0 ? ` of ${sizeText(status.db_size_quota)}` : '';
@@ -107,6 +107,8 @@ function factsOf(view: ClusterView, findings: readonly Finding[]): readonly stri
     ...(reports[0] && !findings.some(({ kind }) => kind === 'quota') ? largestPrefixes(reports[0].report) : []),
     ...(findings.some(isBusyClient) ? [] : busiestClient(view)),
     ...restrictionOf(view),
-    ...(is_limited ? ['not all was examined: that takes the role root (--user), and a login takes a quorum'] : []),
+    ...(is_report_denied
+      ? ['not all was examined: that takes the role root (--user), and a login takes a quorum']
+      : []),
   ];
 }

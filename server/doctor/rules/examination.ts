@@ -12,16 +12,16 @@ export interface LocalNode {
   readonly name: string;
   readonly is_running: boolean;
   readonly has_own_nats: boolean;
-  /** It has founded or joined a cluster. */
+  /** It has created or joined a cluster. */
   readonly is_member: boolean;
   readonly start_ages_ms: readonly number[];
-  /** The last end that it has noted. */
+  /** The last exit that it has recorded. */
   readonly end: { readonly age_ms: number; readonly exit_code: number; readonly error: string } | null;
-  /** It does not run, and has noted no end since its last start. */
+  /** It does not run, and has recorded no exit since its last start. */
   readonly was_killed: boolean;
   readonly warnings: readonly LoggedWarning[];
   readonly disk_free_bytes: number | null;
-  /** The peer URLs of those that gave no answer, and what a dial found. */
+  /** The peer URLs of the members that did not answer, and what connecting to each showed. */
   readonly peers: readonly {
     readonly name: string;
     readonly url: string;
@@ -37,8 +37,8 @@ export interface MemberAnswer {
   readonly report: MemberReport | null;
   /** Its limits. Null if its version has none, and undefined if they were not seen. */
   readonly usage?: Usage | null | undefined;
-  /** It does not know the request for a report. */
-  readonly is_earlier: boolean;
+  /** Its version does not know the request for a report. */
+  readonly predates_reports: boolean;
   /** By how much its clock is ahead of the caller's at least, or behind if below 0. The round trip is taken off. */
   readonly clock_offset_ms: number;
 }
@@ -62,14 +62,14 @@ export interface Examination {
   /** The other clusters that answer at these servers. Null: NATS denies service discovery. */
   readonly other_clusters: readonly string[] | null;
   /** The member list of any one member, for callers that get no reports. Empty if there is none. */
-  readonly listed: readonly Pick<Peer, 'id' | 'name' | 'state'>[];
+  readonly member_list: readonly Pick<Peer, 'id' | 'name' | 'state'>[];
   readonly answers: readonly MemberAnswer[];
   /** Nodes that service discovery lists under this cluster's name, but that gave no status, and why. */
-  readonly mute: readonly { readonly name: string; readonly reason: string }[];
-  /** Listed members of which NATS says that they are not connected. */
-  readonly gone: readonly string[];
-  /** A request to all members was neither answered nor returned by NATS: somebody subscribes, and is silent. */
-  readonly has_subscribers: boolean;
+  readonly unresponsive: readonly { readonly name: string; readonly reason: string }[];
+  /** Members for which NATS reports "no responders". */
+  readonly disconnected: readonly string[];
+  /** A request on the cluster's subjects got neither an answer nor "no responders". */
+  readonly has_silent_subscribers: boolean;
   /** No member answers, but nodes of this name listen for each other: they are in no cluster yet. */
   readonly has_waiting_nodes: boolean;
   /** Whether a linearizable read was answered, which takes a leader and a quorum. A refusal for rights is an answer. */
@@ -83,7 +83,7 @@ export interface Examination {
   /** The load by client, user and prefix, if the caller may see all of it. */
   readonly top?: Top | undefined;
   /** Reports were withheld because the caller is not root, or NATS denies their subject. */
-  readonly is_limited: boolean;
+  readonly is_report_denied: boolean;
   /** Why the cluster refused the caller's password or token; empty if it did not. */
   readonly login_failure: string;
   /** Subjects that clients use and the examination does not, if they were tried. */

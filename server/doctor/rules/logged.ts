@@ -1,17 +1,54 @@
 /** The warnings that the nodes have logged lately, as evidence for other rules. */
+import type { LogCode } from '../../../common/log-codes.js';
 import type { LoggedWarning } from '../../../common/operations/status.js';
 import { durationText } from '../../../common/text/durations.js';
 import type { ClusterView } from './cluster-view.js';
 
 /** A node logs a lasting trouble with a peer once a minute, so a trouble that lasts has a line this young. */
 const RECENT_MS = 150_000;
-/** Every restart of a member causes these warnings, and other rules see whether they last. */
+/** These are common while a member starts or restarts, and other rules see whether they last. */
 const PASSING =
-  /^(waiting |no leader|a member is silent|a peer cannot|the disk is slow|the quota is full|memory is |NATS )/;
+  /^(waiting|nats|memory)-|^(name-taken|leader-lost|member-silent|peer-unreachable|disk-slow|quota-full)$/;
 /** These end when the node enters a cluster. Until then another rule has the remedy. */
-const BEFORE_ENTERING = /is in a cluster already|must restore the same file|all must list the same/;
-/** The details of the refusals that `doctor` itself causes when it runs without the role root. */
+const BEFORE_ENTERING = /^(cluster-exists|restored-beside-cluster|restored-states-differ|member-lists-differ)$/;
+/** The fields of the refusals that `doctor` itself causes when it runs without the role root. */
 const OWN_REQUEST = /^op: (maintenance\.(report|usage|traffic)|cluster\.list),/;
+
+/** Versions up to 0.3.0 log no codes, so their lines are known by their text. The first row that matches counts. */
+const RELEASED_TEXTS: readonly (readonly [RegExp, LogCode])[] = [
+  [/^waiting to join .*the name \S+ belongs to member/, 'name-taken'],
+  [/^waiting to join/, 'waiting-to-join'],
+  [/^waiting for a NATS/, 'waiting-for-nats'],
+  [/^waiting for the peer key/, 'waiting-for-peer-key'],
+  [/^waiting /, 'waiting-for-members'],
+  [/a restored directory joins none/, 'restored-beside-cluster'],
+  [/is in a cluster already/, 'cluster-exists'],
+  [/must restore the same file/, 'restored-states-differ'],
+  [/all must list the same/, 'member-lists-differ'],
+  [/^two data directories answer to the name/, 'duplicate-name'],
+  [/^(a process with an empty data directory asks|\S+ may not join: quorate: the name)/, 'name-claimed'],
+  [/^no leader/, 'leader-lost'],
+  [/^a member is silent/, 'member-silent'],
+  [/^a peer cannot/, 'peer-unreachable'],
+  [/^(a peer (has|is|belongs) |the TLS handshake with a peer)/, 'peer-refused'],
+  [/^NATS refuses/, 'nats-refused'],
+  [/^NATS has dropped/, 'nats-slow-consumer'],
+  [/^NATS /, 'nats-unreachable'],
+  [/^the disk is slow/, 'disk-slow'],
+  [/^the quota is full/, 'quota-full'],
+];
+
+const codeOf = ({ code, text, details }: LoggedWarning): string =>
+  code || (RELEASED_TEXTS.find(([pattern]) => pattern.test(`${text} ${details}`))?.[1] ?? 'other');
+
+export const hasCode = (warning: LoggedWarning, ...codes: readonly LogCode[]): boolean =>
+  codes.some((code) => code === codeOf(warning));
+
+/** The member whose name a new node claims, if the line is about that. */
+export function claimedName(warning: LoggedWarning): string | undefined {
+  if (!hasCode(warning, 'name-claimed')) return undefined;
+  return warning.member || /(?:asks to be|the name) ([\w.-]+)[; ]/.exec(warning.text)?.[1];
+}
 
 /** A warning, with the name of the node that logged it. */
 export interface Logged extends LoggedWarning {
@@ -39,6 +76,6 @@ export function recentlyLogged({ reports, local }: ClusterView): readonly Logged
 /** The lines that are printed beside the findings, because they may name a cause that no rule knows. */
 export const loggedLines = (view: ClusterView): readonly string[] =>
   recentlyLogged(view)
-    .filter(({ text }) => !view.has_read || !(PASSING.test(text) || BEFORE_ENTERING.test(text)))
+    .filter((each) => !view.has_read || !(PASSING.test(codeOf(each)) || BEFORE_ENTERING.test(codeOf(each))))
     .filter(({ details }) => !OWN_REQUEST.test(details))
     .map(lineOf);

@@ -1,9 +1,10 @@
 /** Rules about the node of the caller's data directory, which may answer nobody. */
+import type { LogCode } from '../../../common/log-codes.js';
 import { listed, sizeText } from '../../../common/text/amounts.js';
 import { durationText } from '../../../common/text/durations.js';
 import { type ClusterView, down, isCallersTrouble, namesOf, type Rule } from './cluster-view.js';
 import type { LocalNode } from './examination.js';
-import { adviceIn, lineOf } from './logged.js';
+import { adviceIn, hasCode, lineOf } from './logged.js';
 
 const RESTARTS_WITHIN_MS = 600_000;
 const FULL_DISK_BYTES = 64 * 1024 * 1024;
@@ -21,7 +22,7 @@ export function peerPorts(local: LocalNode | undefined, member?: string): string
   return peers.map(({ name, url, port }) => `the peer URL of ${name}, ${url}, ${PORT_STATES[port]}`);
 }
 
-function lastEnd({ start_ages_ms, end, was_killed }: LocalNode): string[] {
+function exitEvidence({ start_ages_ms, end, was_killed }: LocalNode): string[] {
   const lines: string[] = [];
   if (was_killed) {
     lines.push('it noted no end: it was killed, has crashed, or its machine went down');
@@ -63,7 +64,7 @@ export const stoppedNode: Rule = (view) => {
   const { local, answers } = view;
   if (local === undefined || local.is_running || hasAnswered(view, local.name)) return [];
   const { name, disk_free_bytes, peers } = local;
-  const evidence = lastEnd(local);
+  const evidence = exitEvidence(local);
   const remedy = cureOf(local);
   if (disk_free_bytes !== null && disk_free_bytes < FULL_DISK_BYTES) {
     evidence.push(`its disk has ${sizeText(disk_free_bytes)} left`);
@@ -80,33 +81,31 @@ export const stoppedNode: Rule = (view) => {
 
 /** The node runs, and has not begun to answer clients. One that is subscribed and silent is left to other rules. */
 function isWaiting(view: ClusterView, { name, is_running, is_member }: LocalNode): boolean {
-  const { answers, mute, members, gone } = view;
-  if (!is_running || isCallersTrouble(view) || view.has_subscribers) return false;
-  if (hasAnswered(view, name) || namesOf(mute).includes(name)) return false;
+  const { answers, unresponsive, members, disconnected } = view;
+  if (!is_running || isCallersTrouble(view) || view.has_silent_subscribers) return false;
+  if (hasAnswered(view, name) || namesOf(unresponsive).includes(name)) return false;
   if (answers.length === 0 || !is_member) return true;
-  return namesOf(members).includes(name) && gone.includes(name);
+  return namesOf(members).includes(name) && disconnected.includes(name);
 }
 
-export const RESTORED_BESIDE_CLUSTER = /a restored directory joins none/;
-
-/** What machines/cluster-bootstrap.ts logs if the other first members contradict a node, and the remedy. */
-const CONFLICTS: readonly (readonly [logged: RegExp, remedy: string])[] = [
+/** What a node logs if the other initial members contradict it, and the remedy. */
+const CONFLICTS: readonly (readonly [LogCode, remedy: string])[] = [
   [
-    /must restore the same file/,
+    'restored-states-differ',
     'restore the same file, with the same --bump-revision, for each listed member: stop those that differ, move ' +
       'their data directories away, and restore and start them (docs/disaster-recovery.md)',
   ],
   [
-    RESTORED_BESIDE_CLUSTER,
+    'restored-beside-cluster',
     'to finish the restore: stop the old members, and restore them too (docs/disaster-recovery.md). To keep the ' +
       'cluster that they form: start this node on its old data directory, or replace it (docs/members.md)',
   ],
-  [/all must list the same/, 'give all first members the same --initial-members, and restart those that differ'],
-  [/^two data directories answer to the name/, 'stop one of the two nodes, or give it a --name of its own'],
+  ['member-lists-differ', 'give all first members the same --initial-members, and restart those that differ'],
+  ['duplicate-name', 'stop one of the two nodes, or give it a --name of its own'],
 ];
 
 const curesOfConflicts = ({ warnings }: LocalNode): string[] =>
-  CONFLICTS.filter(([logged]) => warnings.some(({ text }) => logged.test(text))).map(([, remedy]) => remedy);
+  CONFLICTS.filter(([code]) => warnings.some((each) => hasCode(each, code))).map(([, remedy]) => remedy);
 
 /** How a node gets into a cluster depends on whether there is one. */
 function wayIn({ answers }: ClusterView, local: LocalNode): string[] {
@@ -129,7 +128,7 @@ export const waitingNode: Rule = (view) => {
   if (local === undefined || !isWaiting(view, local)) return [];
   const { name, is_member, warnings, peers, end } = local;
   const evidence = [...peerPorts(local), ...warnings.map((each) => lineOf({ ...each, name }))];
-  if (end !== null && end.exit_code !== 0) evidence.push(...lastEnd(local));
+  if (end !== null && end.exit_code !== 0) evidence.push(...exitEvidence(local));
 
   const remedy: string[] = [];
   const unreached = [...new Set(namesOf(peers.filter(({ port }) => port !== 'open')))];

@@ -16,9 +16,10 @@ const IF_MACHINES_ARE_LOST = 'if you find their machines or disks lost for good,
 
 /** Whether anything shows that a member that gave no status still runs on its data. */
 export function seemsToRun(view: ClusterView, name: string): boolean {
-  const { gone, mute, local } = view;
+  const { disconnected, unresponsive, local } = view;
   if (emptiedMembers(view).includes(name)) return false;
-  if (!gone.includes(name) || namesOf(mute).includes(name) || wrongKeys(view).includes(name)) return true;
+  if (!disconnected.includes(name) || namesOf(unresponsive).includes(name) || wrongKeys(view).includes(name))
+    return true;
   if (local === undefined) return false;
   if (local.name === name) return local.is_running;
   return local.peers.some((peer) => peer.name === name && peer.port === 'open');
@@ -27,7 +28,7 @@ export function seemsToRun(view: ClusterView, name: string): boolean {
 export function whyAbsent(view: ClusterView, name: string): string {
   const hasAnswered = view.own.some(({ status }) => status.name === name);
   if (hasAnswered) return 'answers this client, but the leader does not hear it';
-  if (view.gone.includes(name)) return 'is not connected to NATS as a member, as seen from here';
+  if (view.disconnected.includes(name)) return 'is not connected to NATS as a member, as seen from here';
   return 'gives this client no status, and may be paused or overloaded';
 }
 
@@ -64,7 +65,7 @@ function unansweredLeader(view: ClusterView): Finding {
   const { leader_name: name } = view;
   const subject = name === undefined ? 'the leader' : `the leader ${name}`;
   const cures = curesOf(view);
-  const guesses = view.is_leader_gone
+  const guesses = view.is_leader_disconnected
     ? ['ask again, as it may have just ended; if it runs, see to the routes between the NATS servers, and read its log']
     : [OVERLOADED, `if the process of ${subject} is paused, let it go on, or restart it on its data directory`];
   const remedy = cures.length > 0 ? cures : guesses;
@@ -89,7 +90,7 @@ function unknownMembersMissing(view: ClusterView): Finding {
     `start the members other than ${listed(names)} again, on their old data directories: nothing is lost`,
     LOOK_THERE,
   ];
-  if (view.mute.length === 0) remedy.push(IF_MACHINES_ARE_LOST);
+  if (view.unresponsive.length === 0) remedy.push(IF_MACHINES_ARE_LOST);
   return down('no-quorum', `no leader, and only ${listed(names)} ${plural(names.length, 'answers', 'answer')}`, {
     evidence: [...rolesOf(view), ...peerPorts(view.local), 'the member list takes a login, and that a quorum'],
     remedy,
@@ -144,6 +145,6 @@ export const noQuorum: Rule = (view) => {
   const hasEnoughVoters = voters.length - absentVoters(view).length >= quorum;
   if (hasEnoughVoters) return [has_leader ? unansweredLeader(view) : noElection(view)];
   // That members do not answer the caller says little beside a leader that runs, unless that leader misses them too.
-  const mayBeLoad = has_leader && !view.is_leader_gone && !leader?.report;
+  const mayBeLoad = has_leader && !view.is_leader_disconnected && !leader?.report;
   return [mayBeLoad ? unansweredLeader(view) : votersMissing(view)];
 };

@@ -15,7 +15,9 @@ const departed = (why: string, ...terms: number[]) =>
 const ALL = ['n1', 'n2', 'n3'];
 const ONE_SERVER = { is_clustered: false, is_local: true, is_open: false };
 const refusing = (reason: string): Changes => ({ down: ALL, top: { no_connection: { is_refused: true, reason } } });
-const logs = (text: string, details = '') => ({ warnings: [{ age_ms: 5_000, text, details, advice: '' }] });
+const logs = (text: string, details = '') => ({
+  warnings: [{ age_ms: 5_000, code: '', member: '', text, details, advice: '' }],
+});
 const localNode = (port: LocalNode['peers'][number]['port'], changes: Partial<LocalNode> = {}): LocalNode => ({
   ...{ name: 'n3', is_running: true, has_own_nats: true, is_member: true, start_ages_ms: [], end: null },
   ...{ was_killed: false, warnings: [], disk_free_bytes: null },
@@ -50,28 +52,28 @@ const troubles: readonly (readonly [kind: string, changes: Changes, text: RegExp
     { down: ALL, top: { local: localNode('unresolved', { is_member: false }) } },
     /n1:2380, has a host name that does not resolve/,
   ],
-  ['mute-node', { down: ALL, top: { has_read: true, has_subscribers: true } }, /serves, but no member gave/],
+  ['mute-node', { down: ALL, top: { has_read: true, has_silent_subscribers: true } }, /serves, but no member gave/],
   ['no-such-cluster', { down: ['n1', 'n2', 'n3'], top: { other_clusters: ['orders'] } }, /--cluster-name orders/],
   ['missing-permission', { down: ['n1', 'n2', 'n3'], top: { denied: ['publish to q.x'] } }, /may not publish to q\.x/],
   ['missing-permission', { reports: { n2: { nats_refusals: ['subscription to q.>'] } } }, /refuses n2.*q\.>/],
   [
     'no-quorum',
-    { down: ['n1', 'n2'], top: { has_read: false, gone: ['n1', 'n2'], nats: ONE_SERVER } },
+    { down: ['n1', 'n2'], top: { has_read: false, disconnected: ['n1', 'n2'], nats: ONE_SERVER } },
     /does not serve.*n1 and n2 are missing.*start n3 with --force-new-cluster 0+7/,
   ],
   [
     'no-quorum',
-    { down: ['n1', 'n2'], answers: { n3: { report: null } }, top: { has_read: false, listed: [] } },
+    { down: ['n1', 'n2'], answers: { n3: { report: null } }, top: { has_read: false, member_list: [] } },
     /only n3 answers/,
   ],
   ['not-formed', { down: ['n1', 'n2', 'n3'], top: { has_waiting_nodes: true } }, /--initial-members/],
-  ['mute-node', { down: ['n1', 'n2', 'n3'], top: { has_subscribers: true } }, /cannot be reached.*paused/],
+  ['mute-node', { down: ['n1', 'n2', 'n3'], top: { has_silent_subscribers: true } }, /cannot be reached.*paused/],
   ['cut-off-server', { top: { cut_off_servers: ['c:4222'] } }, /serves, but the NATS server c:4222 is cut off/],
   ['overlapping-stream', { top: { streams: ['KEPT'] } }, /the JetStream stream KEPT stores/],
   ['etcd-api-disconnected', { reports: { n2: { etcd_api_trouble: 'not connected' } } }, /the etcd API of n2 cannot/],
-  ['mute-node', { top: { mute: [{ name: 'n9', reason: 'no answer in time' }] } }, /serves, but n9 runs/],
+  ['mute-node', { top: { unresponsive: [{ name: 'n9', reason: 'no answer in time' }] } }, /serves, but n9 runs/],
   ['login-failed', { top: { login_failure: 'wrong password' } }, /--password/],
-  ['versions-differ', { answers: { n3: { report: null, is_earlier: true } } }, /n3: 0\.1\.0, an earlier build/],
+  ['versions-differ', { answers: { n3: { report: null, predates_reports: true } } }, /n3: 0\.1\.0, an earlier build/],
   ['no-leader', { statuses: { n1: { role: 'follower' } }, top: { has_read: false } }, /no leader is elected/],
   [
     'silent-member',
@@ -79,7 +81,7 @@ const troubles: readonly (readonly [kind: string, changes: Changes, text: RegExp
     /n3 has been silent for 4 min; one more loss stops writes/,
   ],
   ['silent-member', { peers: { n3: { silent_ms: 5_000 } } }, /answers this client, but the leader does not hear it/],
-  ['silent-member', { down: ['n3'], top: { gone: ['n3'] } }, /n3 does not answer.*not connected to NATS/],
+  ['silent-member', { down: ['n3'], top: { disconnected: ['n3'] } }, /n3 does not answer.*not connected to NATS/],
   ['member-behind', { peers: { n2: { behind_entries: 900, behind_ms: 20_000 } } }, /n2 is 900 entries behind/],
   ['restarting-member', { peers: { n2: { restarts: 4 } } }, /n2 has restarted 4 times/],
   ['unstarted-member', { down: ['n3'], peers: { n3: { state: 'unstarted' } } }, /member remove 3/],
@@ -170,14 +172,18 @@ test('the member with the odd peer key is named, not those that it complains of'
 
 test('[safety] a new cluster is advised only where the majority was seen to be gone', () => {
   const isGivenUp = (top: Changes['top'], n3 = {}): boolean => {
-    const changes = { down: ['n1', 'n2'], reports: { n3 }, top: { has_read: false, gone: ['n1', 'n2'], ...top } };
+    const changes = {
+      down: ['n1', 'n2'],
+      reports: { n3 },
+      top: { has_read: false, disconnected: ['n1', 'n2'], ...top },
+    };
     return /force-new-cluster|restore a backup/.test(JSON.stringify(diagnose(examined(changes))));
   };
   assert.ok(isGivenUp({ local: localNode('closed') }));
   assert.ok(!isGivenUp({}), 'a route between NATS servers may be broken');
   assert.ok(!isGivenUp({ local: localNode('silent') }), 'the network may be split');
   assert.ok(!isGivenUp({ local: localNode('open') }), 'they run');
-  assert.ok(!isGivenUp({ nats: ONE_SERVER, gone: ['n1'] }), 'n2 is paused');
+  assert.ok(!isGivenUp({ nats: ONE_SERVER, disconnected: ['n1'] }), 'n2 is paused');
   assert.ok(!isGivenUp({ nats: ONE_SERVER }, { wrong_key_from: ['n2'] }), 'n2 has another key');
 });
 
@@ -213,7 +219,7 @@ test('two members that blame each other are not told to swap their peer keys', (
 
 test('a member with damaged data is not told to start on them', () => {
   const local = localNode('open', { is_running: false, end: { age_ms: 9, exit_code: 4, error: 'damaged' } });
-  const remedies = remediesOf({ down: ['n3'], top: { gone: ['n3'], local } });
+  const remedies = remediesOf({ down: ['n3'], top: { disconnected: ['n3'], local } });
   assert.match(remedies, /member replace n3/);
   assert.doesNotMatch(remedies, /start n3 on its data/);
 });
@@ -222,7 +228,7 @@ test('[safety] no member is replaced while it runs elsewhere, or while there is 
   const local = localNode('open', { is_member: false });
   assert.match(remediesOf({ top: { local } }), /^stop this node/);
   const reports = { n1: logs('a process with an empty data directory asks to be n2; it has') };
-  const top = { local, has_read: false, gone: ['n2', 'n3'], nats: ONE_SERVER };
+  const top = { local, has_read: false, disconnected: ['n2', 'n3'], nats: ONE_SERVER };
   const peers = { n2: { silent_ms: 9_000 } };
   const remedies = remediesOf({ reports, peers, down: ['n2', 'n3'], statuses: { n1: { role: 'follower' } }, top });
   assert.match(remedies, /^if its old data directory still exists.*only if you have seen.*--force-new-cluster/);
@@ -231,7 +237,7 @@ test('[safety] no member is replaced while it runs elsewhere, or while there is 
 
 test('an emptied member is known by its own log, where the member list takes a login', () => {
   const log = logs('n1 is in a cluster already, and this data directory of n3 is new: it takes part once');
-  const top = { local: localNode('open', { is_member: false, ...log }), listed: [], is_limited: true };
+  const top = { local: localNode('open', { is_member: false, ...log }), member_list: [], is_report_denied: true };
   const answers = { n1: { report: null }, n2: { report: null } };
   const remedies = remediesOf({ down: ['n3'], answers, top });
   assert.match(remedies, /^if its old data directory still exists.*member replace n3$/);
@@ -240,7 +246,13 @@ test('an emptied member is known by its own log, where the member list takes a l
 });
 
 test('first members that contradict each other are not told to start', () => {
-  const waiting = { age_ms: 1, text: 'waiting for all first members', details: '', advice: 'start all first members' };
+  const waiting = {
+    age_ms: 1,
+    code: '',
+    text: 'waiting for all first members',
+    details: '',
+    advice: 'start all first members',
+  };
   const nodeThatLogs = (text: string) =>
     localNode('open', { is_member: false, warnings: [...logs(text).warnings, waiting] });
   for (const [text, remedy] of [
@@ -253,7 +265,7 @@ test('first members that contradict each other are not told to start', () => {
     assert.doesNotMatch(remedies, /start all first members|member replace/);
   }
   const local = nodeThatLogs('n1 is in a cluster already, and a restored directory joins none: stop and restore it');
-  const besideOldMembers = remediesOf({ down: ['n3'], top: { local, gone: ['n3'] } });
+  const besideOldMembers = remediesOf({ down: ['n3'], top: { local, disconnected: ['n3'] } });
   assert.match(besideOldMembers, /^to finish the restore/);
   assert.doesNotMatch(besideOldMembers, /start n3 on its data directory/);
 });
@@ -287,12 +299,12 @@ test('an earlier trouble is not taken for the cause of a new one', () => {
     n1: logs('a process with an empty data directory asks to be n3; it'),
     n2: { wrong_key_from: ['n3'] },
   };
-  assert.deepEqual(kindsOf({ reports, down: ['n3'], top: { gone: ['n3'] } }), ['silent-member']);
+  assert.deepEqual(kindsOf({ reports, down: ['n3'], top: { disconnected: ['n3'] } }), ['silent-member']);
 });
 
 test('a refused peer is a finding while a member is missing, and afterwards only a line of the log', () => {
   const reports = { n1: logs('a peer has a certificate that is not accepted', 'x509: certificate is valid for other') };
-  const [first] = diagnose(examined({ reports, down: ['n3'], top: { gone: ['n3'] } })).findings;
+  const [first] = diagnose(examined({ reports, down: ['n3'], top: { disconnected: ['n3'] } })).findings;
   assert.match(JSON.stringify(first), /refused-peer.*valid for other.*--peer-cert-file/);
   const { health, logged } = diagnose(examined({ reports }));
   assert.equal(health, 'healthy');
@@ -318,7 +330,7 @@ const harmless: Readonly<Record<string, Changes>> = {
   },
   'a caller that gets no reports': {
     answers: { n1: { report: null }, n2: { report: null }, n3: { report: null } },
-    top: { is_limited: true },
+    top: { is_report_denied: true },
   },
 };
 
@@ -348,7 +360,7 @@ test('what stops requests comes first, and makes the verdict', () => {
 });
 
 test('a server without routes is named, and the members behind it are not given up', () => {
-  const top = { nats: ONE_SERVER, has_read: false, gone: ['n1', 'n2'], server_without_routes: 'c:4222' };
+  const top = { nats: ONE_SERVER, has_read: false, disconnected: ['n1', 'n2'], server_without_routes: 'c:4222' };
   const text = JSON.stringify(diagnose(examined({ down: ['n1', 'n2'], top })).findings);
   assert.match(text, /the NATS server c:4222 has no route to another server/);
   assert.doesNotMatch(text, /force-new-cluster/);

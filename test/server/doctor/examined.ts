@@ -55,7 +55,7 @@ export function examined(changes: Changes): Examination {
         status: status(name),
         report: report(name),
         clock_offset_ms: 0,
-        is_earlier: false,
+        predates_reports: false,
       },
       ...changes.answers?.[name],
     }));
@@ -64,11 +64,18 @@ export function examined(changes: Changes): Examination {
       cluster_name: 'quorate',
       servers: 'nats://here:4222',
       no_connection: null,
-      has_subscribers: false,
+      has_silent_subscribers: false,
       login_failure: '',
     },
     ...{ nats: { is_clustered: true, is_local: false, is_open: false }, denied: [], other_clusters: [] },
-    ...{ listed: members, answers, mute: [], gone: [], has_read: answers.length > 0, is_limited: false },
+    ...{
+      member_list: members,
+      answers,
+      unresponsive: [],
+      disconnected: [],
+      has_read: answers.length > 0,
+      is_report_denied: false,
+    },
     ...changes.top,
   } as unknown as Examination;
 }

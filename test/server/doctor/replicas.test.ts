@@ -51,7 +51,7 @@ test('at a site, where only replicas may be asked, it judges those alone', () =>
     diagnose({
       ...examined({}),
       answers: [],
-      listed: [],
+      member_list: [],
       has_read: false,
       denied: ['publish to quorate.kv.range'],
       replicas: changes.map(replicaStatus),
