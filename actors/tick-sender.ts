@@ -41,11 +41,8 @@ export const tickerActor = fromCallback<Tick, TickerInput>(({ input, system }) =
   let flush_tick = -Infinity;
   let stopped = false;
 
-  /**
-   * A flush costs as much as several puts, so only the first after a pause is prompt. The member's status and the event
-   * feed show what is flushed; other readers request their flush.
-   */
-  const mayFlush = (): boolean => ticks - flush_tick >= SLOW_TICKS || settings.event_feed;
+  /** A flush costs as much as several puts, and no read waits for it. Only the first after a pause is prompt. */
+  const mayFlush = (): boolean => ticks - flush_tick >= SLOW_TICKS;
 
   /** Ticks missed in a stall are not made up for. Messages that arrived during it are handled first. */
   const arm = (): void => {

@@ -1,6 +1,6 @@
 /**
  * Decides when the state is flushed. Applied entries are already in the log and answered, so the flush can wait and
- * batch more of them. A waiting reader, a size limit or the next tick triggers it.
+ * batch more of them. A request, a size limit or the next tick triggers it.
  */
 import { assign, type CallbackActorLogic, fromCallback, sendTo, setup } from 'xstate';
 import { limits } from '../common/limits.js';
@@ -10,14 +10,14 @@ export interface WriteBehindContext {
   readonly waiting: number;
   /** Batches that the write under way takes. */
   readonly writing: number;
-  /** A reader needs more than the current write contains. */
+  /** A flush was requested during the current write. */
   readonly flushRequested: boolean;
 }
 
 type WriteBehindEvent<Written> =
   /** Another batch was applied; `unflushed_bytes` is the total that waits. */
   | { readonly type: 'applied'; readonly unflushed_bytes: number }
-  /** A reader waits for the next write. */
+  /** A backup, a hash or a snapshot waits for the next write. */
   | { readonly type: 'flushRequested' }
   | { readonly type: 'tick' }
   | { readonly type: 'writeDone'; readonly outcome: Written }
@@ -89,11 +89,11 @@ export function writeBehindMachine<Written>() {
         },
       },
       awaited: {
-        description: 'A reader waits for an entry that is not applied yet: the next batch is flushed at once.',
+        description: 'A flush was requested before its batch arrived: the next batch is flushed at once.',
         on: { applied: { target: 'writing', actions: 'count' } },
       },
       resting: {
-        description: 'Applied batches wait for a reader, the size limit or the next tick.',
+        description: 'Applied batches wait for a request, the size limit or the next tick.',
         on: {
           applied: [
             {
@@ -124,7 +124,7 @@ export function writeBehindMachine<Written>() {
         },
       },
       next: {
-        description: 'A write has ended: the next state depends on whether batches or readers wait.',
+        description: 'A write has ended: the next state depends on whether batches or requests wait.',
         always: [
           { guard: 'someWaitingInHurry', target: 'writing' },
           { guard: 'someWaiting', target: 'resting' },

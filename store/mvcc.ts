@@ -4,14 +4,7 @@ import { hasStarted } from '../common/api/members.js';
 import { limits } from '../common/limits.js';
 import type { Clock } from '../common/base/clock.js';
 import type { ClusterId, Entry, Index, Revision } from '../common/raft-types.js';
-import {
-  emptyPending,
-  makeVisible,
-  nothingNew,
-  type Pending,
-  unflushedAfter,
-  writeBatch,
-} from './state/write-batch.js';
+import { emptyPending, type Pending, settleBatch, writeBatch } from './state/write-batch.js';
 import { applyBatch, recordedResult } from './apply/apply-batch.js';
 import { applyEvents, type EventBatch } from './apply/apply-events.js';
 import { errorInCost } from './apply/command-cost.js';
@@ -22,9 +15,9 @@ import { PAST_LAST_KEY } from './state/key-index.js';
 import { estimateHistory, estimateUsage } from './read/usage-estimate.js';
 import { readPrevious } from './read/previous.js';
 import { readKeyChanges } from './read/key-changes.js';
-import type { AppliedEntry, KvStatus, KvStore, LeaseView, SnapshotSource, FlushResult } from './ports.js';
+import type { AppliedChanges, AppliedEntry, KvStatus, KvStore, LeaseView, SnapshotSource, StoreMark } from './ports.js';
 import type { EngineFactory } from './engine/ports.js';
-import { readCached, readLeaseKeys, readRange, readTxn } from './read/reads.js';
+import { readLeaseKeys, readRange, readTxn } from './read/reads.js';
 import { recoverState } from './state/recovery.js';
 import type { StoreState } from './state/store-state.js';
 import { streamOf } from './snapshot/snapshot-stream.js';
@@ -43,7 +36,7 @@ export class MvccStore implements KvStore {
   #background: Promise<void> | null = null;
   /** A failure of a flush or of background work. The next call throws it, which stops the node. */
   #failure: Error | null = null;
-  readonly #waiters = { swept: makeWaiters(), reclaimed: makeWaiters() };
+  readonly #waiters = { flushed: makeWaiters(), swept: makeWaiters(), reclaimed: makeWaiters() };
   #backgroundWork = initialBackgroundWork();
   /** Of the state that was opened last. */
   directory = '';
@@ -100,7 +93,7 @@ export class MvccStore implements KvStore {
     isAwaited: (index: Index) => boolean = () => true,
   ): Promise<readonly AppliedEntry[]> {
     const state = this.#open();
-    const next = state.applied_index + 1;
+    const next = state.applied.index + 1;
     const [first] = entries;
     if (first === undefined) return [];
     invariant(first.index === next, 'entries are applied in order, none twice', { next, got: first.index });
@@ -116,27 +109,33 @@ export class MvccStore implements KvStore {
   readonly recordedResult: KvStore['recordedResult'] = (command) => recordedResult(this.#open(), command);
   readonly errorInCost: KvStore['errorInCost'] = (operation) => errorInCost(this.#open(), operation);
 
-  async flush(): Promise<FlushResult> {
+  async flush(): Promise<StoreMark> {
     const state = this.#open();
     const pending = this.#pending;
-    if (pending.index === 0) return nothingNew(state);
+    if (pending.index === 0) return state.flushed;
     this.#pending = emptyPending();
     this.#writing = pending;
     const flushed = await state.inTurn(() => this.#writeBatch(state, pending));
     this.#writing = null;
+    this.#waiters.flushed.reached(flushed.index);
     this.#work();
     return flushed;
   }
 
+  async whenFlushed(): Promise<void> {
+    const { applied, flushed } = this.#open();
+    if (flushed.index < applied.index) await this.#waiters.flushed.wait(applied.index);
+  }
+
   /** A replica's `apply` and `flush` in one step. One call at a time. */
-  async writeEvents(batch: EventBatch): Promise<FlushResult> {
+  async writeEvents(batch: EventBatch): Promise<AppliedChanges> {
     if (this.#failure !== null) throw this.#failure;
-    const pending = await applyEvents(this.#open(), batch).catch((error: unknown) => {
+    const events = await applyEvents(this.#open(), batch, this.#pending).catch((error: unknown) => {
       this.#failure = asError(error);
       throw this.#failure;
     });
-    this.#pending = pending ?? emptyPending();
-    return this.flush();
+    const { index, revision } = await this.flush();
+    return { index, revision, events };
   }
 
   get has_failed(): boolean {
@@ -152,25 +151,28 @@ export class MvccStore implements KvStore {
     return this.#state?.copied_timeline ?? 0;
   }
 
-  async #writeBatch(state: StoreState, pending: Pending): Promise<FlushResult> {
+  async #writeBatch(state: StoreState, pending: Pending): Promise<StoreMark> {
     const batch = await writeBatch(state, pending).catch((error: unknown) => {
       // [safety] A failed sync is never tried again: what the disk holds now is not known.
       this.#failure = asError(error);
       throw this.#failure;
     });
     this.#backgroundWork.grown_bytes += batch.mark.record_bytes - state.flushed.record_bytes + batch.journal_bytes;
-    return makeVisible(state, pending, batch);
+    await settleBatch(state, pending, batch);
+    return batch.mark;
   }
 
-  unflushed(after: number): FlushResult {
-    // [safety] A replica has no log, so a crash would take back what is not flushed.
-    if (this.copied_revision !== undefined) return nothingNew(this.#open());
-    return unflushedAfter(this.#open(), [this.#writing?.changes ?? [], this.#pending.changes], after);
+  get applied(): StoreMark {
+    return this.#open().applied;
   }
 
-  /** May be ahead of the flushed revision in `status`; 0 unless the store is open. */
+  get flushed(): StoreMark {
+    return this.#open().flushed;
+  }
+
+  /** 0 unless the store is open. */
   get applied_revision(): number {
-    return this.#state?.overlay.revision ?? 0;
+    return this.#state?.applied.revision ?? 0;
   }
 
   get unflushed_bytes(): number {
@@ -189,7 +191,7 @@ export class MvccStore implements KvStore {
 
   get status(): KvStatus {
     const state = this.#open();
-    const { revision, compact_revision } = state.flushed;
+    const { revision, compact_revision } = state.applied;
     const { db_size, db_size_in_use } = sizesOf(state, this.#backgroundWork);
     return { revision: revision as Revision, compact_revision, db_size, db_size_in_use, keys: state.index.alive };
   }
@@ -215,14 +217,12 @@ export class MvccStore implements KvStore {
   }
 
   readonly range: KvStore['range'] = (request, tally) => this.#read((state) => readRange(state, request, tally));
-  readonly rangeCached: KvStore['rangeCached'] = (request, at_least, tally) =>
-    readCached(this.#open(), request, at_least, tally);
   readonly read: KvStore['read'] = (txn, tally) => this.#read((state) => readTxn(state, txn, tally));
   readonly leaseKeys: KvStore['leaseKeys'] = (id) => this.#read((state) => readLeaseKeys(state, this.clock, id));
   readonly history: KvStore['history'] = (request) => this.#read((state) => readHistory(state, request));
   readonly keyChanges: KvStore['keyChanges'] = (request) => this.#read((state) => readKeyChanges(state, request));
   readonly previous: KvStore['previous'] = (events) => this.#read((state) => readPrevious(state, events));
-  readonly page: KvStore['page'] = (request) => this.#read((state) => readPage(state, this.clock, request));
+  readonly page: KvStore['page'] = (request) => this.#read((state) => readPage(state, request));
   readonly hashKv: KvStore['hashKv'] = (revision) => this.#read((state) => hashKv(state, revision));
   readonly estimateUsage: KvStore['estimateUsage'] = () => this.#read(estimateUsage);
   readonly estimateHistory: KvStore['estimateHistory'] = (size) => this.#read((state) => estimateHistory(state, size));

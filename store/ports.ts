@@ -186,6 +186,10 @@ export const LOG_STORE = Symbol('LogStore');
 export interface AppliedEntry {
   readonly index: Index;
   readonly term: Term;
+  /** The store's revision after the entry. */
+  readonly revision: Revision;
+  /** The events of that revision, if the entry created it. */
+  readonly events: readonly StoreEvent[];
   /** Null for empty and configuration entries. */
   readonly result: CommandResult | null;
   /** For metrics: what was carried out, even if `result` is truncated. Undefined for a repeated request. */
@@ -203,14 +207,23 @@ export interface LeaseChange {
   readonly after: Lease | null;
 }
 
-export interface FlushResult {
-  /** The state is durable up to here. */
-  readonly index: Index;
-  readonly revision: Revision;
-  /** The events of whole revisions, in order, that became visible with this write. */
+/** How far the state has come: its last log entry, and the revisions as of that entry. */
+export interface StoreMark {
+  readonly index: number;
+  readonly revision: number;
+  /** -1 before any compaction. */
+  readonly compact_revision: number;
+}
+
+/** What a batch of entries changed, and the index and revision after it. */
+export interface AppliedChanges {
+  readonly index: number;
+  readonly revision: number;
+  /** Whole revisions, in order. None if a snapshot replaced the state. */
   readonly events: readonly { readonly revision: Revision; readonly events: readonly StoreEvent[] }[];
 }
 
+/** The revisions are the applied ones. The sizes and the number of keys describe the flushed state. */
 export interface KvStatus {
   readonly revision: Revision;
   /** -1 before any compaction. */
@@ -288,8 +301,8 @@ export interface Page {
 
 /**
  * The replicated state: revisions of keys, request records, and the membership for display. `apply` and `flush` run
- * concurrently; key changes that are applied but not yet flushed are visible only to `apply`, `unflushed` and
- * `rangeCached`.
+ * concurrently with each other and with reads. A read sees the state that was applied when it was called. Hashes,
+ * snapshots and exports see the flushed state.
  */
 export interface KvStore {
   /**
@@ -318,9 +331,12 @@ export interface KvStore {
   /** What a repetition of the command would get. Null if it would be carried out. */
   recordedResult(command: Command): Eventually<CommandResult> | null;
   /** Writes everything applied so far in one synced batch with its applied index. One call at a time. */
-  flush(): Promise<FlushResult>;
-  /** What the next flushes will return, but only the revisions after `after`. The log has these changes already. */
-  unflushed(after: number): FlushResult;
+  flush(): Promise<StoreMark>;
+  /** Resolves once everything that is applied now has been flushed. It does not start a flush. */
+  whenFlushed(): Promise<void>;
+  /** What reads see. A replica has no log, so its changes count as applied only once they are flushed. */
+  readonly applied: StoreMark;
+  readonly flushed: StoreMark;
   /** Bytes applied and not yet flushed. */
   readonly unflushed_bytes: number;
   /** Like `db_size_in_use`, without the remembered answers of writes. */
@@ -328,20 +344,11 @@ export interface KvStore {
   /** The bytes of memory that its keys, history and leases take, and that the leader lets them take. */
   readonly memory: { readonly memory_in_use: number; readonly memory_limit: number };
   readonly status: KvStatus;
-  /** The flushed state, durable and visible. Throws QuorateError (Compacted, FutureRev). */
+  /** Throws QuorateError (Compacted, FutureRev). */
   range(request: RangeRequest, tally?: Tally): Promise<RangeResult>;
-  /**
-   * A synchronous `range` on a state that has the applied entry `at_least`; null unless all its records are cached. That
-   * is the flushed state if it will do, and else the applied one, which serves only a single key at its revision.
-   */
-  rangeCached(
-    request: RangeRequest,
-    at_least: Index,
-    tally?: Tally,
-  ): { readonly index: Index; readonly result: RangeResult } | null;
-  /** A transaction that only reads (B-17), all of it at one revision of the flushed state. */
+  /** A transaction that only reads (B-17). All its operations see the same revision. */
   read(txn: TxnRequest, tally?: Tally): Promise<TxnResult>;
-  /** The leases as applied, which may be ahead of the flushed state. That is safe, because the log has the changes. */
+  /** The leases as applied. */
   readonly leases: LeaseView;
   /** The users and roles as applied. */
   readonly auth: Accounts;
@@ -355,15 +362,15 @@ export interface KvStore {
   hasAdmitted(member: MemberId): boolean;
   /** The keys attached to a lease in the applied state, in order. */
   leaseKeys(id: bigint): Promise<readonly Uint8Array[]>;
-  /** The flushed events. Throws QuorateError (Compacted, or too large). */
+  /** Past events. Throws QuorateError (Compacted, or too large). */
   history(request: HistoryRequest): Promise<History>;
-  /** A page of one key's flushed changes, newest first. Throws QuorateError (FutureRev). */
+  /** A page of one key's changes, newest first. Throws QuorateError (FutureRev). */
   keyChanges(request: RequestBody<'kv.history'>): Promise<ResultBody<'kv.history'>>;
   /** The first applied events that fit a fragment, with the pairs before them; null for none, or a compacted one. */
   previous(events: readonly StoreEvent[]): Promise<readonly WatchEvent[]>;
   /** Throws QuorateError (Compacted, FutureRev). */
   page(request: PageRequest): Promise<Page>;
-  /** Throws QuorateError (Compacted, FutureRev). */
+  /** Hashes the flushed state. Throws QuorateError (Compacted, FutureRev). */
   hashKv(revision: number): Promise<HashKvResult>;
   /** A hash of the whole replicated state at `applied`: equal on members with equal applied indexes. */
   hashState(): Promise<{ readonly applied: Index; readonly hash: number }>;

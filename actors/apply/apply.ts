@@ -1,10 +1,10 @@
 /** The actor that applies committed entries to the store and releases their answers. The state writer flushes them. */
 import { limits } from '../../common/limits.js';
 import type { Entry, SnapshotMark } from '../../common/raft-types.js';
-import type { AppliedEntry, FlushResult } from '../../store/ports.js';
+import type { AppliedChanges, AppliedEntry } from '../../store/ports.js';
 import { countApplied, timed } from '../stats/metric-counters.js';
 import { groupCommitActor } from '../log/group-commit.js';
-import { post } from '../dispatch.js';
+import { post, type System } from '../dispatch.js';
 import { statusNow } from '../shared-status.js';
 import type { ApplyJob } from './messages.js';
 import type { NodePorts } from '../ports.js';
@@ -71,6 +71,18 @@ function groupSize(waiting: readonly ApplyJob[]): number {
   return waiting.length;
 }
 
+const changesOf = (entries: readonly AppliedEntry[], last: AppliedEntry): AppliedChanges => ({
+  index: last.index,
+  revision: last.revision,
+  events: entries.filter(({ events }) => events.length > 0).map(({ revision, events }) => ({ revision, events })),
+});
+
+function publish(system: System, changes: AppliedChanges): void {
+  post(system, 'watchHub', { type: 'applied', changes });
+  post(system, 'coordination', { type: 'applied', changes });
+  post(system, 'eventFeed', { type: 'applied', changes });
+}
+
 /** [safety] Entries arrive committed and durable in this node's own log, so the state never runs ahead of it. */
 export const applyActor = (
   { kv, snapshots, vitals }: Pick<NodePorts, 'kv' | 'snapshots' | 'vitals'>,
@@ -100,10 +112,9 @@ export const applyActor = (
     leftOver: ({ left }) => (left.length === 0 ? [] : [{ type: 'apply', entries: left }]),
     written: (system, _jobs, { applied, switched }) => {
       if (switched) {
-        const flushed: FlushResult = { index: switched.index, revision: kv.status.revision, events: [] };
         post(system, 'raft', { type: 'snapshot.installed', lastIncluded: switched });
-        post(system, 'requests', { type: 'flushed', flushed });
-        post(system, 'watchHub', { type: 'switched', flushed });
+        publish(system, { index: switched.index, revision: kv.applied.revision, events: [] });
+        post(system, 'requests', { type: 'applied', index: switched.index, entries: [] });
       }
       const last = applied.at(-1);
       if (last === undefined) return;
@@ -115,8 +126,8 @@ export const applyActor = (
         post(system, 'leaseTicker', { type: 'applied', term: last.term, leases });
       }
       lastTerm = last.term;
-      post(system, 'watchHub', { type: 'applied', index: last.index });
-      post(system, 'requests', { type: 'applied', entries: applied });
+      publish(system, changesOf(applied, last));
+      post(system, 'requests', { type: 'applied', index: last.index, entries: applied });
       // A flush takes all that is applied, so notify the writer of the first unflushed batch, or at the size limit.
       if (barrier.isFlushScheduled && kv.unflushed_bytes < limits.unflushed_bytes_before_flush) return;
       barrier.scheduleFlush();

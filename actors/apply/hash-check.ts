@@ -50,7 +50,7 @@ export const hashCheckActor = fromCallback<HashCheckMessage, HashCheckInput>(({ 
     findings: { keys: 'agreed', auth: 'agreed' },
     report: { revision: 0, compact_revision: -1, hash: 0 },
     begun_ms: { keys: now_ms, auth: now_ms },
-    compacted: input.ports.kv.status.compact_revision,
+    compacted: input.ports.kv.flushed.compact_revision,
     hashed: 0,
   };
   receive((message) => {
@@ -69,7 +69,7 @@ export const hashCheckActor = fromCallback<HashCheckMessage, HashCheckInput>(({ 
 });
 
 function compareKeys(state: HashCheckState, now_ms: number): void {
-  const { revision, compact_revision } = state.ports.kv.status;
+  const { revision, compact_revision } = state.ports.kv.flushed;
   const rest_ms = state.settings.hash_check_ms;
   const wanted = state.comparisons.keys.revision;
   // Join a comparison that another member began, once this one has reached its revision.

@@ -12,7 +12,7 @@ export type ApplyJob =
 export type StateWriterMessage =
   /** A batch was applied and awaits a flush. `unflushed_bytes` is the total over all such batches. */
   | { readonly type: 'applied'; readonly unflushed_bytes: number }
-  /** A read, a watcher or a snapshot is waiting for the next flush. */
+  /** A backup, a hash or a snapshot is waiting for the next flush. */
   | { readonly type: 'flushRequested' }
   | Tick;
 

@@ -1,13 +1,14 @@
 /** The actor that flushes applied entries to the store, in one synced batch each time. */
 import { writeBehindMachine, writer } from '../../machines/write-behind.machine.js';
-import type { KvStore, FlushResult } from '../../store/ports.js';
+import type { KvStore, StoreMark } from '../../store/ports.js';
+import { index } from '../../common/raft-types.js';
 import type { FlushBarrier } from './apply.js';
-import { post } from '../dispatch.js';
+import { post, postIfOpen, type System } from '../dispatch.js';
 import type { RuntimeStats } from '../ports.js';
 import { timed } from '../stats/metric-counters.js';
 
 export const stateWriterActor = (kv: KvStore, barrier: FlushBarrier, vitals: RuntimeStats) =>
-  writeBehindMachine<FlushResult>().provide({
+  writeBehindMachine<StoreMark>().provide({
     actors: {
       writer: writer(() => {
         barrier.isFlushScheduled = false;
@@ -17,11 +18,13 @@ export const stateWriterActor = (kv: KvStore, barrier: FlushBarrier, vitals: Run
     actions: {
       flushed: ({ system }, { batches, outcome }) => {
         barrier.flushed(batches);
-        post(system, 'raft', { type: 'state.flushed', index: outcome.index });
-        post(system, 'requests', { type: 'flushed', flushed: outcome });
-        post(system, 'coordination', { type: 'flushed', flushed: outcome });
-        post(system, 'watchHub', { type: 'flushed', flushed: outcome });
-        post(system, 'eventFeed', { type: 'flushed', flushed: outcome });
+        post(system, 'raft', { type: 'state.flushed', index: index(outcome.index) });
       },
     },
   });
+
+/** Flushes everything that is applied, for work on the engine itself: a backup, a hash, or freeing disk space. */
+export async function flushNow(system: System, kv: KvStore): Promise<void> {
+  if (kv.flushed.index < kv.applied.index) postIfOpen(system, 'state', { type: 'flushRequested' });
+  await kv.whenFlushed();
+}

@@ -82,7 +82,7 @@ export class Archiver {
     this.#appender = new Appender(input);
     this.#reader = new Archive(input.disk, [input.directory]);
     this.#upkeep = new Upkeep(input, this.#reader);
-    this.#start = this.#startAt(kv.status.revision);
+    this.#start = this.#startAt(kv.flushed.revision);
     kv.observer = (applied) => {
       this.#applied = applied.revision;
       if (applied.command.operation.type === 'auth.enable') this.#auth_enabled_ms = input.ports.clock.now_ms();
@@ -172,7 +172,7 @@ export class Archiver {
     const writeRest = async (): Promise<void> => {
       await kv.flush();
       // An earlier flush may still be under way.
-      await this.#untilFlushed();
+      await kv.whenFlushed();
       await this.#running.get('write');
       await this.#run('write', () => this.#write());
     };
@@ -202,14 +202,8 @@ export class Archiver {
     }, 0);
   }
 
-  async #untilFlushed(): Promise<void> {
-    const { clock, kv } = this.input.ports;
-    const applied = this.#applied;
-    while (kv.status.revision < applied) await new Promise<void>((resolve) => clock.setTimeout(resolve, 10));
-  }
-
   #startAt(revision: number): HistoryStart {
-    const catchUp = (): Promise<void> => this.input.catchUp().then(() => this.#untilFlushed());
+    const catchUp = (): Promise<void> => this.input.catchUp().then(() => this.input.ports.kv.whenFlushed());
     return new HistoryStart(this.input, this.#reader, catchUp, revision);
   }
 
@@ -239,7 +233,7 @@ export class Archiver {
   /** [safety] Only flushed revisions are written. */
   async #write(): Promise<void> {
     const { kv, clock } = this.input.ports;
-    const flushed = kv.status.revision;
+    const flushed = kv.flushed.revision;
     if (flushed > this.#archived) this.#behind_since_ms ??= clock.now_ms();
     this.#backlog.auth.observe(Math.max(flushed, this.#applied));
     if (this.#start !== null) {

@@ -4,26 +4,38 @@ import { unreachable } from '../../common/base/invariant.js';
 import { limits } from '../../common/limits.js';
 import { MEMBER } from '../../common/api/principal.js';
 import type { PendingRequest } from '../../transport/ports/client-api.js';
+import { flushNow } from '../apply/state-writer.js';
 import { post, type System } from '../dispatch.js';
 import type { BackupMessage, Reply, WrittenBackup } from './messages.js';
 import { CopyQueue } from './copy-queue.js';
 import { asCopyError, type CopyPorts, copyState, stoppingError } from './copy.js';
 import { Downloads } from './downloads.js';
 
-export const backupActor = fromCallback<BackupMessage, { readonly ports: CopyPorts }>(({ input, receive }) => {
+export const backupActor = fromCallback<BackupMessage, { readonly ports: CopyPorts }>(({ input, receive, system }) => {
   const { ports } = input;
   const queue = new CopyQueue(ports.clock);
   const downloads = new Downloads(ports, queue);
+  /** [safety] A copy contains only what is flushed. */
+  const afterFlush =
+    <T>(work: () => T | Promise<T>) =>
+    () =>
+      flushNow(system, ports.kv).then(work);
   receive((message) => {
     switch (message.type) {
       case 'begin':
-        return answer(message.reply, () => downloads.begin());
+        return answer(
+          message.reply,
+          afterFlush(() => downloads.begin()),
+        );
       case 'read':
         return answer(message.reply, () => downloads.read(message.request));
       case 'end':
         return answer(message.reply, () => downloads.end(message.id));
       case 'write':
-        return answer(message.reply, () => queue.run((signal) => writeFile(ports, message.path, signal)));
+        return answer(
+          message.reply,
+          afterFlush(() => queue.run((signal) => writeFile(ports, message.path, signal))),
+        );
       default:
         return unreachable(message);
     }

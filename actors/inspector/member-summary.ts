@@ -29,7 +29,7 @@ export function memberSummaryOf(
   const raft = raftNow(system);
   if (raft === undefined) return null;
   const { context } = raft;
-  const { hardState, leader, flushedIndex: applied, progress } = context;
+  const { hardState, leader, progress } = context;
   const name = (id: MemberId | null): string | null => (id === null ? null : memberName(system, id));
   const membership = membershipOf(context, cluster);
   return {
@@ -38,7 +38,7 @@ export function memberSummaryOf(
     leader: name(leader),
     vote: name(hardState.votedFor),
     commit: hardState.commitIndex,
-    applied,
+    applied: kv.applied.index,
     last: lastIndex(context),
     revision: kv.status.revision,
     db_size: kv.status.db_size,

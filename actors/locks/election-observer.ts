@@ -5,7 +5,7 @@ import type { ObserveRequest } from '../../common/operations/lock-types.js';
 import { hasLeaderChanged } from '../../common/api/election-leader.js';
 import { errorOf, isError } from '../../common/api/errors.js';
 import { limits } from '../../common/limits.js';
-import type { FlushResult } from '../../store/ports.js';
+import type { AppliedChanges } from '../../store/ports.js';
 import type { Answer, PendingRequest } from '../../transport/ports/client-api.js';
 import {
   type LockContext,
@@ -82,7 +82,7 @@ function changeBelow(context: LockContext, name: Uint8Array, deadline_ms: number
   return { comes, forget: () => void context.observers.delete(observer) };
 }
 
-export function noteChanges({ observers }: LockContext, { events }: FlushResult): void {
+export function noteChanges({ observers }: LockContext, { events }: AppliedChanges): void {
   if (observers.size === 0) return;
   for (const event of events.flatMap((each) => each.events)) {
     for (const { name, resume } of observers) if (isBelow(name, event.kv.key)) resume('freed');

@@ -11,9 +11,8 @@ import { errorOf, QuorateError } from '../../common/api/errors.js';
 import { unreachable } from '../../common/base/invariant.js';
 import { limits } from '../../common/limits.js';
 import { MEMBER } from '../../common/api/principal.js';
-import type { FlushResult } from '../../store/ports.js';
+import type { AppliedChanges } from '../../store/ports.js';
 import type { Answer, PendingRequest } from '../../transport/ports/client-api.js';
-import { post } from '../dispatch.js';
 import { acquire } from './acquire.js';
 import {
   type LockServiceInput,
@@ -58,8 +57,8 @@ function handle(context: LockContext, message: LockServiceMessage): void {
     case 'coordinate':
       void serve(context, message.pending);
       return;
-    case 'flushed':
-      return noteFlushed(context, message.flushed);
+    case 'applied':
+      return noteApplied(context, message.changes);
     case 'waitingLeases':
       return message.resolve(new Set(context.queuedKeys.keys()));
     case 'tick':
@@ -122,22 +121,22 @@ async function answerTo(context: LockContext, caller: PendingRequest, request: C
  * Looking through a large revision would hold the event loop, so everything that waits reads again instead. [safety] So
  * it does after a change of rights: the read fails for a caller that has lost them.
  */
-function noteFlushed(context: LockContext, flushed: FlushResult): void {
+function noteApplied(context: LockContext, changes: AppliedChanges): void {
   const { enabled, generation } = context.ports.kv.auth;
   const haveRightsChanged = enabled && context.generation !== generation;
   context.generation = generation;
-  if (haveRightsChanged || flushed.events.some(({ events }) => events.length > limits.watch_slice_events)) {
+  if (haveRightsChanged || changes.events.some(({ events }) => events.length > limits.watch_slice_events)) {
     context.largeRevisions++;
     return resumeWhere(pending(context), () => true, 'freed');
   }
-  noteChanges(context, flushed);
-  noteEnds(context, flushed);
+  noteChanges(context, changes);
+  noteEnds(context, changes);
 }
 
-function noteEnds(context: LockContext, flushed: FlushResult): void {
+function noteEnds(context: LockContext, changes: AppliedChanges): void {
   if (context.looking === 0 && context.waiting.size === 0) return;
   const ended = new Set<string>();
-  for (const { events } of flushed.events) {
+  for (const { events } of changes.events) {
     for (const event of events) if (event.type === 'delete') ended.add(toHex(event.kv.key));
   }
   if (ended.size === 0) return;
@@ -154,8 +153,6 @@ function resumeWhere<P extends Pending>(all: readonly P[], which: (one: P) => bo
 
 function tick(context: LockContext, now_ms: number): void {
   resumeWhere(pending(context), ({ deadline_ms }) => deadline_ms <= now_ms, 'late');
-  // Waits end with flushed events.
-  if (context.waiting.size + context.observers.size > 0) post(context.system, 'state', { type: 'flushRequested' });
   if (context.waiting.size === 0) return;
   if (now_ms - context.renewed_ms < WAITING_TTL_MS / 3) return;
   context.renewed_ms = now_ms;

@@ -11,10 +11,11 @@ import type { AppliedEntry } from '../../store/ports.js';
 import type { Answer, PendingRequest } from '../../transport/ports/client-api.js';
 import { toAnswer } from './responses.js';
 import { holdLeases } from '../leases/lease-requests.js';
+import { flushNow } from '../apply/state-writer.js';
 import { failIn } from '../dispatch.js';
 import type { ProposalResult } from '../proposals.js';
 import { isBeyondLog, refuseBeyondLog } from './foreign-writes.js';
-import { addRead, noteShown } from './reads.js';
+import { addRead } from './reads.js';
 import { admissionStateOf } from '../status/member-state.js';
 import { gatherOnce, gatherWrite, type Group } from './writes.js';
 import { handleAtLeader } from './leader-handlers.js';
@@ -125,14 +126,14 @@ function propose(
 
 function answerOfEntry(state: RequestsState, { request, tally }: PendingRequest, entry: AppliedEntry): Answer {
   if (tally !== undefined) tally.examined_bytes += entry.examined_bytes ?? 0;
-  const answer = toAnswer(state.cluster, state.self.member.id, request.op, entry, state.ports.kv);
-  noteShown(state.reads, entry.index, answer.ok ? answer.header.revision : 0);
-  return answer;
+  return toAnswer(state.cluster, state.self.member.id, request.op, entry, state.ports.kv);
 }
 
 function answerWrite({ reads, ports, system }: RequestsState, pending: PendingRequest, answer: Answer): void {
   const { request } = pending;
   const send = (): void => reads.of.failures.answer(pending, answer);
   if (request.op !== 'kv.compact' || !request.body.physical || !answer.ok) return send();
-  ports.kv.compacted(request.body.revision).then(send, failIn(system, 'requests'));
+  flushNow(system, ports.kv)
+    .then(() => ports.kv.compacted(request.body.revision))
+    .then(send, failIn(system, 'requests'));
 }

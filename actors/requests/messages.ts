@@ -2,7 +2,7 @@
 import type { EffectOf, Index } from '../../common/raft-types.js';
 import type { MemberState } from '../status/member-state.js';
 import type { Tick } from '../tick.js';
-import type { AppliedEntry, FlushResult } from '../../store/ports.js';
+import type { AppliedEntry } from '../../store/ports.js';
 import type { PendingRequest } from '../../transport/ports/client-api.js';
 import type { OwnProposal } from '../proposals.js';
 
@@ -17,10 +17,8 @@ export type RequestsMessage =
   | { readonly type: 'received'; readonly requests: readonly PendingRequest[] }
   | { readonly type: 'propose'; readonly proposals: readonly OwnProposal[] }
   | { readonly type: 'flush' }
-  | { readonly type: 'applied'; readonly entries: readonly AppliedEntry[] }
-  | { readonly type: 'flushed'; readonly flushed: FlushResult }
-  /** Watchers were sent the events up to this index, which may not be flushed yet. */
-  | { readonly type: 'delivered'; readonly index: Index; readonly revision: number }
+  /** The state has reached `index`. There are no entries if a snapshot replaced it. */
+  | { readonly type: 'applied'; readonly index: Index; readonly entries: readonly AppliedEntry[] }
   | { readonly type: 'drain' }
   /** An update of the member state from another actor. */
   | { readonly type: 'stateUpdated'; readonly update: Partial<Pick<MemberState, FromOthers>> }

@@ -8,6 +8,7 @@ import { normalize } from '../../common/api/ranges.js';
 import type { KvStore } from '../../store/ports.js';
 import type { Operation, Result, PendingRequest } from '../../transport/ports/client-api.js';
 import { callBackup } from '../backup/backup.js';
+import { flushNow } from '../apply/state-writer.js';
 import { stoppingError } from '../backup/copy.js';
 import { post, type System } from '../dispatch.js';
 import type { MemberState } from '../status/member-state.js';
@@ -31,7 +32,7 @@ export interface ReadContext extends RequestsInput {
   readonly committedMembers: () => Configuration | null;
 }
 
-/** What it throws fails the request (failures.ts). */
+/** An exception fails the request (failures.ts). */
 type ReadHandler<Op extends Operation> = (
   body: RequestBody<Op>,
   node: ReadContext,
@@ -40,11 +41,8 @@ type ReadHandler<Op extends Operation> = (
   tally: Tally | undefined,
 ) => ResultBody<Op> | Promise<ResultBody<Op>>;
 
-/** These read no keys, so they wait for no flush. */
+/** These read no replicated state, so they never wait for it. */
 export const withoutState: ReadonlySet<Operation> = new Set(['maintenance.status', 'snapshot.read', 'snapshot.end']);
-
-/** As in etcd, these show all that is applied. Other local reads report on the member, also when its disk stalls. */
-export const ofKeys: ReadonlySet<Operation> = new Set(['kv.range', 'kv.txn', 'maintenance.hashkv']);
 
 const handlers: { readonly [Op in RoutedTo<'local' | 'readIndex' | 'leaderRead'>]: ReadHandler<Op> } = {
   'kv.range': (range, { ports }, _applied, _principal, tally) => ports.kv.range(range, tally),
@@ -57,7 +55,7 @@ const handlers: { readonly [Op in RoutedTo<'local' | 'readIndex' | 'leaderRead'>
   'lease.keepalive': ({ ids }, { system }) =>
     new Promise((resolve, reject) => post(system, 'leaseTicker', { type: 'renew', ids, resolve, reject })),
   'lease.timetolive': async (body, { ports, system }) => {
-    // The keys first: a lease that still lives afterwards has not lost them by its end.
+    // Read the keys first: if the lease is still alive afterwards, its expiry cannot have deleted them.
     const keys = body.keys ? await ports.kv.leaseKeys(body.id) : [];
     const lease = await new Promise<ResultBody<'lease.timetolive'>>((resolve, reject) =>
       post(system, 'leaseTicker', { type: 'timeToLive', id: body.id, resolve, reject }),
@@ -75,8 +73,13 @@ const handlers: { readonly [Op in RoutedTo<'local' | 'readIndex' | 'leaderRead'>
     return services.traffic.report(user, watchers);
   },
   'maintenance.usage': (_, node, _applied, principal) => usageOf(node, principal),
-  'maintenance.hashkv': (body, { ports }) => ports.kv.hashKv(body.revision),
-  'maintenance.defragment': (_, { ports }) => ports.kv.reclaim().then(() => ({})),
+  'maintenance.hashkv': (body, { ports, system }) =>
+    flushNow(system, ports.kv).then(() => ports.kv.hashKv(body.revision)),
+  'maintenance.defragment': async (_, { ports, system }) => {
+    await flushNow(system, ports.kv);
+    await ports.kv.reclaim();
+    return {};
+  },
   'snapshot.begin': async (_, { system, settings, memberState }) => ({
     id: await callBackup<string>(system, (reply) => ({ type: 'begin', reply })),
     member: settings.name,

@@ -7,7 +7,7 @@ import type { Failures } from './failures.js';
 import { headerOf } from '../status/header.js';
 import { countRead } from '../stats/metric-counters.js';
 import type { Group } from './writes.js';
-import { handleRead, ofKeys, type ReadContext, withoutState } from './read-handlers.js';
+import { handleRead, type ReadContext, withoutState } from './read-handlers.js';
 import { TransientMap } from '../../common/base/transient-map.js';
 import { denial } from '../../machines/guard.js';
 import { postIfOpen } from '../dispatch.js';
@@ -17,25 +17,17 @@ import { isHeaderProbe } from '../../common/api/default-requests.js';
 interface PendingRead {
   readonly pending: PendingRequest;
   readonly deadline_ms: number;
-  /** The write of the same message that came before it. */
+  /** The last write that preceded this read in the same message. */
   readonly after: Group['last'];
   index: Index;
 }
 
 export interface Reads {
-  readonly of: ReadContext & {
-    readonly failures: Failures;
-    /** Has the applied changes flushed now, because a read waits for them. */
-    readonly requestFlush: () => void;
-  };
+  readonly of: ReadContext & { readonly failures: Failures };
   nextId: number;
   wasAdmitted: boolean;
-  /** The state is flushed up to here. */
-  flushed: Index;
-  /** It is applied in memory up to here. */
+  /** The last index that the apply actor has reported. The store may already be further. */
   applied: Index;
-  /** The highest index whose effects this member has shown, in an answer or to a watcher. */
-  answered: Index;
   gathered: PendingRead[];
   readonly inFlight: TransientMap<ReadId, readonly PendingRead[]>;
   waiting: PendingRead[];
@@ -50,10 +42,7 @@ export const openReads = (of: Reads['of']): Reads => ({
   // [safety] Ids from before a restart are not reused, because an answer to one may still be in flight.
   nextId: bootCount(of.self.epoch) * 2 ** 32 + 1,
   wasAdmitted: false,
-  flushed: of.applied,
   applied: of.applied,
-  // Anything known to be committed may have been answered before the restart.
-  answered: of.committed,
   gathered: [],
   inFlight: new TransientMap(),
   waiting: [],
@@ -67,7 +56,7 @@ export function readsWaiting({ inFlight, gathered, waiting, serving }: Reads): n
   return count;
 }
 
-/** [safety] A member that began empty passes through states from before its time, in which auth may be off. */
+/** [safety] A new member replays states from before it joined, in which auth may still be disabled. */
 export function checkAdmitted(reads: Reads): boolean {
   reads.wasAdmitted ||= reads.of.ports.kv.hasAdmitted(reads.of.self.member.id);
   return reads.wasAdmitted;
@@ -85,13 +74,11 @@ export function addRead(
     reads.gathered.push(read);
     return;
   }
-  serveWhenReached(reads, read, localIndex(reads, pending));
+  // [safety] No read is older than what the client has seen, or what this member may have served before it restarted.
+  const oldest = Math.max(reads.of.committed, pending.after_index ?? 0);
+  serveWhenReached(reads, read, withoutState.has(pending.request.op) ? 0 : oldest);
   if (read.index > reads.applied) postIfOpen(reads.of.system, 'peers', { type: 'waiting' });
 }
-
-/** [safety] No read is older than this member's earlier answers, or than the index that the client has seen. */
-const localIndex = ({ answered, applied }: Reads, { request: { op }, after_index = 0 }: PendingRequest): Index =>
-  index(withoutState.has(op) ? 0 : Math.max(answered, after_index, ofKeys.has(op) ? applied : 0));
 
 /**
  * A read index costs every member as much as dozens of the reads that share it, so only one is requested at a time.
@@ -100,8 +87,8 @@ const localIndex = ({ answered, applied }: Reads, { request: { op }, after_index
 export const isReadIndexDue = ({ inFlight }: Reads): boolean => inFlight.size === 0;
 
 /**
- * All reads that are taken share one id, which is never used again. While writes wait, so do the reads that came behind
- * them.
+ * Groups the gathered reads under one new id. If writes are being held back, so are the reads that followed them in the
+ * same message.
  */
 export function takeReads(reads: Reads, now_ms: number, writesWait: boolean): ReadId | null {
   const all = keepWaiting(reads.gathered, now_ms);
@@ -119,7 +106,7 @@ export function serveIndexed(reads: Reads, id: ReadId, upTo: Index): void {
   const batch = reads.inFlight.get(id) ?? [];
   reads.inFlight.delete(id);
   for (const read of batch) {
-    serveWhenReached(reads, read, index(Math.max(upTo, read.after?.index ?? 0, reads.answered)));
+    serveWhenReached(reads, read, Math.max(upTo, read.after?.index ?? 0, reads.of.committed));
   }
 }
 
@@ -134,25 +121,12 @@ export function cancelReads(reads: Reads, ids: readonly ReadId[]): void {
   }
 }
 
-/** [safety] No later read of this member is answered from before this index. */
-export function noteShown(reads: Reads, at: Index, revision: number): void {
-  const { memberState } = reads.of;
-  if (at > reads.answered) reads.answered = at;
-  if (revision > memberState.shown_revision) memberState.shown_revision = revision;
-}
-
 export function serveApplied(reads: Reads, upTo: Index): void {
   if (upTo > reads.applied) reads.applied = upTo;
   if (reads.waiting.length === 0) return;
   const { waiting } = reads;
   reads.waiting = [];
   for (const read of waiting) if (!tryToServe(reads, read)) reads.waiting.push(read);
-  if (reads.waiting.some((read) => read.index <= reads.applied)) reads.of.requestFlush();
-}
-
-export function serveFlushed(reads: Reads, upTo: Index): void {
-  if (upTo > reads.flushed) reads.flushed = upTo;
-  serveApplied(reads, upTo);
 }
 
 export function expireReads(reads: Reads, now_ms: number): void {
@@ -174,72 +148,52 @@ function keepWaiting(batch: readonly PendingRead[], now_ms: number): PendingRead
   });
 }
 
-function serveWhenReached(reads: Reads, read: PendingRead, upTo: Index): void {
+function serveWhenReached(reads: Reads, read: PendingRead, upTo: number): void {
   read.index = index(Math.max(upTo, indexOf(read.pending.principal)));
-  if (tryToServe(reads, read)) return;
-  // If the read before it waits for a flush, the end of that one asks for the next.
-  const isRequested = (reads.waiting.at(-1)?.index ?? Infinity) <= reads.applied;
-  reads.waiting.push(read);
-  if (read.index <= reads.applied && !isRequested) reads.of.requestFlush();
+  if (!tryToServe(reads, read)) reads.waiting.push(read);
 }
 
-/**
- * Every read passes here. [safety] None is answered before the state it promises is applied. That is enough for a
- * timeline, and for a single key in memory; all other reads wait until it is flushed too.
- */
-function tryToServe(reads: Reads, read: PendingRead): boolean {
-  if (read.index > reads.applied) return false;
-  const { request, principal } = read.pending;
+/** Every read passes through here. [safety] None is served before its index is applied. */
+function tryToServe(reads: Reads, { index: needed, pending }: PendingRead): boolean {
+  if (needed > reads.applied) return false;
   try {
-    if (!checkAdmitted(reads) && !withoutState.has(request.op)) return false;
-    const denied = denial(reads.of.ports.kv, principal, request);
-    if (denied !== null && !(request.op === 'kv.range' && isHeaderProbe(request.body))) throw denied;
-    if (request.op === 'kv.timeline') {
-      answerAt(reads, read, reads.applied, handleRead(read.pending, reads.of, reads.applied) as Result);
-      return true;
-    }
-    const cached = denied === null ? fromCache(reads, read) : headerOnly(reads);
-    if (cached !== null) {
-      noteShown(reads, cached.index, cached.result.revision);
-      answerAt(reads, read, cached.index, { op: 'kv.range', body: cached.result });
-    } else if (read.index > reads.flushed) return false;
-    else serve(reads, read);
+    if (!checkAdmitted(reads) && !withoutState.has(pending.request.op)) return false;
+    serve(reads, pending);
   } catch (error) {
-    reads.of.failures.fail(read.pending, error);
+    reads.of.failures.fail(pending, error);
   }
   return true;
 }
 
-/** [safety] Of the applied state: the flushed one may be older than the read index. */
-function headerOnly({ of }: Reads) {
-  const { index: at, revision } = of.ports.kv.unflushed(Infinity);
-  return { index: at, result: { revision, kvs: [], more: false, count: 0 } };
-}
-
-function answerAt(reads: Reads, read: PendingRead, at: Index, result: Result): void {
-  countRead(reads.of.ports.vitals.counts, result);
-  reads.of.failures.answer(read.pending, { ok: true, header: headerAt(reads, at, result), result });
-}
-
-/** The result of a range that memory has, or null. */
-function fromCache({ of }: Reads, { pending: { request, tally }, index: at }: PendingRead) {
-  return request.op === 'kv.range' ? of.ports.kv.rangeCached(request.body, at, tally) : null;
-}
-
-function serve(reads: Reads, read: PendingRead): void {
-  const at = reads.flushed;
-  const result = handleRead(read.pending, reads.of, at);
-  if (!(result instanceof Promise)) return answerAt(reads, read, at, result);
+function serve(reads: Reads, pending: PendingRequest): void {
+  const { ports, failures } = reads.of;
+  // [safety] Taken in the same step as the handler's revision: clients judge by it how fresh the answer is.
+  const at = index(ports.kv.applied.index);
+  const answer = (result: Result): void => {
+    countRead(ports.vitals.counts, result);
+    failures.answer(pending, { ok: true, header: headerAt(reads, at, result), result });
+  };
+  const result = resultOf(reads, pending, at);
+  if (!(result instanceof Promise)) return answer(result);
   reads.serving++;
   result
     .finally(() => {
       reads.serving--;
     })
-    .then((fetched) => answerAt(reads, read, at, fetched))
-    .catch((error: unknown) => reads.of.failures.fail(read.pending, error));
+    .then(answer)
+    .catch((error: unknown) => failures.fail(pending, error));
 }
 
-/** Reads of one turn have one header. */
+/** A caller without rights may still probe for the current revision. */
+function resultOf({ of }: Reads, pending: PendingRequest, at: Index): Result | Promise<Result> {
+  const { request, principal } = pending;
+  const denied = denial(of.ports.kv, principal, request);
+  if (denied === null) return handleRead(pending, of, at);
+  if (request.op !== 'kv.range' || !isHeaderProbe(request.body)) throw denied;
+  return { op: request.op, body: { revision: of.ports.kv.status.revision, kvs: [], more: false, count: 0 } };
+}
+
+/** Consecutive answers from the same state share one header object. */
 export function headerAt(reads: Reads, at: Index, result: Result): Header {
   const { cluster, self, memberState, ports } = reads.of;
   const revision = 'revision' in result.body ? result.body.revision : ports.kv.status.revision;

@@ -14,11 +14,9 @@ import type { RequestsInput } from './input.js';
 import {
   expireReads,
   isReadIndexDue,
-  noteShown,
   openReads,
   serveApplied,
   serveIndexed,
-  serveFlushed,
   takeReads,
   cancelReads,
 } from './reads.js';
@@ -52,14 +50,12 @@ export const requestsActor = withView({ open, view: sharedStatusOf, handle, clos
 
 function open(input: RequestsInput, system: System): RequestsState {
   const memberState = initialState();
-  const requestFlush = (): void => post(system, 'state', { type: 'flushRequested' });
   const authLog = openAuthLog(input.ports);
   const reads = openReads({
     ...input,
     system,
     memberState,
     failures: trackFailures(input.services.logs.failed, authLog, failIn(system, 'requests')),
-    requestFlush,
     committedMembers: () => {
       const raft = raftNow(system);
       return raft === undefined ? null : committedConfiguration(raft.context);
@@ -118,18 +114,14 @@ function handle(state: RequestsState, message: RequestsMessage): void {
     case 'applied':
       roundDelay.roundEnded(writesWaiting(writes));
       answerWrites(writes, message.entries);
-      serveApplied(reads, message.entries.at(-1)?.index ?? reads.applied);
+      serveApplied(reads, message.index);
       return flushSoon(state);
-    case 'delivered':
-      return noteShown(reads, message.index, message.revision);
     case 'answerRead':
       serveIndexed(reads, message.id, message.index);
       return flushSoon(state);
     case 'cancelReads':
       cancelReads(reads, message.ids);
       return flushSoon(state);
-    case 'flushed':
-      return serveFlushed(reads, message.flushed.index);
     case 'startServing':
       memberState.serving = message.term;
       // Not the commit index: Raft's context is still that from before the step that sends this message.

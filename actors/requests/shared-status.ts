@@ -19,7 +19,7 @@ export function sharedStatusOf(state: RequestsState): SharedStatus {
     formatNeeded: () => formatNeeded(state),
     inspections: () => memberState.inspections,
     routing: () => routingOf(state),
-    stats: () => nodeStatsOf({ ...state, applied: reads.flushed, proposals_pending: writesWaiting(writes) }),
+    stats: () => nodeStatsOf({ ...state, applied: reads.applied, proposals_pending: writesWaiting(writes) }),
   };
 }
 

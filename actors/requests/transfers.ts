@@ -72,7 +72,7 @@ export function expireTransfers(transfers: Transfers, now_ms: number): void {
 function succeed({ reads, waiting }: Transfers, transfer: Transfer): void {
   waiting.delete(transfer);
   const result: Result = { op: 'maintenance.moveleader', body: {} };
-  transfer.pending.answer({ ok: true, header: headerAt(reads, reads.flushed, result), result });
+  transfer.pending.answer({ ok: true, header: headerAt(reads, reads.applied, result), result });
 }
 
 function fail({ waiting }: Transfers, transfer: Transfer, error: ErrorName): void {

@@ -27,8 +27,6 @@ export interface MemberState {
   draining: boolean;
   /** This member has known a leader since it started. */
   had_leader: boolean;
-  /** The highest revision that a client was shown. The flushed state may still be behind it. */
-  shown_revision: number;
   /** Ticks without a leader; negative while a connection is silent. */
   leaderless_ticks: number;
   /** The members' states differ, and no majority of them agrees. */
@@ -60,7 +58,6 @@ export const initialState = (): MemberState => ({
   serving: null,
   draining: false,
   had_leader: false,
-  shown_revision: 0,
   leaderless_ticks: 0,
   corrupt: false,
   reports: [],

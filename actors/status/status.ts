@@ -6,7 +6,7 @@ import {
   STORAGE_VERSION,
   type VitalSigns,
 } from '../../common/operations/status.js';
-import { type Index, type MemberId, revision } from '../../common/raft-types.js';
+import type { Index, MemberId } from '../../common/raft-types.js';
 import type { NodePorts, NodeSettings } from '../ports.js';
 import type { MemberState } from './member-state.js';
 import { quotaUsed } from '../limits/quota.js';
@@ -53,7 +53,7 @@ export function statusOf(of: {
     backup_error: of.memberState.backup?.error ?? '',
     ...memory,
     role: of.memberState.joining ? 'learner' : of.memberState.role,
-    revision: revision(Math.max(kv.status.revision, of.memberState.shown_revision)),
+    revision: kv.status.revision,
     vitals,
   };
 }

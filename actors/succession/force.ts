@@ -125,7 +125,7 @@ async function applyWholeLog({ kv, log }: NodePorts, copy: string, signal: Abort
     const entries = log.slice(index(applied + 1), log.last, APPLY_BYTES);
     if (entries.length === 0) return;
     await kv.apply(entries);
-    applied = (await kv.flush()).index;
+    applied = index((await kv.flush()).index);
   }
 }
 

@@ -1,10 +1,9 @@
-/** Watchers that are behind: a bounded number of them at a time read from the store, in turn, until they are live. */
+/** Watchers that are behind read their events from the store, a limited number at a time, until they are live. */
 import { limits } from '../../common/limits.js';
 import type { KeyValue } from '../../common/api/store-types.js';
 import { type WatchEvent, watchResponse } from '../../common/api/watch-types.js';
 import { advance } from '../../machines/watchers.js';
 import type { History, Page } from '../../store/ports.js';
-import { postIfOpen } from '../dispatch.js';
 import type { Reading } from './messages.js';
 import { endReading, markRead, openOf, readHistory, reportTo, responseOf } from './history-reads.js';
 import type { Hub } from './hub-state.js';
@@ -18,10 +17,6 @@ import { newTally } from '../../common/api/cost.js';
 /** Starts reads for queued watchers, up to the limit on concurrent reads. */
 export function startReads(hub: Hub): void {
   continueTransfers(hub);
-  // [safety] The store must have all that the live watchers were sent.
-  if (hub.behind.size > 0 && hub.ahead.index > hub.flushed) {
-    return postIfOpen(hub.system, 'state', { type: 'flushRequested' });
-  }
   for (const watcher of hub.behind) {
     if (hub.reading.size >= limits.watch_reads_max) return;
     hub.behind.delete(watcher);
@@ -32,7 +27,7 @@ export function startReads(hub: Hub): void {
   }
 }
 
-/** The watchers of a bundle that go on from the same revision share the read, and its response. */
+/** Watchers of a bundle that resume from the same revision share one read and one response. */
 function startReading(hub: Hub, first: WatcherRecord, next: number): void {
   const { bundle, initial } = first;
   const isAlike = (other: WatcherRecord): boolean => {
@@ -60,7 +55,7 @@ function startReading(hub: Hub, first: WatcherRecord, next: number): void {
 export function receiveHistory(hub: Hub, group: Group, reading: Reading): void {
   hub.reading.delete(group);
   if (reading.type === 'history' && reading.history.next_sub > 0) {
-    // It stays behind, even where the live watchers have not come as far as this revision.
+    // The group keeps catching up, even if the live watchers have not reached this revision yet.
     for (const watcher of openOf(group)) watcher.state = { phase: 'catchingUp', next: reading.history.upTo + 1 };
     countUnsent(hub, group, []);
     queueTransfer(hub, { ...group, next: reading.history.upTo + 1 });

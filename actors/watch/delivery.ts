@@ -4,7 +4,7 @@ import { limits } from '../../common/limits.js';
 import { eventsBytes, grouped } from '../../common/api/sizes.js';
 import { type RevisionEvents, type WatchEvent, watchResponse } from '../../common/api/watch-types.js';
 import { advance } from '../../machines/watchers.js';
-import type { FlushResult } from '../../store/ports.js';
+import type { AppliedChanges } from '../../store/ports.js';
 import { failIn, postIfOpen } from '../dispatch.js';
 import { type Channel, channelOf, type Hub, isWatched, type WatchPace } from './hub-state.js';
 import { flushOrEnd, holdBack, queueWatcher, sees, sendEvents } from './sending.js';
@@ -14,14 +14,14 @@ import type { Bundle, Session, Span, WatcherRecord } from './session.js';
 /* ---- new writes ------------------------------------------------------------------------------------------------ */
 
 /** A job that delivers writes in order. [safety] After a gap in the revisions, all watchers catch up from the store. */
-export function* receiveWrites(hub: Hub, { revision, events }: FlushResult): Generator<number, void> {
+export function* receiveWrites(hub: Hub, { revision, events }: AppliedChanges): Generator<number, void> {
   if (revision <= hub.plain.delivered) return;
   beginDelivery(hub);
   const writes = events.filter((each) => each.revision > hub.plain.delivered);
   const follows = writes[0]?.revision === hub.plain.delivered + 1 && writes.at(-1)?.revision === revision;
   if (!follows || !isWatched(hub)) return replaceState(hub, revision);
   for (const slice of slicesOf(writes)) {
-    const [first] = slice as [FlushResult['events'][number]];
+    const [first] = slice as [AppliedChanges['events'][number]];
     if (first.events.length > limits.watch_slice_events) {
       yield* divert(hub, [hub.plain, hub.previous], first.revision, first.events);
       publish(hub, [{ revision: first.revision, events: [] }]);
@@ -35,7 +35,7 @@ export function* receiveWrites(hub: Hub, { revision, events }: FlushResult): Gen
 const slicesOf = <Write extends { readonly events: readonly unknown[] }>(writes: readonly Write[]): Write[][] =>
   grouped(writes, ({ events }) => events.length, limits.watch_slice_events);
 
-const withoutPrevious = ({ revision, events }: FlushResult['events'][number]): RevisionEvents => ({
+const withoutPrevious = ({ revision, events }: AppliedChanges['events'][number]): RevisionEvents => ({
   revision,
   events: events.map((event) => ({ event, prev_kv: null })),
 });
@@ -52,7 +52,7 @@ function publish(hub: Hub, writes: readonly RevisionEvents[]): void {
   else readPrevious(hub);
 }
 
-/** A revision is too large to be delivered at once: the watchers that it has events for read it from the store. */
+/** Handles a revision that is too large to deliver at once: the watchers that it affects read it from the store. */
 function* divert(
   hub: Hub,
   channels: readonly Channel[],
@@ -83,7 +83,7 @@ function* divert(
   }
 }
 
-/** So many look-ups cost about as much as delivering an event. */
+/** This many lookups cost about as much as delivering one event. */
 const VISITS_PER_EVENT = 8;
 
 function fallBehind(hub: Hub, watcher: WatcherRecord): void {
@@ -151,7 +151,7 @@ function readPrevious(hub: Hub): void {
   );
 }
 
-/** `writes` are the first that wait. None: the previous values of the first one are too large to read at once. */
+/** `writes` are the oldest waiting writes. None means that the first one's previous values don't fit one read. */
 export function receivePrevious(hub: Hub, round: number, writes: readonly RevisionEvents[]): void {
   if (round !== hub.round) return;
   hub.readingPrevious = false;
@@ -170,7 +170,7 @@ export function receivePrevious(hub: Hub, round: number, writes: readonly Revisi
 
 /* ---- sending --------------------------------------------------------------------------------------------------- */
 
-/** In steps of whole revisions, so that a window that fills up is noticed in between. */
+/** Delivers in steps of whole revisions, so that a full window is noticed between two steps. */
 function deliver(hub: Hub, channel: Channel, writes: readonly RevisionEvents[]): void {
   if (channel.index.isEmpty) {
     moveTo(channel, writes.at(-1)?.revision ?? channel.delivered);
@@ -233,7 +233,7 @@ function sendToBundle(hub: Hub, bundle: Bundle, events: readonly WatchEvent[], u
 /** Sending to thousands of watchers is costly, so the next delivery waits a little, and carries more. */
 export const newPace = (): WatchPace => ({ receivers: 0, since_ms: -Infinity, timer: null });
 
-/** Returns true if the next delivery may begin. If not, it has the hub sent `rested` when it may. */
+/** Returns true if the next delivery may begin. Otherwise the hub receives `rested` when the pause is over. */
 export function requestDelivery({ pace, ports, system }: Hub): boolean {
   if (pace.timer !== null) return false;
   const rest_ms = Math.min(pace.receivers * limits.watch_rest_each_ms, limits.watch_rest_ms_max);

@@ -1,5 +1,5 @@
 /**
- * The actor that publishes each flushed event once while this member leads (`--event-feed`). Delivery is best effort: a
+ * The actor that publishes each applied event once while this member leads (`--event-feed`). Delivery is best effort: a
  * subscriber sees a lost event as a gap in the sequence numbers, and reads the history.
  */
 import { fromCallback } from 'xstate';
@@ -8,7 +8,7 @@ import { unreachable } from '../../common/base/invariant.js';
 import { limits } from '../../common/limits.js';
 import type { Revision, Term } from '../../common/raft-types.js';
 import type { RaftInput } from '../../machines/raft/context.js';
-import type { FlushResult } from '../../store/ports.js';
+import type { AppliedChanges } from '../../store/ports.js';
 import type { FeedEvent } from '../../transport/ports/client-api.js';
 import { postIfOpen } from '../dispatch.js';
 import type { EventFeedMessage } from './messages.js';
@@ -43,11 +43,13 @@ export const eventFeedActor = fromCallback<EventFeedMessage, EventFeedInput>(
   ({ input: { ports, settings, raft }, receive, system }) => {
     let state: FeedState | null = null;
     let term: Term | null = null;
-    let { flushedIndex: applied } = raft;
+    /** As far as the feed has been told. The store may already be further. */
+    let applied: Omit<AppliedChanges, 'events'> = { index: raft.flushedIndex, revision: ports.kv.status.revision };
     const later = (): void => ports.clock.soon(() => postIfOpen(system, 'eventFeed', { type: 'continue' }));
-    /** [safety] Not while the state is rebuilt from the log: those events are no news. */
+    /** [safety] The feed waits while the log is replayed after a restart, because those events are old. */
     const beginIfDue = (): void => {
-      if (term !== null && applied >= raft.hardState.commitIndex) state ??= begin(ports, term, new Backlog(later));
+      if (term === null || applied.index < raft.hardState.commitIndex) return;
+      state ??= begin(ports, term, applied.revision as Revision, new Backlog(later));
     };
     receive((message) => {
       switch (message.type) {
@@ -58,9 +60,9 @@ export const eventFeedActor = fromCallback<EventFeedMessage, EventFeedInput>(
           state = null;
           term = null;
           return;
-        case 'flushed':
-          applied = message.flushed.index;
-          state?.backlog.add(publishAll(state, message.flushed), message.flushed.events);
+        case 'applied':
+          applied = { index: message.changes.index, revision: message.changes.revision };
+          state?.backlog.add(publishAll(state, message.changes), message.changes.events);
           return beginIfDue();
         case 'continue':
           return state?.backlog.work();
@@ -76,8 +78,7 @@ export const eventFeedActor = fromCallback<EventFeedMessage, EventFeedInput>(
 );
 
 /** The previous leader may not have published everything, so all earlier revisions count as unsent. */
-function begin(ports: FeedPorts, term: Term, backlog: Backlog): FeedState {
-  const { revision } = ports.kv.status;
+function begin(ports: FeedPorts, term: Term, revision: Revision, backlog: Backlog): FeedState {
   const { interruptions } = ports.clientApi.feed;
   const numbers = newNumbers();
   const state = { ports, term, numbers, backlog, revision, unsent_revision: revision, interruptions, beat_ms: 0 };
@@ -88,9 +89,9 @@ function begin(ports: FeedPorts, term: Term, backlog: Backlog): FeedState {
 /** Publishing an event costs about twice as much as handing it to watchers. */
 const EVENT_COST = 2;
 
-function* publishAll(state: FeedState, flushed: FlushResult): Job {
+function* publishAll(state: FeedState, changes: AppliedChanges): Job {
   const { ports, term, numbers } = state;
-  for (const { revision, events } of flushed.events) {
+  for (const { revision, events } of changes.events) {
     for (const [sub, event] of events.entries()) {
       yield EVENT_COST;
       // Such an event gets no number, so it leaves no gap.
@@ -101,7 +102,7 @@ function* publishAll(state: FeedState, flushed: FlushResult): Job {
       if (!sent) state.unsent_revision = revision;
     }
   }
-  state.revision = flushed.revision;
+  state.revision = changes.revision as Revision;
 }
 
 /** [safety] Any subscriber receives the feed, so while auth is enabled it has only what one role may read. */

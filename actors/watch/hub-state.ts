@@ -3,6 +3,7 @@ import type { Header } from '../../common/api/store-types.js';
 import type { ClusterId, Index, MemberId, Term } from '../../common/raft-types.js';
 import type { RevisionEvents } from '../../common/api/watch-types.js';
 import { makeRangeIndex, type RangeIndex } from '../../machines/range-index.js';
+import type { AppliedChanges } from '../../store/ports.js';
 import type { WatchStream } from '../../transport/ports/client-api.js';
 import { headerOf } from '../status/header.js';
 import type { System } from '../dispatch.js';
@@ -17,7 +18,7 @@ export interface Channel {
   readonly index: RangeIndex<Bundle>;
   /** Live watchers were sent everything up to this revision. */
   delivered: number;
-  /** The receivers are fixed up to this revision, sent or not. A watcher that joins sees what follows. */
+  /** The receivers of revisions up to this one are already chosen. A new watcher must read those from the store. */
   settled: number;
 }
 
@@ -25,7 +26,7 @@ export interface Channel {
 export interface WatchPace {
   /** How many watchers were sent the last delivery. */
   receivers: number;
-  /** When the last delivery began, or when the flush for the next one was requested. */
+  /** When the last delivery began. */
   since_ms: number;
   /** Set while a delivery is delayed. */
   timer: unknown;
@@ -33,17 +34,7 @@ export interface WatchPace {
 
 export type WatchedStore = Pick<
   NodePorts['kv'],
-  | 'status'
-  | 'memory'
-  | 'history'
-  | 'previous'
-  | 'page'
-  | 'unflushed'
-  | 'unflushed_bytes'
-  | 'auth'
-  | 'leases'
-  | 'hasAdmitted'
-  | 'timelineOf'
+  'applied' | 'memory' | 'history' | 'previous' | 'page' | 'auth' | 'leases' | 'hasAdmitted' | 'timelineOf'
 >;
 
 export interface Hub {
@@ -83,13 +74,15 @@ export interface Hub {
   leader: boolean;
   learner: boolean;
   joining: boolean;
-  /** `flushed` is the last flushed index; `applied` is the last index applied in memory. */
-  flushed: number;
-  applied: number;
-  /** The commit index at the start. This member may have answered up to it before, even if its state is lost. */
+  /** The last changes that the hub has received. The store may already be further. */
+  applied: Omit<AppliedChanges, 'events'>;
+  /** The revisions that wait for the next delivery, and the number of their events. */
+  readonly gathered: AppliedChanges['events'][number][];
+  gathered_events: number;
+  /** Changes were received since the last delivery, perhaps without events. */
+  isDeliveryDue: boolean;
+  /** The commit index at startup. Clients may have seen that much from this member, even if it lost its state. */
   readonly committed: number;
-  /** How far events were last taken from memory, before their flush. */
-  ahead: { readonly index: number; readonly revision: number };
   draining: boolean;
   /** The rights that all watchers were checked against. */
   generation: object | null;
@@ -135,11 +128,9 @@ export const isWatched = ({ plain, previous }: Hub): boolean => !plain.index.isE
 
 export const channelOf = (hub: Hub, { create }: Bundle): Channel => (create.prev_kv ? hub.previous : hub.plain);
 
-/** The last index whose events the hub has received. */
-export const indexNow = ({ flushed, ahead }: Hub): Index => Math.max(flushed, ahead.index) as Index;
-
-/** Deliveries may be ahead of the flushed state. */
-export const revisionNow = (hub: Hub): number => Math.max(hub.ports.kv.status.revision, hub.ahead.revision);
-
-export const headerNow = (hub: Hub, revision = revisionNow(hub)): Header =>
-  hub.header?.(revision) ?? headerOf(hub.cluster, hub.member, revision, hub.term, indexNow(hub), hub.ports.kv);
+export function headerNow(
+  { header, cluster, member, term, ports: { kv } }: Hub,
+  revision = kv.applied.revision,
+): Header {
+  return header?.(revision) ?? headerOf(cluster, member, revision, term, kv.applied.index as Index, kv);
+}

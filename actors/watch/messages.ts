@@ -1,11 +1,11 @@
 /** The messages that the watch hub and the event feed accept. */
 import type { RevisionEvents, WatchRequest } from '../../common/api/watch-types.js';
-import type { EffectOf, Index } from '../../common/raft-types.js';
+import type { EffectOf } from '../../common/raft-types.js';
 import type { Principal } from '../../common/api/principal.js';
 import type { Tick } from '../tick.js';
 import type { WatcherSample } from '../traffic/traffic-counter.js';
 import type { Group, Transfer } from './session.js';
-import type { FlushResult, History, Page } from '../../store/ports.js';
+import type { AppliedChanges, History, Page } from '../../store/ports.js';
 import type { WatchOpening, WatchStream } from '../../transport/ports/client-api.js';
 
 /** The result of a catch-up read: a page of the initial state, a run of history, or that it is compacted. */
@@ -14,18 +14,19 @@ export type Reading =
   | { readonly type: 'history'; readonly history: History }
   | { readonly type: 'compacted' };
 
-/** An actor's backlog has its next turn. */
+interface Applied {
+  readonly type: 'applied';
+  readonly changes: AppliedChanges;
+}
+
+/** The actor may work on the next slice of its backlog. */
 type Continue = Readonly<Record<'type', 'continue'>>;
 
 export type WatchHubMessage =
-  | { readonly type: 'flushed'; readonly flushed: FlushResult }
-  /** Applied up to this index, and possibly answered, but not flushed yet. */
-  | { readonly type: 'applied'; readonly index: Index }
+  | Applied
   | Continue
   /** The pause between two deliveries is over. */
   | { readonly type: 'rested' }
-  /** A snapshot has replaced the state. */
-  | { readonly type: 'switched'; readonly flushed: FlushResult }
   | {
       readonly type: 'opened';
       readonly stream: WatchStream;
@@ -52,8 +53,4 @@ export type WatchHubMessage =
   | EffectOf<'reportStatus'>
   | Tick;
 
-export type EventFeedMessage =
-  | EffectOf<'startServing' | 'stopServing'>
-  | { readonly type: 'flushed'; readonly flushed: FlushResult }
-  | Continue
-  | Tick;
+export type EventFeedMessage = EffectOf<'startServing' | 'stopServing'> | Applied | Continue | Tick;

@@ -16,7 +16,6 @@ import { isEmptyRange } from '../../common/base/bytes.js';
 import { indexOf, type Principal } from '../../common/api/principal.js';
 import { denial } from '../../machines/guard.js';
 import { isFetchingState } from '../raft/raft.js';
-import { postIfOpen } from '../dispatch.js';
 import { startReads, releaseLagging } from './catch-up.js';
 import { cancelWatcher, endSession, flushOrEnd, queueWatcher } from './sending.js';
 import { channelOf, type Hub } from './hub-state.js';
@@ -32,12 +31,11 @@ const NO_MEMORY = "quorate: this member's memory for watchers is full; cancel wa
 export function receiveRequest(hub: Hub, session: Session, request: WatchRequest, principal: Principal): void {
   if (request.type === 'acknowledge' || request.type === 'end') return answer(hub, session, request, principal);
   const index = Math.max(indexNeeded(hub, request), indexOf(principal));
-  if (session.waiting.length === 0 && index <= hub.flushed) return answer(hub, session, request, principal);
+  if (session.waiting.length === 0 && index <= hub.applied.index) return answer(hub, session, request, principal);
   if (session.waiting.length >= limits.watchers_per_session_max) return endSession(hub, session);
   const waiting = toWaiting(hub, request, principal, index);
   hub.watcher_bytes += waiting.bytes;
   session.waiting.push(waiting);
-  postIfOpen(hub.system, 'state', { type: 'flushRequested' });
 }
 
 /** A refusal waits too, because a client that chooses no ids matches responses by their order. */
@@ -53,30 +51,27 @@ const hasMemoryFor = (hub: Hub, create: WatchCreate): boolean =>
   hub.watcher_bytes + watcherBytes(create) <= WATCHERS_SHARE * hub.ports.kv.memory.memory_limit;
 
 /**
- * [safety] No watcher starts on a state older than this member has answered from or the client has seen. Otherwise
- * "now" would be in the past, and compacted revisions would still be there.
+ * [safety] No watcher starts on a state older than what the client has seen, or what this member served before it
+ * restarted. Otherwise "now" would be in the past, and compacted revisions would still be there.
  */
 function indexNeeded(hub: Hub, request: WatchRequest): number {
   if (request.type !== 'create') return 0;
-  // The next index comes with the fetched state.
-  const fetched = isFetchingState(hub.system) ? hub.applied + 1 : 0;
-  return Math.max(hub.applied, hub.ahead.index, hub.committed, fetched, request.create.after_index);
+  // While a snapshot is being fetched, the next index to be applied is the snapshot's.
+  const fetched = isFetchingState(hub.system) ? hub.applied.index + 1 : 0;
+  return Math.max(hub.committed, fetched, request.create.after_index);
 }
 
 /** Handles the requests that waited for the state to reach their index. */
 export function answerWaiting(hub: Hub): void {
-  let needsFlush = false;
   for (const session of hub.sessions.values()) {
     while (!session.ended && session.waiting.length > 0) {
       const [first] = session.waiting;
-      if (first === undefined || first.index > hub.flushed) break;
+      if (first === undefined || first.index > hub.applied.index) break;
       session.waiting.shift();
       hub.watcher_bytes -= first.bytes;
       answer(hub, session, first.request, first.principal);
     }
-    needsFlush ||= session.waiting.length > 0;
   }
-  if (needsFlush) postIfOpen(hub.system, 'state', { type: 'flushRequested' });
 }
 
 function answer(hub: Hub, session: Session, request: WaitingRequest['request'], principal: Principal): void {
@@ -85,7 +80,7 @@ function answer(hub: Hub, session: Session, request: WaitingRequest['request'], 
       createWatcher(hub, session, request.create, principal);
       break;
     case 'noMemory':
-      enqueue(session, refusalOf(request, hub.ports.kv.status.revision, { cancel_reason: NO_MEMORY }));
+      enqueue(session, refusalOf(request, hub.ports.kv.applied.revision, { cancel_reason: NO_MEMORY }));
       break;
     case 'cancel': {
       // As in etcd, an unknown id gets no response.
@@ -111,29 +106,29 @@ function answer(hub: Hub, session: Session, request: WaitingRequest['request'], 
 }
 
 function createWatcher(hub: Hub, session: Session, create: WatchCreate, principal: Principal): void {
-  const { status } = hub.ports.kv;
+  const { applied } = hub.ports.kv;
   const refused =
     denial(hub.ports.kv, principal, { op: 'watch.create', body: create })?.message ??
     reasonAgainst(hub, session, create) ??
     hub.rates.refusalOfWatcher(principal, normalize(create.ranges), beginsInPast(hub, create))?.message ??
     null;
   countCreate(hub, create, principal, refused !== null);
-  if (refused !== null) return enqueue(session, refusalOf(create, status.revision, { cancel_reason: refused }));
+  if (refused !== null) return enqueue(session, refusalOf(create, applied.revision, { cancel_reason: refused }));
   const id = assignId(session, create);
-  enqueue(session, watchResponse([id], status.revision, { created: true }));
-  const start = create.start_revision === 0 ? status.revision : create.start_revision;
+  enqueue(session, watchResponse([id], applied.revision, { created: true }));
+  const start = create.start_revision === 0 ? applied.revision : create.start_revision;
   const first = create.start_revision === 0 || create.initial_state ? start + 1 : start;
   // Checks `start`, not `first`: an initial state is read at that revision, so it must not be compacted.
-  if (create.start_revision !== 0 && start < status.compact_revision) {
-    const rest = { canceled: true, compact_revision: status.compact_revision };
-    return enqueue(session, watchResponse([id], status.revision, rest));
+  if (create.start_revision !== 0 && start < applied.compact_revision) {
+    const rest = { canceled: true, compact_revision: applied.compact_revision };
+    return enqueue(session, watchResponse([id], applied.revision, rest));
   }
   addWatcher(hub, session, create, principal, id, first);
   startReads(hub);
 }
 
 const beginsInPast = (hub: Hub, { initial_state, start_revision }: WatchCreate): boolean =>
-  initial_state || (start_revision > 0 && start_revision <= hub.ports.kv.status.revision);
+  initial_state || (start_revision > 0 && start_revision <= hub.ports.kv.applied.revision);
 
 function addWatcher(
   hub: Hub,
@@ -150,7 +145,7 @@ function addWatcher(
     principal,
     origin: create.origin,
     bundle,
-    created_revision: hub.ports.kv.status.revision,
+    created_revision: hub.ports.kv.applied.revision,
     state: create.initial_state ? { phase: 'catchingUp', next: first } : initialState,
     initial: create.initial_state ? { revision: first - 1, after: create.initial_after } : null,
     reading: false,
@@ -169,7 +164,7 @@ function reasonAgainst(hub: Hub, session: Session, create: WatchCreate): string 
   if (hub.learner) return errors.NotSupportedForLearner.message;
   if (create.ranges.some(isEmptyRange)) return 'mvcc: watcher range is empty';
   if (create.start_revision < 0) return errors.Compacted.message;
-  if (create.initial_state && create.start_revision > hub.ports.kv.status.revision) return errors.FutureRev.message;
+  if (create.initial_state && create.start_revision > hub.ports.kv.applied.revision) return errors.FutureRev.message;
   if (!hasMemoryFor(hub, create)) return NO_MEMORY;
   return refusalByStream(session, create);
 }
@@ -192,7 +187,7 @@ function bundleName(ranges: readonly KeyRange[], { prev_kv, fragment, filters }:
   return [options, ...bounds].join();
 }
 
-/** B-36: once for all watchers of the session, when all of them have seen everything up to one revision. */
+/** B-36: sends one notification for the whole session, once all its watchers have reached the same revision. */
 export function sendProgress(hub: Hub, session: Session): void {
   if (!session.progressRequested) return;
   const upTo =
@@ -200,6 +195,8 @@ export function sendProgress(hub: Hub, session: Session): void {
   let begun = session.watchers.size === 0;
   for (const { state } of session.watchers.values()) {
     if (state.phase !== 'live') return;
+    // [safety] A watcher that started or caught up at the store's revision may be ahead of the deliveries for a moment.
+    if (state.next > upTo + 1 && state.next <= hub.ports.kv.applied.revision + 1) return;
     begun ||= hasBegun(state, upTo);
   }
   // Wait while all watchers start at a later revision.

@@ -3,7 +3,7 @@ import { watcherBytes } from '../../common/api/memory.js';
 import type { StoreEvent } from '../../common/api/store-types.js';
 import { type WatchResponse, watchResponse } from '../../common/api/watch-types.js';
 import { advance } from '../../machines/watchers.js';
-import { channelOf, headerNow, type Hub, revisionNow } from './hub-state.js';
+import { channelOf, headerNow, type Hub } from './hub-state.js';
 import { enqueue, flush } from './served-stream.js';
 import { type Bundle, fragmented, type Session, type WatcherRecord } from './session.js';
 import { denialOfOpen } from '../../machines/guard.js';
@@ -46,13 +46,16 @@ export function flushOrEnd(hub: Hub, session: Session): void {
 }
 
 export function cancelWatcher(hub: Hub, watcher: WatcherRecord, why: Partial<WatchResponse> = {}): void {
-  enqueue(watcher.bundle.session, watchResponse([watcher.id], revisionNow(hub), { ...why, canceled: true }));
+  enqueue(
+    watcher.bundle.session,
+    watchResponse([watcher.id], hub.ports.kv.applied.revision, { ...why, canceled: true }),
+  );
   removeWatcher(hub, watcher);
 }
 
 /** Reports the oldest revision that can still be watched. */
 export const cancelCompacted = (hub: Hub, watcher: WatcherRecord): void =>
-  cancelWatcher(hub, watcher, { compact_revision: hub.ports.kv.status.compact_revision });
+  cancelWatcher(hub, watcher, { compact_revision: hub.ports.kv.applied.compact_revision });
 
 /**
  * [safety] Called before each step of the hub. A change of rights is applied before any later event is, so a watcher

@@ -5,12 +5,12 @@ import { limits } from '../../common/limits.js';
 import type { MemberId, Term } from '../../common/raft-types.js';
 import { watchResponse } from '../../common/api/watch-types.js';
 import { advance, hasBegun } from '../../machines/watchers.js';
-import type { FlushResult } from '../../store/ports.js';
+import type { AppliedChanges } from '../../store/ports.js';
 import type { WatchOpening, WatchStream } from '../../transport/ports/client-api.js';
 import { isFetchingState } from '../raft/raft.js';
 import type { NodeServices } from '../services.js';
 import { withView } from '../with-view.js';
-import { post, postIfOpen, type System } from '../dispatch.js';
+import { postIfOpen, type System } from '../dispatch.js';
 import type { WatchHubMessage } from './messages.js';
 import { answerWaiting, receiveRequest, sendProgress } from './requests.js';
 import { Backlog, type Job } from './backlog.js';
@@ -20,7 +20,7 @@ import { cancelCompacted, cancelDenied, endSession, flushOrEnd } from './sending
 import { noteResponseSent, receivePart } from './transfers.js';
 import { assumeRead, sendControl, enqueue } from './served-stream.js';
 import { newSession, type WatcherRecord, type Session } from './session.js';
-import { channelOf, headerNow, type Hub, indexNow, isWatched, newChannel, watchStats } from './hub-state.js';
+import { channelOf, headerNow, type Hub, isWatched, newChannel, watchStats } from './hub-state.js';
 import { isJoining } from '../../common/api/members.js';
 import type { Principal } from '../../common/api/principal.js';
 import { sampleWatchers } from './watch-traffic.js';
@@ -28,7 +28,7 @@ import { sampleWatchers } from './watch-traffic.js';
 export interface WatchHubInput extends Pick<Hub, 'ports' | 'settings' | 'cluster'> {
   readonly self: { readonly member: { readonly id: MemberId } };
   readonly services: Pick<NodeServices, 'traffic' | 'rates'>;
-  readonly raft: { readonly flushedIndex: number; readonly hardState: { readonly commitIndex: number } };
+  readonly raft: { readonly hardState: { readonly commitIndex: number } };
   readonly header?: Hub['header'];
 }
 
@@ -41,8 +41,7 @@ function close(hub: Hub): void {
 }
 
 function newHub({ ports, settings, self, cluster, raft, services, header }: WatchHubInput, system: System): Hub {
-  const { flushedIndex: applied, hardState } = raft;
-  const { revision } = ports.kv.status;
+  const { index, revision } = ports.kv.applied;
   return {
     ports,
     traffic: services.traffic,
@@ -72,10 +71,11 @@ function newHub({ ports, settings, self, cluster, raft, services, header }: Watc
     leader: header !== undefined,
     learner: false,
     joining: false,
-    flushed: applied,
-    applied,
-    committed: hardState.commitIndex,
-    ahead: { index: applied, revision },
+    applied: { index, revision },
+    gathered: [],
+    gathered_events: 0,
+    isDeliveryDue: false,
+    committed: raft.hardState.commitIndex,
     draining: false,
     generation: null,
     pace: newPace(),
@@ -87,20 +87,15 @@ function newHub({ ports, settings, self, cluster, raft, services, header }: Watc
 function handle(hub: Hub, message: WatchHubMessage): void {
   cancelDenied(hub);
   switch (message.type) {
-    case 'flushed':
-      hub.backlog.add(flushed(hub, message.flushed), message.flushed.events);
-      return deliverApplied(hub);
+    case 'applied':
+      gather(hub, message.changes);
+      return deliverGathered(hub);
     case 'continue':
       hub.backlog.work();
       startReads(hub);
-      return deliverApplied(hub);
-    case 'applied':
-      hub.applied = Math.max(hub.applied, message.index);
-      return deliverApplied(hub);
+      return deliverGathered(hub);
     case 'rested':
-      return deliverApplied(hub);
-    case 'switched':
-      return hub.backlog.add(flushed(hub, message.flushed), []);
+      return deliverGathered(hub);
     case 'opened':
       return opened(hub, message.stream, message.opening, message.principal);
     case 'received': {
@@ -141,40 +136,38 @@ function handle(hub: Hub, message: WatchHubMessage): void {
   }
 }
 
-/** The state of a snapshot comes without events, so it makes every watcher catch up. */
-function* flushed(hub: Hub, result: FlushResult): Job {
-  hub.flushed = result.index;
-  yield* receiveWrites(hub, result);
+function gather(hub: Hub, { index, revision, events }: AppliedChanges): void {
+  // [safety] A snapshot skips revisions. The next delivery must start with that gap, so that all watchers catch up.
+  const first = events[0]?.revision ?? revision + 1;
+  if (first !== hub.applied.revision + 1) takeGathered(hub);
+  for (const each of events) {
+    hub.gathered.push(each);
+    hub.gathered_events += each.events.length;
+  }
+  hub.applied = { index, revision };
+  hub.isDeliveryDue = true;
+}
+
+function takeGathered(hub: Hub): Hub['gathered'] {
+  hub.gathered_events = 0;
+  return hub.gathered.splice(0);
+}
+
+/** A delivery waits for the previous one and for the pause after it, unless a whole slice of events has gathered. */
+function deliverGathered(hub: Hub): void {
+  if (!hub.isDeliveryDue) return;
+  const isFull = hub.gathered_events >= limits.watch_slice_events;
+  const mayBegin = isFull || !isWatched(hub) || (hub.backlog.isEmpty && requestDelivery(hub));
+  if (!mayBegin) return;
+  const changes = { ...hub.applied, events: takeGathered(hub) };
+  hub.isDeliveryDue = false;
+  hub.backlog.add(delivery(hub, changes), changes.events);
+}
+
+function* delivery(hub: Hub, changes: AppliedChanges): Job {
+  yield* receiveWrites(hub, changes);
   answerWaiting(hub);
   startReads(hub);
-}
-
-/** Delivers what is applied and not flushed: from memory if it can, or else by requesting the flush. */
-function deliverApplied(hub: Hub): void {
-  if (!isWatched(hub) || !hub.backlog.isEmpty || hub.applied <= indexNow(hub)) return;
-  const mayBegin = requestDelivery(hub);
-  if (!mayBegin) return;
-  if (needsStore(hub)) {
-    hub.pace.since_ms = hub.ports.clock.now_ms();
-    return post(hub.system, 'state', { type: 'flushRequested' });
-  }
-  const unflushed = hub.ports.kv.unflushed(hub.plain.delivered);
-  // The missing revisions were flushed a moment ago, and `flushed` is on its way.
-  if ((unflushed.events[0]?.revision ?? unflushed.revision + 1) !== hub.plain.delivered + 1) return;
-  hub.ahead = { index: unflushed.index, revision: unflushed.revision };
-  // [safety] First, so that a watcher that reads what it was sent finds it.
-  post(hub.system, 'requests', { type: 'delivered', index: unflushed.index, revision: unflushed.revision });
-  hub.backlog.add(receiveWrites(hub, unflushed), unflushed.events);
-  startReads(hub);
-}
-
-/** [safety] Catching up and new watchers rest on the flushed state, so delivery must not outrun it. */
-function needsStore({ ports, behind, reading, sessions }: Hub): boolean {
-  // So many events take too long to gather in one turn, and their flush is due anyway.
-  if (ports.kv.unflushed_bytes > limits.unflushed_bytes_before_flush) return true;
-  if (behind.size > 0 || reading.size > 0) return true;
-  for (const { waiting } of sessions.values()) if (waiting.length > 0) return true;
-  return false;
 }
 
 function opened(hub: Hub, stream: WatchStream, { create, window_bytes }: WatchOpening, principal: Principal): void {
@@ -199,8 +192,8 @@ function tick(hub: Hub, now_ms: number): void {
     releaseLagging(hub, session);
     sendProgress(hub, session);
     for (const watcher of session.notified) notify(hub, watcher, now_ms);
-    // [safety] A heartbeat has a revision, and that of a state that is being rebuilt is long past.
-    const isDue = now_ms - session.beat_ms >= limits.watch_heartbeat_ms && hub.flushed >= hub.committed;
+    // [safety] No heartbeat is sent while the log is replayed after a restart: its revision would be stale.
+    const isDue = now_ms - session.beat_ms >= limits.watch_heartbeat_ms && hub.applied.index >= hub.committed;
     if (isDue) sendHeartbeat(hub, session, now_ms);
     flushOrEnd(hub, session);
   }
@@ -220,7 +213,7 @@ function notify(hub: Hub, watcher: WatcherRecord, now_ms: number): void {
 /** Each second: cancels compacted watchers and sends a heartbeat with the delivered revision. */
 function sendHeartbeat(hub: Hub, session: Session, now_ms: number): void {
   session.beat_ms = now_ms;
-  const { compact_revision } = hub.ports.kv.status;
+  const { compact_revision } = hub.ports.kv.applied;
   const behind: number[] = [];
   for (const watcher of [...session.watchers.values()]) {
     watcher.state = advance(watcher.state, { type: 'compacted', revision: compact_revision });

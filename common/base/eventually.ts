@@ -5,20 +5,6 @@ export type Eventually<T> = T | Promise<T>;
 export const after = <A, B>(first: Eventually<A>, next: (value: A) => Eventually<B>): Eventually<B> =>
   first instanceof Promise ? first.then(next) : next(first);
 
-/** Tests one item after another, and stops at the first that fails. */
-export function everyInOrder<T>(
-  items: readonly T[],
-  test: (item: T, position: number) => Eventually<boolean>,
-  from = 0,
-): Eventually<boolean> {
-  for (let n = from; n < items.length; n++) {
-    const passes = test(items[n] as T, n);
-    if (passes instanceof Promise) return passes.then((passed) => passed && everyInOrder(items, test, n + 1));
-    if (!passes) return false;
-  }
-  return true;
-}
-
 /** Begins with an item only when the one before it is done. */
 export function mapInOrder<T, R>(
   items: readonly T[],

@@ -40,7 +40,7 @@ export const serverMetrics: readonly Metric[] = [
   ),
   gauge(
     'etcd_server_proposals_applied_total',
-    'The highest log index that is applied and flushed.',
+    'The highest log index that is applied.',
     fact(({ status }) => status.raft_applied_index),
   ),
   gauge(

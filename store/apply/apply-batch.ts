@@ -61,7 +61,7 @@ export async function applyBatch(
   return applied;
 }
 
-/** [safety] In one step, the entry's revision becomes the applied one and a part of the next flush. */
+/** [safety] In one step, the entry becomes visible to reads and a part of the next flush. */
 function commit(
   state: StoreState,
   entry: Entry,
@@ -71,7 +71,7 @@ function commit(
   observer?: CommandObserver,
 ): AppliedEntry {
   const { result, record, executed, command } = step;
-  const changes = state.overlay.commit();
+  const { changes, events } = state.overlay.commit();
   state.sizes.applied(changes);
   const leases = state.leases.changes;
   if (record !== null) state.requests.add(record);
@@ -89,13 +89,15 @@ function commit(
   // A short command may change many keys, or keep a large value.
   if (entry.kind === 'command') pending.bytes += Math.max(entry.data.length, bytes);
   if (record?.result instanceof Uint8Array) pending.bytes += record.result.length;
-  state.applied_index = entry.index;
-  pending.index = entry.index;
-  pending.term = entry.term;
-  pending.revision = state.overlay.revision;
-  pending.compact_revision = state.overlay.compact_revision;
-  if (command && executed?.type !== 'error') observer?.({ entry, command, revision: pending.revision, changes });
-  return { index: entry.index, term: entry.term, result, executed, leases, examined_bytes };
+  const { index, term } = entry;
+  const { revision, compact_revision } = state.overlay;
+  state.applied = { index, revision, compact_revision };
+  pending.index = index;
+  pending.term = term;
+  pending.revision = revision;
+  pending.compact_revision = compact_revision;
+  if (command && executed?.type !== 'error') observer?.({ entry, command, revision, changes });
+  return { index, term, revision: revision as Revision, events, result, executed, leases, examined_bytes };
 }
 
 export function recordedResult(
@@ -104,7 +106,7 @@ export function recordedResult(
 ): Eventually<CommandResult> | null {
   if (request === null) return null;
   const revision = state.overlay.revision as Revision;
-  return state.requests.lookup(state.engine, request, digestOf(operation, principal), state.applied_index, revision);
+  return state.requests.lookup(state.engine, request, digestOf(operation, principal), state.applied.index, revision);
 }
 
 /** [safety] Checks for a duplicate request before anything reads the state. */

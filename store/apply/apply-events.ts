@@ -2,9 +2,11 @@
 import type { StoreEvent } from '../../common/api/store-types.js';
 import { invariant } from '../../common/base/invariant.js';
 import { RECORD_WORK } from '../../common/base/time-slices.js';
+import type { Revision } from '../../common/raft-types.js';
+import type { AppliedChanges } from '../ports.js';
 import { toLatin1 } from '../rows/bytes.js';
 import type { StoreState } from '../state/store-state.js';
-import { emptyPending, type Pending } from '../state/write-batch.js';
+import type { Pending } from '../state/write-batch.js';
 
 export interface EventBatch {
   /** Whole revisions, in order. Those in between changed only keys that the replica does not hold. */
@@ -16,10 +18,14 @@ export interface EventBatch {
   readonly timeline?: number;
 }
 
-/** Revisions that the state has already are skipped. Null if nothing is new. */
-export async function applyEvents(state: StoreState, batch: EventBatch): Promise<Pending | null> {
+/** Skips the revisions that the state already has. Adds the others to `pending`, and returns them. */
+export async function applyEvents(
+  state: StoreState,
+  batch: EventBatch,
+  pending: Pending,
+): Promise<AppliedChanges['events']> {
   const { overlay, flushed, pace } = state;
-  const pending = emptyPending();
+  const added: AppliedChanges['events'][number][] = [];
   // [safety] Before the revisions: the old timeline may lack them, but the new one has all earlier revisions too.
   state.copied_timeline = batch.timeline ?? state.copied_timeline;
   for (const { revision, events } of batch.revisions) {
@@ -31,14 +37,16 @@ export async function applyEvents(state: StoreState, batch: EventBatch): Promise
       else overlay.put(toLatin1(kv.key), kv);
       await pace(RECORD_WORK);
     }
-    for (const change of overlay.commit()) pending.changes.push(change);
+    const done = overlay.commit();
+    for (const change of done.changes) pending.changes.push(change);
+    if (done.events.length > 0) added.push({ revision: revision as Revision, events: done.events });
   }
   const revision = Math.max(overlay.revision, batch.upTo);
   overlay.revision = revision;
   const compact_revision = Math.max(flushed.compact_revision, Math.min(batch.compact_revision, revision));
-  if (revision === flushed.revision && compact_revision === flushed.compact_revision) return null;
+  if (revision === flushed.revision && compact_revision === flushed.compact_revision) return added;
   overlay.compact_revision = compact_revision;
   // A replica has no log, so its index counts batches.
-  state.applied_index++;
-  return { ...pending, index: state.applied_index, revision, compact_revision };
+  Object.assign(pending, { index: flushed.index + 1, revision, compact_revision });
+  return added;
 }

@@ -65,7 +65,7 @@ const handlers: { readonly [Type in CommandType]: Handler<Type> } = {
 
 function takeNotes({ state }: Applying, author: Command['principal'], wasEnabled: boolean): void {
   const { auth, leases, notes } = state;
-  if (wasEnabled && !auth.enabled) notes.setDisabled({ index: state.applied_index + 1, revision: auth.revision });
+  if (wasEnabled && !auth.enabled) notes.setDisabled({ index: state.applied.index + 1, revision: auth.revision });
   for (const { id, before, after } of leases.changes) {
     if (after === null) notes.setGrantor(id, undefined);
     else if (before === null) notes.setGrantor(id, author?.type === 'user' ? author.name : undefined);

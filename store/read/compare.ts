@@ -1,5 +1,4 @@
-/** The comparisons of a transaction (B-11, B-19), on the state before it. */
-import { after, type Eventually, everyInOrder } from '../../common/base/eventually.js';
+/** Evaluates the comparisons of a transaction against the state before it (B-11, B-19). */
 import { compareBytes, EMPTY } from '../../common/base/bytes.js';
 import type { Compare, CompareResult, KeyValue } from '../../common/api/store-types.js';
 import { unreachable } from '../../common/base/invariant.js';
@@ -13,7 +12,7 @@ import { visitRecords } from './records.js';
 
 const ZEROS = tombstoneOf(EMPTY, 0);
 
-/** A comparison waits its turn as other reads do, but keeps nothing of what it reads. */
+/** A comparison waits for the memory budget like any read, but does not keep the records that it reads. */
 const withoutKeeping = (share: Share): Share => ({
   ...UNCOUNTED,
   get isBlocked() {
@@ -23,46 +22,47 @@ const withoutKeeping = (share: Share): Share => ({
   reserve: (bytes) => share.reserve(bytes),
 });
 
-export function allHold(given: Reading, compares: readonly Compare[], revision: number): Eventually<boolean> {
+export async function allHold(given: Reading, compares: readonly Compare[], revision: number): Promise<boolean> {
   const reading = given.share === UNCOUNTED ? given : { ...given, share: withoutKeeping(given.share) };
-  return everyInOrder(compares, (compare, n) =>
-    after(n > 0 ? reading.pace(RECORD_WORK) : undefined, () => holds(reading, compare, revision)),
-  );
+  for (const compare of compares) {
+    await reading.pace(RECORD_WORK);
+    if (!(await holds(reading, compare, revision))) return false;
+  }
+  return true;
 }
 
-/** Whether it holds for every key in its range. */
-function holds(reading: Reading, compare: Compare, revision: number): Eventually<boolean> {
+/** Whether the comparison holds for every key in its range. */
+async function holds(reading: Reading, compare: Compare, revision: number): Promise<boolean> {
   const range = keyRange(compare.key, compare.range_end);
   const withMetadata = compare.target !== 'mod' && compare.target !== 'value';
-  if (!range.single) return holdsForScan(reading, compare, scanKeys(reading, range, { revision, withMetadata }));
-  const located = locateOne(reading.state, range.from, revision, withMetadata);
-  return located === undefined ? holdsForMissing(compare) : holdsForAll(reading, compare, [located]);
-}
-
-async function holdsForScan(reading: Reading, compare: Compare, scan: ReturnType<typeof scanKeys>): Promise<boolean> {
+  if (range.single) {
+    const located = locateOne(reading.state, range.from, revision, withMetadata);
+    return located === undefined ? holdsForMissing(compare) : holdsForAll(reading, compare, [located]);
+  }
   let isEmpty = true;
-  for await (const some of scan) {
+  for await (const some of scanKeys(reading, range, { revision, withMetadata })) {
     if (!(await holdsForAll(reading, compare, some))) return false;
     isEmpty = false;
   }
   return !isEmpty || holdsForMissing(compare);
 }
 
-/** A missing key compares as zeros, and never by value. */
+/** A missing key has version, revisions and lease 0. A comparison of its value always fails. */
 const holdsForMissing = (compare: Compare): boolean =>
-  compare.target !== 'value' && isOf(compare.result, signOf(compare, ZEROS));
+  compare.target !== 'value' && matches(compare.result, signOf(compare, ZEROS));
 
-function holdsForAll(reading: Reading, compare: Compare, located: readonly Located[]): Eventually<boolean> {
+async function holdsForAll(reading: Reading, compare: Compare, located: readonly Located[]): Promise<boolean> {
   const { target, result, mod_revision } = compare;
-  if (target === 'mod') return located.every(({ location }) => isOf(result, location.main - mod_revision));
+  // A key's location is its mod revision, so no record has to be read.
+  if (target === 'mod') return located.every(({ location }) => matches(result, location.main - mod_revision));
   let all = true;
-  const visit = (kv: KeyValue): void => {
-    all &&= isOf(result, signOf(compare, kv));
-  };
-  return visitRecords(reading, located, target === 'value', visit).then(() => all);
+  await visitRecords(reading, located, target === 'value', (kv) => {
+    all &&= matches(result, signOf(compare, kv));
+  });
+  return all;
 }
 
-/** The sign of stored − given. */
+/** Negative, zero or positive if the stored field is less than, equal to or greater than the given one. */
 function signOf(compare: Compare, kv: KeyValue): number {
   switch (compare.target) {
     case 'version':
@@ -80,8 +80,7 @@ function signOf(compare: Compare, kv: KeyValue): number {
   }
 }
 
-/** stored ⟨result⟩ given, from the sign of stored − given. */
-function isOf(result: CompareResult, sign: number): boolean {
+function matches(result: CompareResult, sign: number): boolean {
   switch (result) {
     case 'equal':
       return sign === 0;

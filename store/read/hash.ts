@@ -15,7 +15,7 @@ const EMPTY = crc32c(revisionPrefix);
 
 export async function hashKv(state: StoreState, requested: number): Promise<HashKvResult> {
   for (;;) {
-    const hash_revision = resolveRevision(state, requested);
+    const hash_revision = resolveRevision(state.flushed, requested);
     const { revision, compact_revision } = state.flushed;
     const pages = state.engine.iterate(...prefixRange(revisionPrefix));
     const hash = await hashRecords(state, pages, compact_revision, hash_revision, EMPTY);

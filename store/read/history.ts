@@ -1,35 +1,37 @@
 /** Reads past events and pages of the state, for watchers that are catching up. */
 import type { KeyValue, StoreEvent } from '../../common/api/store-types.js';
 import { errorOf, revisionTooLarge } from '../../common/api/errors.js';
-import type { Clock } from '../../common/base/clock.js';
 import type { KeyRange, RevisionEvents, WatchEvent } from '../../common/api/watch-types.js';
 import { limits } from '../../common/limits.js';
 import { eventsBytes, pairBytes } from '../../common/api/sizes.js';
 import { RECORD_WORK } from '../../common/base/time-slices.js';
-import { countFrom, type KeyHistory, type RevisionLocation, locationAt, visitFrom } from '../state/key-history.js';
+import { countFrom, type KeyHistory, type RevisionLocation, visitFrom } from '../state/key-history.js';
 import { keyRange, type KeyRange as Span } from '../state/key-index.js';
 import { numberOfKey, partOfKey } from '../rows/keys.js';
 import { toLatin1 } from '../rows/bytes.js';
 import type { History, HistoryRequest, Page, PageRequest } from '../ports.js';
 import { DamagedStateError } from '../errors.js';
 import { readPrevious } from './previous.js';
+import { keyBytesOf, scanKeys } from './locate.js';
 import { resolveRevision } from './reads.js';
+import { holdLaterSweeps } from '../state/compaction.js';
+import { UNCOUNTED } from '../state/read-budget.js';
 import { fetchLocations } from './records.js';
-import { eventOfRecord, keyOfRecord, revisionKey } from '../state/revision-record.js';
+import { type Change, eventOf, eventOfRecord, keyOfRecord, revisionKey } from '../state/revision-record.js';
 import type { StoreState } from '../state/store-state.js';
-import { DELETED_KEY_COST_BYTES, newTally, pairCost, skippedRecordCost, type Tally } from '../../common/api/cost.js';
+import { KEY_COST_BYTES, newTally, pairCost, skippedRecordCost, type Tally } from '../../common/api/cost.js';
 
 /** Bytes scanned in one call, whether they match or not. */
 const SCANNED_BYTES_MAX = 4 * 1024 * 1024;
 const PAGE_BYTES = 64 * 1024;
 /** Records may be as large as requests. */
 const RECORDS_PER_FETCH = 16;
-/** Ranges of more keys, or with more changes to read, are scanned: each call would visit and sort them all again. */
+/** Ranges with more keys or changes than this are scanned. With the index, each call would sort them all again. */
 const SMALL = { keys: 2_000, changes: 256 };
-/** No limit counts what a scan passes over. After this much, the index takes over for ranges up to `LARGE`. */
+/** No rate limit counts what a scan skips. After this many bytes, the index takes over for ranges up to `LARGE`. */
 const SKIPPED_BYTES_MAX = 64 * 1024;
 const LARGE = { keys: 20_000, changes: 10_000 };
-/** Where more than one in this many changes is of the ranges, scanning is cheaper than fetching each. */
+/** If more than one change in this many matches, a scan is cheaper than fetching each change. */
 const SPARSE = 16;
 
 export async function readHistory(state: StoreState, request: HistoryRequest): Promise<History> {
@@ -37,7 +39,7 @@ export async function readHistory(state: StoreState, request: HistoryRequest): P
   return request.in_parts === true || history.next_sub === 0 ? history : readRest(state, request, history);
 }
 
-/** Completes the revision that `first` has the beginning of. */
+/** Reads the rest of the revision that begins in `first`. */
 async function readRest(state: StoreState, request: HistoryRequest, first: History): Promise<History> {
   const from = first.upTo + 1;
   const events: WatchEvent[] = [];
@@ -65,19 +67,23 @@ async function readRest(state: StoreState, request: HistoryRequest, first: Histo
 
 const ADVICE = 'watch it with fragment, or go on from the next revision';
 
-/** Whole revisions, or else a part of one that has more than a fragment holds. */
+/** Reads whole revisions, or one part of a revision that is larger than a fragment. */
 async function readPart(state: StoreState, request: HistoryRequest): Promise<History> {
-  const { revision } = state.flushed;
+  const { revision } = state.applied;
+  // [safety] Taken together: a flush during this read cannot hide a change, or show it twice.
+  const firstUnflushed = { main: state.flushed.revision + 1, sub: 0 };
+  const { unflushed } = state.overlay;
   const { from, sub = 0, before } = request;
   refuseCompacted(state, from);
   const spans = request.ranges.map(({ key, range_end }) => keyRange(key, range_end));
   const end = before !== undefined && before.main <= revision ? before : { main: revision + 1, sub: 0 };
-  const found = new Found(request, { main: from, sub }, end);
-  if (from <= revision) {
+  const found = new Found(request, { main: from, sub }, compare(end, firstUnflushed) < 0 ? end : firstUnflushed);
+  if (from < firstUnflushed.main) {
     const histories = historiesOf(state, spans, from, SMALL);
     if (histories === null) await scan(state, spans, found);
     else await collectFromIndex(state, histories, found.start, found);
   }
+  if (found.stop === null) await scanUnflushed(state, unflushed, spans, end, found);
   // A concurrent compaction may have removed some of the events.
   refuseCompacted(state, from);
   const events = request.prev_kv
@@ -88,7 +94,7 @@ async function readPart(state: StoreState, request: HistoryRequest): Promise<His
   // A request for a future revision has missed nothing before it.
   const upTo = Math.max(from - 1, stop === null ? end.main - Number(end.sub === 0) : stop.main - 1);
   if (revisions.at(-1)?.revision !== stop?.main || stop === null) return { revisions, upTo, revision, next_sub: 0 };
-  // [safety] A revision that is cut is never returned beside whole ones.
+  // [safety] Part of a revision is never returned together with whole revisions.
   if (revisions.length > 1) return { revisions: revisions.slice(0, -1), upTo, revision, next_sub: 0 };
   return { revisions, upTo, revision, next_sub: stop.sub };
 }
@@ -104,16 +110,16 @@ function byRevision(events: readonly WatchEvent[]): readonly RevisionEvents[] {
 }
 
 function refuseCompacted(state: StoreState, from: number): void {
-  if (from < state.flushed.compact_revision) throw errorOf('Compacted');
+  if (from < state.applied.compact_revision) throw errorOf('Compacted');
   // [safety] A copy lacks the deletes of its own revision.
   if (from <= (state.base.copied_revision ?? -Infinity)) throw errorOf('Compacted');
 }
 
-/** The events that a call has found from `start` on, and before `end`. */
+/** The events that a call has found from `start` on. The engine is read up to `flushedEnd`. */
 class Found {
   readonly events: StoreEvent[] = [];
   readonly locations: RevisionLocation[] = [];
-  /** The first change that was passed over, if a limit ended the call. */
+  /** The first change that was left out, if a limit ended the call. */
   stop: RevisionLocation | null = null;
   readonly tally: Tally;
   private bytes = 0;
@@ -122,13 +128,13 @@ class Found {
   constructor(
     private readonly request: HistoryRequest,
     readonly start: RevisionLocation,
-    readonly end: RevisionLocation,
+    readonly flushedEnd: RevisionLocation,
   ) {
     this.tally = request.tally ?? newTally();
   }
 
   /** Adds the event, unless a limit is reached. */
-  take(record: Uint8Array, location: RevisionLocation): boolean {
+  take(event: StoreEvent, location: RevisionLocation): boolean {
     const { bytes, revisions, request, events } = this;
     const begins = this.locations.at(-1)?.main !== location.main;
     const isEnough = revisions > 0 && (bytes >= request.bytes_max || revisions >= request.revisions_max);
@@ -136,7 +142,6 @@ class Found {
       this.stop = location;
       return false;
     }
-    const event = eventOfRecord(record, location.main);
     events.push(event);
     this.locations.push(location);
     this.bytes += pairBytes(event.kv);
@@ -148,7 +153,9 @@ class Found {
 
 const compare = (a: RevisionLocation, b: RevisionLocation): number => a.main - b.main || a.sub - b.sub;
 
-/** The histories of single keys, or of ranges within `most`, with changes counted from `from` on. Otherwise null. */
+const contain = (spans: readonly Span[], key: string): boolean => spans.some(({ from, to }) => key >= from && key < to);
+
+/** The histories of the keys in `spans`. Null for ranges with more keys, or more changes since `from`, than `most`. */
 function historiesOf(
   { index }: StoreState,
   spans: readonly Span[],
@@ -170,14 +177,14 @@ function historiesOf(
   return changes > most.changes ? null : histories;
 }
 
-/** The index knows where the changes stand, so those of other keys are not read. */
+/** Looks the changes up in the index, so no changes of other keys are read. */
 async function collectFromIndex(
   state: StoreState,
   histories: readonly KeyHistory[],
   start: RevisionLocation,
   found: Found,
 ): Promise<void> {
-  const { end } = found;
+  const end = found.flushedEnd;
   const from = start.main;
   const all: RevisionLocation[] = [];
   for (const history of histories) visitFrom(history, from, (location) => all.push(location));
@@ -193,15 +200,15 @@ async function collectFromIndex(
         if (location.main <= state.flushed.compact_revision) continue;
         throw new DamagedStateError(`store: the record of revision ${location.main}.${location.sub} is missing`);
       }
-      const wantsMore = found.take(record, location);
+      const wantsMore = found.take(eventOfRecord(record, location.main), location);
       if (!wantsMore) return;
     }
   }
 }
 
-/** Every change from the revision on is looked at, in the order in which they were made. */
+/** Scans the flushed changes of all keys, in revision order. */
 async function scan(state: StoreState, spans: readonly Span[], found: Found): Promise<void> {
-  const { start, end } = found;
+  const { start, flushedEnd: end } = found;
   let scanned = 0;
   let skipped = 0;
   let skipped_bytes = 0;
@@ -227,22 +234,53 @@ async function scan(state: StoreState, spans: readonly Span[], found: Found): Pr
       }
       scanned += record.length;
       const { key } = keyOfRecord(record);
-      if (!spans.some((span) => key >= span.from && key < span.to)) {
+      if (!contain(spans, key)) {
         const cost = skippedRecordCost(record);
         skipped++;
         skipped_bytes += cost;
         found.tally.skipped_bytes += cost;
         continue;
       }
-      const wantsMore = found.take(record, { main, sub });
+      const wantsMore = found.take(eventOfRecord(record, main), { main, sub });
       if (!wantsMore) return;
     }
   }
 }
 
+/** Scans the changes that were unflushed when the read began, up to `end`. */
+async function scanUnflushed(
+  { budget }: StoreState,
+  changes: readonly Change[],
+  spans: readonly Span[],
+  end: RevisionLocation,
+  found: Found,
+): Promise<void> {
+  const last = countBefore(changes, end);
+  for (let n = countBefore(changes, found.start); n < last; n++) {
+    const turn = budget.pace(spans.length);
+    if (turn !== undefined) await turn;
+    const change = changes[n] as Change;
+    if (!contain(spans, change.key)) continue;
+    const wantsMore = found.take(eventOf(change), change);
+    if (!wantsMore) return;
+  }
+}
+
+/** A binary search: `changes` are in revision order. */
+function countBefore(changes: readonly Change[], location: RevisionLocation): number {
+  let low = 0;
+  let high = changes.length;
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if (compare(changes[middle] as Change, location) < 0) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}
+
 /**
- * [safety] A revision has at least one record, and its records are numbered from 0: a row that iterating passes over
- * would be an event that a watcher never sees. Only a replica has revisions without records.
+ * [safety] Detects missing rows, each of which would be an event that a watcher never sees. A revision has at least one
+ * record, and its records are numbered from 0. Only a replica has revisions without records.
  */
 function makeOrderCheck(state: StoreState, start: RevisionLocation): (main: number, sub: number) => void {
   const { compact_revision } = state.flushed;
@@ -260,36 +298,35 @@ function makeOrderCheck(state: StoreState, start: RevisionLocation): (main: numb
   };
 }
 
-/** Part of the state at a revision, in key order, over all ranges. */
-export async function readPage(state: StoreState, clock: Clock, request: PageRequest): Promise<Page> {
-  const at = resolveRevision(state, request.revision);
-  const after = request.after.length === 0 ? '' : `${toLatin1(request.after)}\0`;
+/** Reads a page of the state at a revision, in key order, across all ranges. */
+export async function readPage(state: StoreState, request: PageRequest): Promise<Page> {
   const { tally = newTally() } = request;
+  const reading = { state, pace: state.budget.pace, share: UNCOUNTED, tally };
+  const options = { revision: resolveRevision(state.applied, request.revision), step_max: RECORDS_PER_FETCH };
+  const after = request.after.length === 0 ? '' : `${toLatin1(request.after)}\0`;
   const kvs: KeyValue[] = [];
   let bytes = 0;
-  for (const span of spansAfter(request.ranges, after)) {
-    for (let next: string | undefined = span.from; next !== undefined;) {
-      const locations: RevisionLocation[] = [];
-      next = state.index.visit(next, span.to, RECORDS_PER_FETCH, (_key, history) => {
-        const location = locationAt(history, at);
-        if (location === undefined) tally.examined_bytes += DELETED_KEY_COST_BYTES;
-        else locations.push(location);
-      });
-      const rows = await fetchLocations(state, locations).catch((error: unknown) => {
-        resolveRevision(state, at);
-        throw error;
-      });
-      for (const kv of rows) {
-        if (bytes >= request.bytes_max) return { kvs, more: true };
-        kvs.push(kv);
-        bytes += pairBytes(kv);
-        tally.examined_bytes += pairCost(kv);
+  const release = holdLaterSweeps(state);
+  try {
+    for (const span of spansAfter(request.ranges, after)) {
+      for await (const some of scanKeys(reading, span, options)) {
+        // The caller pays only for the keys that fit the page.
+        tally.examined_bytes -= KEY_COST_BYTES * some.length + keyBytesOf(some);
+        const flushed = some.filter(({ record }) => record === undefined).map(({ location }) => location);
+        const fetched = [...(await fetchLocations(state, flushed))];
+        for (const { record } of some) {
+          if (bytes >= request.bytes_max) return { kvs, more: true };
+          const kv = record ?? (fetched.shift() as KeyValue);
+          kvs.push(kv);
+          bytes += pairBytes(kv);
+          tally.examined_bytes += pairCost(kv);
+        }
       }
-      if (locations.length === 0) await new Promise<void>((resolve) => clock.soon(resolve));
     }
+    return { kvs, more: false };
+  } finally {
+    release();
   }
-  resolveRevision(state, at);
-  return { kvs, more: false };
 }
 
 const spansAfter = (ranges: readonly KeyRange[], after: string): readonly { from: string; to: string }[] =>

@@ -1,14 +1,15 @@
-/** Reads a page of one key's changes, newest first. The key index locates each, so nothing else is looked at. */
+/** Reads a page of one key's changes, newest first. No changes of other keys are read. */
 import type { StoreEvent } from '../../common/api/store-types.js';
 import { futureRevision } from '../../common/api/errors.js';
 import { limits } from '../../common/limits.js';
 import type { RequestBody, ResultBody } from '../../common/operations/registry.js';
 import type { Revision } from '../../common/raft-types.js';
 import { DamagedStateError } from '../errors.js';
-import { changeAt, isAliveAt, type KeyHistory, type RevisionLocation } from '../state/key-history.js';
+import { changeAt, type RevisionLocation } from '../state/key-history.js';
 import { toLatin1 } from '../rows/bytes.js';
-import { eventOfRecord, revisionKey } from '../state/revision-record.js';
+import { type Change, encodeRecord, eventOfRecord, revisionKey } from '../state/revision-record.js';
 import type { StoreState } from '../state/store-state.js';
+import { locateOne } from './locate.js';
 
 /** Few, because a record may be as large as a request. */
 const RECORDS_PER_FETCH = 16;
@@ -19,15 +20,14 @@ export async function readKeyChanges(
 ): Promise<ResultBody<'kv.history'>> {
   const limit = Math.min(request.limit > 0 ? request.limit : Infinity, limits.watch_read_revisions);
   for (;;) {
-    const { revision, compact_revision } = state.flushed;
+    const { revision, compact_revision } = state.applied;
     if (request.revision > revision) throw futureRevision(request.revision, revision);
     const upTo = request.revision > 0 ? request.revision : revision;
-    const history = state.index.get(toLatin1(request.key));
-    const locations = history === undefined ? [] : locateChanges(history, upTo, compact_revision, limit + 1);
+    const locations = locateChanges(state, toLatin1(request.key), upTo, limit + 1);
     const events = await fetchEvents(state, locations.slice(0, limit));
     if (events === null) {
       // A concurrent compaction may have removed the records: retry on the current state.
-      if (state.flushed.compact_revision > compact_revision) continue;
+      if (state.applied.compact_revision > compact_revision) continue;
       throw new DamagedStateError(`store: records of a key's history up to revision ${upTo} are missing`);
     }
     const next_revision = locations[events.length]?.main ?? 0;
@@ -42,30 +42,37 @@ export async function readKeyChanges(
   }
 }
 
+/** The location of a flushed change, or a change that is still in the overlay. */
+type KeyChange = RevisionLocation | Change;
+
 /** The last change of each revision. It omits what is compacted but not yet swept, so all members answer alike. */
-function locateChanges(history: KeyHistory, upTo: number, compacted: number, count_max: number): RevisionLocation[] {
-  const oldest = isAliveAt(history, compacted) ? (changeAt(history, compacted) as RevisionLocation).main : compacted;
-  const locations: RevisionLocation[] = [];
-  let change = changeAt(history, upTo);
+function locateChanges(state: StoreState, key: string, upTo: number, count_max: number): KeyChange[] {
+  const history = state.index.get(key);
+  const lastUpTo = (revision: number): KeyChange | undefined =>
+    state.overlay.changeAt(key, revision) ?? (history === undefined ? undefined : changeAt(history, revision));
+  const { compact_revision } = state.applied;
+  const oldest = locateOne(state, key, compact_revision)?.location.main ?? compact_revision;
+  const locations: KeyChange[] = [];
+  let change = lastUpTo(upTo);
   while (change !== undefined && change.main >= oldest && locations.length < count_max) {
     locations.push(change);
-    change = changeAt(history, change.main - 1);
+    change = lastUpTo(change.main - 1);
   }
   return locations;
 }
 
 /** Stops when the page is full. Null if a record is missing. */
-async function fetchEvents(state: StoreState, locations: readonly RevisionLocation[]): Promise<StoreEvent[] | null> {
+async function fetchEvents(state: StoreState, locations: readonly KeyChange[]): Promise<StoreEvent[] | null> {
   const events: StoreEvent[] = [];
   let bytes = 0;
   while (events.length < locations.length) {
     // The fetches grow, so that a page of large values reads little more than it returns.
     const some = locations.slice(events.length, events.length + Math.min(events.length + 1, RECORDS_PER_FETCH));
     const records = await state.engine.getMany(some.map(({ main, sub }) => revisionKey(main, sub)));
-    for (const [n, { main }] of some.entries()) {
-      const record = records[n];
+    for (const [n, change] of some.entries()) {
+      const record = 'kv' in change ? encodeRecord(change) : records[n];
       if (record === undefined) return null;
-      events.push(eventOfRecord(record, main));
+      events.push(eventOfRecord(record, change.main));
       bytes += record.length;
       if (bytes >= limits.watch_read_bytes) return events;
     }

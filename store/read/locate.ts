@@ -1,12 +1,13 @@
 /**
- * Finds the keys of a range as they were at one revision, in slices. Beyond the flushed revision, the overlay's changes
- * lie over the key index. Flushes between the slices change nothing of the result.
+ * Finds the keys of a range at one revision, in slices. Unflushed changes in the overlay take precedence over the key
+ * index. Entries that are applied or flushed between two slices do not affect the result.
  */
 import type { RangeRequest } from '../../common/api/store-types.js';
 import { limits } from '../../common/limits.js';
 import type { Pace } from '../../common/base/time-slices.js';
 import { createOf, isAliveAt, isNewestAt, type KeyHistory, locationAt, versionOf } from '../state/key-history.js';
 import { type KeyRange, keyRange } from '../state/key-index.js';
+import type { SortedKeys } from '../state/state-overlay.js';
 import type { StoreState } from '../state/store-state.js';
 import { type Found, type Located, needsLastRows, needsValues, rowsWanted } from './range.js';
 import { FEW_KEYS, type Share } from '../state/read-budget.js';
@@ -50,23 +51,25 @@ interface Scan {
   /** From the last key to the first. */
   readonly backward?: boolean;
   readonly withMetadata?: boolean;
+  /** The most keys that one step visits. */
+  readonly step_max?: number;
 }
 
 /** Yields the keys that exist, in order. */
 export async function* scanKeys(
   { state, pace, share, tally }: Reading,
-  range: KeyRange,
-  { revision, keys_max = Infinity, backward = false, withMetadata = false }: Scan,
+  range: Omit<KeyRange, 'single'>,
+  { revision, keys_max = Infinity, backward = false, withMetadata = false, step_max = SLICE_KEYS }: Scan,
 ): AsyncGenerator<readonly Located[]> {
   const { index } = state;
-  const changed = revision > state.flushed.revision ? await state.overlay.sortedKeys(pace) : null;
+  const changed = revision > state.flushed.revision ? await state.overlay.sortedKeys(revision, pace) : null;
   let { from, to } = range;
   let wanted = keys_max;
   let deleted = 0;
-  for (let most = FEW_KEYS + 1; wanted > 0 && from < to; most = Math.min(8 * most, SLICE_KEYS)) {
+  for (let most = FEW_KEYS + 1; wanted > 0 && from < to; most = Math.min(8 * most, step_max)) {
     // Deleted keys are visited too, so the steps grow with their number.
     const step = Math.min(most, wanted + deleted);
-    if (most > FEW_KEYS + 1) await pace(step);
+    if (from !== range.from || to !== range.to) await pace(step);
     while (share.isBlocked) await share.released();
     const some: Located[] = [];
     const take = (key: string, history?: KeyHistory): void => {
@@ -75,12 +78,13 @@ export async function* scanKeys(
       if (located === undefined) deleted++;
       else some.push(located);
     };
+    const part = changed === null ? { from, to } : firstPart(changed, from, to, step, backward);
     const next = backward
-      ? index.visitBackward(from, to, step, take, revision)
-      : index.visit(from, to, step, take, revision);
-    // This step has covered the keys from `low` up to `high`.
-    const low = backward ? (next ?? from) : from;
-    const high = backward ? to : (next ?? to);
+      ? index.visitBackward(part.from, part.to, step, take, revision)
+      : index.visit(part.from, part.to, step, take, revision);
+    // This step covers the keys from `low` up to `high`.
+    const low = backward ? (next ?? part.from) : from;
+    const high = backward ? to : (next ?? part.to);
     const indexed = some.length;
     const takeIfNew = (key: string): void => {
       if (!index.has(key)) take(key);
@@ -97,10 +101,21 @@ export async function* scanKeys(
   }
 }
 
+/** Cuts a range off after its first `count` unflushed keys, so that a step stays short however many there are. */
+function firstPart(changed: SortedKeys, from: string, to: string, count: number, backward: boolean) {
+  let seen = 0;
+  for (const [key] of backward ? changed.entriesReversed(to, undefined, true) : changed.entries(from)) {
+    if (key < from || key >= to) break;
+    seen++;
+    if (seen === count) return backward ? { from: key, to } : { from, to: `${key}\0` };
+  }
+  return { from, to };
+}
+
 export const keyBytesOf = (located: readonly Located[]): number =>
   located.reduce((sum, { key }) => sum + key.length, 0);
 
-/** As many keys as the request can return, and the count of all. */
+/** Finds as many keys as the request can return, and counts all keys of its range. */
 export async function locate(reading: Reading, request: RangeRequest, revision: number): Promise<Found> {
   const range = keyRange(request.key, request.range_end);
   const backward = needsLastRows(request);
@@ -121,9 +136,9 @@ export async function locate(reading: Reading, request: RangeRequest, revision: 
   return { count: located.length < keys_max ? located.length : await countKeys(reading, range, revision), located };
 }
 
-/** The index counts, and the overlay's keys correct that: for the same keys in one turn, with no flush between. */
+/** Corrects the index's count by the overlay. [safety] Each slice does both in one step, with no flush between. */
 async function countKeys({ state, pace, tally }: Reading, { from, to }: KeyRange, revision: number): Promise<number> {
-  const changed = revision > state.flushed.revision ? await state.overlay.sortedKeys(pace) : null;
+  const changed = revision > state.flushed.revision ? await state.overlay.sortedKeys(revision, pace) : null;
   let count = 0;
   for (let next = from; next < to;) {
     if (next !== from) await pace(limits.keys_per_turn_max);
@@ -135,6 +150,7 @@ async function countKeys({ state, pace, tally }: Reading, { from, to }: KeyRange
     next = slice.next ?? end;
     for (const key of keys) {
       if (key >= next) break;
+      tally.examined_bytes += COUNTED_KEY_COST_BYTES;
       const history = state.index.get(key, revision);
       if (history !== undefined && isAliveAt(history, revision)) count--;
       if (locateIn(state, key, history, revision, false) !== undefined) count++;

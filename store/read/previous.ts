@@ -1,7 +1,4 @@
-/**
- * Reads the pairs as they were before events, for watchers with `prev_kv`. The events need not be flushed. Until they
- * are, the cache still has the pairs that they replace.
- */
+/** Reads the key-value pairs that events replaced, for watchers with `prev_kv`. */
 import type { KeyValue, StoreEvent } from '../../common/api/store-types.js';
 import { limits } from '../../common/limits.js';
 import { pairBytes } from '../../common/api/sizes.js';
@@ -13,11 +10,11 @@ import type { StoreState } from '../state/store-state.js';
 import { locateOne } from './locate.js';
 import { cachedRecord } from './records.js';
 
-/** A record's size is not known before it is read: a fetch has as many as are likely to fit, within these bounds. */
+/** Record sizes are unknown in advance, so each fetch takes as many as are likely to fit, within these bounds. */
 const RECORDS_AT_FIRST = 2;
 const RECORDS_PER_FETCH_MAX = 64;
 
-/** The first events with their previous pairs: at least one, and no more once those fill a fragment. */
+/** Adds the previous pairs to the first events. It handles at least one, and stops when the pairs fill a fragment. */
 export async function readPrevious(state: StoreState, events: readonly StoreEvent[]): Promise<readonly WatchEvent[]> {
   const found: WatchEvent[] = [];
   let bytes = 0;
@@ -32,13 +29,13 @@ export async function readPrevious(state: StoreState, events: readonly StoreEven
   return found;
 }
 
-/** Null where the key was created, or the pair is compacted. */
+/** `prev_kv` is null if the event created the key, or if the previous pair is compacted. */
 async function fetchPrevious(state: StoreState, events: readonly StoreEvent[]): Promise<readonly WatchEvent[]> {
   const prev: (KeyValue | null)[] = events.map(() => null);
   const absent: { readonly n: number; readonly location: RevisionLocation }[] = [];
   for (const [n, { type, kv }] of events.entries()) {
     const before = kv.mod_revision - 1;
-    if ((type === 'put' && kv.version === 1) || before < state.flushed.compact_revision) continue;
+    if ((type === 'put' && kv.version === 1) || before < state.applied.compact_revision) continue;
     const located = locateOne(state, toLatin1(kv.key), before);
     if (located === undefined) continue;
     const cached = cachedRecord(state, located);

@@ -1,4 +1,4 @@
-/** Ranges and read-only transactions on the flushed state. A read sees whole revisions and never waits for a write. */
+/** Ranges and read-only transactions on the applied state. A read sees one revision and never waits for a write. */
 import type {
   OperationResult,
   RangeRequest,
@@ -9,11 +9,12 @@ import type {
 import { type ErrorName, errorOf } from '../../common/api/errors.js';
 import { invariant } from '../../common/base/invariant.js';
 import type { Clock } from '../../common/base/clock.js';
-import type { Index, Revision } from '../../common/raft-types.js';
+import type { Revision } from '../../common/raft-types.js';
 import { RECORD_WORK } from '../../common/base/time-slices.js';
 import { holdLaterSweeps, pause } from '../state/compaction.js';
-import { type KeyRange, keyRange } from '../state/key-index.js';
-import type { KvStore } from '../ports.js';
+import { keyRange } from '../state/key-index.js';
+import { SHORT_RANGE_KEYS } from '../state/range-cache.js';
+import type { StoreMark } from '../ports.js';
 import { allHold } from './compare.js';
 import { locate, locateOne, type Reading } from './locate.js';
 import {
@@ -26,32 +27,27 @@ import {
   returnsAllRows,
   rowsWanted,
 } from './range.js';
-import { cachedRecord, readRecords, SLICE_RECORDS } from './records.js';
+import { readRecords, SLICE_RECORDS } from './records.js';
 import type { StoreState } from '../state/store-state.js';
 import { manyFromLatin1, toLatin1 } from '../rows/bytes.js';
-import { SHORT_RANGE_KEYS } from '../state/range-cache.js';
-import { KEY_COST_BYTES, newTally, pairCost, type Tally } from '../../common/api/cost.js';
+import { newTally, pairCost, type Tally } from '../../common/api/cost.js';
 
-/** The revisions that can be read. */
-interface Revisions {
-  readonly revision: number;
-  readonly compact_revision: number;
-}
+type Revisions = Omit<StoreMark, 'index'>;
 
-/** 0 and below ask for the current revision. */
+/** A `requested` revision of 0 or less means the current one. */
 export function errorInRevision({ revision, compact_revision }: Revisions, requested: number): ErrorName | null {
   if (requested > revision) return 'FutureRev';
   return requested > 0 && requested < compact_revision ? 'Compacted' : null;
 }
 
 /** Throws Compacted and FutureRev. */
-export function resolveRevision({ flushed }: Pick<StoreState, 'flushed'>, requested: number): number {
-  const error = errorInRevision(flushed, requested);
+export function resolveRevision(revisions: Revisions, requested: number): number {
+  const error = errorInRevision(revisions, requested);
   if (error !== null) throw errorOf(error);
-  return requested > 0 ? requested : flushed.revision;
+  return requested > 0 ? requested : revisions.revision;
 }
 
-/** Runs a read within the budget. A compaction that comes meanwhile leaves it its records. */
+/** Runs a read within the memory budget. A later compaction deletes no record until the read has finished. */
 async function withReading<T>(state: StoreState, tally: Tally, work: (reading: Reading) => Promise<T>): Promise<T> {
   const share = state.budget.enter();
   const release = holdLaterSweeps(state);
@@ -65,13 +61,16 @@ async function withReading<T>(state: StoreState, tally: Tally, work: (reading: R
 
 export const readRange = (state: StoreState, request: RangeRequest, tally = newTally()): Promise<RangeResult> =>
   withReading(state, tally, (reading) => {
-    resolveRevision(state, request.revision);
-    return sparingRangeAt(reading, request, state.flushed.revision);
+    resolveRevision(state.applied, request.revision);
+    return sparingRangeAt(reading, request, state.applied.revision);
   });
 
-/** Like `rangeAt`, but a read such as "the oldest key" fetches only the values that it returns. */
+/** Like `rangeAt`, but it uses the range cache, and a read such as "the oldest key" fetches only its own values. */
 async function sparingRangeAt(reading: Reading, request: RangeRequest, current: number): Promise<RangeResult> {
-  if (request.keys_only || !choosesByMetadata(request)) return rangeAt(reading, request, current);
+  if (!choosesByMetadata(request) || request.keys_only) {
+    const isCacheable = request.range_end.length > 0 && needsValues(request) && !needsLastRows(request);
+    return (isCacheable ? await cachedRangeAt(reading, request, current) : null) ?? rangeAt(reading, request, current);
+  }
   const chosen = await rangeAt(reading, { ...request, keys_only: true }, current);
   const revision = request.revision > 0 ? request.revision : current;
   const located: Located[] = [];
@@ -82,7 +81,29 @@ async function sparingRangeAt(reading: Reading, request: RangeRequest, current: 
   return { ...chosen, kvs: await readRecords(reading, located, true) };
 }
 
-/** `current` is the revision that counts as the latest. The request's own is known to be readable. */
+/** Null unless the range is short, all of it is cached, and none of its keys has an unflushed change. */
+async function cachedRangeAt(
+  { state, pace, tally }: Reading,
+  request: RangeRequest,
+  current: number,
+): Promise<RangeResult | null> {
+  const range = keyRange(request.key, request.range_end);
+  const revision = request.revision > 0 ? request.revision : current;
+  const changed = revision > state.flushed.revision ? await state.overlay.sortedKeys(revision, pace) : null;
+  // [safety] The cache has the newest records of the key index, which may be older or newer than `revision`.
+  const isIndexNewer = Math.max(state.flushed.revision, state.index.revision) > revision;
+  const isIndexOlder = changed !== null && changed.getRange(range.from, range.to, false, 1).length > 0;
+  if (isIndexNewer || isIndexOlder) return null;
+  const { count } = state.index.count(range.from, range.to, revision, Infinity);
+  const wanted = Math.min(count, rowsWanted(request));
+  const rows = wanted <= SHORT_RANGE_KEYS ? state.ranges.rows(range, wanted) : null;
+  if (rows === null) return null;
+  // If all rows are returned, the caller pays for them as its answer.
+  if (!returnsAllRows(request)) for (const row of rows) tally.examined_bytes += pairCost(row);
+  return finishRange(request, current as Revision, count, rows);
+}
+
+/** `current` counts as the latest revision. The caller has checked that the requested revision can be read. */
 export async function rangeAt(reading: Reading, request: RangeRequest, current: number): Promise<RangeResult> {
   const { count, located } = await locate(reading, request, request.revision > 0 ? request.revision : current);
   const rows = await readRecords(reading, located, needsValues(request));
@@ -95,26 +116,26 @@ export async function rangeAt(reading: Reading, request: RangeRequest, current: 
   }
 }
 
-/** A read-only transaction, all of it at one revision. */
+/** Runs a read-only transaction. All its comparisons and ranges see the same revision. */
 export const readTxn = (state: StoreState, txn: TxnRequest, tally = newTally()): Promise<TxnResult> =>
   withReading(state, tally, async (reading) => {
-    const { flushed } = state;
-    const succeeded = await allHold(reading, txn.compare, flushed.revision);
+    const { applied } = state;
+    const succeeded = await allHold(reading, txn.compare, applied.revision);
     const ranges = (succeeded ? txn.success : txn.failure).map((operation) => {
       invariant('range' in operation, 'a transaction that only reads has only ranges', {});
-      resolveRevision({ flushed }, operation.range.revision);
+      resolveRevision(applied, operation.range.revision);
       return operation.range;
     });
     const responses: OperationResult[] = [];
     for (const range of ranges) {
       if (responses.length > 0) await reading.pace(RECORD_WORK);
-      responses.push({ range: await sparingRangeAt(reading, range, flushed.revision) });
+      responses.push({ range: await sparingRangeAt(reading, range, applied.revision) });
     }
-    return { revision: flushed.revision as Revision, succeeded, responses };
+    return { revision: applied.revision as Revision, succeeded, responses };
   });
 
 export async function readLeaseKeys(state: StoreState, clock: Clock, id: bigint): Promise<readonly Uint8Array[]> {
-  // [safety] The lease table shows a command that is half applied.
+  // [safety] Wait for the current command, because the lease table already shows part of it.
   while (state.overlay.changes.length > 0 && !state.closed) await pause(clock, 1);
   return withReading(state, newTally(), async ({ pace, share }) => {
     const keys: Uint8Array[] = [];
@@ -129,53 +150,4 @@ export async function readLeaseKeys(state: StoreState, clock: Clock, id: bigint)
     }
     return keys;
   });
-}
-
-export function readCached(
-  state: StoreState,
-  request: RangeRequest,
-  at_least: Index,
-  tally = newTally(),
-): ReturnType<KvStore['rangeCached']> {
-  const isFlushed = at_least <= state.flushed.index;
-  const range = keyRange(request.key, request.range_end);
-  if (!isFlushed && (!range.single || request.revision > 0)) return null;
-  // [safety] At the applied revision at most: the overlay may hold a part of the next one.
-  const { revision } = isFlushed ? state.flushed : state.overlay;
-  const at = request.revision > 0 ? resolveRevision(state, request.revision) : revision;
-  const result = range.single
-    ? readCachedKey(state, request, range.from, at, revision)
-    : readCachedRange(state, request, range, tally);
-  return result && { index: (isFlushed ? state.flushed.index : state.applied_index) as Index, result };
-}
-
-function readCachedKey(
-  state: StoreState,
-  request: RangeRequest,
-  key: string,
-  at: number,
-  current: number,
-): RangeResult | null {
-  const located = locateOne(state, key, at);
-  if (located === undefined) return finishRange(request, current as Revision, 0, []);
-  if (request.count_only) return finishRange(request, current as Revision, 1, []);
-  const kv = cachedRecord(state, located);
-  return kv === undefined ? null : finishRange(request, current as Revision, 1, [kv]);
-}
-
-function readCachedRange(state: StoreState, request: RangeRequest, range: KeyRange, tally: Tally): RangeResult | null {
-  const revision = state.flushed.revision as Revision;
-  // [safety] The cache has the newest records of the index, which is ahead while a flush is added to it.
-  if (resolveRevision(state, request.revision) !== revision || state.index.revision > revision) return null;
-  if (!needsValues(request) || needsLastRows(request)) return null;
-  const { count } = state.index.count(range.from, range.to, revision, Infinity);
-  const wanted = Math.min(count, rowsWanted(request));
-  const rows = wanted <= SHORT_RANGE_KEYS ? state.ranges.rows(range, wanted) : null;
-  if (rows === null) return null;
-  // The cost of any other read is that of its answer.
-  if (!returnsAllRows(request)) {
-    const isByValue = request.sort_target === 'value';
-    for (const row of rows) tally.examined_bytes += isByValue ? pairCost(row) : KEY_COST_BYTES + row.key.length;
-  }
-  return finishRange(request, revision, count, rows);
 }

@@ -1,4 +1,4 @@
-/** Gets the records of located keys: from memory where they are, else from the engine, in pages. */
+/** Reads the records of located keys: from memory if possible, and otherwise from the engine, in pages. */
 import { EMPTY } from '../../common/base/bytes.js';
 import type { KeyValue } from '../../common/api/store-types.js';
 import { limits } from '../../common/limits.js';
@@ -85,7 +85,7 @@ export async function visitRecords(
 export const cachedRecord = (state: StoreState, { key, location, record }: Located): KeyValue | undefined =>
   record ?? state.cache.get(key, location);
 
-/** Undefined for a record that memory lacks. The rows that are made of `metadata` share one buffer for their keys. */
+/** Undefined for a record that is not in memory. Rows built from `metadata` share one buffer for their keys. */
 function recordsInMemory(
   state: StoreState,
   located: readonly Located[],

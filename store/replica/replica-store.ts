@@ -15,7 +15,7 @@ import type { DirectoryLock } from '../engine/directory-lock.js';
 import type { Disk, EngineFactory } from '../engine/ports.js';
 import { DamagedError, DirectoryError } from '../errors.js';
 import { MvccStore } from '../mvcc.js';
-import type { FlushResult, KvStore } from '../ports.js';
+import type { AppliedChanges, KvStore } from '../ports.js';
 import { makeQueue } from '../state/store-state.js';
 import { CopyWriter } from './copy-writer.js';
 import { Draft } from './draft.js';
@@ -155,7 +155,7 @@ export class ReplicaStore {
   /* ---- following ------------------------------------------------------------------------------------------------- */
 
   /** Writes whole revisions in one synced batch. After a failure, reads go on and writes fail until `recover`. */
-  apply(revisions: EventBatch['revisions'], upTo: number, timeline = 0): Promise<FlushResult> {
+  apply(revisions: EventBatch['revisions'], upTo: number, timeline = 0): Promise<AppliedChanges> {
     return this.#inTurn(async () => {
       // Each time `history_bytes` of events have gathered, the events before them are compacted. So at least that
       // many bytes of events always stay, for watchers that are behind.
@@ -173,11 +173,11 @@ export class ReplicaStore {
   }
 
   /** Compacts at this revision, or at the copy's revision if that is lower. */
-  compact(compact_revision: number): Promise<FlushResult> {
+  compact(compact_revision: number): Promise<AppliedChanges> {
     return this.#inTurn(() => this.#write({ revisions: [], upTo: 0, compact_revision }));
   }
 
-  #write(batch: EventBatch): Promise<FlushResult> {
+  #write(batch: EventBatch): Promise<AppliedChanges> {
     invariant(this.hasAllPrefixes, 'events are applied to a copy', { lost: this.lost });
     return this.#store.writeEvents(batch);
   }
@@ -196,7 +196,7 @@ export class ReplicaStore {
         );
       const finish = async (): Promise<void> => {
         this.#requireSuccessor(cluster, revision, replaced);
-        await writer.finish(this.#store.unflushed(Infinity).index + 1);
+        await writer.finish(this.#store.flushed.index + 1);
         await this.#states.finish(state);
         await this.#serveCopy(state.directory, cluster, revision);
       };

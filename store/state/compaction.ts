@@ -104,7 +104,7 @@ interface Waiter {
   reject(error: unknown): void;
 }
 
-/** Callers that wait for background work to reach the revision of a compaction. */
+/** Callers that wait for work to reach a number: the revision of a compaction, or the index of a flush. */
 export interface Waiters {
   readonly size: number;
   wait(revision: number): Promise<void>;

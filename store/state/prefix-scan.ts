@@ -16,7 +16,7 @@ export async function countPrefixes(state: StoreState, clock: Clock): Promise<vo
   const counts = new PrefixCounts(sizes.wanted);
   // In one step, so that each change is either in the scan, or unflushed now, or applied later.
   const { revision, pages } = await state.inTurn(async () => {
-    counts.addChanges(state.overlay.committed());
+    counts.addChanges(state.overlay.unflushed.filter(({ main }) => main <= state.applied.revision));
     sizes.next = counts;
     return { revision: state.flushed.revision, pages: state.engine.iterate(...prefixRange(revisionPrefix)) };
   });

@@ -63,7 +63,7 @@ export async function recoverState(
     overlay: new StateOverlay(named.leases, flushed),
     pace: makePace(clock),
     memory_bytes_max,
-    applied_index: flushed.index,
+    applied: flushed,
     applied_configuration: configuration.configuration,
     cache,
     ranges: new RangeCache(index, cache, limits.range_cache_bytes),

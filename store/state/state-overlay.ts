@@ -1,18 +1,18 @@
 /**
  * Changes that are applied but not yet flushed, laid over the key index. A large command adds its changes over many
- * turns of the event loop. They belong to the next revision, so no read sees them before it is committed.
+ * turns of the event loop. They belong to the next revision, so no read sees them until the command is complete.
  */
 import SortedBTree from 'sorted-btree';
-import type { DeleteCause, KeyValue } from '../../common/api/store-types.js';
+import type { DeleteCause, KeyValue, StoreEvent } from '../../common/api/store-types.js';
 import { memoryCosts, newKeyBytes } from '../../common/api/memory.js';
 import { invariant } from '../../common/base/invariant.js';
 import { limits } from '../../common/limits.js';
 import { type Pace, RECORD_WORK } from '../../common/base/time-slices.js';
 import { manyFromLatin1 } from '../rows/bytes.js';
 import type { LeaseTable } from '../tables/lease-table.js';
-import { type Change, tombstoneOf } from './revision-record.js';
+import { type Change, eventOf, tombstoneOf } from './revision-record.js';
 
-type SortedKeys = SortedBTree.default<string, undefined>;
+export type SortedKeys = SortedBTree.default<string, undefined>;
 
 // The package is CommonJS: its class is the `default` of what Node gives as default.
 const noKeys = (): SortedKeys => new SortedBTree.default();
@@ -29,13 +29,16 @@ export class StateOverlay {
   compact_revision: number;
   /** The current command's changes so far. */
   changes: Change[] = [];
+  #events: StoreEvent[] = [];
+  /** Oldest first, including the current command's. A flush replaces the list, so a read may keep it. */
+  unflushed: Change[] = [];
   /** The most memory that the key index will need for the unflushed changes. */
   index_bytes = 0;
   /** Oldest first. Most keys have one change, which then needs no list. */
   #byKey = new Map<string, Change | Change[]>();
-  /** Keys are sorted only when a range needs them. */
+  /** The keys of the first `#sorted_count` unflushed changes. They are sorted only when a range needs them. */
   #sorted = noKeys();
-  #unsorted: string[] = [];
+  #sorted_count = 0;
 
   constructor(
     private readonly leases: LeaseTable,
@@ -62,17 +65,13 @@ export class StateOverlay {
     return known !== undefined && known.main <= revision ? known : undefined;
   }
 
-  /** The unflushed changes, without those of the current command. */
-  committed(): readonly Change[] {
-    return [...this.#byKey.values()].flat().filter(({ main }) => main <= this.revision);
-  }
-
-  /** All keys with unflushed changes, and perhaps some that were flushed lately. */
-  async sortedKeys(pace: Pace): Promise<SortedKeys> {
-    while (this.#unsorted.length > 0) {
-      const keys = this.#unsorted.splice(-SLICE_KEYS);
-      for (const key of keys) this.#sorted.set(key, undefined);
-      await pace(keys.length);
+  /** The keys with unflushed changes up to `revision`. It may also contain keys of later or just flushed changes. */
+  async sortedKeys(revision: number, pace: Pace): Promise<SortedKeys> {
+    while ((this.unflushed[this.#sorted_count]?.main ?? Infinity) <= revision) {
+      const some = this.unflushed.slice(this.#sorted_count, this.#sorted_count + SLICE_KEYS);
+      for (const { key } of some) this.#sorted.set(key, undefined);
+      this.#sorted_count += some.length;
+      await pace(some.length);
     }
     return this.#sorted;
   }
@@ -99,18 +98,20 @@ export class StateOverlay {
     const sub = this.changes.length;
     const change: Change = { key, main, sub, tombstone: cause !== undefined, kv, cause, moved };
     this.changes.push(change);
+    this.unflushed.push(change);
+    this.#events.push(eventOf(change));
     this.index_bytes += indexBytes(change);
     const known = this.#byKey.get(key);
     if (Array.isArray(known)) known.push(change);
     else this.#byKey.set(key, known === undefined ? change : [known, change]);
-    if (known === undefined) this.#unsorted.push(key);
   }
 
-  /** Ends the current command and returns its changes. */
-  commit(): readonly Change[] {
-    const done = this.changes;
+  /** Ends the current command and returns what it changed. */
+  commit(): { readonly changes: readonly Change[]; readonly events: readonly StoreEvent[] } {
+    const done = { changes: this.changes, events: this.#events };
     this.revision = this.visibleRevision;
     this.changes = [];
+    this.#events = [];
     return done;
   }
 
@@ -123,12 +124,12 @@ export class StateOverlay {
     if (!Array.isArray(known) || known.length === 0) this.#byKey.delete(change.key);
   }
 
-  /** After a flush. A map that lived on would keep the settled changes from being collected: see TransientMap. */
-  renew(): void {
-    // Copying more would hold up the node, and the next flush takes them all.
-    if (this.#byKey.size > 10 * limits.keys_per_turn_max) return;
-    this.#byKey = new Map(this.#byKey);
+  /** Ends a flush of the oldest `count` changes. Reads in progress keep the old list and the old sorted keys. */
+  renew(count: number): void {
+    this.unflushed = this.unflushed.slice(count);
     this.#sorted = noKeys();
-    this.#unsorted = [...this.#byKey.keys()];
+    this.#sorted_count = 0;
+    // A long-lived map keeps settled changes from being collected: see TransientMap. A large one is too slow to copy.
+    if (this.#byKey.size <= 10 * limits.keys_per_turn_max) this.#byKey = new Map(this.#byKey);
   }
 }

@@ -15,6 +15,7 @@ import type { ReadBudget } from './read-budget.js';
 import { RequestTable } from '../tables/request-dedup.js';
 import type { ValueCache } from './value-cache.js';
 import type { RangeCache } from './range-cache.js';
+import type { StoreMark } from '../ports.js';
 import type { ReplicatedTable } from '../tables/replicated-table.js';
 import { AuthTable } from '../tables/auth-table.js';
 import { TimelineTable } from '../tables/timeline-table.js';
@@ -75,8 +76,8 @@ export interface StoreState extends Tables {
   readonly pace: Pace;
   /** This member's `limits.request_memory_bytes_max`. */
   readonly memory_bytes_max: number;
-  /** The last entry applied, flushed or not. */
-  applied_index: number;
+  /** What reads see: the state after the last entry that is completely applied. */
+  applied: StoreMark;
   /** The membership at that entry. */
   applied_configuration: Configuration;
   readonly cache: ValueCache;
@@ -86,7 +87,7 @@ export interface StoreState extends Tables {
   readonly fetches: Map<string, Promise<readonly KeyValue[]>>;
   /** How often records were fetched from the engine. */
   fetch_count: number;
-  /** The flushed state: durable and visible. */
+  /** What the engine and the key index contain. */
   flushed: Mark;
   configuration: StoredConfiguration;
   base: Base;

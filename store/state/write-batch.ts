@@ -1,15 +1,13 @@
 /** Applied changes that wait for the next flush, and the single engine batch that they become. */
-import type { StoreEvent, StoredConfiguration } from '../../common/api/store-types.js';
-import type { Revision } from '../../common/raft-types.js';
+import type { StoredConfiguration } from '../../common/api/store-types.js';
 import { pairBytes } from '../../common/api/sizes.js';
 import { RECORD_WORK, workOfBytes } from '../../common/base/time-slices.js';
 import { encodeChanges, encodeLink, type Mark } from './index-journal.js';
 import { journalPrefix, numberKey } from '../rows/keys.js';
 import { moveWrites } from '../tables/lease-table.js';
-import type { FlushResult } from '../ports.js';
 import type { EngineWrite } from '../engine/ports.js';
 import type { TableFlush } from '../tables/replicated-table.js';
-import { type Change, encodeRecord, eventOf, revisionKey } from './revision-record.js';
+import { type Change, encodeRecord, revisionKey } from './revision-record.js';
 import { type Base, baseKey, configurationKey, encodeJson, encodeStoredConfiguration } from './store-state.js';
 import { FORMAT_WITH_AUTH, FORMAT_WITH_TIMELINES, positionWrite, type StoreState } from './store-state.js';
 
@@ -34,7 +32,7 @@ export const emptyPending = (): Pending => ({
   bytes: 0,
 });
 
-/** Changes are encoded, and made visible, in slices of this much work. */
+/** Changes are encoded, and added to the key index, in slices of this much work. */
 const SLICE_WORK = 2_500;
 
 async function* slicesOf({ pace }: StoreState, changes: readonly Change[]): AsyncGenerator<readonly Change[]> {
@@ -108,15 +106,14 @@ function otherWrites(tables: readonly TableFlush[], pending: Pending, link: Buff
 }
 
 /**
- * [safety] The batch is durable. Its changes enter the key index in slices, where reads pass over them because they are
- * later than `flushed`. Then, in one step, all of it becomes visible.
+ * Moves the changes of a durable batch from the overlay to the key index, in slices. [safety] Each change moves in one
+ * step, so a read that runs between two slices finds it in exactly one of them.
  */
-export async function makeVisible(
+export async function settleBatch(
   state: StoreState,
   pending: Pending,
   { mark, base, journal_bytes, tables }: WrittenBatch,
-): Promise<FlushResult> {
-  const events: RevisionOfEvents[] = [];
+): Promise<void> {
   for await (const some of slicesOf(state, pending.changes)) {
     for (const change of some) {
       const { create_revision, version } = change.kv;
@@ -124,43 +121,13 @@ export async function makeVisible(
       if (!change.tombstone) state.cache.setNewest(change.key, change.kv);
       state.overlay.settle(change);
     }
-    addEvents(events, some);
   }
   for (const table of tables) table.done();
-  state.overlay.renew();
+  state.overlay.renew(pending.changes.length);
   state.flushed = mark;
+  // [safety] A replica has no log, so it must not show a change that a crash could still take back.
+  if (base.copied_revision !== undefined) state.applied = mark;
   state.base = base;
   if (pending.configuration !== null) state.configuration = pending.configuration;
   state.journal_bytes += journal_bytes;
-  return { ...nothingNew(state), events };
-}
-
-export const nothingNew = (state: StoreState): FlushResult => ({
-  index: state.flushed.index as FlushResult['index'],
-  revision: state.flushed.revision as Revision,
-  events: [],
-});
-
-/** `batches` are the unflushed changes, oldest first. Only their ends are read, as far back as revision `after`. */
-export function unflushedAfter(state: StoreState, batches: readonly (readonly Change[])[], after: number): FlushResult {
-  const changes = batches.flatMap((batch) => batch.slice(batch.findLastIndex(({ main }) => main <= after) + 1));
-  return {
-    index: state.applied_index as FlushResult['index'],
-    revision: state.overlay.revision as Revision,
-    events: addEvents([], changes),
-  };
-}
-
-interface RevisionOfEvents {
-  readonly revision: Revision;
-  readonly events: StoreEvent[];
-}
-
-function addEvents(events: RevisionOfEvents[], changes: readonly Change[]): RevisionOfEvents[] {
-  for (const change of changes) {
-    const last = events.at(-1);
-    if (last?.revision === change.main) last.events.push(eventOf(change));
-    else events.push({ revision: change.main as Revision, events: [eventOf(change)] });
-  }
-  return events;
 }

@@ -178,7 +178,7 @@ export class Member extends Host {
     });
   }
 
-  /** A node flushes at its next tick, which may never come. Its status would lag until then. */
+  /** A node flushes at its next tick, which may never come. Its sizes and its quota would lag until then. */
   #newStore(clock: Clock): MvccStore {
     const store = new MvccStore(this.#engines, clock);
     const apply = store.apply.bind(store);

@@ -81,7 +81,7 @@ test('[safety] a command of a newer format is refused until every member has rep
   assert.equal(leader.send(putA)(), 'waiting');
 });
 
-test('[safety] a read from memory is checked too, and only when its wait is over', async (t) => {
+test('[safety] a read is checked only when its wait is over', async (t) => {
   const leader = await startLeader(t);
   const read: Request = { op: 'kv.range', body: rangeRequest('a', { serializable: true }) };
   const answers = [OWNER, STRANGER].map((principal) => leader.send(read, principal, 1));
@@ -89,7 +89,8 @@ test('[safety] a read from memory is checked too, and only when its wait is over
   await new Driver(leader.ports.kv).apply(put('a'));
   enableAuth(leader.ports.kv.auth);
   assert.deepEqual(said(), ['waiting', 'waiting']);
-  leader.actor.send({ type: 'applied', entries: [{ index: index(1), term: term(1), result: null, leases: [] }] });
+  leader.actor.send({ type: 'applied', index: index(1), entries: [] });
+  await new Promise(setImmediate);
   assert.deepEqual(said(), ['ok', DENIED]);
 });
 
@@ -104,7 +105,8 @@ test('[safety] a token that is newer than the state waits for its index, on ever
   await new Driver(leader.ports.kv).apply(put('a'));
   enableAuth(leader.ports.kv.auth);
   assert.deepEqual(said(), ['waiting', 'waiting']);
-  leader.actor.send({ type: 'applied', entries: [{ index: index(1), term: term(1), result: null, leases: [] }] });
+  leader.actor.send({ type: 'applied', index: index(1), entries: [] });
+  await new Promise(setImmediate);
   assert.deepEqual(said(), [DENIED, DENIED]);
 });
 

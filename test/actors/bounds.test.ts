@@ -32,7 +32,7 @@ test('reads that are with the store count as waiting: beyond the bound, another 
   const stuck = new Promise<RangeResult>(
     (resolve) => (answerAll = () => void resolve({ revision: revision(1), kvs: [], more: false, count: 0 })),
   );
-  const ports = testPorts({ kv: { ...storeAt(1), rangeCached: () => null, range: () => stuck } });
+  const ports = testPorts({ kv: { ...storeAt(1), range: () => stuck } });
   const actor = startRequests(ports);
 
   const answers: Answer[] = [];

@@ -1,11 +1,10 @@
-/** Which reads wait for a flush, on a real store. */
+/** What reads wait for, on a real store. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createLogThrottle } from '../../actors/stats/log-throttle.js';
 import { initialState } from '../../actors/status/member-state.js';
-import { addRead, serveApplied, serveFlushed } from '../../actors/requests/reads.js';
+import { addRead, serveApplied } from '../../actors/requests/reads.js';
 import { trackFailures } from '../../actors/requests/failures.js';
-import { probe } from '../../server/metrics/health.js';
 import type { RangeRequest } from '../../common/api/store-types.js';
 import { index, memberId } from '../../common/raft-types.js';
 import { ANONYMOUS } from '../../common/api/principal.js';
@@ -25,8 +24,7 @@ async function openMember() {
   const reads = testReads(ports, {
     failures: trackFailures(log, { refused: () => undefined }, (error) => failures.fatal.push(error)),
     memberState: { ...initialState(), raftStatus: statusReport({ leader: memberId(2n) }) },
-    system: { get: () => ({ send: () => counts.reports++ }) },
-    requestFlush: () => counts.flushes++,
+    system: { get: (address) => ({ send: () => (address === 'state' ? counts.flushes++ : counts.reports++) }) },
   });
   return {
     counts,
@@ -51,50 +49,45 @@ async function openMember() {
       await driver.apply(put(key, 'v'));
       serveApplied(reads, index(driver.index));
     },
-    flush: async () => serveFlushed(reads, (await kv.flush()).index),
+    driver,
   };
 }
 
 const all = rangeRequest('a', { range_end: bytesOf('z') });
 
-test('[safety] a single key waits for its entry but for no flush, and no later read is older', async () => {
-  const member = await openMember();
-  const single = member.read(rangeRequest('a'), 2);
-  await member.put('a');
-  await member.put('a');
-  assert.deepEqual([await single, member.counts.flushes], [[3, 2], 0]);
-  const range = member.read(all, 0);
-  assert.equal(member.counts.flushes, 1);
-  await member.flush();
-  assert.deepEqual(await range, [3, 2]);
-});
-
-test('a range, and a key at a revision, have the flush requested once their entry is applied', async () => {
-  for (const body of [all, rangeRequest('a', { revision: 2 })]) {
+test('[safety] a read waits for its entry, but not for a flush', async () => {
+  for (const body of [rangeRequest('a'), all, { ...all, count_only: true }, rangeRequest('a', { revision: 2 })]) {
     const member = await openMember();
-    const read = member.read(body, 1);
+    const read = member.read(body, 2);
     await member.put('a');
-    assert.equal(member.counts.flushes, 1);
-    await member.flush();
-    assert.deepEqual(await read, [2, 1]);
+    await member.put('a');
+    assert.deepEqual([await read, member.counts.flushes], [[3, 2], 0]);
   }
 });
 
-test('a serializable read shows all that is applied, also what this member has answered to nobody', async () => {
+test('[safety] a serializable read shows all that is applied, with the matching index in its header', async () => {
   const member = await openMember();
   await member.put('a');
-  assert.deepEqual([await member.read(rangeRequest('a'), 0), member.counts.flushes], [[2, 1], 0]);
-  await member.put('b');
-  const range = member.read(all, 0);
-  assert.equal(member.counts.flushes, 1);
-  await member.flush();
-  assert.deepEqual(await range, [3, 2]);
+  await member.kv.flush();
+  // The store has applied this entry, but the requests actor has not been told yet.
+  await member.driver.apply(put('b'));
+  const read = member.read(all, 0);
+  await member.put('c');
+  assert.deepEqual(await read, [3, 2]);
 });
 
-test("the health checks' read waits for no flush, so a slow disk does not get a node restarted", async () => {
-  const member = await openMember();
-  await member.put('a');
-  assert.deepEqual([await member.read(probe(true), 0), member.counts.flushes], [[2, 1], 0]);
+test('[safety] a hash requests a flush, and covers all that was applied', async () => {
+  const { kv, reads, counts, put: write } = await openMember();
+  await write('a');
+  const request = { op: 'maintenance.hashkv', body: { revision: 0 } } as const;
+  const hashing = new Promise<Answer>((answer) => {
+    const pending = { request, principal: ANONYMOUS, id: null, timeout_ms: 1, term: null, answer };
+    addRead(reads, pending, 'local', 0, { last: null });
+  });
+  assert.equal(counts.flushes, 1);
+  await kv.flush();
+  const answer = await hashing;
+  assert.equal(answer.ok && answer.header.revision, 2);
 });
 
 test('reads that wait for entries are reported, and others are not', async () => {
@@ -103,20 +96,6 @@ test('reads that wait for entries are reported, and others are not', async () =>
   assert.equal(member.counts.reports, 0);
   for (const seen of [1, 2]) void member.read(all, seen);
   assert.equal(member.counts.reports, 2);
-});
-
-test('reads that wait for a flush request it once, and the next one when that is over', async () => {
-  const member = await openMember();
-  await member.put('a');
-  const first = [member.read(all, 1), member.read(all, 1)];
-  assert.equal(member.counts.flushes, 1);
-  const flushing = member.flush();
-  const putting = member.put('b');
-  await Promise.all([flushing, putting, ...first]);
-  const last = member.read(all, 2);
-  assert.ok(member.counts.flushes > 1);
-  await member.flush();
-  assert.deepEqual(await last, [3, 2]);
 });
 
 test('an exception in a read or in its answer fails that read, and only a damaged store ends the node', async () => {
@@ -139,7 +118,7 @@ test('an exception in a read or in its answer fails that read, and only a damage
 
   const damage = new DamagedStateError('a row is missing');
   Object.assign(kv, {
-    rangeCached: () => {
+    range: () => {
       throw damage;
     },
   });

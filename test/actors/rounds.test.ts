@@ -11,7 +11,7 @@ import {
   takeWrites,
   type Writes,
 } from '../../actors/requests/writes.js';
-import { index, type Term, term } from '../../common/raft-types.js';
+import { index, revision, type Term, term } from '../../common/raft-types.js';
 import { ANONYMOUS } from '../../common/api/principal.js';
 import type { PendingRequest } from '../../transport/ports/client-api.js';
 import { stillVitals } from '../../test-kit/testing/simulated/still-vitals.js';
@@ -35,7 +35,14 @@ function propose(writes: Writes, first: number): number {
 const decide = (writes: Writes, from: number, count: number, inTerm: Term): void =>
   answerWrites(
     writes,
-    Array.from({ length: count }, (_, n) => ({ index: index(from + n), term: inTerm, result: null, leases: [] })),
+    Array.from({ length: count }, (_, n) => ({
+      index: index(from + n),
+      term: inTerm,
+      revision: revision(1),
+      events: [],
+      result: null,
+      leases: [],
+    })),
   );
 
 test('a round begins when none is under way, or when as much has come as is', () => {

@@ -94,7 +94,6 @@ export const testReads = (ports: NodePorts, changes: Partial<Reads['of']> = {}):
     memberState: initialState(),
     committedMembers: () => null,
     failures: trackFailures(createLogThrottle(ports.clock, ignore), { refused: ignore }, ignore),
-    requestFlush: ignore,
     ...changes,
   });
 
@@ -112,10 +111,12 @@ export const statusReport = (changes: Partial<StatusReport>): StatusReport => ({
 /** The changes for a store that need not be opened, because only its status is read. */
 export const storeAt = (
   at: number,
-): Pick<KvStore, 'status' | 'stored_bytes' | 'unflushed_bytes' | 'auth' | 'memory'> => ({
+): Pick<KvStore, 'status' | 'applied' | 'flushed' | 'stored_bytes' | 'unflushed_bytes' | 'auth' | 'memory'> => ({
   auth: new AuthTable(),
   memory: { memory_in_use: 0, memory_limit: 2 ** 30 },
   status: { revision: revision(at), compact_revision: -1, db_size: 0, db_size_in_use: 0, keys: 0 },
+  applied: { index: 0, revision: at, compact_revision: -1 },
+  flushed: { index: 0, revision: at, compact_revision: -1 },
   stored_bytes: 0,
   unflushed_bytes: 0,
 });

@@ -8,11 +8,11 @@ import { manualClock } from '../client/manual-clock.js';
 const tick_ms = 50;
 
 /** Both have a character for each tick: `w` if a write is applied before it, and `f` if it flushes. */
-async function flushesFor(writes: string, event_feed = false): Promise<string> {
+async function flushesFor(writes: string): Promise<string> {
   const clock = manualClock();
   let [hasUnflushed, flushes] = [false, ''];
   const barrier = { hasUnflushed: () => hasUnflushed };
-  const input = { clock, barrier, vitals: { noteDelay: () => undefined }, settings: { tick_ms, event_feed } };
+  const input = { clock, barrier, vitals: { noteDelay: () => undefined }, settings: { tick_ms, event_feed: false } };
   const ticker = createActor(tickerActor, { input });
   const get = (address: string) => ({ send: () => (hasUnflushed &&= address !== 'state') });
   Object.assign(ticker.system, { get });
@@ -28,8 +28,4 @@ async function flushesFor(writes: string, event_feed = false): Promise<string> {
 
 test('a write after a pause is flushed at the next tick, and a series at every fourth', async () => {
   assert.equal(await flushesFor('.w....wwwwww....'), '.f....f...f...f.');
-});
-
-test('with the event feed, every tick flushes', async () => {
-  assert.equal(await flushesFor('.www.', true), '.fff.');
 });

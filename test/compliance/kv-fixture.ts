@@ -5,7 +5,7 @@ import type { CommandResult } from '../../common/operations/commands.js';
 import { type ErrorName, errors, QuorateError } from '../../common/api/errors.js';
 import { MvccStore } from '../../store/mvcc.js';
 import type { EngineFactory } from '../../store/engine/ports.js';
-import { ALL, bytesOf, cachedRange, clusterOf, Driver, eagerClock, rangeRequest } from '../store/kv-steps.js';
+import { ALL, bytesOf, clusterOf, Driver, eagerClock, rangeRequest } from '../store/kv-steps.js';
 
 export const DIRECTORY = 'store/0';
 
@@ -24,13 +24,7 @@ export async function openKvFixture(factory: EngineFactory): Promise<KvFixture> 
   const store = new MvccStore(factory, eagerClock);
   const { applied } = await store.open(DIRECTORY);
   const driver = new Driver(store, applied);
-  const range: KvFixture['range'] = async (key, given) => {
-    const request = rangeRequest(key, given);
-    const result = await store.range(request);
-    // What can be answered at once is answered the same.
-    assert.deepEqual(cachedRange(store, request) ?? result, result);
-    return result;
-  };
+  const range: KvFixture['range'] = (key, given) => store.range(rangeRequest(key, given));
   const textOf = (bytes: Uint8Array): string => Buffer.from(bytes).toString('latin1');
   return {
     store,

@@ -142,8 +142,7 @@ export function describeHistory(kvTest: KvTest): void {
     'keys of a deleted range are plain bytes, as they come with the write and as they are read',
     async (fixture) => {
       await fixture.run(put('a', '1'), put('b', '1'));
-      await fixture.driver.apply(remove('a', { range_end: bytesOf('c') }));
-      const written = await fixture.store.flush();
+      const written = await fixture.driver.runForWritten(remove('a', { range_end: bytesOf('c') }));
       const published = written.events.flatMap(({ events }) => events);
       const read = (await request(fixture, 4)).revisions.flatMap(({ events }) => events.map(({ event }) => event));
       for (const { kv } of [...published, ...read]) assert.equal(kv.key.constructor, Uint8Array);
@@ -151,10 +150,10 @@ export function describeHistory(kvTest: KvTest): void {
     },
   );
 
-  kvTest('only what is written happened', async (fixture) => {
+  kvTest('the history is the same before and after a flush', async (fixture) => {
     await fixture.run(put('a', '1'));
     await fixture.driver.apply(put('a', '2'));
-    assert.deepEqual(lines(await request(fixture, 1)), ['2 a=1']);
+    assert.deepEqual(lines(await request(fixture, 1)), ['2 a=1', '3 a=2']);
     await fixture.store.flush();
     assert.deepEqual(lines(await request(fixture, 1)), ['2 a=1', '3 a=2']);
   });

@@ -112,15 +112,15 @@ export function describeTransactions(kvTest: KvTest): void {
     },
   );
 
-  kvTest('B-17 read-only transactions read the written state at one revision', async ({ run, store, driver }) => {
+  kvTest('B-17 read-only transactions read the applied state at one revision', async ({ run, store, driver }) => {
     await run(put('a', '1'));
     await driver.apply(put('a', '2'));
     const all = { range: rangeRequest(ALL, { range_end: ALL }) };
-    const result = await store.read(txnRequest([compare('a', 'value', 'equal', { value: '1' })], [all], []));
+    const result = await store.read(txnRequest([compare('a', 'value', 'equal', { value: '2' })], [all], []));
     assert.equal(result.succeeded, true);
-    assert.equal(result.revision, 2);
+    assert.equal(result.revision, 3);
     await assert.rejects(
-      store.read(txnRequest([], [{ range: rangeRequest('a', { revision: 3 }) }])),
+      store.read(txnRequest([], [{ range: rangeRequest('a', { revision: 4 }) }])),
       refusedAs('FutureRev'),
     );
     await store.flush();

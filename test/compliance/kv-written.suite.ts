@@ -1,4 +1,4 @@
-/** Applied and flushed changes: when each is visible, and which survive a restart (B-10). */
+/** Applied and flushed changes: reads see both, and only the flushed ones survive a restart (B-10). */
 import assert from 'node:assert/strict';
 import type { Entry, Index, Term } from '../../common/raft-types.js';
 import { MvccStore } from '../../store/mvcc.js';
@@ -18,40 +18,38 @@ import {
 import { DIRECTORY, kv, type KvTest } from './kv-fixture.js';
 
 export function describeWritten(kvTest: KvTest): void {
-  kvTest(
-    'what is applied is not visible before it is written, and then a whole revision at a time',
-    async (fixture) => {
-      const { driver, store, rows, run } = fixture;
-      await run(put('a', '1'));
-      const decisions = await driver.apply(
-        put('a', '2'),
-        put('b', '1'),
-        txn([], [{ range: rangeRequest(ALL, { range_end: ALL }) }]),
-      );
-      const last = decisions[2];
-      assert.ok(last?.type === 'txn');
-      assert.equal(last.body.revision, 4, 'apply sees what was applied before it');
-      assert.deepEqual(await rows(), ['a=1@2']);
-      assert.equal(store.status.revision, 2);
-      assert.ok(store.unflushed_bytes > 0);
-      const writing = store.flush();
-      await driver.apply(put('a', '3'));
-      const written = await writing;
-      assert.deepEqual([written.index, written.revision], [4, 4]);
-      assert.deepEqual(await rows(), ['a=2@3', 'b=1@4']);
-      assert.deepEqual(
-        plain(written.events.map(({ revision, events }) => [revision, events.map((event) => event.kv.key)])),
-        [
-          [3, ['a']],
-          [4, ['b']],
-        ],
-      );
-      assert.equal((await store.flush()).revision, 5);
-      assert.deepEqual(await rows(), ['a=3@5', 'b=1@4']);
-      assert.equal(store.unflushed_bytes, 0);
-      assert.deepEqual((await store.flush()).events, []);
-    },
-  );
+  kvTest('reads see what is applied, and a flush takes what was applied when it began', async (fixture) => {
+    const { driver, store, rows, run } = fixture;
+    await run(put('a', '1'));
+    const decisions = await driver.apply(
+      put('a', '2'),
+      put('b', '1'),
+      txn([], [{ range: rangeRequest(ALL, { range_end: ALL }) }]),
+    );
+    const last = decisions[2];
+    assert.ok(last?.type === 'txn');
+    assert.equal(last.body.revision, 4, 'apply sees what was applied before it');
+    assert.deepEqual(await rows(), ['a=2@3', 'b=1@4']);
+    assert.deepEqual([store.status.revision, store.flushed.revision], [4, 2]);
+    assert.deepEqual(
+      plain(driver.changes.events.map(({ revision, events }) => [revision, events.map((event) => event.kv.key)])),
+      [
+        [3, ['a']],
+        [4, ['b']],
+      ],
+    );
+    assert.ok(store.unflushed_bytes > 0);
+    const writing = store.flush();
+    await driver.apply(put('a', '3'));
+    const flushedRevision = store.whenFlushed().then(() => store.flushed.revision);
+    const written = await writing;
+    assert.deepEqual([written.index, written.revision], [4, 4]);
+    assert.deepEqual(await rows(), ['a=3@5', 'b=1@4']);
+    assert.equal((await store.flush()).revision, 5);
+    assert.equal(await flushedRevision, 5);
+    assert.deepEqual(await rows(), ['a=3@5', 'b=1@4']);
+    assert.equal(store.unflushed_bytes, 0);
+  });
 
   kvTest(
     'a write that comes while records are fetched takes what is applied by then, and nothing after it',
@@ -62,9 +60,9 @@ export function describeWritten(kvTest: KvTest): void {
       const applying = driver.apply(put('b', '1'), put('a', '2', { prev_kv: true }), put('c', '1'));
       while (store.applied_revision < 3) await Promise.resolve();
       assert.equal((await store.flush()).index, 2);
-      assert.deepEqual(await rows(), ['a=1@2', 'b=1@3']);
       await applying;
-      assert.deepEqual(await rows(), ['a=1@2', 'b=1@3']);
+      assert.deepEqual(await rows(), ['a=2@4', 'b=1@3', 'c=1@5']);
+      assert.equal(store.flushed.revision, 3);
       await driver.apply(put('d', '1'));
       assert.equal((await store.flush()).index, 5);
       const again = await reopen();
@@ -156,10 +154,10 @@ export function describeWritten(kvTest: KvTest): void {
       const early = rows();
       const switching = store.switchTo('store/1');
       const late = rows();
-      assert.equal(store.status.revision, 2);
+      assert.equal(store.status.revision, 3);
       const physical = store.compacted(2);
       assert.deepEqual(await switching, { applied: 2 });
-      for (const read of [early, late]) assert.ok(['a=1@2', 'a=2@2,b=2@3'].includes((await read).join()));
+      for (const read of [early, late]) assert.ok(['a=1@2,lost=1@3', 'a=2@2,b=2@3'].includes((await read).join()));
       assert.deepEqual(await rows(), ['a=2@2', 'b=2@3']);
       const next = new Driver(store, 2);
       await next.run(compact(2));

@@ -14,11 +14,7 @@ import { type Scene, scripted } from './members/scene.js';
 function script(name: string, play: (s: Scene, follower: ClusterMember) => Promise<void>): void {
   const run = scripted(async (s) => {
     const { one } = s.first;
-    // With the event feed, every tick flushes.
-    Object.assign(one.settings, { event_feed: false });
     await s.level(s.cluster.members);
-    s.restart(one);
-    await s.pass(1_000);
     await play(s, one);
   });
   test(`unflushed entries: ${name}`, async () => assert.ifError(await run(1)));
@@ -27,12 +23,12 @@ function script(name: string, play: (s: Scene, follower: ClusterMember) => Promi
 /** Writes until the follower has applied several puts since its last flush. Returns the revision of the last. */
 async function applyAhead(s: Scene, { kv }: ClusterMember): Promise<number> {
   assert.ok(kv, 'the member runs');
-  for (let puts = 0; kv.unflushed(Infinity).revision - kv.status.revision < 3; puts++) {
+  for (let puts = 0; kv.applied.revision - kv.flushed.revision < 3; puts++) {
     assert.ok(puts < 200, 'the follower flushes several entries together');
     s.put('a');
     await s.pass(10);
   }
-  return kv.unflushed(Infinity).revision;
+  return kv.applied.revision;
 }
 
 script('[safety] a serializable read shows them', async (s, follower) => {

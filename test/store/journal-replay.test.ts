@@ -14,7 +14,7 @@ import { journalPrefix, prefixRange } from '../../store/rows/keys.js';
 import { recoverState } from '../../store/state/recovery.js';
 import type { StoreState } from '../../store/state/store-state.js';
 import { makeWriter } from '../../store/rows/varint.js';
-import { emptyPending, makeVisible, writeBatch } from '../../store/state/write-batch.js';
+import { emptyPending, settleBatch, writeBatch } from '../../store/state/write-batch.js';
 import { compact, eagerClock, entryOf, put, remove, txn } from './kv-steps.js';
 import { makeRandom } from './random-operations.js';
 
@@ -44,14 +44,14 @@ const sweepAll = (state: StoreState): Promise<void> => sweep(state, eagerClock);
 const write = (state: StoreState, operations: readonly CommandBody[]): Promise<void> =>
   state.inTurn(async () => {
     const pending = emptyPending();
-    const entries = operations.map((operation) => entryOf(++state.applied_index, operation));
+    const entries = operations.map((operation, n) => entryOf(state.applied.index + 1 + n, operation));
     await applyBatch(
       state,
       entries,
       () => pending,
       () => true,
     );
-    await makeVisible(state, pending, await writeBatch(state, pending));
+    await settleBatch(state, pending, await writeBatch(state, pending));
   });
 
 function assertSameIndex(actual: KeyIndex, state: StoreState): void {

@@ -32,11 +32,11 @@ test('a page reads only its own records, and is bounded in rows and bytes', asyn
   assert.equal(mock.calls.flatMap((call) => call.arguments[0]).length, 4);
 });
 
-test('a revision is listed once, and only when it is flushed', async (t) => {
+test('a revision is listed once, whether or not it is flushed', async (t) => {
   const { driver, page } = await open(t);
   await driver.run(put('k'), txn([], [remove('a', { range_end: ALL }), put('k')]));
-  await driver.apply(put('k'));
-  assert.deepEqual((await page()).revisions, [3, 2]);
+  await driver.apply(txn([], [remove('a', { range_end: ALL }), put('k')]));
+  assert.deepEqual((await page()).revisions, [4, 3, 2]);
 });
 
 test('compacted changes are left out before they are swept', async (t) => {

@@ -17,7 +17,7 @@ import type { ErrorName } from '../../common/api/errors.js';
 import type { Clock } from '../../common/base/clock.js';
 import type { ClusterId, Entry, Index, Member, MemberId, Term } from '../../common/raft-types.js';
 import type { LeaderChoices } from '../../common/operations/operation.js';
-import type { AppliedEntry, KvStore, FlushResult } from '../../store/ports.js';
+import type { AppliedChanges, AppliedEntry, KvStore } from '../../store/ports.js';
 
 const NONE = new Uint8Array(0);
 export const ALL = Uint8Array.of(0);
@@ -78,10 +78,6 @@ const notDrawn = (): never => assert.fail('nothing is drawn');
 /** For requests that leave the leader nothing to draw. */
 export const noChoices: LeaderChoices = { min_lease_ttl_ms: 0, random: { below: notDrawn, bytes: notDrawn } };
 
-/** What the flushed state answers from memory, or null. */
-export const cachedRange = (store: KvStore, request: RangeRequest) =>
-  store.rangeCached(request, 0 as Index)?.result ?? null;
-
 /** Time that passes by itself: timers fire in the next turns of the event loop. */
 export const eagerClock: Clock = {
   now_ms: () => 0,
@@ -118,6 +114,8 @@ export type Step =
 export class Driver {
   index: number;
   readonly entries: Entry[] = [];
+  /** What the last call of `apply` or `run` changed. */
+  changes: AppliedChanges = { index: 0, revision: 0, events: [] };
 
   constructor(
     readonly store: KvStore,
@@ -136,6 +134,12 @@ export class Driver {
     let applied: readonly AppliedEntry[] = [];
     while (applied.length < entries.length)
       applied = applied.concat(await this.store.apply(entries.slice(applied.length)));
+    const events = applied.filter((entry) => entry.events.length > 0);
+    this.changes = {
+      index: this.index,
+      revision: this.store.applied.revision,
+      events: events.map((entry) => ({ revision: entry.revision, events: entry.events })),
+    };
     return applied.map(({ result }) => result as CommandResult);
   }
 
@@ -146,9 +150,9 @@ export class Driver {
     return decisions.at(-1) as CommandResult;
   }
 
-  async runForWritten(...operations: readonly Step[]): Promise<FlushResult> {
-    await this.apply(...operations);
-    return this.store.flush();
+  async runForWritten(...operations: readonly Step[]): Promise<AppliedChanges> {
+    await this.run(...operations);
+    return this.changes;
   }
 }
 

@@ -4,11 +4,9 @@ import { test } from 'node:test';
 import type { TxnOperation } from '../../common/api/store-types.js';
 import type { CommandBody } from '../../common/operations/commands.js';
 import { limits } from '../../common/limits.js';
-import type { Index } from '../../common/raft-types.js';
 import { MemoryEngineFactory } from '../../store/engine/memory-engine.js';
 import { MvccStore } from '../../store/mvcc.js';
 import {
-  cachedRange,
   ALL,
   compare,
   deleteRequest,
@@ -54,14 +52,15 @@ for (const [what, operation] of Object.entries(deletions)) {
     const before = store.status.revision;
     const expected = (revision: number, all: number): number => (revision === before ? all : 0);
     const look = async (): Promise<void> => {
-      for (const key of [keyOf(0), keyOf(count - 1)]) {
-        const applied = store.rangeCached(rangeRequest(key), Infinity as Index)?.result;
-        assert.equal(applied?.count, expected(store.applied_revision, 1));
-      }
+      const { revision } = store.applied;
       const attached = store.leaseKeys(LEASE);
       const short = rangeRequest('k/', { range_end: keyOf(10) });
-      const cached = cachedRange(store, short);
-      if (cached !== null) assert.equal(cached.kvs.length, expected(cached.revision, 10));
+      const requests = [rangeRequest(keyOf(0)), rangeRequest(keyOf(count - 1)), short];
+      const results = await Promise.all(requests.map((request) => store.range(request)));
+      assert.deepEqual(
+        results.map(({ kvs }) => kvs.length),
+        [1, 1, 10].map((all) => expected(revision, all)),
+      );
       const first = await store.range(rangeRequest('k/', { ...prefix, limit: 3, keys_only: true }));
       assert.deepEqual(
         first.kvs.map(({ lease }) => lease),
@@ -84,7 +83,7 @@ for (const [what, operation] of Object.entries(deletions)) {
     const flushing = store.flush();
     assert.ok((await turnsOf(flushing)) >= 10, 'flushing');
     assert.deepEqual(
-      (await flushing).events.map(({ revision, events }) => [revision, events.length]),
+      driver.changes.events.map(({ revision, events }) => [revision, events.length]),
       [[before + 1, count]],
     );
     assert.equal(store.status.keys, 0);
@@ -231,12 +230,15 @@ test('each entry of a batch reports its own changes of leases, and no later one'
   );
 });
 
-test('a put and a compare-and-swap of a key that is not in memory wait for nothing', async () => {
+test('a put and a compare-and-swap of a key that is not in memory read nothing from disk', async (t) => {
   const { store, driver, reopen } = await filled(2);
+  const opening = t.mock.method(MemoryEngineFactory.prototype, 'open');
   await reopen();
+  const engine = await opening.mock.calls[0]?.result;
+  assert.ok(engine);
+  const { mock } = t.mock.method(engine, 'getMany');
   const revision = store.applied_revision;
   const unchanged = compare(keyOf(1), 'mod', 'equal', { mod_revision: revision });
-  const applied = driver.apply(put(keyOf(0), 'w'), txn([unchanged], [{ put: putRequest(keyOf(1), 'w') }]));
-  assert.equal(store.applied_revision, revision + 2);
-  await applied;
+  await driver.apply(put(keyOf(0), 'w'), txn([unchanged], [{ put: putRequest(keyOf(1), 'w') }]));
+  assert.deepEqual([store.applied_revision, mock.callCount()], [revision + 2, 0]);
 });

@@ -45,7 +45,8 @@ test('[safety] a key-only range gives the lease and version of its revision, not
   await driver.run(put('a', 'one', { lease: 7n, ttl_ms: 5_000 }));
   assert.deepEqual(await read(0), [7n, 1]);
   await driver.apply(put('a', 'two'));
-  assert.deepEqual(await read(0), [7n, 1]);
+  assert.deepEqual(await read(0), [0n, 2]);
+  assert.deepEqual(await read(2), [7n, 1]);
   await driver.store.flush();
   assert.deepEqual(await read(0), [0n, 2]);
   assert.deepEqual(await read(2), [7n, 1]);

@@ -1,17 +1,17 @@
 /**
- * The store against the naive model: random commands, restarts, crashes, index checkpoints and compaction in between.
+ * The store against the naive model: random commands, restarts, crashes, index checkpoints and compaction. Reads run
+ * while entries are applied and flushed.
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { RangeRequest } from '../../common/api/store-types.js';
+import type { KeyValue, RangeRequest } from '../../common/api/store-types.js';
 import type { CommandBody } from '../../common/operations/commands.js';
 import { QuorateError, errors } from '../../common/api/errors.js';
 import type { Entry } from '../../common/raft-types.js';
-import type { Index } from '../../common/raft-types.js';
 import { MemoryEngineFactory } from '../../store/engine/memory-engine.js';
 import { MvccStore } from '../../store/mvcc.js';
 import { emptyModel, type KvModel, range, step } from '../model/kv-model.js';
-import { cachedRange, eagerClock, entryOf, plain } from './kv-steps.js';
+import { ALL, bytesOf, eagerClock, entryOf, plain, rangeRequest, txnRequest } from './kv-steps.js';
 import { makeRandom, randomOperation, randomRange } from './random-operations.js';
 
 const DIRECTORY = 'store/0';
@@ -26,8 +26,52 @@ async function compareRange(store: MvccStore, model: KvModel, request: RangeRequ
     });
     return;
   }
-  assert.deepEqual(plain(await store.range(request)), plain(expected));
-  assert.deepEqual(plain(cachedRange(store, request) ?? expected), plain(expected));
+  const [alone, inTxn] = await Promise.all([store.range(request), store.read(txnRequest([], [{ range: request }]))]);
+  assert.deepEqual(plain([alone, inTxn.responses]), plain([expected, [{ range: expected }]]));
+}
+
+type Random = ReturnType<typeof makeRandom>;
+const EVERYTHING = { key: ALL, range_end: ALL };
+const pairsAt = (model: KvModel, revision: number): readonly KeyValue[] =>
+  (range(model, rangeRequest(ALL, { range_end: ALL, revision })) as { kvs: readonly KeyValue[] }).kvs;
+
+/** A page at some revision, and the events after it, must lead to the model's current state. */
+async function compareHistory(store: MvccStore, model: KvModel, random: Random): Promise<void> {
+  const oldest = Math.max(1, model.compact_revision, model.revision - 12);
+  const revision = oldest + random(model.revision - oldest + 1);
+  const wanted = { ranges: [EVERYTHING], bytes_max: Infinity };
+  const [page, history, ofKey] = await Promise.all([
+    store.page({ ...wanted, revision, after: bytesOf('') }),
+    store.history({ ...wanted, from: revision + 1, prev_kv: false, revisions_max: Infinity }),
+    store.keyChanges({ key: bytesOf('c'), revision: 0, limit: 0 }),
+  ]);
+  assert.deepEqual(plain(page.kvs), plain(pairsAt(model, revision)));
+  assert.deepEqual([history.upTo, history.revisions.length], [model.revision, model.revision - revision]);
+  const pairs = new Map(page.kvs.map((kv) => [plain(kv.key) as string, kv]));
+  const changesOfKey = new Map<number, unknown>();
+  for (const each of history.revisions) {
+    for (const { event } of each.events) {
+      const key = plain(event.kv.key) as string;
+      if (event.type === 'put') pairs.set(key, event.kv);
+      else pairs.delete(key);
+      if (key === 'c') changesOfKey.set(each.revision, event);
+    }
+    const inOrder = [...pairs.keys()].sort().map((key) => pairs.get(key));
+    assert.deepEqual(plain(inOrder), plain(pairsAt(model, each.revision)));
+  }
+  const listed = ofKey.events.filter(({ kv }) => kv.mod_revision > revision);
+  assert.deepEqual(plain(listed.toReversed()), plain([...changesOfKey.values()]));
+}
+
+/** Starts each kind of read. All must show `model`, whatever happens to the store before they finish. */
+function compareReads(store: MvccStore, model: KvModel, random: Random): Promise<unknown> {
+  const ranges = [1, 2, 3].map(() => compareRange(store, model, randomRange(random, model.revision)));
+  const history = compareHistory(store, model, random).catch((error: unknown) => {
+    // A search of the history gives up if a compaction overtakes it.
+    const isOvertaken = store.applied.compact_revision > model.compact_revision;
+    if (!(isOvertaken && error instanceof QuorateError)) throw error;
+  });
+  return Promise.all([...ranges, history]);
 }
 
 function openStore(disk: MemoryEngineFactory): MvccStore {
@@ -58,35 +102,21 @@ async function run(seed: number, operations: number): Promise<void> {
       batch.push((log[index - 1] as { entry: Entry }).entry);
     }
     const writing = random(2) === 0 ? store.flush() : null;
-    for (const { index, result } of await store.apply(batch)) {
+    const reading = compareReads(store, modelAt(lastApplied), random);
+    const [results] = await Promise.all([store.apply(batch), reading]);
+    for (const { index, result } of results) {
       const { operation } = log[index - 1] as { operation: CommandBody };
       assert.deepEqual(plain(result), plain(step(modelAt(index - 1), operation).decision), `decision at ${index}`);
     }
-    const unflushed = store.unflushed(store.status.revision);
-    const { revision } = modelAt(lastApplied + batch.length);
-    assert.deepEqual(
-      [unflushed.index, unflushed.revision, unflushed.events.map((each) => each.revision)],
-      [
-        lastApplied + batch.length,
-        revision,
-        Array.from({ length: revision - store.status.revision }, (_, n) => store.status.revision + 1 + n),
-      ],
-    );
-    if (writing !== null) written = (await writing).index;
     lastApplied += batch.length;
+    await compareReads(store, modelAt(lastApplied), random);
+    if (writing !== null) written = (await writing).index;
     if (random(3) === 0) {
       const done = await store.flush();
       written = done.index;
       assert.equal(done.revision, modelAt(written).revision);
     }
-    for (let n = 0; n < 3; n++) {
-      const model = modelAt(written);
-      await compareRange(store, model, randomRange(random, model.revision));
-      const request = { ...randomRange(random, model.revision), range_end: new Uint8Array(0), revision: 0 };
-      const found = store.rangeCached(request, lastApplied as Index);
-      if (found !== null)
-        assert.deepEqual(plain(found), { index: lastApplied, result: plain(range(modelAt(lastApplied), request)) });
-    }
+    await compareReads(store, modelAt(lastApplied), random);
     assert.equal(store.status.keys, (modelAt(written).contents.at(-1) as ReadonlyMap<string, unknown>).size);
     const fate = random(12);
     if (fate === 0) await store.close();

@@ -38,7 +38,7 @@ const settle = async (): Promise<void> => {
   for (let turn = 0; turn < 200; turn++) await new Promise((resolve) => setImmediate(resolve));
 };
 
-test('[safety] nothing of a batch is seen before the engine has all of it', async () => {
+test('[safety] a batch is flushed only once the engine has all of it, and no read waits for that', async () => {
   const disk = new MemoryEngineFactory();
   const { store, driver } = await open(disk);
   await driver.run(put('a', '1'));
@@ -47,11 +47,11 @@ test('[safety] nothing of a batch is seen before the engine has all of it', asyn
   disk.beforeWrite = () => new Promise((resolve) => (land = resolve));
   const writing = store.flush();
   await settle();
-  const before = [store.status.revision, (await store.range(rangeRequest('a'))).revision];
+  const before = [store.flushed.revision, (await store.range(rangeRequest('a'))).revision];
   land();
   const written = await writing;
-  assert.deepEqual(before, [2, 2]);
-  assert.deepEqual([written.index, store.status.revision], [2, 3]);
+  assert.deepEqual(before, [2, 3]);
+  assert.deepEqual([written.index, store.flushed.revision], [2, 3]);
   disk.beforeWrite = null;
   await store.close();
 });

@@ -1,47 +1,69 @@
 /** Short ranges from the range cache are those that the store reads, whatever happens to the leaves of the index. */
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
-import type { KeyValue } from '../../common/api/store-types.js';
+import { test, type TestContext } from 'node:test';
+import type { CommandBody } from '../../common/operations/commands.js';
+import type { KeyValue, RangeRequest } from '../../common/api/store-types.js';
 import { MemoryEngineFactory } from '../../store/engine/memory-engine.js';
 import { keyRange, makeIndexLoader } from '../../store/state/key-index.js';
 import { RangeCache } from '../../store/state/range-cache.js';
 import { makeValueCache } from '../../store/state/value-cache.js';
+import type { KvStore } from '../../store/ports.js';
 import { openKvFixture } from '../compliance/kv-fixture.js';
-import { cachedRange, ALL, bytesOf, compact, plain, put, rangeRequest, remove } from './kv-steps.js';
+import { ALL, bytesOf, compact, plain, put, rangeRequest, remove } from './kv-steps.js';
+import { emptyModel, range, step } from '../model/kv-model.js';
 import { makeRandom } from './random-operations.js';
 
 /** Long, so that a leaf holds few. */
 const keyOf = (n: number): string => String(n).padStart(4, '0').padEnd(200, '.');
 const open = () => openKvFixture(new MemoryEngineFactory());
 
-test('[safety] a cached range follows puts, deletes, splits and compactions', async () => {
+/** Returns a function that reads a range, and gives the number of rows that the cache supplied, if any. */
+function watchCache(t: TestContext) {
+  const { mock } = t.mock.method(RangeCache.prototype, 'rows');
+  return async (store: KvStore, request: RangeRequest) => {
+    mock.resetCalls();
+    const result = await store.range(request);
+    return { result, cached: mock.calls[0]?.result?.length };
+  };
+}
+
+test('[safety] a cached range follows puts, deletes, flushes, splits and compactions', async (t) => {
   const random = makeRandom(1);
-  const { store, run } = await open();
-  for (let step = 0; step < 1_500; step++) {
+  const read = watchCache(t);
+  const { store, driver } = await open();
+  let model = emptyModel;
+  let hits = 0;
+  for (let n = 0; n < 1_500; n++) {
     const [key, kind] = [random(300), random(20)];
-    if (kind === 0) await run(compact(store.status.revision));
-    else if (kind < 4) await run(remove(keyOf(key), { range_end: keyOf(key + random(6)) }));
-    else await run(put(keyOf(key), `${step}`));
+    let operation: CommandBody = put(keyOf(key), `${n}`);
+    if (kind === 0) operation = compact(store.status.revision);
+    else if (kind < 4) operation = remove(keyOf(key), { range_end: keyOf(key + random(6)) });
+    await (random(2) === 0 ? driver.run(operation) : driver.apply(operation));
+    model = step(model, operation).model;
     const from = random(300);
     const request = rangeRequest(keyOf(from), { range_end: keyOf(from + random(150)), limit: random(3) * random(40) });
-    assert.deepEqual(plain(cachedRange(store, request)), plain(await store.range(request)), `step ${step}`);
+    const { result, cached } = await read(store, request);
+    assert.deepEqual(plain(result), plain(range(model, request)), `step ${n}`);
+    if (cached !== undefined) hits++;
   }
+  assert.ok(hits > 750, `${hits} ranges came from the cache`);
   await store.close();
 });
 
-test('earlier revisions, long ranges and records that are not in memory are left to the store', async () => {
+test('earlier revisions, long ranges and records that are not in memory are left to the store', async (t) => {
+  const read = watchCache(t);
   const { store, run, reopen } = await open();
   await run(...Array.from({ length: 1_001 }, (_, n) => put(keyOf(n), 'small')));
-  const cached = (given: object) => cachedRange(store, rangeRequest(ALL, { range_end: ALL, ...given }))?.kvs.length;
-  assert.equal(cached({ limit: 1_000 }), 1_000);
-  assert.equal(cached({}), undefined);
-  assert.equal(cached({ limit: 5, revision: 100 }), undefined);
+  const cached = async (given: object) => (await read(store, rangeRequest(ALL, { range_end: ALL, ...given }))).cached;
+  assert.equal(await cached({ limit: 1_000 }), 1_000);
+  assert.equal(await cached({}), undefined);
+  assert.equal(await cached({ limit: 5, revision: 100 }), undefined);
   await run(put(keyOf(0), new Uint8Array(600_000)), put(keyOf(1), new Uint8Array(600_000)));
-  assert.deepEqual([cached({ limit: 1 }), cached({ limit: 2 })], [1, undefined]);
+  assert.deepEqual([await cached({ limit: 1 }), await cached({ limit: 2 })], [1, undefined]);
   await run(remove(ALL, { range_end: keyOf(1_000) }));
-  assert.equal(cached({ limit: 1 }), undefined, 'deleted keys count as visited');
+  assert.equal(await cached({ limit: 1 }), undefined, 'deleted keys count as visited');
   const reopened = (await reopen()).store;
-  assert.equal(cachedRange(reopened, rangeRequest(keyOf(1_000), { range_end: ALL })), null);
+  assert.equal((await read(reopened, rangeRequest(keyOf(1_000), { range_end: ALL }))).cached, undefined);
   await reopened.close();
 });
 

@@ -13,7 +13,6 @@ import type { Header } from '../../../common/api/store-types.js';
 import { isSerializable } from '../../../common/api/transactions.js';
 import type { KeyRange } from '../../../common/api/watch-types.js';
 import type { Clock } from '../../../common/base/clock.js';
-import type { Index } from '../../../common/raft-types.js';
 import type { KvStore } from '../../../store/ports.js';
 import type { ReplicaStore } from '../../../store/replica/replica-store.js';
 import type { Answered } from '../../../transport/etcd-api/cluster-port.js';
@@ -84,5 +83,5 @@ async function catchUp({ tracker, waiters, clock }: ReadParts, serializable: boo
 
 async function readStore(kv: KvStore, { op, body }: Read) {
   if (op === 'kv.txn') return { op, body: await kv.read(body) };
-  return { op, body: kv.rangeCached(body, 0 as Index)?.result ?? (await kv.range(body)) };
+  return { op, body: await kv.range(body) };
 }

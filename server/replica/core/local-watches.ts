@@ -11,8 +11,8 @@ import type { Header } from '../../../common/api/store-types.js';
 import type { WatchCreate } from '../../../common/api/watch-types.js';
 import type { Clock } from '../../../common/base/clock.js';
 import { limits } from '../../../common/limits.js';
-import type { Index, Revision } from '../../../common/raft-types.js';
-import type { FlushResult } from '../../../store/ports.js';
+import type { Revision } from '../../../common/raft-types.js';
+import type { AppliedChanges } from '../../../store/ports.js';
 import type { ReplicaStore } from '../../../store/replica/replica-store.js';
 import type { WatchListener, WatchOpening, WatchStream } from '../../../transport/ports/client-api.js';
 
@@ -69,11 +69,12 @@ export class LocalWatches {
   }
 
   /** The hub takes a gap at either end for missed events, so empty revisions stand for the changes of other keys. */
-  written({ revision, events }: FlushResult): void {
+  written({ revision, events }: AppliedChanges): void {
+    if (revision <= this.#revision) return;
     const first = (this.#revision + 1) as Revision;
     const all = events.filter((each) => each.revision >= first);
     if (all[0]?.revision !== first) all.unshift({ revision: first, events: [] });
-    if (all.at(-1)?.revision !== revision) all.push({ revision, events: [] });
+    if (all.at(-1)?.revision !== revision) all.push({ revision: revision as Revision, events: [] });
     this.#publish(revision, all);
   }
 
@@ -93,9 +94,9 @@ export class LocalWatches {
     this.#hub = null;
   }
 
-  #publish(revision: number, events: FlushResult['events']): void {
+  #publish(revision: number, events: AppliedChanges['events']): void {
     this.#revision = revision;
-    this.#hub?.send({ type: 'flushed', flushed: { index: revision as Index, revision: revision as Revision, events } });
+    this.#hub?.send({ type: 'applied', changes: { index: revision, revision, events } });
   }
 
   #start(): Actor<typeof watchHubActor> {
@@ -108,7 +109,7 @@ export class LocalWatches {
       cluster: cluster_id,
       self: { member: { id: member_id } },
       services: this.#services,
-      raft: { flushedIndex: store.revision, hardState: { commitIndex: 0 } },
+      raft: { hardState: { commitIndex: 0 } },
       header,
     };
     const hub = createActor(watchHubActor, { systemId: 'watchHub', input });
@@ -126,14 +127,12 @@ export class LocalWatches {
 function watchedStore(store: ReplicaStore): WatchedStore {
   const { kv } = store;
   return {
-    get status() {
-      return { ...kv.status, compact_revision: store.eventsFrom };
+    get applied() {
+      return { index: store.revision, revision: store.revision, compact_revision: store.eventsFrom };
     },
     history: (request) => kv.history(request),
     previous: (events) => kv.previous(events),
     page: (request) => kv.page(request),
-    unflushed: (after) => kv.unflushed(after),
-    unflushed_bytes: 0,
     memory: { memory_in_use: 0, memory_limit: memoryShareBytes() },
     auth: kv.auth,
     leases: kv.leases,

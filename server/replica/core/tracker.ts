@@ -11,7 +11,7 @@ import type { Clock } from '../../../common/base/clock.js';
 import type { ClusterId } from '../../../common/raft-types.js';
 import { type ReplicaEvent, replicaMachine } from '../../../machines/replica/replica.machine.js';
 import { DamagedError } from '../../../store/errors.js';
-import type { FlushResult } from '../../../store/ports.js';
+import type { AppliedChanges } from '../../../store/ports.js';
 import type { ReplicaStore } from '../../../store/replica/replica-store.js';
 import { Age } from './age.js';
 import { Copier } from './copier.js';
@@ -30,7 +30,7 @@ export interface TrackerOptions {
 interface Listener {
   /** A new copy has replaced the store's state. */
   copied(): void;
-  written(flushed: FlushResult): void;
+  written(flushed: AppliedChanges): void;
   stateChanged(): void;
 }
 

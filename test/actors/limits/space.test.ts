@@ -8,38 +8,40 @@ import { start } from './limited-cluster.js';
 import { RaftLog } from '../../../store/log/raft-log.js';
 
 const KiB = 1024;
+/** Changes count at their stored size only once they are flushed. */
+const FLUSHED_MS = 250;
 const startSmall = (t: TestContext) =>
   start(t, { '/t/*/': { bytes: 100 * KiB } }, { settings: { quota_bytes: 256 * KiB } });
 
 test('remembered answers do not fill the quota', async (t) => {
-  const { client, run, served } = await start(t, {}, { settings: { quota_bytes: 256 * KiB } });
+  const { client, cluster, run, served } = await start(t, {}, { settings: { quota_bytes: 256 * KiB } });
   const key = '/t/red/config';
   await run(client.kv.put(key, 'x'.repeat(3_500)));
   const readOrCreate = () => client.kv.txn().if(keyMissing(key)).then(op.put(key, '')).else(op.get(key)).commit();
   assert.equal(await served(100, readOrCreate), 100);
-  await run(client.kv.get('/t/', { prefix: true }));
+  await cluster.advance(FLUSHED_MS);
   await run(client.kv.put('/t/blue/key', 'x'.repeat(90 * KiB)));
 });
 
 test("a team's long keys, their lease and their deletion leave another team its bytes", async (t) => {
-  const { client, run, served } = await startSmall(t);
+  const { client, cluster, run, served } = await startSmall(t);
   const { id } = await run(client.lease.grant(60_000));
   const putBlue = (n: number) => client.kv.put(`/t/blue/${n}`, 'x'.repeat(48 * KiB));
   assert.equal(await served(60, (n) => client.kv.put(`/t/red/${n}`.padEnd(2_000), '', { lease: id })), 49);
-  await run(client.kv.get('/t/', { prefix: true }));
+  await cluster.advance(FLUSHED_MS);
   await run(putBlue(1));
   await run(client.lease.revoke(id));
-  await run(client.kv.get('/t/', { prefix: true }));
+  await cluster.advance(FLUSHED_MS);
   await run(putBlue(2));
   assert.deepEqual((await run(client.maintenance.status('n1'))).errors, []);
   await assert.rejects(run(client.kv.put('/unlimited', 'x'.repeat(70 * KiB))), /database space exceeded$/);
 });
 
 test('puts that keep a value count it while they are in flight', async (t) => {
-  const { client, run, served } = await startSmall(t);
+  const { client, cluster, run, served } = await startSmall(t);
   await run(client.kv.put('/t/red/k', 'x'.repeat(30 * KiB)));
   assert.equal(await served(20, () => client.kv.put('/t/red/k', '', { ignoreValue: true })), 2);
-  await run(client.kv.get('/t/', { prefix: true }));
+  await cluster.advance(FLUSHED_MS);
   assert.equal(await served(20, () => client.kv.put('/t/red/k', '', { ignoreValue: true })), 0);
 });
 

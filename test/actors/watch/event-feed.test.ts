@@ -50,8 +50,8 @@ function startActor(event_feed = true, commit = 0) {
     /** One revision with puts to these keys. */
     write: (at: number, ...keys: string[]) => {
       const events = keys.map((key) => ({ type: 'put' as const, kv: kvOf(key, at), cause: 'user' as const }));
-      const flushed = { index: index(at), revision: revision(at), events: [{ revision: revision(at), events }] };
-      send({ type: 'flushed', flushed });
+      const changes = { index: index(at), revision: revision(at), events: [{ revision: revision(at), events }] };
+      send({ type: 'applied', changes });
     },
     /** The messages published since the last call. */
     heard: () => reported.splice(0),
@@ -115,7 +115,7 @@ test('only a leader publishes events, each with its position, its numbers and th
   assert.deepEqual(actor.heard(), []);
   actor.open(5);
   actor.write(14, 'a/1');
-  assert.deepEqual(actor.heard(), ['beat 5 10 10', 'put a.1 5 14.0 [1,1]']);
+  assert.deepEqual(actor.heard(), ['beat 5 13 13', 'put a.1 5 14.0 [1,1]']);
 });
 
 test('each second a heartbeat reports the revision', () => {

@@ -1,9 +1,8 @@
 /** The watch hub on a real store, with streams that record what they are sent. */
 import assert from 'node:assert/strict';
-import { createActor, fromCallback, fromTransition, setup } from 'xstate';
+import { createActor, fromTransition, setup } from 'xstate';
 import { toText } from '../../../common/base/bytes.js';
 import type { CommandBody } from '../../../common/operations/commands.js';
-import type { Index } from '../../../common/raft-types.js';
 import type { WatchCreate, WatchEvent, WatchMessage, WatchRequest } from '../../../common/api/watch-types.js';
 import { clientHandlers } from '../../../actors/client-handlers.js';
 import { post, type System } from '../../../actors/dispatch.js';
@@ -36,19 +35,11 @@ export async function openHub(commit = 0) {
   await kv.open('store/0');
   const driver = new Driver(kv);
   const input = { ...testInput(ports, testSettings({ watch_progress_ms: 5_000 })), raft: startedAt(commit) };
-  let flushRequested = 0;
-  const state = fromCallback(({ receive }) => receive(() => void flushRequested++));
-  const shown: number[] = [];
-  const requests = fromCallback<{ type: string; index: number }>(({ receive }) =>
-    receive(({ index }) => shown.push(index)),
-  );
   const raftContext = { needsSnapshot: false, incomingSnapshot: null as string | null };
   const raft = fromTransition((context) => context, raftContext);
-  const actors = setup({ actors: { watchHub: watchHubActor, state, requests, raft } }).createMachine({
+  const actors = setup({ actors: { watchHub: watchHubActor, raft } }).createMachine({
     invoke: [
       { src: 'raft', systemId: 'raft' },
-      { src: 'requests', systemId: 'requests' },
-      { src: 'state', systemId: 'state' },
       { src: 'watchHub', systemId: 'watchHub', input },
     ],
   });
@@ -59,9 +50,8 @@ export async function openHub(commit = 0) {
 
   /** Writes, and notifies the hub unless the test delays or drops that. */
   const write = async (...operations: CommandBody[]) => {
-    await driver.apply(...operations);
-    const flushed = await kv.flush();
-    return { flushed, told: () => deliver({ type: 'flushed', flushed }) };
+    const changes = await driver.runForWritten(...operations);
+    return { changes, told: () => deliver({ type: 'applied', changes }) };
   };
   const run = async (...operations: CommandBody[]): Promise<void> => (await write(...operations)).told();
 
@@ -120,15 +110,11 @@ export async function openHub(commit = 0) {
   return {
     kv,
     raft: raftContext,
-    flushRequested: () => flushRequested,
-    /** The indexes that reads were told not to fall behind. */
-    shown,
     /** Applies without a flush. */
     apply: async (...operations: CommandBody[]) => {
       await driver.apply(...operations);
-      deliver({ type: 'applied', index: driver.index as Index });
+      deliver({ type: 'applied', changes: driver.changes });
     },
-    flush: async () => deliver({ type: 'flushed', flushed: await kv.flush() }),
     run,
     write,
     deliver,

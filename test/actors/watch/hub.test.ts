@@ -4,7 +4,6 @@ import { test } from 'node:test';
 import { errors } from '../../../common/api/errors.js';
 import { watcherBytes } from '../../../common/api/memory.js';
 import { limits } from '../../../common/limits.js';
-import type { Index } from '../../../common/raft-types.js';
 import { bytesOf, compact, put, remove } from '../../store/kv-steps.js';
 import { create, openHub } from './hub-fixture.js';
 import { statusReport, testSelf } from '../test-ports.js';
@@ -45,8 +44,8 @@ test('[safety] a write that does not follow the last one, and a replaced state, 
   await hub.run(put('a', '2'));
   await hub.settle();
   assert.deepEqual(watch.revisions(), ['2', '3']);
-  const { flushed } = await hub.write(put('a', '3'), put('b', '1'));
-  hub.deliver({ type: 'switched', flushed: { ...flushed, events: [] } });
+  const { changes } = await hub.write(put('a', '3'), put('b', '1'));
+  hub.deliver({ type: 'applied', changes: { ...changes, events: [] } });
   await hub.run(put('a', '4'));
   await hub.settle();
   assert.deepEqual(watch.revisions(), ['2', '3', '4', '5', '6']);
@@ -81,19 +80,19 @@ test('the pairs before are asked for once; a watcher that joins meanwhile has th
   await hub.kv.close();
 });
 
-test('now is not before what this member has answered: a watcher waits for it to be flushed', async () => {
+test('a watcher starts at once at the applied revision, and reads its past from disk and from memory', async () => {
   const hub = await openHub();
-  hub.deliver({ type: 'applied', index: 1 as Index });
-  assert.equal(hub.flushRequested(), 0, 'nobody watches');
-  const watch = hub.open(create());
-  watch.pending({ type: 'create', create: create({ start_revision: 1 }) });
-  assert.deepEqual([watch.said.length, hub.flushRequested()], [0, 2], 'everything in its order');
   await hub.run(put('a', '1'));
+  await hub.apply(put('a', '2'), put('b', '1'));
+  const fromNow = hub.open(create());
+  assert.equal(fromNow.said[0]?.responses[0]?.revision, 4);
+  const fromStart = hub.open(create({ start_revision: 1 }));
+  const withState = hub.open(create({ initial_state: true }));
+  await hub.apply(put('a', '3'));
   await hub.settle();
-  const [first, second] = watch.said.flatMap(({ responses }) => responses);
-  assert.deepEqual([first?.created, first?.revision], [true, 2]);
-  assert.equal(second?.created, true);
-  assert.deepEqual(watch.revisions(), ['2'], 'the one from now on does not see it');
+  assert.deepEqual(fromNow.revisions(), ['5']);
+  assert.deepEqual(fromStart.revisions(), ['2', '3', '4', '5']);
+  assert.deepEqual(withState.revisions(), ['3', '4', '5']);
   await hub.kv.close();
 });
 
@@ -115,50 +114,49 @@ test('[safety] a member that fetches a snapshot refuses streams, and watchers on
   hub.raft.incomingSnapshot = 'a snapshot';
   assert.equal(hub.open(create()).refused, errors.CatchingUp.message);
   watch.pending({ type: 'create', create: create() });
-  const { flushed } = await hub.write(put('a', '1'), put('a', '2'));
-  hub.deliver({ type: 'switched', flushed: { ...flushed, events: [] } });
+  const { changes } = await hub.write(put('a', '1'), put('a', '2'));
+  hub.deliver({ type: 'applied', changes: { ...changes, events: [] } });
   await hub.settle();
   assert.deepEqual([watch.said[1]?.responses[0]?.revision, watch.revisions()], [3, []]);
   await hub.kv.close();
 });
 
-test('[safety] events leave before their flush and not again after it, and reads do not fall behind them', async () => {
+test('[safety] a snapshot between two gathered writes makes everybody catch up', async () => {
   const hub = await openHub();
   const watch = hub.open(create());
-  await hub.apply(put('a', '1'), put('b', '1'));
-  assert.deepEqual([watch.revisions(), hub.shown, hub.flushRequested()], [['2', '3'], [2], 0]);
-  const { revision, raft_index } = watch.said.at(-1)?.header ?? {};
-  assert.deepEqual([revision, raft_index], [3, 2]);
-  const flushed = await hub.kv.flush();
-  await hub.apply(remove('a'));
-  hub.deliver({ type: 'flushed', flushed: flushed });
-  await hub.flush();
-  assert.deepEqual(watch.revisions(), ['2', '3', '4']);
+  for (let n = 0; n < 100; n++) watch.pending({ type: 'create', create: create() });
+  for (const value of ['1', '2']) await hub.apply(put('a', value));
+  const { changes } = await hub.write(put('a', '3'));
+  hub.deliver({ type: 'applied', changes: { ...changes, events: [] } });
+  await hub.apply(put('a', '4'));
+  hub.tick(limits.watch_rest_ms_max);
+  await hub.settle();
+  assert.deepEqual(watch.revisions(), ['2', '3', '4', '5']);
   await hub.kv.close();
 });
 
-test('[safety] events in memory do not overtake those of a flush that is not reported yet', async () => {
+test('[safety] progress is not behind the events of a watcher that has read ahead of the deliveries', async () => {
   const hub = await openHub();
-  const watch = hub.open(create());
-  const first = await hub.write(put('a', '1'));
-  await hub.apply(put('a', '2'));
-  assert.deepEqual(watch.revisions(), []);
-  first.told();
-  assert.deepEqual(watch.revisions(), ['2', '3']);
+  const watch = hub.open(create({ filters: ['noput'] }));
+  await hub.apply(put('a', '1'));
+  const late = await hub.write(put('a', '2'));
+  watch.pending({ type: 'create', create: create({ start_revision: 2 }) });
+  await hub.settle();
+  watch.pending({ type: 'progress' });
+  late.told();
+  hub.tick(1);
+  const progress = watch.said.flatMap(({ responses }) => responses).filter(({ watch_ids }) => watch_ids[0] === -1);
+  assert.deepEqual([watch.revisions(), progress.map(({ revision }) => revision)], [['2', '3'], [3]]);
   await hub.kv.close();
 });
 
-test('[safety] a watcher that fell behind reads from the store only once that has all that was delivered', async () => {
+test('[safety] a watcher that fell behind catches up without a flush', async () => {
   const hub = await openHub();
   const watch = hub.open(create(), 15);
   watch.pending({ type: 'acknowledge', number: 1 });
   for (let n = 0; n < 4; n++) await hub.apply(put('a', String(n)));
   watch.pending({ type: 'acknowledge', number: 3 });
   await hub.apply(put('a', '4'));
-  await hub.settle();
-  assert.deepEqual(watch.revisions(), ['2', '3']);
-  assert.ok(hub.flushRequested() > 0);
-  await hub.flush();
   await hub.settle();
   assert.deepEqual(watch.revisions(), ['2', '3', '4', '5', '6']);
   await hub.kv.close();
@@ -172,9 +170,8 @@ test('a watcher that wants previous values gets them without a flush, be they fl
   await hub.apply(put('a', '3'), remove('a'), put('a', '4'));
   await hub.settle();
   const expected = ['3[2]', '4[3]', '5[4]', '6'];
-  assert.deepEqual([watch.revisions(), hub.flushRequested()], [expected, 0]);
+  assert.deepEqual(watch.revisions(), expected);
   const late = hub.open(create({ prev_kv: true, start_revision: 3 }));
-  await hub.flush();
   await hub.settle();
   assert.deepEqual([watch.revisions(), late.revisions()], [expected, expected]);
   await hub.kv.close();
@@ -183,11 +180,8 @@ test('a watcher that wants previous values gets them without a flush, be they fl
 test('[safety] what this member has answered to be compacted is gone for every watcher that comes after', async () => {
   const hub = await openHub();
   for (let n = 0; n < 2; n++) await hub.run(put('a', String(n)));
-  hub.deliver({ type: 'applied', index: 3 as Index });
+  await hub.apply(compact(3));
   const watch = hub.open(create({ start_revision: 2 }));
-  await hub.settle();
-  assert.deepEqual([watch.said.length, hub.flushRequested()], [0, 1]);
-  await hub.run(compact(3));
   const [, gone] = watch.said.flatMap(({ responses }) => responses);
   assert.deepEqual([gone?.canceled, gone?.compact_revision], [true, 3]);
   await hub.kv.close();
@@ -229,16 +223,11 @@ test('after a write that was sent to many, the next ones wait and leave together
   for (let n = 0; n < 100; n++) watch.pending({ type: 'create', create: create() });
   for (const value of ['1', '2', '3']) await hub.apply(put('a', value));
   await hub.settle();
-  assert.deepEqual([watch.revisions(), hub.shown], [['2'], [1]]);
+  assert.deepEqual(watch.revisions(), ['2']);
   hub.tick(limits.watch_rest_ms_max);
   await hub.settle();
-  assert.deepEqual(
-    [watch.revisions(), hub.shown],
-    [
-      ['2', '3', '4'],
-      [1, 3],
-    ],
-  );
+  assert.deepEqual(watch.revisions(), ['2', '3', '4']);
+  assert.equal(watch.said.at(-1)?.responses[0]?.events.length, 2);
   hub.tick(limits.watch_rest_ms_max);
   await hub.apply(put('a', '4'));
   assert.equal(watch.revisions().at(-1), '5', 'it has rested');

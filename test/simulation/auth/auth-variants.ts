@@ -8,7 +8,7 @@ import { mayReadAll, single } from '../../../common/auth/key-rules.js';
 import { deny } from '../../../common/auth/rights.js';
 import { toHex } from '../../../common/base/bytes.js';
 import { decodeCommand, encodeCommand } from '../../../common/formats/codec.js';
-import { type Entry, index } from '../../../common/raft-types.js';
+import { type Entry } from '../../../common/raft-types.js';
 import type { EngineWrite } from '../../../store/engine/ports.js';
 import type { KvStore } from '../../../store/ports.js';
 import { authPrefix } from '../../../store/rows/keys.js';
@@ -97,9 +97,9 @@ const variants: readonly AuthVariant[] = [
     check: 'no write succeeds after the revocation of its right',
   },
   {
-    name: 'read from memory before the check of rights',
-    breaks: 'a key that is in the cache is served to everybody',
-    twist: trusting(({ request }, kv) => request.op === 'kv.range' && kv.rangeCached(request.body, index(0)) !== null),
+    name: 'read before the check of rights',
+    breaks: 'a single key is served to everybody',
+    twist: trusting(({ request }) => request.op === 'kv.range' && request.body.range_end.length === 0),
     play: playRevocations,
     check: 'no read succeeds after the revocation of its right',
   },

@@ -92,7 +92,7 @@ export function createClusterWitness(): ClusterWitness {
         switchTo: async (directory) => noteApplied(await ports.kv.switchTo(directory)),
         flush: async () => {
           const flushed = await ports.kv.flush();
-          applied = flushed.index;
+          applied = flushed.index as Index;
           return flushed;
         },
       });

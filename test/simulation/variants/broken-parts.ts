@@ -2,7 +2,7 @@
 import { decodeCommand, encodeCommand } from '../../../common/formats/codec.js';
 import type { RequestId } from '../../../common/api/store-types.js';
 import { errors, QuorateError } from '../../../common/api/errors.js';
-import type { ClusterId, SnapshotMark } from '../../../common/raft-types.js';
+import type { ClusterId, Revision, SnapshotMark } from '../../../common/raft-types.js';
 import type { NodePorts } from '../../../actors/ports.js';
 import { wholeBatch } from '../../../store/engine/batch-pages.js';
 import { journalPrefix, requestsPrefix } from '../../../store/rows/keys.js';
@@ -61,9 +61,10 @@ export function answerLocally({ clientApi, kv }: NodePorts): ClientApi {
   const answered = (ask: PendingRequest): boolean => {
     const { op, body } = ask.request;
     if (op !== 'kv.range' || !body.serializable) return false;
-    kv.range(body).then(
-      (result) => {
-        const { revision } = result;
+    const { revision } = kv.flushed;
+    kv.range({ ...body, revision: body.revision || revision }).then(
+      (found) => {
+        const result = { ...found, revision: revision as Revision };
         const header = { cluster_id: 0n, member_id: 0n, revision, raft_term: 0, raft_index: 0 };
         ask.answer({ ok: true, header: header as never, result: { op, body: result } });
       },

@@ -217,7 +217,7 @@ export const clusterVariants: readonly ClusterVariant[] = [
   {
     level: 'cluster',
     name: "serializable read older than this member's own answer",
-    breaks: 'a local read is answered from the store at once, whatever was answered before',
+    breaks: 'a local read is answered from the flushed state, whatever was answered before',
     check: 'a local read is not older than what the member has answered',
     twist: () => ({ ports: (ports) => ({ ...ports, clientApi: answerLocally(ports) }) }),
     seeds: 12,

@@ -1,9 +1,10 @@
 /** Broken variants of leases and watches, caught through the responses that clients receive. */
-import type { Term } from '../../../common/raft-types.js';
+import type { Revision, Term } from '../../../common/raft-types.js';
 import { raftChart } from '../../../machines/raft/raft.machine.js';
 import type { OwnProposal } from '../../../actors/proposals.js';
+import type { WatchHubMessage } from '../../../actors/watch/messages.js';
 import type { RequestsMessage } from '../../../actors/requests/messages.js';
-import type { KvStore, FlushResult } from '../../../store/ports.js';
+import type { AppliedChanges, KvStore } from '../../../store/ports.js';
 import type { ClusterTwist, IncarnationTwist } from '../engine/cluster.js';
 import type { ClusterVariant } from './cluster-variants.js';
 import { playLeaderReturns, playRenewalAfterPause } from './scripted-leases.js';
@@ -14,41 +15,37 @@ const withKv = (change: (kv: KvStore) => Partial<KvStore>): IncarnationTwist => 
   ports: (ports) => ({ ...ports, kv: replace(ports.kv, change(ports.kv)) }),
 });
 
-/** The second half of a revision's events becomes visible with the next write, whether from memory or from a flush. */
+/** Changes what the watch hub is told of each applied batch. */
+const withChanges = (change: (changes: AppliedChanges) => AppliedChanges): IncarnationTwist => ({
+  rewriteMessage: (to, message) => {
+    const typed = message as WatchHubMessage;
+    return [to === 'watchHub' && typed.type === 'applied' ? { ...typed, changes: change(typed.changes) } : message];
+  },
+});
+
+/** Watchers get only the first event of a batch's last revision, and the others with the next write. */
 function splitRevisions(): IncarnationTwist {
-  return withKv((kv) => {
-    let held: FlushResult['events'] = [];
-    const split = (writes: FlushResult): FlushResult => {
-      const events = [...held, ...writes.events];
-      const last = events.at(-1);
-      held = [];
-      if (last === undefined || last.events.length < 2) return { ...writes, events };
-      held = [{ revision: last.revision, events: last.events.slice(1) }];
-      const firstHalf = { revision: last.revision, events: last.events.slice(0, 1) };
-      return { ...writes, events: [...events.slice(0, -1), firstHalf] };
-    };
-    return {
-      flush: async () => split(await kv.flush()),
-      unflushed: (after) => split(kv.unflushed(after)),
-    };
+  let held: AppliedChanges['events'][number]['events'] = [];
+  return withChanges((changes) => {
+    const events = changes.events.map((each) => {
+      const all = [...held, ...each.events];
+      held = each === changes.events.at(-1) ? each.events.slice(1) : [];
+      return { ...each, events: all.slice(0, all.length - held.length) };
+    });
+    return { ...changes, events };
   });
 }
 
 /** Its watches take a replaced state for one more write, in which nothing was for anybody. */
 function notifiedOfSnapshots(): IncarnationTwist {
-  let received = 0;
-  return {
-    rewriteMessage: (to, message) => {
-      if (to !== 'watchHub') return [message];
-      const { type, flushed } = message as { readonly type: string; readonly flushed: { readonly revision: number } };
-      if (type !== 'flushed' && type !== 'switched') return [message];
-      const before = received;
-      received = flushed.revision;
-      if (type === 'flushed' || received <= before) return [message];
-      const events = [before + 1, received].map((revision) => ({ revision, events: [] }));
-      return [{ type: 'flushed', flushed: { ...flushed, events } } as typeof message];
-    },
-  };
+  let received = Infinity;
+  return withChanges((changes) => {
+    const before = received;
+    received = changes.revision;
+    if (changes.events.length > 0 || received <= before) return changes;
+    const events = [before + 1, received].map((revision) => ({ revision: revision as Revision, events: [] }));
+    return { ...changes, events };
+  });
 }
 
 /** Revocations wait for the next term in which this node leads, and are proposed in its name. */

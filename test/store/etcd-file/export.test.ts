@@ -10,7 +10,7 @@ import type { Index, Term } from '../../../common/raft-types.js';
 import { CheckedEngineFactory } from '../../../store/engine/checked-engine.js';
 import { MemoryEngineFactory } from '../../../store/engine/memory-engine.js';
 import { statusOf } from '../../../store/etcd-file/status.js';
-import type { FlushResult } from '../../../store/ports.js';
+import type { AppliedChanges } from '../../../store/ports.js';
 import type { Engine, EngineFactory, EngineWrite } from '../../../store/engine/ports.js';
 import { leaseKey } from '../../../store/rows/keys.js';
 import { toLatin1 } from '../../../store/rows/bytes.js';
@@ -56,7 +56,7 @@ test('records are encoded as etcd encodes them, in all ten buckets, with the has
 });
 
 /** The lines of `changesOf`, from the events that watchers were given. */
-function expectedChanges(revisions: FlushResult['events'], compacted: number): string[] {
+function expectedChanges(revisions: AppliedChanges['events'], compacted: number): string[] {
   const all = revisions.flatMap(({ revision, events }) =>
     events.map(({ type, kv }, sub) => ({ main: revision, sub, type, kv, key: toLatin1(kv.key) })),
   );
@@ -75,7 +75,7 @@ test('random histories with leases, compactions and crashes are exported as they
     const random = makeRandom(seed);
     const disk = new MemoryEngineFactory();
     let fixture = await openKvFixture(disk);
-    let events: FlushResult['events'] = [];
+    let events: AppliedChanges['events'] = [];
     for (let round = 0; round < 30; round++) {
       const { store, driver } = fixture;
       store.journal_bytes_before_fold = 200;

@@ -6,7 +6,7 @@ import { MemoryEngineFactory } from '../../../store/engine/memory-engine.js';
 import { MvccStore } from '../../../store/mvcc.js';
 import type { KvStore } from '../../../store/ports.js';
 import type { ReplicaStore } from '../../../store/replica/replica-store.js';
-import { bytesOf, cachedRange, Driver, eagerClock, plain, put } from '../kv-steps.js';
+import { bytesOf, Driver, eagerClock, plain, put } from '../kv-steps.js';
 import { makeRandom, randomOperation, randomRange } from '../random-operations.js';
 import { CLUSTER, HELD, historyOf, memoryDirectory } from './replica-directory.js';
 
@@ -37,7 +37,6 @@ async function compare(random: Random, member: KvStore, replica: ReplicaStore): 
     const request = { ...randomRange(random, revision), ...range, revision: random(2) * past };
     const expected = await member.range(request);
     assert.deepEqual(plain(await replica.kv.range(request)), plain(expected));
-    assert.deepEqual(plain(cachedRange(replica.kv, request) ?? expected), plain(expected));
     assert.deepEqual(
       plain(await historyOf(replica.kv, past + 1, range)),
       plain(await historyOf(member, past + 1, range)),

@@ -126,7 +126,7 @@ test('after a failed write it shows only what is flushed, and writes nothing bef
   await assert.rejects(store.recover(), /disk full/);
   engines.beforeWrite = null;
   await assert.rejects(putAt(store, 13, 'c3'), /disk full/);
-  assert.deepEqual([await shown(store), store.kv.unflushed(0).revision], ['10 c1', 10]);
+  assert.deepEqual([await shown(store), store.kv.applied.revision], ['10 c1', 10]);
   await store.recover();
   await putAt(store, 12, 'c2');
   const restarted = await restart();
