@@ -15,7 +15,7 @@ import { hasCredentials, natsAccess } from '../server/options/nats-options.js';
 import { clusterOptions, inboxOptions, natsOptions, serveOptions } from '../server/options/node-options.js';
 import { openLogger } from '../server/process/logger.js';
 import { onStop } from '../server/process/process-control.js';
-import { anyText, oneOf, pageUrl, path, secretText, wholeNumber } from '../server/config/flag-types.js';
+import { anyText, oneOf, pageUrl, path, secretText, shownAs, wholeNumber } from '../server/config/flag-types.js';
 import { warnOfVariables } from '../server/options/startup-warnings.js';
 import { Examiner } from './examiner.js';
 import type { FeedMessage } from './feed.js';
@@ -30,26 +30,26 @@ import { servePage } from './server.js';
 export const inspectOptions = {
   'cluster-name': clusterOptions['cluster-name'],
   servers: clusterOptions.servers,
-  'data-dir': { help: 'data directory of a node with a NATS server of its own, to connect to that server', kind: path },
+  'data-dir': { help: 'Connect to the built-in NATS server of the node with this data directory', kind: path },
   host: {
-    help: 'address that the page is served on; the page has no authentication',
-    kind: anyText,
+    help: 'Address to serve the page on; the page has no login',
+    kind: shownAs('host', anyText),
     preset: '127.0.0.1',
   },
-  port: { help: 'port of the page; 0: any', kind: wholeNumber(0, 65_535), preset: 4280 },
+  port: { help: 'Port of the page; 0 picks a free port', kind: wholeNumber(0, 65_535), preset: 4280 },
   keys: {
-    help: 'what everybody who reaches the page may do with keys; by default the printed link reads them, on loopback',
-    kind: { ...oneOf(...KEY_MODES), takes: 'off, read or edit (read where nothing is said)', alone: 'read' },
+    help: 'What anyone who reaches the page may do with keys (default: on loopback, the printed link can read them)',
+    kind: { ...oneOf(...KEY_MODES), alone: 'read' },
   },
-  user: { help: 'name[:password] of a user of the cluster, if authentication is enabled', kind: secretText },
-  password: { help: 'password of --user', kind: secretText },
+  user: { help: 'User to log in as, if authentication is enabled', kind: shownAs('name[:password]', secretText) },
+  password: { help: 'Password for --user', kind: secretText },
   stately: {
-    help: 'also forward the feed to the Stately inspector, a page hosted by Stately',
+    help: "Also send the feed to Stately's hosted inspector (default URL: https://stately.ai/inspect)",
     kind: pageUrl,
   },
   ...inboxOptions,
   ...natsOptions,
-  'config-file': { help: 'YAML file with flags as keys', kind: path },
+  'config-file': serveOptions['config-file'],
 } satisfies Options;
 
 /** Runs until it is stopped, and returns the exit code. */

@@ -51,10 +51,10 @@ export function readEtcdFile(given: string, notes: Note[]): Settings {
     if (name === undefined || text === undefined || text === '') continue;
     const source = `${keyOf(leaf)} in ${file}`;
     if (text.includes('\uFFFD')) {
-      throw new ConfigError(`${source}: has characters that are not UTF-8: save the file as UTF-8`);
+      throw new ConfigError(`${source}: the value is not valid UTF-8: save the file as UTF-8`);
     }
     const other = settings.get(name);
-    if (other !== undefined) throw new ConfigError(`${source} and ${other.source} set the same: leave one out`);
+    if (other !== undefined) throw new ConfigError(`${source} and ${other.source} are the same setting: remove one`);
     settings.set(name, { text: DURATION.test(name) && /^\d+$/.test(text) ? `${text}ns` : text, source });
   }
   if (unknown.length > 0) notes.push(['warn', 'unknown keys of --config-file are ignored', { file, keys: unknown }]);
@@ -79,11 +79,11 @@ function checkShape(leaf: Leaf, file: string): void {
     new ConfigError(`${keyOf({ path: at })} in ${file}: ${what}`);
   const usual = KEY_OF_GO_FIELD.get(flagOf(path[0] ?? ''));
   if (usual !== undefined && (isSet(leaf) || (usual === 'host-whitelist' && (path[1] ?? '*') !== '*'))) {
-    throw refusal(path, `the names of Go's fields are not read: use ${usual}`);
+    throw refusal(path, `Go field names are not supported: use ${usual}`);
   }
-  if (isSection(path) && text !== '') throw refusal(path, 'takes indented keys, such as cert-file');
+  if (isSection(path) && text !== '') throw refusal(path, 'expected indented keys, such as cert-file');
   const flag = path.map((_, at) => path.slice(0, at + 1)).find((each) => flagAt(each) !== undefined);
   if (flag !== undefined && (text === undefined || flag.length < path.length)) {
-    throw refusal(flag, 'takes one value, or a list of them');
+    throw refusal(flag, 'expected a single value or a list');
   }
 }

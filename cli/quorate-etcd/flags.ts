@@ -53,23 +53,23 @@ export const etcdFlags: ReadonlyMap<string, EtcdFlag> = new Map([
   ...renamed('experimental-max-learners', 'max-learners'),
   ...renamed('log-output', 'log-outputs'),
 
-  ...read('config-file', "etcd's YAML file; with it, other flags and ETCD_ variables are ignored"),
-  ...read('peer-client-cert-auth?', 'always on; true needs --peer-trusted-ca-file'),
-  ...read('peer-auto-tls?', 'members without certificates always make their own'),
-  ...read('debug?', 'the same as --log-level debug'),
-  ...read('version?', 'print the version'),
-  ...read('help? h?', 'print this list'),
+  ...read('config-file', "etcd's YAML file; other flags and ETCD_ variables are then ignored"),
+  ...read('peer-client-cert-auth?', 'Always on; setting it requires --peer-trusted-ca-file'),
+  ...read('peer-auto-tls?', 'Always on: a member without a certificate generates one'),
+  ...read('debug?', 'Same as --log-level debug'),
+  ...read('version?', 'Print the version'),
+  ...read('help? h?', 'Show this help (also: -h)'),
 
-  ...ignored('a cluster is told from others by a random id and its peer key', 'initial-cluster-token'),
-  ...ignored('a member does not dial its own client URLs', 'client-cert-file client-key-file'),
+  ...ignored('a cluster is identified by a random ID and its peer key', 'initial-cluster-token'),
+  ...ignored('a member never connects to its own client URLs', 'client-cert-file client-key-file'),
   ...ignored(
-    "a peer's certificate is not compared with the address that it dials from",
+    "a peer's certificate is not checked against its source address",
     alsoExperimental('peer-skip-client-san-verification?'),
     'warn',
   ),
   ...ignored('writes are always flushed', 'unsafe-no-fsync?'),
   ...ignored('the log is kept in the data directory', 'wal-dir', 'warn'),
-  ...ignored('connections have fixed limits (docs/reference/limits.md)', 'grpc-keepalive-min-time', 'warn'),
+  ...ignored('connections have fixed limits: see docs/reference/limits.md', 'grpc-keepalive-min-time', 'warn'),
   ...ignored(
     "it tunes etcd's storage",
     `max-wals max-snapshots backend-batch-interval backend-batch-limit experimental-txn-mode-write-with-shared-buffer?
@@ -82,13 +82,13 @@ export const etcdFlags: ReadonlyMap<string, EtcdFlag> = new Map([
     socket-reuse-port? socket-reuse-address? raft-read-timeout raft-write-timeout`,
   ),
   ...ignored(
-    'it cannot be changed here',
+    'it is not configurable in Quorate',
     `initial-election-tick-advance? pre-vote? strict-reconfig-check? metrics feature-gates
     experimental-enable-lease-checkpoint? experimental-enable-lease-checkpoint-persist?
     experimental-wait-cluster-ready-timeout ${alsoExperimental('downgrade-check-time')}`,
   ),
   ...ignored(
-    'members compare their states every --corrupt-check-time',
+    'members compare their data every --corrupt-check-time',
     `experimental-initial-corrupt-check? experimental-compact-hash-check-enabled?
     ${alsoExperimental('compact-hash-check-time')}`,
   ),
@@ -114,16 +114,16 @@ export const etcdFlags: ReadonlyMap<string, EtcdFlag> = new Map([
 
   ...refused(
     'discovery discovery-srv discovery-token discovery-endpoints',
-    'members are not discovered: list them in --initial-cluster',
+    'there is no discovery: list the members in --initial-cluster',
   ),
   ...refused('proxy', 'this program is always a member: for a proxy, run `quorate gateway`', 'off'),
-  ...refused('peer-crl-file', 'the NATS server, which connects the members, reads no revocation list: replace the CA'),
+  ...refused('peer-crl-file', "the members' NATS servers cannot read a revocation list: replace the CA"),
   ...refused(
     'peer-cert-allowed-cn peer-cert-allowed-hostname',
-    'the NATS server, which connects the members, takes no list of names: use a CA that signs only members',
+    "the members' NATS servers cannot check names: use a CA that signs only members",
   ),
   ...refused(
     'peer-client-cert-file peer-client-key-file',
-    'a member dials with --peer-cert-file: give one that is valid for servers and for clients',
+    'use one --peer-cert-file that is valid for both server and client authentication',
   ),
 ]);

@@ -1,5 +1,5 @@
 /** Collects etcd's settings from its command line, its variables and its configuration file, with etcd's precedence. */
-import { ConfigError, type Given } from '../../server/config/config.js';
+import { ConfigError, invalidValue, type Given } from '../../server/config/config.js';
 import { bare, readTruth } from '../../server/config/spellings.js';
 import { isEtcdSetting } from '../../server/options/startup-warnings.js';
 import { readEtcdFile } from './config-file.js';
@@ -30,7 +30,7 @@ export function readCommandLine(words: readonly string[]): Settings {
     if (text === undefined) throw new ConfigError(`flag needs an argument: -${name}`);
     // [safety] `--client-cert-auth=$UNSET` must not mean false.
     if (GUARDING_SWITCH.test(name) && bare(text) === '')
-      throw new ConfigError(`--${name} is empty: it takes true or false`);
+      throw new ConfigError(`--${name} is empty: expected true or false`);
     settings.set(name, { text, source: `--${name}` });
   }
   return settings;
@@ -40,7 +40,7 @@ export function isOn(settings: Settings, name: string): boolean {
   const { text, source } = settings.get(name) ?? { text: 'false', source: '' };
   const truth = readTruth(text);
   if (truth !== undefined) return truth;
-  throw new ConfigError(`${source}: ${JSON.stringify(text)} is not what it takes: true or false`);
+  throw new ConfigError(invalidValue(source, JSON.stringify(text), 'true or false'));
 }
 
 /** A file replaces all else; without one, a flag wins over its variable. Empty values are left out. */

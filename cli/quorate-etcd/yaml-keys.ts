@@ -47,7 +47,8 @@ export function readLeaves(file: string, notes: Note[]): readonly Leaf[] {
       }
       // The first of a list counts. Unlike in YAML's specification, a merge also replaces the keys above it.
       for (const merged of isSeq(value) ? value.items.map(resolved).reverse() : [value]) {
-        if (!isMap(merged)) throw new ConfigError(`<< in ${file}: takes a section, such as *name, or a list of them`);
+        if (!isMap(merged))
+          throw new ConfigError(`<< in ${file}: expected a section, such as *name, or a list of them`);
         for (const [each, leaves] of byKey(merged, above)) put(each, leaves);
       }
     }
@@ -67,6 +68,6 @@ function refuseLostKeys(file: string, first: readonly Leaf[], second: readonly L
   const lost = first.filter((leaf) => leaf.path.length > depth && isSet(leaf) && !kept.has(keyOf(leaf)));
   if (lost.length === 0) return;
   throw new ConfigError(
-    `${lost.map(keyOf).join(', ')} in ${file} would be dropped, because the section is given twice: write it once`,
+    `${lost.map(keyOf).join(', ')} in ${file} would be dropped, because the section appears twice: merge the two`,
   );
 }

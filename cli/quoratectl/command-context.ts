@@ -58,7 +58,7 @@ export const runOf = (command: Command) => definitions.get(command)?.run as Run<
 export const completionOf = (command: Command, argument: number): CompletionSource | undefined =>
   definitions.get(command)?.completes[argument];
 
-/** `help` is one line. `completes` lists what shell completion offers for each argument. */
+/** `help` is an imperative without a period. `completes` lists what shell completion offers for each argument. */
 export function defineCommand<Flags>(
   name: string,
   help: string,
@@ -72,7 +72,7 @@ export function defineCommand<Flags>(
 
 /** A command that only holds others; run by itself it shows its usage. */
 export const defineGroup = (name: string, help: string): Command =>
-  new Command(name).description(help).usage('<subcommand>');
+  new Command(name).description(help).usage('<command>');
 
 /** Turns a word of the command line into bytes: UTF-8, or latin-1 where the words came as bytes. */
 export type ToBytes = (word: string) => Uint8Array;

@@ -37,32 +37,42 @@ export interface Globals {
 
 export const DEFAULT_SERVERS = 'nats://127.0.0.1:4222';
 
+const under = (heading: string, flags: readonly Option[]) => flags.map((flag) => flag.helpGroup(heading));
+
 export const globalFlags = (): readonly Option[] => [
-  nameFlag('--context', '', 'saved context with the settings that no flag or variable gives (see: context save)'),
-  nameFlag('--nats-context', '', 'context of the NATS command line, for its servers and credentials'),
-  fileFlag('--data-dir', 'data directory of a node with a NATS server of its own, to connect to that server'),
-  nameFlag('--servers', DEFAULT_SERVERS, 'NATS servers, separated by commas'),
-  nameFlag('--cluster-name', 'quorate', 'name of the cluster: the first token of its subjects'),
-  nameFlag('--replica', '', 'replica that gets the requests, by name (default: the members get them)'),
-  nameFlag('--members', '', 'members that endpoint and snapshot ask, by name, separated by commas (default: all)'),
-  choiceFlag('-w, --write-out', 'simple', 'set the output format (fields, json, protobuf, simple, table)', formats),
-  boolFlag('--hex', false, 'print byte strings as hex encoded strings'),
-  boolFlag('--debug', false, 'print every global setting to stderr'),
-  durationFlag('--dial-timeout', '2s', 'dial timeout for client connections'),
-  durationFlag('--command-timeout', '5s', 'timeout for short running command (excluding dial timeout)'),
-  secretFlag('--user', 'name[:password] of a user of the cluster; a missing password is asked for'),
-  secretFlag('--password', 'password of --user, which is then taken whole as the name'),
-  nameFlag('--as-nats-user', '', 'be this user of the cluster without a password, if NATS permits it'),
-  secretFlag('--auth-jwt-token', 'JWT that names a user of the cluster, in place of a login'),
-  nameFlag('--nats-user', '', 'user name for the NATS servers'),
-  secretFlag('--nats-password', 'password for the NATS servers'),
-  secretFlag('--nats-token', 'token for the NATS servers'),
-  fileFlag('--nats-nkey', 'file with an nkey seed for the NATS servers'),
-  fileFlag('--nats-creds', 'NATS credentials file'),
-  nameFlag('--inbox-prefix', '', 'subjects on which answers come begin with this (default: _INBOX)'),
-  fileFlag('--cacert', 'verify certificates of TLS-enabled NATS servers using this CA bundle'),
-  fileFlag('--cert', 'identify secure client using this TLS certificate file'),
-  fileFlag('--key', 'identify secure client using this TLS key file'),
+  ...under('Connection flags', [
+    nameFlag('--context <name>', '', 'Saved context to take the other settings from'),
+    nameFlag('--nats-context <name>', '', 'Take servers and credentials from this context of the nats CLI'),
+    fileFlag('--data-dir', 'Connect to the built-in NATS server of the node with this directory'),
+    nameFlag('--servers <urls>', DEFAULT_SERVERS, 'NATS servers, comma-separated'),
+    nameFlag('--cluster-name <name>', 'quorate', 'Cluster name, which prefixes its NATS subjects'),
+    nameFlag('--replica <name>', '', 'Send requests to this replica instead of the members'),
+    nameFlag('--members <names>', '', 'Members for endpoint, usage, defrag and snapshot (default: all)'),
+    durationFlag('--dial-timeout', '2s', 'How long to wait for a connection'),
+    durationFlag('--command-timeout', '5s', 'How long to wait for a reply once connected'),
+  ]),
+  ...under('Output flags', [
+    choiceFlag('-w, --write-out', 'simple', 'Output format', formats),
+    boolFlag('--hex', false, 'Print keys and values in hexadecimal'),
+    boolFlag('--debug', false, 'Print the global settings to stderr'),
+  ]),
+  ...under('Login flags', [
+    secretFlag('--user <name[:password]>', 'User to log in as; prompts for a missing password'),
+    secretFlag('--password <password>', 'Password for --user, whose name may then contain a colon'),
+    nameFlag('--as-nats-user <name>', '', 'Act as this user without a password, if NATS permits it'),
+    secretFlag('--auth-jwt-token <jwt>', 'Authenticate with this JWT instead of logging in'),
+  ]),
+  ...under('NATS flags', [
+    nameFlag('--nats-user <name>', '', 'NATS user name'),
+    secretFlag('--nats-password <password>', 'NATS password'),
+    secretFlag('--nats-token <token>', 'NATS token'),
+    fileFlag('--nats-nkey', 'NATS nkey seed file'),
+    fileFlag('--nats-creds', 'NATS credentials file'),
+    nameFlag('--inbox-prefix <prefix>', '', 'Prefix of reply subjects (default: _INBOX)'),
+    fileFlag('--cacert', 'CA file for verifying NATS servers'),
+    fileFlag('--cert', 'Client certificate for NATS'),
+    fileFlag('--key', 'Private key for --cert'),
+  ]),
 ];
 
 export const formats = ['simple', 'json', 'fields', 'table', 'protobuf'] as const;
@@ -86,25 +96,25 @@ export function shownSetting(flag: string, text: string): string {
 
 export const variableOf = (flag: string): string => `QUORATECTL_${flag.toUpperCase().replaceAll('-', '_')}`;
 
-const tls = 'give a tls:// address in --servers, or --cacert, --cert and --key';
-const pings = 'the connection to NATS has its own pings; leave it out';
-const sizes = "the members' --max-request-bytes counts; leave it out";
-const tlsThere = 'give a tls:// address in --dest-servers, or --dest-cacert, --dest-cert and --dest-key';
+const tls = 'use a tls:// address in --servers, or --cacert, --cert and --key';
+const pings = 'the connection to NATS has its own pings; remove the flag';
+const sizes = "the members' --max-request-bytes sets the limit; remove the flag";
+const tlsThere = 'use a tls:// address in --dest-servers, or --dest-cacert, --dest-cert and --dest-key';
 
 /** What to use instead of a flag of etcdctl's. */
 export const refusedFlags: ReadonlyMap<string, string> = new Map([
-  ['endpoints', 'give the NATS servers with --servers, and choose members by name with --members'],
-  ['discovery-srv', 'give the NATS servers with --servers'],
-  ['discovery-srv-name', 'give the NATS servers with --servers'],
-  ['insecure-discovery', 'give the NATS servers with --servers'],
+  ['endpoints', 'name the NATS servers with --servers, and choose members by name with --members'],
+  ['discovery-srv', 'name the NATS servers with --servers'],
+  ['discovery-srv-name', 'name the NATS servers with --servers'],
+  ['insecure-discovery', 'name the NATS servers with --servers'],
   ['insecure-transport', tls],
-  ['insecure-skip-tls-verify', 'name the authority that signed the certificate with --cacert'],
+  ['insecure-skip-tls-verify', 'pass the CA that signed the certificate with --cacert'],
   ['keepalive-time', pings],
   ['keepalive-timeout', pings],
   ['max-request-bytes', sizes],
   ['max-recv-bytes', sizes],
   ['dest-insecure-transport', tlsThere],
-  ['auto-defrag', 'the store gives its room back by itself; leave it out'],
+  ['auto-defrag', 'the store reclaims space automatically; remove the flag'],
 ]);
 
 /** Shorthands of refused flags. */

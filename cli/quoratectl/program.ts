@@ -1,5 +1,6 @@
 /** quoratectl as a tree of commands. */
 import type { Command } from 'commander';
+import { examplesOf } from '../../server/config/help-page.js';
 import { archiveCommand } from './commands/archive/archive.js';
 import { authCommand } from './commands/auth/auth.js';
 import { roleCommand } from './commands/auth/role.js';
@@ -38,44 +39,31 @@ import { versionCommand } from './commands/version.js';
 import { watchCommand } from './commands/watch.js';
 import { topCommand } from './commands/top.js';
 
+const examples = examplesOf('quoratectl', [
+  ['Write a key', 'put /app/color blue'],
+  ['Read all keys under a prefix', 'get /app/ --prefix'],
+  ['Show the arguments and flags of a command', 'lease grant --help'],
+]);
+
 export function buildProgram(): Command {
-  const program = defineCommand('quoratectl', "A command line client for Quorate, with etcdctl's commands.", showUsage);
+  const program = defineCommand('quoratectl', "Use and manage a Quorate cluster, with etcdctl's commands", showUsage)
+    .usage('<command>')
+    .summary(examples);
   for (const flag of globalFlags()) program.addOption(flag);
-  const commands = [
-    getCommand(),
-    putCommand(),
-    delCommand(),
-    txnCommand(),
-    compactionCommand(),
-    logCommand(),
-    diffCommand(),
-    undoCommand(),
-    watchCommand(),
-    leaseCommand(),
-    lockCommand(),
-    locksCommand(),
-    electCommand(),
-    makeMirrorCommand(),
-    checkCommand(),
-    doctorCommand(),
-    topCommand(),
-    endpointCommand(),
-    usageCommand(),
-    defragCommand(),
-    moveLeaderCommand(),
-    snapshotCommand(),
-    archiveCommand(),
-    versionCommand(),
-    memberCommand(),
-    replicaCommand(),
-    authCommand(),
-    userCommand(),
-    roleCommand(),
-    contextCommand(),
-    completionCommand(),
-    defineCommand('help', 'Help about any command', showUsage, ['commands']).usage('[command]'),
-  ];
-  for (const command of commands) program.addCommand(command);
+  const help = defineCommand('help', 'Show the help for a command', showUsage, ['commands']).usage('[command]');
+  const groups = {
+    Keys: [getCommand(), putCommand(), delCommand(), txnCommand(), watchCommand()],
+    History: [logCommand(), diffCommand(), undoCommand(), compactionCommand()],
+    'Leases and locks': [leaseCommand(), lockCommand(), locksCommand(), electCommand()],
+    Diagnostics: [doctorCommand(), topCommand(), usageCommand(), endpointCommand(), checkCommand()],
+    Cluster: [memberCommand(), moveLeaderCommand(), replicaCommand(), defragCommand()],
+    Backups: [snapshotCommand(), archiveCommand(), makeMirrorCommand()],
+    'Access control': [authCommand(), userCommand(), roleCommand()],
+    'This program': [contextCommand(), completionCommand(), versionCommand(), help],
+  };
+  for (const [heading, commands] of Object.entries(groups)) {
+    for (const command of commands) program.addCommand(command.helpGroup(heading));
+  }
   return program;
 }
 

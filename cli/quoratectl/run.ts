@@ -71,7 +71,7 @@ function warnOfVariables(program: Command, { environment, terminal }: RunOptions
   for (const name of Object.keys(environment)) {
     if (!name.startsWith(prefix) || known.has(name)) continue;
     const flag = name.slice(prefix.length).toLowerCase().replaceAll('_', '-');
-    terminal.complain(`Warning: ${name} in the environment sets nothing: quoratectl has no flag --${flag}\n`);
+    terminal.complain(`Warning: ignoring the environment variable ${name}: quoratectl has no flag --${flag}\n`);
   }
 }
 

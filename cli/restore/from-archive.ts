@@ -32,7 +32,7 @@ export async function readArchiveInto(
     archive.survey(id, { progress: (...done) => show('checking the archive', ...done) });
   const survey = await surveyOf(cluster);
   for (const { path, at } of survey.damaged) warn(`${path} is damaged at byte ${at}`);
-  for (const path of survey.abandoned) warn(`an abandoned history of this cluster is left out: it is in ${path}`);
+  for (const path of survey.abandoned) warn(`skipping ${path}: it holds an abandoned history of this cluster`);
   const target = await findTarget(archive, survey, values, time_ms);
   const { revision, warnings } = target;
   // [safety] Another cluster here may come from an earlier restore, and have had the same clients.
@@ -75,15 +75,15 @@ export async function readArchiveInto(
 
 function checkFlags(values: RestoreValues): void {
   if (values['to-revision'] !== undefined && values['to-time'] !== undefined) {
-    throw new ConfigError('--to-revision and --to-time exclude each other: give one of them');
+    throw new ConfigError('--to-revision and --to-time cannot be used together');
   }
   if (values['bump-revision'] === 0) {
     throw new ConfigError(
-      '--bump-revision: 0 would reuse revisions that clients have seen: leave it out, or give a file',
+      '--bump-revision: 0 would reuse revisions that clients have seen: remove the flag, or restore a snapshot file',
     );
   }
   const flag = (['skip-hash-check', 'wal-dir'] as const).find((each) => values[each]);
-  if (flag) throw new ConfigError(`--${flag} is for a file, not for a directory of backups: leave it out`);
+  if (flag) throw new ConfigError(`--${flag} applies only to a snapshot file, not to a backup directory`);
 }
 
 /** The returned function also ends the work, by throwing, once the signal is aborted. */

@@ -6,58 +6,56 @@ import { type Kind, path, textSuchAs, wholeNumber, yesOrNo } from '../../server/
 import { serveOptions } from '../../server/options/node-options.js';
 
 const clusterId: Kind<ClusterId> = {
-  takes: 'up to 16 hex digits, as in the names of the files',
+  placeholder: 'id',
+  takes: 'up to 16 hex digits, as in the backup file names',
   read: (text) => (/^[0-9a-f]{1,16}$/i.test(text) ? (BigInt(`0x${text}`) as ClusterId) : undefined),
 };
 
 /** The flags that choose the moment to restore. They need a directory of backups. */
 export const targetOptions = {
-  'to-revision': {
-    help: 'restore the state as of this revision (default: the last in the archive)',
-    kind: wholeNumber(1, 2 ** 52),
-  },
+  'to-revision': { help: 'Restore to this revision (default: the last one archived)', kind: wholeNumber(1, 2 ** 52) },
   'to-time': {
-    help: 'restore the state as of this time',
-    kind: textSuchAs('a time such as 2026-12-25T14:05:00Z, 14:05 or "2h ago"'),
+    help: 'Restore to this time, such as 14:05 or "2h ago"',
+    kind: textSuchAs('time', 'a time such as 2026-12-25T14:05:00Z, 14:05 or "2h ago"'),
   },
-  'cluster-id': { help: 'the cluster to restore, if the directories have files of several', kind: clusterId },
+  'cluster-id': { help: 'Cluster to restore, if the backups are from several', kind: clusterId },
 } satisfies Options;
 
 export const restoreOptions = {
   name: serveOptions.name,
   'initial-members': {
     ...serveOptions['initial-members'],
-    help: 'names of all nodes that restore this file (default: this one alone)',
+    help: 'Names of all nodes of the restored cluster (default: only this node)',
   },
-  'data-dir': { help: 'new or empty directory of this node (default: NAME.quorate)', kind: path },
+  'data-dir': { help: 'New or empty directory to restore into (default: NAME.quorate)', kind: path },
   'cluster-name': serveOptions['cluster-name'],
   ...targetOptions,
   'bump-revision': {
-    help: 'added to the revision; 0 keeps revisions, history and lease ids, for the last state of a stopped cluster',
+    help: "Add this to the revision; use 0 only for a stopped cluster's final state, to keep history and lease IDs",
     kind: wholeNumber(0, 10 ** 15),
     preset: REVISION_JUMP,
   },
-  'mark-compacted': { help: "etcdutl's flag; implied unless --bump-revision is 0", kind: yesOrNo },
+  'mark-compacted': { help: 'Accepted as in etcdutl; implied unless --bump-revision is 0', kind: yesOrNo },
   'skip-hash-check': {
-    help: 'accept a wrong or missing SHA-256; needed for the member/snap/db of a stopped etcd',
+    help: "Accept a wrong or missing SHA-256, as in etcd's member/snap/db",
     kind: yesOrNo,
     preset: false,
   },
-  'wal-dir': { help: "etcd's write-ahead log, if it is not in member/wal beside member/snap/db", kind: path },
+  'wal-dir': { help: "etcd's write-ahead log (default: member/wal next to member/snap)", kind: path },
   'discard-auth': {
-    help: "leave out the file's users and roles: every client may read and write",
+    help: 'Drop all users and roles, so that any client can read and write',
     kind: yesOrNo,
     preset: false,
   },
   'peer-key-file': {
     ...serveOptions['peer-key-file'],
-    help: "the new cluster's peer key; needed if the file has authentication enabled, because it signs the tokens",
+    help: "The new cluster's peer key; needed if the backup has authentication enabled",
   },
   'auto-peer-key': {
     ...serveOptions['auto-peer-key'],
-    help: 'in place of --peer-key-file: the new members draw their peer key, as those of quorate-etcd do',
+    help: 'The new members will generate their peer key, as with quorate-etcd',
   },
   'rocksdb-package': serveOptions['rocksdb-package'],
-  'config-file': { help: 'YAML file with flags as keys, such as that of `quorate serve`', kind: path },
+  'config-file': { help: 'YAML file of settings, such as the one for quorate serve', kind: path },
 } satisfies Options;
 export type RestoreValues = Values<typeof restoreOptions>;

@@ -19,7 +19,7 @@ export function backupsFor({ backups }: ArchiveSurvey, changes: readonly AuthCha
   const first = momentText(later[0].stamp_ms + BACKUP_STAMP_MS);
   throw new ArchiveError(
     'time',
-    `no backup has the users of that time: the first time within reach is ${first}`,
+    `no backup has the users as of that time: the earliest restorable time is ${first}`,
     revision,
   );
 }
@@ -49,17 +49,17 @@ export function pastAccounts(
   const ofRevision = earlier.filter(({ revision, accounts }) => revision === target.revision && accounts !== undefined);
   const undone = changes.filter((change) => !precedes(change, target));
   const ifOpen = auth?.enabled ? '' : ' (authentication is DISABLED: every client may read and write)';
-  const advice = 'Repeat those that you need, before clients connect';
+  const advice = 'Redo the ones you need before clients connect';
   const notes = [
     ...listChanges(
-      `an earlier version has archived changes of users that cannot be restored${ifOpen}. ${advice}`,
+      `changes to users that were archived by an older version cannot be restored${ifOpen}. ${advice}`,
       lacking,
     ),
-    ...listChanges(`later changes of users and roles are undone${ifOpen}. ${advice}`, undone),
+    ...listChanges(`later changes to users and roles are undone${ifOpen}. ${advice}`, undone),
   ];
   if (target.isGivenRevision) {
-    const included = `changes of users and roles between revision ${target.revision} and the next are included`;
-    notes.push(...listChanges(`${included}. To leave them out, give --to-time`, ofRevision));
+    const included = `changes to users and roles between revision ${target.revision} and the next are included`;
+    notes.push(...listChanges(`${included}. To exclude them, use --to-time`, ofRevision));
   }
   return { auth, notes };
 }

@@ -27,7 +27,7 @@ import { printReport, type RestoreReport } from './report.js';
 import { checkSource } from './source-checks.js';
 import { makePrivate } from '../../server/options/private-directory.js';
 
-const SPACE_ADVICE = "keep twice the file's size free, or for a packed file three times its unpacked size";
+const SPACE_ADVICE = "a restore needs twice the file's size, or three times the uncompressed size if it is compressed";
 
 class InterruptedError extends Error {}
 
@@ -37,7 +37,7 @@ export async function restore(given: Given, paths: readonly string[]): Promise<n
   const name = required('name', values.name, restoreOptions.name.kind);
   const members = firstMembers(name, { ...values, join: false, 'initial-cluster-state': 'new' });
   if (values['mark-compacted'] === (values['bump-revision'] === 0)) {
-    throw new ConfigError('--mark-compacted: history is compacted exactly if --bump-revision is above 0: leave it out');
+    throw new ConfigError('--mark-compacted: remove it, because history is compacted unless --bump-revision is 0');
   }
   const directory = resolve(values['data-dir'] ?? defaultDirectory(name));
   const storage = composeStorage(directory, await loadRocksdb(values['rocksdb-package']));
@@ -70,9 +70,9 @@ async function singleFile(paths: readonly string[], values: RestoreValues): Prom
     const names = (await statOf(path)).isDirectory() ? await readdir(path) : undefined;
     if (names && (paths.length > 1 || names.some((name) => parseBackupName(name) ?? parseArchiveName(name)))) continue;
     await versionOf(path);
-    if (paths.length > 1) throw new ConfigError(`${path} is a file: give one file, or only directories`);
+    if (paths.length > 1) throw new ConfigError(`${path} is a file: pass either one file or only directories`);
     const flag = Object.keys(targetOptions).find((each) => values[each as keyof typeof targetOptions] !== undefined);
-    if (flag) throw new ConfigError(`--${flag} needs the directory of --backup-dir, but ${path} is a file`);
+    if (flag) throw new ConfigError(`--${flag} needs a backup directory, but ${path} is a file`);
     return path;
   }
   return undefined;
@@ -110,7 +110,7 @@ async function readInto(
       scratch.signal.throwIfAborted(),
     );
     if ((await versionOf(path)) !== before) {
-      throw new ConfigError(`${path} changed while it was read: stop the program that writes it`);
+      throw new ConfigError(`${path} changed while it was being read: stop the program that writes it`);
     }
     return { ...imported, auth, file_revision: file.revision, size_bytes: await engine.size_bytes(), warnings };
   } finally {
@@ -120,15 +120,14 @@ async function readInto(
 
 const statOf = (path: string) =>
   stat(path).catch((error: unknown) => {
-    throw new ConfigError(`${JSON.stringify(path)} cannot be read: ${errorText(error)}`);
+    throw new ConfigError(`cannot read ${JSON.stringify(path)}: ${errorText(error)}`);
   });
 
 async function versionOf(path: string): Promise<string> {
   const found = await statOf(path);
   if (found.isFile()) return `${found.size} ${found.mtimeMs}`;
   throw new ConfigError(
-    `${path} is not a regular file: give a snapshot, or the member/snap/db of a stopped etcd, ` +
-      'or a directory that has the files of --backup-dir',
+    `${path} is not a regular file: expected a snapshot, a stopped etcd's member/snap/db, or a backup directory`,
   );
 }
 
@@ -138,12 +137,12 @@ function describeFailure(error: unknown, directory: string): readonly [code: num
   const { code = '', syscall } = error as NodeJS.ErrnoException;
   if (error instanceof InterruptedError) return [exitCodes.failed, text];
   if (error instanceof ArchiveError) {
-    const advice = error.reachable ? `\nTo restore what is within reach, give --to-revision ${error.reachable}.` : '';
+    const advice = error.reachable ? `\nTo restore as much as possible, use --to-revision ${error.reachable}.` : '';
     return [error.reason === 'cluster' ? exitCodes.badConfiguration : exitCodes.damaged, text + advice];
   }
   if (error instanceof BadFileError || error instanceof DamagedError) return [exitCodes.damaged, text];
   if (error instanceof DirectoryError) return [exitCodes.badConfiguration, `--data-dir ${directory}: ${text}`];
-  if (code === 'ENOTDIR') return [exitCodes.badConfiguration, `--data-dir ${directory}: it is not a directory`];
+  if (code === 'ENOTDIR') return [exitCodes.badConfiguration, `--data-dir ${directory}: not a directory`];
   if (code === 'ENOSPC' || code === 'EDQUOT') {
     return [exitCodes.disk, `the disk of ${directory} is full: ${SPACE_ADVICE} (${text})`];
   }

@@ -14,7 +14,7 @@ import type { RestoreValues } from './options.js';
 /** Half of the exact integers stay free for the new cluster's writes. */
 const REVISION_MAX = 2 ** 52;
 const NAMES_SHOWN = 20;
-const CORRUPT = 'etcd had raised the alarm CORRUPT: its members differed, and this file may hold the wrong state';
+const CORRUPT = "etcd had raised its CORRUPT alarm: its members' data differed, so this file may be wrong";
 
 /** `auth` is what is restored of its users and roles. Throws a ConfigError, or returns warnings. */
 export async function checkSource(
@@ -25,7 +25,7 @@ export async function checkSource(
 ): Promise<string[]> {
   const jump = values['bump-revision'];
   if (file.revision + jump > REVISION_MAX) {
-    throw new ConfigError(`--bump-revision: ${jump} takes the file's revision ${file.revision} beyond ${REVISION_MAX}`);
+    throw new ConfigError(`--bump-revision: ${jump} plus the file's revision ${file.revision} exceeds ${REVISION_MAX}`);
   }
   return [
     ...(auth === null ? warnDiscarded(file) : checkAuth(path, auth, values)),
@@ -59,22 +59,22 @@ function checkAuth(path: string, { enabled, users }: FileAccounts, values: Resto
   const namesOf = (some: readonly User[]): string => listNames(some.map(({ name }) => name));
   if (enabled && values['peer-key-file'] === undefined && !values['auto-peer-key']) {
     throw new ConfigError(
-      `${path} has authentication enabled (users: ${namesOf(users)}), and tokens are signed with the peer key: give ` +
+      `${path} has authentication enabled (users: ${namesOf(users)}), and tokens are signed with the peer key: pass ` +
         'the --peer-key-file of the new cluster. Or add --discard-auth: then every client may read and write ' +
-        'all keys. For members that draw their key, as those of quorate-etcd do, give --auto-peer-key',
+        'all keys. If the members generate their key, as with quorate-etcd, pass --auto-peer-key',
     );
   }
   if (enabled && users.find(({ name }) => name === ROOT)?.roles.includes(ROOT) !== true) {
     throw new ConfigError(
       `${path} has authentication enabled, but no user root with the role root, so nobody could manage the cluster: ` +
-        'add --discard-auth, and create the users anew',
+        'add --discard-auth, and recreate the users',
     );
   }
   const costs = `${limits.bcrypt_cost_min} to ${limits.bcrypt_cost_max}`;
   const lockedOut = users.filter(({ hash, no_password }) => !no_password && !isUsableHash(hash));
   if (lockedOut.length === 0) return [];
   return [
-    `these users cannot log in, because their hash is not one of bcrypt with a cost of ${costs}: ` +
+    `these users cannot log in, because their password hash is not bcrypt with a cost of ${costs}: ` +
       `${namesOf(lockedOut)}. Set their passwords with \`quoratectl user passwd\`, root's with --peer-key-file`,
   ];
 }
@@ -88,10 +88,10 @@ async function checkLog(path: string, file: EtcdFile, given: string | undefined)
   if (count !== null) {
     throw new ConfigError(
       `${directory} holds ${count} ${plural(count, 'write')} that ${path} may lack, after entry ` +
-        `${file.consistent_index}: start that etcd, and use \`etcdctl snapshot save\`. To do without them, restore a ` +
+        `${file.consistent_index}: start that etcd, and use \`etcdctl snapshot save\`. To discard them, restore a ` +
         'copy of the file from another directory',
     );
   }
-  if (given !== undefined) throw new ConfigError(`--wal-dir: ${JSON.stringify(given)} holds no .wal files of etcd`);
+  if (given !== undefined) throw new ConfigError(`--wal-dir: ${JSON.stringify(given)} contains no etcd .wal files`);
   return [`${directory} holds no write-ahead log: unless etcd was stopped cleanly, its last writes are missing`];
 }

@@ -24,7 +24,7 @@ export async function claimDirectory(directory: string): Promise<() => Promise<v
   } catch (error) {
     await lock.release();
     await refuseOtherOwner(directory);
-    throw new ConfigError(`--data-dir: ${directory} cannot be written to: ${errorText(error)}`);
+    throw new ConfigError(`--data-dir: ${directory} is not writable: ${errorText(error)}`);
   }
   return async () => {
     await rm(fileIn(directory), { force: true });
@@ -37,7 +37,7 @@ async function refuseOtherOwner(directory: string): Promise<void> {
   if (owner === undefined || owner === process.pid || !runsUp(owner)) return;
   throw new ConfigError(
     `--data-dir: ${directory} is in use by another quorate up (process ${owner}): ` +
-      'stop that one, or give another directory',
+      'stop it, or use another directory',
   );
 }
 

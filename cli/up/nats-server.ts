@@ -100,9 +100,9 @@ async function launchServers(
 async function refuseUsedPort(port: number): Promise<void> {
   const problem = await problemOf(port);
   if (problem === undefined) return;
-  const why = problem.code === 'EADDRINUSE' ? 'is in use' : `cannot be listened on (${problem.message})`;
+  const why = problem.code === 'EADDRINUSE' ? 'is in use' : `is not available (${problem.message})`;
   throw new ConfigError(
-    `--nats-port: port ${port} of ${host} ${why}: give another one, or --servers nats://${host}:${port} ` +
+    `--nats-port: port ${port} of ${host} ${why}: choose another, or use --servers nats://${host}:${port} ` +
       'if a NATS server runs there',
   );
 }
@@ -122,7 +122,7 @@ async function untilListening(server: NatsServer, port: number): Promise<void> {
       continue;
     }
     const logText = await readFile(server.log, 'utf8').catch(() => '');
-    throw new ConfigError(`${server.name} did not start (${outcome || 'it says nothing'}): ${logText.slice(-1000)}`);
+    throw new ConfigError(`${server.name} did not start (${outcome || 'timed out'}): ${logText.slice(-1000)}`);
   }
 }
 

@@ -44,7 +44,7 @@ const namesOf = (nodes: readonly NodeDirectory[]): readonly string[] => nodes.ma
 
 const tooFewNodes = (count: number, members: readonly string[]): ConfigError =>
   new ConfigError(
-    `--nodes: ${count} is no majority of the ${members.length} members in this directory (${members.join(', ')}). ` +
+    `--nodes: ${count} is not a majority of the ${members.length} members in this directory (${members.join(', ')}). ` +
       'To shrink the cluster, start it without --nodes and run `quoratectl member remove NAME` for ' +
-      `${members.slice(count).join(', ')}. For a new cluster, give another --data-dir`,
+      `${members.slice(count).join(', ')}. For a new cluster, use another --data-dir`,
   );

@@ -12,7 +12,7 @@ import { ownNatsOptions } from '../../server/options/own-nats-options.js';
 import { greets, NATS_PORT, startNatsServers } from './nats-server.js';
 import type { NatsServer } from './nats-server.js';
 import { hasCredentials, natsAccess } from '../../server/options/nats-options.js';
-import { clusterOptions } from '../../server/options/node-options.js';
+import { clusterOptions, serveOptions } from '../../server/options/node-options.js';
 import type { NodeFlags } from './node-process.js';
 import { etcdApiOptions, etcdApiAccessOptions } from '../../server/options/etcd-api-options.js';
 import { advertisedUrls, etcdApiListeners } from '../../server/options/listeners.js';
@@ -28,42 +28,33 @@ import { readLimitsFile } from '../../server/options/limits-file.js';
 
 export const upOptions = {
   nodes: {
-    help: 'how many nodes; new ones join the cluster (default: those of --data-dir, or 3)',
+    help: 'Number of nodes; new ones join the cluster (default: those in --data-dir, or 3)',
     kind: wholeNumber(1, 31),
   },
-  'data-dir': { help: 'directory for everything', kind: path, preset: 'data' },
+  'data-dir': { help: 'Where to store all data and logs', kind: path, preset: 'data' },
   'nats-port': {
-    help: 'port of the NATS server to start (default: 4222, or the next free one)',
+    help: 'Port for the NATS server (default: 4222, or the next free port)',
     kind: wholeNumber(1, 65_000),
   },
-  'nats-nodes': { help: '1, or 3 for a NATS cluster on the ports from there on', kind: oneOf('1', '3'), preset: '1' },
+  'nats-nodes': { help: 'Number of NATS servers, on consecutive ports', kind: oneOf('1', '3'), preset: '1' },
   'nats-server-path': ownNatsOptions['nats-server-path'],
   'listen-metrics-urls': {
-    help: 'where each node answers /metrics, /health, /livez, /readyz and /version, one for each, in order',
+    help: 'Where to serve /metrics and health checks, one URL per node',
     kind: listOf(listenUrl, 31),
   },
   'listen-client-urls': {
     ...etcdApiOptions['listen-client-urls'],
-    help: 'where each node answers etcd clients, gRPC and JSON (docs/etcd-api.md), one for each, in order',
+    help: 'Where to serve the etcd API, one URL per node (default: off)',
   },
   'advertise-client-urls': {
-    help:
-      'where etcd clients reach each node, one for each, in order, or one for all, such as that of a load balancer ' +
-      '(default: --listen-client-urls)',
+    help: 'Client URLs to publish, one per node or one for all (default: --listen-client-urls)',
     kind: listOf(clientUrl, 31, true),
   },
   ...etcdApiAccessOptions,
   ...clusterOptions,
-  servers: {
-    ...clusterOptions.servers,
-    help: 'running NATS servers to use instead of starting one',
-    preset: undefined,
-  },
-  restart: {
-    help: 'start a node or NATS server again when it has ended (default: true; false with --drill)',
-    kind: yesOrNo,
-  },
-  'config-file': { help: 'YAML file with flags as keys', kind: path },
+  servers: { ...clusterOptions.servers, help: 'Use these NATS servers instead of starting one', preset: undefined },
+  restart: { help: 'Restart nodes and NATS servers that exit (default: true; false with --drill)', kind: yesOrNo },
+  'config-file': serveOptions['config-file'],
 } satisfies Options;
 type UpValues = Values<typeof upOptions>;
 
@@ -120,7 +111,7 @@ function checkAccess(values: UpValues): void {
   const tls = (['cacert', 'cert', 'key'] as const).find((flag) => values[flag] !== undefined);
   if (tls !== undefined) {
     throw new ConfigError(
-      `--${tls}: the NATS server that quorate up starts has no TLS: leave it out, or give --servers with running ones`,
+      `--${tls}: the NATS server that quorate up starts has no TLS: remove the flag, or use your own with --servers`,
     );
   }
   if (hasCredentials(access))
@@ -136,8 +127,8 @@ async function checkUrls(values: UpValues, nodes: number): Promise<void> {
     const forAll = flag === 'advertise-client-urls';
     if (urls === undefined || urls.length === nodes || (forAll && urls.length === 1)) continue;
     throw new ConfigError(
-      `--${flag}: ${urls.length} given for ${nodes} nodes (${urls.join(',')}): it takes one for each node, in ` +
-        `order, ${forAll ? 'or one for all, ' : ''}or leave it out`,
+      `--${flag}: got ${urls.length} for ${nodes} nodes (${urls.join(',')}): expected one URL per node` +
+        (forAll ? ', or one for all' : ''),
     );
   }
   etcdApiListeners(values);

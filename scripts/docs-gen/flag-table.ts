@@ -4,9 +4,9 @@ import { serveOptions } from '../../server/options/node-options.js';
 
 /** Phrases of the error texts that the page says once, under "How to write values", and what stays of each. */
 const shortForms: readonly (readonly [RegExp, string])[] = [
-  [/^1 to (\d+) (?:different )?items separated by commas, each .*/, 'list of up to $1'],
+  [/^1 to (\d+) (?:distinct )?comma-separated items, each .*/, 'list of up to $1'],
   [/^a whole number from /, ''],
-  [/, or with a unit such as .*/, ''],
+  [/, or a (duration|size) such as .*/, ''],
   [/^one of /, ''],
   [/^a path$/, 'path'],
 ];

@@ -25,13 +25,13 @@ export function readConfigFile(
   for (const [key, value] of Object.entries(content)) {
     const flag = flagOf(key);
     if (!flags.includes(flag)) {
-      throw refusal(`${fileName}: unknown key ${JSON.stringify(key)}; known: ${flags.join(', ')}`);
+      throw refusal(`${fileName}: unknown key ${JSON.stringify(key)}; valid keys: ${flags.join(', ')}`);
     }
-    if (found.has(flag)) throw refusal(`${fileName}: ${flag} is given twice, the second time as ${key}: leave one out`);
+    if (found.has(flag)) throw refusal(`${fileName}: ${flag} is set twice, the second time as ${key}: remove one`);
     const text = textOf(value);
-    if (text === undefined) throw refusal(`${fileName}: ${key}: takes one value, or a list of them`);
+    if (text === undefined) throw refusal(`${fileName}: ${key}: expected a single value or a list`);
     if (text.includes('\uFFFD')) {
-      throw refusal(`${fileName}: ${key}: its value holds characters that are not UTF-8: save the file as UTF-8`);
+      throw refusal(`${fileName}: ${key}: the value is not valid UTF-8: save the file as UTF-8`);
     }
     if (text === '' && isMarkupAlone(document.get(key, true))) {
       throw refusal(`${fileName}: ${key}: YAML reads a value that begins with ! or & as empty: put it in quotes`);
@@ -40,7 +40,7 @@ export function readConfigFile(
   }
   const other = found.get('config-file') ?? '';
   if (other === '' || resolve(readPath(other)) === resolve(fileName)) return found;
-  throw refusal(`${fileName}: config-file: ${JSON.stringify(other)} would not be read: put its keys in this file`);
+  throw refusal(`${fileName}: config-file: cannot include ${JSON.stringify(other)}: move its keys into this file`);
 }
 
 /** [safety] YAML takes a password such as `!secret` for a tag, and `&secret` for an anchor. */
@@ -71,7 +71,7 @@ export function parseConfigFile(
       start.replaceAll('\u00A0', ' '),
     );
   } catch (error) {
-    throw refusal(`${what}: ${JSON.stringify(fileName)} cannot be read: ${(error as Error).message}`);
+    throw refusal(`${what}: cannot read ${JSON.stringify(fileName)}: ${(error as Error).message}`);
   }
   // [safety] Editors and etcd end a comment at these characters too, so what follows one is a setting.
   text = text.replace(/(^|\s)#[^\n]*/g, (comment) => comment.replace(/[\u0085\u2028\u2029]/g, '\n'));
@@ -89,25 +89,26 @@ export function parseConfigFile(
   if (error !== undefined) {
     // The parser's message quotes the file, which may hold a secret.
     const { line, col } = lineCounter.linePos(error.pos[0]);
-    const where = `line ${line}, column ${col} is not YAML (${error.code})`;
-    throw refusal(`${what}: ${JSON.stringify(fileName)} cannot be read: ${where}`);
+    const where = `invalid YAML at line ${line}, column ${col} (${error.code})`;
+    throw refusal(`${what}: cannot read ${JSON.stringify(fileName)}: ${where}`);
   }
   const content = toPlain(document, `${what}: ${fileName}`, refusal);
   if (typeof content === 'object' && !Array.isArray(content)) return { content: content ?? {}, document };
-  throw refusal(`${what}: ${fileName}: takes YAML of the form "flag: value"`);
+  throw refusal(`${what}: ${fileName}: expected YAML of the form "flag: value"`);
 }
 
 function toPlain(document: Document, where: string, refusal: Refusal): unknown {
   loadYaml().visit(document, {
     Alias: (_, alias, parents) => {
       const named = alias.resolve(document);
-      if (named && parents.includes(named)) throw refusal(`${where}: a value with * names a value that it is part of`);
+      if (named && parents.includes(named))
+        throw refusal(`${where}: a YAML alias (*) refers to a value that contains it`);
     },
   });
   try {
     return document.toJS();
   } catch {
-    throw refusal(`${where}: a value begins with * and names nothing: put it in quotes`);
+    throw refusal(`${where}: YAML reads a value that begins with * as an alias: put it in quotes`);
   }
 }
 

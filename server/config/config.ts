@@ -81,15 +81,18 @@ export function resolveOptions<O extends Options>(options: O, given: Given): Val
     const isGiven = found !== undefined && !isNothing(found.text);
     values[flag] = isGiven ? kind.read(found.text) : preset;
     if (!isGiven || values[flag] !== undefined) continue;
-    const value = kind.secret?.(found.text) === true ? 'the value given' : JSON.stringify(found.text);
-    wrong.push(`${found.source}: ${value} is not what it takes: ${kind.takes}`);
+    const value = kind.secret?.(found.text) === true ? '(hidden)' : JSON.stringify(found.text);
+    wrong.push(invalidValue(found.source, value, kind.takes));
   }
   if (wrong.length > 0) throw new ConfigError(wrong.join('\n'));
   return values as Values<O>;
 }
 
+export const invalidValue = (source: string, shown: string, expected: string): string =>
+  `${source}: invalid value ${shown}: expected ${expected}`;
+
 /** The value of a flag that must be given. */
 export function required<T>(flag: string, value: T | undefined, kind: Kind<T>): T {
   if (value !== undefined) return value;
-  throw new ConfigError(`--${flag} is missing: it takes ${kind.takes} (or set ${environmentName(flag)})`);
+  throw new ConfigError(`--${flag} is required (or set ${environmentName(flag)}): expected ${kind.takes}`);
 }

@@ -6,9 +6,11 @@ import { isMemberName, MEMBER_NAME_RULE } from '../../common/api/members.js';
 import { isAddress } from '../../transport/nats/server-urls.js';
 import { bare, readDurationMs, readPath, readSizeBytes, readTruth, readWhole, withoutLineEnd } from './spellings.js';
 
-/** `takes` completes "--flag takes …". `read` gets no empty text, and returns undefined for an invalid one. */
+/** `takes` completes "expected …". `read` gets no empty text, and returns undefined for an invalid one. */
 export interface Kind<T> {
   readonly takes: string;
+  /** Names the value in `--help`. A switch has none. */
+  readonly placeholder?: string;
   /** Never shown, neither in errors nor in a printed command. */
   readonly secret?: (text: string) => boolean;
   /** The value of the flag when it is given alone. */
@@ -18,22 +20,31 @@ export interface Kind<T> {
   readonly read: (text: string) => T | undefined;
 }
 
-export const anyText: Kind<string> = { takes: 'a text that is not empty', read: bare };
+export const anyText: Kind<string> = { placeholder: 'name', takes: 'non-empty text', read: bare };
+
+export const shownAs = <T>(placeholder: string, kind: Kind<T>): Kind<T> => ({ ...kind, placeholder });
 
 /** Text whose meaning depends on other flags; it is validated later, with a more exact error. */
-export const textSuchAs = (takes: string): Kind<string> => ({ ...anyText, takes });
+export const textSuchAs = (placeholder: string, takes: string): Kind<string> => ({ ...anyText, placeholder, takes });
 
-export const secretText: Kind<string> = { ...anyText, secret: () => true, read: withoutLineEnd };
+export const secretText: Kind<string> = {
+  ...anyText,
+  placeholder: 'password',
+  secret: () => true,
+  read: withoutLineEnd,
+};
 
-export const path: Kind<string> = { takes: 'a path', read: readPath };
+export const path: Kind<string> = { placeholder: 'path', takes: 'a path', read: readPath };
 
 /** One token of a NATS subject. */
 export const token = (longest: number): Kind<string> => ({
+  placeholder: 'name',
   takes: `1 to ${longest} of the characters A-Z a-z 0-9 _ -`,
   read: (text) => (new RegExp(`^[A-Za-z0-9_-]{1,${longest}}$`).test(bare(text)) ? bare(text) : undefined),
 });
 
 export const memberName: Kind<string> = {
+  placeholder: 'name',
   takes: MEMBER_NAME_RULE,
   read: (text) => (isMemberName(bare(text)) ? bare(text) : undefined),
 };
@@ -45,35 +56,36 @@ type Bounded = Kind<number> & { readonly range: readonly [from: number, to: numb
 
 export const wholeNumber = (from: number, to: number, unit = ''): Bounded => ({
   range: [from, to],
+  placeholder: unit || 'number',
   takes: `a whole number from ${from} to ${to}${unit === '' ? '' : ` (${unit})`}`,
   read: (text) => between(from, to, readWhole(text)),
 });
 
 export const milliseconds = (from: number, to: number): Kind<number> => ({
-  takes: `${wholeNumber(from, to, 'ms').takes}, or with a unit such as 100ms or 2s`,
+  placeholder: 'ms',
+  takes: `${wholeNumber(from, to, 'ms').takes}, or a duration such as 100ms or 2s`,
   read: (text) => between(from, to, readWhole(text) ?? readDurationMs(text)),
 });
 
 export const size = (from: number, to: number): Bounded => ({
   range: [from, to],
-  takes: `${wholeNumber(from, to, 'bytes').takes}, or with a unit such as 8MiB`,
+  placeholder: 'size',
+  takes: `${wholeNumber(from, to, 'bytes').takes}, or a size such as 8MiB`,
   read: (text) => between(from, to, readSizeBytes(text)),
 });
 
-export const yesOrNo: Kind<boolean> = {
-  takes: 'true or false (true where nothing is said)',
-  alone: 'true',
-  read: readTruth,
-};
+export const yesOrNo: Kind<boolean> = { takes: 'true or false', alone: 'true', read: readTruth };
 
 export const oneOf = <T extends string>(...words: readonly T[]): Kind<T> => ({
+  placeholder: words.join('|'),
   takes: `one of ${words.join(', ')}`,
   read: (text) => words.find((word) => word === bare(text).toLowerCase()),
 });
 
 /** Items separated by commas, all of them different unless `repeats` is set. */
 export const listOf = (item: Kind<string>, longest: number, repeats = false): Kind<readonly string[]> => ({
-  takes: `1 to ${longest} ${repeats ? '' : 'different '}items separated by commas, each ${item.takes}`,
+  placeholder: `${item.placeholder}s`,
+  takes: `1 to ${longest} ${repeats ? '' : 'distinct '}comma-separated items, each ${item.takes}`,
   ...(item.secret === undefined ? {} : { secret: item.secret }),
   read: (text) => {
     const items = bare(text)
@@ -87,6 +99,7 @@ export const listOf = (item: Kind<string>, longest: number, repeats = false): Ki
 
 /** Read as it stands in a URL, so an IPv6 address has brackets. */
 export const host: Kind<string> = {
+  placeholder: 'host',
   takes: 'a host name or an IP address, without a port',
   read: (text) => {
     const name = bare(text).replace(/^\[(.*)\]$/, '$1');
@@ -103,6 +116,7 @@ const urlIn = (text: string, scheme: string): string =>
 
 /** A server to dial; without a scheme it is nats://. */
 export const serverUrl: Kind<string> = {
+  placeholder: 'url',
   takes: 'a NATS address such as nats://127.0.0.1:4222',
   // The text between the scheme and an @ is credentials, even if the rest is invalid.
   secret: (text) => text.includes('@'),
@@ -111,6 +125,7 @@ export const serverUrl: Kind<string> = {
 
 /** Where to listen for HTTP; the scheme may be left out. */
 export const listenUrl: Kind<string> = {
+  placeholder: 'url',
   takes: 'a URL such as http://127.0.0.1:2381',
   read: (text) => {
     const url = urlIn(text, 'http');
@@ -121,6 +136,7 @@ export const listenUrl: Kind<string> = {
 
 /** A URL of the etcd API, to listen on or to advertise. As with etcd, it must have a port. */
 export const clientUrl: Kind<string> = {
+  placeholder: 'url',
   takes: `a URL such as http://127.0.0.1:2379 or https://host:2379 (up to ${limits.client_url_length_max} characters)`,
   // Credentials before an @ are not allowed here, and may be a secret.
   secret: (text) => text.includes('@'),
@@ -135,7 +151,7 @@ export const clientUrl: Kind<string> = {
 /** A node also takes a Unix socket, port 0 for a free one, and TLS. */
 export const nodeUrl = (kind: Kind<string>): Kind<string> => ({
   ...kind,
-  takes: `${kind.takes}; also with port 0 for a free one, or unix://PATH`,
+  takes: `${kind.takes}, or unix://PATH; port 0 picks a free port`,
   read: (text) => {
     const url = urlIn(text, '');
     if (/^unixs?:\/\/[^\0]+$/.test(url)) return url.length > limits.client_url_length_max ? undefined : url;
@@ -146,13 +162,15 @@ export const nodeUrl = (kind: Kind<string>): Kind<string> => ({
 
 /** A page to show in a frame. */
 export const pageUrl: Kind<string> = {
-  takes: 'the URL of its page (https://stately.ai/inspect where nothing is said)',
+  placeholder: 'url',
+  takes: 'an http:// or https:// URL',
   alone: 'https://stately.ai/inspect',
   read: (text) => (/^https?:\/\//i.test(bare(text)) && URL.canParse(bare(text)) ? bare(text) : undefined),
 };
 
 /** A duration above 0, in milliseconds. */
 export const duration: Kind<number> = {
-  takes: 'a duration above 0 such as 500ms, 2s or 1m',
+  placeholder: 'duration',
+  takes: 'a positive duration such as 500ms, 2s or 1m',
   read: (text) => readDurationMs(text) || undefined,
 };

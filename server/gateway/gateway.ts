@@ -3,11 +3,10 @@ import { required, resolveOptions } from '../config/config.js';
 import type { Given, Options } from '../config/config.js';
 import { exitCodes } from '../process/exit-codes.js';
 import { natsAccess } from '../options/nats-options.js';
-import { clusterOptions, inboxOptions, natsOptions } from '../options/node-options.js';
+import { clusterOptions, inboxOptions, natsOptions, serveOptions } from '../options/node-options.js';
 import { openLogger } from '../process/logger.js';
 import { onStop, surviveHangup } from '../process/process-control.js';
 import { notifyReady } from '../process/systemd.js';
-import { path } from '../config/flag-types.js';
 import { warnOfEmptyConfig, warnOfUnprotectedAccess, warnOfVariables } from '../options/startup-warnings.js';
 import { gatewayUrls, nameGateway } from './gateway-members.js';
 import { gatewayPages } from './gateway-pages.js';
@@ -23,7 +22,7 @@ export const gatewayOptions = {
   ...natsOptions,
   'log-format': clusterOptions['log-format'],
   'log-level': clusterOptions['log-level'],
-  'config-file': { help: 'YAML file with flags as keys', kind: path },
+  'config-file': serveOptions['config-file'],
 } satisfies Options;
 
 /** Runs until it is stopped, and returns the exit code. */

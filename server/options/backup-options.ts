@@ -11,13 +11,15 @@ const ARCHIVE_GIB = 16;
 
 /** As a path, `s3://bucket` would silently become a local directory named `s3:`. */
 const localPath: Kind<string> = {
-  takes: 'a path, not a URL: mount the storage, or copy the files there',
+  ...path,
+  takes: 'a local path, not a URL: mount the storage, or copy the files to it',
   secret: (text) => /:\/\/.*@/.test(text),
   read: (text) => (text.includes('://') ? undefined : path.read(text)),
 };
 
 /** File names have whole seconds. */
 const interval: Kind<number> = {
+  placeholder: 'duration',
   takes: 'a duration of at least 1s, such as 30m, 6h or 1d',
   read: (text) => {
     const interval_ms = readDurationMs(text) ?? 0;
@@ -26,24 +28,15 @@ const interval: Kind<number> = {
 };
 
 export const backupOptions = {
-  'backup-dir': {
-    help: 'directory for scheduled backups (docs/backup.md); without it, none are written',
-    kind: localPath,
-  },
-  'backup-interval': {
-    help: `age of the cluster's newest backup at which a member writes another (default: ${INTERVAL_HOURS}h)`,
-    kind: interval,
-  },
+  'backup-dir': { help: 'Write scheduled backups to this directory', kind: localPath },
+  'backup-interval': { help: `Time between the cluster's backups (default: ${INTERVAL_HOURS}h)`, kind: interval },
   'backup-keep': {
-    help: `newest backups that each member keeps, besides one a day for 14 days (default: ${KEEP})`,
+    help: `Recent backups each member keeps, plus one a day for 14 days (default: ${KEEP})`,
     kind: wholeNumber(1, 10_000, 'files'),
   },
-  archive: {
-    help: 'archive every change in --backup-dir for this long, such as 7d, to restore any moment (docs/archive.md)',
-    kind: interval,
-  },
+  archive: { help: 'Keep every change in --backup-dir this long, for point-in-time restore', kind: interval },
   'archive-bytes': {
-    help: `size of each member's archive at which its oldest files are removed (default: ${ARCHIVE_GIB}GiB)`,
+    help: `Size limit of each member's archive; the oldest files go first (default: ${ARCHIVE_GIB}GiB)`,
     kind: size(2 ** 20, 2 ** 50),
   },
 } satisfies Options;
@@ -65,8 +58,8 @@ export function backupSchedule(
   const directory = resolve(given);
   if (join(directory, sep).startsWith(join(resolve(dataDirectory), sep))) {
     throw new ConfigError(
-      `--backup-dir: ${JSON.stringify(given)} is within the data directory ${JSON.stringify(dataDirectory)}, ` +
-        'and would be lost with it: give a directory outside, best on another disk',
+      `--backup-dir: ${JSON.stringify(given)} is inside the data directory ${JSON.stringify(dataDirectory)}, ` +
+        'and would be lost with it: choose one outside it, ideally on another disk',
     );
   }
   const interval_ms = values['backup-interval'] ?? INTERVAL_HOURS * 3_600_000;

@@ -15,7 +15,7 @@ export function prepareDirectory(given: string, warn: (text: string) => void): s
     mkdirSync(directory, { recursive: true });
     accessSync(directory, constants.R_OK | constants.W_OK | constants.X_OK);
   } catch (error) {
-    throw new ConfigError(`--data-dir: ${JSON.stringify(given)} is not a directory to write in: ${errorText(error)}`, {
+    throw new ConfigError(`--data-dir: ${JSON.stringify(given)} is not a writable directory: ${errorText(error)}`, {
       cause: error,
     });
   }
@@ -47,8 +47,8 @@ export function refuseEtcdDirectory(
   const members = initial_members.length > 0 ? initial_members.join() : 'ALL,MEMBERS';
   const key = peerKeyArgument(keyFlags);
   throw new ConfigError(
-    `--data-dir: ${JSON.stringify(directory)} holds the data of an etcd (member/). ` +
-      `To move it, stop all etcd members and run:\n` +
+    `--data-dir: ${JSON.stringify(directory)} contains etcd's data (member/). ` +
+      `To migrate it, stop all etcd members and run:\n` +
       `  mv ${here} ${aside}\n` +
       `  quorate restore ${aside}/member/snap/db --skip-hash-check --bump-revision 0 --name ${name} ` +
       `--initial-members ${members} --cluster-name ${cluster_name}${key} --data-dir ${here}\n` +

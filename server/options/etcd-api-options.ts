@@ -20,12 +20,14 @@ const clientUrls = listOf(nodeUrl(clientUrl), limits.client_urls_max);
 const gatewayUrls = listOf(clientUrl, limits.client_urls_max);
 
 const hostOrAny: Kind<string> = {
+  ...host,
   takes: `${host.takes}, or *`,
   read: (text) => (bare(text) === '*' ? '*' : host.read(text)),
 };
 
 export const origin: Kind<string> = {
-  takes: 'one origin such as https://app.example:8443',
+  placeholder: 'origin',
+  takes: 'an origin such as https://app.example:8443',
   read: (text) => {
     const url = bare(text);
     return /^https?:\/\/[^/?#@*]+\/?$/i.test(url) && URL.canParse(url) ? new URL(url).origin : undefined;
@@ -42,57 +44,48 @@ export const CLIENT_CHECK_FLAGS = [
 
 /** Who may use the etcd API, and how. These name no address, so all nodes that `quorate up` starts can share them. */
 export const etcdApiAccessOptions = {
-  'cert-file': { help: 'certificate of the https:// URLs of --listen-client-urls', kind: path },
-  'key-file': { help: 'private key file of --cert-file', kind: path },
-  'trusted-ca-file': {
-    help: 'CA file to verify the certificates of etcd clients, which then must have one',
-    kind: path,
-  },
+  'cert-file': { help: 'Server certificate for https:// client URLs', kind: path },
+  'key-file': { help: 'Private key for --cert-file', kind: path },
+  'trusted-ca-file': { help: 'Require client certificates signed by this CA', kind: path },
   'client-cert-auth': {
-    help: 'etcd clients must have a certificate, whose common name is their user at a node; needs --trusted-ca-file',
+    help: 'Require a client certificate; on a node, its common name is the user',
     kind: yesOrNo,
     preset: false,
   },
-  'client-crl-file': { help: 'list of revoked certificates of etcd clients; needs --trusted-ca-file', kind: path },
+  'client-crl-file': { help: 'Revocation list for client certificates', kind: path },
   'client-cert-allowed-cn': {
-    help: "the only common names that etcd clients' certificates may have (default: any)",
+    help: 'Accept only client certificates with these common names',
     kind: listOf(anyText, 256, true),
   },
   'client-cert-allowed-hostname': {
-    help: "an etcd client's certificate must be valid for one of these hosts (default: any)",
+    help: 'Accept only client certificates valid for one of these hosts',
     kind: listOf(anyText, 256, true),
   },
   ...tlsProtocolOptions,
   'insecure-listen': {
-    help: 'listen for etcd clients without TLS on addresses that other machines reach; passwords travel unencrypted',
+    help: 'Allow non-loopback URLs without TLS, which exposes passwords',
     kind: yesOrNo,
     preset: false,
   },
-  'enable-grpc-gateway': { help: "serve etcd's JSON API beside gRPC", kind: yesOrNo, preset: true },
+  'enable-grpc-gateway': { help: "Serve etcd's JSON API as well as gRPC", kind: yesOrNo, preset: true },
   'max-concurrent-streams': {
-    help: "open calls and streams of an etcd client's HTTP/2 connection",
+    help: 'Most open calls and streams per HTTP/2 connection',
     kind: wholeNumber(1, http2Limits.streams_max),
     preset: http2Limits.streams_max,
   },
-  'host-whitelist': {
-    help: 'the only hosts that HTTP requests without TLS may name (default: any)',
-    kind: listOf(hostOrAny, 256, true),
-  },
-  cors: { help: 'web sites whose pages may use the JSON API (default: none)', kind: listOf(origin, 256, true) },
+  'host-whitelist': { help: 'Host headers to accept without TLS (default: any)', kind: listOf(hostOrAny, 256, true) },
+  cors: { help: 'Web origins allowed to call the JSON API (default: none)', kind: listOf(origin, 256, true) },
 } satisfies Options;
 
 /** The flags of a node's etcd API. */
 export const etcdApiOptions = {
-  'listen-client-urls': {
-    help: 'URLs at which to serve the etcd API, gRPC and JSON on one port (docs/etcd-api.md); default: none',
-    kind: clientUrls,
-  },
+  'listen-client-urls': { help: 'Where to serve the etcd API (default: off)', kind: clientUrls },
   'listen-client-http-urls': {
-    help: 'further client URLs, not advertised; only pages such as /health if the JSON API is off (default: none)',
+    help: 'Extra client URLs, not advertised; only pages such as /health if the JSON API is off',
     kind: clientUrls,
   },
   'advertise-client-urls': {
-    help: 'where etcd clients reach this node, as shown in the member list (default: --listen-client-urls)',
+    help: 'Client URLs to publish in the member list (default: --listen-client-urls)',
     kind: clientUrls,
   },
   ...etcdApiAccessOptions,
@@ -100,15 +93,10 @@ export const etcdApiOptions = {
 
 /** The flags of a gateway's etcd API. A gateway is no member, so its URLs are not stored in the member list. */
 export const gatewayApiOptions = {
-  'listen-client-urls': {
-    kind: gatewayUrls,
-    help: 'URLs at which to serve the etcd API, gRPC and JSON on one port (docs/etcd-api.md)',
-  },
+  'listen-client-urls': { kind: gatewayUrls, help: 'Where to serve the etcd API (required)' },
   'advertise-client-urls': {
     kind: gatewayUrls,
-    help:
-      'where etcd clients reach this gateway: the member list shows only these URLs (default: what the ' +
-      'nodes advertise; where none does, --listen-client-urls)',
+    help: "URLs to show in the member list (default: the nodes' URLs, or else --listen-client-urls)",
   },
   ...etcdApiAccessOptions,
 } satisfies Options;

@@ -11,7 +11,7 @@ import {
 } from '../../common/api/limit-rules.js';
 import { takes } from '../../common/base/suggestions.js';
 import { flagOf, parseConfigFile } from '../config/config-file.js';
-import { ConfigError } from '../config/config.js';
+import { ConfigError, invalidValue } from '../config/config.js';
 import { readSizeBytes, readWhole } from '../config/spellings.js';
 import { every } from '../process/clock.js';
 
@@ -55,7 +55,7 @@ function digestOf(rules: readonly LimitRule[]): string {
 
 function entriesOf(where: string, value: unknown): [string, unknown][] {
   if (typeof value === 'object' && !Array.isArray(value)) return Object.entries(value ?? {});
-  throw new ConfigError(`${where}: ${quoted(value)} is not what it takes: entries of the form "name: value"`);
+  throw new ConfigError(invalidValue(where, quoted(value), 'entries of the form "name: value"'));
 }
 
 /** The entries of a mapping whose keys must be among `names`, each at most once. */
@@ -64,7 +64,7 @@ function settingsIn<Name extends string>(where: string, value: unknown, names: r
   for (const [key, given] of entriesOf(where, value)) {
     const name = names.find((each) => each === flagOf(key));
     if (name === undefined) throw new ConfigError(`${where}: unknown key ${quoted(key)}${takes(key, names)}`);
-    if (found.has(name)) throw new ConfigError(`${where}: ${name} is given twice: leave one out`);
+    if (found.has(name)) throw new ConfigError(`${where}: ${name} is set twice: remove one`);
     found.set(name, given);
   }
   return [...found];
@@ -85,16 +85,16 @@ function readRule(where: string, kind: LimitRule['kind'], pattern: string, given
 
 /** Why a rule with this name would match nothing, or not what was meant. Null if the name is sound. */
 function faultInPattern(kind: LimitRule['kind'], pattern: string): string | null {
-  if (pattern.includes('\uFFFD')) return 'it has characters that are not UTF-8; save the file as UTF-8';
+  if (pattern.includes('\uFFFD')) return 'it is not valid UTF-8; save the file as UTF-8';
   if (/^[\s‘’“”„]|\s$|[\u200B\uFEFF]/.test(pattern)) {
-    return 'it has a curly quote or an invisible character; remove that';
+    return 'it contains a curly quote or an invisible character; remove it';
   }
   if (kind === 'prefix') {
     return /\*(?!\/)/.test(pattern) ? 'a slash must follow *, as in /tenants/*/; a prefix needs no * at its end' : null;
   }
-  if (pattern === 'root') return 'the rules of users do not apply to root; limit a prefix instead';
+  if (pattern === 'root') return 'user limits do not apply to root; limit a prefix instead';
   const isName = pattern !== '' && !pattern.includes('*');
-  return isName || pattern === '*' ? null : "it takes a user's whole name, or '*' for every user";
+  return isName || pattern === '*' ? null : "expected a full user name, or '*' for every user";
 }
 
 function readValue(where: string, isSize: boolean, value: unknown): number {
@@ -103,7 +103,7 @@ function readValue(where: string, isSize: boolean, value: unknown): number {
   const number = isSize ? readSizeBytes(text) : readWhole(text);
   if (number !== undefined && number >= 0) return number;
   const amount = isSize ? 'a size such as 100MiB' : 'a whole number such as 500';
-  throw new ConfigError(`${where}: ${quoted(value ?? '')} is not what it takes: ${amount}, or unlimited`);
+  throw new ConfigError(invalidValue(where, quoted(value ?? ''), `${amount}, or unlimited`));
 }
 
 /** The rules in force. The file is polled: file events miss a replaced link, which is how Kubernetes updates it. */

@@ -37,10 +37,9 @@ export function etcdApiListeners(values: EtcdApiValues): readonly EtcdApiListene
     const isPagesOnly = isForHttp && !values['enable-grpc-gateway'];
     if (!isSecure && !isPagesOnly && !isLocal(url) && !values['insecure-listen']) {
       throw new ConfigError(
-        `--${listenFlag(isForHttp)}: ${url} has no TLS and is not on loopback: ` +
-          'whoever reaches it could read and write. ' +
-          `Give https:// with --cert-file and --key-file, or http://127.0.0.1:${listenAddressOf(url).port}, or ` +
-          '--insecure-listen where only those reach it who may',
+        `--${listenFlag(isForHttp)}: ${url} has no TLS and is not a loopback address, so anyone who ` +
+          `reaches it could read and write. Use https:// with --cert-file and --key-file, or ` +
+          `http://127.0.0.1:${listenAddressOf(url).port}. On a trusted network, add --insecure-listen`,
       );
     }
     return {
@@ -91,13 +90,12 @@ export function advertisedUrls(values: EtcdApiValues): readonly string[] {
   if (wrong === undefined) return urls;
   if (given === undefined) {
     throw new ConfigError(
-      `--advertise-client-urls is missing: no client can dial ${wrong} of --listen-client-urls, and that is what the ` +
-        `member list would tell it. Give the URL by which clients reach this node, such as ${withHost(wrong)}`,
+      `--advertise-client-urls is required, because clients cannot connect to ${wrong} of --listen-client-urls: ` +
+        `set it to the URL they should use, such as ${withHost(wrong)}`,
     );
   }
   throw new ConfigError(
-    `--advertise-client-urls: no client can dial ${wrong}: it takes the URL by which clients reach this node, such ` +
-      `as ${withHost(wrong)}`,
+    `--advertise-client-urls: clients cannot connect to ${wrong}: use a URL such as ${withHost(wrong)}`,
   );
 }
 
@@ -131,18 +129,16 @@ function listenerTls(values: EtcdApiValues): ListenerTls | null {
     const flag = TLS_FLAGS.find((each) => values[each]);
     if (flag === undefined) return null;
     const what = urls.length === 0 ? 'without --listen-client-urls' : `for ${urls.join(',')}`;
-    throw new ConfigError(`--${flag} means nothing ${what}: give --listen-client-urls that begin with https://`);
+    throw new ConfigError(`--${flag} has no effect ${what}: use an https:// URL in --listen-client-urls`);
   }
   if (certFile === undefined || keyFile === undefined) {
     const missing = certFile === undefined ? '--cert-file' : '--key-file';
     const source = LISTEN_FLAGS.find((each) => values[each]?.includes(secure));
-    throw new ConfigError(`--${source}: ${secure} takes --cert-file and --key-file: ${missing} is missing`);
+    throw new ConfigError(`--${source}: ${secure} needs --cert-file and --key-file: ${missing} is missing`);
   }
   const check = CLIENT_CHECK_FLAGS.find((each) => values[each]);
   if (check !== undefined && caFile === undefined) {
-    throw new ConfigError(
-      `--${check} takes --trusted-ca-file, the authority that signed the certificates of clients: give it`,
-    );
+    throw new ConfigError(`--${check} needs --trusted-ca-file, the CA that signed the client certificates`);
   }
   const allowed = { commonNames: values['client-cert-allowed-cn'], hosts: values['client-cert-allowed-hostname'] };
   return readTlsFiles({

@@ -6,6 +6,7 @@ import { type Kind, listOf, memberName, oneOf, yesOrNo } from '../config/flag-ty
 import { bare } from '../config/spellings.js';
 
 const peerUrl: Kind<string> = {
+  placeholder: 'url',
   takes: 'a URL with a port and no path, such as http://n4:2380',
   secret: (text) => text.includes('@'),
   read: (text) => [tidyPeerUrl(bare(text))].find(isPeerUrl),
@@ -13,9 +14,8 @@ const peerUrl: Kind<string> = {
 
 /** etcd's form. A name stands once for each of its URLs. */
 const namedUrls: Kind<ReadonlyMap<string, readonly string[]>> = {
-  takes:
-    `up to ${limits.members_max} members such as n1=https://a:2380,n2=https://b:2380; ` +
-    `a name is ${memberName.takes}`,
+  placeholder: 'name=url,...',
+  takes: `up to ${limits.members_max} members such as n1=https://a:2380, with commas; a name is ${memberName.takes}`,
   secret: (text) => text.includes('@'),
   read: (text) => {
     const members = new Map<string, readonly string[]>();
@@ -35,28 +35,19 @@ const namedUrls: Kind<ReadonlyMap<string, readonly string[]>> = {
 };
 
 export const memberOptions = {
-  'initial-cluster': {
-    help: 'the founding members with their peer URLs, in place of --initial-members; to join, running ones',
-    kind: namedUrls,
-  },
+  'initial-cluster': { help: 'Founding members with their peer URLs; when joining, running members', kind: namedUrls },
   'initial-members': {
-    help: 'names of all founding members (default: only this node)',
+    help: 'Names of all founding members (default: only this node)',
     kind: listOf(memberName, limits.members_max),
   },
-  join: {
-    help: 'with an empty data directory, join the running cluster and become a voter',
-    kind: yesOrNo,
-    preset: false,
-  },
+  join: { help: 'Join a running cluster as a voter (needs an empty data directory)', kind: yesOrNo, preset: false },
   'initial-cluster-state': {
-    help: 'existing: never found a cluster; wait for `member add` or `member replace`, unless --join is given',
+    help: 'With existing, never create a cluster, only join one',
     kind: oneOf('new', 'existing'),
     preset: 'new',
   },
   'initial-advertise-peer-urls': {
-    help:
-      'peer URLs that this node is listed with, or was announced with by `member add` ' +
-      '(default: its own in --initial-cluster)',
+    help: 'Where other members reach this node (default: its URLs in --initial-cluster)',
     kind: listOf(peerUrl, limits.client_urls_max),
   },
 } satisfies Options;
@@ -69,14 +60,14 @@ export function firstMembers(name: string, values: Values<typeof memberOptions>)
   if (values['initial-cluster-state'] === 'existing') return [];
   const listed = values['initial-cluster'];
   if (listed !== undefined && values['initial-members'] !== undefined) {
-    throw new ConfigError('--initial-cluster and --initial-members both name the first members: give one of the two');
+    throw new ConfigError('--initial-cluster and --initial-members both list the founding members: use only one');
   }
   const members = (listed && [...listed.keys()]) ?? values['initial-members'] ?? (values.join ? [] : [name]);
   if (members.includes(name)) return members;
   if (values.join) return [];
   throw new ConfigError(
     `--initial-${listed ? 'cluster' : 'members'}: ${JSON.stringify(members.join(','))} ` +
-      `does not name this node: it takes all first members, ${name} among them`,
+      `does not include this node: list all founding members, including ${name}, or add --join`,
   );
 }
 

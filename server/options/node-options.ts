@@ -1,7 +1,7 @@
 /** A node's flags, with etcd's names where the meaning is etcd's, and the settings derived from them. */
 import type { NodeSettings } from '../../actors/ports.js';
 import { limits } from '../../common/limits.js';
-import { ConfigError, required } from '../config/config.js';
+import { ConfigError, invalidValue, required } from '../config/config.js';
 import type { Options, Values } from '../config/config.js';
 import {
   anyText,
@@ -14,6 +14,7 @@ import {
   oneOf,
   path,
   secretText,
+  shownAs,
   serverUrl,
   size,
   textSuchAs,
@@ -35,138 +36,122 @@ const MiB = 1024 * 1024;
 
 /** Credentials and TLS for NATS. */
 export const natsOptions = {
-  'nats-user': { help: 'user name for NATS', kind: anyText },
-  'nats-password': { help: 'password for NATS', kind: secretText },
-  'nats-token': { help: 'token for NATS', kind: secretText },
-  'nats-nkey': { help: 'file with the nkey seed for NATS', kind: path },
-  'nats-creds': { help: 'credentials file for NATS', kind: path },
-  cacert: { help: "CA file to verify the NATS servers' certificates", kind: path },
-  cert: { help: 'client certificate file for NATS', kind: path },
-  key: { help: 'private key file of --cert', kind: path },
+  'nats-user': { help: 'NATS user name', kind: anyText },
+  'nats-password': { help: 'NATS password', kind: secretText },
+  'nats-token': { help: 'NATS token', kind: shownAs('token', secretText) },
+  'nats-nkey': { help: 'NATS nkey seed file', kind: path },
+  'nats-creds': { help: 'NATS credentials file', kind: path },
+  cacert: { help: 'CA file for verifying NATS servers', kind: path },
+  cert: { help: 'Client certificate for NATS', kind: path },
+  key: { help: 'Private key for --cert', kind: path },
 } satisfies Options;
 
 /** For commands that connect to NATS as clients, not as members. */
 export const inboxOptions = {
-  'inbox-prefix': { help: 'prefix of the reply subjects', kind: anyText, preset: '_INBOX' },
+  'inbox-prefix': { help: 'Prefix of reply subjects', kind: shownAs('prefix', anyText), preset: '_INBOX' },
 } satisfies Options;
 
 /** Flags that are the same for every node of a cluster; `quorate up` takes them too and forwards them. */
 export const clusterOptions = {
   'cluster-name': {
-    help: 'name of the cluster: the first token of its subjects',
+    help: 'Cluster name, which prefixes its NATS subjects',
     kind: token(limits.name_length_max),
     preset: 'quorate',
   },
-  servers: { help: 'addresses of all NATS servers', kind: listOf(serverUrl, 32), preset: ['nats://127.0.0.1:4222'] },
-  'heartbeat-interval': { help: 'milliseconds between heartbeats', kind: milliseconds(10, 10_000), preset: 100 },
+  servers: { help: 'NATS servers, comma-separated', kind: listOf(serverUrl, 32), preset: ['nats://127.0.0.1:4222'] },
+  'heartbeat-interval': { help: "Time between the leader's heartbeats", kind: milliseconds(10, 10_000), preset: 100 },
   'election-timeout': {
-    help: 'milliseconds without a leader before an election',
+    help: 'Time without a leader before an election starts',
     kind: milliseconds(50, 50_000),
     preset: 1000,
   },
   'quota-backend-bytes': {
-    help: 'size of the state at which puts are refused; 0: 2 GiB, below 0: no quota',
+    help: 'Storage quota; -1 disables it (default: 0, meaning 2GiB)',
     kind: size(-1, Number.MAX_SAFE_INTEGER),
     preset: 0,
   },
-  'limits-file': {
-    help: 'YAML file with limits by prefix and user; changes need no restart (docs/reference/limits-file.md)',
-    kind: path,
-  },
+  'limits-file': { help: 'YAML file of limits per prefix and user, reloaded on change', kind: path },
   'max-request-bytes': {
-    help: 'maximum size of a request',
+    help: 'Largest request accepted',
     kind: size(1024, 32 * MiB),
     preset: limits.request_bytes_max,
   },
   'max-txn-ops': {
-    help: 'operations allowed in a transaction',
+    help: 'Most operations in one transaction',
     kind: wholeNumber(1, 10_000),
     preset: limits.txn_ops_max,
   },
   'max-learners': {
-    help: 'members that may be added as learners; nodes that are joining as voters do not count',
+    help: 'Most learners, not counting nodes joining as voters',
     kind: wholeNumber(0, limits.members_max - 1),
     preset: 1,
   },
   'snapshot-count': {
-    help: 'number of entries at which the log is trimmed',
+    help: 'Trim the Raft log at this many entries',
     kind: wholeNumber(10, 10_000_000, 'entries'),
     preset: limits.log_entries_before_trim,
   },
   'min-lease-ttl': {
-    help: 'shorter TTLs are raised to this (default: 1.5 election timeouts, rounded up to a second)',
+    help: 'Raise shorter lease TTLs to this (default: 1.5 election timeouts, rounded up to a second)',
     kind: duration,
   },
   ...authOptions,
   'auto-compaction-mode': {
-    help: 'keep history by age or count',
+    help: 'Keep history by age or by revision count',
     kind: oneOf('periodic', 'revision'),
     preset: 'periodic',
   },
   'auto-compaction-retention': {
-    help: 'history to keep: a duration (hours without unit) or a number of revisions; 0: off',
-    kind: textSuchAs('90m, 12h or 10000'),
+    help: 'History to keep, as a duration, hours or revisions; 0 keeps all',
+    kind: textSuchAs('amount', 'a duration such as 90m, or a number of hours or revisions'),
     preset: '0',
   },
   'watch-progress-notify-interval': {
-    help: 'idle time before a progress notification, for a watcher that requested them',
-    kind: textSuchAs('a duration such as 10m or 30s'),
+    help: 'Time between progress notifications to idle watchers',
+    kind: textSuchAs('duration', 'a duration such as 10m or 30s'),
     preset: '10m',
   },
   'corrupt-check-time': {
-    help: 'how often the members compare their states; 0: never',
-    kind: textSuchAs('a duration such as 12h or 30m, or 0'),
+    help: 'How often members compare their data; 0 disables it',
+    kind: textSuchAs('duration', 'a duration such as 12h or 30m, or 0'),
     preset: '12h',
   },
   ...backupOptions,
-  'event-feed': {
-    help: 'the leader publishes every event on CLUSTER.events.KEY for any subscriber (docs/event-feed.md)',
-    kind: yesOrNo,
-    preset: false,
-  },
-  drill: {
-    help: 'allow fault injection, to see how the cluster reacts; not for production',
-    kind: yesOrNo,
-    preset: false,
-  },
-  'rocksdb-package': {
-    help: 'npm package of RocksDB: rocksdb, or @harperfast/rocksdb-js (default: the first of them that loads)',
-    kind: oneOf('rocksdb', 'rocksdb-js'),
-  },
+  'event-feed': { help: 'Publish every change on CLUSTER.events.KEY, to any subscriber', kind: yesOrNo, preset: false },
+  drill: { help: 'Allow fault injection; not for production', kind: yesOrNo, preset: false },
+  'rocksdb-package': { help: 'RocksDB binding (default: the first that loads)', kind: oneOf('rocksdb', 'rocksdb-js') },
   ...natsOptions,
   'log-format': {
-    help: "etcd is JSON with etcd's ts and caller too (default: console on a terminal, else json)",
+    help: "Log format; etcd is JSON with etcd's fields (default: console on a terminal, otherwise json)",
     kind: oneOf('json', 'console', 'etcd'),
   },
-  'log-level': { help: 'lowest level that is logged', kind: oneOf('debug', 'info', 'warn', 'error'), preset: 'info' },
+  'log-level': { help: 'Lowest level to log', kind: oneOf('debug', 'info', 'warn', 'error'), preset: 'info' },
 } satisfies Options;
 
 export const serveOptions = {
-  name: { help: 'name of this node', kind: memberName },
+  name: { help: 'Name of this node (required)', kind: memberName },
   ...memberOptions,
   'force-new-cluster': {
-    help: 'after the permanent loss of a majority, make a new cluster of this member (docs/disaster-recovery.md)',
-    kind: { ...textSuchAs("the old cluster's id, which the node prints if it is left out"), alone: 'true' },
+    help: 'Recover from a permanently lost majority by dropping all other members of this cluster ID',
+    kind: { ...textSuchAs('id', "the old cluster's ID; leave it out, and the node prints it"), alone: 'true' },
   },
-  'data-dir': { help: 'data directory of this node (default: NAME.quorate)', kind: path },
-  'peer-key-file': { help: 'file with the secret that members share', kind: path },
+  'data-dir': { help: 'Where this node stores its data (default: NAME.quorate)', kind: path },
+  'peer-key-file': { help: 'Shared secret that authenticates members to each other', kind: path },
   'listen-metrics-urls': {
-    help:
-      'URLs at which to serve /metrics, /health, /livez, /readyz and /version; ' +
-      'https:// uses --cert-file (default: none)',
+    help: 'Where to serve /metrics and health checks; https:// uses --cert-file',
     kind: listOf(nodeUrl(listenUrl), 32),
   },
-  'log-outputs': { help: 'where to log: stderr, stdout or files (default: stderr)', kind: listOf(path, 8) },
+  'log-outputs': { help: 'Log to stderr, stdout or files (default: stderr)', kind: listOf(path, 8) },
   ...ownNatsOptions,
   ...etcdApiOptions,
-  'auto-tls': { help: 'without --cert-file, make a self-signed certificate for clients', kind: yesOrNo, preset: false },
+  'auto-tls': { help: 'Generate a self-signed certificate if --cert-file is not set', kind: yesOrNo, preset: false },
   'self-signed-cert-validity': {
-    help: 'years for which a new certificate of --auto-tls is valid',
-    kind: wholeNumber(1, 1000),
+    help: 'Lifetime of a certificate from --auto-tls',
+    kind: wholeNumber(1, 1000, 'years'),
     preset: 1,
   },
   ...clusterOptions,
-  'config-file': { help: 'YAML file with flags as keys', kind: path },
+  'config-file': { help: 'YAML file of settings, with flag names as keys', kind: path },
 } satisfies Options;
 export type ServeValues = Values<typeof serveOptions>;
 
@@ -213,8 +198,7 @@ function forcedCluster(text = 'false'): Pick<NodeSettings, 'force_new_cluster'> 
 function protocolTime(heartbeat_ms: number, election_ms: number) {
   if (election_ms < 5 * heartbeat_ms) {
     throw new ConfigError(
-      `--election-timeout: ${election_ms} is not what it takes: at least 5 times --heartbeat-interval ` +
-        `(${heartbeat_ms} ms)`,
+      `--election-timeout: ${election_ms} ms must be at least 5 times --heartbeat-interval (${heartbeat_ms} ms)`,
     );
   }
   const heartbeat_ticks = limits.heartbeat_ticks;
@@ -225,18 +209,14 @@ function protocolTime(heartbeat_ms: number, election_ms: number) {
 function readProgress(text: string): number {
   const interval_ms = readDurationMs(text);
   if (interval_ms !== undefined && interval_ms >= limits.watch_progress_ms_min) return interval_ms;
-  throw new ConfigError(
-    `--watch-progress-notify-interval: ${JSON.stringify(text)} is not what it takes: a duration such as 10m or 30s, ` +
-      `at least ${limits.watch_progress_ms_min}ms`,
-  );
+  const expected = `a duration such as 10m or 30s, at least ${limits.watch_progress_ms_min}ms`;
+  throw new ConfigError(invalidValue('--watch-progress-notify-interval', JSON.stringify(text), expected));
 }
 
 function readHashCheck(text: string): number {
   const rest_ms = text === '0' ? 0 : readDurationMs(text);
   if (rest_ms !== undefined) return rest_ms;
-  throw new ConfigError(
-    `--corrupt-check-time: ${JSON.stringify(text)} is not what it takes: a duration such as 12h or 30m, or 0`,
-  );
+  throw new ConfigError(invalidValue('--corrupt-check-time', JSON.stringify(text), 'a duration such as 12h, or 0'));
 }
 
 function readAutoCompaction(mode: 'periodic' | 'revision', text: string): NodeSettings['auto_compaction'] {
@@ -248,7 +228,5 @@ function readAutoCompaction(mode: 'periodic' | 'revision', text: string): NodeSe
   if (mode === 'periodic' && retention_ms === 0) return { mode: 'off' };
   if (mode === 'periodic' && retention_ms !== undefined) return { mode, retention_ms };
   const takes = mode === 'periodic' ? 'a duration such as 90m or 12h, or a number of hours' : 'a number of revisions';
-  throw new ConfigError(
-    `--auto-compaction-retention: ${JSON.stringify(text)} is not what it takes: ${takes}, or 0 for off`,
-  );
+  throw new ConfigError(invalidValue('--auto-compaction-retention', JSON.stringify(text), `${takes}, or 0 for off`));
 }

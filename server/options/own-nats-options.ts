@@ -12,6 +12,7 @@ import { type TlsProtocol, tlsProtocol } from '../tls/protocol.js';
 import { isLoopback, isUnspecified } from '../../common/base/hosts.js';
 
 const urlOf = (schemes: string, example: string): Kind<string> => ({
+  placeholder: 'url',
   takes: `a URL with a port and no path, such as ${example}`,
   secret: (text) => text.includes('@'),
   read: (text) => {
@@ -22,23 +23,23 @@ const urlOf = (schemes: string, example: string): Kind<string> => ({
 
 export const ownNatsOptions = {
   'listen-peer-urls': {
-    help: "run a NATS server of this node's own, which the other members' servers reach here (docs/own-nats.md)",
+    help: 'Run a built-in NATS server, and listen here for other members',
     kind: listOf(urlOf('https?', 'https://0.0.0.0:2380'), limits.client_urls_max),
   },
   'listen-nats-urls': {
-    help: "where other machines' NATS clients reach the node's server; tls:// uses --cert-file (default: nowhere)",
+    help: 'Where to accept remote NATS clients; tls:// uses --cert-file',
     kind: urlOf('nats|tls', 'tls://0.0.0.0:4222'),
   },
-  'peer-cert-file': { help: 'certificate for the peer URLs (default: one made from the peer key)', kind: path },
-  'peer-cert-key-file': { help: 'private key file of --peer-cert-file', kind: path },
-  'peer-trusted-ca-file': { help: "CA file to verify the other members' --peer-cert-file", kind: path },
+  'peer-cert-file': { help: 'Certificate for peer connections (default: generated from the peer key)', kind: path },
+  'peer-cert-key-file': { help: 'Private key for --peer-cert-file', kind: path },
+  'peer-trusted-ca-file': { help: 'CA file for verifying other members', kind: path },
   'auto-peer-key': {
-    help: 'without --peer-key-file, the members draw a peer key and pass it on over their peer URLs',
+    help: 'Generate a peer key and share it over the peer URLs, if --peer-key-file is not set',
     kind: yesOrNo,
     preset: false,
   },
   'nats-server-path': {
-    help: 'the program nats-server (default: that of the package quorate-nats, else on PATH)',
+    help: 'The nats-server binary (default: from the package quorate-nats, or else PATH)',
     kind: path,
   },
 } satisfies Options;
@@ -92,12 +93,12 @@ export function planOwnNats(
   if (urls === undefined) {
     const needless = OWN_ONLY.find((flag) => values[flag]);
     if (needless === undefined) return null;
-    throw new ConfigError(`--${needless} is for a node with a NATS server of its own: give --listen-peer-urls too`);
+    throw new ConfigError(`--${needless} needs the built-in NATS server: add --listen-peer-urls`);
   }
   const outside = hasServers ? 'servers' : OUTSIDE_ONLY.find((flag) => values[flag] !== undefined);
   if (outside !== undefined) {
     throw new ConfigError(
-      `--${outside} is for outside NATS servers, and --listen-peer-urls starts the node's own: give one of the two`,
+      `--${outside} is for external NATS servers, but --listen-peer-urls starts the built-in one: use only one`,
     );
   }
   if (values['peer-key-file'] === undefined && !values['auto-peer-key']) {
@@ -133,7 +134,7 @@ export const isRoutable = (url: string): boolean => /^https?:\/\/[\w.:[\]-]+$/.t
 
 function requireRoutable(url: string): void {
   if (isRoutable(url)) return;
-  throw new ConfigError(`the peer URL ${JSON.stringify(url)} cannot be dialled: it takes one such as https://n1:2380`);
+  throw new ConfigError(`invalid peer URL ${JSON.stringify(url)}: expected one such as https://n1:2380`);
 }
 
 function routeTls(values: ServeValues): Pick<OwnNatsPlan, 'routeTls' | 'routeTlsRead'> {
@@ -145,7 +146,7 @@ function routeTls(values: ServeValues): Pick<OwnNatsPlan, 'routeTls' | 'routeTls
   const missing = PEER_TLS_FLAGS.filter((flag) => values[flag] === undefined);
   if (missing.length === PEER_TLS_FLAGS.length) return { routeTls: null, routeTlsRead: null };
   throw new ConfigError(
-    `--${missing.join(' and --')} must be given too: members verify each other with a certificate, its key and the CA`,
+    `--${missing.join(' and --')} must be set too: peer TLS needs a certificate, its key and the CA`,
   );
 }
 
@@ -162,7 +163,6 @@ function clientListener(values: ServeValues): OwnNatsPlan['clients'] {
   }
   if (isLoopback(address.host) || values['insecure-listen']) return { ...address, tls: null };
   throw new ConfigError(
-    `--listen-nats-urls: other machines reach ${url}, and passwords would travel unencrypted: ` +
-      'give a tls:// URL, or --insecure-listen',
+    `--listen-nats-urls: ${url} would expose passwords on the network: use tls://, or add --insecure-listen`,
   );
 }

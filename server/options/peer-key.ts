@@ -53,7 +53,7 @@ function readSecret(file: string): string {
   }
   if (content.length >= shortest) return content;
   throw new ConfigError(
-    `--peer-key-file: ${file} holds ${content.length} characters: it takes at least ${shortest}, ` +
-      'for example from: openssl rand -hex 32',
+    `--peer-key-file: the key in ${file} is too short (${content.length} characters, minimum ${shortest}). ` +
+      'Generate one with: openssl rand -hex 32',
   );
 }

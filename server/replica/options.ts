@@ -7,6 +7,7 @@ import { serveOptions } from '../options/node-options.js';
 const PREFIXES_MAX = 64;
 
 const prefixes: Kind<readonly string[]> = {
+  placeholder: 'prefix',
   takes: `1 to ${PREFIXES_MAX} prefixes, in several flags or separated by commas (write \\, for a comma in a prefix)`,
   repeats: true,
   read: (text) => {
@@ -16,28 +17,27 @@ const prefixes: Kind<readonly string[]> = {
 };
 
 export const replicaOptions = {
-  name: { help: 'name of this replica', kind: memberName },
-  'data-dir': { help: 'data directory of this replica (default: NAME.quorate)', kind: path },
-  prefix: { help: 'keys to keep (default: all)', kind: prefixes },
+  name: { help: 'Name of this replica (required)', kind: memberName },
+  'data-dir': { help: 'Where this replica stores its data (default: NAME.quorate)', kind: path },
+  prefix: { help: 'Key prefix to replicate; repeat for several (default: all keys)', kind: prefixes },
   'stale-reads': {
-    help:
-      'while cut off, answer linearizable reads from a copy up to this age; ' +
-      'they are then not linearizable (default: refuse them)',
+    help: 'While disconnected, answer linearizable reads with stale data up to this age (default: refuse them)',
     kind: duration,
   },
-  user: { help: 'user that copies the prefixes, if the cluster has auth enabled', kind: anyText },
-  'password-file': { help: 'file with the password of --user', kind: path },
+  user: { help: 'User to replicate as, if authentication is enabled', kind: anyText },
+  'password-file': { help: 'File with the password for --user', kind: path },
   'allow-anonymous-reads': {
-    help: 'run although the cluster has auth enabled: whoever reaches this replica reads its prefixes',
+    help: 'Run even if authentication is enabled; anyone who reaches the replica can read its keys',
     kind: yesOrNo,
     preset: false,
   },
   'listen-metrics-urls': serveOptions['listen-metrics-urls'],
   'rocksdb-package': serveOptions['rocksdb-package'],
   ...gatewayOptions,
+  'listen-client-urls': { ...gatewayOptions['listen-client-urls'], help: serveOptions['listen-client-urls'].help },
   'advertise-client-urls': {
     ...gatewayOptions['advertise-client-urls'],
-    help: 'where etcd clients reach this replica: its member list has only these URLs (default: --listen-client-urls)',
+    help: "URLs to show in this replica's member list (default: --listen-client-urls)",
   },
 } satisfies Options;
 

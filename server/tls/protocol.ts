@@ -27,6 +27,7 @@ const OF_TLS_13 = /^TLS_(AES_128_GCM_SHA256|AES_256_GCM_SHA384|CHACHA20_POLY1305
 const BROKEN = /^TLS_(RSA|ECDHE_RSA|ECDHE_ECDSA)_WITH_(RC4_128|3DES_EDE_CBC)_SHA$/;
 
 const suite: Kind<string> = {
+  placeholder: 'name',
   takes: 'a cipher suite such as TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256',
   read: (text) => {
     const name = bare(text).replace(/POLY1305$/, '$&_SHA256');
@@ -35,14 +36,15 @@ const suite: Kind<string> = {
 };
 
 const version: Kind<'TLS1.2' | 'TLS1.3'> = {
+  placeholder: 'TLS1.2|TLS1.3',
   takes: 'TLS1.2 or TLS1.3',
   read: (text) => (['TLS1.2', 'TLS1.3'] as const).find((each) => each === bare(text).toUpperCase()),
 };
 
 export const tlsProtocolOptions = {
-  'cipher-suites': { help: 'the only cipher suites that listeners take with TLS 1.2', kind: listOf(suite, 64, true) },
-  'tls-min-version': { help: 'lowest TLS version that listeners take (default: TLS1.2)', kind: version },
-  'tls-max-version': { help: 'highest TLS version that listeners take (default: TLS1.3)', kind: version },
+  'cipher-suites': { help: 'Cipher suites to allow with TLS 1.2', kind: listOf(suite, 64, true) },
+  'tls-min-version': { help: 'Oldest TLS version to accept (default: TLS1.2)', kind: version },
+  'tls-max-version': { help: 'Newest TLS version to accept (default: TLS1.3)', kind: version },
 } satisfies Options;
 
 export interface TlsProtocol {
@@ -58,13 +60,13 @@ export function tlsProtocol(values: Values<typeof tlsProtocolOptions>): TlsProto
   const hasTls13 = values['tls-max-version'] !== 'TLS1.2';
   if (!hasTls12 && listed !== undefined) {
     throw new ConfigError(
-      '--cipher-suites limits only TLS 1.2, which --tls-min-version TLS1.3 turns off: leave one out',
+      '--cipher-suites applies only to TLS 1.2, which --tls-min-version TLS1.3 disables: remove one',
     );
   }
   const suites = hasTls12 ? listed?.filter((name) => OPENSSL_NAMES.has(name)) : [];
   if (hasTls13 || suites?.length !== 0) return { suites, hasTls13 };
   const other = hasTls12 ? '--cipher-suites has no usable suite for it' : '--tls-min-version is TLS1.3';
-  throw new ConfigError(`--tls-max-version is TLS1.2, and ${other}, so no client could connect: leave one out`);
+  throw new ConfigError(`--tls-max-version is TLS1.2, and ${other}, so no client could connect: remove one`);
 }
 
 export function protocolSettings({ suites, hasTls13 }: TlsProtocol): SecureContextOptions {

@@ -24,7 +24,7 @@ function valuesIn(outer: Pick<DerValue, 'content'> | undefined): DerValue[] {
     const size = rest.readUInt8(1);
     const start = size < 0x80 ? 2 : 2 + size - 0x80;
     const end = start + (size < 0x80 ? size : rest.readUIntBE(2, start - 2));
-    if (end > rest.length) throw new Error('it is cut short');
+    if (end > rest.length) throw new Error('the data is truncated');
     values.push({ tag: rest.readUInt8(0), content: rest.subarray(start, end) });
     rest = rest.subarray(end);
   }
@@ -54,10 +54,10 @@ export function certificateId(content: Buffer): string {
 export function revokedIn(file: Buffer): readonly string[] {
   const blocks = [...file.toString().matchAll(PEM_LIST)].map(([, base64 = '']) => Buffer.from(base64, 'base64'));
   const content = blocks.length > 0 ? Buffer.concat(blocks) : file;
-  if (content[0] !== SEQUENCE) throw new Error('it holds no list');
+  if (content[0] !== SEQUENCE) throw new Error('no list found');
   return valuesIn({ content }).flatMap((list) => {
     const [, issuer, issued, ...rest] = signedFields(list).filter(({ tag }) => tag !== INTEGER);
-    if (!TIMES.includes(issued?.tag ?? 0)) throw new Error('it holds no list');
+    if (!TIMES.includes(issued?.tag ?? 0)) throw new Error('no list found');
     const name = nameOf(issuer);
     const entries = rest.filter(({ tag }) => tag === SEQUENCE).flatMap(valuesIn);
     return entries.map((entry) => idOf(name, valuesIn(entry)[0]));

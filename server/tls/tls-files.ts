@@ -46,9 +46,7 @@ export function readTlsFiles(settings: TlsSettings): ListenerTls {
   try {
     createSecureContext({ cert, key });
   } catch (error) {
-    throw new ConfigError(
-      `--${keyFlag}: "${keyFile}" is not the key of --${certFlag} "${certFile}": ${errorText(error)}`,
-    );
+    throw new ConfigError(`--${keyFlag}: "${keyFile}" does not match --${certFlag} "${certFile}": ${errorText(error)}`);
   }
   return { settings, cert, key, clientCa, revoked: crlFile === undefined ? [] : readRevoked(crlFile) };
 }
@@ -75,14 +73,14 @@ function readPem(flag: string, file: string, check: (pem: Buffer) => void): Buff
   try {
     check(pem);
   } catch (error) {
-    throw new ConfigError(`--${flag}: "${file}" is not what it takes, a file in PEM: ${errorText(error)}`);
+    throw new ConfigError(`--${flag}: "${file}" is not a usable PEM file: ${errorText(error)}`);
   }
   return pem;
 }
 
 /** Node.js accepts a file without any certificate, and would then reject every client. */
 function checkCa(pem: Buffer): void {
-  if (parsed(pem.toString()) === undefined) throw new Error('it holds no certificate');
+  if (parsed(pem.toString()) === undefined) throw new Error('no certificate found');
 }
 
 export function tlsOptions({ settings, cert, key, clientCa, revoked }: ListenerTls): ServerTls {

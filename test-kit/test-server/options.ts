@@ -8,22 +8,19 @@ import { SEED_MAX } from '../testing/seed.js';
 const port = wholeNumber(0, 65_535);
 
 export const testServerOptions = {
-  port: { help: 'port of the etcd API; 0: any', kind: port, preset: 0 },
-  'control-port': { help: 'port of the requests that move the time and order faults; 0: any', kind: port, preset: 0 },
-  members: { help: 'how many members the cluster has', kind: wholeNumber(1, MEMBERS_MAX), preset: 3 },
-  seed: {
-    help: "seed of the cluster's choices (default: QUORATE_TEST_SEED, or random)",
-    kind: wholeNumber(0, SEED_MAX),
-  },
+  port: { help: 'Port of the etcd API; 0 picks a free port', kind: port, preset: 0 },
+  'control-port': { help: 'Port of the API that controls time and faults; 0 picks a free port', kind: port, preset: 0 },
+  members: { help: 'Number of members', kind: wholeNumber(1, MEMBERS_MAX), preset: 3 },
+  seed: { help: 'Random seed (default: QUORATE_TEST_SEED, or a new one)', kind: wholeNumber(0, SEED_MAX) },
   'stop-with-stdin': {
-    help: 'stop when standard input ends, as a pipe does with the test process',
+    help: 'Exit when standard input closes, so as not to outlive the test',
     kind: yesOrNo,
     preset: false,
   },
-  host: { help: 'where to listen', kind: host, preset: '127.0.0.1' },
-  'advertise-host': { help: 'the host in the URLs that clients are given (default: --host)', kind: host },
+  host: { help: 'Address to listen on', kind: host, preset: '127.0.0.1' },
+  'advertise-host': { help: 'Host in the URLs given to clients (default: --host)', kind: host },
   'insecure-listen': {
-    help: 'allow a --host that other machines reach; any client can read, write and control the server',
+    help: 'Allow a non-loopback --host; any client can read, write and control the server',
     kind: yesOrNo,
     preset: false,
   },
@@ -36,14 +33,14 @@ export function readOptions(given: Given): TestServerValues {
   const values = resolveOptions(testServerOptions, given);
   if (!isLoopback(values.host) && !values['insecure-listen']) {
     throw new ConfigError(
-      `--host: ${values.host} is not on loopback, and a test server has neither TLS nor passwords. ` +
-        'Give 127.0.0.1, or --insecure-listen on a network of its own',
+      `--host: ${values.host} is not a loopback address, and a test server has no TLS or passwords. ` +
+        'Use 127.0.0.1, or add --insecure-listen on an isolated network',
     );
   }
   const advertised = values['advertise-host'] ?? values.host;
   if (isUnspecified(advertised)) {
     throw new ConfigError(
-      `--advertise-host: no client can dial ${advertised}: give the name by which clients reach this server`,
+      `--advertise-host: clients cannot connect to ${advertised}: set it to the host name they should use`,
     );
   }
   return { ...values, 'advertise-host': advertised };

@@ -109,11 +109,11 @@ test('limits that cannot hold are refused', () => {
   const cases: readonly (readonly [Flags, RegExp])[] = [
     [{ 'cipher-suites': 'HIGH' }, /a cipher suite such as/],
     [{ ...ONLY_12, ...ONLY_13 }, /no client could connect/],
-    [{ ...CHACHA, ...ONLY_13 }, /limits only TLS 1.2/],
-    [{ 'client-cert-allowed-cn': 'a', 'trusted-ca-file': '' }, /takes --trusted-ca-file/],
-    [{ 'client-crl-file': file('empty', '') }, /holds no list/],
-    [{ 'client-crl-file': file('other', new X509Certificate(root.certificate).raw) }, /holds no list/],
-    [{ 'client-crl-file': file('short', root.revoke(server).subarray(0, -1)) }, /cut short/],
+    [{ ...CHACHA, ...ONLY_13 }, /applies only to TLS 1.2/],
+    [{ 'client-cert-allowed-cn': 'a', 'trusted-ca-file': '' }, /needs --trusted-ca-file/],
+    [{ 'client-crl-file': file('empty', '') }, /no list found/],
+    [{ 'client-crl-file': file('other', new X509Certificate(root.certificate).raw) }, /no list found/],
+    [{ 'client-crl-file': file('short', root.revoke(server).subarray(0, -1)) }, /truncated/],
   ];
   for (const [flags, error] of cases) assert.throws(() => etcdApiListeners(valuesOf(flags)), error);
 });

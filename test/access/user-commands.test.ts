@@ -83,7 +83,7 @@ test('users and roles, line by line', { skip: whatIsMissing() }, async (t) => {
   await etcdctl(line('user grant-role cert root'));
   const [theirs, own] = [await etcdctl(line('auth enable')), await ours(line('auth enable'))];
   assert.deepEqual(own.stdout, theirs.stdout);
-  assert.match(own.stderr, /everything: root, cert\nWarning: the NATS servers ask for no credentials/);
+  assert.match(own.stderr, /everything: root, cert\nWarning: the NATS servers require no credentials/);
   await compare(enabled, [], etcdctl, ours);
   // etcdctl 3.4 does not have this command.
   const status = await ours(line('--user root:secret auth status'));
@@ -91,7 +91,10 @@ test('users and roles, line by line', { skip: whatIsMissing() }, async (t) => {
 
   const health = await ours(line('--user bob:two endpoint health'));
   assert.match(health.stdout.toString(), /^n1 is healthy/);
-  assert.match((await ours(line('endpoint health'))).stderr, /user name is empty; while .* name a user with --user/);
+  assert.match(
+    (await ours(line('endpoint health'))).stderr,
+    /user name is empty; authentication is enabled: log in with --user/,
+  );
   assert.match((await ours(line('--user bob:two get key'))).stderr, /denied; quoratectl user get bob --detail shows/);
   const offered = await ours({
     words: ['__complete', 'zsh', 'quoratectl', '--user', 'root:secret', 'user', 'get', 'al'],

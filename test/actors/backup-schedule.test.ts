@@ -138,7 +138,7 @@ test('flags that would give no backups, or backups that are lost with the data, 
   assert.deepEqual(read({ 'backup-dir': '/data/n10' }), { directory: '/data/n10', interval_ms: 6 * HOUR_MS, keep: 8 });
   assert.throws(() => read({ 'backup-interval': '1h' }), /--backup-interval needs --backup-dir/);
   assert.throws(() => read({ 'backup-dir': 's3://bucket' }), /not a URL/);
-  assert.throws(() => read({ 'backup-dir': '/data/n1/old' }), /within the data directory/);
+  assert.throws(() => read({ 'backup-dir': '/data/n1/old' }), /inside the data directory/);
   assert.throws(() => read({ 'backup-dir': '/b', 'backup-interval': '6' }), /such as 30m/);
   assert.throws(() => read({ 'backup-dir': '/b', 'backup-keep': '0' }), /from 1 to/);
 });

@@ -42,6 +42,6 @@ test('fewer nodes than members run if they are a majority, those with data first
   assert.deepEqual(plan([wiped, member, member], 2).names, ['n2', 'n3']);
   assert.throws(
     () => plan([member, member, member], 1),
-    /1 is no majority of the 3 members .* member remove NAME` for n2, n3/,
+    /1 is not a majority of the 3 members .* member remove NAME` for n2, n3/,
   );
 });

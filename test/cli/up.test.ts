@@ -244,7 +244,7 @@ test('it ends where no node can be started', async () => {
   const hopeless = startUp('--data-dir', broken, '--nats-port', String(port), '--nodes', '1');
   ups.push(hopeless);
   const ended = ending(hopeless);
-  await hopeless.line(/^err n1 . quorate serve: --data-dir: ".*n1" is not a directory to write in/);
+  await hopeless.line(/^err n1 . quorate serve: --data-dir: ".*n1" is not a writable directory/);
   await hopeless.line(/err quorate up: n1 ended: exit code 2 .* It is not started again. Once the cause is mended/);
   await hopeless.line(/err quorate up: no node can be started: stopping/);
   assert.deepEqual(await ended, { code: 1, signal: null });

@@ -37,8 +37,8 @@ export const maskText = (text: string): string =>
     .replace(/127\.0\.0\.1:\d{5}/g, '127.0.0.1:#####')
     .replace(/\b\d+(\.\d+)?(ms|µs)\b/g, '#ms');
 
-/** The flags that a usage names differ by nature; that there is one does not. */
-const maskUsage = (text: string): string => text.replace(/^NAME:\n[\s\S]*$/, '[usage]\n');
+/** The help pages differ in all their words; whether one is printed does not. */
+const maskUsage = (text: string): string => text.replace(/^(NAME:\n|.*\n\nUsage: )[\s\S]*$/, '[usage]\n');
 
 /** etcdctl 3.4's client writes log lines beside its errors. */
 const withoutLog = (text: string): string => text.replace(/^\{"level":"warn".*\n/gm, '');

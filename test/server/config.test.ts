@@ -41,15 +41,18 @@ describe('a value comes from', () => {
 
 describe('a bad value is refused with the name of its flag, itself, and what would be right', () => {
   const cases: readonly (readonly [Given['flags'], RegExp])[] = [
-    [{ 'heartbeat-interval': 'soon' }, /--heartbeat-interval: "soon" .*whole number from 10 to 10000 \(ms\)/],
-    [{ 'heartbeat-interval': '100.5' }, /--heartbeat-interval: "100.5"/],
-    [{ 'election-timeout': '1' }, /--election-timeout: "1" .*from 50 to 50000/],
-    [{ 'cluster-name': 'a.b' }, /--cluster-name: "a.b" .*A-Z a-z 0-9 _ -/],
-    [{ name: 'a b' }, /--name: "a b"/],
-    [{ 'initial-members': 'n1,n1' }, /--initial-members: "n1,n1" .*different items/],
-    [{ servers: 'http://x' }, /--servers: "http:\/\/x" .*nats:\/\/127.0.0.1:4222/],
-    [{ 'auto-compaction-mode': 'never' }, /--auto-compaction-mode: "never" .*periodic, revision/],
-    [{ 'max-txn-ops': '0' }, /--max-txn-ops: "0"/],
+    [
+      { 'heartbeat-interval': 'soon' },
+      /--heartbeat-interval: invalid value "soon": .*whole number from 10 to 10000 \(ms\)/,
+    ],
+    [{ 'heartbeat-interval': '100.5' }, /--heartbeat-interval: invalid value "100.5"/],
+    [{ 'election-timeout': '1' }, /--election-timeout: invalid value "1": .*from 50 to 50000/],
+    [{ 'cluster-name': 'a.b' }, /--cluster-name: invalid value "a.b": .*A-Z a-z 0-9 _ -/],
+    [{ name: 'a b' }, /--name: invalid value "a b"/],
+    [{ 'initial-members': 'n1,n1' }, /--initial-members: invalid value "n1,n1": .*distinct/],
+    [{ servers: 'http://x' }, /--servers: invalid value "http:\/\/x": .*nats:\/\/127.0.0.1:4222/],
+    [{ 'auto-compaction-mode': 'never' }, /--auto-compaction-mode: invalid value "never": .*periodic, revision/],
+    [{ 'max-txn-ops': '0' }, /--max-txn-ops: invalid value "0"/],
   ];
   for (const [flags, text] of cases) {
     test(Object.entries(flags).flat().join(' '), () => {
@@ -63,20 +66,26 @@ describe('a bad value is refused with the name of its flag, itself, and what wou
   test('all that is wrong is reported at once, with where it comes from', () => {
     assert.throws(
       () => resolve({ 'max-txn-ops': 'x' }, { QUORATE_SNAPSHOT_COUNT: 'y' }),
-      /--max-txn-ops: "x"[^]*--snapshot-count \(from QUORATE_SNAPSHOT_COUNT\): "y"/,
+      /--max-txn-ops: invalid value "x"[^]*--snapshot-count \(from QUORATE_SNAPSHOT_COUNT\): invalid value "y"/,
     );
   });
 
   test('a secret is not repeated', () => {
-    assert.throws(() => resolve({ servers: 'http://u:SECRET@a' }), /^(?!.*SECRET).*--servers: the value given is not/);
+    assert.throws(
+      () => resolve({ servers: 'http://u:SECRET@a' }),
+      /^(?!.*SECRET).*--servers: invalid value \(hidden\)/,
+    );
   });
 
   test('a file with an unknown key, with bad YAML, or none', () => {
-    assert.throws(() => resolve({ 'config-file': file('heartbeat: 1') }), /unknown key "heartbeat"; known: name, /);
+    assert.throws(
+      () => resolve({ 'config-file': file('heartbeat: 1') }),
+      /unknown key "heartbeat"; valid keys: name, /,
+    );
     assert.throws(() => resolve({ 'config-file': file('constructor: 1') }), /unknown key "constructor"/);
-    assert.throws(() => resolve({ 'config-file': file('a: [') }), /--config-file: .* cannot be read/);
-    assert.throws(() => resolve({ 'config-file': file('- a') }), /--config-file: .*takes YAML/);
-    assert.throws(() => resolve({ 'config-file': join(directory, 'none') }), /--config-file: .*cannot be read/);
+    assert.throws(() => resolve({ 'config-file': file('a: [') }), /--config-file: cannot read .*invalid YAML/);
+    assert.throws(() => resolve({ 'config-file': file('- a') }), /--config-file: .*expected YAML/);
+    assert.throws(() => resolve({ 'config-file': join(directory, 'none') }), /--config-file: cannot read/);
   });
 });
 
@@ -134,10 +143,16 @@ describe('a value is understood as people write it', () => {
 
   test('what may mean two things is refused', () => {
     for (const text of ['10.000', '10,000', '1x', '1 2', 'ten']) {
-      assert.throws(() => resolve({ 'snapshot-count': text }), /--snapshot-count: ".*" is not what it takes: a whole/);
+      assert.throws(
+        () => resolve({ 'snapshot-count': text }),
+        /--snapshot-count: invalid value ".*": expected a whole/,
+      );
     }
     for (const text of ['90', '1.2.3s', '5 apples']) {
-      assert.throws(() => resolve({ 'min-lease-ttl': text }), /--min-lease-ttl: ".*" .* such as 500ms, 2s or 1m/);
+      assert.throws(
+        () => resolve({ 'min-lease-ttl': text }),
+        /--min-lease-ttl: invalid value ".*": .* such as 500ms, 2s or 1m/,
+      );
     }
   });
 
@@ -180,11 +195,11 @@ describe('the file is read as editors save it', () => {
 
   test('nothing in it is left out without a word', () => {
     const cases: readonly (readonly [string | Buffer, RegExp])[] = [
-      [Buffer.from(text, 'latin1'), /: nats-password: its value holds characters that are not UTF-8: save the file as/],
-      ['max-txn-ops: 5\nmax_txn_ops: 6\n', /: max-txn-ops is given twice, the second time as max_txn_ops/],
-      ['config-file: other.yaml\n', /: config-file: "other.yaml" would not be read: put its keys in this file/],
-      ['servers: [{ a: b }]\n', /: servers: takes one value, or a list of them/],
-      ['name=n1\n', /takes YAML of the form "flag: value"/],
+      [Buffer.from(text, 'latin1'), /: nats-password: the value is not valid UTF-8: save the file as/],
+      ['max-txn-ops: 5\nmax_txn_ops: 6\n', /: max-txn-ops is set twice, the second time as max_txn_ops/],
+      ['config-file: other.yaml\n', /: config-file: cannot include "other.yaml": move its keys into this file/],
+      ['servers: [{ a: b }]\n', /: servers: expected a single value or a list/],
+      ['name=n1\n', /expected YAML of the form "flag: value"/],
     ];
     for (const [content, text] of cases) assert.throws(() => resolve({ 'config-file': file(content) }), text);
   });
@@ -205,8 +220,11 @@ describe('settings', () => {
 
   test('a node is one of the first members', () => {
     assert.deepEqual(settings({}).initial_members, ['n1']);
-    assert.throws(() => settings({ 'initial-members': 'n2,n3' }), /--initial-members: "n2,n3" does not name this node/);
-    assert.throws(() => nodeSettings(resolve({})), /--name is missing.*QUORATE_NAME/);
+    assert.throws(
+      () => settings({ 'initial-members': 'n2,n3' }),
+      /--initial-members: "n2,n3" does not include this node/,
+    );
+    assert.throws(() => nodeSettings(resolve({})), /--name is required.*QUORATE_NAME/);
   });
 
   test('a quota of 0 is the preset one, and below 0 none', () => {
@@ -229,8 +247,14 @@ describe('settings', () => {
     assert.deepEqual(compaction('periodic', '1h30m'), { mode: 'periodic', retention_ms: 1.5 * hour_ms });
     assert.deepEqual(compaction('periodic', '0s'), { mode: 'off' });
     assert.deepEqual(compaction('revision', '1000'), { mode: 'revision', retention: 1000 });
-    assert.throws(() => compaction('revision', '1h'), /--auto-compaction-retention: "1h" .*a number of revisions/);
-    assert.throws(() => compaction('periodic', 'long'), /--auto-compaction-retention: "long" .*90m or 12h/);
+    assert.throws(
+      () => compaction('revision', '1h'),
+      /--auto-compaction-retention: invalid value "1h": .*a number of revisions/,
+    );
+    assert.throws(
+      () => compaction('periodic', 'long'),
+      /--auto-compaction-retention: invalid value "long": .*90m or 12h/,
+    );
   });
 });
 
@@ -239,5 +263,5 @@ test('a value that YAML would swallow is refused', () => {
     assert.throws(() => resolve({ 'config-file': file(`nats-token: ${value}\n`) }), /nats-token: .*put it in quotes/);
   }
   assert.throws(() => resolve({ 'config-file': file('<<: {client-cert-auth: true}\n') }), /unknown key "<<"/);
-  assert.throws(() => resolve({ 'config-file': file('servers: &a [*a]\n') }), /that it is part of/);
+  assert.throws(() => resolve({ 'config-file': file('servers: &a [*a]\n') }), /a value that contains it/);
 });

@@ -54,7 +54,7 @@ test('what would not be obeyed is refused', () => {
     ['prefixes: { /a/*: {} }', /a slash must follow/],
     ['users: { ann: { bytes: 1 } }', /keys have no owner/],
     ['users: { root: {} }', /do not apply to root/],
-    ['users: { team-*: {} }', /whole name/],
+    ['users: { team-*: {} }', /full user name/],
     ['users:\n  *: { watchers: 1 }', /in quotes/],
   ] as const)
     assert.throws(() => read(text), error, text);

@@ -62,7 +62,7 @@ describe('flags that are not usable are refused with their names', () => {
     ['no seed', { 'nats-nkey': nonsense }, /^--nats-nkey: what is given is no nkey seed of a user/],
     ['no credentials file', { 'nats-creds': none }, /^--nats-creds: ".*none" cannot be read/],
     ['no credentials', { 'nats-creds': nonsense }, /^--nats-creds: ".*nonsense" is no NATS credentials file/],
-    ['no authority', { cacert: nonsense }, /^--cacert: ".*nonsense" is not what it takes: a certificate in PEM form$/],
+    ['no authority', { cacert: nonsense }, /^--cacert: ".*nonsense" is not a certificate in PEM form$/],
     ['no file of an authority', { cacert: none }, /^--cacert: ".*none" cannot be read/],
     ['a certificate alone', { cert }, /^--key is missing: --cert is given, and they go together$/],
     ['a key alone', { key }, /^--cert is missing: --key is given/],
@@ -71,7 +71,7 @@ describe('flags that are not usable are refused with their names', () => {
       { cert, key: otherKey },
       /^--key: ".*other.key" is not the private key of --cert ".*one.pem"$/,
     ],
-    ['no key', { cert, key: nonsense }, /^--key: ".*nonsense" is not what it takes: a private key in PEM form/],
+    ['no key', { cert, key: nonsense }, /^--key: ".*nonsense" is not a private key in PEM form/],
   ];
   for (const [name, flags, text] of cases) {
     test(name, () => {
@@ -171,8 +171,8 @@ test('the same in code, by the names of the fields', async () => {
     [{ nkey: 'SUPERSECRET' }, /^quorate: nkey: (?!.*SUPERSECRET)/],
     [{ creds: none }, /^quorate: creds: ".*none" cannot be read/],
     [{ tls: { cert } }, /^quorate: tls.key is missing: tls.cert is given/],
-    [{ inboxPrefix: '_INBOX.*' }, /^quorate: inboxPrefix: "_INBOX.\*" is not what it takes/],
-    [{ servers: 'http://u:SUPERSECRET@a' }, /^quorate: servers: "http:\/\/a" is not what it takes: a NATS address/],
+    [{ inboxPrefix: '_INBOX.*' }, /^quorate: inboxPrefix: "_INBOX.\*" is not a subject prefix/],
+    [{ servers: 'http://u:SUPERSECRET@a' }, /^quorate: servers: "http:\/\/a" is not a NATS address/],
   ];
   for (const [options, message] of cases) await assert.rejects(connect(options), { name: 'LinkError', message });
 });
@@ -192,10 +192,10 @@ test('what is secret in an address is not shown, whatever else is wrong with it'
   assert.deepEqual(shown, ['nats://a:1', 'nats://a', 'nats://a', 'tls://[::1]:4222']);
   assert.throws(
     () => accessOf({ servers: 'nats://u:SUPERSECRET@a b' }),
-    /^(?![^]*SUPERSECRET).*--servers: the value given/,
+    /^(?![^]*SUPERSECRET).*--servers: invalid value \(hidden\)/,
   );
   const path = file('bad.yaml', 'nats-password: "SUPERSECRET\nname: n1\n');
-  assert.throws(() => accessOf({ 'config-file': path }), /^(?![^]*SUPERSECRET).*--config-file: .* is not YAML/);
+  assert.throws(() => accessOf({ 'config-file': path }), /^(?![^]*SUPERSECRET).*--config-file: .* invalid YAML/);
 });
 
 test('a value of the file is the text that stands there', () => {

@@ -46,15 +46,15 @@ test('flags that would leave the server open or unusable are refused by name', (
   assert.equal(plan({ 'listen-nats-urls': 'nats://0.0.0.0:4222', 'insecure-listen': 'true' })?.clients?.port, 4222);
   for (const [flags, error] of [
     [{ 'peer-key-file': undefined }, /needs --peer-key-file/],
-    [{ servers: 'nats://a:4222' }, /--servers is for outside NATS servers/],
-    [{ 'listen-peer-urls': undefined, 'auto-peer-key': 'true' }, /give --listen-peer-urls too/],
-    [{ 'listen-nats-urls': 'nats://0.0.0.0:4222' }, /passwords would travel unencrypted/],
+    [{ servers: 'nats://a:4222' }, /--servers is for external NATS servers/],
+    [{ 'listen-peer-urls': undefined, 'auto-peer-key': 'true' }, /add --listen-peer-urls/],
+    [{ 'listen-nats-urls': 'nats://0.0.0.0:4222' }, /would expose passwords/],
     [{ 'listen-nats-urls': 'tls://0.0.0.0:4222' }, /needs --cert-file and --key-file/],
     [{ 'listen-nats-urls': 'tls://a:1', 'cert-file': file(), 'key-file': file() }, /--cert-file: .* cannot be read/],
-    [{ ...tls, 'peer-trusted-ca-file': undefined }, /--peer-trusted-ca-file must be given too/],
+    [{ ...tls, 'peer-trusted-ca-file': undefined }, /--peer-trusted-ca-file must be set too/],
     [{ ...tls, 'peer-cert-file': file() }, /--peer-cert-file: .* cannot be read/],
-    [{ ...tls, 'peer-trusted-ca-file': file('text') }, /--peer-trusted-ca-file: .* holds no certificate/],
-    [{ ...tls, 'peer-cert-key-file': file(other.key) }, /--peer-cert-key-file: .* is not the key of --peer-cert-file/],
+    [{ ...tls, 'peer-trusted-ca-file': file('text') }, /--peer-trusted-ca-file: .* no certificate found/],
+    [{ ...tls, 'peer-cert-key-file': file(other.key) }, /--peer-cert-key-file: .* does not match --peer-cert-file/],
   ] as const) {
     assert.throws(() => plan(flags), error);
   }

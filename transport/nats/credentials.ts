@@ -42,13 +42,10 @@ function wrongAddresses(servers: readonly string[], name: string): readonly stri
   // A list is split at commas, also at one in a password. No "@" then marks the first part as secret.
   const isCut = (server: string, at: number): boolean =>
     !isAddress(server) && !server.includes('@') && servers.slice(at).some((later) => /^(?!\w+:\/\/).*@/.test(later));
-  if (servers.some(isCut)) return [`${name}: one is no NATS address; a comma in a password must be written as %2C`];
+  if (servers.some(isCut)) return [`${name}: invalid NATS address; a comma in a password must be written as %2C`];
   const wrong = servers
     .filter((server) => !isAddress(server))
-    .map(
-      (server) =>
-        `${name}: "${withoutSecrets(server)}" is not what it takes: a NATS address such as nats://127.0.0.1:4222`,
-    );
+    .map((server) => `${name}: "${withoutSecrets(server)}" is not a NATS address such as nats://127.0.0.1:4222`);
   const secrets = new Set(
     servers.map((server) => JSON.stringify(secretsIn([server]) ?? null)).filter((each) => each !== 'null'),
   );
@@ -75,9 +72,7 @@ export function wrongAccess(options: ConnectionOptions, names: AccessNames): rea
     ...wrongCredentialsFile(options.credentials_file, names.credentials_file),
     ...halfPair(names.cert_file, tls.cert_file, names.key_file, tls.key_file),
     ...wrongTls(tls, names),
-    ...(wrongPrefix
-      ? [`${names.inbox_prefix}: "${prefix}" is not what it takes: words with dots such as _INBOX.app`]
-      : []),
+    ...(wrongPrefix ? [`${names.inbox_prefix}: "${prefix}" is not a subject prefix such as _INBOX.app`] : []),
   ];
 }
 
@@ -148,7 +143,7 @@ function wrongTls({ ca_file, cert_file, key_file }: TlsFiles, names: AccessNames
     try {
       return make(pemOf(content.bytes));
     } catch {
-      wrong.push(`${name}: "${file}" is not what it takes: ${takes}`);
+      wrong.push(`${name}: "${file}" is not ${takes}`);
       return undefined;
     }
   };

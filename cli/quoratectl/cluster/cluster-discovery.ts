@@ -74,8 +74,8 @@ export function searchCluster({
     }
     suspicion =
       others.length === 0
-        ? `${absent}; start its nodes, or name others with --cluster-name or --servers`
-        : `${absent}; those that answer: ${others.join(', ')}`;
+        ? `${absent}; start its nodes, or check --cluster-name and --servers`
+        : `${absent}; clusters found there: ${others.join(', ')}`;
     if (others.length === 0) return;
     suspect(suspicion);
     if (realClock.now_ms() - began_ms < timeout_ms) return;

@@ -104,7 +104,7 @@ export async function listReplicas(globals: Globals, within_ms: number): Promise
 export function checkedOptions(globals: Globals): ConnectOptions {
   const options = connectOptions(globals);
   if (globals.replica && globals.asNatsUser)
-    throw badArguments('--replica and --as-nats-user are given; a replica passes on only the login of --user');
+    throw badArguments('--replica cannot be used with --as-nats-user; log in with --user instead');
   const wrong = wrongAccess(accessOf(options), accessFlags);
   if (wrong.length > 0) throw badArguments(`${wrong.join('\n')}${inContext(globals)}`);
   return options;
@@ -127,17 +127,17 @@ const noConnection = (globals: Globals, why: unknown): CommandFailure =>
 
 /** Names the settings to check. */
 function helpFor(why: unknown, globals: Globals): string {
-  if (globals.dataDir !== '') return `; start the node of ${globals.dataDir}, or ask another member`;
+  if (globals.dataDir !== '') return `; start the node of ${globals.dataDir}, or connect to another member`;
   if (globals.context !== '') return inContext(globals);
   if (!(why instanceof LinkError) || why.reason !== 'refused') {
-    return '; start a NATS server there, or name others with --servers';
+    return '; start a NATS server there, or check --servers';
   }
-  if (!why.message.includes('Authorization')) return '; --cacert, --cert and --key name the files for TLS';
-  return '; --nats-creds, --nats-nkey, --nats-token, --nats-user or --context say who asks';
+  if (!why.message.includes('Authorization')) return '; for TLS, check --cacert, --cert and --key';
+  return '; pass credentials with --nats-creds, --nats-nkey, --nats-token, --nats-user or --context';
 }
 
 const inContext = ({ context }: Globals): string =>
-  context === '' ? '' : `; the settings are those of context "${context}": quoratectl context show ${context}`;
+  context === '' ? '' : `; these settings come from context "${context}": quoratectl context show ${context}`;
 
 /** Drops the list of servers, which the message has already. */
 export const reasonOf = (why: unknown): string =>

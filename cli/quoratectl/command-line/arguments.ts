@@ -169,5 +169,5 @@ const unreadable = (message: string): CommandFailure => new CommandFailure(exitC
 
 function refusal(name: string | undefined): CommandFailure | undefined {
   const instead = name === undefined ? undefined : refusedFlags.get(name);
-  return instead === undefined ? undefined : badArguments(`--${name} has no meaning here: ${instead}`);
+  return instead === undefined ? undefined : badArguments(`--${name} does not apply to Quorate: ${instead}`);
 }

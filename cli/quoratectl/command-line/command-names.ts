@@ -33,9 +33,9 @@ export const programOf = (command: Command): Command => (command.parent === null
 export function unknownCommandText(parent: Command, word: string): string {
   const unknown = `unknown command "${word}" for "${lineOf(parent)}"`;
   const later = parent.parent === null ? laterCommands : [];
-  if (later.includes(word)) return `${unknown}; etcdctl has it, here it is not built yet`;
+  if (later.includes(word)) return `${unknown}; Quorate does not support this etcdctl command`;
   const names = parent.commands.map((command) => command.name());
   const meant = didYouMean(word, names);
   if (meant !== '') return `${unknown}${meant}`;
-  return `${unknown}; ${parent.parent === null ? 'quoratectl help lists them' : `it has ${listed(names, 'and')}`}`;
+  return `${unknown}; ${parent.parent === null ? 'quoratectl help lists them' : `expected ${listed(names)}`}`;
 }

@@ -11,8 +11,8 @@ import {
 import { parseBool, parseDuration, parseInt64, ParseError, toCount } from '../go-format/numbers.js';
 import { listed } from '../../../common/base/suggestions.js';
 
-export const textFlag = (flag: string, preset: string, help: string): Option =>
-  new Option(`${flag} <string>`, help).default(preset);
+/** `flag` ends with its placeholder: `--prefix <prefix>`. */
+export const textFlag = (flag: string, preset: string, help: string): Option => new Option(flag, help).default(preset);
 
 /** For names and addresses, which are trimmed. */
 export const nameFlag = (flag: string, preset: string, help: string): Option =>
@@ -21,13 +21,13 @@ export const nameFlag = (flag: string, preset: string, help: string): Option =>
 export const secretFlag = (flag: string, help: string): Option => textFlag(flag, '', help).argParser(withoutLineEnd);
 
 export const fileFlag = (flag: string, help: string): Option =>
-  new Option(`${flag} <file>`, help).default('').argParser((text: string) => (bare(text) === '' ? '' : readPath(text)));
+  new Option(`${flag} <path>`, help).default('').argParser((text: string) => (bare(text) === '' ? '' : readPath(text)));
 
-export const takesFile = (option: Option): boolean => option.flags.endsWith('<file>');
+export const takesFile = (option: Option): boolean => option.flags.endsWith('<path>');
 
 /** One of a few words. The command refuses others: with etcdctl's text and exit code. */
 export function choiceFlag(flag: string, preset: string, help: string, choices: readonly string[]): Option {
-  const option = textFlag(flag, preset, help);
+  const option = textFlag(`${flag} <${choices.join('|')}>`, preset, help);
   option.argChoices = [...choices];
   return option;
 }
@@ -36,15 +36,15 @@ export function choiceFlag(flag: string, preset: string, help: string, choices: 
 export const boolFlag = (flag: string, preset: boolean, help: string): Option =>
   valued(new Option(`${flag} [bool]`, help).preset('true').default(preset), parseBool, readTruth, 'true or false');
 
-export const countFlag = (flag: string, help: string): Option =>
-  valued(new Option(`${flag} <int>`, help).default(0), readCount, readWhole, 'a whole number');
+export const countFlag = (flag: string, help: string, placeholder = 'number'): Option =>
+  valued(new Option(`${flag} <${placeholder}>`, help).default(0), readCount, readWhole, 'a whole number');
 
 const readCount = (text: string): number => toCount(parseInt64(text, 0));
 
 /** A number of whole units of time, which may also be written as a duration. */
 export const timeFlag = (flag: string, unit_ms: number, help: string): Option =>
   valued(
-    new Option(`${flag} <int>`, help).default(0),
+    new Option(`${flag} <${unit_ms === 1 ? 'ms' : 'seconds'}>`, help).default(0),
     readCount,
     (text) => {
       const count = (readDurationMs(text) ?? Number.NaN) / unit_ms;
@@ -93,17 +93,17 @@ export function whatIsWrong(option: Option, value: string): string | undefined {
   }
 }
 
-const kinds: readonly (readonly [string, string])[] = [
-  ['<int>', 'a whole number'],
-  ['<duration>', 'a duration such as 500ms or 5s'],
-  ['<file>', 'the path of a file'],
+const kinds: readonly (readonly [RegExp, string])[] = [
+  [/<(number|revision|ms|seconds)\b/, 'a whole number'],
+  [/<duration>/, 'a duration such as 500ms or 5s'],
+  [/<path>/, 'a path'],
 ];
 
 /** Describes the flag's value, for the error when it is missing. */
 export function takesOf(option: Option): string {
   if (option.argChoices !== undefined) return listed(option.argChoices);
-  return kinds.find(([kind]) => option.flags.endsWith(kind))?.[1] ?? `a text (${option.description})`;
+  return kinds.find(([kind]) => kind.test(option.flags))?.[1] ?? option.flags.replace(/.* </, '<');
 }
 
 /** In Go's words NoOptDefVal: the flag may stand without a value, and then takes none from the next argument. */
-export const standsAlone = (option: Option): boolean => option.optional;
+export const standsAlone = (option: Option): boolean => option.flags.endsWith('[bool]');

@@ -19,12 +19,12 @@ function hintFor(command: Command, name: string): string {
   const begun = own.filter((each) => each.startsWith(`${name}-`));
   if (begun.length > 0) return `; did you mean ${dashed(begun)}?`;
   const others = commandsWith(programOf(command), name);
-  if (others.length > 0 && command.parent === null) return `; it stands after its command: ${listed(others)}`;
-  if (others.length > 0) return `; ${pathOf(command).join(' ')} does not take it, ${listed(others, 'and')} would`;
+  if (others.length > 0 && command.parent === null) return `; put it after its command: ${listed(others)}`;
+  if (others.length > 0) return `; it is a flag of ${listed(others, 'and')}`;
   const longer = own.filter((each) => `${each}-`.includes(`-${name}-`));
   if (longer.length > 0) return `; did you mean ${dashed(longer)}?`;
   const [refused] = nearest(name, [...own, ...refusedFlags.keys()]).filter((each) => refusedFlags.has(each));
-  if (refused !== undefined) return `; --${refused} has no meaning here: ${refusedFlags.get(refused)}`;
+  if (refused !== undefined) return `; --${refused} does not apply to Quorate: ${refusedFlags.get(refused)}`;
   const meant = nearest(name, own);
   return meant.length > 0 ? `; did you mean ${dashed(meant)}?` : `; ${lineOf(command)} --help lists its flags`;
 }
@@ -45,6 +45,6 @@ export function longFlagIn(command: Command, word: string): string | undefined {
 export function unknownShorthandText(command: Command, character: string, word: string): string {
   const name = word.slice(1).replace(/=.*$/s, '');
   const meant = name.length > 2 ? nearest(name, namesOf(command)) : [];
-  const hint = meant.length > 0 ? `did you mean ${dashed(meant)}?` : 'if it is no flag, put -- before it';
+  const hint = meant.length > 0 ? `did you mean ${dashed(meant)}?` : 'if it is not a flag, put -- before it';
   return `unknown shorthand flag: '${character}' in ${word}; ${hint}`;
 }

@@ -11,9 +11,9 @@ interface CompactionFlags {
 }
 
 export const compactionCommand = (): Command =>
-  defineCommand('compaction', 'Compacts the event history in the store', compaction)
-    .usage('[options] <revision>')
-    .addOption(boolFlag('--physical', false, "'true' to wait for compaction to physically remove all old revisions"));
+  defineCommand('compaction', 'Discard the history before a revision', compaction)
+    .usage('<revision>')
+    .addOption(boolFlag('--physical', false, 'Wait until the old revisions are deleted from storage'));
 
 const compaction: Run<CompactionFlags> = async (context, words, { physical }) => {
   const [word] = words;

@@ -6,28 +6,17 @@ import { defineCommand } from '../command-context.js';
 import type { Run } from '../command-context.js';
 import { takes } from '../../../common/base/suggestions.js';
 
-const description = `Completes commands, flags, their values, keys, leases, members and contexts.
-Put the line of your shell into its start-up file:
+const description = `Completes commands, flags, values, keys, leases, members and contexts. In PowerShell it completes
+only commands and flags. Add the line for your shell to its startup file:
 
-Bash (~/.bashrc):
-
-  source <(quoratectl completion bash)
-
-Zsh (~/.zshrc, below compinit):
-
-  source <(quoratectl completion zsh)
-
-fish (~/.config/fish/config.fish):
-
-  quoratectl completion fish | source
-
-PowerShell ($PROFILE; commands and flags alone):
-
-  quoratectl completion powershell | Out-String | Invoke-Expression`;
+  ~/.bashrc                    source <(quoratectl completion bash)
+  ~/.zshrc, after compinit     source <(quoratectl completion zsh)
+  ~/.config/fish/config.fish   quoratectl completion fish | source
+  $PROFILE                     quoratectl completion powershell | Out-String | Invoke-Expression`;
 
 export const completionCommand = (): Command =>
-  defineCommand('completion', 'Generate completion script', completion)
-    .usage('[bash|zsh|fish|powershell]')
+  defineCommand('completion', 'Print a shell completion script', completion)
+    .usage('<bash|zsh|fish|powershell>')
     .summary(description);
 
 const completion: Run<unknown> = async (context, words) => {

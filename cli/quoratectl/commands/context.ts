@@ -15,10 +15,9 @@ import { defineCommand, defineGroup } from '../command-context.js';
 import type { Run, CommandContext } from '../command-context.js';
 import { besides } from '../../../server/config/client-settings.js';
 
-const saveDescription = `Saves the global flags of this command line and their variables under a name:
-where the cluster is, and how to get in. What a context of that name has
-already stays, unless it is given again; a flag that is given empty is taken out.
-Files are kept as paths, passwords and tokens as text that only you can read.`;
+const saveDescription = `Saves the global flags of this command line, and their environment variables, under a name. An
+existing context keeps its other settings; an empty flag removes one. Files are saved as paths.
+Passwords and tokens are saved in plain text, in a file that only you can read.`;
 
 interface SaveFlags {
   readonly description: string;
@@ -26,29 +25,23 @@ interface SaveFlags {
 }
 
 export const contextCommand = (): Command =>
-  defineGroup('context', 'Saved settings, by name')
+  defineGroup('context', 'Save connection settings and switch between them')
     .addCommand(
-      defineCommand('save', 'Saves flags and variables as a context (also: add)', save, ['contexts'])
+      defineCommand('save', 'Save connection settings as a context', save, ['contexts'])
         .alias('add')
-        .usage('<name> [global options]')
+        .usage('<name>')
         .summary(saveDescription)
-        .addOption(textFlag('--description', '', 'what the list shows beside the name'))
-        .addOption(boolFlag('--select', false, 'select it too')),
+        .addOption(textFlag('--description <text>', '', 'Note to show in the list of contexts'))
+        .addOption(boolFlag('--select', false, 'Also make it the default context')),
     )
+    .addCommand(defineCommand('select', 'Make a context the default', select, ['contexts']).usage('<name>'))
+    .addCommand(defineCommand('unselect', 'Stop using a default context', unselect))
+    .addCommand(defineCommand('ls', 'List the saved contexts', list).alias('list'))
     .addCommand(
-      defineCommand('select', 'Uses a context where neither flags nor variables name servers', select, [
-        'contexts',
-      ]).usage('<name>'),
+      defineCommand('show', 'Show a context, without its secrets', show, ['contexts']).alias('info').usage('[name]'),
     )
-    .addCommand(defineCommand('unselect', 'Uses no context unless one is named', unselect))
-    .addCommand(defineCommand('ls', 'Lists the contexts (also: list)', list).alias('list'))
-    .addCommand(
-      defineCommand('show', 'Shows a context, without its secrets (also: info)', show, ['contexts'])
-        .alias('info')
-        .usage('[name]'),
-    )
-    .addCommand(defineCommand('rm', 'Removes a context', remove, ['contexts']).usage('<name>'))
-    .addCommand(defineCommand('edit', 'Opens a context in $VISUAL or $EDITOR', edit, ['contexts']).usage('<name>'));
+    .addCommand(defineCommand('rm', 'Delete a context', remove, ['contexts']).usage('<name>'))
+    .addCommand(defineCommand('edit', 'Open a context in $VISUAL or $EDITOR', edit, ['contexts']).usage('<name>'));
 
 const contextsOf = ({ environment }: CommandContext): Contexts => savedContexts(environment);
 
@@ -111,7 +104,7 @@ const remove: Run<unknown> = async (context, words) => {
   contexts.remove(name);
   if (contexts.selected() !== name) return;
   contexts.select(undefined);
-  context.terminal.complain(`${JSON.stringify(name)} was selected; now no context is\n`);
+  context.terminal.complain(`${JSON.stringify(name)} was the selected context; none is selected now\n`);
 };
 
 const edit: Run<unknown> = async (context, words) => {
@@ -123,7 +116,8 @@ const edit: Run<unknown> = async (context, words) => {
   // A shell runs the editor, because the variable may hold more than a program's name: `code --wait`.
   const line = ['sh', '-c', `${editor} "$1"`, 'sh', contexts.fileOf(name)];
   const { error } = await context.terminal.run({ words: line, environment: {}, readsInput: true });
-  if (error !== '') throw new CommandFailure(exitCodes.error, `${editor}: ${error}; VISUAL or EDITOR names another`);
+  if (error !== '')
+    throw new CommandFailure(exitCodes.error, `${editor}: ${error}; set VISUAL or EDITOR to another editor`);
   contexts.read(name);
 };
 
@@ -131,7 +125,7 @@ const edit: Run<unknown> = async (context, words) => {
 
 const show: Run<unknown> = async (context, words) => {
   const name = words[0] ?? contextsOf(context).selected();
-  if (!name) throw badArguments('no context is selected; it takes a name: quoratectl context ls has them');
+  if (!name) throw badArguments('no context is selected; name one from quoratectl context ls');
   await showContext(context, name);
 };
 

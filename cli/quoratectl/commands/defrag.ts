@@ -9,8 +9,8 @@ import { boolFlag } from '../command-line/flags.js';
 import { endpoints, settle, textOf } from './endpoint/each-member.js';
 
 export const defragCommand = (): Command =>
-  defineCommand('defrag', 'Releases the free space in the storage of members', defrag).addOption(
-    boolFlag('--cluster', false, 'all members (as is done without `--members`)'),
+  defineCommand('defrag', 'Reclaim unused disk space on each member', defrag).addOption(
+    boolFlag('--cluster', false, 'Run on all members, as when --members is not set'),
   );
 
 const defrag: Run<{ readonly cluster: boolean }> = async (context, _words, { cluster: wantsAll }) => {

@@ -23,14 +23,12 @@ export interface DelFlags {
 }
 
 export const delCommand = (): Command =>
-  defineCommand('del', 'Removes the specified key or range of keys [key, range_end)', del, ['keys', 'keys'])
-    .usage('[options] <key> [range_end]')
-    .addOption(boolFlag('--prefix', false, 'delete keys with matching prefix'))
-    .addOption(boolFlag('--prev-kv', false, 'return deleted key-value pairs'))
-    .addOption(
-      boolFlag('--from-key', false, 'delete keys that are greater than or equal to the given key using byte compare'),
-    )
-    .addOption(boolFlag('--range', false, 'delete range of keys'));
+  defineCommand('del', 'Delete a key, a prefix, or the keys up to but excluding range-end', del, ['keys', 'keys'])
+    .usage('<key> [range-end]')
+    .addOption(boolFlag('--prefix', false, 'Delete all keys that start with <key>'))
+    .addOption(boolFlag('--prev-kv', false, 'Print what was deleted'))
+    .addOption(boolFlag('--from-key', false, 'Delete <key> and all keys after it in byte order'))
+    .addOption(boolFlag('--range', false, 'Skip the two-second warning before a range is deleted'));
 
 const del: Run<DelFlags> = async (context, words, flags) => {
   const { key, options } = await delOperation(words, flags, fromText, context.terminal);

@@ -5,22 +5,22 @@ import { type Output, unsupportedFormat } from '../output/printer.js';
 import { defineCommand, type Run } from '../command-context.js';
 import { SilentFailure, wrongWords } from '../command-error.js';
 
-const description = `Asks every member that it can reach. It needs no leader and no quorum, and changes nothing.
-It prints a verdict, then each finding with its evidence and its remedy.
+const description = `Prints a verdict, then each finding with its evidence and the steps to fix it. It needs no leader
+or quorum, and changes nothing. With --data-dir, it also explains why that node exited or what it is
+waiting for. With authentication enabled, you need the root role to see all findings.
 
-The exit code is 0 for a healthy cluster, 1 for warnings, and 2 if it does not serve or cannot be reached.
-With --data-dir it also says why that node has ended, or what it waits for.
-It answers within 3 s, or within 11 s if the leader is very busy or paused.
-Over a slow link, give a longer --dial-timeout and --command-timeout.
-While authentication is enabled, only the role root sees all findings.`;
+It takes up to 3 s, or 11 s if the leader is very busy or paused. Over a slow link, raise
+--dial-timeout and --command-timeout.
+
+Exit codes: 0 healthy, 1 warnings, 2 down or unreachable.`;
 
 const exitCodeOf = { healthy: 0, warning: 1, down: 2 } as const;
 
 export const doctorCommand = (): Command =>
-  defineCommand('doctor', 'Says what is wrong with the cluster, and what to do', doctor).summary(description);
+  defineCommand('doctor', 'Diagnose the cluster, and suggest fixes', doctor).summary(description);
 
 const doctor: Run<unknown> = async (context, words) => {
-  if (words.length > 0) throw wrongWords('doctor has an argument too many', 'none', 'doctor -w json');
+  if (words.length > 0) throw wrongWords('too many arguments for doctor', 'none', 'doctor -w json');
   const format = context.format();
   if (format !== 'simple' && format !== 'json') throw unsupportedFormat(format);
   const globals = { ...context.globals, ...(await context.login()) };

@@ -11,20 +11,18 @@ import { isInterrupted, showHeld, unlessInterrupted, whileHeld } from './lock.js
 const TTL_MS = 60_000;
 
 export const electCommand = (): Command =>
-  defineCommand('elect', 'Observes and participates in leader election', elect)
-    .usage('<election-name> [proposal]')
-    .addOption(boolFlag('-l, --listen', false, 'observation mode'));
+  defineCommand('elect', 'Campaign in an election, or follow who leads it', elect)
+    .usage('<name> [proposal]')
+    .addOption(boolFlag('-l, --listen', false, 'Print each new leader instead of campaigning'));
 
 const elect: Run<{ readonly listen: boolean }> = async (context, words, { listen }) => {
   const [name, proposal] = words;
   if (name === undefined || words.length > 2) {
     const needed = 'elect takes one election name argument and an optional proposal argument';
-    throw wrongWords(needed, 'a name and what the leader says', 'elect scheduler host1');
+    throw wrongWords(needed, 'a name and the value to publish as leader', 'elect scheduler host1');
   }
   if (proposal === undefined && !listen) {
-    throw badArguments(
-      'no proposal argument but -l not set; it takes a proposal to take part, or -l to follow who leads',
-    );
+    throw badArguments('no proposal argument but -l not set; add a proposal to campaign, or -l to observe');
   }
   if (proposal !== undefined && listen) throw badArguments('proposal given but -l is set');
   const signal = context.terminal.interruption();

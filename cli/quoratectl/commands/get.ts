@@ -43,27 +43,25 @@ const orderNames = ['ascend', 'descend'];
 const targetNames = ['create', 'key', 'modify', 'value', 'version'];
 
 export const consistencyFlag = (): Option =>
-  choiceFlag('--consistency', 'l', 'Linearizable(l) or Serializable(s)', ['l', 's']);
+  choiceFlag('--consistency', 'l', 'l is linearizable; s is serializable: local and possibly stale', ['l', 's']);
 
 export const getCommand = (): Command =>
-  defineCommand('get', 'Gets the key or a range of keys', get, ['keys', 'keys'])
-    .usage('[options] <key> [range_end]')
+  defineCommand('get', 'Read a key, a prefix, or the keys up to but excluding range-end', get, ['keys', 'keys'])
+    .usage('<key> [range-end]')
     .addOption(consistencyFlag())
-    .addOption(choiceFlag('--order', '', 'Order of results; ASCEND or DESCEND (ASCEND by default)', orderNames))
-    .addOption(choiceFlag('--sort-by', '', 'Sort target; CREATE, KEY, MODIFY, VALUE, or VERSION', targetNames))
-    .addOption(countFlag('--limit', 'Maximum number of results'))
-    .addOption(boolFlag('--prefix', false, 'Get keys with matching prefix'))
-    .addOption(
-      boolFlag('--from-key', false, 'Get keys that are greater than or equal to the given key using byte compare'),
-    )
-    .addOption(revisionFlag('--rev', 'Specify the kv revision'))
-    .addOption(boolFlag('--keys-only', false, 'Get only the keys'))
-    .addOption(boolFlag('--count-only', false, 'Get only the count'))
-    .addOption(boolFlag('--print-value-only', false, 'Only write values when using the "simple" output format'))
-    .addOption(countFlag('--min-create-rev', 'Minimum create revision'))
-    .addOption(countFlag('--max-create-rev', 'Maximum create revision'))
-    .addOption(countFlag('--min-mod-rev', 'Minimum modification revision'))
-    .addOption(countFlag('--max-mod-rev', 'Maximum modification revision'));
+    .addOption(choiceFlag('--order', '', 'Sort direction (default: ascend)', orderNames))
+    .addOption(choiceFlag('--sort-by', '', 'Field to sort by (default: key)', targetNames))
+    .addOption(countFlag('--limit', 'Return at most this many keys (default: all)'))
+    .addOption(boolFlag('--prefix', false, 'Read all keys that start with <key>'))
+    .addOption(boolFlag('--from-key', false, 'Read <key> and all keys after it in byte order'))
+    .addOption(revisionFlag('--rev', 'Read as of a revision, or a time such as 14:05 or "2h ago"'))
+    .addOption(boolFlag('--keys-only', false, 'Leave out the values'))
+    .addOption(boolFlag('--count-only', false, 'Count the keys instead of returning them (needs -w fields)'))
+    .addOption(boolFlag('--print-value-only', false, 'Leave out the keys (needs -w simple)'))
+    .addOption(countFlag('--min-create-rev', 'Skip keys created before this revision', 'revision'))
+    .addOption(countFlag('--max-create-rev', 'Skip keys created after this revision', 'revision'))
+    .addOption(countFlag('--min-mod-rev', 'Skip keys last changed before this revision', 'revision'))
+    .addOption(countFlag('--max-mod-rev', 'Skip keys last changed after this revision', 'revision'));
 
 const get: Run<GetFlags> = async (context, words, flags) => {
   const rev = await revisionOf(context, flags.rev);

@@ -30,23 +30,23 @@ import { boolFlag, timeFlag } from '../command-line/flags.js';
 import type { Terminal } from '../terminal/terminal.js';
 
 export const leaseCommand = (): Command =>
-  defineGroup('lease', 'Lease related commands')
+  defineGroup('lease', 'Manage leases, which make keys expire')
     .addCommand(
-      defineCommand('grant', 'Creates leases', grant)
+      defineCommand('grant', 'Create a lease with a TTL in seconds', grant)
         .usage('<ttl>')
-        .addOption(timeFlag('--ttl-ms', 1, 'the TTL in milliseconds, in place of the argument in seconds')),
+        .addOption(timeFlag('--ttl-ms', 1, 'TTL in milliseconds, instead of <ttl>')),
     )
-    .addCommand(defineCommand('revoke', 'Revokes leases', revoke, ['leases']).usage('<leaseID>'))
+    .addCommand(defineCommand('revoke', 'End a lease, and delete its keys', revoke, ['leases']).usage('<lease-id>'))
     .addCommand(
-      defineCommand('timetolive', 'Get lease information', timeToLive, ['leases'])
-        .usage('<leaseID> [options]')
-        .addOption(boolFlag('--keys', false, 'Get keys attached to this lease')),
+      defineCommand('timetolive', 'Show the time left on a lease', timeToLive, ['leases'])
+        .usage('<lease-id>')
+        .addOption(boolFlag('--keys', false, "Also list the lease's keys")),
     )
-    .addCommand(defineCommand('list', 'List all active leases', list))
+    .addCommand(defineCommand('list', 'List the IDs of all leases', list))
     .addCommand(
-      defineCommand('keep-alive', 'Keeps leases alive (renew)', keepAlive, ['leases'])
-        .usage('[options] <leaseID>')
-        .addOption(boolFlag('--once', false, 'Resets the keep-alive time to its original value and exits immediately')),
+      defineCommand('keep-alive', 'Renew a lease until interrupted', keepAlive, ['leases'])
+        .usage('<lease-id>')
+        .addOption(boolFlag('--once', false, 'Renew once, then exit')),
     );
 
 const grant: Run<{ readonly ttlMs: number }> = async (context, words, flags) => {
@@ -131,7 +131,7 @@ async function untilLost(terminal: Terminal, print: Printer<KeepAliveResponse>, 
 function leaseArgument(words: readonly string[], command: string, needed: string): bigint {
   const [word] = words;
   if (word === undefined || words.length > 1) {
-    throw wrongWords(needed, 'an ID as lease list shows it', `lease ${command} 326963a02758b527`);
+    throw wrongWords(needed, 'an ID from lease list', `lease ${command} 326963a02758b527`);
   }
   try {
     return parseInt64(word, 16);

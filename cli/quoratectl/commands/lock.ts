@@ -9,12 +9,11 @@ import { CommandFailure, exitCodes, wrongWords } from '../command-error.js';
 import { timeFlag } from '../command-line/flags.js';
 import { getOutput } from './get.js';
 
-const description = `Acquires a lock with the given name. Once it is acquired, the key of the lock
-is shown, and the lock is held until this command is interrupted (SIGINT, SIGTERM, SIGHUP).
+const description = `Without a command, this prints the lock's key and holds the lock until SIGINT, SIGTERM or SIGHUP.
 
-With a command, the lock is held while that runs. It finds the key of the lock in ETCD_LOCK_KEY, and in
-ETCD_LOCK_REV a number that is greater for each later holder; its exit code is that of this command. The
-command and all that it has started end before the lock is passed on: by SIGTERM, and then by SIGKILL.`;
+With a command, it holds the lock while the command runs, and exits with the command's exit code.
+The command gets the key in ETCD_LOCK_KEY and a fencing token in ETCD_LOCK_REV. Before the lock is
+released, the command and its children are stopped with SIGTERM, then SIGKILL.`;
 
 const DEFAULT_TTL_SECONDS = 10;
 /** Used when no TTL is given. */
@@ -22,12 +21,12 @@ const SESSION_TTL_SECONDS = 60;
 const KILL_AFTER_SECONDS = 10;
 
 export const lockCommand = (): Command =>
-  defineCommand('lock', 'Acquires a named lock', lock)
-    .usage('<lockname> [exec-command arg1 arg2 ...]')
+  defineCommand('lock', 'Hold a lock, optionally while a command runs', lock)
+    .usage('<name> [-- command...]')
     .summary(description)
-    .addOption(timeFlag('--ttl', 1_000, 'timeout for session').default(DEFAULT_TTL_SECONDS))
+    .addOption(timeFlag('--ttl', 1_000, 'How long the lock outlives a crashed holder').default(DEFAULT_TTL_SECONDS))
     .addOption(
-      timeFlag('--kill-after', 1_000, 'seconds that the command has to end after a signal').default(KILL_AFTER_SECONDS),
+      timeFlag('--kill-after', 1_000, 'Time the command gets to exit before SIGKILL').default(KILL_AFTER_SECONDS),
     );
 
 const lock: Run<{ readonly ttl: number; readonly killAfter: number }> = async (context, words, { ttl, killAfter }) => {

@@ -9,17 +9,16 @@ import { wrongWords } from '../command-error.js';
 import { leaseHex } from '../output/format-lease.js';
 import { alignedLines, type Output } from '../output/printer.js';
 
-const description = `Lists each lock and election whose name begins with the prefix, also those of etcd's clients.
-It shows the holder, the time left on its lease, how many wait, and the command that frees the lock.
-It changes nothing. While authentication is enabled, you see only the locks whose keys you may read.`;
+const description = `Shows the holder, the time left on its lease, the number of waiters, and the command that frees the
+lock. Locks of etcd clients are included. You see only the locks whose keys you may read.`;
 
 export const locksCommand = (): Command =>
-  defineCommand('locks', 'Lists locks and elections with their holders', locks, ['keys'])
+  defineCommand('locks', 'List locks and elections with their holders', locks, ['keys'])
     .usage('[prefix]')
     .summary(description);
 
 const locks: Run<unknown> = async (context, [prefix = '', ...rest]) => {
-  if (rest.length > 0) throw wrongWords('locks has an argument too many', 'at most a prefix', 'locks jobs/');
+  if (rest.length > 0) throw wrongWords('too many arguments for locks', 'at most a prefix', 'locks jobs/');
   const client = await context.client();
   const list = await client.listLocks(fromText(prefix));
   await context.print(locksOutput, list);

@@ -7,9 +7,7 @@ import type { Run } from '../command-context.js';
 import { badArguments, wrongWords } from '../command-error.js';
 
 export const moveLeaderCommand = (): Command =>
-  defineCommand('move-leader', 'Transfers leadership to another member of the cluster', moveLeader, [
-    'memberIds',
-  ]).usage('<transferee-member-id>');
+  defineCommand('move-leader', 'Make another member the leader', moveLeader, ['memberIds']).usage('<member-id>');
 
 const moveLeader: Run<unknown> = async (context, words) => {
   const target = memberArgument(words);
@@ -26,7 +24,7 @@ const output: Output<{ readonly from: bigint; readonly to: bigint }> = {
   protobuf: () => ['MoveLeaderResponse', {}],
 };
 
-const takesId = 'the ID of a member, as member list shows it';
+const takesId = 'a member ID from member list';
 
 function memberArgument(words: readonly string[]): bigint {
   const [word] = words;

@@ -23,30 +23,22 @@ export interface PutFlags {
   readonly ttlMs: number;
 }
 
-const description = `Puts the given key into the store.
+const description = `A missing value is read from standard input. Write -- before a value that starts with a dash.
 
-When <value> begins with '-', <value> is interpreted as a flag.
-Insert '--' for workaround:
-
-$ put <key> -- <value>
-$ put -- <key> <value>
-
-If <value> isn't given as a command line argument and '--ignore-value' is not
-specified, this command reads the value from standard input. For example,
-
-$ cat file | put <key>
-
-stores the content of the file in <key>.`;
+Examples:
+  quoratectl put /app/color blue
+  quoratectl put /app/settings < settings.json
+  quoratectl put /app/offset -- -5`;
 
 export const putCommand = (): Command =>
-  defineCommand('put', 'Puts the given key into the store', put, ['keys'])
-    .usage('[options] <key> <value> (<value> can also be given from stdin)')
+  defineCommand('put', 'Set the value of a key', put, ['keys'])
+    .usage('<key> [value]')
     .summary(description)
-    .addOption(textFlag('--lease', '0', 'lease ID (in hexadecimal) to attach to the key'))
-    .addOption(boolFlag('--prev-kv', false, 'return the previous key-value pair before modification'))
-    .addOption(boolFlag('--ignore-value', false, 'updates the key using its current value'))
-    .addOption(boolFlag('--ignore-lease', false, 'updates the key using its current lease'))
-    .addOption(timeFlag('--ttl-ms', 1, 'let the key live so many milliseconds: on a lease of its own'));
+    .addOption(textFlag('--lease <id>', '0', 'Delete the key when the lease with this hexadecimal ID ends'))
+    .addOption(boolFlag('--prev-kv', false, 'Print the key and its old value'))
+    .addOption(boolFlag('--ignore-value', false, 'Keep the existing value, for example to change only the lease'))
+    .addOption(boolFlag('--ignore-lease', false, 'Keep the existing lease'))
+    .addOption(timeFlag('--ttl-ms', 1, 'Expire the key after this time, using a new lease'));
 
 const put: Run<PutFlags> = async (context, words, flags) => {
   const missing = words.length === 1 && !flags.ignoreValue;

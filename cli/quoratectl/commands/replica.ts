@@ -9,16 +9,16 @@ import { alignedLines, type Output } from '../output/printer.js';
 
 const ANSWERS_WITHIN_MS = 1_000;
 
-const description = `Needs no member and no login, so it also works at a site that is cut off.
-A replica that does not answer within 1 s is not listed. Over a slow link, give a longer --command-timeout.`;
+const description = `Needs no member and no login, so it also works at a disconnected site.
+A replica that does not reply within 1 s is not listed; over a slow link, raise --command-timeout.`;
 
 export const replicaCommand = (): Command =>
-  defineGroup('replica', 'Replica related commands').addCommand(
-    defineCommand('list', 'Lists the replicas that answer, with their state and age', list).summary(description),
+  defineGroup('replica', 'Check the read replicas').addCommand(
+    defineCommand('list', 'List the reachable replicas, with their state and age', list).summary(description),
   );
 
 const list: Run<unknown> = async (context, words) => {
-  if (words.length > 0) throw wrongWords('replica list has an argument too many', 'none', 'replica list -w json');
+  if (words.length > 0) throw wrongWords('too many arguments for replica list', 'none', 'replica list -w json');
   const { globals, settings, terminal } = context;
   const print = await context.printer(output);
   const within_ms = settings.has('command-timeout') ? globals.commandTimeout : ANSWERS_WITHIN_MS;

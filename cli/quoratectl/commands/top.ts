@@ -17,9 +17,9 @@ interface Flags {
   readonly limit: number;
 }
 
-const description = `Adds up what all members have served in the last 5 to 10 seconds. It needs no set-up.
-In a terminal it refreshes until Ctrl-C. In a pipe, and with -w json, it prints once.
-While authentication is enabled, only the role root sees the requests of other users.`;
+const description = `Sums the requests to all members over the last 5 to 10 seconds. In a terminal it refreshes until
+Ctrl-C; in a pipe or with -w json it prints once. With authentication enabled, you need the root
+role to see other users' requests.`;
 
 /** The figure by which rows are sorted, the largest first. */
 type Order = (load: Load) => number;
@@ -40,15 +40,15 @@ const TIMEOUT_PART = 0.4;
 const CLEAR_SCREEN = '\x1b[H\x1b[J';
 
 export const topCommand = (): Command =>
-  defineCommand('top', 'Shows the clients, prefixes and users that ask most', top)
+  defineCommand('top', 'Show the busiest clients, prefixes and users', top)
     .summary(description)
-    .addOption(boolFlag('--once', false, 'print once, also in a terminal'))
-    .addOption(durationFlag('--interval', '2s', 'time between refreshes'))
-    .addOption(choiceFlag('--sort', 'load', `order of the rows: ${ORDER_NAMES.join(', ')}`, ORDER_NAMES))
-    .addOption(countFlag('--limit', 'most rows of each table; 0 for all').default(8));
+    .addOption(boolFlag('--once', false, 'Print once, even in a terminal'))
+    .addOption(durationFlag('--interval', '2s', 'Time between refreshes'))
+    .addOption(choiceFlag('--sort', 'load', 'Column to sort by', ORDER_NAMES))
+    .addOption(countFlag('--limit', 'Rows per table; 0 shows all').default(8));
 
 const top: Run<Flags> = async (context, words, flags) => {
-  if (words.length > 0) throw wrongWords('top has an argument too many', 'none', 'top --sort writes');
+  if (words.length > 0) throw wrongWords('too many arguments for top', 'none', 'top --sort writes');
   const { terminal, globals } = context;
   const format = context.format();
   if (format !== 'simple' && format !== 'json') throw unsupportedFormat(format);

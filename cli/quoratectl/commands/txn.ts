@@ -20,36 +20,23 @@ interface TxnFlags {
   readonly interactive: boolean;
 }
 
-const description = `Txn reads multiple requests from standard input and applies them as a single atomic transaction.
+const description = `Standard input holds three lists, each ended by an empty line: the conditions, the requests to run
+if they all hold, and the requests to run otherwise. A request is a get, put or del.
 
-A transaction consists of three components:
-1) a list of conditions,
-2) a list of requests to apply if all the conditions are true,
-3) a list of requests to apply if any condition is false.
+A condition has the form target("key") op "value". The op is =, !=, < or >. The target is create
+(c), mod (m), version (ver), value (val), or lease with an ID in hexadecimal.
 
-Each list ends at an empty line. Example interactive stdin usage:
+This input creates a key, or reads it if it already exists:
+  create("owner") = "0"
 
----
-quoratectl txn -i
-# compares:
-mod("key1") > "0"
+  put owner alice
 
-# success requests (get, put, del):
-put key1 "overwrote-key1"
-
-# failure requests (get, put, del):
-put key1 "created-key1"
-put key2 "some extra key"
----
-
-A condition is target("key") op "value": the target is one of c|create, m|mod, ver|version, val|value and
-lease (its value in hexadecimal), op is one of =, !=, < and >.`;
+  get owner`;
 
 export const txnCommand = (): Command =>
-  defineCommand('txn', 'Txn processes all the requests in one transaction', txn)
-    .usage('[options]')
+  defineCommand('txn', 'Run a transaction read from standard input', txn)
     .summary(description)
-    .addOption(boolFlag('-i, --interactive', false, 'Input transaction in interactive mode'));
+    .addOption(boolFlag('-i, --interactive', false, 'Prompt for each of the three lists'));
 
 const txn: Run<TxnFlags> = async (context, words, { interactive }) => {
   if (words.length > 0) {

@@ -10,7 +10,7 @@ import { requestEach } from './endpoint/each-member.js';
 import type { MemberUsage } from '../../../client/types.js';
 
 export const usageCommand = (): Command =>
-  defineCommand('usage', 'Shows the limits of prefixes and users, and how much of each is used', usage);
+  defineCommand('usage', 'Show usage against the limits of each prefix and user', usage);
 
 const usage: Run<unknown> = async (context) => {
   const client = await context.client();

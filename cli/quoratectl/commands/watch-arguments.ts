@@ -62,9 +62,9 @@ export interface WatchFlags {
 
 export const watchFlags = (command: Command): Command =>
   command
-    .usage('[options] [key or prefix] [range_end] [--] [exec-command arg1 arg2 ...]')
-    .addOption(boolFlag('--prefix', false, 'Watch on a prefix if prefix is set'))
-    .addOption(revisionFlag('--rev', 'Revision to start watching'))
-    .addOption(boolFlag('--prev-kv', false, 'get the previous key-value pair before the event happens'))
-    .addOption(boolFlag('--progress-notify', false, 'get periodic watch progress notification from server'))
-    .addOption(boolFlag('--initial-state', false, 'begin with the keys as they are, as puts, and go on from there'));
+    .usage('<key> [range-end] [-- command...]')
+    .addOption(boolFlag('--prefix', false, 'Watch all keys that start with <key>'))
+    .addOption(revisionFlag('--rev', 'Replay changes from a revision, or a time such as 14:05 or "2h ago"'))
+    .addOption(boolFlag('--prev-kv', false, "Also print each key's old value"))
+    .addOption(boolFlag('--progress-notify', false, 'Print the current revision now and then while nothing changes'))
+    .addOption(boolFlag('--initial-state', false, 'First print the existing keys as puts'));

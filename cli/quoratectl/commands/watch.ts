@@ -11,9 +11,9 @@ import { optionsOf, showWatch } from './watch-run.js';
 import { startOf, type WithTime } from './history/revision-flag.js';
 
 export const watchCommand = (): Command =>
-  watchFlags(defineCommand('watch', 'Watches events stream on keys or prefixes', watch, ['keys', 'keys'])).addOption(
-    boolFlag('-i, --interactive', false, 'Interactive mode'),
-  );
+  watchFlags(
+    defineCommand('watch', 'Print changes as they happen, or run a command for each', watch, ['keys', 'keys']),
+  ).addOption(boolFlag('-i, --interactive', false, 'Read watch and progress requests from standard input'));
 
 const watch: Run<WithTime<WatchFlags> & { readonly interactive: boolean }> = async (context, words, flags) => {
   const target = targetOf(context.environment);

@@ -69,7 +69,7 @@ async function flagCandidates(position: CursorPosition, typed: string, sources: 
   const [before] = /^--[^=]+=/.exec(typed) ?? [];
   if (before === undefined) {
     const flags = optionsOf(command).map((option) => ({ text: `--${option.name()}`, description: option.description }));
-    return begunBy(typed, [...flags, { text: '--help', description: 'show the usage' }]);
+    return begunBy(typed, [...flags, { text: '--help', description: 'Show the help' }]);
   }
   const { option } = flagIn(command, typed);
   const value = typed.slice(before.length);

@@ -95,7 +95,7 @@ export class Job {
     await untilEnded(this.tree, (pids) => {
       if (machineTimeMs() >= Math.min(this.times.deadline_ms, this.grace_end_ms)) return signalAll(pids, 'SIGKILL');
       if (machineTimeMs() < stop_ms || this.signal === 'SIGTERM') return;
-      this.terminal.complain(`Ending the processes that the command has left behind: ${pids.join(', ')}\n`);
+      this.terminal.complain(`Stopping the processes that the command left behind: ${pids.join(', ')}\n`);
       this.stop('SIGTERM');
     });
     realClock.clearTimeout(this.timer);

@@ -12,61 +12,64 @@ const meanings: ReadonlyMap<string, Meaning> = new Map<string, Meaning>([
     errors.NoLeader.message,
     ({ clusterName, replica }) =>
       replica
-        ? `replica "${replica}" does not follow the cluster; quoratectl replica list shows why`
-        : `most members of cluster "${clusterName}" are down, or they are choosing a leader; ` +
+        ? `replica "${replica}" is not replicating from the cluster; quoratectl replica list shows why`
+        : `most members of cluster "${clusterName}" are down, or they are electing a leader; ` +
           'quoratectl doctor shows which',
   ],
   [
     errors.Timeout.message,
     ({ commandTimeout }) =>
-      `no answer within --command-timeout ${formatDuration(commandTimeout)}; quoratectl doctor looks for the cause`,
+      `no answer within --command-timeout ${formatDuration(commandTimeout)}; run quoratectl doctor to find the cause`,
   ],
   [
     errors.TimeoutDueToConnectionLost.message,
-    ({ servers }) => `the connection to the NATS servers ${shownServers(servers)} is lost`,
+    ({ servers }) => `the connection to the NATS servers ${shownServers(servers)} was lost`,
   ],
   [
     errors.ClusterIDMismatch.message,
-    ({ clusterName }) => `a new cluster "${clusterName}" has taken the place of the one that was asked`,
+    ({ clusterName }) => `cluster "${clusterName}" was replaced by a new cluster of the same name`,
   ],
-  [errors.RequestTooManyRequests.message, () => 'the members have as much to do as they take; ask again'],
-  [errors.MemberBadURLs.message, () => 'a peer URL has a scheme, a host, a port and no path, such as http://n4:2380'],
-  [errors.TooManyLearners.message, () => 'promote or remove a learner, or raise --max-learners of the members'],
+  [errors.RequestTooManyRequests.message, () => 'the members are overloaded; try again later'],
+  [
+    errors.MemberBadURLs.message,
+    () => 'a peer URL needs a scheme, a host and a port, and no path, such as http://n4:2380',
+  ],
+  [errors.TooManyLearners.message, () => 'promote or remove a learner, or raise --max-learners on the members'],
   [errors.LearnerNotReady.message, () => 'quoratectl member list -w table shows its progress'],
-  [errors.UserEmpty.message, () => 'while authentication is enabled, name a user with --user or --as-nats-user'],
+  [errors.UserEmpty.message, () => 'authentication is enabled: log in with --user or --as-nats-user'],
   [errors.AuthFailed.message, () => 'check --user and --password; for a lost root password see docs/access.md'],
   [errors.PermissionDenied.message, deniedMeaning],
   [
     errors.InvalidAuthToken.message,
     ({ authJwtToken }) =>
       authJwtToken
-        ? "--auth-jwt-token has ended, or is not signed with the key of the members' --auth-token"
-        : 'the password was changed meanwhile, or the user was deleted',
+        ? "--auth-jwt-token has expired, or was not signed with the key in the members' --auth-token"
+        : 'the password has changed since login, or the user was deleted',
   ],
   [errors.RootUserNotExist.message, () => 'add it first: quoratectl user add root'],
   [errors.UserNotFound.message, () => 'quoratectl user list shows the users'],
-  [errors.RoleNotFound.message, () => 'quoratectl role list shows the roles, and role add makes one'],
+  [errors.RoleNotFound.message, () => 'quoratectl role list shows the roles, and role add creates one'],
   [errors.PermissionNotGranted.message, () => 'name the range exactly as it was granted; quoratectl role get shows it'],
   [
     errors.InvalidAuthMgmt.message,
     () =>
-      'a range must end after its key, no user has both root and quorate:nats, and while authentication is enabled ' +
-      'the user root and its role stay',
+      'a range must end after its key, a user cannot have both root and quorate:nats, and the root user and ' +
+      'role cannot be removed while authentication is enabled',
   ],
-  [errors.RequestTooLarge.message, () => '--max-request-bytes of the members is the bound'],
-  [errors.TooManyOps.message, () => '--max-txn-ops of the members is the bound'],
+  [errors.RequestTooLarge.message, () => 'the limit is --max-request-bytes on the members'],
+  [errors.TooManyOps.message, () => 'the limit is --max-txn-ops on the members'],
   [
     errors.NoSpace.message,
     () =>
-      'delete keys and compact, or raise --quota-backend-bytes of the members; no alarm has to be ' +
-      'disarmed, and quoratectl doctor shows what takes the space',
+      'delete keys and compact, or raise --quota-backend-bytes on the members; there is no alarm to ' +
+      'disarm, and quoratectl doctor shows what uses the space',
   ],
 ]);
 
 function deniedMeaning(globals: Globals): string {
-  if (globals.authJwtToken) return 'the user of --auth-jwt-token lacks the right';
+  if (globals.authJwtToken) return 'the user of --auth-jwt-token lacks this permission';
   const name = globals.asNatsUser || loginOf(globals).name;
-  if (name === '') return 'name a user who has the right with --user';
+  if (name === '') return 'use --user to log in as a user with this permission';
   const role = globals.asNatsUser === '' ? '' : ', and --as-nats-user needs the role quorate:nats';
   return `quoratectl user get ${quoted(name)} --detail shows what the user may do${role}`;
 }

@@ -1,59 +1,34 @@
-/** The help text of a command, laid out as etcdctl's. */
+/** The help page of a command. */
 import type { Command, Option } from 'commander';
-import { version } from '../../../server/process/version.js';
-import { pathOf } from '../command-line/command-names.js';
-import { standsAlone } from '../command-line/flags.js';
+import { helpPage, type Row, section, withDefault } from '../../../server/config/help-page.js';
+import { lineOf } from '../command-line/command-names.js';
 import { optionsOf } from '../command-line/unknown-flags.js';
-import { quoteText } from '../go-format/quote.js';
-import { alignTabs } from '../go-format/tabwriter.js';
-
-export const apiVersion = '3.6';
 
 export function usageOf(command: Command, program: Command): string {
-  const path = pathOf(command).join(' ');
-  const isProgram = command === program;
-  const sections: (readonly string[])[] = [
-    ['NAME:', `  ${isProgram ? program.name() : path} - ${command.description()}`],
-    ['USAGE:', `  ${useLine(command, program)}`],
-  ];
-  if (isProgram) sections.push(['VERSION:', `  ${version}`]);
-  if (command.commands.length > 0) {
-    sections.push(['API VERSION:', `  ${apiVersion}`], ['', 'COMMANDS:', ...commandLines(command, [])]);
-  }
-  const long = command.summary();
-  if (long !== '') {
-    sections.push(['DESCRIPTION:', ...long.split('\n').map((line) => (line === '' ? '' : `  ${line}`))]);
-  }
-  const help = isProgram ? 'quoratectl' : command.name();
-  sections.push(['OPTIONS:', ...flagLines(command.options, help)]);
-  if (!isProgram) sections.push(['GLOBAL OPTIONS:', ...flagLines(optionsOf(command.parent), undefined)]);
-  return `${alignTabs(sections.flatMap((lines) => [...lines, ''])).join('\n')}\n`;
+  const globals = command === program ? [] : program.options;
+  const flags = optionsOf(command).filter((option) => !option.hidden && !globals.includes(option));
+  return helpPage(
+    `${command.description()}.`,
+    `Usage: ${lineOf(command)} [flags] ${command.usage().replace('[options]', '')}`.trimEnd(),
+    command.summary(),
+    ...sectionsOf(command.commands, 'Commands', (each) => [
+      [each.name(), ...each.aliases()].join(', '),
+      each.description(),
+    ]),
+    ...sectionsOf(flags, 'Flags', flagRow),
+    command === program
+      ? 'Every flag above is also an environment variable: --some-flag is QUORATECTL_SOME_FLAG.'
+      : 'Global flags such as --servers, --user and -w are listed by quoratectl --help.',
+  );
 }
 
-function useLine(command: Command, program: Command): string {
-  if (command === program) return `${program.name()} [flags]`;
-  return [program.name(), ...pathOf(command), command.usage(), '[flags]'].filter((part) => part !== '').join(' ');
+function sectionsOf<T extends Command | Option>(items: readonly T[], usual: string, rowOf: (item: T) => Row): string[] {
+  const headingOf = (item: T): string => ('commands' in item ? item.helpGroup() : item.helpGroupHeading) || usual;
+  const headings = [...new Set(items.map(headingOf))];
+  return headings.map((heading) => section(heading, items.filter((item) => headingOf(item) === heading).map(rowOf)));
 }
 
-/** A group is listed as its subcommands. */
-function commandLines(parent: Command, above: readonly string[]): string[] {
-  const sorted = parent.commands.toSorted((one, other) => (one.name() < other.name() ? -1 : 1));
-  return sorted.flatMap((command) => {
-    const words = [...above, command.name()];
-    if (command.commands.length > 0) return commandLines(command, words);
-    return [`  ${words.join(' ')}\t${command.description()}`];
-  });
-}
-
-function flagLines(options: readonly Option[], helpFor: string | undefined): string[] {
-  const lines = options.map((option) => ({ name: option.name(), line: flagLine(option) }));
-  if (helpFor !== undefined) lines.push({ name: 'help', line: `  -h, --help[=false]\thelp for ${helpFor}` });
-  return lines.toSorted((one, other) => (one.name < other.name ? -1 : 1)).map(({ line }) => line);
-}
-
-function flagLine(option: Option): string {
-  const preset: unknown = option.defaultValue;
-  const shown = typeof preset === 'string' ? quoteText(preset) : (option.defaultValueDescription ?? String(preset));
-  const name = `${option.short === undefined ? '    ' : `${option.short}, `}--${option.name()}`;
-  return `  ${name}${standsAlone(option) ? `[=${shown}]` : `=${shown}`}\t${option.description}`;
+function flagRow(option: Option): Row {
+  const preset = option.defaultValueDescription ?? String(option.defaultValue);
+  return [option.flags.replace(' [bool]', ''), withDefault(option.description, preset === '0' ? '' : preset)];
 }

@@ -34,13 +34,13 @@ export function savedContexts(environment: Environment): Contexts {
   const directory = configDirectory(environment);
   const pathTo = (...parts: readonly string[]): string => {
     if (directory !== undefined) return join(directory, 'quorate', ...parts);
-    throw badArguments('contexts have no place: set HOME or XDG_CONFIG_HOME');
+    throw badArguments('no directory to store contexts in: set HOME or XDG_CONFIG_HOME');
   };
   const names = (): readonly string[] =>
     directory === undefined ? [] : namesBelow(pathTo('context'), '.yaml').filter((name) => isName(name));
   const fileOf = (name: string): string => {
     if (isName(name)) return pathTo('context', `${name}.yaml`);
-    throw badArguments(`a context cannot be called ${JSON.stringify(name)}: it takes a name such as prod or eu-west.2`);
+    throw badArguments(`invalid context name ${JSON.stringify(name)}: expected a name such as prod or eu-west.2`);
   };
   const readAsItIs = (name: string): Settings => {
     const file = fileOf(name);
@@ -98,9 +98,9 @@ export function namesBelow(directory: string, ending: string): readonly string[]
 }
 
 export function noContext(what: string, name: string, file: string, names: readonly string[]): CommandFailure {
-  const there = names.length === 0 ? 'none is saved yet' : `saved are ${listed(names, 'and')}`;
+  const there = names.length === 0 ? 'none is saved yet' : `saved contexts: ${listed(names, 'and')}`;
   const meant = didYouMean(name, names);
-  return badArguments(`${what} ${JSON.stringify(name)} is not there (${file})${meant === '' ? `; ${there}` : meant}`);
+  return badArguments(`${what} ${JSON.stringify(name)} not found (${file})${meant === '' ? `; ${there}` : meant}`);
 }
 
 function selectedIn(file: string): string | undefined {
@@ -108,7 +108,7 @@ function selectedIn(file: string): string | undefined {
     return bare(textOfFile(readFileSync(file)));
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
-    throw badArguments(`the selected context cannot be read: ${(error as Error).message}`);
+    throw badArguments(`cannot read the selected context: ${(error as Error).message}`);
   }
 }
 

@@ -42,13 +42,13 @@ export function readNatsContext(name: string, environment: Environment): Setting
   const content = contentOf(file);
   const given = (key: string): string => {
     const value = content[key] ?? '';
-    if (typeof value !== 'string') throw badArguments(`${file}: ${key}: it takes a text`);
+    if (typeof value !== 'string') throw badArguments(`${file}: ${key}: expected a string`);
     if (!value.includes('\uFFFD')) return value;
-    throw badArguments(`${file}: ${key}: it holds characters that are not UTF-8: save the file as UTF-8`);
+    throw badArguments(`${file}: ${key}: the value is not valid UTF-8: save the file as UTF-8`);
   };
   const foreign = unread.find((key) => given(key) !== '');
   if (foreign !== undefined) {
-    throw badArguments(`${file}: quoratectl does not read its "${foreign}": give --servers and --nats-creds instead`);
+    throw badArguments(`${file}: quoratectl does not support "${foreign}": use --servers and --nats-creds instead`);
   }
   const method = authMethods.find((keys) => keys.some(([key]) => given(key) !== '')) ?? [];
   const settings = [...flags, ...method].map(([key, flag]) => [flag, pathIn(given(key), key, file)] as const);
@@ -69,9 +69,9 @@ function contentOf(file: string): Readonly<Record<string, unknown>> {
     content = JSON.parse(textOfFile(readFileSync(file)));
   } catch (error) {
     // The parser's message quotes the file, which may hold a secret.
-    throw refuse(error instanceof SyntaxError ? 'it is no JSON, which the NATS command line writes' : String(error));
+    throw refuse(error instanceof SyntaxError ? 'invalid JSON' : String(error));
   }
-  if (typeof content !== 'object' || content === null) throw refuse('it takes a JSON object');
+  if (typeof content !== 'object' || content === null) throw refuse('expected a JSON object');
   return content as Readonly<Record<string, unknown>>;
 }
 
@@ -79,5 +79,5 @@ function contentOf(file: string): Readonly<Record<string, unknown>> {
 function pathIn(text: string, key: string, file: string): string {
   if (!['creds', 'nkey'].includes(key) || !/^(\w+:\/\/|data:)/.test(text)) return text;
   if (text.startsWith('file://')) return fileURLToPath(text);
-  throw badArguments(`${file}: ${key}: quoratectl reads files alone, and this is ${text.replace(/:.*/s, ':…')}`);
+  throw badArguments(`${file}: ${key}: quoratectl supports only file paths, not ${text.replace(/:.*/s, ':…')}`);
 }

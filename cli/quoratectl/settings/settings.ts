@@ -66,7 +66,7 @@ function readAnyNode(directory: string, given: Settings): Settings {
   const run = readLastRun(directory);
   if (run?.servers) return new Map(Object.entries({ servers: run.servers, 'cluster-name': run.cluster_name }));
   if (run?.error && !existsSync(filesIn(directory).client))
-    throw new CommandFailure(exitCodes.badConnection, `the node of ${directory} has ended: ${run.error}`);
+    throw new CommandFailure(exitCodes.badConnection, `the node of ${directory} has exited: ${run.error}`);
   return readOwnServer(directory, given, badArguments);
 }
 
@@ -91,7 +91,7 @@ function contextSettings(
   const settings = new Map([...borrowed, ...saved]);
   if (natsName !== '' && !settings.has('servers') && !given.has('servers')) {
     throw badArguments(
-      `NATS context "${natsName}" has no "url": save it again with nats context save, or give --servers`,
+      `NATS context "${natsName}" has no "url": save it again with nats context save, or use --servers`,
     );
   }
   for (const option of program.options) {
@@ -112,5 +112,7 @@ function nameNearest(flags: Settings, variables: Settings, selected: () => strin
   }
   const name = selected();
   if (name !== '') return name ?? '';
-  throw badArguments('the name of the selected context was lost: quoratectl context select NAME, or context unselect');
+  throw badArguments(
+    'the name of the selected context was lost: run quoratectl context select NAME, or context unselect',
+  );
 }

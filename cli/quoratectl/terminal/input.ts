@@ -47,7 +47,7 @@ export function createInput(next: () => Promise<Buffer | undefined>): Input {
       const most = INPUT_BYTES_MAX / (1024 * 1024);
       throw new CommandFailure(
         exitCodes.badArguments,
-        `standard input: more than ${most} MiB, and no request may be so large`,
+        `standard input exceeds ${most} MiB, the largest possible request`,
       );
     }
     return true;

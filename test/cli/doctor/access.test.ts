@@ -106,7 +106,7 @@ test('without a quorum nobody can log in, and those that run are still named', a
   await as('app', '--user', 'root:r00t').finds('no-quorum', /only n1 answers/);
   const { stdout, stderr } = await root.ctl('endpoint', 'status');
   assert.match(stdout, /^n1, /);
-  assert.match(stderr, /^Warning: without a leader no user can log in/);
+  assert.match(stderr, /^Warning: cannot log in to list the members without a leader/);
   assert.match((await root.ctl('member', 'list', '--consistency=s')).stderr, /no leader; .*quoratectl doctor/);
 });
 

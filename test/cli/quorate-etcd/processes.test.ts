@@ -303,7 +303,7 @@ test("etcd's data directory is refused, with commands that move it", { skip: wha
   await etcd.stop();
 
   const refusal = await launch(place, start).ready.then(String, String);
-  assert.match(refusal, /exit code 2: .*holds the data of an etcd/s);
+  assert.match(refusal, /exit code 2: .*contains etcd's data/s);
   const commands = refusal.match(/^ {2}\w.*/gm)?.join(' && ') ?? '';
   const env = { PATH: `${bin}:${process.env['PATH']}` };
   const moved = spawnSync('sh', ['-c', commands], { env, encoding: 'utf8' });
@@ -318,5 +318,5 @@ test("etcd's data directory is refused, with commands that move it", { skip: wha
 test('an error names the setting as the user wrote it', async () => {
   const place = await newPlace();
   const { ready } = launch(place, { ...users.envtest(place), variables: { ETCD_HEARTBEAT_INTERVAL: 'often' } });
-  await assert.rejects(ready, /exit code 2: etcd: ETCD_HEARTBEAT_INTERVAL: "often" is not what it takes/);
+  await assert.rejects(ready, /exit code 2: etcd: ETCD_HEARTBEAT_INTERVAL: invalid value "often"/);
 });

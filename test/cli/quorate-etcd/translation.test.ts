@@ -182,7 +182,7 @@ describe('refused', () => {
     ['--client-cert-auth false', /argument 2 is not a flag/],
     ['--client-cert-auth=', /--client-cert-auth is empty/],
     ['--host-whitelist=a:2379', /without a port/],
-    ['--client-cert-auth=perhaps', /--client-cert-auth: "perhaps"/],
+    ['--client-cert-auth=perhaps', /--client-cert-auth: invalid value "perhaps"/],
     ['--peer-crl-file=a --peer-cert-allowed-cn=b', /--peer-crl-file is not supported.*\n--peer-cert-allowed-cn is not/],
     ['--tls-min-version=TLS1.1', /TLS1.2 or TLS1.3/],
     ['--discovery-srv=example.org', /--initial-cluster/],
@@ -198,10 +198,10 @@ describe('refused', () => {
     'HostWhitelist: {a: {}}': /use host-whitelist/,
     'client-transport-security: {client-cert-auth: true}\nclient-transport-security: {cert-file: a}':
       /client-cert-auth in .* would be dropped/,
-    'cipher-suites: {a: b}': /takes one value/,
-    'client-transport-security: [{client-cert-auth: true}]': /takes indented keys/,
-    '<<: a': /takes a section/,
-    'a: &a {<<: *a}': /that it is part of/,
+    'cipher-suites: {a: b}': /expected a single value/,
+    'client-transport-security: [{client-cert-auth: true}]': /expected indented keys/,
+    '<<: a': /expected a section/,
+    'a: &a {<<: *a}': /a value that contains it/,
   };
   for (const [text, error] of Object.entries(files)) {
     test(JSON.stringify(text), () => assert.throws(() => outcome(file(text)), error));

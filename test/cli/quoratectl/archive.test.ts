@@ -86,7 +86,7 @@ test('status counts revisions as restorable only from a backup on', async (t) =>
 });
 
 test('wrong directories, times and cluster ids are refused', async () => {
-  assert.match((await archive('list', join(sample, 'missing'))).stderr, /found no directory/);
+  assert.match((await archive('list', join(sample, 'missing'))).stderr, /cannot find the directory/);
   assert.match((await archive('list --since soon')).stderr, /^Error: --since "soon"/);
   assert.match((await archive('list --since 4 --until 3')).stderr, /is later than/);
   assert.match((await archive('status --cluster-id 1')).stderr, /give --cluster-id with 0000000000c0ffee/);

@@ -29,7 +29,7 @@ test('a load that is none, and keys that are there already, are refused', async 
   );
   assert.equal(keys.code, 3);
   const defrag = await runCtl(['check', 'perf', '--auto-defrag']);
-  assert.match(defrag.stderr, /^Error: --auto-defrag has no meaning here: /);
+  assert.match(defrag.stderr, /^Error: --auto-defrag does not apply to Quorate: /);
 });
 
 test('perf passes at nine tenths of the rate, half a second and a deviation of a tenth', () => {

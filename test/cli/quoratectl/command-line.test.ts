@@ -75,7 +75,10 @@ test('what is not understood is refused with what would be right', async () => {
 test('a variable that sets nothing is named', async () => {
   const environment = { QUORATECTL_SERVER: 'a:1', QUORATECTL_WATCH_KEY: 'k', QUORATECTL_HEX: '' };
   const { stderr, code } = await runCtl(['version'], { environment });
-  assert.equal(stderr, 'Warning: QUORATECTL_SERVER in the environment sets nothing: quoratectl has no flag --server\n');
+  assert.equal(
+    stderr,
+    'Warning: ignoring the environment variable QUORATECTL_SERVER: quoratectl has no flag --server\n',
+  );
   assert.equal(code, 0);
 });
 
@@ -97,7 +100,7 @@ test('flags without meaning here are refused with what to use instead', async ()
     const { stdout, stderr, code } = await runCtl(words);
     assert.match(
       stderr,
-      /^Error: --(endpoints|discovery-srv) has no meaning here: give the NATS servers with --servers/,
+      /^Error: --(endpoints|discovery-srv) does not apply to Quorate: name the NATS servers with --servers/,
     );
     assert.equal(code, 128);
     assert.equal(stdout, '');
@@ -140,7 +143,7 @@ test('--debug prints the settings, but no secret', async () => {
 
 test('commands of later versions are unknown, and keep their beginnings', async () => {
   const alarm = await runCtl(['alarm', 'list']);
-  assert.match(alarm.stderr, /^Error: unknown command "alarm" for "quoratectl"; etcdctl has it/);
+  assert.match(alarm.stderr, /^Error: unknown command "alarm" for "quoratectl"; Quorate does not support/);
   assert.equal(alarm.code, 1);
   assert.match((await runCtl(['m'])).stderr, /^Error: unknown command "m" for "quoratectl"; /);
   assert.equal((await runCtl(['vers'])).stdout, `quoratectl version: ${ownVersion}\nAPI version: 3.6\n`);
@@ -149,11 +152,8 @@ test('commands of later versions are unknown, and keep their beginnings', async 
 test('help of a command, by flag and by name', async () => {
   const [byFlag, byName] = [await runCtl(['del', '--help']), await runCtl(['help', 'del'])];
   assert.deepEqual(byFlag, byName);
-  assert.match(
-    byFlag.stdout,
-    /^NAME:\n {2}del - Removes .*\n\nUSAGE:\n {2}quoratectl del \[options\] <key> .* \[flags\]\n\nOPTIONS:\n/,
-  );
-  assert.match(byFlag.stdout, /\n {6}--prev-kv\[=false\]\t+return deleted key-value pairs\n/);
+  assert.match(byFlag.stdout, /^Delete a key.*\n\nUsage: quoratectl del \[flags\] <key> .*\n\nFlags:\n/);
+  assert.match(byFlag.stdout, /\n {2}--prev-kv +Print what was deleted\n/);
   const unknown = await runCtl(['help', 'nonsense']);
   assert.equal(unknown.stderr, 'Unknown help topic [`nonsense`]\n');
   assert.equal(unknown.code, 0);

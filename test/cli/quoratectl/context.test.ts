@@ -98,7 +98,7 @@ describe('what is kept', () => {
   test('names that would be other files are refused', async () => {
     for (const name of ['../x', 'a/b', '.hidden', '..']) {
       const { stderr, code } = await run(`context save ${name} --servers a:1`);
-      assert.match(stderr, /^Error: a context cannot be called ".*": it takes a name such as prod or eu-west\.2\n$/);
+      assert.match(stderr, /^Error: invalid context name ".*": expected a name such as prod or eu-west\.2\n$/);
       assert.equal(code, 128);
     }
   });
@@ -152,7 +152,7 @@ describe('a context that cannot be used', () => {
   test('a selected one that is gone ends commands, and does not send them to another cluster', async () => {
     await run(`${saveProd} --select`);
     rmSync(fileOf('prod'));
-    await mustNotConnect('get a', /^Error: context "prod" is not there \(.*prod\.yaml\); none is saved yet\n$/);
+    await mustNotConnect('get a', /^Error: context "prod" not found \(.*prod\.yaml\); none is saved yet\n$/);
     assert.equal((await run('version')).code, 0);
     assert.equal((await run('context ls')).code, 0);
     assert.equal((await run('context unselect')).code, 0);
@@ -161,8 +161,8 @@ describe('a context that cannot be used', () => {
 
   test('a mistyped one is named with its neighbour', async () => {
     await run(saveProd);
-    await mustNotConnect('get a --context prdo', /^Error: context "prdo" is not there \(.*\); did you mean prod\?\n$/);
-    await mustNotConnect('get a', /^Error: context "x" is not there \(.*\); saved are prod\n$/, {
+    await mustNotConnect('get a --context prdo', /^Error: context "prdo" not found \(.*\); did you mean prod\?\n$/);
+    await mustNotConnect('get a', /^Error: context "x" not found \(.*\); saved contexts: prod\n$/, {
       QUORATE_CONTEXT: 'x',
     });
   });
@@ -172,9 +172,9 @@ describe('a context that cannot be used', () => {
     const broken: readonly (readonly [string, RegExp])[] = [
       [
         'servers: a\nnats-password: "hunter2',
-        /context "prod": ".*prod\.yaml" cannot be read: line \d+, column \d+ is not/,
+        /context "prod": cannot read ".*prod\.yaml": invalid YAML at line \d+, column \d+/,
       ],
-      ['server: a', /prod\.yaml: unknown key "server"; known: .*servers/],
+      ['server: a', /prod\.yaml: unknown key "server"; valid keys: .*servers/],
       ['dial-timeout: 5', /context "prod": invalid value "5" for dial-timeout: .*; it takes a duration/],
       ...['', '\n', '# prod', '{}', '---', 'description: Orders'].map(
         (text) => [text, /yaml has no settings/] as const,
@@ -182,7 +182,7 @@ describe('a context that cannot be used', () => {
       ['cluster-name: orders\nservers:', /prod\.yaml has no value for servers; save it again/],
       ['servers: ","', /has no value for servers/],
       ['servers: a\ncluster-name: ', /has no value for cluster-name/],
-      ['- a', /context "prod": .*prod\.yaml: takes YAML of the form "flag: value"/],
+      ['- a', /context "prod": .*prod\.yaml: expected YAML of the form "flag: value"/],
     ];
     for (const [text, result] of broken) {
       writeFileSync(fileOf('prod'), text);
@@ -230,7 +230,7 @@ describe('a context that cannot be used', () => {
     const nowhere = { XDG_CONFIG_HOME: '', HOME: '' };
     assert.deepEqual(await index('', nowhere), local);
     const { stderr, code } = await run('context save a --servers a:1', nowhere);
-    assert.equal(stderr, 'Error: contexts have no place: set HOME or XDG_CONFIG_HOME\n');
+    assert.equal(stderr, 'Error: no directory to store contexts in: set HOME or XDG_CONFIG_HOME\n');
     assert.equal(code, 128);
   });
 });
@@ -239,7 +239,7 @@ test('rm removes a context, also a broken one, and says when it was the selected
   await run(`${saveProd} --select`);
   writeFileSync(fileOf('prod'), '"');
   const { stderr, code } = await run('context rm prod');
-  assert.deepEqual([stderr, code], ['"prod" was selected; now no context is\n', 0]);
+  assert.deepEqual([stderr, code], ['"prod" was the selected context; none is selected now\n', 0]);
   assert.ok(!existsSync(fileOf('prod')));
   assert.deepEqual(await index(''), local);
 });
@@ -252,7 +252,7 @@ test('edit hands the file to the editor, and says what is wrong afterwards', asy
   const wrong = await run('context edit prod', { EDITOR: "sed -i 's/cluster-name/cluster/'" });
   assert.match(wrong.stderr, /unknown key "cluster"/);
   const none = await run('context edit prod', { VISUAL: 'no-such-editor' });
-  assert.match(none.stderr, /no-such-editor: exit status 127; VISUAL or EDITOR names another\n$/);
+  assert.match(none.stderr, /no-such-editor: exit status 127; set VISUAL or EDITOR to another editor\n$/);
   assert.equal(none.code, 1);
 });
 
@@ -310,11 +310,11 @@ describe('a context of the NATS command line', () => {
     save('torn', '{"password": "hunter2');
     save('latin', Buffer.from('{"user": "Jörg"}', 'latin1'));
     const cases: readonly (readonly [string, RegExp])[] = [
-      ['nsc', /nsc\.json: quoratectl does not read its "nsc": give --servers and --nats-creds instead\n$/],
-      ['vault', /vault\.json: creds: quoratectl reads files alone, and this is op:…\n$/],
-      ['latin', /latin\.json: user: it holds characters that are not UTF-8: save the file as UTF-8\n$/],
-      ['torn', /torn\.json: it is no JSON, which the NATS command line writes\n$/],
-      ['ngs', /^Error: NATS context "ngs" is not there \(.*\/ngs\.json\); saved are latin, nsc, torn and vault\n$/],
+      ['nsc', /nsc\.json: quoratectl does not support "nsc": use --servers and --nats-creds instead\n$/],
+      ['vault', /vault\.json: creds: quoratectl supports only file paths, not op:…\n$/],
+      ['latin', /latin\.json: user: the value is not valid UTF-8: save the file as UTF-8\n$/],
+      ['torn', /torn\.json: invalid JSON\n$/],
+      ['ngs', /^Error: NATS context "ngs" not found \(.*\/ngs\.json\); saved contexts: latin, nsc, torn and vault\n$/],
     ];
     for (const [name, result] of cases) {
       const { stderr, code, globals } = await run(`get a --nats-context ${name}`);

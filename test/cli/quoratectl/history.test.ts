@@ -105,5 +105,5 @@ test('undo names --lease when the old lease has ended', async (t) => {
   assert.equal(await ctl('undo k --to 2 --lease 0'), text('restored revision 2 as revision 4'));
 });
 
-test('lo still stands for lock', async () => assert.match((await runCtl(['help', 'lo'])).stdout, /^NAME:\n {2}lock /));
-test('r still stands for role', async () => assert.match((await runCtl(['help', 'r'])).stdout, /^NAME:\n {2}role /));
+test('lo still stands for lock', async () => assert.match((await runCtl(['help', 'lo'])).stdout, /quoratectl lock /));
+test('r still stands for role', async () => assert.match((await runCtl(['help', 'r'])).stdout, /quoratectl role /));

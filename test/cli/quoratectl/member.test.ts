@@ -84,7 +84,7 @@ test('a member is given by its id, its name or its announced name, and an id win
 test('during a replacement, replace can be repeated and remove needs an id', async () => {
   const { calls, run } = clusterOf([n1, n2, successor], successor);
   assert.match((await run('member replace n2')).stdout, /^Member +b2 will replace a2 in cluster [^]* --name n2 /);
-  assert.match((await run('member remove n2')).stderr, /give an ID: a2 \(old\) or b2 \(new\)\n$/);
+  assert.match((await run('member remove n2')).stderr, /use an ID: a2 \(old\) or b2 \(new\)\n$/);
   assert.deepEqual(calls, [['replace', n2.id]]);
 });
 

@@ -121,7 +121,7 @@ test('a destination that takes fewer operations gets them in parts', async () =>
 test('a key that would have no name there is named', async () => {
   const { source, destination } = clusters([put('a', 8)]);
   await assert.rejects(mirror(source, destination, settingsOf('a', '', 8, 9), silent), {
-    message: /^make-mirror: the key "a" cannot be written there: nothing is left of it without its prefix/,
+    message: /^make-mirror: cannot write the key "a" to the destination: it would be empty without its prefix/,
   });
 });
 
@@ -138,14 +138,14 @@ test('a destination is named by its NATS servers or its name, and nothing else',
   const without = await runCtl(['make-mirror']);
   assert.match(
     without.stderr,
-    /from --dest-servers \(NATS servers\), --dest-cluster-name or both, and none is named\n$/,
+    /no destination; name the destination with --dest-servers \(NATS servers\), --dest-cluster-name or both\n$/,
   );
-  assert.match((await runCtl(['make-mirror', 'x:1'])).stderr, /and "x:1" is an argument\n$/);
+  assert.match((await runCtl(['make-mirror', 'x:1'])).stderr, /unexpected argument "x:1"; /);
   const both = await runCtl(['make-mirror', '--dest-servers=x', '--no-dest-prefix', '--dest-prefix=a']);
   assert.match(
     both.stderr,
     /^Error: `--dest-prefix` and `--no-dest-prefix` cannot be set at the same time, choose one\n$/,
   );
   const insecure = await runCtl(['make-mirror', '--dest-insecure-transport']);
-  assert.match(insecure.stderr, /^Error: --dest-insecure-transport has no meaning here: give a tls:\/\/ address/);
+  assert.match(insecure.stderr, /^Error: --dest-insecure-transport does not apply to Quorate: use a tls:\/\/ address/);
 });

@@ -14,18 +14,18 @@ const mistakes: Readonly<Record<string, readonly Mistake[]>> = {
     ['get foo --nonsense', 'unknown flag: --nonsense; quoratectl get --help lists its flags'],
     [
       'put foo bar --rev 3',
-      'unknown flag: --rev; put does not take it, get, log, diff, watch, make-mirror and endpoint hashkv would',
+      'unknown flag: --rev; it is a flag of get, watch, log, diff, endpoint hashkv and make-mirror',
     ],
     [
       '--prefix get foo',
-      'unknown flag: --prefix; it stands after its command: get, del, undo, watch, make-mirror, check perf, check ' +
-        'datascale, archive list, role grant-permission or role revoke-permission',
+      'unknown flag: --prefix; put it after its command: get, del, watch, undo, check perf, check datascale, ' +
+        'archive list, make-mirror, role grant-permission or role revoke-permission',
     ],
     ['--hexx get foo', 'unknown flag: --hexx; did you mean --hex?'],
     [
       'get foo --endpoint x',
-      'unknown flag: --endpoint; --endpoints has no meaning here: give the NATS servers with --servers, and choose ' +
-        'members by name with --members',
+      'unknown flag: --endpoint; --endpoints does not apply to Quorate: name the NATS servers with --servers, and ' +
+        'choose members by name with --members',
     ],
   ],
   'single dashes': [
@@ -34,15 +34,15 @@ const mistakes: Readonly<Record<string, readonly Mistake[]>> = {
     ['get foo -debug', 'bad flag syntax: -debug; did you mean --debug?'],
     ['get -help', 'bad flag syntax: -help; did you mean --help?'],
     ['get foo -prefx', "unknown shorthand flag: 'p' in -prefx; did you mean --prefix?"],
-    ['put foo -5', "unknown shorthand flag: '5' in -5; if it is no flag, put -- before it"],
+    ['put foo -5', "unknown shorthand flag: '5' in -5; if it is not a flag, put -- before it"],
   ],
   commands: [
     ['gte foo', 'unknown command "gte" for "quoratectl"; did you mean get?'],
-    ['m list', 'unknown command "m" for "quoratectl"; did you mean make-mirror, move-leader or member?'],
+    ['m list', 'unknown command "m" for "quoratectl"; did you mean member, move-leader or make-mirror?'],
     ['frobnicate', 'unknown command "frobnicate" for "quoratectl"; quoratectl help lists them'],
     ['lease grnat 5', 'unknown command "grnat" for "quoratectl lease"; did you mean grant?'],
-    ['endpoint ping', 'unknown command "ping" for "quoratectl endpoint"; it has health, status and hashkv'],
-    ['alarm list', 'unknown command "alarm" for "quoratectl"; etcdctl has it, here it is not built yet'],
+    ['endpoint ping', 'unknown command "ping" for "quoratectl endpoint"; expected health, status or hashkv'],
+    ['alarm list', 'unknown command "alarm" for "quoratectl"; Quorate does not support this etcdctl command'],
   ],
   values: [
     [
@@ -80,16 +80,12 @@ const mistakes: Readonly<Record<string, readonly Mistake[]>> = {
     ],
     [
       'lease revoke',
-      'lease revoke command needs 1 argument; it takes an ID as lease list shows it, for example: ' +
+      'lease revoke command needs 1 argument; it takes an ID from lease list, for example: ' +
         'quoratectl lease revoke 326963a02758b527',
       128,
     ],
     ['watch', 'bad number of arguments; it takes a key, for example: quoratectl watch foo', 128],
-    [
-      'move-leader n2',
-      'strconv.ParseUint: parsing "n2": invalid syntax; it takes the ID of a member, as member list shows it',
-      128,
-    ],
+    ['move-leader n2', 'strconv.ParseUint: parsing "n2": invalid syntax; it takes a member ID from member list', 128],
     [
       'context select',
       'context select needs 1 argument; it takes the name of a context, for example: quoratectl context select prod',
@@ -113,6 +109,6 @@ test('every command that an error gives as an example is one', async () => {
     const [, example] = /for example: quoratectl (.*)$/.exec(line[1]) ?? [];
     if (example === undefined) continue;
     const { stderr } = await runCtl(example.split(' '));
-    assert.match(stderr, /the test did not expect|^$|contexts have no place/, example);
+    assert.match(stderr, /the test did not expect|^$|no directory to store contexts in/, example);
   }
 });

@@ -40,7 +40,7 @@ test('wrong words are refused before anything is asked', async () => {
   ];
   for (const [words, message] of cases) {
     const { stdout, stderr, code } = await runCtl(['move-leader', ...words]);
-    assert.ok(stderr.startsWith(`Error: ${message}; it takes the ID of a member`), stderr);
+    assert.ok(stderr.startsWith(`Error: ${message}; it takes a member ID`), stderr);
     assert.deepEqual([stdout, code], ['', 128]);
   }
 });

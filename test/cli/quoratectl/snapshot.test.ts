@@ -77,7 +77,7 @@ test('save starts again at another member, from an empty file', async (t) => {
 test('a snapshot that does not fit the disk is not fetched', async (t) => {
   const { directory, path } = scratch(t);
   const { code, stderr } = await save(path, sending([], { sizeBytes: 2 ** 62 }));
-  assert.match(stderr, /the snapshot has 4.0 EiB, and the disk has .* free/);
+  assert.match(stderr, /the snapshot needs 4.0 EiB, but the disk has only .* free/);
   assert.deepEqual([code, readdirSync(directory)], [6, []]);
 });
 

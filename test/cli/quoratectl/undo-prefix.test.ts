@@ -160,7 +160,7 @@ test('[safety] undo reads a compacted revision only from files of its cluster th
   };
   const from = `--prefix a/ --from ${directory}`;
   await writeFiles((header.clusterId + 1n) as ClusterId);
-  assert.match(await undo(`${from} --to 5`, 1), /has no files of this cluster/);
+  assert.match(await undo(`${from} --to 5`, 1), /has no backups of this cluster/);
   await writeFiles(header.clusterId as ClusterId);
   await undo(`${from} --to 6`, 1);
   assert.match(await undo(`${from} --to-time 2020-01-02T00:00Z`, 1), /does not cover/);

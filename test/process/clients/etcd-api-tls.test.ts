@@ -89,7 +89,7 @@ test('a certificate waits for its key, and SIGHUP stops nothing', async () => {
   const { certificate, key } = root.issue('third', ['127.0.0.1']);
   writeFileSync(pathOf('cert-file'), certificate);
   process.kill(gateway.pid, 'SIGHUP');
-  await until(() => logged(/is not the key of --cert-file/).length > 0);
+  await until(() => logged(/does not match --cert-file/).length > 0);
   assert.equal(await shownTo(clientOf(sibling)), 'second');
   writeFileSync(pathOf('key-file'), key);
   await until(async () => (await shownTo(clientOf(sibling))) === 'third');

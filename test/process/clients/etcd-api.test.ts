@@ -337,8 +337,12 @@ describe('a gateway', () => {
   });
 
   const cases: readonly (readonly [readonly string[], RegExp, number])[] = [
-    [[], /--listen-client-urls is missing: it takes .*or set QUORATE_LISTEN_CLIENT_URLS/, 2],
-    [['--listen-client-urls', 'http://192.0.2.1:2379'], /has no TLS and is not on loopback.*--insecure-listen/, 2],
+    [[], /--listen-client-urls is required \(or set QUORATE_LISTEN_CLIENT_URLS\): expected/, 2],
+    [
+      ['--listen-client-urls', 'http://192.0.2.1:2379'],
+      /has no TLS and is not a loopback address.*--insecure-listen/,
+      2,
+    ],
     [['--listen-client-urls', 'http://127.0.0.1:2379', '--nats-user', 'x'], /--nats-user/, 2],
     [['--listen-client-urls', 'http://127.0.0.1:2379', '--name', 'n1'], /unknown option '--name'/, 2],
     [

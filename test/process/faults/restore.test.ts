@@ -49,7 +49,7 @@ test('a damaged file and a name outside the list are refused, and leave no direc
   assertRefused(4, /is damaged: it ends with the SHA-256/, workedExample().fill(1, 9_000, 9_001));
   assertRefused(4, /needs --skip-hash-check/, workedExample().subarray(0, -32));
   assertRefused(4, /is not the key of a revision/, withHash(boltBytes({ key: [['x', 'y']], meta: [] })));
-  assertRefused(2, /does not name this node/, workedExample(), '--initial-members=n1');
+  assertRefused(2, /does not include this node/, workedExample(), '--initial-members=n1');
 });
 
 test('a directory that is not empty is left as it is', () => {
@@ -77,7 +77,7 @@ test('a restore warns of a wrong hash that it skips, and of a corruption alarm',
   const withAlarm = (kind: string) =>
     withHash(boltBytes({ alarm: [[hex(`08 ffffffffffffffffff01 10 ${kind}`), '']], key: [] }));
   const corrupt = restore(withAlarm('02'), 'corrupt', '--skip-hash-check');
-  assert.match(corrupt.stderr, /^warning: etcd had raised the alarm CORRUPT.*\n$/);
+  assert.match(corrupt.stderr, /^warning: etcd had raised its CORRUPT alarm.*\n$/);
   const full = withAlarm('01');
   const damaged = restore(full.fill(0, full.length - 32), 'damaged', '--skip-hash-check');
   assert.match(damaged.stderr, /^warning: .* does not match its SHA-256.*\n$/);

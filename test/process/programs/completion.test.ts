@@ -105,7 +105,7 @@ for (const name of shellNames) {
       const healthy = /\[\{"endpoint":"n1","health":true/;
       assert.match(await shell.type('quoratectl endp\thea\t--write-o\tjs\t'), healthy);
       assert.match(await shell.type('quoratectl endpoint health --write-out=js\t'), healthy);
-      assert.match(await shell.type('quoratectl get a --cacert=LICEN\t'), /LICENSE" is not what it takes/);
+      assert.match(await shell.type('quoratectl get a --cacert=LICEN\t'), /LICENSE" is not a certificate/);
     });
   });
 }

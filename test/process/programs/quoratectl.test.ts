@@ -177,7 +177,7 @@ test('keep-alive prints each renewal, and that the lease is gone', async () => {
 
 test('a cluster that is not there is named, with those that are', async () => {
   const { code, stdout, stderr } = await run('--cluster-name=ctrl', 'get', 'k').ended();
-  const absent = `no cluster "ctrl" answers at ${cluster.servers.join(',')}; those that answer: ctl`;
+  const absent = `no cluster "ctrl" answers at ${cluster.servers.join(',')}; clusters found there: ctl`;
   assert.equal(stderr, `${absent}. Waiting in case it is starting\nError: ${absent}\n`);
   assert.deepEqual([code, stdout], [1, '']);
 });

@@ -22,33 +22,33 @@ const never = join(tmpdir(), `quorate-never-${process.pid}`);
 
 describe('a command line that is not usable', () => {
   const cases: readonly (readonly [readonly string[], RegExp])[] = [
-    [['serve'], /--name is missing/],
+    [['serve'], /--name is required/],
     [
       ['serve', '--name', 'n1', '--heartbeat-interval', 'soon'],
-      /--heartbeat-interval: "soon" is not what it takes: a whole number/,
+      /--heartbeat-interval: invalid value "soon": expected a whole number/,
     ],
     [['serve', '--name', 'n1', '--hartbeat-interval', '100'], /unknown option '--hartbeat-interval'/],
     [
       ['serve', '--name', 'n1', '--data-dir', '/dev/null/x'],
-      /--data-dir: "\/dev\/null\/x" is not a directory to write in/,
+      /--data-dir: "\/dev\/null\/x" is not a writable directory/,
     ],
-    [['up', '--data-dir', '/dev/null/x'], /--data-dir: "\/dev\/null\/x" is not a directory to write in/],
+    [['up', '--data-dir', '/dev/null/x'], /--data-dir: "\/dev\/null\/x" is not a writable directory/],
     [['serve', '--name', 'n1', '--peer-key-file', '/none'], /--peer-key-file: "\/none" cannot be read/],
     [
       ['serve', '--name', 'n1', '--data-dir', never, '--listen-client-urls', 'http://192.0.2.1:2379'],
-      /--listen-client-urls: http:\/\/192.0.2.1:2379 has no TLS and is not on loopback/,
+      /--listen-client-urls: http:\/\/192.0.2.1:2379 has no TLS and is not a loopback address/,
     ],
     [
       ['up', '--data-dir', never, '--listen-client-urls', 'http://127.0.0.1:1,http://127.0.0.1:2'],
-      /--listen-client-urls: 2 given for 3 nodes \(http:\/\/127.0.0.1:1,http:\/\/127.0.0.1:2\): it takes one for each/,
+      /--listen-client-urls: got 2 for 3 nodes \(http:\/\/127.0.0.1:1,http:\/\/127.0.0.1:2\): expected one URL/,
     ],
     [
       ['up', '--data-dir', never, '--advertise-client-urls', 'http://127.0.0.1:1,http://127.0.0.1:2'],
-      /--advertise-client-urls: 2 given for 3 nodes .*: it takes one for each node, in order, or one for all, or/,
+      /--advertise-client-urls: got 2 for 3 nodes .*: expected one URL per node, or one for all/,
     ],
     [
       ['up', '--data-dir', never, '--nodes', '1', '--listen-client-urls', 'http://192.0.2.1:2379'],
-      /--listen-client-urls: http:\/\/192.0.2.1:2379 has no TLS and is not on loopback/,
+      /--listen-client-urls: http:\/\/192.0.2.1:2379 has no TLS and is not a loopback address/,
     ],
     [
       [
@@ -64,7 +64,7 @@ describe('a command line that is not usable', () => {
       ],
       /--listen-client-urls: http:\/\/127.0.0.1:23791 cannot be listened on: its port is in use/,
     ],
-    [['up', '--nodes', '0'], /--nodes: "0" is not what it takes/],
+    [['up', '--nodes', '0'], /--nodes: invalid value "0"/],
     [['up', 'now'], /too many arguments/],
     [['destroy'], /unknown command 'destroy'/],
   ];
@@ -139,7 +139,7 @@ describe('a data directory that is not usable', () => {
     const path = join(cluster.directory, 'a-file');
     writeFileSync(path, '');
     const { code, stderr } = run('serve', '--name', 'n1', '--data-dir', path);
-    assert.match(stderr, /--data-dir: ".*a-file" is not a directory/);
+    assert.match(stderr, /--data-dir: ".*a-file" is not a writable directory/);
     assert.equal(code, 2);
   });
 });

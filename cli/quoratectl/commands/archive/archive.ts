@@ -5,23 +5,25 @@ import { boolFlag, countFlag, nameFlag, textFlag } from '../../command-line/flag
 import type { ListFlags } from './list.js';
 import type { StatusFlags } from './status.js';
 
-const clusterFlag = () => nameFlag('--cluster-id', '', 'only the cluster with this ID, in hex');
+const clusterFlag = () => nameFlag('--cluster-id <id>', '', 'Only the cluster with this hexadecimal ID');
 
 export const archiveCommand = (): Command =>
-  defineGroup('archive', 'Reads the archive of changes in a backup directory')
+  defineGroup('archive', 'Read the archive of changes in a backup directory')
     .addCommand(
-      defineCommand('list', 'Lists who changed what and when; --user selects the author', list, ['files'])
-        .usage('[options] <directory>...')
-        .addOption(textFlag('--prefix', '', 'only changes of keys with this prefix'))
-        .addOption(nameFlag('--since', '', 'from this revision or time on, such as 14:05 or "2h ago"'))
-        .addOption(nameFlag('--until', '', 'up to this revision or time'))
-        .addOption(countFlag('--limit', 'maximum number of lines, 0 for all'))
+      defineCommand('list', 'List who changed what and when; --user filters by author', list, ['files'])
+        .usage('<directory>...')
+        .addOption(textFlag('--prefix <prefix>', '', 'Only keys with this prefix'))
+        .addOption(
+          nameFlag('--since <revision|time>', '', 'Start at this revision, or at a time such as 14:05 or "2h ago"'),
+        )
+        .addOption(nameFlag('--until <revision|time>', '', 'Stop at this revision or time'))
+        .addOption(countFlag('--limit', 'Print at most this many lines (default: all)'))
         .addOption(clusterFlag()),
     )
     .addCommand(
-      defineCommand('status', 'Shows which revisions and times can be restored', status, ['files'])
-        .usage('[options] <directory>...')
-        .addOption(boolFlag('--verify', false, "also check that the members' files hold the same changes"))
+      defineCommand('status', 'Show which revisions and times can be restored', status, ['files'])
+        .usage('<directory>...')
+        .addOption(boolFlag('--verify', false, "Also check that the members' files hold the same changes"))
         .addOption(clusterFlag()),
     );
 

@@ -21,7 +21,7 @@ export async function openArchive(
   if (format !== 'simple' && format !== 'json') throw unsupportedFormat(format);
   const wrong = directories.find((path) => !statSync(path, { throwIfNoEntry: false })?.isDirectory());
   if (wrong !== undefined || directories.length === 0) {
-    const problem = wrong === undefined ? 'needs a directory' : `found no directory ${quoteText(wrong)}`;
+    const problem = wrong === undefined ? 'needs a directory' : `cannot find the directory ${quoteText(wrong)}`;
     throw wrongWords(`archive ${command} ${problem}`, "the members' --backup-dir", `archive ${command} /backups`);
   }
   if (!/^[0-9a-f]{0,16}$/i.test(id)) throw badArguments(`--cluster-id takes up to 16 hex digits, not ${quoteText(id)}`);

@@ -7,14 +7,14 @@ import { omitEmpty } from '../../go-format/json.js';
 import { defineCommand, defineGroup, type Run } from '../../command-context.js';
 import { authOutput, expectWords } from './shared.js';
 
-const enableDescription = `From then on every request needs a user. The user root must exist; it is given
-the role root if it lacks it. Every member needs a --peer-key-file.`;
+const enableDescription = `Afterwards, every request needs a user. The user root must exist,
+and is granted the root role. Every member needs a --peer-key-file.`;
 
 export const authCommand = (): Command =>
-  defineGroup('auth', 'Turns the check of users and roles on or off')
-    .addCommand(defineCommand('enable', 'Enables authentication', enable).summary(enableDescription))
-    .addCommand(defineCommand('disable', 'Disables authentication; users and roles are kept', disable))
-    .addCommand(defineCommand('status', 'Shows whether authentication is enabled', status));
+  defineGroup('auth', 'Turn authentication on or off')
+    .addCommand(defineCommand('enable', 'Turn authentication on', enable).summary(enableDescription))
+    .addCommand(defineCommand('disable', 'Turn authentication off, keeping users and roles', disable))
+    .addCommand(defineCommand('status', 'Show whether authentication is enabled', status));
 
 const expectNone = (words: readonly string[], name: string): void =>
   expectWords(words, 0, `auth ${name} command does not accept any arguments`, `auth ${name}`);
@@ -37,8 +37,8 @@ const enable: Run<unknown> = async (context, words) => {
   context.terminal.complain(`Users with the role root, who may do everything: ${[...roots].join(', ')}\n`);
   if (client.isOpenToAll === true) {
     context.terminal.complain(
-      'Warning: the NATS servers ask for no credentials, so anybody who reaches them can read passwords, tokens and ' +
-        'answers as they pass. Give NATS users and permissions: docs/access.md\n',
+      'Warning: the NATS servers require no credentials, so anyone who reaches them can read passwords, tokens and ' +
+        'replies in transit. Set up NATS users and permissions: docs/access.md\n',
     );
   }
 };

@@ -18,24 +18,26 @@ interface RangeFlags {
 
 const withRangeFlags = (command: Command): Command =>
   command
-    .addOption(boolFlag('--prefix', false, 'all keys that begin with the key'))
-    .addOption(boolFlag('--from-key', false, 'the key and all that follow it in byte order'));
+    .addOption(boolFlag('--prefix', false, 'Cover all keys that start with <key>'))
+    .addOption(boolFlag('--from-key', false, 'Cover <key> and all keys after it in byte order'));
 
 export const roleCommand = (): Command =>
-  defineGroup('role', 'Role related commands')
-    .addCommand(defineCommand('add', 'Adds a new role', add).usage('<role name>'))
-    .addCommand(defineCommand('delete', 'Deletes a role', remove, ['roles']).usage('<role name>'))
-    .addCommand(defineCommand('get', "Shows a role's permissions", get, ['roles']).usage('<role name>'))
-    .addCommand(defineCommand('list', 'Lists all roles', list))
+  defineGroup('role', 'Manage roles and their permissions')
+    .addCommand(defineCommand('add', 'Create a role with no permissions', add).usage('<role>'))
+    .addCommand(
+      defineCommand('delete', 'Delete a role, and revoke it from its users', remove, ['roles']).usage('<role>'),
+    )
+    .addCommand(defineCommand('get', "Show a role's permissions", get, ['roles']).usage('<role>'))
+    .addCommand(defineCommand('list', 'List the names of all roles', list))
     .addCommand(
       withRangeFlags(
-        defineCommand('grant-permission', 'Grants keys to a role', grant, ['roles', 'permissionTypes', 'keys']),
-      ).usage('[options] <role name> <read|write|readwrite> <key> [endkey]'),
+        defineCommand('grant-permission', 'Give a role access to keys', grant, ['roles', 'permissionTypes', 'keys']),
+      ).usage('<role> <read|write|readwrite> <key> [range-end]'),
     )
     .addCommand(
-      withRangeFlags(defineCommand('revoke-permission', 'Revokes keys from a role', revoke, ['roles', 'keys'])).usage(
-        '[options] <role name> <key> [endkey]',
-      ),
+      withRangeFlags(
+        defineCommand('revoke-permission', 'Withdraw access to keys from a role', revoke, ['roles', 'keys']),
+      ).usage('<role> <key> [range-end]'),
     );
 
 function nameIn(words: readonly string[], command: string): string {
@@ -80,7 +82,8 @@ function rangeIn(words: readonly string[], { prefix, fromKey }: RangeFlags) {
     throw badArguments(`unexpected endkey argument with --${prefix ? 'prefix' : 'from-key'} flag`);
   }
   if (prefix && fromKey) throw badArguments('--from-key and --prefix flags are mutually exclusive');
-  if (more.length > 0) throw badArguments(`${quoteText(more[0] ?? '')} follows the endkey; give one range at a time`);
+  if (more.length > 0)
+    throw badArguments(`${quoteText(more[0] ?? '')} is one argument too many; specify one range at a time`);
   if (prefix) return { key, rangeEnd: first === '' ? NUL : prefixEnd(key) };
   if (fromKey) return { key, rangeEnd: NUL };
   return { key, rangeEnd: end === undefined ? EMPTY : fromText(end) };

@@ -19,44 +19,38 @@ interface PasswdFlags {
   readonly peerKeyFile: string;
 }
 
-const passwdDescription = `Ends the user's tokens. Only a user with the role root may change a password.
-If root's is lost, --peer-key-file with the members' key stands in for it.`;
+const passwdDescription = `Requires the root role, and invalidates the user's tokens.
+If root's password is lost, use --peer-key-file instead of logging in.`;
 
 const interactiveFlag = () =>
-  boolFlag('--interactive', true, 'ask for the password twice; false: read one line from standard input');
+  boolFlag('--interactive', true, 'Prompt for the password; --interactive=false reads it from stdin');
 
 export const userCommand = (): Command =>
-  defineGroup('user', 'User related commands')
+  defineGroup('user', 'Manage users and their roles')
     .addCommand(
-      defineCommand('add', 'Adds a new user', add)
-        .usage('<user name or user:password> [options]')
+      defineCommand('add', 'Create a user', add)
+        .usage('<user[:password]>')
         .addOption(interactiveFlag())
-        .addOption(secretFlag('--new-user-password', 'password of the new user, instead of asking for it'))
-        .addOption(boolFlag('--no-password', false, 'a user who is known by a certificate or as a NATS user')),
+        .addOption(secretFlag('--new-user-password <password>', 'Set this password instead of prompting'))
+        .addOption(boolFlag('--no-password', false, 'Set no password, for login by certificate or as a NATS user')),
     )
-    .addCommand(defineCommand('delete', 'Deletes a user', remove, ['users']).usage('<user name>'))
+    .addCommand(defineCommand('delete', 'Delete a user account', remove, ['users']).usage('<user>'))
     .addCommand(
-      defineCommand('get', "Shows a user's roles", get, ['users'])
-        .usage('<user name> [options]')
-        .addOption(boolFlag('--detail', false, 'show the permissions of each role')),
+      defineCommand('get', "Show a user's roles", get, ['users'])
+        .usage('<user>')
+        .addOption(boolFlag('--detail', false, "Also show each role's permissions")),
     )
-    .addCommand(defineCommand('list', 'Lists all users', list))
+    .addCommand(defineCommand('list', 'List the names of all users', list))
     .addCommand(
-      defineCommand('passwd', "Changes a user's password", passwd, ['users'])
-        .usage('<user name> [options]')
+      defineCommand('passwd', 'Set a new password for a user', passwd, ['users'])
+        .usage('<user>')
         .summary(passwdDescription)
         .addOption(interactiveFlag())
-        .addOption(fileFlag('--peer-key-file', "act as root without a password, by the members' peer key")),
+        .addOption(fileFlag('--peer-key-file', "Act as root using the members' peer key")),
     )
+    .addCommand(defineCommand('grant-role', 'Give a user a role', grant, ['users', 'roles']).usage('<user> <role>'))
     .addCommand(
-      defineCommand('grant-role', 'Grants a role to a user', grant, ['users', 'roles']).usage(
-        '<user name> <role name>',
-      ),
-    )
-    .addCommand(
-      defineCommand('revoke-role', 'Revokes a role from a user', revoke, ['users', 'roles']).usage(
-        '<user name> <role name>',
-      ),
+      defineCommand('revoke-role', 'Take a role away from a user', revoke, ['users', 'roles']).usage('<user> <role>'),
     );
 
 function nameIn(words: readonly string[], command: string): string {

@@ -6,15 +6,13 @@ import { boolFlag, choiceFlag, textFlag } from '../../command-line/flags.js';
 import { loadNames } from './shared.js';
 import type { CheckFlags } from './shared.js';
 
-const datascaleHelp = 'Check the memory usage of holding data for different workloads on a given member.';
-const datascaleDescription = `The memory is that of one member's process: the first one that
-\`--members\` names, else the first one of the member list.`;
-
 export const checkCommand = (): Command =>
-  defineGroup('check', 'commands for checking properties of the cluster')
-    .addCommand(withFlags(defineCommand('perf', 'Check the performance of the cluster', perf), 'performance'))
+  defineGroup('check', 'Run a load test against the cluster')
+    .addCommand(withFlags(defineCommand('perf', 'Write for 60 seconds, and check throughput and latency', perf)))
     .addCommand(
-      withFlags(defineCommand('datascale', datascaleHelp, datascale), 'datascale').summary(datascaleDescription),
+      withFlags(defineCommand('datascale', 'Write many keys, and measure how much memory they use', datascale)).summary(
+        'Measures the first member in --members, or else the first in the member list.',
+      ),
     );
 
 const perf: Run<CheckFlags> = async (context, _words, flags) => (await import('./perf.js')).checkPerf(context, flags);
@@ -22,18 +20,8 @@ const perf: Run<CheckFlags> = async (context, _words, flags) => (await import('.
 const datascale: Run<CheckFlags> = async (context, _words, flags) =>
   (await import('./datascale.js')).checkDatascale(context, flags);
 
-const withFlags = (command: Command, what: string): Command =>
+const withFlags = (command: Command): Command =>
   command
-    .usage('[options]')
-    .addOption(
-      choiceFlag(
-        '--load',
-        's',
-        `The ${what} check's workload model. Accepted workloads: s(small), m(medium), l(large), xl(xLarge)`,
-        loadNames,
-      ),
-    )
-    .addOption(
-      textFlag('--prefix', `/etcdctl-check-${command.name()}/`, `The prefix for writing the ${what} check's keys.`),
-    )
-    .addOption(boolFlag('--auto-compact', false, 'Compact storage with last revision after test is finished.'));
+    .addOption(choiceFlag('--load', 's', 'Size of the test, from small to extra large', loadNames))
+    .addOption(textFlag('--prefix <prefix>', `/etcdctl-check-${command.name()}/`, 'Where to write the test keys'))
+    .addOption(boolFlag('--auto-compact', false, 'Compact the history of all keys afterwards'));

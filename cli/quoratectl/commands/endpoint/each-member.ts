@@ -64,7 +64,7 @@ export async function endpoints(
   if ('error' in outcome) {
     if (outcome.error instanceof NoLogin) {
       context.terminal.complain(
-        'Warning: without a leader no user can log in and list the members; asking those that run\n',
+        'Warning: cannot log in to list the members without a leader; checking the reachable ones\n',
       );
       return outcome.error.running;
     }

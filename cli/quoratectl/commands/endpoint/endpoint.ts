@@ -7,8 +7,8 @@ import { healthCommand } from './health.js';
 import { statusCommand } from './status.js';
 
 export const endpointCommand = (): Command =>
-  defineGroup('endpoint', 'Endpoint related commands')
-    .addOption(boolFlag('--cluster', false, 'ask all members (as is done without `--members`)'))
+  defineGroup('endpoint', "Check each member's health, status or data hash")
+    .addOption(boolFlag('--cluster', false, 'Check all members, as when --members is not set'))
     .addCommand(healthCommand())
     .addCommand(statusCommand())
     .addCommand(hashKvCommand());

@@ -15,8 +15,8 @@ import type { MemberResponse } from './each-member.js';
 import { revisionFlag, revisionOf } from '../history/revision-flag.js';
 
 export const hashKvCommand = (): Command =>
-  defineCommand('hashkv', 'Prints the KV history hash of members', hashKv).addOption(
-    revisionFlag('--rev', 'maximum revision to hash (default: latest revision)'),
+  defineCommand('hashkv', "Print a hash of each member's keys and history", hashKv).addOption(
+    revisionFlag('--rev', 'Hash up to this revision or time (default: the latest)'),
   );
 
 const hashKv: Run<{ readonly rev: number | Date }> = async (context, _words, flags) => {

@@ -30,7 +30,8 @@ interface Health {
   readonly warning: string;
 }
 
-export const healthCommand = (): Command => defineCommand('health', 'Checks the healthiness of members', health);
+export const healthCommand = (): Command =>
+  defineCommand('health', 'Check that each member can serve requests', health);
 
 const health: Run<unknown> = async (context) => {
   const names = await endpoints(context, 'health');
@@ -62,7 +63,7 @@ async function checkHealth(context: CommandContext, endpoint: string): Promise<H
 function diskWarning({ name, vitals }: StatusResponse): string {
   if (vitals === undefined || vitals.logSyncP50Ms < SLOW_DISK_MS) return '';
   const took = formatDuration(Math.round(vitals.logSyncP50Ms));
-  return `Warning: the disk of ${name} is slow: a sync takes ${took}; quoratectl doctor says more\n`;
+  return `Warning: the disk of ${name} is slow: a sync takes ${took}; run quoratectl doctor for details\n`;
 }
 
 /** Only a member's refusal counts as an answer; a permission error from NATS does not. */

@@ -16,14 +16,10 @@ import { requestEach } from './each-member.js';
 import type { MemberResponse } from './each-member.js';
 import { statusOf } from './without-quorum.js';
 
-const statusDescription = `When --write-out is set to simple, this command prints out comma-separated
-status lists for each member. The items in the lists are endpoint, ID, version,
-storage version, db size, in use, percentage not in use, quota, is leader,
-is learner, raft term, raft index, raft applied index, errors,
-downgrade target version, downgrade enabled.`;
+const statusDescription = `Prints a line of comma-separated values per member; -w table names the columns.`;
 
 export const statusCommand = (): Command =>
-  defineCommand('status', 'Prints out the status of members', status).summary(statusDescription);
+  defineCommand('status', "Show each member's version, size and Raft state", status).summary(statusDescription);
 
 const status: Run<unknown> = async (context) => {
   const { answers, failed } = await requestEach(context, 'status', (endpoint) => statusOf(context, endpoint));

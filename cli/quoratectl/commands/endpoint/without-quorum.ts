@@ -43,7 +43,7 @@ export async function localMemberList(context: CommandContext): Promise<MemberLi
 
 export class NoLogin extends CommandFailure {
   constructor(readonly running: readonly string[]) {
-    const why = 'the member list takes a login, and a login takes a quorum; quoratectl doctor names those that run';
+    const why = 'listing members needs a login, which needs a quorum; quoratectl doctor shows which are running';
     super(exitCodes.error, `${errors.NoLeader.message}; ${why}`);
   }
 }

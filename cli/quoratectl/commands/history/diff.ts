@@ -26,13 +26,11 @@ interface Diff extends DiffResponse {
 }
 
 export const diffCommand = (): Command =>
-  defineCommand('diff', "Compares a key's values at two revisions", diff, ['keys'])
-    .usage('[options] <key>')
-    .summary('JSON is compared by field, other text by line, and the rest (with --hex, everything) by byte.')
-    .addOption(
-      revisionFlag('--rev', "revision to compare from (default: just before the key's last change up to --to)"),
-    )
-    .addOption(revisionFlag('--to', 'revision to compare to (default: the latest)'));
+  defineCommand('diff', "Compare a key's values at two revisions", diff, ['keys'])
+    .usage('<key>')
+    .summary('JSON is compared by field, text by line, and binary values by byte. --hex always compares bytes.')
+    .addOption(revisionFlag('--rev', "Compare from here (default: just before the key's last change up to --to)"))
+    .addOption(revisionFlag('--to', 'Compare to here (default: the latest revision)'));
 
 const diff: Run<DiffFlags> = async (context, words, flags) => {
   const key = keyOf('diff', words, '--rev 42 --to 45');

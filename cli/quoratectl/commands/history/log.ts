@@ -22,11 +22,11 @@ interface LogFlags {
 const TABLE_ROWS_MAX = 3_000;
 
 export const logCommand = (): Command =>
-  defineCommand('log', "Lists a key's changes since the last compaction, newest first", log, ['keys'])
-    .usage('[options] <key>')
-    .addOption(revisionFlag('--rev', 'list the changes up to this revision (default: the latest)'))
-    .addOption(countFlag('--limit', 'maximum number of changes, 0 for all').default(20))
-    .addOption(boolFlag('--diff', false, 'show the difference that each change made'));
+  defineCommand('log', "List a key's changes since the last compaction, newest first", log, ['keys'])
+    .usage('<key>')
+    .addOption(revisionFlag('--rev', 'Start at a revision, or a time such as 14:05 or "2h ago"'))
+    .addOption(countFlag('--limit', 'List at most this many changes; 0 lists all').default(20))
+    .addOption(boolFlag('--diff', false, 'Show what each change did to the value'));
 
 const log: Run<LogFlags> = async (context, words, { rev: at, limit, diff }) => {
   const key = keyOf('log', words, '--limit 5');
@@ -39,7 +39,7 @@ const log: Run<LogFlags> = async (context, words, { rev: at, limit, diff }) => {
   const client = await context.client();
   const history = await readPages(client, key, rev, limit);
   if (format === 'table' && history.events.length > TABLE_ROWS_MAX) {
-    const advice = `give --limit ${TABLE_ROWS_MAX} or less, or another format`;
+    const advice = `use --limit ${TABLE_ROWS_MAX} or less, or another format`;
     throw badArguments(`${history.events.length} changes are too many for a table; ${advice}`);
   }
   const differences = diff ? await differencesOf(client, key, history, context.globals.hex) : [];

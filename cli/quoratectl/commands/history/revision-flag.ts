@@ -10,7 +10,7 @@ const LIKE_A_TIME = /[:/@]|\d-\d|\.\d+\.|ago|day|now|tomorrow|\d ?([smhdw]|[ap]m
 
 export function revisionFlag(flag: string, help: string): Option {
   const count = countFlag(flag, help);
-  return countFlag(flag, `${help}; or a time, such as 14:05 or "2h ago"`).argParser((text: string) => {
+  return countFlag(flag, help, 'revision|time').argParser((text: string) => {
     const ambiguity = leadingZeroProblem(text);
     if (ambiguity !== undefined) throw new InvalidArgumentError(ambiguity);
     if (!LIKE_A_TIME.test(text) || whatIsWrong(count, text) === undefined) return count.parseArg?.(text, 0);

@@ -21,7 +21,7 @@ export async function openDirectory(context: CommandContext, directory: string, 
   const files = clusters.find(({ cluster }) => cluster === header.clusterId);
   if (files === undefined) {
     const others = clusters.length === 0 ? '' : `, only of ${clusters.map(({ cluster }) => hex16(cluster)).join(', ')}`;
-    const found = `${directory} has no files of this cluster (${hex16(header.clusterId)})${others}`;
+    const found = `${directory} has no backups of this cluster (${hex16(header.clusterId)})${others}`;
     throw new CommandFailure(exitCodes.error, `${found}; --from takes the --backup-dir of a member`);
   }
   const warn = (text: string): void => context.terminal.complain(`${text}\n`);
@@ -31,8 +31,8 @@ export async function openDirectory(context: CommandContext, directory: string, 
     const moment = momentText(time.getTime());
     // An old copy of the directory would undo more than was asked for.
     if (next === undefined ? revision < header.revision : next.late) {
-      const known = `the last revision that is known to precede it is ${revision}`;
-      throw new ArchiveError('time', `${directory} does not cover ${moment}; ${known}; give a revision in --to`);
+      const known = `the last revision known to precede it is ${revision}`;
+      throw new ArchiveError('time', `${directory} does not cover ${moment}; ${known}; pass a revision to --to`);
     }
     warn(`At ${moment} the store was at revision ${revision}`);
     return revision;

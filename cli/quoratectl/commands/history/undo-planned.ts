@@ -41,7 +41,10 @@ export async function undoPlanned(context: CommandContext, request: PlannedUndo)
   }
   if (conflict === 0) return;
   const advice = 'run the command again to undo these changes too';
-  throw new CommandFailure(exitCodes.error, `skipped ${counted(conflict, 'key')} that changed meanwhile; ${advice}`);
+  throw new CommandFailure(
+    exitCodes.error,
+    `skipped ${counted(conflict, 'key')} that changed in the meantime; ${advice}`,
+  );
 }
 
 /** Names the flag that an error of the client is about. */
@@ -52,7 +55,7 @@ function withFlags(error: unknown, { to, seen, lease, readCompacted }: UndoPlanO
     return detailedError('Compacted', advice);
   }
   if (error instanceof QuorateError && error.message.startsWith(PREFIX_CHANGED)) {
-    const advice = 'nothing was written, run --dry-run again without --seen';
+    const advice = 'nothing was written; run --dry-run again without --seen';
     return new CommandFailure(exitCodes.error, `a key has changed since revision ${seen}; ${advice}`);
   }
   return error;

@@ -34,17 +34,19 @@ interface Undone extends UndoResponse {
 }
 
 export const undoCommand = (): Command =>
-  defineCommand('undo', 'Makes a key or a prefix what it was at a revision, by a new write', undo, ['keys'])
-    .usage('[options] <key> --to <revision>')
+  defineCommand('undo', 'Revert a key or a prefix to a revision, with a new write', undo, ['keys'])
+    .usage('<key> --to <revision>')
     .summary('A key that did not exist at that revision is deleted. quoratectl log lists the revisions.')
-    .addOption(revisionFlag('--to', 'revision to go back to'))
-    .addOption(nameFlag('--to-time', '', 'time to go back to, such as 14:05Z or "2h ago"'))
-    .addOption(boolFlag('--prefix', false, 'undo all keys that begin with the key'))
-    .addOption(boolFlag('--dry-run', false, 'show what would be written, and write nothing'))
-    .addOption(boolFlag('--yes', false, 'with --prefix at a terminal: write without asking'))
-    .addOption(fileFlag('--from', 'backup directory to read a compacted revision from'))
-    .addOption(countFlag('--seen', 'refuse if the key has changed since this revision (default: the latest)'))
-    .addOption(nameFlag('--lease', '', 'lease ID (in hexadecimal) to attach, 0 for none (default: the one it had)'));
+    .addOption(revisionFlag('--to', 'Revision or time to revert to'))
+    .addOption(nameFlag('--to-time <time>', '', 'Time to revert to, such as 14:05Z or "2h ago"'))
+    .addOption(boolFlag('--prefix', false, 'Revert all keys that start with <key>'))
+    .addOption(boolFlag('--dry-run', false, 'Show the changes without writing them'))
+    .addOption(boolFlag('--yes', false, 'Skip the confirmation prompt of --prefix'))
+    .addOption(fileFlag('--from', 'Backup directory to read a compacted revision from'))
+    .addOption(countFlag('--seen', 'Fail if the key has changed since this revision', 'revision'))
+    .addOption(
+      nameFlag('--lease <id>', '', 'Hexadecimal ID of a lease to attach; 0 for none (default: its old lease)'),
+    );
 
 /** The revision or the time to go back to. */
 function targetOf({ to, toTime }: UndoFlags): number | Date {
@@ -53,7 +55,7 @@ function targetOf({ to, toTime }: UndoFlags): number | Date {
     if (to !== 0) return to;
     throw wrongWords('undo command needs --to', 'a revision that quoratectl log lists', 'undo foo --to 42');
   }
-  if (to !== 0) throw badArguments('--to and --to-time are both given; choose one');
+  if (to !== 0) throw badArguments('--to and --to-time cannot be used together');
   try {
     return new Date(parseMoment(toTime, realClock.wall_ms()));
   } catch (error) {

@@ -21,21 +21,15 @@ interface AddFlags {
 }
 
 export const addCommand = (): Command =>
-  defineCommand('add', 'Adds a member into the cluster', add)
-    .usage('<memberName> [options]')
-    .addOption(boolFlag('--learner', false, 'the new member stays a learner until member promote'))
-    .addOption(
-      nameFlag(
-        '--peer-urls',
-        '',
-        'comma separated peer URLs to list it with; needed where nodes run their own NATS servers',
-      ),
-    );
+  defineCommand('add', 'Register a new member before you start its node', add)
+    .usage('<name>')
+    .addOption(boolFlag('--learner', false, 'Keep it a non-voting learner until you run member promote'))
+    .addOption(nameFlag('--peer-urls <urls>', '', 'Its peer URLs; required with built-in NATS servers'));
 
 export const replaceCommand = (): Command =>
-  defineCommand('replace', "Lets a node with an empty directory take a member's name and place", replace, ['anyMember'])
-    .usage('<name or ID>')
-    .addOption(nameFlag('--peer-urls', '', "comma separated peer URLs of the new node (default: the old one's)"));
+  defineCommand('replace', "Let a node with no data take over a member's name", replace, ['anyMember'])
+    .usage('<name|id>')
+    .addOption(nameFlag('--peer-urls <urls>', '', "Peer URLs of the new node (default: the old member's)"));
 
 const add: Run<AddFlags> = async (context, words, { peerUrls, learner }) => {
   const [name = ''] = words;
@@ -48,7 +42,7 @@ const add: Run<AddFlags> = async (context, words, { peerUrls, learner }) => {
   const ownNats = await runsOwnNats(client);
   if (ownNats && namesIn(peerUrls).length === 0) {
     throw badArguments(
-      `the members dial each other, so a new one needs an address: member add ${name} --peer-urls https://HOST:2380`,
+      `with built-in NATS servers, a member needs a peer URL: member add ${name} --peer-urls https://HOST:2380`,
     );
   }
   const response = await client.cluster.memberAdd({ name, peerUrls: namesIn(peerUrls), isLearner: learner });
@@ -64,7 +58,7 @@ const replace: Run<Pick<AddFlags, 'peerUrls'>> = async (context, words, flags) =
   const peerUrls = namesIn(flags.peerUrls);
   // The replacement is announced first, so a wrong URL must be refused before that.
   const wrong = peerUrls.find((url) => !isPeerUrl(tidyPeerUrl(url)));
-  if (wrong !== undefined) throw badArguments(`--peer-urls: ${quoteText(wrong)} is no URL such as https://n2:2380`);
+  if (wrong !== undefined) throw badArguments(`--peer-urls: ${quoteText(wrong)} is not a URL such as https://n2:2380`);
   const ownNats = await runsOwnNats(client);
   let response = await client.cluster.memberReplace(id);
   if (peerUrls.length > 0 && peerUrls.join() !== response.member.peerUrls.join()) {

@@ -36,5 +36,5 @@ export async function findMemberId(context: CommandContext, word: string): Promi
   const found = await findMembers(context, word);
   if (found.length === 1) return found[0].id;
   const choices = found.map(({ id, replaces }) => `${id.toString(16)} (${replaces ? 'new' : 'old'})`);
-  throw badArguments(`${word} is being replaced, so two members have that name; give an ID: ${choices.join(' or ')}`);
+  throw badArguments(`${word} is being replaced, so two members have that name; use an ID: ${choices.join(' or ')}`);
 }

@@ -11,15 +11,15 @@ import { checkFormat, findMemberId, memberWord } from './arguments.js';
 import { changeLine, membersShape } from './shapes.js';
 
 export const removeCommand = (): Command =>
-  defineCommand('remove', 'Removes a member from the cluster', remove, ['anyMember']).usage('<name or ID>');
+  defineCommand('remove', 'Take a member out of the cluster for good', remove, ['anyMember']).usage('<name|id>');
 
 export const promoteCommand = (): Command =>
-  defineCommand('promote', 'Promotes a non-voting member in the cluster', promote, ['learners']).usage('<name or ID>');
+  defineCommand('promote', 'Make a learner a voter', promote, ['learners']).usage('<name|id>');
 
 export const updateCommand = (): Command =>
-  defineCommand('update', 'Updates a member in the cluster', update, ['anyMember'])
-    .usage('<name or ID> [options]')
-    .addOption(nameFlag('--peer-urls', '', 'comma separated peer URLs for the updated member'));
+  defineCommand('update', 'Change the peer URLs of a member', update, ['anyMember'])
+    .usage('<name|id>')
+    .addOption(nameFlag('--peer-urls <urls>', '', 'New peer URLs, comma-separated'));
 
 const remove: Run<unknown> = (context, words) =>
   change(context, memberWord(words, 'member remove n3'), 'Remove', (cluster, id) => cluster.memberRemove(id));

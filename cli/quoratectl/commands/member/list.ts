@@ -21,11 +21,10 @@ interface MemberListFlags {
   readonly consistency: string;
 }
 
-const description = `When --write-out is set to simple, this command prints out comma-separated
-member lists for each member. The items in the lists are ID, Status, Name, Peer Addrs, Client Addrs, Is Learner.`;
+const description = `The default output has a line per member: ID, status, name, peer URLs, client URLs, is learner.`;
 
 export const listCommand = (): Command =>
-  defineCommand('list', 'Lists all members in the cluster', list).summary(description).addOption(consistencyFlag());
+  defineCommand('list', 'Show the members and their URLs', list).summary(description).addOption(consistencyFlag());
 
 const list: Run<MemberListFlags> = async (context, _words, { consistency }) => {
   if (!isSerializable(consistency)) {

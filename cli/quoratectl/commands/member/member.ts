@@ -6,7 +6,7 @@ import { promoteCommand, removeCommand, updateCommand } from './change.js';
 import { listCommand } from './list.js';
 
 export const memberCommand = (): Command =>
-  defineGroup('member', 'Membership related commands')
+  defineGroup('member', 'List, add, replace and remove members')
     .addCommand(addCommand())
     .addCommand(listCommand())
     .addCommand(promoteCommand())

@@ -36,18 +36,15 @@ interface MirrorFlags {
   readonly destKey: string;
 }
 
-const description = `Copies the keys to another Quorate, and then every change, until it is
-interrupted. The number of keys that were written is shown every 30 seconds.
-Leases are not copied: a key is deleted there when it is deleted here.
+const description = `Copies the keys, then every change, until interrupted. Prints the number of keys written every 30
+seconds. Leases are not copied: a key is deleted at the destination when the source deletes it.
 
-Begun again, it deletes there what was deleted here meanwhile, as far as this
-cluster's history tells: of what was compacted nothing is known. It names what it
-leaves, and --prune deletes that too: all keys there that are not here.
+After a restart, it replays the deletions that the source has not yet compacted. It warns about
+other extra keys at the destination; --prune deletes those too.
 
-The other cluster is named by --dest-servers, --dest-cluster-name or both.
-Without --dest-servers it hangs on the same NATS servers, with the same way in;
-with them the --dest-… flags say how to get in. Another cluster has its own
-users: name one with --dest-user or --dest-as-nats-user.`;
+Name the destination with --dest-servers, --dest-cluster-name or both. Without --dest-servers, the
+source's NATS servers and credentials are used. The destination has its own users: log in with
+--dest-user or --dest-as-nats-user.`;
 
 const REPORT_MS = 30_000;
 /** The mirror ends if the destination does not accept a change within this time. */
@@ -55,39 +52,33 @@ const TIMEOUT_MS = 60_000;
 const TXN_OPS_MAX = 128;
 
 export const makeMirrorCommand = (): Command =>
-  defineCommand('make-mirror', 'Makes a mirror at the destination cluster', makeMirror)
-    .usage('[options]')
+  defineCommand('make-mirror', 'Copy keys to another cluster, and keep them in sync', makeMirror)
     .summary(description)
-    .addOption(textFlag('--prefix', '', 'Key-value prefix to mirror'))
-    .addOption(revisionFlag('--rev', 'Specify the kv revision to start to mirror'))
-    .addOption(
-      countFlag(
-        '--max-txn-ops',
-        'Maximum number of operations permitted in a transaction during syncing updates',
-      ).default(TXN_OPS_MAX),
-    )
-    .addOption(boolFlag('--prune', false, 'first delete all keys under the prefix there that are not here'))
-    .addOption(textFlag('--dest-prefix', '', 'destination prefix to mirror a prefix to a different prefix there'))
-    .addOption(boolFlag('--no-dest-prefix', false, 'mirror key-values to the root of the destination cluster'))
-    .addOption(nameFlag('--dest-servers', '', 'NATS servers of the destination cluster, separated by commas'))
-    .addOption(nameFlag('--dest-cluster-name', '', 'name of the destination cluster (default: that of this one)'))
-    .addOption(secretFlag('--dest-user', 'name[:password] of a user of the destination cluster'))
-    .addOption(secretFlag('--dest-password', 'password of --dest-user, which is then taken whole as the name'))
-    .addOption(nameFlag('--dest-as-nats-user', '', 'be this user there without a password, if NATS permits it'))
-    .addOption(nameFlag('--dest-nats-user', '', 'user name for the NATS servers there'))
-    .addOption(secretFlag('--dest-nats-password', 'password for the NATS servers there'))
-    .addOption(secretFlag('--dest-nats-token', 'token for the NATS servers there'))
-    .addOption(fileFlag('--dest-nats-nkey', 'file with an nkey seed for the NATS servers there'))
-    .addOption(fileFlag('--dest-nats-creds', 'NATS credentials file for the servers there'))
-    .addOption(nameFlag('--dest-inbox-prefix', '', 'subjects on which answers come there begin with this'))
-    .addOption(fileFlag('--dest-cacert', 'verify certificates of the NATS servers there using this CA bundle'))
-    .addOption(fileFlag('--dest-cert', 'identify secure client there using this TLS certificate file'))
-    .addOption(fileFlag('--dest-key', 'identify secure client there using this TLS key file'));
+    .addOption(textFlag('--prefix <prefix>', '', 'Copy only keys with this prefix'))
+    .addOption(revisionFlag('--rev', 'Skip the initial copy, and start at this revision or time'))
+    .addOption(countFlag('--max-txn-ops', 'Most operations per write to the destination').default(TXN_OPS_MAX))
+    .addOption(boolFlag('--prune', false, 'First delete keys under the prefix that the source lacks'))
+    .addOption(textFlag('--dest-prefix <prefix>', '', 'Replace --prefix with this in the copied keys'))
+    .addOption(boolFlag('--no-dest-prefix', false, 'Strip --prefix from the copied keys'))
+    .addOption(nameFlag('--dest-servers <urls>', '', "Destination's NATS servers, comma-separated"))
+    .addOption(nameFlag('--dest-cluster-name <name>', '', "Destination's cluster name (default: the source's)"))
+    .addOption(secretFlag('--dest-user <name[:password]>', 'User to log in as at the destination'))
+    .addOption(secretFlag('--dest-password <password>', 'Password for --dest-user'))
+    .addOption(nameFlag('--dest-as-nats-user <name>', '', 'Like --as-nats-user, for the destination'))
+    .addOption(nameFlag('--dest-nats-user <name>', '', 'NATS user name for the destination'))
+    .addOption(secretFlag('--dest-nats-password <password>', 'NATS password for the destination'))
+    .addOption(secretFlag('--dest-nats-token <token>', 'NATS token for the destination'))
+    .addOption(fileFlag('--dest-nats-nkey', 'NATS nkey seed file for the destination'))
+    .addOption(fileFlag('--dest-nats-creds', 'NATS credentials file for the destination'))
+    .addOption(nameFlag('--dest-inbox-prefix <prefix>', '', 'Prefix of reply subjects at the destination'))
+    .addOption(fileFlag('--dest-cacert', "CA file for verifying the destination's NATS servers"))
+    .addOption(fileFlag('--dest-cert', 'Client certificate for the destination'))
+    .addOption(fileFlag('--dest-key', 'Private key for --dest-cert'));
 
 const makeMirror: Run<WithTime<MirrorFlags>> = async (context, words, typed) => {
   const flags = { ...typed, rev: await startOf(context, typed.rev) };
-  if (words.length > 0) throw wrongDestination(`"${words[0] ?? ''}" is an argument`);
-  if (flags.destServers === '' && flags.destClusterName === '') throw wrongDestination('none is named');
+  if (words.length > 0) throw wrongDestination(`unexpected argument "${words[0] ?? ''}"`);
+  if (flags.destServers === '' && flags.destClusterName === '') throw wrongDestination('no destination');
   if (flags.noDestPrefix && flags.destPrefix !== '') {
     throw badArguments('`--dest-prefix` and `--no-dest-prefix` cannot be set at the same time, choose one');
   }
@@ -121,14 +112,14 @@ function leftText(keys: readonly Uint8Array[]): string {
   const [first = NUL, ...more] = keys;
   const which = more.length === 0 ? quote(first) : `${quote(first)} and ${more.length} more`;
   return (
-    `Warning: ${which} at the destination: not at the source, and its history does not say that it was. ` +
-    'Left alone; --prune deletes such keys\n'
+    `Warning: keeping ${which} at the destination, found neither in the source nor in its history; ` +
+    '--prune deletes such keys\n'
   );
 }
 
 const wrongDestination = (what: string): CommandFailure =>
   badArguments(
-    `make-mirror takes its destination from --dest-servers (NATS servers), --dest-cluster-name or both, and ${what}`,
+    `make-mirror: ${what}; name the destination with --dest-servers (NATS servers), --dest-cluster-name or both`,
   );
 
 /** [safety] The source's password or token is sent to no other cluster. */
@@ -170,7 +161,7 @@ async function refuseItself(source: Client, destination: Client, from: Uint8Arra
   const [shorter, longer] = from.length < to.length ? [from, to] : [to, from];
   if (!shorter.every((byte, at) => byte === longer[at])) return;
   throw badArguments(
-    'make-mirror: the destination is the same cluster, and what it mirrors there begins with the same prefix; ' +
-      'give another --dest-prefix, or another cluster with --dest-servers or --dest-cluster-name',
+    'make-mirror: the destination is the same cluster, and the two prefixes overlap; ' +
+      'use another --dest-prefix, or another cluster with --dest-servers or --dest-cluster-name',
   );
 }

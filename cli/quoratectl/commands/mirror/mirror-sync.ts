@@ -103,7 +103,7 @@ function writerTo(destination: Client, { from, to, operationsMax }: MirrorSettin
   const moved = (operation: Operation): Operation => {
     const key = concatBytes([to, operation.key.subarray(from.length)]);
     if (key.length > 0) return { ...operation, key };
-    throw refusal(operation, 'nothing is left of it without its prefix: give a --dest-prefix');
+    throw refusal(operation, 'it would be empty without its prefix: set --dest-prefix');
   };
   const commit = async (operations: readonly Operation[]): Promise<void> => {
     const [first] = operations;
@@ -138,7 +138,7 @@ function writerTo(destination: Client, { from, to, operationsMax }: MirrorSettin
 const opOf = ({ key, value }: Operation) => (value === null ? op.delete(key) : op.put(key, value));
 
 const refusal = ({ key }: Operation, why: string): CommandFailure =>
-  new CommandFailure(exitCodes.error, `make-mirror: the key ${quote(key)} cannot be written there: ${why}`);
+  new CommandFailure(exitCodes.error, `make-mirror: cannot write the key ${quote(key)} to the destination: ${why}`);
 
 /* ---- changes --------------------------------------------------------------------------------------------------- */
 

@@ -16,10 +16,10 @@ const READ_BYTES = 1024 * 1024;
 export async function openDestination(path: string): Promise<PartFile> {
   const existing = await lstat(path).catch(() => null);
   if (path.endsWith(sep) || existing?.isDirectory()) {
-    throw badArguments(`${path} is a directory; give the name of the file to write`);
+    throw badArguments(`${path} is a directory; expected the name of the file to write`);
   }
   if (existing !== null && !existing.isFile()) {
-    throw badArguments(`${path} is a link or a special file, which saving would replace; give a regular file`);
+    throw badArguments(`${path} is a link or a special file, which saving would replace; use a regular file`);
   }
   return createPartFile(path).catch((error: unknown) => Promise.reject(writeFailure(path, error)));
 }
@@ -39,7 +39,7 @@ export async function receive(
   const { sizeBytes } = snapshot;
   const free_bytes = await file.free_bytes();
   if (free_bytes < sizeBytes) {
-    throw new Error(`the snapshot has ${sizeText(sizeBytes)}, and the disk has ${sizeText(free_bytes)} free`);
+    throw new Error(`the snapshot needs ${sizeText(sizeBytes)}, but the disk has only ${sizeText(free_bytes)} free`);
   }
   let written = 0;
   let synced = 0;

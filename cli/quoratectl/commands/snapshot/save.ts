@@ -37,7 +37,7 @@ export async function saveSnapshot(context: CommandContext, path: string, serial
         throw new CommandFailure(exitCodes.error, `saving from ${failed} failed: ${error.message}`, { cause: error });
       }
       avoid.push(failed);
-      terminal.complain(`Saving from ${failed} failed (${error.message}). Starting again\n`);
+      terminal.complain(`Saving from ${failed} failed (${error.message}). Retrying\n`);
     }
   }
 }

@@ -7,18 +7,18 @@ import { CommandFailure, exitCodes, wrongWords } from '../../command-error.js';
 import { boolFlag, fileFlag, nameFlag } from '../../command-line/flags.js';
 
 export const snapshotCommand = (): Command =>
-  defineGroup('snapshot', "Saves and checks snapshot files, in etcd's format")
+  defineGroup('snapshot', "Save and verify snapshot files, in etcd's format")
     .addCommand(
-      defineCommand('save', 'Stores a snapshot of the cluster in a file', save, ['files'])
-        .usage('<filename>')
-        .addOption(boolFlag('--serializable', false, 'save without a quorum; the latest writes may be missing'))
-        .addOption(fileFlag('--peer-key-file', "act as root by the members' peer key; a login needs a quorum")),
+      defineCommand('save', 'Back up the cluster to a file', save, ['files'])
+        .usage('<path>')
+        .addOption(boolFlag('--serializable', false, 'Save without a quorum; the latest writes may be missing'))
+        .addOption(fileFlag('--peer-key-file', "Act as root using the members' peer key, which needs no quorum")),
     )
     .addCommand(
-      defineCommand('status', 'Checks a snapshot file and prints its status', status, ['files'])
-        .usage('<filename>')
+      defineCommand('status', 'Verify a snapshot file, and show its revision and size', status, ['files'])
+        .usage('<path>')
         .addOption(
-          boolFlag('--skip-hash-check', false, "accept a file without a SHA-256, such as etcd's member/snap/db"),
+          boolFlag('--skip-hash-check', false, "Accept a file without a SHA-256, such as etcd's member/snap/db"),
         ),
     )
     .addCommand(restoreCommand());
@@ -50,17 +50,17 @@ const RESTORE_SWITCHES = ['--mark-compacted', '--skip-hash-check'];
 
 /** Only points to `quorate restore`. It accepts the flags of a restore, so that a full command line gets that too. */
 function restoreCommand(): Command {
-  const command = defineCommand('restore', 'Use "quorate restore" on the machine of each member', restore);
-  const help = 'see: quorate restore --help';
-  for (const name of RESTORE_VALUES) command.addOption(nameFlag(name, '', help));
-  for (const name of RESTORE_SWITCHES) command.addOption(boolFlag(name, false, help));
+  const command = defineCommand('restore', 'Not available here: run quorate restore for each member', restore);
+  const help = 'See quorate restore --help';
+  for (const name of RESTORE_VALUES) command.addOption(nameFlag(`${name} <ignored>`, '', help).hideHelp());
+  for (const name of RESTORE_SWITCHES) command.addOption(boolFlag(name, false, help).hideHelp());
   return command;
 }
 
 const restore: Run<unknown> = (_context, [path = 'FILE']) => {
   throw new CommandFailure(
     exitCodes.error,
-    'a snapshot is restored by the server program, once for each member, for example: ' +
+    'use quorate restore instead, once for each member, for example: ' +
       `quorate restore ${quoted(path)} --name n1 --initial-members n1,n2,n3 --data-dir DIR`,
   );
 };

@@ -1,0 +1,136 @@
+/** The commands of `quorate`, and what their help shows. */
+import type { Given, Options } from '../server/config/config.js';
+import type { Example } from '../server/config/help-page.js';
+
+export interface Program {
+  readonly options: Options;
+  /** Runs the command, and returns the exit code. */
+  readonly run: (given: Given, words: readonly string[]) => Promise<number>;
+}
+
+export interface Subcommand {
+  readonly description: string;
+  readonly argument?: string;
+  readonly examples: readonly Example[];
+  /** The flags that the help lists first. */
+  readonly essential: readonly string[];
+  /** Loading all commands would slow every start. */
+  readonly load: () => Promise<Program>;
+}
+
+export const commands: Readonly<Record<string, Subcommand>> = {
+  up: {
+    description: 'Start a local cluster and its NATS server, in the foreground',
+    examples: [
+      ['Start three nodes, with their data in ./data', ''],
+      ['Start one node that also serves etcd clients', '--nodes 1 --listen-client-urls http://127.0.0.1:2379'],
+      ['Use a NATS server that is already running', '--servers nats://127.0.0.1:4222'],
+    ],
+    essential: ['nodes', 'data-dir', 'servers', 'listen-client-urls'],
+    load: async () => {
+      const { up, upOptions } = await import('./up/up.js');
+      return { options: upOptions, run: up };
+    },
+  },
+  serve: {
+    description: 'Run one node',
+    examples: [
+      ['Start a cluster of one node, on the local NATS server', '--name n1'],
+      ['Start the first of three nodes', '--name n1 --initial-members n1,n2,n3 --peer-key-file peer.key'],
+      ['Add a node to a running cluster', '--name n4 --join --servers nats://a:4222 --peer-key-file peer.key'],
+    ],
+    essential: ['name', 'data-dir', 'servers', 'initial-members', 'join', 'peer-key-file', 'listen-client-urls'],
+    load: async () => {
+      const { serveOptions } = await import('../server/options/node-options.js');
+      const { serve } = await import('../server/serve/serve.js');
+      return { options: serveOptions, run: (given) => serve(given) };
+    },
+  },
+  pod: {
+    description: 'Run one node in a pod of the Helm chart, which sets the flags',
+    examples: [
+      ['Run the first pod of a StatefulSet', '--name quorate-0 --data-dir /data/quorate-0 --servers nats://nats:4222'],
+      [
+        'Create the cluster from a backup',
+        '--name quorate-0 --servers nats://nats:4222 --restore-file /restore/backup.db',
+      ],
+    ],
+    essential: ['name', 'data-dir', 'servers', 'peer-key-file'],
+    load: async () => {
+      const { podOptions } = await import('./pod/options.js');
+      const { runPod } = await import('./pod/pod.js');
+      return { options: podOptions, run: runPod };
+    },
+  },
+  restore: {
+    description: "Create a node's data directory from a Quorate or etcd backup",
+    argument: '<path...>',
+    examples: [
+      ['Restore a snapshot file; repeat this for n2 and n3', 'backup.db --name n1 --initial-members n1,n2,n3'],
+      [
+        'Restore to a point in time, from one or more backup directories',
+        '/backups --to-time 2026-12-25T14:05:00Z --name n1',
+      ],
+      ['Migrate from a stopped etcd', 'default.etcd/member/snap/db --skip-hash-check --bump-revision 0 --name n1'],
+    ],
+    essential: ['name', 'initial-members', 'data-dir', 'cluster-name', 'peer-key-file', 'auto-peer-key'],
+    load: async () => {
+      const { restoreOptions } = await import('./restore/options.js');
+      const { restore } = await import('./restore/restore.js');
+      return { options: restoreOptions, run: restore };
+    },
+  },
+  inspect: {
+    description: 'Show a running cluster live in a web page',
+    examples: [
+      ['Inspect the local cluster at http://127.0.0.1:4280', ''],
+      ['Inspect another cluster, and allow editing its keys', '--servers nats://a:4222 --keys edit'],
+    ],
+    essential: ['servers', 'cluster-name'],
+    load: async () => {
+      const { inspect, inspectOptions } = await import('../inspector/inspect.js');
+      return { options: inspectOptions, run: inspect };
+    },
+  },
+  gateway: {
+    description: 'Serve the etcd API from a separate process',
+    examples: [
+      ['Serve etcd clients on this machine', '--listen-client-urls http://127.0.0.1:2379 --servers nats://a:4222'],
+      ['Serve them over TLS', '--listen-client-urls https://10.0.0.5:2379 --cert-file tls.crt --key-file tls.key'],
+    ],
+    essential: ['listen-client-urls', 'servers', 'cluster-name'],
+    load: async () => {
+      const { gateway, gatewayOptions } = await import('../server/gateway/gateway.js');
+      return { options: gatewayOptions, run: gateway };
+    },
+  },
+  replica: {
+    description: 'Keep a local copy of keys that stays readable while the cluster is unreachable',
+    examples: [
+      ['Replicate two prefixes', '--name shop-17 --prefix /shops/17/ --prefix /common/'],
+      [
+        'Keep serving all reads for a day without the cluster',
+        '--name shop-17 --stale-reads 24h --listen-client-urls http://127.0.0.1:12379',
+      ],
+    ],
+    essential: ['name', 'data-dir', 'prefix', 'servers', 'listen-client-urls'],
+    load: async () => {
+      const { replicaOptions } = await import('../server/replica/options.js');
+      const { runReplica } = await import('../server/replica/command.js');
+      return { options: replicaOptions, run: runReplica };
+    },
+  },
+  'test-server': {
+    description: 'Serve the etcd API from memory, with a clock and faults that your tests control',
+    examples: [
+      ['Start on free ports, and print them', ''],
+      ['Use fixed ports, and repeat an earlier run', '--port 2379 --control-port 2390 --seed 42'],
+    ],
+    essential: ['port', 'control-port', 'members'],
+    load: async () => {
+      const { testServerOptions } = await import('../test-kit/test-server/options.js');
+      const { testServer } = await import('../test-kit/test-server/test-server.js');
+      return { options: testServerOptions, run: testServer };
+    },
+  },
+};

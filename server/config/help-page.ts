@@ -1,0 +1,43 @@
+/** The layout of `--help` in all programs. It does not depend on the terminal. */
+
+const WIDTH = 100;
+
+/** A longer term gets a line of its own, so that the texts beside the others keep their space. */
+const TERM_WIDTH_MAX = 38;
+
+export type Row = readonly [term: string, text: string];
+
+export const helpPage = (...blocks: readonly string[]): string =>
+  `${blocks.filter((block) => block !== '').join('\n\n')}\n`;
+
+/** A heading and two columns; empty if there are no rows. */
+export function section(heading: string, rows: readonly Row[]): string {
+  if (rows.length === 0) return '';
+  const width = Math.max(0, ...rows.map(([term]) => term.length).filter((length) => length <= TERM_WIDTH_MAX));
+  const indent = ' '.repeat(width + 4);
+  const lines = rows.map(([term, text]) => {
+    const start = term.length > width ? `${term}\n${indent}` : term.padEnd(width + 2);
+    return `  ${start}${wrapped(text, WIDTH - indent.length).join(`\n${indent}`)}`.trimEnd();
+  });
+  return [...wrapped(`${heading}:`, WIDTH), ...lines].join('\n');
+}
+
+export type Example = readonly [purpose: string, line: string];
+
+export const examplesOf = (program: string, examples: readonly Example[]): string =>
+  ['Examples:', ...examples.map(([purpose, line]) => `  # ${purpose}\n  ${program} ${line}`.trimEnd())].join('\n');
+
+/** An empty default is not shown, and neither is one that the text already explains. */
+export const withDefault = (text: string, preset: string): string =>
+  preset === '' || preset === 'false' || text.includes('(default: ') ? text : `${text} (default: ${preset})`;
+
+/** Breaks at spaces, but not between "default:" and its value. */
+function wrapped(text: string, width: number): readonly string[] {
+  const lines: string[] = [];
+  for (const word of text.split(/(?<!\(default:) /)) {
+    const last = lines.at(-1);
+    if (last === undefined || last.length + 1 + word.length > width) lines.push(word);
+    else lines[lines.length - 1] = `${last} ${word}`;
+  }
+  return lines;
+}
