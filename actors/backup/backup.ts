@@ -15,27 +15,22 @@ export const backupActor = fromCallback<BackupMessage, { readonly ports: CopyPor
   const { ports } = input;
   const queue = new CopyQueue(ports.clock);
   const downloads = new Downloads(ports, queue);
-  /** [safety] A copy contains only what is flushed. */
-  const afterFlush =
-    <T>(work: () => T | Promise<T>) =>
-    () =>
-      flushNow(system, ports.kv).then(work);
+  // [safety] A copy contains only what is flushed.
+  const begin = (): Promise<string> => flushNow(system, ports.kv).then(() => downloads.begin());
+  const write = async (path: string): Promise<WrittenBackup> => {
+    await flushNow(system, ports.kv);
+    return queue.run((signal) => writeFile(ports, path, signal));
+  };
   receive((message) => {
     switch (message.type) {
       case 'begin':
-        return answer(
-          message.reply,
-          afterFlush(() => downloads.begin()),
-        );
+        return answer(message.reply, begin);
       case 'read':
         return answer(message.reply, () => downloads.read(message.request));
       case 'end':
         return answer(message.reply, () => downloads.end(message.id));
       case 'write':
-        return answer(
-          message.reply,
-          afterFlush(() => queue.run((signal) => writeFile(ports, message.path, signal))),
-        );
+        return answer(message.reply, () => write(message.path));
       default:
         return unreachable(message);
     }

@@ -65,12 +65,16 @@ export const readRange = (state: StoreState, request: RangeRequest, tally = newT
     return sparingRangeAt(reading, request, state.applied.revision);
   });
 
-/** Like `rangeAt`, but it uses the range cache, and a read such as "the oldest key" fetches only its own values. */
+/** Chooses the cheapest way to read a client's range. */
 async function sparingRangeAt(reading: Reading, request: RangeRequest, current: number): Promise<RangeResult> {
-  if (!choosesByMetadata(request) || request.keys_only) {
-    const isCacheable = request.range_end.length > 0 && needsValues(request) && !needsLastRows(request);
-    return (isCacheable ? await cachedRangeAt(reading, request, current) : null) ?? rangeAt(reading, request, current);
-  }
+  if (choosesByMetadata(request) && !request.keys_only) return chosenRangeAt(reading, request, current);
+  const mayBeCached = request.range_end.length > 0 && needsValues(request) && !needsLastRows(request);
+  const cached = mayBeCached ? await cachedRangeAt(reading, request, current) : null;
+  return cached ?? rangeAt(reading, request, current);
+}
+
+/** A read such as "the oldest key" chooses its keys first, and fetches only their values. */
+async function chosenRangeAt(reading: Reading, request: RangeRequest, current: number): Promise<RangeResult> {
   const chosen = await rangeAt(reading, { ...request, keys_only: true }, current);
   const revision = request.revision > 0 ? request.revision : current;
   const located: Located[] = [];
