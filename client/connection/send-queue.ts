@@ -80,16 +80,19 @@ export function stopAwaiting(attempt: Attempt): void {
   attempt.queue.unanswered = attempt.queue.unanswered.filter((each) => each !== attempt);
 }
 
-/** Exponential backoff with jitter. */
-export function backOff(queue: SendQueue, now_ms: number, random: Random): void {
-  const unserved_ms = queue.failures < QUICK_RETRIES ? QUICK_WAIT_MS : UNSERVED_WAIT_LAST_MS;
-  const last = queue.unserved ? unserved_ms : WAIT_LAST_MS;
-  const wait = Math.min(last, WAIT_FIRST_MS * 2 ** Math.min(queue.failures, 10));
-  queue.failures++;
-  queue.not_before_ms = now_ms + wait / 2 + random.below(0, Math.ceil(wait / 2) + 1);
+/** Exponential backoff with jitter: between half and all of a pause that doubles with each failure, up to `max_ms`. */
+export function backoffPause(failures: number, max_ms: number, random: Random): number {
+  const half_ms = Math.min(max_ms, WAIT_FIRST_MS * 2 ** failures) / 2;
+  return half_ms + random.below(0, Math.ceil(half_ms) + 1);
 }
 
-/** Holds the queue back while its first calls probe whether the destination serves again. */
+export function backOff(queue: SendQueue, now_ms: number, random: Random): void {
+  const unserved_ms = queue.failures < QUICK_RETRIES ? QUICK_WAIT_MS : UNSERVED_WAIT_LAST_MS;
+  queue.not_before_ms = now_ms + backoffPause(queue.failures, queue.unserved ? unserved_ms : WAIT_LAST_MS, random);
+  queue.failures++;
+}
+
+/** Holds the queue back while its first calls probe whether the destination is available again. */
 export function awaitProbe(queue: SendQueue, now_ms: number): void {
   queue.not_before_ms = now_ms + UNSERVED_WAIT_LAST_MS;
 }

@@ -17,6 +17,7 @@ import { subjectPrefixOf } from '../connection/destination.js';
 import { openStream, refusalIn } from '../connection/large-request.js';
 import { refreshMembers } from '../connection/member-discovery.js';
 import { nextMember } from '../connection/members.js';
+import { backoffPause } from '../connection/send-queue.js';
 import type { OwnMember } from '../connection/server-options.js';
 import { type ConnectionState, setTimer } from '../connection/state.js';
 import { tokenToSend } from '../connection/login.js';
@@ -37,7 +38,6 @@ const QUICK_OPENINGS = 4;
 const LATE_MS = 50;
 const SILENCE_MS = 3 * limits.watch_heartbeat_ms;
 const CHECK_MS = 250;
-const WAIT_FIRST_MS = 10;
 const WAIT_LAST_MS = 500;
 
 export function openWatchStream(connection: ConnectionState, requireLeader: boolean): WatchStream {
@@ -236,9 +236,8 @@ function handleLinkError(stream: StreamState, error: LinkError): void {
 }
 
 function wait(stream: StreamState): void {
-  const most = Math.min(WAIT_LAST_MS, WAIT_FIRST_MS * 2 ** Math.min(stream.failures, 10));
+  const delay_ms = backoffPause(stream.failures, WAIT_LAST_MS, stream.connection.random);
   stream.failures++;
-  const delay_ms = most / 2 + stream.connection.random.below(0, Math.ceil(most / 2) + 1);
   setTimer(stream.connection, () => stream.send({ type: 'due' }), delay_ms);
 }
 

@@ -41,6 +41,14 @@ export function withAnyDelay(timers: Timers): Timers {
   };
 }
 
+/** The result of `work`, or undefined if it takes longer than `delay_ms`. */
+export function orTimeout<T>(clock: Clock, delay_ms: number, work: Promise<T>): Promise<T | undefined> {
+  return new Promise((resolve, reject) => {
+    const timer = clock.setTimeout(() => resolve(undefined), delay_ms);
+    void work.finally(() => clock.clearTimeout(timer)).then(resolve, reject);
+  });
+}
+
 /**
  * For code that runs at least once in `gap_ms_max`. Each call returns by how much the time since the last exceeds that:
  * this process stood still for so long, which says nothing about those it waits for.

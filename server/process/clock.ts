@@ -1,6 +1,6 @@
 /** The real clock and random numbers. All other code of a node receives them as arguments. */
 import { randomBytes, randomInt } from 'node:crypto';
-import { type Clock, type Random, withAnyDelay } from '../../common/base/clock.js';
+import { type Clock, orTimeout, type Random, withAnyDelay } from '../../common/base/clock.js';
 
 export const realClock: Clock = {
   now_ms: () => performance.now(),
@@ -32,15 +32,6 @@ export function every(delay_ms: number, work: () => void): void {
   setTimeout(again, delay_ms).unref();
 }
 
-/** The result of `promise`, or undefined if it takes longer than `delay_ms`. */
-export async function within<T>(delay_ms: number, promise: Promise<T>, clock = realClock): Promise<T | undefined> {
-  let timer: unknown;
-  const late = new Promise<undefined>((resolve) => {
-    timer = clock.setTimeout(() => resolve(undefined), delay_ms);
-  });
-  try {
-    return await Promise.race([promise, late]);
-  } finally {
-    clock.clearTimeout(timer);
-  }
-}
+/** `orTimeout`, by default on the real clock. */
+export const within = <T>(delay_ms: number, work: Promise<T>, clock = realClock): Promise<T | undefined> =>
+  orTimeout(clock, delay_ms, work);

@@ -18,7 +18,7 @@ import { randomBytes } from 'node:crypto';
 import { nuid } from 'nats';
 import { inject, Lifecycle, scoped } from 'tsyringe';
 import { limits } from '../../common/limits.js';
-import { CLOCK, type Clock } from '../../common/base/clock.js';
+import { CLOCK, type Clock, orTimeout } from '../../common/base/clock.js';
 import type { ClusterId } from '../../common/raft-types.js';
 import { BaseClientApi, type OpenedApi } from '../client-api/base-client-api.js';
 import { createFeed } from '../client-api/event-feed.js';
@@ -37,7 +37,6 @@ import type { ClientApi, ClientApiHandlers, ClientApiMeters, ServingMember } fro
 import type { Self } from '../ports/peers.js';
 import { checkName, probeSubject, watchSubject } from '../subjects.js';
 import { formatClusterId } from '../wire/codec.js';
-import { atMost } from './waiting.js';
 import * as services from '../client-api/services.js';
 
 interface Opened extends OpenedApi {
@@ -199,11 +198,11 @@ export class NatsClientApi extends BaseClientApi<Opened> implements ClientApi {
   async drain(): Promise<void> {
     const { receiver, running, feedLink } = this.whenOpen();
     const { handler, link } = receiver;
-    await atMost(this.clock, limits.drain_max_ms, running.drain());
+    await orTimeout(this.clock, limits.drain_max_ms, running.drain());
     handler.leaderWaiters.answerAll();
     await handler.settled();
     const flushes = [link, feedLink].map(async (each) => each?.connected && each.nats?.flush());
-    await atMost(this.clock, limits.drain_max_ms, Promise.allSettled(flushes));
+    await orTimeout(this.clock, limits.drain_max_ms, Promise.allSettled(flushes));
   }
 
   async close(): Promise<void> {

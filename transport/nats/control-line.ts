@@ -4,12 +4,11 @@
  * so that is measured, on a connection that serves nothing else.
  */
 import type { NatsConnection } from 'nats';
-import type { Clock } from '../../common/base/clock.js';
+import { type Clock, orTimeout } from '../../common/base/clock.js';
 import { LinkError } from '../ports/link.js';
 import { connectNats } from './connection.js';
 import type { ConnectionOptions } from './credentials.js';
 import { refusalIn } from './errors.js';
-import { atMost } from './waiting.js';
 
 /** NATS's default, and the most that is used. */
 const LINE_BYTES_MAX = 4096;
@@ -41,7 +40,7 @@ export class ControlLine {
     const same = this.connection.servers.filter((url) => url.endsWith(server));
     try {
       const nats = await connectNats({ ...this.connection, ...(same.length > 0 && { servers: same }) }, this.name);
-      await atMost(this.clock, MEASURE_MS, this.tryLengths(nats));
+      await orTimeout(this.clock, MEASURE_MS, this.tryLengths(nats));
       await nats.close();
     } catch (error) {
       if (!(error instanceof LinkError)) throw error;

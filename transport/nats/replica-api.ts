@@ -8,7 +8,7 @@
  */
 import { randomBytes } from 'node:crypto';
 import { type Msg, type NatsConnection, nuid, type Subscription } from 'nats';
-import type { Clock } from '../../common/base/clock.js';
+import { type Clock, orTimeout } from '../../common/base/clock.js';
 import { fromText, toText } from '../../common/base/bytes.js';
 import { limits } from '../../common/limits.js';
 import type { ClusterId } from '../../common/raft-types.js';
@@ -23,7 +23,7 @@ import { readStatus } from '../wire/replica-status.js';
 import { admitReply, receiveAtReplica, type Responder } from './inbound.js';
 import { guarded } from './messages.js';
 import { ProbedConnection } from './probed-connection.js';
-import { atMost, flushed } from './waiting.js';
+import { flushed } from './waiting.js';
 
 const PROBE_MS = 500;
 /** The connection counts as lost after this silence. It is long, because the NATS server may be beyond a slow link. */
@@ -114,7 +114,7 @@ export class NatsReplicaApi {
     clock.clearTimeout(this.probeTimer);
     clock.clearTimeout(this.nameTimer);
     await handler.settled();
-    if (link.connected) await atMost(clock, limits.drain_max_ms, Promise.allSettled([link.nats?.flush()]));
+    if (link.connected) await orTimeout(clock, limits.drain_max_ms, Promise.allSettled([link.nats?.flush()]));
     await link.close();
   }
 

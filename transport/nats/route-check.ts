@@ -1,12 +1,11 @@
 /** Finds out whether a connection's server has lost its routes to the cluster, and then moves to another. */
 import type { NatsConnection } from 'nats';
-import type { Clock } from '../../common/base/clock.js';
+import { type Clock, orTimeout } from '../../common/base/clock.js';
 import { type ClientLink, LinkError } from '../ports/link.js';
 import { Backoff } from '../ports/reconnect-policy.js';
 import { diallerOf, visitOther } from './connection.js';
 import { jitter } from './dialler.js';
 import { NatsLink } from './link/nats-link.js';
-import { atMost } from './waiting.js';
 
 export interface Search {
   /** Whether the cluster is out of reach at the connection's own server. */
@@ -50,7 +49,7 @@ export class RouteCheck {
     this.#isRunning = true;
     for (;;) {
       // While the cluster is down, all its clients do this.
-      await atMost(this.clock, backoff.next_ms('overloaded'), new Promise<void>((end) => (this.#endPause = end)));
+      await orTimeout(this.clock, backoff.next_ms('overloaded'), new Promise<void>((end) => (this.#endPause = end)));
       const search = this.#search;
       this.#search = undefined;
       if (this.#isClosed || search === undefined || !(await search.isCutOff())) break;

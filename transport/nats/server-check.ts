@@ -1,8 +1,8 @@
 /** Finds out whether a connection's server is frozen, and then moves to another. */
 import type { NatsConnection } from 'nats';
-import type { Clock } from '../../common/base/clock.js';
+import { type Clock, orTimeout } from '../../common/base/clock.js';
 import { diallerOf } from './connection.js';
-import { atMost, STAGGER_MS } from './waiting.js';
+import { STAGGER_MS } from './waiting.js';
 
 /** How long the servers get to greet, and the pause before they are dialled again. */
 const ROUND_MS = 1_000;
@@ -33,7 +33,7 @@ export class ServerCheck {
   async #run(): Promise<void> {
     const { nats, clock } = this;
     const sent_ms = clock.now_ms();
-    const ended = new Promise<void>((resolve) => (this.#end = resolve));
+    const ended = new Promise<void>((resolve) => (this.#end = resolve)).then(() => true);
     const end = this.#end;
     const measure = (): void => {
       this.#round_trip_ms = Math.min(this.#round_trip_ms ?? ROUND_MS, clock.now_ms() - sent_ms);
@@ -41,11 +41,11 @@ export class ServerCheck {
     };
     void nats.flush().then(measure, end);
     const round_trip_ms = this.#round_trip_ms ?? 0;
-    let isOver = await atMost(clock, STAGGER_MS + round_trip_ms, ended);
+    let isOver = await orTimeout(clock, STAGGER_MS + round_trip_ms, ended);
     while (!isOver) {
       const round = new AbortController();
       void diallerOf(nats).leaveIfSilent(round.signal);
-      isOver = await atMost(clock, ROUND_MS + 4 * round_trip_ms, ended);
+      isOver = await orTimeout(clock, ROUND_MS + 4 * round_trip_ms, ended);
       round.abort();
     }
     this.#end = undefined;

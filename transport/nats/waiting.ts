@@ -1,5 +1,4 @@
 /** Waits for a NATS server that may be gone. */
-import type { Clock } from '../../common/base/clock.js';
 import { LinkError } from '../ports/link.js';
 import type { NatsConnectionLike } from '../ports/nats-connection.js';
 
@@ -8,19 +7,6 @@ export const flushed = (connection: NatsConnectionLike): Promise<void> =>
   connection.flush().catch((cause: unknown) => {
     throw new LinkError('disconnected', 'the connection to the NATS server was lost', { cause });
   });
-
-/** Resolves with true when `work` is done, or with false after `delay_ms`. */
-export async function atMost(clock: Clock, delay_ms: number, work: Promise<unknown>): Promise<boolean> {
-  let timer: unknown;
-  const late = new Promise<boolean>((resolve) => {
-    timer = clock.setTimeout(() => resolve(false), delay_ms);
-  });
-  try {
-    return await Promise.race([work.then(() => true), late]);
-  } finally {
-    clock.clearTimeout(timer);
-  }
-}
 
 /** `firstOf` starts the next attempt beside the running ones after this time, or at once when one fails. */
 export const STAGGER_MS = 250;

@@ -1,8 +1,7 @@
 /** A client's link over a NATS connection that the program owns. It imports no NATS package, and nothing of Node.js. */
-import type { Clock } from '../../../common/base/clock.js';
+import { type Clock, orTimeout } from '../../../common/base/clock.js';
 import type { ClientLink, LinkError } from '../../ports/link.js';
 import type { NatsConnectionLike } from '../../ports/nats-connection.js';
-import { atMost } from '../waiting.js';
 import { NatsLink, uniqueToken } from './nats-link.js';
 
 /** How long the server gets to refuse the inbox. After that the first call reports a refusal. */
@@ -21,7 +20,7 @@ export async function borrowLink(nats: NatsConnectionLike, inbox_prefix: string,
     if (error.reason !== 'disconnected') throw error;
   });
   try {
-    await atMost(clock, ADMISSION_MS, admitted);
+    await orTimeout(clock, ADMISSION_MS, admitted);
     return link;
   } catch (error) {
     await link.close();
