@@ -182,6 +182,8 @@ function opened(hub: Hub, stream: WatchStream, { create, window_bytes }: WatchOp
   }
   const session = newSession(stream, window_bytes, hub.ports.clock.now_ms());
   hub.sessions.set(stream, session);
+  // The watcher of a lock often lives for less than a tick, and must not wait for delayed commit notices.
+  postIfOpen(hub.system, 'peers', { type: 'waiting' });
   receiveRequest(hub, session, { type: 'create', create }, principal);
 }
 

@@ -1,6 +1,6 @@
 /** The watch hub on a real store, with streams that record what they are sent. */
 import assert from 'node:assert/strict';
-import { createActor, fromTransition, setup } from 'xstate';
+import { createActor, fromCallback, fromTransition, setup } from 'xstate';
 import { toText } from '../../../common/base/bytes.js';
 import type { CommandBody } from '../../../common/operations/commands.js';
 import type { WatchCreate, WatchEvent, WatchMessage, WatchRequest } from '../../../common/api/watch-types.js';
@@ -37,9 +37,12 @@ export async function openHub(commit = 0) {
   const input = { ...testInput(ports, testSettings({ watch_progress_ms: 5_000 })), raft: startedAt(commit) };
   const raftContext = { needsSnapshot: false, incomingSnapshot: null as string | null };
   const raft = fromTransition((context) => context, raftContext);
-  const actors = setup({ actors: { watchHub: watchHubActor, raft } }).createMachine({
+  const toPeers: string[] = [];
+  const peers = fromCallback(({ receive }) => receive(({ type }) => toPeers.push(type)));
+  const actors = setup({ actors: { watchHub: watchHubActor, raft, peers } }).createMachine({
     invoke: [
       { src: 'raft', systemId: 'raft' },
+      { src: 'peers', systemId: 'peers' },
       { src: 'watchHub', systemId: 'watchHub', input },
     ],
   });
@@ -110,6 +113,8 @@ export async function openHub(commit = 0) {
   return {
     kv,
     raft: raftContext,
+    /** The types of the messages that the hub has sent to the peers actor. */
+    toPeers,
     /** Applies without a flush. */
     apply: async (...operations: CommandBody[]) => {
       await driver.apply(...operations);

@@ -355,3 +355,10 @@ test('a create that waits takes memory for watchers, until it is answered or its
   assert.deepEqual(reasons(hub.open(create())), ['']);
   await hub.kv.close();
 });
+
+test('a new stream requests prompt commit notices without waiting for a tick', async () => {
+  const hub = await openHub();
+  hub.open(create({ after_index: 9 }));
+  assert.deepEqual(hub.toPeers, ['waiting']);
+  await hub.kv.close();
+});
