@@ -2,7 +2,7 @@
  * Archives this member's changes in rounds, one a second. A round appends the flushed part of the backlog to a file.
  * [safety] No write of a client waits for the archive, and no error of the archive reaches the node.
  */
-import type { Clock } from '../../common/base/clock.js';
+import { orTimeout } from '../../common/base/clock.js';
 import type { Entry } from '../../common/raft-types.js';
 import type { ArchiveWindow } from '../../machines/backup/retention.js';
 import { Archive } from '../../store/archive/archive.js';
@@ -129,7 +129,8 @@ export class Archiver {
     const found = new Map(unwritten.map((stamp) => [stamp.revision, stamp]));
     const missing = revisions.filter((revision) => found.get(revision)?.late ?? true);
     if (missing.length === 0 || this.#openReads >= READS_MAX) return found;
-    const written = await tryWithin(ports.clock, STAMPS_WAIT_MS, this.#counted(this.#reader.stamps(cluster, missing)));
+    const reading = this.#counted(this.#reader.stamps(cluster, missing));
+    const written = await orTimeout(ports.clock, STAMPS_WAIT_MS, reading).catch(() => undefined);
     return new Map([...found, ...(written ?? [])]);
   }
 
@@ -144,10 +145,8 @@ export class Archiver {
     const tooSlow = new Error('the archive in --backup-dir responds too slowly; try again, or give a revision');
     if (this.#openReads >= READS_MAX) throw tooSlow;
     const reading = this.#counted(this.#reader.revisionAt(cluster, time_ms));
-    // `allSettled` tells a slow read from a failed one, whose own error is thrown below.
-    const settled = await tryWithin(ports.clock, REVISION_WAIT_MS, Promise.allSettled([reading]));
-    if (settled === undefined) throw tooSlow;
-    const found = await reading;
+    const found = await orTimeout(ports.clock, REVISION_WAIT_MS, reading);
+    if (found === undefined) throw tooSlow;
     return next?.revision === found.revision + 1 ? { ...found, next: found.next ?? next } : found;
   }
 
@@ -176,7 +175,7 @@ export class Archiver {
       await this.#running.get('write');
       await this.#run('write', () => this.#write());
     };
-    if (isClean) await tryWithin(clock, CLOSE_WAIT_MS, writeRest());
+    if (isClean) await orTimeout(clock, CLOSE_WAIT_MS, writeRest()).catch(() => undefined);
     this.#logHealth();
     this.input.disk.close();
   }
@@ -293,10 +292,3 @@ export class Archiver {
     this.#wasFailing = error !== '';
   }
 }
-
-/** Resolves with undefined if the work fails, or takes longer than `wait_ms`. */
-const tryWithin = <T>(clock: Clock, wait_ms: number, work: Promise<T>): Promise<T | undefined> =>
-  new Promise((resolve) => {
-    const timer = clock.setTimeout(() => resolve(undefined), wait_ms);
-    void work.then(resolve, () => resolve(undefined)).finally(() => clock.clearTimeout(timer));
-  });

@@ -4,6 +4,7 @@ import { errors } from '../../common/api/errors.js';
 import { unreachable } from '../../common/base/invariant.js';
 import { limits } from '../../common/limits.js';
 import {
+  assignId,
   type KeyRange,
   NO_WATCH_ID,
   type WatchCreate,
@@ -19,7 +20,7 @@ import { isFetchingState } from '../raft/raft.js';
 import { startReads, releaseLagging } from './catch-up.js';
 import { cancelWatcher, endSession, flushOrEnd, queueWatcher } from './sending.js';
 import { channelOf, type Hub } from './hub-state.js';
-import { acknowledge, assignId, refusalByStream, refusalOf, enqueue } from './served-stream.js';
+import { acknowledge, refusalByStream, refusalOf, enqueue } from './served-stream.js';
 import type { Bundle, WaitingRequest, WatcherRecord, Session } from './session.js';
 import { countCreate } from './watch-traffic.js';
 
@@ -114,7 +115,7 @@ function createWatcher(hub: Hub, session: Session, create: WatchCreate, principa
     null;
   countCreate(hub, create, principal, refused !== null);
   if (refused !== null) return enqueue(session, refusalOf(create, applied.revision, { cancel_reason: refused }));
-  const id = assignId(session, create);
+  const id = assignId(session, create.watch_id);
   enqueue(session, watchResponse([id], applied.revision, { created: true }));
   const start = create.start_revision === 0 ? applied.revision : create.start_revision;
   const first = create.start_revision === 0 || create.initial_state ? start + 1 : start;

@@ -63,15 +63,6 @@ export const refusalOf = (
 ): WatchResponse =>
   watchResponse([NO_WATCH_ID], revision, { ...why, created: true, canceled: true, asked_id: watch_id });
 
-/** The id that the client has chosen, or a free one. */
-export function assignId(served: ServedStream, { watch_id }: WatchCreate): number {
-  if (watch_id !== 0) return watch_id;
-  while (served.watchers.has(served.nextId)) served.nextId++;
-  const id = served.nextId;
-  served.nextId++;
-  return id;
-}
-
 /* ---- the window and the outbox --------------------------------------------------------------------------------- */
 
 const canSend = ({ blocked, stream }: ServedStream): boolean => !blocked && !stream.isCongested;

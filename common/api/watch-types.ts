@@ -56,6 +56,15 @@ export interface RevisionEvents {
 /** In place of an id: none, or all watchers of the session. */
 export const NO_WATCH_ID = -1;
 
+/** The id that the client has chosen. For 0, the stream's next free id. */
+export function assignId(stream: { readonly watchers: ReadonlyMap<number, unknown>; nextId: number }, chosen: number) {
+  if (chosen !== 0) return chosen;
+  while (stream.watchers.has(stream.nextId)) stream.nextId++;
+  const id = stream.nextId;
+  stream.nextId++;
+  return id;
+}
+
 export interface WatchResponse {
   /** All watchers of the session that this is for. */
   readonly watch_ids: readonly number[];

@@ -4,7 +4,6 @@
  */
 import {
   acknowledge,
-  assignId,
   assumeRead,
   enqueue,
   flush,
@@ -19,6 +18,7 @@ import {
 import type { Principal } from '../../common/api/principal.js';
 import type { Header } from '../../common/api/store-types.js';
 import {
+  assignId,
   NO_WATCH_ID,
   type WatchCreate,
   type WatchEvent,
@@ -104,7 +104,7 @@ export class MergedStream implements WatchListener {
     const { served, source } = this;
     const cancel_reason = refusalByStream(served, create);
     if (cancel_reason !== null) return this.send(refusalOf(create, source.header().revision, { cancel_reason }));
-    const watcher: Watcher = { id: assignId(served, create), create, isCreated: false, fragments: [] };
+    const watcher: Watcher = { id: assignId(served, create.watch_id), create, isCreated: false, fragments: [] };
     served.watchers.set(watcher.id, watcher);
     watcher.watch = source.router.watch(create, principal, this.listenerOf(watcher));
   }

@@ -102,14 +102,6 @@ export function endIfDone({ finished, watchers, leaving, revisionsAwaited, strea
   if (finished && !sender.isBusy && watchers.size + leaving.size + revisionsAwaited === 0) streaming.end();
 }
 
-/** Counts up, skipping ids that the client chose. */
-export function unusedId(stream: Stream): number {
-  while (stream.watchers.has(stream.nextId)) stream.nextId++;
-  const id = stream.nextId;
-  stream.nextId++;
-  return id;
-}
-
 export function resume(stream: Stream, watcher: WatcherRecord): void {
   if (stream.sender.full || !stream.paused.has(watcher)) return;
   stream.paused.delete(watcher);

@@ -4,7 +4,7 @@ import type { TakeTurn } from '../../../common/base/time-slices.js';
 import type { Header } from '../../../common/api/store-types.js';
 import { errors, eventsNotEncoded, needsLogin, QuorateError } from '../../../common/api/errors.js';
 import { limits } from '../../../common/limits.js';
-import { NO_WATCH_ID, type WatchEvent } from '../../../common/api/watch-types.js';
+import { assignId, NO_WATCH_ID, type WatchEvent } from '../../../common/api/watch-types.js';
 import { isEmptyRange } from '../../../common/base/bytes.js';
 import { cancelReason } from '../auth/refusals.js';
 import type { Service, Streaming, StreamListener } from '../service-types.js';
@@ -21,7 +21,6 @@ import {
   endIfDone,
   newStream,
   NO_WATCH,
-  unusedId,
   type WatcherRecord,
   sendLatest,
   sendResponse,
@@ -87,7 +86,7 @@ function create(stream: Stream, message: CreateMessage): void {
     return refuse(stream, `quorate: ${count} watchers are on this stream; at most so many are: open another`);
   }
   // A watcher that was refused takes no number.
-  const id = given === 0 ? unusedId(stream) : given;
+  const id = assignId(stream, given);
   const turn = stream.turns.take();
   const watcher: WatcherRecord = {
     id,
