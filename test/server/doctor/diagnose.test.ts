@@ -249,6 +249,7 @@ test('first members that contradict each other are not told to start', () => {
   const waiting = {
     age_ms: 1,
     code: '',
+    member: '',
     text: 'waiting for all first members',
     details: '',
     advice: 'start all first members',
