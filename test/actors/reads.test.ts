@@ -11,6 +11,9 @@ import { ANONYMOUS } from '../../common/api/principal.js';
 import { DamagedStateError } from '../../store/errors.js';
 import type { Answer } from '../../transport/ports/client-api.js';
 import { bytesOf, Driver, eagerClock, put, rangeRequest } from '../store/kv-steps.js';
+import { call } from '../../client/operation-call.js';
+import { MvccStore } from '../../store/mvcc.js';
+import { start } from './limits/limited-cluster.js';
 import { statusReport, testPorts, testReads } from './test-ports.js';
 
 async function openMember() {
@@ -124,4 +127,30 @@ test('an exception in a read or in its answer fails that read, and only a damage
   });
   void errorOf(false);
   assert.deepEqual(failures.fatal, [damage]);
+});
+
+test('reads, new watchers and a contended lock work while no member can flush', async (t) => {
+  const { client, cluster, run } = await start(t, {}, { members: 3 });
+  const { mock } = t.mock.method(MvccStore.prototype, 'flush', () => new Promise(() => undefined));
+  const prefix = true;
+  const { header } = await run(client.kv.put('a/1', 'old'));
+  await run(client.kv.put('a/1', 'new'));
+  assert.equal((await run(client.kv.get('a/', { prefix }))).kvs[0]?.version, 2);
+  assert.equal((await run(client.kv.get('a/', { prefix, countOnly: true }))).count, 1);
+  assert.equal((await run(client.kv.get('a/1', { revision: header.revision }))).kvs[0]?.version, 1);
+  assert.equal((await run(client.kv.history('a/1'))).events.length, 2);
+  const watcher = client.watch('a/', { prefix, startRevision: header.revision });
+  await run(new Promise((resolve) => watcher.on('put', resolve)));
+
+  const lock = async () => {
+    const body = { name: bytesOf('job'), lease: (await client.lease.grant(60_000)).id, ttl_ms: 0 };
+    return call(client.connection, 'lock.lock', body, {});
+  };
+  const first = await run(lock());
+  const second = lock();
+  await cluster.advance(500);
+  assert.equal((await run(client.kv.get('job/', { prefix }))).count, 2);
+  await run(call(client.connection, 'lock.unlock', { key: first.key }, {}));
+  assert.ok((await run(second)).rev > first.rev);
+  assert.ok(mock.callCount() > 0, 'a flush has begun, and hangs');
 });
