@@ -55,6 +55,8 @@ export const goals: readonly Goal[] = [
   { work: '300 puts a second of 10 kB: median, ms', of: 'real', most: 2 },
   { work: '300 puts a second of 10 kB: p99, ms', of: 'real', most: 2 },
   { work: '2,000 mixed requests a second: median, ms', of: 'real', most: 3 },
+  { work: 'a list of 20 keys after a put: median, ms', of: 'real', most: 2 },
+  { work: 'a lock and its unlock: median, ms', of: 'real', most: 2 },
   { work: 'Kubernetes, 1,000 pods: CPU time of the store, s', of: 'kubernetes', most: 2 },
   { work: 'Kubernetes, 1,000 pods: mean time of a request, ms', of: 'kubernetes', most: 1.2 },
   rate('put', 100, 2),

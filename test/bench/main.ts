@@ -37,6 +37,7 @@ import { findEtcd } from './etcd.js';
 import { findEtcdApi } from './etcd-api.js';
 import { readRecorded, writeFigures } from './figures/pages.js';
 import { recordsOf, type Run } from './figures/records.js';
+import { refusalOfNats } from './figures/shipped-nats.js';
 import { measureIdle } from './idle.js';
 import { findJetStream } from './jetstream.js';
 import { benchJoin, joinAsMarkdown } from './join.js';
@@ -81,6 +82,11 @@ type Results = Omit<Run, 'took_minutes' | 'notes'>;
 const began_ms = performance.now();
 const options = readOptions();
 const directory = join(projectRoot, 'bench-results');
+const refusal = options.write && !process.argv.includes('none') ? refusalOfNats(findNatsServer().version) : null;
+if (refusal !== null) {
+  log(refusal);
+  process.exit(2);
+}
 if (options.sitting) process.exit(measureAll(directory, options.sitting === 'resumed'));
 let results: Results = {
   taken: new Date().toISOString(),

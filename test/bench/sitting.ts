@@ -23,7 +23,7 @@ const withoutJetStream = '--systems quorate,etcd-api,etcd';
 
 /** The steps behind the README's figures come first. */
 export const steps: readonly Step[] = [
-  { parts: 'real', flags: '--seconds 3 --rounds 3', minutes: 4 },
+  { parts: 'real', flags: '--seconds 3 --rounds 3', minutes: 5 },
   { parts: 'kubernetes', flags: '--rounds 3', minutes: 7 },
   { parts: 'put,get', flags: '--seconds 2 --rounds 3 --connections 1', minutes: 10 },
   { parts: 'election', flags: '--elections 7', minutes: 5 },

@@ -107,8 +107,25 @@ export interface PageTask {
   readonly rounds: number;
 }
 
+/** One caller with etcd's client lists 20 keys after a put, or locks and unlocks, again and again. */
+export interface OneCallerTask {
+  readonly mode: 'oneCaller';
+  readonly operation: 'list' | 'lock';
+  readonly seconds: number;
+  readonly value_bytes: number;
+}
+
 export type Task =
-  LoadTask | SteadyTask | FillTask | ElectionTask | WatchTask | StalledTask | LeasesTask | DelayTask | PageTask;
+  | LoadTask
+  | SteadyTask
+  | FillTask
+  | ElectionTask
+  | WatchTask
+  | StalledTask
+  | LeasesTask
+  | DelayTask
+  | PageTask
+  | OneCallerTask;
 
 export interface Results {
   readonly load: Measured;
@@ -116,6 +133,7 @@ export interface Results {
   readonly fill: { readonly seconds: number };
   readonly election: { readonly took_ms: number };
   readonly delay: { readonly taken_ms: readonly number[] };
+  readonly oneCaller: { readonly taken_ms: readonly number[] };
   readonly page: { readonly taken_ms: readonly number[] };
   readonly watch: {
     readonly events: number;

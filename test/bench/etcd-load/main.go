@@ -82,6 +82,8 @@ func main() {
 		result = election(spec.Target.Servers, spec.Task)
 	case "delay":
 		result = delay(spec.Target.Servers, spec.Task)
+	case "oneCaller":
+		result = oneCaller(spec.Target.Servers, spec.Task)
 	case "page":
 		result = page(spec.Target.Servers, spec.Task)
 	case "watch":

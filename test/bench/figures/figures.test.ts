@@ -6,6 +6,7 @@ import { roundsAsMarkdown } from '../real-work/table.js';
 import { readOptions } from '../options.js';
 import { argumentsOf, steps } from '../sitting.js';
 import { figurePages, readRecorded } from './pages.js';
+import { refusalOfNats, shippedNats } from './shipped-nats.js';
 import { parts, recordsOf, type Run } from './records.js';
 
 const emptyRun: Run = {
@@ -78,4 +79,13 @@ test('--write alone measures each part of the manual once, with flags that the b
   assert.equal(readOptions(['--write', '--resume']).sitting, 'resumed');
   assert.deepEqual(steps.flatMap((step) => step.parts.split(',')).sort(), Object.keys(parts).sort());
   for (const step of steps) assert.equal(readOptions(argumentsOf(step)).sitting, undefined);
+});
+
+test('only the NATS server that a release ships is recorded', () => {
+  assert.equal(refusalOfNats(shippedNats() ?? ''), null);
+  assert.match(refusalOfNats('2.9.10') ?? '', /needs NATS \d+\.\d+\.\d+.* found 2\.9\.10/);
+});
+
+test('the pages name no goal', () => {
+  for (const { page, shouldBe } of figurePages(readRecorded())) assert.doesNotMatch(shouldBe, /\bgoals?\b/i, page);
 });

@@ -10,17 +10,19 @@ const END = '<!-- end of bench -->';
 
 export const readRecorded = (): Records => JSON.parse(readFileSync(recordedFile, 'utf8')) as Records;
 
-/** The README's rows: the `work` of a goal, and the client that was measured. */
+/** The README's rows: the `work` of a goal, and its name there. */
 const headlines = new Map([
-  ['50 puts a second: median, ms', "etcd's"],
-  ['500 puts a second: median, ms', "etcd's"],
-  ['Kubernetes, 1,000 pods: CPU time of the store, s', "etcd's"],
-  ['Kubernetes, 1,000 pods: mean time of a request, ms', "etcd's"],
-  ['put, 100 callers, a second', 'its own'],
-  ["put by etcd's client, 100 callers, a second", "etcd's"],
-  ['linearizable get, 100 callers, a second', 'its own'],
-  ['leader killed, to the first acknowledged write, median ms', 'its own'],
+  ['50 puts a second: median, ms', 'median latency at 50 puts a second, ms'],
+  ['500 puts a second: median, ms', 'median latency at 500 puts a second, ms'],
+  ['Kubernetes, 1,000 pods: CPU time of the store, s', 'Kubernetes with 1,000 pods: CPU time of the store, s'],
+  ['Kubernetes, 1,000 pods: mean time of a request, ms', 'Kubernetes with 1,000 pods: mean latency, ms'],
+  ["put by etcd's client, 100 callers, a second", 'puts a second, 100 callers'],
+  ['put, 100 callers, a second', 'puts a second, 100 callers †'],
+  ['linearizable get, 100 callers, a second', 'linearizable gets a second, 100 callers †'],
+  ['leader killed, to the first acknowledged write, median ms', 'median failover after the leader is killed, ms †'],
 ]);
+
+const OWN_CLIENT = "† Quorate with its own client; all other figures with etcd's Go client.";
 
 const isEveryday = ({ of }: Goal): boolean => of === 'real' || of === 'kubernetes';
 const hasBound = ({ least, most, most_ms }: Goal): boolean => (least ?? most ?? most_ms) !== undefined;
@@ -63,8 +65,19 @@ function goalTable(records: Records, shown: readonly Goal[]): string {
 
 function headlineTable(records: Records): string {
   const shown = [...headlines.keys()].flatMap((name) => recordedGoals(records).filter(({ work }) => work === name));
-  const rows = shown.map((goal) => [goal.work, headlines.get(goal.work) ?? '', ...cellsOf(records, goal).slice(1, 3)]);
-  return `${table(['work', "Quorate's client", 'Quorate', 'etcd'], 2, rows)}\n\n${versionsOf(records, shown)}`;
+  const rows = shown.map((goal) => [headlines.get(goal.work) ?? '', ...cellsOf(records, goal).slice(1, 3)]);
+  return `${table(['', 'Quorate', 'etcd'], 1, rows)}\n\n${OWN_CLIENT} ${versionsOf(records, shown)}`;
+}
+
+/** Drops the lines and the columns in which a part's report compares its figures with the goals. */
+function withoutGoals(lines: readonly string[]): readonly string[] {
+  let head: readonly string[] | null = null;
+  return lines.flatMap((line) => {
+    if (line.startsWith('Goal met')) return [];
+    const cells = line.split('|');
+    head = line.startsWith('|') ? (head ?? cells) : null;
+    return cells.filter((_, at) => !/^ ?(goal|met)\b/.test(head?.[at] ?? '')).join('|');
+  });
 }
 
 /** Nothing for a part whose figures are all in docs/performance.md. */
@@ -74,7 +87,7 @@ function section(records: Records, name: string, title: string): readonly string
   const rows = unbounded.map((goal) => cellsOf(records, goal).slice(0, 4));
   const blocks = [
     rows.length > 0 ? table(goalHead.slice(0, 4), 1, rows) : '',
-    recordOf(records, name).details.join('\n'),
+    withoutGoals(recordOf(records, name).details).join('\n'),
   ];
   const shown = blocks.filter((text) => text !== '');
   return shown.length > 0 ? [`## ${title}`, ...shown] : [];

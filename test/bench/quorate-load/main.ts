@@ -93,6 +93,8 @@ async function perform(): Promise<Results[Task['mode']]> {
       await client.close();
       return { took_ms };
     }
+    case 'oneCaller':
+      throw new Error(`${task.mode} is measured with etcd's client`);
   }
 }
 

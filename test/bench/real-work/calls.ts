@@ -2,6 +2,7 @@
 import { log } from '../attempts.js';
 import type { Plan } from '../cases.js';
 import { processor_ms, thread_ms } from '../idle.js';
+import { median } from '../measure.js';
 import type { BenchOptions } from '../options.js';
 import { type Cluster, perform, type System } from '../system.js';
 import type { SteadyTask } from '../tasks.js';
@@ -25,6 +26,8 @@ const steadyCases: readonly SteadyCase[] = [
   { work: '300 puts a second of 10 kB', task: { rate: 300, value_bytes: 10_000 } },
   { work: '500 puts a second, watched with `prev_kv`', task: { rate: 500, watched: true } },
 ];
+
+const oneCallerCases = { list: 'a list of 20 keys after a put', lock: 'a lock and its unlock' } as const;
 
 export const benchCalls = (systems: readonly System[], options: BenchOptions): Promise<readonly Column[]> =>
   onFreshClusters('real', systems, options, (contender, cluster) => oneRound(contender, cluster, options));
@@ -65,6 +68,11 @@ async function oneRound({ label, system }: Contender, cluster: Cluster, options:
       { work, figure: 'p99, ms', value: p99, hasFailures },
       { work, figure: 'CPU time a request, ms', value: processor, hasFailures },
     );
+  }
+  for (const operation of isFloor ? [] : (['list', 'lock'] as const)) {
+    const { seconds, value_bytes } = plan;
+    const { taken_ms } = await perform(system, cluster, { mode: 'oneCaller', operation, seconds, value_bytes });
+    samples.push({ work: oneCallerCases[operation], figure: 'median, ms', value: median(taken_ms) });
   }
   if (system.name !== 'etcd')
     samples.push(...(await mainThreads(cluster, () => run(lonePuts.work, steadyTask(plan, lonePuts.task)))));

@@ -101,7 +101,7 @@ async function costs(sites: Sites, { seconds }: Plan): Promise<string[]> {
   }
   rows.push(await row(`${REPLICAS} replicas, each with ${WATCHERS} watchers of one key`));
   return [
-    `A prefix gets ${PUTS_PER_SECOND} puts a second. The goal is that a replica costs no more than one watcher.`,
+    `A prefix gets ${PUTS_PER_SECOND} puts a second.`,
     table(['at the leaf node', "the members' CPU time for each put", 'bytes on the link for each put'], 1, rows),
   ];
 }
