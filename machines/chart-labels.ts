@@ -24,3 +24,35 @@ export function actionName(action: unknown): string {
   if (typeof action === 'object' && action !== null && 'type' in action) return String(action.type);
   return typeof action === 'function' ? action.name : '';
 }
+
+/**
+ * Each cause of a transition of the Raft chart in words, with the guards that mean it, or the events where there is
+ * no guard. The usual causes come first.
+ */
+export const raftCauses: Readonly<Record<string, readonly string[]>> = {
+  'election timeout': ['shouldCampaign'],
+  'wins pre-vote': ['preVoteWon'],
+  'wins election': ['electionWon'],
+  'hears a leader': ['appendEntries', 'heartbeat', 'installSnapshot'],
+  'leader is gone': ['isLeaderGone'],
+  'higher term': ['newerTerm'],
+  'a quorum refuses': ['electionLost'],
+  'no quorum answers': ['quorumLost'],
+  'its disk or connection stalls': ['isStalled'],
+  'first entry committed': ['noOpCommitted'],
+  'best log while nobody has a leader': ['isBestPreCandidate'],
+  'timeout while it may not campaign': ['electionTimeoutElapsed'],
+  'votes for a rival': ['mayVote'],
+  handover: ['canTransfer', 'isTransferee'],
+  timeout: ['transferTimedOut'],
+  'snapshot offered': ['snapshotIsNewer'],
+  'store lost': ['needsSnapshot'],
+  ends: ['snapshot.installed', 'snapshot.failed'],
+  'ends, leader known': ['leaderKnown'],
+  'store lost, but nobody else can lead': ['mustCampaignWithoutState'],
+  'store lost, and an intact voter has caught up': ['intactVoterCaughtUp'],
+  'store lost, and a voter needs a snapshot': ['voterNeedsTrimmedEntries'],
+  'has no vote': ['isLearner'],
+  promoted: ['isVoter', 'isVoterWithLeader'],
+  removal: ['ownRemovalCommitted'],
+};

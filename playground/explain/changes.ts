@@ -1,7 +1,7 @@
 /** The notes that come from comparing a step with the one before: on crashes, the network, logs and the client. */
 import type { Entry } from '../../common/raft-types.js';
 import { listed } from '../../common/text/amounts.js';
-import type { Request } from '../player/client.js';
+import { clientsOf, type Request } from '../player/client.js';
 import { textOf } from '../player/format.js';
 import type { Step } from '../player/session.js';
 import type { MemberView } from '../player/view.js';
@@ -50,7 +50,7 @@ export function lossNotes(now: MemberView, before: MemberView, step: Step): read
     `overwrote ${entriesText(gone)}: the leader's entry ${first.index} is of term ${successor?.term}, ` +
       `not of term ${first.term}, and the leader's log wins.`,
   ];
-  if (values.length > 0) sentences.push(`The client never got an OK for ${listed(values)}.`);
+  if (values.length > 0) sentences.push(`No client got an OK for ${listed(values)}.`);
   return [{ by: now.id, weight: 'loss', text: sentences.join(' ') }];
 }
 
@@ -87,17 +87,19 @@ export function clockNotes(step: Step, before: Step): readonly Note[] {
 
 /** The client's requests that have ended in this step. One that is rejected at once is explained by its member. */
 export function clientNotes(step: Step, before: Step): readonly Note[] {
+  const hasTwo = clientsOf(step.requests, step.members).length > 1;
   return step.requests.flatMap((request, i): Note[] => {
     const earlier = before.requests[i];
     const isRejectedAtOnce = earlier === undefined && request.outcome === 'failed';
     const isNews = request.outcome !== 'waiting' && request.outcome !== earlier?.outcome && !isRejectedAtOnce;
-    return isNews ? [{ weight: 'key', text: outcomeText(request) }] : [];
+    const client = hasTwo ? `Client ${request.client}` : 'The client';
+    return isNews ? [{ weight: 'key', text: outcomeText(request, client) }] : [];
   });
 }
 
-function outcomeText({ kind, outcome, value, to }: Request): string {
-  if (kind === 'read' && outcome === 'done') return `The client read ${value ?? 'no value'} at member ${to}.`;
-  if (kind === 'read') return `The client's read failed, because no leader confirmed it. It got no stale value.`;
-  if (outcome === 'done') return `The client got its OK: ${value} is written, and no crash can undo that.`;
-  return `The client cannot know whether ${value} was written: member ${to} no longer leads, and has not answered.`;
+function outcomeText({ kind, outcome, value, to }: Request, client: string): string {
+  if (kind === 'read' && outcome === 'done') return `${client} read ${value ?? 'no value'} at member ${to}.`;
+  if (kind === 'read') return `${client}'s read failed, because no leader confirmed it. It got no stale value.`;
+  if (outcome === 'done') return `${client} got its OK: ${value} is written, and no crash can undo that.`;
+  return `${client} cannot know whether ${value} was written: member ${to} no longer leads, and has not answered.`;
 }

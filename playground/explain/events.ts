@@ -40,7 +40,7 @@ function termNotes({ by, event, before, after }: Handled): readonly Note[] {
 function ownNotes(handled: Handled): readonly Note[] {
   const { by, event, before } = handled;
   if (isPeerMessage(event) && handled.stateBefore === 'removed') {
-    return [{ by, weight: 'plain', text: `ignored a message of member ${event.from}: it has left the cluster.` }];
+    return [{ by, weight: 'plain', text: `had left the cluster, and ignored a message of member ${event.from}.` }];
   }
   if (event.type === 'preVote' || event.type === 'requestVote') return [voteRequestNote(handled, event)];
   if (isPeerMessage(event) && olderTerm(before, event)) return [olderTermNote(handled, event)];

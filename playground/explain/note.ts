@@ -48,11 +48,12 @@ export function entryLabel(entry: Entry): string {
   return entry.kind === 'empty' ? 'empty' : 'members';
 }
 
+export const entryText = (entry: Entry): string => `${entry.index} (${entryLabel(entry)})`;
+
 /** "entry 3 (v1)", or "entries 3 (v1) and 4 (empty)". */
 export function entriesText(entries: readonly Entry[]): string {
   if (entries.length > 3) return `entries ${entries[0]?.index} to ${entries.at(-1)?.index}`;
-  const names = entries.map((entry) => `${entry.index} (${entryLabel(entry)})`);
-  return `${plural(entries.length, 'entry', 'entries')} ${listed(names)}`;
+  return `${plural(entries.length, 'entry', 'entries')} ${listed(entries.map(entryText))}`;
 }
 
 export function configurationText({ voters, learners }: Configuration): string {

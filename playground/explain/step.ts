@@ -35,8 +35,17 @@ export function explain(step: Step, before: Step | undefined): readonly Sentence
   ];
   const sentences = weightiest(sentencesOf(lastOnEachTopic(notes)));
   if (sentences.length > 0) return sentences;
-  const hasTimePassed = step.members.some(({ ticks }, i) => ticks !== before.members[i]?.ticks);
-  return [{ weight: 'routine', text: hasTimePassed ? 'Time passed, and no member acted.' : 'Nothing changed.' }];
+  const ticking = step.members.filter(({ ticks }, i) => ticks !== before.members[i]?.ticks);
+  const waiting = ticking.filter(({ electionTimer }) => electionTimer !== null).map(({ id }) => id);
+  if (waiting.length > 0)
+    return sentencesOf(
+      waiting.map((by) => ({
+        by,
+        weight: 'aside',
+        text: 'heard from no leader, and its election timer kept running.',
+      })),
+    );
+  return [{ weight: 'routine', text: ticking.length > 0 ? 'Time passed, and no member acted.' : 'Nothing changed.' }];
 }
 
 /** Whether nothing happened but heartbeats and the like. */

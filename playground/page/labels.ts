@@ -1,6 +1,6 @@
 /** The short words on members, messages and requests. */
-import type { Entry, PeerMessage } from '../../common/raft-types.js';
-import { entryLabel } from '../explain/note.js';
+import type { Entry, LogPosition, PeerMessage } from '../../common/raft-types.js';
+import { capitalized, entryLabel, entryText } from '../explain/note.js';
 import type { Request } from '../player/client.js';
 import type { MemberView } from '../player/view.js';
 
@@ -18,25 +18,29 @@ export function logLabel(entry: Entry): string {
 }
 
 export interface PacketLabel {
+  /** What a request carries, below its name. */
+  readonly detail?: string;
   readonly text: string;
   readonly tone: 'election' | 'entries' | 'yes' | 'no' | 'routine';
 }
 
+/** A request has its name from the Raft paper or the thesis. A response shows its answer. */
 export function messageLabel(message: PeerMessage): PacketLabel {
   switch (message.type) {
     case 'preVote':
-      return { text: 'pre-vote?', tone: 'election' };
     case 'requestVote':
-      return { text: 'vote?', tone: 'election' };
     case 'timeoutNow':
-      return { text: 'take over', tone: 'election' };
+      return { text: capitalized(message.type), tone: 'election' };
     case 'preVoteResponse':
     case 'requestVoteResponse':
       return message.voteGranted ? { text: 'yes', tone: 'yes' } : { text: 'no', tone: 'no' };
     case 'appendEntries': {
       const [first, ...more] = message.entries;
-      if (first === undefined) return { text: `commit ${message.leaderCommit}`, tone: 'routine' };
-      return { text: more.length === 0 ? entryLabel(first) : `${message.entries.length} entries`, tone: 'entries' };
+      const text = 'AppendEntries';
+      if (first === undefined) return { text, detail: `commit ${message.leaderCommit}`, tone: 'routine' };
+      const content = first.kind === 'command' ? entryLabel(first) : `entry ${first.index}`;
+      const detail = more.length === 0 ? content : `${message.entries.length} entries`;
+      return { text, detail, tone: 'entries' };
     }
     case 'appendEntriesResponse':
       return { text: `have ${message.matchIndex}`, tone: 'yes' };
@@ -44,18 +48,31 @@ export function messageLabel(message: PeerMessage): PacketLabel {
     case 'installSnapshotRejection':
       return { text: 'reject', tone: 'no' };
     case 'heartbeat':
-      return { text: '♥', tone: 'routine' };
+    case 'readIndex':
+      return { text: capitalized(message.type), tone: 'routine' };
     case 'heartbeatResponse':
       return { text: `term ${message.term}`, tone: 'routine' };
     case 'installSnapshot':
-      return { text: 'snapshot', tone: 'entries' };
-    case 'readIndex':
-      return { text: 'index?', tone: 'routine' };
+      return { text: 'InstallSnapshot', tone: 'entries' };
     case 'readIndexResponse':
       return message.index === null
         ? { text: 'no index', tone: 'no' }
         : { text: `index ${message.index}`, tone: 'yes' };
   }
+}
+
+/** A message's fields. A position in the log is two of them, as in the paper: `prevLogIndex` and `prevLogTerm`. */
+export function messageFields({ type: _type, from: _from, ...fields }: PeerMessage): readonly (readonly string[])[] {
+  return Object.entries<unknown>(fields).flatMap(([name, value]) => {
+    if (Array.isArray(value))
+      return [[name, value.length === 0 ? 'none' : (value as Entry[]).map(entryText).join(', ')]];
+    if (typeof value !== 'object' || value === null) return [[name, String(value)]];
+    const { index, term } = value as LogPosition;
+    return [
+      [`${name}Index`, `${index}`],
+      [`${name}Term`, `${term}`],
+    ];
+  });
 }
 
 export const requestLabel = ({ kind, value }: Request): string => (kind === 'write' ? `write ${value}` : 'read');

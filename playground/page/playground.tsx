@@ -1,6 +1,7 @@
 /** The playground's page: the lesson's text, the picture with the reasons for each step, and the panels beside it. */
 import type { CSSProperties } from 'react';
 import { LessonMenu, LessonText, NextButton } from './lesson.js';
+import { RoleChart } from './panels/inspector-views.js';
 import { Panels } from './panels/panels.js';
 import { arrivalShare } from './picture/geometry.js';
 import { Picture } from './picture/picture.js';
@@ -19,6 +20,7 @@ export function Playground() {
       <Picture key={player.script.name} player={player} />
       <Explanation player={player} />
       <Panels player={player} />
+      <RoleChart player={player} />
       <footer>
         <NextButton player={player} />
         <Transport player={player} />

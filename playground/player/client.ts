@@ -1,6 +1,6 @@
-/** The playground's client: its writes and reads, and the answers that follow from the effects of the charts. */
+/** The playground's clients: their writes and reads, and the answers that follow from the effects of the charts. */
 import type { Effect, LogPosition, MemberId } from '../../common/raft-types.js';
-import { index } from '../../common/raft-types.js';
+import { index, memberId } from '../../common/raft-types.js';
 import type { Handled } from './cluster.js';
 import { textOf } from './format.js';
 import type { MemberView } from './view.js';
@@ -9,6 +9,7 @@ export interface Request {
   readonly kind: 'write' | 'read';
   /** The id of the proposal or of the read. */
   readonly id: number;
+  readonly client: 'A' | 'B';
   readonly to: MemberId;
   /** What a write stores, or what a read has returned. */
   readonly value: string | null;
@@ -20,6 +21,30 @@ export interface Request {
   readonly readIndex?: number;
 }
 
+export interface Client {
+  readonly name: string;
+  readonly requests: readonly Request[];
+  /** A member on its side of the network. */
+  readonly near: MemberId;
+}
+
+/** Client A stays with the member that it asked last. The members that this one cannot reach have client B. */
+const homeOf = (requests: readonly Request[]): MemberId =>
+  requests.findLast(({ client }) => client === 'A')?.to ?? memberId(1n);
+
+/** One client, or two once the network has split. */
+export function clientsOf(requests: readonly Request[], members: readonly MemberView[]): readonly Client[] {
+  const home = homeOf(requests);
+  const ofA = requests.filter(({ client }) => client === 'A');
+  const ofB = requests.filter(({ client }) => client === 'B');
+  const away = ofB.at(-1)?.to ?? members.findLast(({ id, reaches }) => id !== home && !reaches.includes(home))?.id;
+  if (away === undefined) return [{ name: 'Client', requests, near: home }];
+  return [
+    { name: 'Client A', requests: ofA, near: home },
+    { name: 'Client B', requests: ofB, near: away },
+  ];
+}
+
 /** The requests after a step. A request that the step did not change stays the same object. */
 export function requestsAfter(
   earlier: readonly Request[],
@@ -28,7 +53,10 @@ export function requestsAfter(
 ): readonly Request[] {
   let requests = earlier;
   for (const handled of events) {
-    requests = [...requests, ...newRequests(handled)];
+    const home = homeOf(requests);
+    const isNearHome =
+      handled.by === home || members.some(({ id, reaches }) => id === handled.by && reaches.includes(home));
+    requests = [...requests, ...newRequests(handled, isNearHome ? 'A' : 'B')];
     for (const effect of handled.effects) {
       requests = requests.map((request) => (waitsAt(request, handled.by) ? afterEffect(request, effect) : request));
     }
@@ -41,10 +69,11 @@ export function requestsAfter(
 
 const waitsAt = (request: Request, id: MemberId): boolean => request.outcome === 'waiting' && request.to === id;
 
-function newRequests({ by: to, event }: Handled): readonly Request[] {
-  if (event.type === 'clientRead') return [{ kind: 'read', id: event.id, to, value: null, outcome: 'waiting' }];
+function newRequests({ by: to, event }: Handled, client: Request['client']): readonly Request[] {
+  const sent = { client, to, outcome: 'waiting' } as const;
+  if (event.type === 'clientRead') return [{ ...sent, kind: 'read', id: event.id, value: null }];
   if (event.type !== 'propose') return [];
-  return event.batch.map(({ id, data }) => ({ kind: 'write', id, to, value: textOf(data), outcome: 'waiting' }));
+  return event.batch.map(({ id, data }) => ({ ...sent, kind: 'write', id, value: textOf(data) }));
 }
 
 const afterEffect = (request: Request, effect: Effect): Request =>

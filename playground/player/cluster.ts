@@ -16,7 +16,7 @@ import type {
 } from '../../common/raft-types.js';
 import { index, term } from '../../common/raft-types.js';
 import type { RaftContext } from '../../machines/raft/context.js';
-import { playRaft, type RaftMachine } from './raft-actor.js';
+import { onRoleChange, playRaft, type RaftMachine, type RoleChange } from './raft-actor.js';
 import { atBootstrap, MemoryLog } from './memory-log.js';
 import { Network, type Waiting } from './network.js';
 import { effectWords, messageWords, reportWords, stateName } from './format.js';
@@ -57,6 +57,7 @@ export interface Handled {
   readonly effects: readonly Effect[];
   /** The first line describes the event, and the others describe its effects. */
   readonly lines: readonly string[];
+  readonly roleChanges: readonly RoleChange[];
   readonly stateBefore: string;
   readonly state: string;
   readonly before: RaftContext;
@@ -82,8 +83,9 @@ export class Cluster {
   readonly applied = new Map<Index, Entry>();
   /** The output that has not been taken yet. */
   private lines: string[] = [];
-  /** The effects of the event that is being handled. */
+  /** What the event that is being handled has led to. */
   private effects: Effect[] = [];
+  private roleChanges: RoleChange[] = [];
   /** The order in which the nodes' clocks tick next. */
   private clocks: MemberId[] = [];
   private lastProposal = 0;
@@ -148,6 +150,7 @@ export class Cluster {
       this.broken = error;
     };
     node.actor = playRaft(this.machine, input, (effect) => this.carryOut(node, effect), failed);
+    if (this.observer !== undefined) onRoleChange(node.actor, (change) => this.roleChanges.push(change));
     node.actor.start();
     if (this.broken !== undefined) throw this.broken;
   }
@@ -176,6 +179,7 @@ export class Cluster {
     const before = actor.getSnapshot();
     this.print(`${id} ${words}`);
     this.effects = [];
+    this.roleChanges = [];
     actor.send(event);
     if (this.broken !== undefined) throw this.broken;
     const after = actor.getSnapshot();
@@ -184,6 +188,7 @@ export class Cluster {
       by: id,
       event,
       effects: [...this.effects],
+      roleChanges: [...this.roleChanges],
       lines: this.lines.slice(firstLine),
       stateBefore: stateName(before.value),
       state: stateName(after.value),

@@ -1,6 +1,7 @@
 /** Runs raft charts and passes on their effects. Each chart is provided once, since that is slow. */
 import { createActor, StateMachine, type Actor } from 'xstate';
 import type { Effect } from '../../common/raft-types.js';
+import { guardName, raftCauses } from '../../machines/chart-labels.js';
 import type { RaftInput } from '../../machines/raft/context.js';
 import { raftChart } from '../../machines/raft/raft.machine.js';
 
@@ -36,4 +37,27 @@ export function playRaft(
   listeners.set(actor, onEffect);
   actor.subscribe({ error: (reason) => failed(reason instanceof Error ? reason : new Error(String(reason))) });
   return actor;
+}
+
+/** A transition from one role to another. */
+export interface RoleChange {
+  readonly from: string;
+  readonly to: string;
+  /** As in the diagrams of the manual. */
+  readonly label: string;
+}
+
+/** Inspecting slows a chart down, so only sessions do it. */
+export function onRoleChange(actor: Actor<RaftMachine>, listener: (change: RoleChange) => void): void {
+  actor.system.inspect((inspected) => {
+    if (inspected.type !== '@xstate.microstep') return;
+    for (const { source, target, guard, eventType } of inspected._transitions) {
+      const from = source.path[0];
+      const to = target?.[0]?.path[0];
+      if (from === undefined || to === undefined || from === to) continue;
+      const cause = guardName(guard) || eventType;
+      const [label = cause] = Object.entries(raftCauses).find(([, names]) => names.includes(cause)) ?? [];
+      listener({ from, to, label });
+    }
+  });
 }

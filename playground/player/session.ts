@@ -22,7 +22,7 @@ export interface Step extends ClusterView {
   readonly events: readonly Handled[];
   /** The messages that the network has lost in this step. */
   readonly lost: readonly Waiting[];
-  /** All requests of the client so far. */
+  /** All requests of the clients so far. */
   readonly requests: readonly Request[];
 }
 
@@ -106,4 +106,20 @@ export class Session {
     const requests = requestsAfter(earlier, events, view.members);
     this.steps.push({ ...view, move, isStart, events, lost: isStart ? [] : lost, requests });
   }
+}
+
+/**
+ * The last change of role up to the step `at`, with all members that made it in that step and still have the role.
+ * Undefined if no member has, or the change was in an earlier part of the script.
+ */
+export function lastRoleChange({ steps }: Session, at: number) {
+  const now = steps[at];
+  const part = steps.slice(0, at + 1).filter(({ move, isStart }) => !isStart && move.narration === now?.move.narration);
+  const changesOf = ({ events }: Step) =>
+    events.flatMap(({ by, roleChanges }) => roleChanges.map((change) => ({ by, change })));
+  const changes = part.map(changesOf).findLast(({ length }) => length > 0) ?? [];
+  const last = changes.at(-1)?.change;
+  const alike = changes.filter(({ change }) => change.from === last?.from && change.label === last.label);
+  const members = now?.members.filter(({ id, role }) => role === last?.to && alike.some(({ by }) => by === id)) ?? [];
+  return last === undefined || members.length === 0 ? undefined : { ...last, by: members.map(({ id }) => id) };
 }

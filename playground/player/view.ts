@@ -25,6 +25,8 @@ export interface MemberView extends HardState {
   readonly ticks: number;
   /** Null for a member that would not campaign. */
   readonly electionTimer: { readonly left_ticks: number; readonly timeout_ticks: number } | null;
+  /** The votes or pre-votes that it has counted. Null unless it campaigns, or has just won. */
+  readonly votes: number | null;
   /** A snapshot has replaced the entries up to this index. */
   readonly snapshotIndex: number;
   readonly log: readonly EntryView[];
@@ -70,6 +72,7 @@ function memberView(cluster: Cluster, node: Node): MemberView {
   const role = snapshot === undefined ? 'stopped' : roleOf(snapshot);
   const voters = configuration.voters.map((voter) => voter.id);
   const hasTimer = context !== undefined && role !== 'leader' && voters.includes(id);
+  const showsVotes = role === 'preCandidate' || role === 'candidate' || snapshot?.matches({ leader: 'committingNoOp' });
   // The commit index on disk may be older than what the member has applied.
   const commitIndex = index(Math.max(hardState.commitIndex, node.state.index));
   return {
@@ -84,6 +87,7 @@ function memberView(cluster: Cluster, node: Node): MemberView {
     electionTimer: hasTimer
       ? { left_ticks: context.timeout_ticks - electionElapsed(context), timeout_ticks: context.timeout_ticks }
       : null,
+    votes: showsVotes ? [...(context?.votes.values() ?? [])].filter(Boolean).length : null,
     snapshotIndex: log.start.index,
     log: logView(node, commitIndex),
     appliedIndex: node.state.index,

@@ -52,13 +52,17 @@ describe('the playground', { skip }, () => {
     await press(page, '4×');
     await press(page, 'Next: A timer runs out');
     await page.getByRole('button', { name: 'Next: The candidate requests votes' }).waitFor();
-    await page.locator('.packet', { hasText: 'yes' }).first().waitFor();
-    await page.waitForURL(/\?lesson=election&step=2$/);
+    await page.waitForURL(/\?lesson=election&step=1$/);
+    await page.locator('.role-change', { hasText: /follower\s*election timeout\s*preCandidate/ }).waitFor();
+    await page.locator('.role-chart .way.lit').waitFor({ state: 'attached' });
+    await page.locator('.packet', { hasText: 'PreVote' }).first().click();
+    await page.locator('.message-fields', { hasText: 'lastLogIndex 1' }).waitFor();
 
     await page.keyboard.press('2');
     await page.keyboard.press('ArrowRight');
     await entry(page, 1, 'in memory').waitFor();
     await page.locator('.node').first().click();
+    await page.getByRole('row', { name: 'matchIndex 2 2' }).waitFor();
     await press(page, 'Stop', '.selection');
     await page.waitForURL(/\?lesson=write&step=2&from=1&moves=crash\+1$/);
     await page.reload();
@@ -78,7 +82,7 @@ describe('the playground', { skip }, () => {
     await press(page, 'Step');
     // With reduced motion, the picture does not show the step before while messages arrive.
     assert.equal(await page.locator('.node[data-role="preCandidate"]').count(), 1);
-    await page.locator('[data-state="raft.preCandidate"][data-active="true"]').waitFor();
+    await page.locator('.statechart [data-state="raft.preCandidate"][data-active="true"]').waitFor();
     assert.equal(await page.locator('option:not([hidden])').count(), scenarioNames().length + 2);
     await page.getByRole('slider').press('End');
     await page.locator('[data-state="raft.leader.serving"][data-active="true"]').waitFor();
@@ -97,6 +101,14 @@ describe('the playground', { skip }, () => {
     await entry(page, 3, 'in memory').waitFor();
     for (const name of ['Messages', 'Save', 'Logs', '4×', 'Play']) await press(page, name);
     await entry(page, 1, 'committed').waitFor();
+    await page.close();
+  });
+
+  test('a phone shows the logs of Figure 8 together with the picture', async () => {
+    const page = await open('?lesson=figure-8&step=22', { viewport: { width: 390, height: 780 } });
+    const lastLog = (await page.locator('[data-member="5"]').boundingBox()) ?? assert.fail();
+    const footer = (await page.locator('footer').boundingBox()) ?? assert.fail();
+    assert.ok(lastLog.y + lastLog.height <= footer.y);
     await page.close();
   });
 

@@ -70,12 +70,16 @@ const options = {
   'elk.layered.cycleBreaking.strategy': 'MODEL_ORDER',
 };
 
+/** As `unfolded`, this folds all states, and lays them out from left to right. */
+export const allFolded = '#';
+
 /** With `unfolded`, only the outermost state of that key shows its inner ones. */
 export function layoutInput(chart: Chart, unfolded?: string): ElkBox {
   const states = chart.root.states.map((state) =>
     unfolded === undefined || unfolded === state.key ? state : { ...state, states: [] },
   );
-  return boxOf(chart, { ...chart.root, states }, true);
+  const box = boxOf(chart, { ...chart.root, states }, true);
+  return unfolded === allFolded ? { ...box, layoutOptions: { ...box.layoutOptions, 'elk.direction': 'RIGHT' } } : box;
 }
 
 function boxOf(chart: Chart, state: ChartState, isRoot: boolean): ElkBox {

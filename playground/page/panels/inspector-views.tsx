@@ -1,14 +1,18 @@
 /** Shows a session in the inspector's pictures: the sequence of messages, and each member's statechart. */
 import { useLayoutEffect, useRef, useState } from 'react';
 import type { MemberId } from '../../../common/raft-types.js';
+import { allFolded } from '../../../inspector/page/model/layout.js';
 import type { Taken } from '../../../inspector/page/model/member.js';
 import type { Message } from '../../../inspector/page/model/messages.js';
 import { ChartView } from '../../../inspector/page/parts/chart-view.js';
 import { SequencePicture } from '../../../inspector/page/parts/sequence-picture.js';
 import { raftChart } from '../../../machines/raft/raft.machine.js';
 import { messageWords } from '../../player/format.js';
-import type { Step } from '../../player/session.js';
+import { lastRoleChange, type Step } from '../../player/session.js';
 import { isPeerMessage } from '../../explain/events.js';
+import { capitalized, membersText } from '../../explain/note.js';
+import { newestLeader } from '../../player/view.js';
+import { useMoment } from '../picture/motion.js';
 import type { Player } from '../use-player.js';
 
 /** The inspector's pictures count time. At this pace a transition stays lit for two steps. */
@@ -94,12 +98,33 @@ export function Chart({ player }: { readonly player: Player }) {
         unfolded={member.role}
         whenText={whenText}
       />
-      {member.progress.map((peer) => (
-        <code key={peer.id}>
-          member {peer.id}: matchIndex {peer.matchIndex}, nextIndex {peer.nextIndex}
-        </code>
-      ))}
     </div>
+  );
+}
+
+/** The chart of the member that has just changed its role, or else of the leader. */
+export function RoleChart({ player }: { readonly player: Player }) {
+  const { shown, isArriving } = useMoment(player);
+  const change = lastRoleChange(player.session, isArriving ? player.at - 1 : player.at);
+  const running = shown.members.filter(({ role }) => role !== 'stopped');
+  const member = running.find(({ id }) => id === change?.by[0]) ?? newestLeader(shown) ?? running[0];
+  const taken = { at_ms: 0, source: `raft.${change?.from}`, targets: [`raft.${change?.to}`], guard: '', event: '' };
+  return (
+    <section className="role-chart">
+      <h2>Statechart{member !== undefined && ` of member ${member.id}`}</h2>
+      {change !== undefined && (
+        <p className="role-change">
+          {capitalized(membersText(change.by))}:<b data-role={change.from}>{change.from}</b>
+          <span>{change.label}</span>
+          <b data-role={change.to}>{change.to}</b>
+        </p>
+      )}
+      <ChartView
+        actor={{ definition, value: member?.chartState, taken: change === undefined ? [] : [taken] }}
+        at_ms={0}
+        unfolded={allFolded}
+      />
+    </section>
   );
 }
 

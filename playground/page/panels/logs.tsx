@@ -4,17 +4,17 @@ import type { MemberId } from '../../../common/raft-types.js';
 import { goneEntries } from '../../explain/changes.js';
 import { entryWords } from '../../player/format.js';
 import type { MemberView } from '../../player/view.js';
-import { logLabel, outcomeLabel, requestLabel, roleLabel, shownRole } from '../labels.js';
+import { logLabel, roleLabel, shownRole } from '../labels.js';
 import { MemberButtons } from '../member-buttons.js';
 import type { Player } from '../use-player.js';
 
 export function Logs({ player }: { readonly player: Player }) {
-  const { members, requests } = player.step;
+  const { members } = player.step;
   const lastIndex = Math.max(...members.map(({ snapshotIndex, log }) => snapshotIndex + log.length));
   const table = useRef<HTMLDivElement>(null);
   useEffect(() => {
     table.current?.scrollTo({ left: table.current.scrollWidth });
-  }, [lastIndex]);
+  }, [player.step]);
   return (
     <>
       <div className="members" ref={table}>
@@ -40,22 +40,12 @@ export function Logs({ player }: { readonly player: Player }) {
         </p>
         <Partition player={player} />
       </div>
-      {requests.length > 0 && (
-        <p className="requests buttons hint">
-          Client:
-          {requests.slice(-4).map((request) => (
-            <span key={`${request.kind} ${request.id}`} data-outcome={request.outcome}>
-              {requestLabel(request)}: <b>{outcomeLabel(request)}</b>
-            </span>
-          ))}
-        </p>
-      )}
     </>
   );
 }
 
 function Member({ member, player }: { readonly member: MemberView; readonly player: Player }) {
-  const { id, role, currentTerm, votedFor, snapshotIndex, isIsolated } = member;
+  const { id, currentTerm, votedFor, snapshotIndex, isIsolated } = member;
   const before = player.before?.members.find((each) => each.id === id) ?? member;
   const gone = goneEntries(member, before, player.step);
   return (
@@ -87,7 +77,7 @@ function Member({ member, player }: { readonly member: MemberView; readonly play
         </ol>
         {gone.length > 0 && (
           <span className="gone">
-            <s>{gone.map(logLabel).join(', ')}</s> {role === 'stopped' ? 'lost' : 'overwritten'}
+            <s>{gone.map(logLabel).join(', ')}</s> gone
           </span>
         )}
       </div>

@@ -7,7 +7,6 @@ export interface Point {
 }
 
 export const viewBox = '0 0 480 404';
-export const clientPlace: Point = { x: 66, y: 36 };
 export const memberRadius = 43;
 
 /** In this share of a step's motion, time passes and messages arrive. In the rest, new messages leave. */
@@ -24,6 +23,9 @@ export function placeOf(id: MemberId, count: number): Point {
     y: 64 + (260 * depthOf(position)) / depthOf(Math.floor(count / 2)),
   };
 }
+
+/** The first client stands in the upper right corner, and the second in the upper left. */
+export const clientPlace = (position: number): Point => ({ x: position === 0 ? 404 : 76, y: 36 });
 
 /** A member's stored value stands below it. At the upper sides it stands above, out of the way of messages. */
 export function valueOffset({ y }: Point): Point {
@@ -47,4 +49,4 @@ export const degreesOf = (from: Point, to: Point): number => (Math.atan2(to.y - 
 
 export const translate = ({ x, y }: Point): string => `translate(${x} ${y})`;
 
-export const pathThrough = (points: readonly Point[]): string => `M${points.map(({ x, y }) => `${x} ${y}`).join('L')}Z`;
+export const pathThrough = (points: readonly Point[]): string => `M${points.map(({ x, y }) => `${x} ${y}`).join('L')}`;

@@ -1,61 +1,66 @@
 /** The cluster as a picture: members with their timers and stored values, their connections, and what travels. */
-import { type KeyboardEvent, useState } from 'react';
 import type { MemberId } from '../../../common/raft-types.js';
+import { plural } from '../../../common/text/amounts.js';
 import { quorumSize } from '../../../machines/raft/quorum.js';
+import { type Client, clientsOf } from '../../player/client.js';
 import type { Step } from '../../player/session.js';
 import { type MemberView, newestLeader } from '../../player/view.js';
 import { roleLabel, shownRole } from '../labels.js';
-import { MemberButtons } from '../member-buttons.js';
 import type { Player } from '../use-player.js';
-import { memberRadius, pathThrough, placeOf, translate, valueOffset, viewBox } from './geometry.js';
+import { clientPlace, memberRadius, pathThrough, placeOf, translate, valueOffset, viewBox } from './geometry.js';
 import { type Moment, useMoment } from './motion.js';
-import { Client, ClientLines, Messages } from './packets.js';
+import { ClientBox, Messages } from './packets.js';
+import { type Selectable, Selection, useSelection } from './selection.js';
 
 export function Picture({ player }: { readonly player: Player }) {
   const moment = useMoment(player);
-  const [selectedId, select] = useState<MemberId>();
-  const selected = player.step.members.find(({ id }) => id === selectedId);
+  const { selected, selectable } = useSelection();
+  const clients = clientsOf(player.step.requests, player.step.members);
   const { shown } = moment;
   const voters = (newestLeader(shown) ?? shown.members.at(-1))?.voters.length ?? 0;
   return (
     <section className="stage" aria-label="The cluster">
       <svg viewBox={viewBox}>
-        <Connections step={moment.step} />
-        <ClientLines moment={moment} />
-        <text className="quorum" x={476} y={20}>
+        <Connections step={moment.step} clients={clients} />
+        <text className="quorum" x={240} y={5}>
           quorum: {quorumSize(voters)} of {voters}
         </text>
         {shown.members.map((member) => (
-          <Member
-            key={member.id}
-            member={member}
-            moment={moment}
-            isSelected={member.id === selectedId}
-            toggle={() => select(member.id === selectedId ? undefined : member.id)}
-          />
+          <Member key={member.id} member={member} moment={moment} selectable={selectable} />
         ))}
-        <Messages moment={moment} />
-        <Client moment={moment} />
+        {clients.map((client, i) => (
+          <ClientBox key={i} client={client} position={i} moment={moment} />
+        ))}
+        <Messages moment={moment} selectable={selectable} />
       </svg>
       <div className="selection">
-        {selected === undefined ? (
-          <span className="hint">A ring is an election timer. Select a member to act on it.</span>
-        ) : (
-          <MemberButtons member={selected} player={player} />
-        )}
+        <Selection selected={selected} player={player} />
       </div>
     </section>
   );
 }
 
-function Connections({ step: { members, side } }: { readonly step: Step }) {
+function Connections({
+  step: { members, side },
+  clients,
+}: {
+  readonly step: Step;
+  readonly clients: readonly Client[];
+}) {
   const pathOf = (ids: readonly MemberId[]) => pathThrough(ids.map((id) => placeOf(id, members.length)));
   const all = members.map(({ id }) => id);
   const sides = [all.filter((id) => side.includes(id)), all.filter((id) => !side.includes(id))];
   const isSplit = sides.every((ids) => ids.length > 0);
+  // A side's area reaches out to its client.
+  const areaOf = (ids: readonly MemberId[]) => {
+    const arms = clients.map(({ near }, i) =>
+      ids.includes(near) ? pathThrough([clientPlace(i), placeOf(near, members.length)]) : '',
+    );
+    return `${pathOf(ids)}Z${arms.join('')}`;
+  };
   return (
     <>
-      {isSplit && sides.map((ids, i) => <path key={i} className="side" data-side={i} d={pathOf(ids)} />)}
+      {isSplit && sides.map((ids, i) => <path key={i} className="side" data-side={i} d={areaOf(ids)} />)}
       {members.flatMap(({ id, reaches }) =>
         all
           .filter((other) => other < id)
@@ -78,28 +83,21 @@ function timerShare({ id, ticks, electionTimer }: MemberView, { step, isArriving
 interface MemberProps {
   readonly member: MemberView;
   readonly moment: Moment;
-  readonly isSelected: boolean;
-  readonly toggle: () => void;
+  readonly selectable: Selectable;
 }
 
-function Member({ member, moment, isSelected, toggle }: MemberProps) {
-  const { id, currentTerm, storedValue, isIsolated } = member;
+function Member({ member, moment, selectable }: MemberProps) {
+  const { id, currentTerm, role, votes, storedValue, isIsolated } = member;
   const place = placeOf(id, moment.step.members.length);
   const timer = timerShare(member, moment);
-  const onKeyDown = ({ key }: KeyboardEvent) => {
-    if (key === 'Enter' || key === ' ') toggle();
-  };
+  const votesWidth = role === 'preCandidate' ? 86 : 62;
   return (
     <g
       className="node"
       data-role={shownRole(member)}
       transform={translate(place)}
-      role="button"
-      tabIndex={0}
-      aria-pressed={isSelected}
       aria-label={`Member ${id}, ${roleLabel(member)} in term ${currentTerm}, value ${storedValue ?? 'none'}`}
-      onClick={toggle}
-      onKeyDown={onKeyDown}
+      {...selectable(`member ${id}`)}
     >
       <circle className="halo" r={memberRadius + 13} data-isolated={isIsolated} />
       {timer !== null && (
@@ -122,6 +120,14 @@ function Member({ member, moment, isSelected, toggle }: MemberProps) {
         {roleLabel(member)}
       </text>
       <text y={23}>term {currentTerm}</text>
+      {votes !== null && (
+        <g className="votes">
+          <rect x={-votesWidth / 2} y={30} width={votesWidth} height={20} rx={10} />
+          <text y={44.5}>
+            {votes} {plural(votes, role === 'preCandidate' ? 'pre-vote' : 'vote')}
+          </text>
+        </g>
+      )}
       <g className="value" data-empty={storedValue === null} transform={translate(valueOffset(place))}>
         <rect x={-38} y={-11} width={76} height={22} rx={5} />
         <text y={4.5}>{storedValue === null ? 'no value' : `value ${storedValue}`}</text>
