@@ -16,8 +16,6 @@ for (const [name, run] of Object.entries(recipes)) {
     t.after(() => cluster.close());
     const client = await cluster.client();
     await createQueue(client, 'queue').enqueue('item');
-    // The read makes the member flush, so that only the write waits for the disk.
-    await client.kv.get('queue/', { prefix: true });
     cluster.slowDisk('leader', '20s');
     await assert.rejects(run(client), { code: 'DeadlineExceeded', maybe_applied: true });
   });

@@ -42,8 +42,6 @@ async function statsOf(asked = services(3)): Promise<ReadonlyMap<string, Data>> 
 test('every member reports its status, in numbers that agree', async () => {
   const { id } = await client.lease.grant(60_000);
   await client.kv.put('key', 'value', { lease: id });
-  // The reported revision is the flushed one. A read waits for the leader's flush.
-  await client.kv.get('key');
   const watcher = client.watch('key');
   await watcher.created;
   const stats = await statsOf();
