@@ -59,7 +59,7 @@ function* divert(
   revision: number,
   events: readonly StoreEvent[],
 ): Generator<number, void> {
-  // [safety] First, so that a watcher that joins between two steps is not live before it has read this revision.
+  // [safety] Set first, so that a watcher created between two steps reads this revision before it goes live.
   for (const channel of channels) channel.settled = Math.max(channel.settled, revision);
   const spans = new Map<Bundle, Span>();
   for (const [sub, event] of events.entries()) {

@@ -13,7 +13,7 @@ import type { Backlog } from './backlog.js';
 import type { Bundle, Group, WatcherRecord, Session, Transfer } from './session.js';
 import type { TrafficCounter } from '../traffic/traffic-counter.js';
 
-/** Watchers that are served in step: either those without `prev_kv` or those with it. */
+/** Watchers that receive each revision together. One channel has those with `prev_kv`, the other has the rest. */
 export interface Channel {
   readonly index: RangeIndex<Bundle>;
   /** Live watchers were sent everything up to this revision. */
@@ -60,14 +60,14 @@ export interface Hub {
   round: number;
   /** Watchers queued for a catch-up read, oldest first. */
   readonly behind: Set<WatcherRecord>;
-  /** Watchers that a rate of the limits file holds back, in the order of their turns. They are catching up. */
+  /** Watchers whose catch-up is throttled by a rate limit, next in line first. */
   readonly overRate: Set<WatcherRecord>;
   /** The groups whose reads are in progress. */
   readonly reading: Set<Group>;
-  /** In the order of their turns. */
+  /** Next in line first. */
   readonly transfers: Set<Transfer>;
   readingPart: boolean;
-  /** A transfer is for watchers that take no fragments. */
+  /** A transfer is assembling one response for watchers that accept no fragments. */
   joiningResponse: boolean;
   ticked_ms: number;
   term: Term;
@@ -87,9 +87,9 @@ export interface Hub {
   /** The rights that all watchers were checked against. */
   generation: object | null;
   readonly pace: WatchPace;
-  /** The memory that all watchers count for, also those whose `create` waits. */
+  /** The estimated memory of all watchers, including those whose `create` request is still waiting. */
   watcher_bytes: number;
-  /** The total of events sent. */
+  /** The number of events sent since startup. */
   events: number;
 }
 

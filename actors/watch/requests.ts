@@ -24,7 +24,7 @@ import { acknowledge, refusalByStream, refusalOf, enqueue } from './served-strea
 import type { Bundle, WaitingRequest, WatcherRecord, Session } from './session.js';
 import { countCreate } from './watch-traffic.js';
 
-/** Watchers may take this much memory for each byte that the stored data may take. */
+/** The memory limit of watchers, as a fraction of the store's. */
 const WATCHERS_SHARE = 1 / 4;
 const NO_MEMORY = "quorate: this member's memory for watchers is full; cancel watchers, or give the member more memory";
 
@@ -181,7 +181,7 @@ function bundleFor(hub: Hub, session: Session, create: WatchCreate): Bundle {
   return bundle;
 }
 
-/** [safety] The lengths keep different ranges from having one name, whatever bytes their keys hold. */
+/** [safety] The lengths are included so that different ranges never get the same name, whatever their keys contain. */
 function bundleName(ranges: readonly KeyRange[], { prev_kv, fragment, filters }: WatchCreate): string {
   const options = [prev_kv, fragment, filters.includes('noput'), filters.includes('nodelete')].map(Number).join('');
   const bounds = ranges.flatMap(({ key, range_end }) => [key.length, toName(key), range_end.length, toName(range_end)]);

@@ -70,7 +70,7 @@ const ADVICE = 'watch it with fragment, or go on from the next revision';
 /** Reads whole revisions, or one part of a revision that is larger than a fragment. */
 async function readPart(state: StoreState, request: HistoryRequest): Promise<History> {
   const { revision } = state.applied;
-  // [safety] Taken together: a flush during this read cannot hide a change, or show it twice.
+  // [safety] Both are taken in one step, so a flush during this read cannot hide a change or show it twice.
   const firstUnflushed = { main: state.flushed.revision + 1, sub: 0 };
   const { unflushed } = state.overlay;
   const { from, sub = 0, before } = request;
@@ -111,7 +111,7 @@ function byRevision(events: readonly WatchEvent[]): readonly RevisionEvents[] {
 
 function refuseCompacted(state: StoreState, from: number): void {
   if (from < state.applied.compact_revision) throw errorOf('Compacted');
-  // [safety] A copy lacks the deletes of its own revision.
+  // [safety] A replica does not know the deletes of the revision that it was copied at.
   if (from <= (state.base.copied_revision ?? -Infinity)) throw errorOf('Compacted');
 }
 
@@ -196,7 +196,7 @@ async function collectFromIndex(
       const record = records[n];
       if (record === undefined) {
         refuseCompacted(state, from);
-        // At the compacted revision itself: it was overwritten later in the same revision.
+        // The compacted revision lacks a record if a later change in that revision overwrote the key.
         if (location.main <= state.flushed.compact_revision) continue;
         throw new DamagedStateError(`store: the record of revision ${location.main}.${location.sub} is missing`);
       }
@@ -285,7 +285,7 @@ function countBefore(changes: readonly Change[], location: RevisionLocation): nu
 function makeOrderCheck(state: StoreState, start: RevisionLocation): (main: number, sub: number) => void {
   const { compact_revision } = state.flushed;
   const hasGaps = state.base.copied_revision !== undefined;
-  // Revision 1 is the empty store; of the compacted revision itself some records may be gone.
+  // Revision 1 is the empty store; the compacted revision may have lost some records.
   let main = Math.max(start.main - Number(start.sub === 0), compact_revision, 1);
   let sub = start.sub - 1;
   return (nextMain, nextSub) => {

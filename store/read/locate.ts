@@ -136,7 +136,7 @@ export async function locate(reading: Reading, request: RangeRequest, revision: 
   return { count: located.length < keys_max ? located.length : await countKeys(reading, range, revision), located };
 }
 
-/** Corrects the index's count by the overlay. [safety] Each slice does both in one step, with no flush between. */
+/** Counts in the index, and corrects for the overlay. [safety] No flush can run between the two within a slice. */
 async function countKeys({ state, pace, tally }: Reading, { from, to }: KeyRange, revision: number): Promise<number> {
   const changed = revision > state.flushed.revision ? await state.overlay.sortedKeys(revision, pace) : null;
   let count = 0;

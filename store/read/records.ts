@@ -68,7 +68,7 @@ export async function visitRecords(
       fillsCache ??= state.cache.noteMiss(wanted.length);
       for (const [at, kv] of records.entries()) {
         const n = some[at] as number;
-        // A key is a view of its record, which would be kept with it.
+        // The key is copied, because a view would keep the whole record in memory.
         visit(withValues ? kv : { ...kv, key: kv.key.slice(), value: EMPTY }, n);
         if (fillsCache) state.cache.set((wanted[n] as Located).key, kv);
       }

@@ -1,4 +1,4 @@
-/** Serves watches from a replica's copy, with a node's watch hub. Revisions stand where the hub expects log indexes. */
+/** Serves watches from a replica's copy, with a node's watch hub. Revisions take the place of log indexes. */
 import { type Actor, createActor } from 'xstate';
 import { Rates } from '../../../actors/limits/rates.js';
 import { TrafficCounter } from '../../../actors/traffic/traffic-counter.js';
@@ -68,7 +68,7 @@ export class LocalWatches {
     };
   }
 
-  /** The hub takes a gap at either end for missed events, so empty revisions stand for the changes of other keys. */
+  /** Pads both ends with empty revisions for changes of other keys. The hub would treat a gap as missed events. */
   written({ revision, events }: AppliedChanges): void {
     if (revision <= this.#revision) return;
     const first = (this.#revision + 1) as Revision;
