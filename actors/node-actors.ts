@@ -4,7 +4,7 @@ import type { ClusterId, Configuration } from '../common/raft-types.js';
 import type { RaftInput } from '../machines/raft/context.js';
 import type { Self } from '../transport/ports/peers.js';
 import { backupActor } from './backup/backup.js';
-import { applyActor, createFlushBarrier } from './apply/apply.js';
+import { applyActor } from './apply/apply.js';
 import { tickerActor } from './tick-sender.js';
 import { backupScheduleActor } from './backup/schedule.js';
 import { compactorActor } from './apply/compactor.js';
@@ -40,14 +40,13 @@ type Raft = typeof raftActor;
 type Change = typeof changeMachine;
 
 export function nodeActorsMachine(ports: NodePorts, raft: Raft, change: Change) {
-  const barrier = createFlushBarrier();
   return setup({
     types: { context: {} as NodeActorsInput, input: {} as NodeActorsInput },
     actors: {
       raft,
       log: logWriterActor(ports.log, ports.vitals),
-      apply: applyActor(ports, barrier),
-      state: stateWriterActor(ports.kv, barrier, ports.vitals),
+      apply: applyActor(ports),
+      state: stateWriterActor(ports.kv, ports.vitals),
       backup: backupActor,
       requests: requestsActor,
       peers: peersActor,
@@ -100,7 +99,7 @@ export function nodeActorsMachine(ports: NodePorts, raft: Raft, change: Change) 
       {
         src: 'beat',
         systemId: 'beat',
-        input: ({ context }) => ({ ...context.ports, settings: context.settings, barrier }),
+        input: ({ context }) => ({ ...context.ports, settings: context.settings }),
       },
     ],
   });

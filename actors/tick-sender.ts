@@ -1,16 +1,14 @@
 /** The actor that sends a periodic tick to the actors that keep time. */
 import { fromCallback } from 'xstate';
 import type { Clock } from '../common/base/clock.js';
-import type { FlushBarrier } from './apply/apply.js';
 import { post } from './dispatch.js';
-import type { Tick } from './tick.js';
+import type { BeatMessage, Tick } from './tick.js';
 import type { NodeSettings, RuntimeStats } from './ports.js';
 
 export interface TickerInput {
   readonly clock: Clock;
   readonly vitals: Pick<RuntimeStats, 'noteDelay'>;
   readonly settings: Pick<NodeSettings, 'tick_ms' | 'event_feed' | 'backup_schedule'>;
-  readonly barrier: Pick<FlushBarrier, 'hasUnflushed'>;
 }
 
 /** Actors that are in no hurry get one tick in this many. */
@@ -34,15 +32,16 @@ function receiversOf({ settings }: TickerInput, number: number, isFlushDue: bool
   ] as const;
 }
 
-export const tickerActor = fromCallback<Tick, TickerInput>(({ input, system }) => {
-  const { clock, vitals, settings, barrier } = input;
+export const tickerActor = fromCallback<BeatMessage, TickerInput>(({ input, system, receive }) => {
+  const { clock, vitals, settings } = input;
   let timer: unknown;
   let ticks = 0;
-  let flush_tick = -Infinity;
+  let lastFlushTick = -Infinity;
+  let hasUnflushed = false;
   let stopped = false;
 
   /** A flush costs as much as several puts, and no read waits for it. Only the first after a pause is prompt. */
-  const mayFlush = (): boolean => ticks - flush_tick >= SLOW_TICKS;
+  const mayFlush = (): boolean => ticks - lastFlushTick >= SLOW_TICKS;
 
   /** Ticks missed in a stall are not made up for. Messages that arrived during it are handled first. */
   const arm = (): void => {
@@ -57,8 +56,8 @@ export const tickerActor = fromCallback<Tick, TickerInput>(({ input, system }) =
     if (stopped) return;
     arm();
     const tick: Tick = { type: 'tick', now_ms: clock.now_ms() };
-    const isFlushDue = mayFlush() && barrier.hasUnflushed();
-    if (isFlushDue) flush_tick = ticks;
+    const isFlushDue = mayFlush() && hasUnflushed;
+    if (isFlushDue) lastFlushTick = ticks;
     const receivers = receiversOf(input, ticks, isFlushDue);
     ticks++;
     for (const address of receivers) {
@@ -66,6 +65,9 @@ export const tickerActor = fromCallback<Tick, TickerInput>(({ input, system }) =
     }
   };
 
+  receive(({ batches }) => {
+    hasUnflushed = batches > 0;
+  });
   arm();
   return () => {
     stopped = true;

@@ -4,3 +4,9 @@ export interface Tick {
   readonly type: 'tick';
   readonly now_ms: number;
 }
+
+/** So many applied batches await a flush. The state writer needs no tick while there are none. */
+export interface BeatMessage {
+  readonly type: 'unflushed';
+  readonly batches: number;
+}

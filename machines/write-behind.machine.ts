@@ -2,7 +2,15 @@
  * Decides when the state is flushed. Applied entries are already in the log and answered, so the flush can wait and
  * batch more of them. A request, a size limit or the next tick triggers it.
  */
-import { assign, type CallbackActorLogic, fromCallback, sendTo, setup } from 'xstate';
+import {
+  type ActorSystem,
+  type ActorSystemInfo,
+  assign,
+  type CallbackActorLogic,
+  fromCallback,
+  sendTo,
+  setup,
+} from 'xstate';
 import { limits } from '../common/limits.js';
 
 export interface WriteBehindContext {
@@ -29,11 +37,13 @@ export interface WriteOrder {
 }
 
 /** The child actor that writes. It is long-lived, because starting an actor often costs more than a write. */
-export const writer = <Written>(write: () => Promise<Written>): CallbackActorLogic<WriteOrder> =>
-  fromCallback(({ receive, sendBack }) => {
+export const writer = <Written>(
+  write: (system: ActorSystem<ActorSystemInfo>) => Promise<Written>,
+): CallbackActorLogic<WriteOrder> =>
+  fromCallback(({ receive, sendBack, system }) => {
     receive(() => {
       // Deferred, so that the responses to clients are sent first.
-      Promise.resolve()
+      Promise.resolve(system)
         .then(write)
         .then(
           (outcome) => sendBack({ type: 'writeDone', outcome }),

@@ -40,7 +40,7 @@ export class MvccStore implements KvStore {
   #backgroundWork = initialBackgroundWork();
   /** Of the state that was opened last. */
   directory = '';
-  observer: KvStore['observer'];
+  #observer: Parameters<KvStore['observe']>[0];
   /** The size of the journal at which an index checkpoint is due. Tests lower it to force one. */
   journal_bytes_before_fold: number = limits.journal_bytes_before_fold;
 
@@ -102,8 +102,12 @@ export class MvccStore implements KvStore {
       if (state.closed) throw new Error('the store was closed');
       return this.#pending;
     };
-    return applyBatch(state, entries, pending, isAwaited, this.observer);
+    return applyBatch(state, entries, pending, isAwaited, this.#observer);
   }
+
+  readonly observe: KvStore['observe'] = (observer) => {
+    this.#observer = observer;
+  };
 
   readonly hasApplied: KvStore['hasApplied'] = (id) => this.#open().requests.has(id);
   readonly recordedResult: KvStore['recordedResult'] = (command) => recordedResult(this.#open(), command);

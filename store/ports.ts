@@ -323,7 +323,8 @@ export interface KvStore {
    * awaits may be truncated; by default all are awaited.
    */
   apply(entries: readonly Entry[], isAwaited?: (index: Index) => boolean): Promise<readonly AppliedEntry[]>;
-  observer?: CommandObserver | undefined;
+  /** From now on, `observer` gets each command as it is applied. It replaces the one before. */
+  observe(observer: CommandObserver | undefined): void;
   /** The error for an operation that would cost too much to apply to the present state, or null. */
   errorInCost(operation: CommandBody): QuorateError | null;
   /** Whether the outcome of a write with this id is recorded. */

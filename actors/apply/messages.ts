@@ -9,6 +9,11 @@ export type ApplyJob =
   /** The log has made this snapshot current, so the store switches to it. */
   | { readonly type: 'switch'; readonly mark: SnapshotMark; readonly stateDirectory: string };
 
+/** From the state writer to the apply actor. */
+export type FlushProgress = { readonly type: 'flushStarted' } | { readonly type: 'flushed'; readonly batches: number };
+
+export type ApplyMessage = { readonly type: 'add'; readonly items: readonly ApplyJob[] } | FlushProgress;
+
 export type StateWriterMessage =
   /** A batch was applied and awaits a flush. `unflushed_bytes` is the total over all such batches. */
   | { readonly type: 'applied'; readonly unflushed_bytes: number }

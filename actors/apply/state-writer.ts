@@ -2,22 +2,21 @@
 import { writeBehindMachine, writer } from '../../machines/write-behind.machine.js';
 import type { KvStore, StoreMark } from '../../store/ports.js';
 import { index } from '../../common/raft-types.js';
-import type { FlushBarrier } from './apply.js';
 import { post, postIfOpen, type System } from '../dispatch.js';
 import type { RuntimeStats } from '../ports.js';
 import { timed } from '../stats/metric-counters.js';
 
-export const stateWriterActor = (kv: KvStore, barrier: FlushBarrier, vitals: RuntimeStats) =>
+export const stateWriterActor = (kv: KvStore, vitals: RuntimeStats) =>
   writeBehindMachine<StoreMark>().provide({
     actors: {
-      writer: writer(() => {
-        barrier.isFlushScheduled = false;
+      writer: writer((system) => {
+        postIfOpen(system, 'apply', { type: 'flushStarted' });
         return timed(vitals, 'store', () => kv.flush());
       }),
     },
     actions: {
       flushed: ({ system }, { batches, outcome }) => {
-        barrier.flushed(batches);
+        post(system, 'apply', { type: 'flushed', batches });
         post(system, 'raft', { type: 'state.flushed', index: index(outcome.index) });
       },
     },

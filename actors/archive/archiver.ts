@@ -83,13 +83,13 @@ export class Archiver {
     this.#reader = new Archive(input.disk, [input.directory]);
     this.#upkeep = new Upkeep(input, this.#reader);
     this.#start = this.#startAt(kv.flushed.revision);
-    kv.observer = (applied) => {
+    kv.observe((applied) => {
       this.#applied = applied.revision;
       if (applied.command.operation.type === 'auth.enable') this.#auth_enabled_ms = input.ports.clock.now_ms();
       this.#backlog.add(applied, input.isLate(applied.entry));
       // A change of users is archived at once. After a crash, the store can supply only the changes of keys.
       if (applied.command.operation.type.startsWith('auth.')) this.#prepareRound();
-    };
+    });
     this.#round();
   }
 
@@ -162,7 +162,7 @@ export class Archiver {
 
   stop(): void {
     this.input.ports.clock.clearTimeout(this.#timer);
-    this.input.ports.kv.observer = undefined;
+    this.input.ports.kv.observe(undefined);
   }
 
   /** Writes the rest, unless the node has failed. It runs after `stop`, while the store is still open. */

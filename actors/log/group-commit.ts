@@ -1,5 +1,5 @@
 /** Group commit: items that arrive during a write go into the next one, in order. */
-import { type CallbackActorLogic, fromCallback } from 'xstate';
+import { type CallbackActorLogic, type EventObject, fromCallback } from 'xstate';
 import type { System } from '../dispatch.js';
 
 /** More than Raft's bound on uncommitted bytes allows, so only a bug in a sender reaches it. */
@@ -7,16 +7,18 @@ const ITEMS_MAX = 1_000_000;
 
 const RESOLVED = Promise.resolve();
 
-export interface GroupCommitOptions<Item, Written> {
+export interface GroupCommitOptions<Item, Written, Other = never> {
   /** The most items that may wait for a write. */
   readonly items_max?: number;
   /** How many of the waiting items the next write takes, at least one. Default: all. */
   readonly groupSize?: (waiting: readonly Item[]) => number;
-  readonly write: (items: readonly Item[], system: System) => Promise<Written>;
+  readonly write: (items: readonly Item[]) => Promise<Written>;
   /** Called after each write, before the next one begins. */
-  readonly written: (system: System, items: readonly Item[], outcome: Written) => void;
+  readonly written: (items: readonly Item[], outcome: Written) => void;
   /** What a write has left for the next. Default: nothing. */
   readonly leftOver?: (outcome: Written) => readonly Item[];
+  /** Handles the actor's other messages. */
+  readonly other?: (message: Other) => void;
 }
 
 type GroupCommitMessage<Item, Written> =
@@ -25,14 +27,18 @@ type GroupCommitMessage<Item, Written> =
   | { readonly type: 'failed'; readonly error: unknown };
 
 /** A failed write is not retried: the actor ends with its error. */
-export const groupCommitActor = <Item, Written>({
-  items_max = ITEMS_MAX,
-  groupSize = (waiting) => waiting.length,
-  write,
-  written,
-  leftOver,
-}: GroupCommitOptions<Item, Written>): CallbackActorLogic<GroupCommitMessage<Item, Written>> =>
+export const groupCommitActor = <Item, Written, Other extends EventObject = never>(
+  start: (system: System) => GroupCommitOptions<Item, Written, Other>,
+): CallbackActorLogic<GroupCommitMessage<Item, Written> | Other> =>
   fromCallback(({ receive, self, system }) => {
+    const {
+      items_max = ITEMS_MAX,
+      groupSize = (waiting) => waiting.length,
+      write,
+      written,
+      leftOver,
+      other,
+    } = start(system);
     let writing: readonly Item[] | null = null;
     let waiting: readonly Item[] = [];
 
@@ -43,14 +49,15 @@ export const groupCommitActor = <Item, Written>({
       writing = items;
       // Messages emitted with the write leave in the next microtask. The write begins one microtask later.
       RESOLVED.then(() => items)
-        .then((group) => write(group, system))
+        .then(write)
         .then(
           (outcome) => self.send({ type: 'written', outcome }),
           (error: unknown) => self.send({ type: 'failed', error }),
         );
     };
 
-    receive((message) => {
+    receive((received) => {
+      const message = received as GroupCommitMessage<Item, Written>;
       switch (message.type) {
         case 'add':
           if (waiting.length + message.items.length > items_max) {
@@ -64,12 +71,14 @@ export const groupCommitActor = <Item, Written>({
           const next = leftOver?.(message.outcome).concat(waiting) ?? waiting;
           writing = null;
           waiting = [];
-          written(system, items, message.outcome);
+          written(items, message.outcome);
           if (next.length > 0) begin(next);
           return;
         }
         case 'failed':
           throw message.error;
+        default:
+          return other?.(received as Other);
       }
     });
   });

@@ -10,10 +10,10 @@ import { timed } from '../stats/metric-counters.js';
 type Persist = EffectOf<'persist'>;
 
 export const logWriterActor = (log: LogStore, vitals: RuntimeStats) =>
-  groupCommitActor<LogJob, void>({
+  groupCommitActor<LogJob, void>((system) => ({
     groupSize,
     write: (jobs) => timed(vitals, 'log', () => run(log, jobs)),
-    written: (system, jobs) => {
+    written: (jobs) => {
       // [safety] Messages that depend on the write are sent only here, after it is durable.
       const envelopes = jobs.flatMap((job): readonly Envelope[] => (job.type === 'persist' ? job.messages : []));
       deliver(system, envelopes);
@@ -25,7 +25,7 @@ export const logWriterActor = (log: LogStore, vitals: RuntimeStats) =>
         post(system, 'state', { type: 'flushRequested' });
       }
     },
-  });
+  }));
 
 /** Neighbouring `persist` jobs are one group. Any other job is a group of its own. */
 function groupSize(waiting: readonly LogJob[]): number {

@@ -53,105 +53,105 @@ function openPeers(input: PeersInput, system: System) {
   };
 }
 
-type Peers = ReturnType<typeof openPeers>;
+type PeersState = ReturnType<typeof openPeers>;
 
 export const peersActor = fromCallback<PeersMessage, PeersInput>(({ receive, input, system }) => {
-  const peers = openPeers(input, system);
+  const state = openPeers(input, system);
   input.ports.peers.join(input.cluster, input.configuration);
-  receive((message) => handle(peers, message));
+  receive((message) => handle(state, message));
   return () => {
-    peers.notices.close();
-    peers.leaderProbe.close();
+    state.notices.close();
+    state.leaderProbe.close();
   };
 });
 
-function handle(peers: Peers, message: PeersMessage): void {
+function handle(state: PeersState, message: PeersMessage): void {
   switch (message.type) {
     case 'send':
-      return send(peers, message.messages);
+      return send(state, message.messages);
     case 'waiting':
-      return send(peers, peers.waiting.take());
+      return send(state, state.waiting.take());
     case 'reportStatus':
-      return statusChanged(peers, message);
+      return statusChanged(state, message);
     case 'report':
-      return message.answer(peers.observer.report());
+      return message.answer(state.observer.report());
     case 'tick':
-      return tick(peers, message.now_ms);
+      return tick(state, message.now_ms);
     default:
-      return received(peers, message);
+      return received(state, message);
   }
 }
 
-function send({ notices, observer, ports }: Peers, envelopes: readonly Outgoing[]): void {
+function send({ notices, observer, ports }: PeersState, envelopes: readonly Outgoing[]): void {
   const leaving = notices.takeSendable(envelopes);
   observer.sent(leaving);
   if (leaving.length > 0) ports.peers.send(leaving);
 }
 
-function statusChanged(peers: Peers, status: EffectOf<'reportStatus'>): void {
+function statusChanged(state: PeersState, status: EffectOf<'reportStatus'>): void {
   const { configuration, leader } = status;
-  peers.waiting.statusChanged(status);
-  peers.leaderProbe.statusChanged(status);
-  peers.observer.statusChanged(status);
-  if (configuration !== peers.configuration) peers.ports.peers.join(peers.cluster, configuration);
-  peers.configuration = configuration;
-  peers.hadLeader ||= leader !== null;
-  peers.clientUrls.statusChanged(configuration, leader);
-  peers.logRole(status);
-  peers.logLeader(status);
+  state.waiting.statusChanged(status);
+  state.leaderProbe.statusChanged(status);
+  state.observer.statusChanged(status);
+  if (configuration !== state.configuration) state.ports.peers.join(state.cluster, configuration);
+  state.configuration = configuration;
+  state.hadLeader ||= leader !== null;
+  state.clientUrls.statusChanged(configuration, leader);
+  state.logRole(status);
+  state.logLeader(status);
 }
 
-function tick(peers: Peers, now_ms: number): void {
-  peers.services.nats.tick();
-  peers.clientUrls.tick(now_ms);
-  peers.leaderProbe.tick(now_ms);
-  const isProbeDue = peers.ticks % peers.settings.heartbeat_ticks === 0;
-  peers.ticks++;
+function tick(state: PeersState, now_ms: number): void {
+  state.services.nats.tick();
+  state.clientUrls.tick(now_ms);
+  state.leaderProbe.tick(now_ms);
+  const isProbeDue = state.ticks % state.settings.heartbeat_ticks === 0;
+  state.ticks++;
   if (!isProbeDue) return;
-  peers.ports.peers.probe();
-  peers.observer.tick();
-  if (!peers.hadLeader) post(peers.system, 'raft', { type: 'discoverLeader' });
+  state.ports.peers.probe();
+  state.observer.tick();
+  if (!state.hadLeader) post(state.system, 'raft', { type: 'discoverLeader' });
 }
 
-function received(peers: Peers, event: PeerEvent): void {
-  const { system, observer, leaderProbe } = peers;
+function received(state: PeersState, event: PeerEvent): void {
+  const { system, observer, leaderProbe } = state;
   switch (event.type) {
     case 'heard':
       observer.received(event.message);
       leaderProbe.received(event.message);
-      if (reportsWatching(event.message)) peers.notices.markWatching(event.message.from);
+      if (reportsWatching(event.message)) state.notices.markWatching(event.message.from);
       return;
     case 'noResponders':
       return leaderProbe.noResponders(event.number);
     case 'bootstrap':
       if (event.message.type !== 'birth.asked') return;
-      peers.logUnknown(peers.configuration, event.from);
-      return answerBootstrap(peers, event.from, event.message.round);
+      state.logUnknown(state.configuration, event.from);
+      return answerBootstrap(state, event.from, event.message.round);
     case 'membership':
       return post(system, 'members', { type: 'received', from: event.from, message: event.message });
     case 'wrongKey':
       if (event.of === 'answer') return;
       if (event.from !== undefined) observer.wrongKey(event.from);
-      peers.logDropped('signature of a request to join', event.from);
+      state.logDropped('signature of a request to join', event.from);
       return post(system, 'members', { type: 'wrongKey' });
     case 'addresses':
-      return peers.clientUrls.receive(event.from, event.reports, event.wall_ms);
+      return state.clientUrls.receive(event.from, event.reports, event.wall_ms);
     case 'dropped':
-      return frameDropped(peers, event.reason, event.from);
+      return frameDropped(state, event.reason, event.from);
     default:
       return unreachable(event);
   }
 }
 
-function frameDropped(peers: Peers, reason: string, from: string | undefined): void {
-  const { id, name } = peers.self.member;
-  const stopNode = failIn(peers.system, 'requests');
+function frameDropped(state: PeersState, reason: string, from: string | undefined): void {
+  const { id, name } = state.self.member;
+  const stopNode = failIn(state.system, 'requests');
   if (reason === 'superseded') return stopNode(supersededError(name));
   // [safety] A member that cannot read the log must not go on answering heartbeats as if it could.
   if (reason === 'newer format') return stopNode(newerFormatError());
-  if (reason === 'signature' && from !== undefined) peers.observer.wrongKey(from);
+  if (reason === 'signature' && from !== undefined) state.observer.wrongKey(from);
   // A node that is still catching up does not know the members yet.
-  if (reason !== 'not a member' || findMember(peers.configuration, id)) peers.logDropped(reason, from);
+  if (reason !== 'not a member' || findMember(state.configuration, id)) state.logDropped(reason, from);
 }
 
 /** A member that missed the bootstrap learns of it from any member that did not. */

@@ -9,12 +9,12 @@ function gather(items_max = 10, group_max = Infinity) {
   const writes: { items: readonly string[]; done: (outcome: string) => void; fail: (error: Error) => void }[] = [];
   const written: { items: readonly string[]; outcome: string }[] = [];
   const actor = createActor(
-    groupCommitActor<string, string>({
+    groupCommitActor<string, string>(() => ({
       items_max,
       groupSize: () => group_max,
       write: (items) => new Promise((done, fail) => writes.push({ items, done, fail })),
-      written: (_system, items, outcome) => void written.push({ items, outcome }),
-    }),
+      written: (items, outcome) => void written.push({ items, outcome }),
+    })),
   );
   const errors: unknown[] = [];
   actor.subscribe({ error: (error) => errors.push(error) });

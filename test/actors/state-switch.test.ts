@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createActor, fromCallback, setup } from 'xstate';
-import { applyActor, createFlushBarrier } from '../../actors/apply/apply.js';
+import { applyActor } from '../../actors/apply/apply.js';
 import { post, type System } from '../../actors/dispatch.js';
 import type { MessagesByActor } from '../../actors/addresses.js';
 import type { ApplyJob } from '../../actors/apply/messages.js';
@@ -17,7 +17,6 @@ type Received = MessagesByActor['raft'] | MessagesByActor['requests'] | Messages
 
 /** The two actors, and recorders of the messages they send. */
 function startActors(kv: MvccStore, received: (message: Received) => void): System {
-  const barrier = createFlushBarrier();
   const none = (): Promise<never> => Promise.reject(new Error('not in this test'));
   const snapshots = {
     receive: none,
@@ -31,8 +30,8 @@ function startActors(kv: MvccStore, received: (message: Received) => void): Syst
   const listener = fromCallback<Received>(({ receive }) => receive(received));
   const actors = setup({
     actors: {
-      apply: applyActor({ kv, snapshots, vitals: stillVitals }, barrier),
-      state: stateWriterActor(kv, barrier, stillVitals),
+      apply: applyActor({ kv, snapshots, vitals: stillVitals }),
+      state: stateWriterActor(kv, stillVitals),
       raft: listener,
       requests: listener,
       // These are notified too, for the watchers and the leases.
@@ -46,6 +45,7 @@ function startActors(kv: MvccStore, received: (message: Received) => void): Syst
       { src: 'bystander', systemId: 'leaseTicker' },
       { src: 'bystander', systemId: 'coordination' },
       { src: 'bystander', systemId: 'eventFeed' },
+      { src: 'bystander', systemId: 'beat' },
       { src: 'state', systemId: 'state' },
       { src: 'apply', systemId: 'apply' },
     ],

@@ -10,17 +10,21 @@ const tick_ms = 50;
 /** Both have a character for each tick: `w` if a write is applied before it, and `f` if it flushes. */
 async function flushesFor(writes: string): Promise<string> {
   const clock = manualClock();
-  let [hasUnflushed, flushes] = [false, ''];
-  const barrier = { hasUnflushed: () => hasUnflushed };
-  const input = { clock, barrier, vitals: { noteDelay: () => undefined }, settings: { tick_ms, event_feed: false } };
+  let flushes = '';
+  const input = { clock, vitals: { noteDelay: () => undefined }, settings: { tick_ms, event_feed: false } };
   const ticker = createActor(tickerActor, { input });
-  const get = (address: string) => ({ send: () => (hasUnflushed &&= address !== 'state') });
-  Object.assign(ticker.system, { get });
+  let isFlushed = false;
+  const flush = (): void => {
+    isFlushed = true;
+    ticker.send({ type: 'unflushed', batches: 0 });
+  };
+  Object.assign(ticker.system, { get: (address: string) => ({ send: () => address === 'state' && flush() }) });
   ticker.start();
   for (const write of writes) {
-    const wasUnflushed: boolean = (hasUnflushed ||= write === 'w');
+    if (write === 'w') ticker.send({ type: 'unflushed', batches: 1 });
+    isFlushed = false;
     await clock.pass(tick_ms);
-    flushes += wasUnflushed && !hasUnflushed ? 'f' : '.';
+    flushes += isFlushed ? 'f' : '.';
   }
   ticker.stop();
   return flushes;

@@ -1,0 +1,44 @@
+/** What the apply actor knows of the flushes: it reports applied batches to the state writer, which reports back. */
+import { limits } from '../../common/limits.js';
+import { post, postIfOpen, type System } from '../dispatch.js';
+import type { FlushProgress } from './messages.js';
+
+export class FlushTracker {
+  /** Batches that were reported to the state writer, and are not flushed yet. */
+  #unflushed = 0;
+  /** The state writer knows of a batch that its next flush has to take. */
+  #isScheduled = false;
+  readonly #waiting: (() => void)[] = [];
+
+  constructor(private readonly system: System) {}
+
+  /** A flush takes all that is applied, so only the first batch after one is reported, and those at the size limit. */
+  applied(unflushed_bytes: number): void {
+    if (this.#isScheduled && unflushed_bytes < limits.unflushed_bytes_before_flush) return;
+    this.#isScheduled = true;
+    this.#count(1);
+    post(this.system, 'state', { type: 'applied', unflushed_bytes });
+  }
+
+  receive(message: FlushProgress): void {
+    if (message.type === 'flushStarted') {
+      this.#isScheduled = false;
+      return;
+    }
+    this.#count(-message.batches);
+    for (const resolve of this.#waiting.splice(0)) resolve();
+  }
+
+  nextFlush(): Promise<void> {
+    return new Promise((resolve) => this.#waiting.push(resolve));
+  }
+
+  async allFlushed(): Promise<void> {
+    while (this.#unflushed > 0) await this.nextFlush();
+  }
+
+  #count(batches: number): void {
+    this.#unflushed += batches;
+    postIfOpen(this.system, 'beat', { type: 'unflushed', batches: this.#unflushed });
+  }
+}

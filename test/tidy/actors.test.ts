@@ -1,0 +1,67 @@
+/** Actors share no more than actors/README.md says. */
+import assert from 'node:assert/strict';
+import { readdirSync, readFileSync } from 'node:fs';
+import { test } from 'node:test';
+import ts from 'typescript';
+
+const actors = new URL('../../../actors/', import.meta.url);
+const read = (path: string): string => readFileSync(new URL(path, actors), 'utf8');
+const parse = (text: string) => ts.createSourceFile('file.ts', text, ts.ScriptTarget.Latest, true);
+
+function fieldsOf(path: string, name: string): readonly string[] {
+  const declared = parse(read(path)).statements.filter(ts.isInterfaceDeclaration);
+  const { members } = declared.find((each) => each.name.text === name) ?? assert.fail(`${path} has no ${name}`);
+  return members.map((member) => member.name?.getText() ?? '');
+}
+
+/** The names by which an actor reaches an object that others have too. */
+const shared = new Set([
+  ...['input', 'ports', 'services', 'owner', 'statusNow', 'raftNow', 'viewOf'],
+  ...fieldsOf('ports.ts', 'NodePorts'),
+  ...fieldsOf('services.ts', 'NodeServices'),
+]);
+
+function targetOf(node: ts.Node): ts.Node | undefined {
+  if (ts.isPostfixUnaryExpression(node)) return node.operand;
+  if (!ts.isBinaryExpression(node)) return undefined;
+  const { kind } = node.operatorToken;
+  return kind >= ts.SyntaxKind.FirstAssignment && kind <= ts.SyntaxKind.LastAssignment ? node.left : undefined;
+}
+
+/** The object of which this node assigns a field. */
+function changedBy(node: ts.Node): ts.Node | undefined {
+  if (ts.isCallExpression(node) && node.expression.getText() === 'Object.assign') return node.arguments[0];
+  const target = targetOf(node);
+  return target !== undefined && ts.isPropertyAccessExpression(target) ? target.expression : undefined;
+}
+
+/** The counters of metrics and of traffic are there to be added to. */
+const isCounter = (name: string): boolean => name === 'counts' || name === 'loadOf';
+
+function sharedAssignments(text: string): readonly string[] {
+  const found: string[] = [];
+  const visit = (node: ts.Node): void => {
+    const names: readonly string[] = changedBy(node)?.getText().split(/\W+/) ?? [];
+    if (names.some((name) => shared.has(name)) && !names.some(isCounter)) found.push(node.getText());
+    node.forEachChild(visit);
+  };
+  visit(parse(text));
+  return found;
+}
+
+test('no actor assigns a field of its input, of a port or of a service', () => {
+  const paths = readdirSync(actors, { recursive: true, encoding: 'utf8' }).filter((path) => path.endsWith('.ts'));
+  const found = paths.flatMap((path) => sharedAssignments(read(path)).map((text) => `${path}: ${text}`));
+  assert.deepEqual(found, []);
+});
+
+test('the checker finds such assignments', () => {
+  const bad = ['input.handlers.stats = null', 'hub.rates.watchers ??= list', 'Object.assign(kv, { observer })'];
+  assert.deepEqual(sharedAssignments([...bad, 'hub.term = 1', 'vitals.counts.puts++'].join('\n')), bad);
+});
+
+test('the table of shared state has at most three rows', () => {
+  const [, section = ''] = read('README.md').split('## Shared state');
+  const rows = section.split('\n').filter((line) => line.startsWith('| '));
+  assert.ok(rows.length > 1 && rows.length - 1 <= 3, rows.join('\n'));
+});
