@@ -159,7 +159,10 @@ export const memberVariants: readonly (RaftVariant | ClusterVariant)[] = [
   {
     name: 'members: removed member heeded',
     breaks: 'messages of a removed member reach Raft',
-    twist: () => ({ rewriteMessage: (to, message) => (to === 'peers' && message.type === 'removed' ? [] : [message]) }),
+    twist: () => ({
+      rewriteMessage: (to, message) =>
+        to === 'requests' && message.type === 'stateUpdated' && 'removed' in message.update ? [] : [message],
+    }),
     ...byScript(scripts.playMissedRemoval, 'a removed member disturbs nobody'),
   },
   {
