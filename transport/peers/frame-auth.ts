@@ -6,7 +6,7 @@ import type { BackupReport, StateHash } from '../../common/operations/status.js'
 import { decodePeerMessages, DecodeError, UnknownVersionError } from '../../common/formats/codec.js';
 import type { ClusterId, Configuration, Epoch, MemberId, PeerMessage } from '../../common/raft-types.js';
 import type { BootstrapMessage, Self } from '../ports/peers.js';
-import { keyOf, SIGNATURE_BYTES, signedContent, type SigningKey, signInPlace } from './signature.js';
+import { SIGNATURE_BYTES, signedContent, signInPlace } from './signature.js';
 import {
   type PullResponse,
   type Gossip,
@@ -53,7 +53,7 @@ export type DropReason =
 
 export interface FrameAuth {
   readonly self: Self;
-  readonly key: SigningKey | null;
+  readonly key: Uint8Array | null;
   cluster: ClusterId;
   members: ReadonlySet<MemberId>;
   /** The highest epoch seen of each identity. */
@@ -65,7 +65,7 @@ export interface FrameAuth {
 /** `key`: the cluster's secret; null: frames are not authenticated. */
 export const createFrameAuth = (self: Self, key: Uint8Array | null): FrameAuth => ({
   self,
-  key: keyOf(key),
+  key,
   cluster: 0n as ClusterId,
   members: new Set(),
   epochs: new Map(),
@@ -155,7 +155,7 @@ export function openFrame(auth: FrameAuth, frame: Uint8Array): Opened {
 }
 
 /** The frame without its signature, if that is valid. */
-function verified(key: SigningKey | null, frame: Uint8Array): Uint8Array | 'damaged' | 'signature' {
+function verified(key: Uint8Array | null, frame: Uint8Array): Uint8Array | 'damaged' | 'signature' {
   if (frame.length < PREFIX_BYTES) return 'damaged';
   const signed = (frame[0] as number) & SIGNED;
   if (((frame[0] as number) & ~SIGNED) !== VERSION) return 'damaged';

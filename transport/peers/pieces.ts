@@ -4,7 +4,7 @@
  * that neither forged nor repeated ones disturb what is being put together.
  */
 import type { Epoch, MemberId } from '../../common/raft-types.js';
-import { keyOf, SIGNATURE_BYTES, signedContent, type SigningKey, signInPlace } from './signature.js';
+import { SIGNATURE_BYTES, signedContent, signInPlace } from './signature.js';
 import { addPiece, type Assembly, cutIntoPieces, type Piece } from '../wire/pieces.js';
 
 /** First byte of what peers publish: a whole frame follows, or a piece of one. */
@@ -26,8 +26,7 @@ export const frameIn = (whole: Uint8Array): Uint8Array => whole.subarray(1);
 /** Returns the message of a whole frame, or its pieces if it is longer than `max_payload`. */
 export type FramePacker = (whole: Uint8Array, max_payload: number) => readonly Uint8Array[];
 
-export function createFramePacker(stream: MemberId, epoch: Epoch, secret: Uint8Array | null): FramePacker {
-  const key = keyOf(secret);
+export function createFramePacker(stream: MemberId, epoch: Epoch, key: Uint8Array | null): FramePacker {
   const signature_bytes = key === null ? 0 : SIGNATURE_BYTES;
   let frames = 0;
   return (whole, max_payload) => {
@@ -71,12 +70,7 @@ interface SentPiece extends Piece {
 const DROPPED = { dropped: 'pieces' };
 
 /** Holds at most `bytes_max` for each sender, four times that in all, and at most `streams_max` senders. */
-export function createFrameAssembler(
-  bytes_max: number,
-  streams_max: number,
-  secret: Uint8Array | null,
-): FrameAssembler {
-  const key = keyOf(secret);
+export function createFrameAssembler(bytes_max: number, streams_max: number, key: Uint8Array | null): FrameAssembler {
   const streams = new Map<bigint, Stream>();
 
   const hold = (id: bigint, stream: Stream): void => {
@@ -117,7 +111,7 @@ export function createFrameAssembler(
 }
 
 /** [safety] Nothing in a piece is parsed before its signature is verified. */
-function readPiece(key: SigningKey | null, message: Uint8Array): SentPiece | 'damaged' | 'signature' {
+function readPiece(key: Uint8Array | null, message: Uint8Array): SentPiece | 'damaged' | 'signature' {
   if (message[0] !== PIECE) return 'damaged';
   const content = key === null ? message : signedContent(key, message);
   if (content === undefined) return 'signature';
