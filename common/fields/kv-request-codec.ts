@@ -1,4 +1,4 @@
-/** Codecs of range, put, delete and transaction requests, written by hand because most traffic goes through them. */
+/** Codecs of range, put, delete and transaction requests. A range's is written by hand, which makes a get cheaper. */
 import type { Fields, Value } from '../decoding/msgpack-decode.js';
 import {
   describe,
@@ -15,8 +15,8 @@ import type { Compare, DeleteRequest, PutRequest, RangeRequest, TxnOperation, Tx
 import { badRequest, errorOf, QuorateError } from '../api/errors.js';
 import { field } from './field.js';
 import { keyRange, readKeyRange } from './key-range.js';
-import { readTtl, requestedTtl } from './lease-fields.js';
-import { listOf, propertiesOf, type RequestCodec, isZero } from './message.js';
+import { requestedTtl } from './lease-fields.js';
+import { listOf, message, propertiesOf, type RequestCodec, isZero } from './message.js';
 
 export const NESTED_MAX = 64;
 export const SORT_ORDERS = ['none', 'ascend', 'descend'] as const;
@@ -46,25 +46,19 @@ export const rangeRequest: RequestCodec<RangeRequest> = {
   writeRequest: writeRange,
 };
 
-export const putRequest: RequestCodec<PutRequest> = {
-  properties: propertiesOf({
-    key: bytes,
-    value: bytes,
-    lease: field.leaseId,
-    prev_kv: flag,
-    ignore_value: flag,
-    ignore_lease: flag,
-    ttl_ms: requestedTtl,
-  }),
-  readRequest: readPut,
-  writeRequest: writePut,
-};
+const putFields = message('put', {
+  key: bytes,
+  value: bytes,
+  lease: field.leaseId,
+  prev_kv: flag,
+  ignore_value: flag,
+  ignore_lease: flag,
+  ttl_ms: requestedTtl,
+});
 
-export const deleteRequest: RequestCodec<DeleteRequest> = {
-  properties: propertiesOf({ ...keyRange, prev_kv: flag }),
-  readRequest: readDelete,
-  writeRequest: withoutDefaults,
-};
+export const putRequest: RequestCodec<PutRequest> = { ...putFields, writeRequest: writePut };
+
+export const deleteRequest: RequestCodec<DeleteRequest> = message('delete', { ...keyRange, prev_kv: flag });
 
 export const txnRequest: RequestCodec<TxnRequest> = {
   properties: { compare: listOf('Compare'), success: listOf('TxnOperation'), failure: listOf('TxnOperation') },
@@ -84,8 +78,6 @@ export const compareProperties = propertiesOf({
 });
 
 const RANGE_FIELDS = new Set(Object.keys(rangeRequest.properties));
-const PUT_FIELDS = new Set(Object.keys(putRequest.properties));
-const DELETE_FIELDS = new Set(Object.keys(deleteRequest.properties));
 const TXN_FIELDS = new Set(Object.keys(txnRequest.properties));
 const COMPARE_FIELDS = new Set(Object.keys(compareProperties));
 
@@ -115,25 +107,6 @@ function readSort<Word extends string>(body: Fields, name: string, words: readon
   const word = words.find((known) => known === value);
   if (word === undefined) throw errorOf('InvalidSortOption');
   return word;
-}
-
-function readPut(value: Value | undefined): PutRequest {
-  const body = readFields('put', value, PUT_FIELDS);
-  return {
-    key: readBytes('put', body, 'key'),
-    value: readBytes('put', body, 'value'),
-    lease: readId('put', body, 'lease', 'signed'),
-    prev_kv: readFlag('put', body, 'prev_kv'),
-    ignore_value: readFlag('put', body, 'ignore_value'),
-    ignore_lease: readFlag('put', body, 'ignore_lease'),
-    ttl_ms: readTtl('put', body),
-  };
-}
-
-function readDelete(value: Value | undefined): DeleteRequest {
-  const body = readFields('delete', value, DELETE_FIELDS);
-  const { key, range_end } = readKeyRange('delete', body);
-  return { key, range_end, prev_kv: readFlag('delete', body, 'prev_kv') };
 }
 
 function readTxn(value: Value | undefined, nested: number): TxnRequest {
@@ -172,9 +145,9 @@ function readOperation(value: Value, nested: number): TxnOperation {
     case 'range':
       return { range: readRange(body) };
     case 'put':
-      return { put: readPut(body) };
+      return { put: putRequest.readRequest(body) };
     case 'delete':
-      return { delete: readDelete(body) };
+      return { delete: deleteRequest.readRequest(body) };
     case 'txn':
       return { txn: readTxn(body, nested + 1) };
     default:
@@ -182,6 +155,7 @@ function readOperation(value: Value, nested: number): TxnOperation {
   }
 }
 
+/** Checks the keys first, although `result` and `target` come first on the wire. */
 function readCompare(value: Value): Compare {
   const body = readFields('compare', value, COMPARE_FIELDS);
   const { key, range_end } = readKeyRange('compare', body);
@@ -216,14 +190,8 @@ function writeRange(range: RangeRequest): Fields {
   return fields;
 }
 
-function writePut(put: PutRequest): Fields {
-  const fields: Record<string, Value> = { key: put.key, value: put.value };
-  if (put.lease !== 0n) fields['lease'] = put.lease;
-  if (put.ttl_ms !== 0) fields['ttl_ms'] = put.ttl_ms;
-  if (put.prev_kv) fields['prev_kv'] = true;
-  if (put.ignore_value) fields['ignore_value'] = true;
-  if (put.ignore_lease) fields['ignore_lease'] = true;
-  return fields;
+function writePut({ key, value, lease, ttl_ms, prev_kv, ignore_value, ignore_lease }: PutRequest): Fields {
+  return { key, value, ...withoutDefaults({ lease, ttl_ms, prev_kv, ignore_value, ignore_lease }) };
 }
 
 function writeTxn(txn: TxnRequest): Fields {
@@ -237,14 +205,14 @@ function writeTxn(txn: TxnRequest): Fields {
 function writeOperation(operation: TxnOperation): Fields {
   if ('put' in operation) return { put: writePut(operation.put) };
   if ('range' in operation) return { range: writeRange(operation.range) };
-  if ('delete' in operation) return { delete: withoutDefaults(operation.delete) };
+  if ('delete' in operation) return { delete: deleteRequest.writeRequest(operation.delete) };
   return { txn: writeTxn(operation.txn) };
 }
 
 /** The defaults of a comparison's `result` and `target`. */
 const DEFAULT_WORDS: ReadonlySet<Value> = new Set(['equal', 'version']);
 
-/** A generic writer for less frequent requests. Every other default is the zero of its type. */
+/** Leaves out the fields that have one of these words, or the zero of their type. */
 export function withoutDefaults(body: object): Fields {
   const fields: Record<string, Value> = {};
   for (const [name, value] of Object.entries(body) as [string, Value][]) {

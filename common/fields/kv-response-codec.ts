@@ -1,11 +1,11 @@
-/** Codecs of range, put, delete and transaction responses, written by hand because most traffic goes through them. */
+/** Codecs of range, put, delete and transaction responses. Those of ranges and pairs are written by hand, for speed. */
 import type { Fields, Value } from '../decoding/msgpack-decode.js';
 import { readBytes, readFlag, readId, readInteger, readList, readMap } from '../decoding/read-fields.js';
 import type { DeleteResult, KeyValue, OperationResult, PutResult, RangeResult, TxnResult } from '../api/store-types.js';
 import { badRequest } from '../api/errors.js';
 import { revision as asRevision } from '../raft-types.js';
 import { field, valueField } from './field.js';
-import { listOf, orNull, presentIf, propertiesOf, type ResponseCodec, type WriteList } from './message.js';
+import { listOf, message, orNull, presentIf, propertiesOf, type ResponseCodec, type WriteList } from './message.js';
 
 const { bytes, flag, integer, leaseId } = field;
 
@@ -20,10 +20,6 @@ export const writeKeyValue = (kv: KeyValue): Fields => ({
 
 export function readKeyValue(value: Value | undefined): KeyValue {
   const kv = readMap('kv', value);
-  if (isUsualPair(kv)) {
-    const { key, create_revision, mod_revision, version } = kv;
-    return { key, create_revision, mod_revision, version, value: kv.value, lease: 0n };
-  }
   return {
     key: readBytes('kv', kv, 'key'),
     create_revision: readInteger('kv', kv, 'create_revision'),
@@ -33,15 +29,6 @@ export function readKeyValue(value: Value | undefined): KeyValue {
     lease: readId('kv', kv, 'lease', 'signed'),
   };
 }
-
-/** A pair without a lease as MessagePack gives it. Naming the fields here is much faster than the general readers. */
-const isUsualPair = (kv: Fields): kv is Fields & Omit<KeyValue, 'lease'> =>
-  kv['lease'] === 0 &&
-  kv['key'] instanceof Uint8Array &&
-  kv['value'] instanceof Uint8Array &&
-  Number.isSafeInteger(kv['create_revision']) &&
-  Number.isSafeInteger(kv['mod_revision']) &&
-  Number.isSafeInteger(kv['version']);
 
 const pairProperties = propertiesOf({
   key: bytes,
@@ -69,11 +56,6 @@ const writePut = ({ prev_kv, lease }: PutResult): Fields => {
   return lease === 0n ? fields : { ...fields, lease };
 };
 
-const writeDelete = (result: DeleteResult, list: WriteList): Fields => ({
-  deleted: result.deleted,
-  prev_kvs: list(result.prev_kvs, writeKeyValue),
-});
-
 const writeTxn = (txn: TxnResult, list: WriteList): Fields => ({
   succeeded: txn.succeeded,
   responses: list(txn.responses, (response) => writeOperation(response, list), 'holds lists'),
@@ -83,7 +65,8 @@ function writeOperation(result: OperationResult, list: WriteList): Fields {
   const at = (revision: number, body: Fields): Fields => ({ header: { revision }, ...body });
   if ('put' in result) return { put: at(result.put.revision, writePut(result.put)) };
   if ('range' in result) return { range: at(result.range.revision, writeRange(result.range, list)) };
-  if ('delete' in result) return { delete: at(result.delete.revision, writeDelete(result.delete, list)) };
+  if ('delete' in result)
+    return { delete: at(result.delete.revision, deleteResponse.writeResponse(result.delete, list)) };
   return { txn: at(result.txn.revision, writeTxn(result.txn, list)) };
 }
 
@@ -98,12 +81,6 @@ const readPut = (body: Fields, revision: number): PutResult => ({
   revision: asRevision(revision),
   prev_kv: body['prev_kv'] === undefined || body['prev_kv'] === null ? null : readKeyValue(body['prev_kv']),
   lease: readId('put', body, 'lease', 'signed'),
-});
-
-const readDelete = (body: Fields, revision: number): DeleteResult => ({
-  revision: asRevision(revision),
-  deleted: readInteger('delete', body, 'deleted'),
-  prev_kvs: readList('delete', body, 'prev_kvs').map(readKeyValue),
 });
 
 const readTxn = (body: Fields, revision: number): TxnResult => ({
@@ -122,7 +99,7 @@ function readOperation(value: Value): OperationResult {
     case 'put':
       return { put: readPut(body, revision) };
     case 'delete':
-      return { delete: readDelete(body, revision) };
+      return { delete: deleteResponse.readResponse(body, revision) };
     case 'txn':
       return { txn: readTxn(body, revision) };
     default:
@@ -140,11 +117,11 @@ export const putResponse: ResponseCodec<PutResult> = {
   readResponse: readPut,
   writeResponse: writePut,
 };
-export const deleteResponse: ResponseCodec<DeleteResult> = {
-  properties: propertiesOf({ deleted: integer, prev_kvs: field.list(keyValue) }),
-  readResponse: readDelete,
-  writeResponse: writeDelete,
-};
+export const deleteResponse: ResponseCodec<DeleteResult> = message('delete', {
+  revision: field.headerRevision,
+  deleted: integer,
+  prev_kvs: field.list(keyValue),
+});
 export const txnResponse: ResponseCodec<TxnResult> = {
   properties: { succeeded: flag.schema, responses: listOf('TxnResult') },
   readResponse: readTxn,

@@ -4,13 +4,12 @@ import { readBytes, readId, readInteger, readList, readMap } from '../decoding/r
 import { badRequest } from '../api/errors.js';
 import type { LeaseTimeToLiveResult } from '../api/leases.js';
 import { limits } from '../limits.js';
+import { SECOND_MS } from '../text/durations.js';
 import { field, valueField } from './field.js';
 import { type Field, message, presentIf, propertiesOf, type ResponseCodec, type TypeOf, writeAll } from './message.js';
 
-const SECOND_MS = 1000;
-
 /** `ttl_ms`, or `ttl` in seconds. The leader raises a TTL that is too small, or negative, when it grants the lease. */
-export function readTtl(what: string, body: Fields): number {
+function readTtl(what: string, body: Fields): number {
   const seconds = readInteger(what, body, 'ttl');
   const ttl_ms = readInteger(what, body, 'ttl_ms');
   if (seconds !== 0 && ttl_ms !== 0) throw badRequest(`${what}: ttl and ttl_ms are given; it must be one of them`);

@@ -1,4 +1,4 @@
-/** The key-value operations and commands. Those that a transaction can contain have hand-written codecs, for speed. */
+/** The key-value operations and commands. */
 import { integer } from '../decoding/decode-checks.js';
 import { deleteTuple, kind, putTuple, txnTuple } from './kv-codec.js';
 import { digestOperation } from './kv-digest.js';
