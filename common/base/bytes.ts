@@ -92,8 +92,16 @@ export function putUint32(bytes: Uint8Array, at: number, value: number): void {
   for (let n = 0; n < 4; n++) bytes[at + n] = value >>> (24 - 8 * n);
 }
 
-export function takeUint32(bytes: Uint8Array, at: number): number {
-  let value = 0;
-  for (let n = 0; n < 4; n++) value = value * 0x100 + (bytes[at + n] as number);
-  return value;
+export const takeUint32 = (bytes: Uint8Array, at: number): number =>
+  (bytes[at] as number) * 2 ** 24 +
+  (((bytes[at + 1] as number) << 16) | ((bytes[at + 2] as number) << 8) | (bytes[at + 3] as number));
+
+/** Big-endian, for a number from 0 to 2^53 - 1. */
+export function putUint64(bytes: Uint8Array, at: number, value: number): void {
+  putUint32(bytes, at, Math.floor(value / 2 ** 32));
+  putUint32(bytes, at + 4, value % 2 ** 32);
 }
+
+/** Inexact above 2^53. */
+export const takeUint64 = (bytes: Uint8Array, at: number): number =>
+  takeUint32(bytes, at) * 2 ** 32 + takeUint32(bytes, at + 4);

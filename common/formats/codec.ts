@@ -1,8 +1,6 @@
-/**
- * The canonical bytes of entries, commands, configurations and peer messages: MessagePack, read by msgpack-decode.ts.
- */
+/** The canonical bytes of entries, commands, configurations and peer messages, in MessagePack. */
 import { Encoder } from '@msgpack/msgpack';
-import { EMPTY, putUint32, takeUint32 } from '../base/bytes.js';
+import { EMPTY, putUint32, putUint64, takeUint32, takeUint64 } from '../base/bytes.js';
 import { commandFromTuple, commandToTuple } from './command-codec.js';
 import type { Command } from '../operations/commands.js';
 import { invariant } from '../base/invariant.js';
@@ -77,7 +75,6 @@ export const decodeConfiguration = (bytes: Uint8Array): Configuration => configu
  */
 const ENTRY_HEAD = 25;
 const entryKinds = ['empty', 'command', 'configuration'] as const;
-const TWO_32 = 0x1_0000_0000;
 
 export const encodedEntryBytes = (entry: Entry): number => ENTRY_HEAD + dataOf(entry).length;
 
@@ -138,12 +135,10 @@ function entryOf(number: number, index: Index, term: Term, data: Uint8Array): En
 function putNumber(bytes: Uint8Array, at: number, value: number): void {
   invariant(Number.isSafeInteger(value) && value > 0, 'an index or term is a positive whole number', { value });
   bytes[at] = 0xcf;
-  putUint32(bytes, at + 1, Math.floor(value / TWO_32));
-  putUint32(bytes, at + 5, value % TWO_32);
+  putUint64(bytes, at + 1, value);
 }
 
-const takeNumber = (bytes: Uint8Array, at: number, what: string): number =>
-  count(takeUint32(bytes, at + 1) * TWO_32 + takeUint32(bytes, at + 5), what);
+const takeNumber = (bytes: Uint8Array, at: number, what: string): number => count(takeUint64(bytes, at + 1), what);
 
 /* ---- peer messages ----------------------------------------------------------------------------------------------- */
 

@@ -1,12 +1,12 @@
 /** Users and roles in etcd's buckets `auth`, `authUsers` and `authRoles`, both ways. */
 import { FIRST_AUTH_REVISION, PERMISSION_TYPES } from '../../common/auth/accounts.js';
 import type { Permission, Role, User } from '../../common/auth/accounts.js';
-import { compareBytes, toText } from '../../common/base/bytes.js';
+import { compareBytes, takeUint64, toText } from '../../common/base/bytes.js';
 import type { Refuse } from '../bolt/format.js';
 import type { BoltReader } from '../bolt/reader.js';
 import type { TreeWriter } from '../bolt/tree-writer.js';
 import { decodeRow } from '../tables/auth-table.js';
-import { optionsTags, permissionTags, readNumber, roleTags, userTags } from './layout.js';
+import { optionsTags, permissionTags, roleTags, userTags } from './layout.js';
 import { FieldReader, writeField } from './protobuf.js';
 
 export interface FileAccounts {
@@ -25,10 +25,10 @@ export const unlessEmpty = (accounts: FileAccounts): FileAccounts | null =>
 /** [safety] No refusal shows a hash. */
 export function readAccounts(database: BoltReader, enabled: boolean, refuse: Refuse): FileAccounts {
   const stored = database.get('auth', 'authRevision') ?? Buffer.alloc(8);
-  if (stored.length !== 8 || readNumber(stored, 0) > REVISION_MAX) {
+  if (stored.length !== 8 || takeUint64(stored, 0) > REVISION_MAX) {
     refuse(`is damaged: its authRevision cannot be 0x${stored.toString('hex', 0, 32)}`);
   }
-  const revision = Math.max(FIRST_AUTH_REVISION, readNumber(stored, 0));
+  const revision = Math.max(FIRST_AUTH_REVISION, takeUint64(stored, 0));
   const readAll = <T extends User | Role>(bucket: string, kind: string, read: (value: Buffer) => T | null): T[] =>
     Array.from(database.entries(bucket), ([key, value]) => {
       const found = read(value);

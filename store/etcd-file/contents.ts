@@ -1,12 +1,13 @@
 /** What an etcd database holds: its history, leases, marks and users. */
 import type { Lease } from '../../common/api/leases.js';
 import type { KeyValue } from '../../common/api/store-types.js';
+import { takeUint64 } from '../../common/base/bytes.js';
 import { limits } from '../../common/limits.js';
 import type { Refuse } from '../bolt/format.js';
 import type { BoltReader } from '../bolt/reader.js';
 import { type FileAccounts, readAccounts, unlessEmpty } from './accounts.js';
 import { HistoryCursor } from './history-cursor.js';
-import { ALARM_CORRUPT, alarmTags, compactionMarks, isRevisionKey, leaseTags, readNumber } from './layout.js';
+import { ALARM_CORRUPT, alarmTags, compactionMarks, isRevisionKey, leaseTags } from './layout.js';
 import { FieldReader } from './protobuf.js';
 
 /** The methods read the file, and throw BadFileError where it is damaged. */
@@ -43,7 +44,7 @@ export function contentsOf(database: BoltReader, refuse: Refuse): EtcdContents {
     const value = database.get('meta', name);
     if (value === undefined) return undefined;
     if (!isValid(value)) refuse(`is damaged: its ${name} cannot be 0x${value.toString('hex', 0, 32)}`);
-    return readNumber(value, 0);
+    return takeUint64(value, 0);
   };
   const counter = (name: string): number => metaNumber(name, (value) => value.length === 8) ?? 0;
   const mark = (name: string): number => metaNumber(name, (value) => isRevisionKey(value, 0, value.length)) ?? -1;

@@ -1,16 +1,17 @@
 /** Converts the store's rows to etcd's entries, bytes to bytes, in the buffer of the page that they go into. */
+import { takeUint32, takeUint64 } from '../../common/base/bytes.js';
 import type { TreeWriter } from '../bolt/tree-writer.js';
 import { DamagedStateError } from '../errors.js';
-import { authPrefix, leasePrefix, prefixRange } from '../rows/keys.js';
+import { authPrefix, keyLayout, leasePrefix, numberOfKey, partOfKey, prefixRange } from '../rows/keys.js';
 import type { Tables } from '../state/store-state.js';
 import { recordLayout } from '../state/revision-record.js';
+import { leaseLayout } from '../tables/lease-table.js';
 import { putAccount } from './accounts.js';
-import { kvTags, leaseTags, readNumber, readUint32, REVISION_KEY_BYTES, SEPARATOR, TOMBSTONE_MARK } from './layout.js';
+import { kvTags, leaseTags, writeRevisionKey } from './layout.js';
 import { writeField } from './protobuf.js';
 
 /** More than an entry needs for its bbolt key, tags, lengths and numbers. */
 const OVERHEAD_BYTES_MAX = 80;
-const UINT32 = 2 ** 32;
 
 /** The rows of a table that make up one of etcd's buckets. */
 export interface TableBucket {
@@ -41,74 +42,66 @@ export const bucketsOf = ({ leases, auth }: Tables): Record<keyof Tables, readon
   leases: [{ name: 'lease', range: prefixRange(leasePrefix), count: leases.flushed_size, put: putLease }],
 });
 
-/** Writes the big-endian 64-bit number at `from` as a field. A negative one needs no special care. */
-const copyField = (bytes: Buffer, at: number, tag: number, source: Uint8Array, from: number): number =>
-  writeField(bytes, at, tag, readUint32(source, from), readUint32(source, from + 4));
+/** Throws unless the row is a whole change of a key. */
+export function checkChange(row: Uint8Array, record: Uint8Array): void {
+  const kind = record[0] ?? 0;
+  const isKnownKind = kind >= recordLayout.put && kind <= recordLayout.last_kind;
+  const holdsKey = record.length >= keyStart(record) && record.length >= keyEnd(record);
+  if (row.length !== keyLayout.bytes_with_part || !isKnownKind || !holdsKey) refuseRow(row, 'a put or a tombstone');
+}
+
+const isPut = (record: Uint8Array): boolean => record[0] === recordLayout.put;
+const keyStart = (record: Uint8Array): number => (isPut(record) ? recordLayout.put_head : recordLayout.tombstone_head);
+const keyEnd = (record: Uint8Array): number => keyStart(record) + takeUint32(record, recordLayout.key_length_at);
+
+/** Adds a row that passed `checkChange`: a revision key, and a KeyValue message as its value. */
+export function putChange(tree: TreeWriter, row: Uint8Array, record: Uint8Array): void {
+  const entry_at = tree.reserve(OVERHEAD_BYTES_MAX + record.length);
+  const { bytes } = tree;
+  const message_at = writeRevisionKey(bytes, entry_at, numberOfKey(row), partOfKey(row), !isPut(record));
+  let at = writeBytes(bytes, message_at, kvTags.key, record.subarray(keyStart(record), keyEnd(record)));
+  if (isPut(record)) {
+    at = copyInt64(bytes, at, kvTags.create, record, recordLayout.create_at);
+    at = copyInt64(bytes, at, kvTags.mod, row, keyLayout.number_at);
+    at = copyInt64(bytes, at, kvTags.version, record, recordLayout.version_at);
+    at = writeBytes(bytes, at, kvTags.value, record.subarray(keyEnd(record)));
+    at = copyInt64(bytes, at, kvTags.lease, record, recordLayout.lease_at);
+  }
+  tree.commit(message_at - entry_at, at - message_at);
+}
+
+/** Adds a lease: its id as the key, and a Lease message as the value. */
+function putLease(tree: TreeWriter, row: Uint8Array, times: Uint8Array): void {
+  if (row.length !== keyLayout.bytes || times.length !== leaseLayout.bytes) refuseRow(row, 'a lease');
+  const id = row.subarray(keyLayout.number_at);
+  const entry_at = tree.reserve(OVERHEAD_BYTES_MAX);
+  const { bytes } = tree;
+  bytes.set(id, entry_at);
+  const message_at = entry_at + id.length;
+  let at = copyInt64(bytes, message_at, leaseTags.id, row, keyLayout.number_at);
+  at = writeSeconds(bytes, at, leaseTags.ttl, takeUint64(times, leaseLayout.ttl_at));
+  at = writeSeconds(bytes, at, leaseTags.remaining, takeUint64(times, leaseLayout.remaining_at));
+  tree.commit(id.length, at - message_at);
+}
 
 function refuseRow(row: Uint8Array, expected: string): never {
   throw new DamagedStateError(`store: the row at ${Buffer.from(row).toString('hex')} is not ${expected}`);
 }
 
-/** `row` is `r <main:8> <sub:4>`. */
-export function checkChange(row: Uint8Array, record: Uint8Array): void {
-  const kind = record[0] ?? 0;
-  const head = kind === recordLayout.put ? recordLayout.put_head : recordLayout.tombstone_head;
-  const isKnown = row.length === 13 && kind >= recordLayout.put && kind <= recordLayout.last_kind;
-  if (!isKnown || record.length < head || record.length < head + readUint32(record, recordLayout.key_length_at)) {
-    refuseRow(row, 'a put or a tombstone');
-  }
+/* ---- each of these writes one protobuf field at `at`, and returns where it ends ---------------------------------- */
+
+function writeBytes(bytes: Buffer, at: number, tag: number, content: Uint8Array): number {
+  const content_at = writeField(bytes, at, tag, 0, content.length);
+  bytes.set(content, content_at);
+  return content_at + content.length;
 }
 
-/** For a row that passed `checkChange`. */
-export function putChange(tree: TreeWriter, row: Uint8Array, record: Uint8Array): void {
-  const isPut = record[0] === recordLayout.put;
-  const start = tree.reserve(OVERHEAD_BYTES_MAX + record.length);
-  const { bytes } = tree;
-  // The record is copied whole and its parts are moved down, because a partial copy allocates a view.
-  const copy = start + OVERHEAD_BYTES_MAX;
-  bytes.set(record, copy);
-  const key = copy + (isPut ? recordLayout.put_head : recordLayout.tombstone_head);
-  const value = key + readUint32(record, recordLayout.key_length_at);
-
-  for (let i = 0; i < 8; i++) {
-    bytes[start + i] = row[1 + i] as number;
-    bytes[start + 9 + i] = i < 4 ? 0 : (row[5 + i] as number);
-  }
-  bytes[start + 8] = SEPARATOR;
-  if (!isPut) bytes[start + REVISION_KEY_BYTES] = TOMBSTONE_MARK;
-  const message = start + REVISION_KEY_BYTES + (isPut ? 0 : 1);
-
-  let at = moveField(bytes, message, kvTags.key, key, value);
-  if (isPut) {
-    at = copyField(bytes, at, kvTags.create, record, recordLayout.create_at);
-    at = copyField(bytes, at, kvTags.mod, row, 1);
-    at = copyField(bytes, at, kvTags.version, record, recordLayout.version_at);
-    at = moveField(bytes, at, kvTags.value, value, copy + record.length);
-    at = copyField(bytes, at, kvTags.lease, record, recordLayout.lease_at);
-  }
-  tree.commit(message - start, at - message);
-}
-
-function moveField(bytes: Buffer, at: number, tag: number, from: number, to: number): number {
-  const content = writeField(bytes, at, tag, 0, to - from);
-  bytes.copyWithin(content, from, to);
-  return content + to - from;
-}
-
-/** `row` is `l <id:8>`, and `times` is `ttl:8 | remaining:8` in milliseconds. */
-function putLease(tree: TreeWriter, row: Uint8Array, times: Uint8Array): void {
-  if (row.length !== 9 || times.length !== 16) refuseRow(row, 'a lease');
-  const start = tree.reserve(OVERHEAD_BYTES_MAX);
-  const { bytes } = tree;
-  for (let i = 0; i < 8; i++) bytes[start + i] = row[1 + i] as number;
-  let at = copyField(bytes, start + 8, leaseTags.id, row, 1);
-  at = writeSeconds(bytes, at, leaseTags.ttl, readNumber(times, 0));
-  at = writeSeconds(bytes, at, leaseTags.remaining, readNumber(times, 8));
-  tree.commit(8, at - start - 8);
-}
+/** Takes the big-endian number at `from` in `source` as two halves, so a lease id keeps its sign and all 64 bits. */
+const copyInt64 = (bytes: Buffer, at: number, tag: number, source: Uint8Array, from: number): number =>
+  writeField(bytes, at, tag, takeUint32(source, from), takeUint32(source, from + 4));
 
 /** [safety] Rounded up: a lease never ends early. */
 function writeSeconds(bytes: Buffer, at: number, tag: number, time_ms: number): number {
   const seconds = Math.ceil(time_ms / 1000);
-  return writeField(bytes, at, tag, Math.floor(seconds / UINT32), seconds % UINT32);
+  return writeField(bytes, at, tag, Math.floor(seconds / 2 ** 32), seconds % 2 ** 32);
 }

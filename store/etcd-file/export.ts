@@ -13,12 +13,12 @@ import { holdLaterSweeps } from '../state/compaction.js';
 import type { Mark } from '../state/index-journal.js';
 import { countFrom, isAliveAt, isNewestAt } from '../state/key-history.js';
 import { FIRST_KEY, PAST_LAST_KEY } from '../state/key-index.js';
-import { prefixRange, revisionPrefix } from '../rows/keys.js';
+import { numberOfKey, partOfKey, prefixRange, revisionPrefix } from '../rows/keys.js';
 import { keyOfRecord } from '../state/revision-record.js';
 import type { StoreState } from '../state/store-state.js';
 import { ExportFile } from './export-file.js';
 import { bucketsOf, checkChange, putChange, type TableBucket } from './export-rows.js';
-import { compactionMarks, encodeRevisionKey, readNumber, readUint32 } from './layout.js';
+import { compactionMarks, encodeRevisionKey } from './layout.js';
 
 /** The rows of one slice. */
 const SLICE_BYTES = 256 * 1024;
@@ -132,8 +132,8 @@ async function copyChanges(view: View, file: ExportFile): Promise<number> {
   let main = 0;
   const copy = (row: Uint8Array, record: Uint8Array): void => {
     checkChange(row, record);
-    main = readNumber(row, 1);
-    if (main <= unswept_to && !isKept(view, main, readUint32(row, 9), record)) return;
+    main = numberOfKey(row);
+    if (main <= unswept_to && !isKept(view, main, partOfKey(row), record)) return;
     putChange(tree, row, record);
     copied++;
   };

@@ -1,8 +1,9 @@
 /** Steps through the changes in etcd's bucket `key`, in revision order, without an object for each. */
 import type { KeyValue } from '../../common/api/store-types.js';
+import { takeUint64 } from '../../common/base/bytes.js';
 import type { Refuse } from '../bolt/format.js';
 import type { TreePage } from '../bolt/tree-page.js';
-import { isRevisionKey, kvTags, readNumber, REVISION_KEY_BYTES } from './layout.js';
+import { isRevisionKey, kvTags, REVISION_KEY_BYTES, SUB_AT } from './layout.js';
 import { FieldReader } from './protobuf.js';
 
 /** The fields describe the current change. Each record is checked by itself, not against the others. */
@@ -76,8 +77,8 @@ export class HistoryCursor {
       const shown = bytes.toString('hex', start, Math.min(end, start + 2 * REVISION_KEY_BYTES));
       this.refuse(`is damaged: ${shown} in bucket "key" is not the key of a revision below 2^53`);
     }
-    const main = readNumber(bytes, start);
-    const sub = readNumber(bytes, start + 9);
+    const main = takeUint64(bytes, start);
+    const sub = takeUint64(bytes, start + SUB_AT);
     if (main === this.main && sub === this.sub) this.#refuseChange('is there twice');
     this.main = main;
     this.sub = sub;

@@ -9,11 +9,14 @@
  *     auth    authEnabled, authRevision                                  →  one byte, a number:8
  *     authUsers, authRoles   name                                        →  User, Role, in protobuf
  */
+import { putUint64, takeUint64 } from '../../common/base/bytes.js';
 
 export const HASH_BYTES = 32;
 export const REVISION_KEY_BYTES = 17;
-export const SEPARATOR = 0x5f;
-export const TOMBSTONE_MARK = 0x74;
+const SEPARATOR_AT = 8;
+export const SUB_AT = 9;
+const SEPARATOR = 0x5f;
+const TOMBSTONE_MARK = 0x74;
 
 export const bucketNames = [
   ...['alarm', 'auth', 'authRoles', 'authUsers', 'cluster'],
@@ -33,22 +36,21 @@ export const alarmTags = { member: 0x08, kind: 0x10 } as const;
 
 export const ALARM_CORRUPT = 2;
 
-const UINT32 = 2 ** 32;
-
-/** Without the argument checks of Buffer's method, which cost more than the read. */
-export const readUint32 = (bytes: Uint8Array, at: number): number =>
-  (bytes[at] as number) * 2 ** 24 +
-  (((bytes[at + 1] as number) << 16) | ((bytes[at + 2] as number) << 8) | (bytes[at + 3] as number));
-
-/** Inexact above 2^53. */
-export const readNumber = (bytes: Uint8Array, at: number): number =>
-  readUint32(bytes, at) * UINT32 + readUint32(bytes, at + 4);
+/** Writes the key of a change, and returns where it ends. */
+export function writeRevisionKey(bytes: Buffer, start: number, main: number, sub: number, tombstone: boolean): number {
+  const end = start + REVISION_KEY_BYTES;
+  putUint64(bytes, start, main);
+  bytes[start + SEPARATOR_AT] = SEPARATOR;
+  putUint64(bytes, start + SUB_AT, sub);
+  if (!tombstone) return end;
+  bytes[end] = TOMBSTONE_MARK;
+  return end + 1;
+}
 
 /** The key of a revision's first change. */
 export function encodeRevisionKey(revision: number): Buffer {
   const key = Buffer.alloc(REVISION_KEY_BYTES);
-  key.writeBigUInt64BE(BigInt(revision));
-  key[8] = SEPARATOR;
+  writeRevisionKey(key, 0, revision, 0, false);
   return key;
 }
 
@@ -57,8 +59,8 @@ export function isRevisionKey(bytes: Buffer, start: number, end: number): boolea
   const length = end - start;
   return (
     (length === REVISION_KEY_BYTES || (length === REVISION_KEY_BYTES + 1 && bytes[end - 1] === TOMBSTONE_MARK)) &&
-    bytes[start + 8] === SEPARATOR &&
-    readNumber(bytes, start) <= Number.MAX_SAFE_INTEGER &&
-    readNumber(bytes, start + 9) < 2 ** 31
+    bytes[start + SEPARATOR_AT] === SEPARATOR &&
+    takeUint64(bytes, start) <= Number.MAX_SAFE_INTEGER &&
+    takeUint64(bytes, start + SUB_AT) < 2 ** 31
   );
 }

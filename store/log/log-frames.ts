@@ -10,10 +10,10 @@
  * later frame is found behind a broken one.
  */
 import { crc32c } from '@node-rs/crc32';
+import { putUint64, takeUint64 } from '../../common/base/bytes.js';
 
 export const FRAME_HEAD = 32;
 const MAGIC = Buffer.from('QRB1', 'latin1');
-const TWO_32 = 0x1_0000_0000;
 
 /** The segment, sequence number and chain value of the next frame. */
 export interface FramePosition {
@@ -36,8 +36,7 @@ export interface Frame {
 export function sealFrame(bytes: Buffer, position: FramePosition): number {
   MAGIC.copy(bytes, 0);
   bytes.writeUInt32BE(position.segment, 4);
-  bytes.writeUInt32BE(Math.floor(position.sequence / TWO_32), 8);
-  bytes.writeUInt32BE(position.sequence % TWO_32, 12);
+  putUint64(bytes, 8, position.sequence);
   bytes.writeUInt32BE(bytes.length - FRAME_HEAD, 16);
   bytes.writeUInt32BE(position.chain, 20);
   bytes.writeUInt32BE(crc32c(bytes.subarray(FRAME_HEAD), position.chain), 24);
@@ -53,7 +52,7 @@ export function frameAt(bytes: Buffer, at: number): Frame | undefined {
   if (crc32c(bytes.subarray(at, at + 28)) !== chain) return undefined;
   return {
     segment: bytes.readUInt32BE(at + 4),
-    sequence: bytes.readUInt32BE(at + 8) * TWO_32 + bytes.readUInt32BE(at + 12),
+    sequence: takeUint64(bytes, at + 8),
     length: bytes.readUInt32BE(at + 16),
     previous: bytes.readUInt32BE(at + 20),
     payloadCrc: bytes.readUInt32BE(at + 24),

@@ -13,6 +13,7 @@
  *     t <number:8>              timeline: its id and its first revision (timeline-table.ts)
  *     u <kind> <name>           users and roles (auth-table.ts)
  */
+import { putUint64, takeUint32, takeUint64 } from '../../common/base/bytes.js';
 import { invariant } from '../../common/base/invariant.js';
 
 export const attachmentPrefix = 'a';
@@ -27,30 +28,31 @@ export const timelinePrefix = 't';
 export const authPrefix = 'u';
 type Prefix = 'a' | 'j' | 'k' | 'l' | 'm' | 'n' | 'q' | 'r' | 't' | 'u';
 
-const UINT32 = 2 ** 32;
+/** Where a key has its number or lease and its part, and its length without and with a part. */
+export const keyLayout = { number_at: 1, part_at: 9, bytes: 9, bytes_with_part: 13 } as const;
 
 /** `<prefix> <number:8>` */
 export function numberKey(prefix: Prefix, number: number): Buffer {
-  const key = Buffer.allocUnsafe(9);
+  const key = Buffer.allocUnsafe(keyLayout.bytes);
   key[0] = prefix.charCodeAt(0);
-  writeNumber(key, 1, number);
+  writeNumber(key, number);
   return key;
 }
 
 /** `<prefix> <number:8> <part:4>` */
 export function numberPartKey(prefix: Prefix, number: number, part: number): Buffer {
-  const key = Buffer.allocUnsafe(13);
+  const key = Buffer.allocUnsafe(keyLayout.bytes_with_part);
   key[0] = prefix.charCodeAt(0);
-  writeNumber(key, 1, number);
-  key.writeUInt32BE(part, 9);
+  writeNumber(key, number);
+  key.writeUInt32BE(part, keyLayout.part_at);
   return key;
 }
 
 /** `<prefix> <lease:8>` */
 export function leaseKey(prefix: 'a' | 'l', lease: bigint): Buffer {
-  const key = Buffer.allocUnsafe(9);
+  const key = Buffer.allocUnsafe(keyLayout.bytes);
   key[0] = prefix.charCodeAt(0);
-  key.writeBigInt64BE(lease, 1);
+  key.writeBigInt64BE(lease, keyLayout.number_at);
   return key;
 }
 
@@ -59,15 +61,14 @@ export const nameKey = (name: string): Buffer => Buffer.from(`${namePrefix}${nam
 
 /** The number after the prefix. */
 export function numberOfKey(key: Uint8Array): number {
-  invariant(key.length >= 9, 'a stored key carries 8 bytes of number', { length: key.length });
-  const view = new DataView(key.buffer, key.byteOffset);
-  return view.getUint32(1) * UINT32 + view.getUint32(5);
+  invariant(key.length >= keyLayout.bytes, 'a stored key carries 8 bytes of number', { length: key.length });
+  return takeUint64(key, keyLayout.number_at);
 }
 
 /** The part after the number. */
 export function partOfKey(key: Uint8Array): number {
-  invariant(key.length === 13, 'a stored key with a part has 13 bytes', { length: key.length });
-  return new DataView(key.buffer, key.byteOffset).getUint32(9);
+  invariant(key.length === keyLayout.bytes_with_part, 'a stored key with a part has 13 bytes', { length: key.length });
+  return takeUint32(key, keyLayout.part_at);
 }
 
 /** Where everything with this prefix begins and ends. */
@@ -76,8 +77,7 @@ export function prefixRange(prefix: Prefix): readonly [from: Uint8Array, to: Uin
   return [Uint8Array.of(byte), Uint8Array.of(byte + 1)];
 }
 
-function writeNumber(key: Buffer, at: number, number: number): void {
+function writeNumber(key: Buffer, number: number): void {
   invariant(Number.isSafeInteger(number) && number >= 0, 'a stored number is below 2^53', { number });
-  key.writeUInt32BE(Math.floor(number / UINT32), at);
-  key.writeUInt32BE(number % UINT32, at + 4);
+  putUint64(key, keyLayout.number_at, number);
 }

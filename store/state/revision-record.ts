@@ -5,7 +5,7 @@
  *     kind:1 | key length:4 | [create:8 | version:8 | lease:8] | key | [value]
  */
 import type { DeleteCause, KeyValue, StoreEvent } from '../../common/api/store-types.js';
-import { EMPTY } from '../../common/base/bytes.js';
+import { EMPTY, putUint64, takeUint64 } from '../../common/base/bytes.js';
 import { invariant } from '../../common/base/invariant.js';
 import { pairBytes } from '../../common/api/sizes.js';
 import type { Move } from '../tables/lease-table.js';
@@ -16,7 +16,6 @@ const PUT = 1;
 /** Kinds of tombstones, by why the key was deleted. */
 const TOMBSTONES: Readonly<Record<DeleteCause, number>> = { user: 2, 'lease expired': 3, 'lease revoked': 4 };
 const causes = new Map(Object.entries(TOMBSTONES).map(([cause, kind]) => [kind, cause as DeleteCause]));
-const UINT32 = 2 ** 32;
 const TOMBSTONE_HEAD = 5;
 const PUT_HEAD = TOMBSTONE_HEAD + 24;
 
@@ -72,8 +71,8 @@ export function encodeRecord(change: Partial<Change> & Pick<Change, 'kv' | 'tomb
   bytes[0] = change.tombstone ? TOMBSTONES[change.cause ?? 'user'] : PUT;
   bytes.writeUInt32BE(kv.key.length, 1);
   if (!change.tombstone) {
-    writeNumber(bytes, 5, kv.create_revision);
-    writeNumber(bytes, 13, kv.version);
+    putUint64(bytes, 5, kv.create_revision);
+    putUint64(bytes, 13, kv.version);
     if (kv.lease === 0n) bytes.fill(0, 21, 29);
     else bytes.writeBigInt64BE(kv.lease, 21);
   }
@@ -97,9 +96,9 @@ export function decodeRecord(record: Uint8Array, main: number): KeyValue {
   const lease = bytes.readInt32BE(21) === 0 && bytes.readInt32BE(25) === 0 ? 0n : bytes.readBigInt64BE(21);
   return {
     key,
-    create_revision: readNumber(bytes, 5),
+    create_revision: takeUint64(bytes, 5),
     mod_revision: main,
-    version: readNumber(bytes, 13),
+    version: takeUint64(bytes, 13),
     value: plainView(bytes, key_end, bytes.length),
     lease,
   };
@@ -123,10 +122,3 @@ export function keyOfRecord(record: Uint8Array): { readonly key: string; readonl
 /** Not a Buffer: others compare, slice and print what they get. */
 const plainView = (bytes: Buffer, from: number, to: number): Uint8Array =>
   from === to ? EMPTY : new Uint8Array(bytes.buffer, bytes.byteOffset + from, to - from);
-
-function writeNumber(bytes: Buffer, at: number, number: number): void {
-  bytes.writeUInt32BE(Math.floor(number / UINT32), at);
-  bytes.writeUInt32BE(number % UINT32, at + 4);
-}
-
-const readNumber = (bytes: Buffer, at: number): number => bytes.readUInt32BE(at) * UINT32 + bytes.readUInt32BE(at + 4);

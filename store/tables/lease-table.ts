@@ -87,7 +87,7 @@ export class LeaseTable implements ReplicatedTable {
   }
 
   get bytes(): number {
-    return this.size * (LEASE_BYTES + ROW_BYTES) + this.#byKey.size * ROW_BYTES + this.#key_bytes;
+    return this.size * (leaseLayout.bytes + ROW_BYTES) + this.#byKey.size * ROW_BYTES + this.#key_bytes;
   }
 
   get memory_bytes(): number {
@@ -171,7 +171,7 @@ export class LeaseTable implements ReplicatedTable {
   }
 }
 
-const LEASE_BYTES = 16;
+export const leaseLayout = { ttl_at: 0, remaining_at: 8, bytes: 16 } as const;
 /** An engine may take an empty value for none. */
 const ATTACHED = Buffer.from([1]);
 
@@ -181,9 +181,9 @@ const attachmentKey = (id: bigint, key: string): Buffer =>
 function leaseWrite({ id, after }: LeaseChange): EngineWrite {
   const key = leaseKey(leasePrefix, id);
   if (after === null) return { type: 'delete', key };
-  const value = Buffer.allocUnsafe(LEASE_BYTES);
-  value.writeBigUInt64BE(BigInt(after.ttl_ms), 0);
-  value.writeBigUInt64BE(BigInt(after.remaining_ms), 8);
+  const value = Buffer.allocUnsafe(leaseLayout.bytes);
+  value.writeBigUInt64BE(BigInt(after.ttl_ms), leaseLayout.ttl_at);
+  value.writeBigUInt64BE(BigInt(after.remaining_ms), leaseLayout.remaining_at);
   return { type: 'put', key, value };
 }
 
@@ -193,7 +193,7 @@ export function* moveWrites(key: string, { from, to }: Move): Iterable<EngineWri
 }
 
 function decodeLease([key, row]: EnginePair): Lease {
-  invariant(key.length === 9 && row.length === LEASE_BYTES, 'a stored lease is an id and two numbers', {
+  invariant(key.length === 9 && row.length === leaseLayout.bytes, 'a stored lease is an id and two numbers', {
     key: key.length,
     row: row.length,
   });
@@ -201,7 +201,7 @@ function decodeLease([key, row]: EnginePair): Lease {
   const numbers = new DataView(row.buffer, row.byteOffset);
   return {
     id: id.getBigInt64(1),
-    ttl_ms: Number(numbers.getBigUint64(0)),
-    remaining_ms: Number(numbers.getBigUint64(8)),
+    ttl_ms: Number(numbers.getBigUint64(leaseLayout.ttl_at)),
+    remaining_ms: Number(numbers.getBigUint64(leaseLayout.remaining_at)),
   };
 }
