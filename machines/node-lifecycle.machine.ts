@@ -1,5 +1,6 @@
 /** A node's lifecycle: recovering → joining → running (serving, draining) → closing → closed, or failed. */
 import { and, assign, fromPromise, not, setup, type AnyStateMachine } from 'xstate';
+import { notProvided } from '../common/base/invariant.js';
 import { limits } from '../common/limits.js';
 
 export type LifecycleEvent =
@@ -26,10 +27,6 @@ export interface LifecycleContext<Recovered, Joined> {
   readonly stopping: boolean;
 }
 
-const notProvided = (name: string) => (): never => {
-  throw new Error(`life: '${name}' is not provided`);
-};
-
 /**
  * The chart alone: actors/node.ts provides the work of its states. `Recovered` is the data found on disk, and `Joined`
  * is the input of `nodeActors`. The ids `life` and `rooms` (the node's actors) are part of the inspection feed.
@@ -42,13 +39,13 @@ export function lifecycleMachine<Recovered, Joined>(nodeActors: AnyStateMachine)
       output: {} as Ending,
     },
     actors: {
-      recover: fromPromise<Recovered, { readonly damage: unknown }>(notProvided('recover')),
-      join: fromPromise<Joined, { readonly recovered: Recovered | null }>(notProvided('join')),
-      close: fromPromise<void, { readonly error: unknown; readonly retired: boolean }>(notProvided('close')),
+      recover: fromPromise<Recovered, { readonly damage: unknown }>(() => notProvided('recover')),
+      join: fromPromise<Joined, { readonly recovered: Recovered | null }>(() => notProvided('join')),
+      close: fromPromise<void, { readonly error: unknown; readonly retired: boolean }>(() => notProvided('close')),
       nodeActors,
     },
     actions: {
-      leave: () => notProvided('leave')(),
+      leave: () => notProvided('leave'),
       keep: assign((_, found: Partial<LifecycleContext<Recovered, Joined>>) => found),
       keepFailure: assign(({ context }, failure: { readonly error: unknown }) => ({
         failure: context.failure ?? failure,

@@ -25,6 +25,11 @@ export function unreachable(value: never): never {
   throw new InvariantError('every case is handled', value);
 }
 
+/** The default of a chart's action or actor that the code running the chart must provide. */
+export function notProvided(name: string): never {
+  throw new InvariantError('every action and actor of a chart is provided', { name });
+}
+
 function describe(facts: unknown): string {
   return JSON.stringify(facts, (_key, value: unknown) =>
     typeof value === 'bigint' ? value.toString(16).padStart(16, '0') : value,

@@ -1,6 +1,6 @@
 /** The chart of a client's connection, which decides whether requests are sent, queued or failed. */
 import { setup } from 'xstate';
-import { InvariantError } from '../../common/base/invariant.js';
+import { notProvided } from '../../common/base/invariant.js';
 
 export type ConnectionEvent =
   /** The first connection to a server is established. */
@@ -12,10 +12,6 @@ export type ConnectionEvent =
   | { readonly type: 'restored' }
   /** The caller closed the client, or the link stopped reconnecting. */
   | { readonly type: 'closed' };
-
-function notProvided(name: string): never {
-  throw new InvariantError('the client provides every action of its connection', { name });
-}
 
 const base = setup({
   types: { events: {} as ConnectionEvent },

@@ -3,7 +3,7 @@
  * with the smallest create revision is the holder.
  */
 import { and, assign, fromPromise, setup, stateIn } from 'xstate';
-import { InvariantError } from '../../common/base/invariant.js';
+import { InvariantError, notProvided } from '../../common/base/invariant.js';
 
 /** The contender's key in the queue. */
 export interface QueuePosition {
@@ -50,9 +50,6 @@ export type ContenderEvent =
   | { readonly type: 'deposed' }
   | { readonly type: 'sessionEnded' };
 
-const notProvided = (name: string): never => {
-  throw new InvariantError('the client provides what a contender does', { name });
-};
 const errorFrom = (error: unknown): Error => (error instanceof Error ? error : new Error(String(error)));
 
 const base = setup({

@@ -1,6 +1,6 @@
 /** The chart of a client's session: a lease that is kept alive until it is closed, orphaned or lost. */
 import { assign, fromCallback, fromPromise, setup, stateIn } from 'xstate';
-import { InvariantError } from '../../common/base/invariant.js';
+import { InvariantError, notProvided } from '../../common/base/invariant.js';
 
 /** The lease of a session, as it was granted or found. */
 export interface SessionLease {
@@ -22,21 +22,17 @@ export type SessionEvent =
   /** The caller stops the renewals, and leaves the lease to expire. */
   | { readonly type: 'orphan' };
 
-const notProvided = (name: string) => (): never => {
-  throw new InvariantError('the client provides every actor of its session', { name });
-};
-
 const errorFrom = (error: unknown): Error => (error instanceof Error ? error : new Error(String(error)));
 
 export const sessionMachine = setup({
   types: { context: {} as SessionContext, events: {} as SessionEvent },
   actors: {
     /** Grants a lease, or finds the one that is given. */
-    open: fromPromise<SessionLease>(notProvided('open')),
+    open: fromPromise<SessionLease>(() => notProvided('open')),
     /** Renews the lease until it is stopped; sends `lost` if the lease ends. */
-    keepAlive: fromCallback<SessionEvent, SessionLease>(notProvided('keepAlive')),
+    keepAlive: fromCallback<SessionEvent, SessionLease>(() => notProvided('keepAlive')),
     /** Revokes the lease. Succeeds if it has already ended. */
-    revoke: fromPromise<void, SessionLease>(notProvided('revoke')),
+    revoke: fromPromise<void, SessionLease>(() => notProvided('revoke')),
   },
   actions: {
     keepLease: assign((_, lease: SessionLease) => ({ lease })),

@@ -3,7 +3,7 @@
  * Scheduled, the last one to Failed. The result of a worker that has lost its claim is discarded.
  */
 import { assign, fromPromise, setup } from 'xstate';
-import { InvariantError } from '../../common/base/invariant.js';
+import { InvariantError, notProvided } from '../../common/base/invariant.js';
 
 /** A task's state as it is stored, for all clients to read. */
 export type TaskState = 'Scheduled' | 'Starting' | 'Running' | 'Finished' | 'Failed';
@@ -29,10 +29,6 @@ export interface TaskEvent {
   readonly type: 'sessionEnded';
 }
 
-const notProvided = (name: string) => (): never => {
-  throw new InvariantError('the client provides what is done with a task', { name });
-};
-
 function messageOf(error: unknown): string {
   try {
     return String(error instanceof Error ? error.message : error);
@@ -45,13 +41,13 @@ export const taskMachine = setup({
   types: { context: {} as TaskContext, events: {} as TaskEvent },
   actors: {
     /** Claims the task and marks it `Starting`; null if another worker was faster. */
-    claim: fromPromise<TaskClaim | null>(notProvided('claim')),
+    claim: fromPromise<TaskClaim | null>(() => notProvided('claim')),
     /** Marks it `Running`; false if the claim is gone. */
-    begin: fromPromise<boolean, TaskClaim>(notProvided('begin')),
+    begin: fromPromise<boolean, TaskClaim>(() => notProvided('begin')),
     /** The work itself. */
-    run: fromPromise<{ readonly result: unknown }, TaskClaim>(notProvided('run')),
+    run: fromPromise<{ readonly result: unknown }, TaskClaim>(() => notProvided('run')),
     /** Stores the outcome. Returns the task's new state, or null if the claim is gone. */
-    record: fromPromise<TaskState | null, { readonly claim: TaskClaim; readonly outcome: TaskOutcome }>(
+    record: fromPromise<TaskState | null, { readonly claim: TaskClaim; readonly outcome: TaskOutcome }>(() =>
       notProvided('record'),
     ),
   },

@@ -1,6 +1,6 @@
 /** The chart of a client's watch stream: it attaches to one member, and moves to another when that fails. */
 import { setup } from 'xstate';
-import { InvariantError } from '../../common/base/invariant.js';
+import { notProvided } from '../../common/base/invariant.js';
 
 export type WatchSessionEvent =
   /** The first watcher was added. */
@@ -14,10 +14,6 @@ export type WatchSessionEvent =
   /** The last watcher is gone. */
   | { readonly type: 'emptied' }
   | { readonly type: 'closed' };
-
-function notProvided(name: string): never {
-  throw new InvariantError('the client provides every action of its watch session', { name });
-}
 
 const base = setup({
   types: { events: {} as WatchSessionEvent },

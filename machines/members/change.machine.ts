@@ -1,5 +1,6 @@
 /** One membership change at the leader, from its request to its commit. policy.ts makes the decisions. */
 import { assign, setup } from 'xstate';
+import { notProvided } from '../../common/base/invariant.js';
 import { errorOf } from '../../common/api/errors.js';
 import type { Index } from '../../common/raft-types.js';
 import { type ChangeProposal, decide, type Decision } from './policy.js';
@@ -26,10 +27,6 @@ export type ChangeEvent =
   | { readonly type: 'interrupted' };
 
 export type ChangeResult = Extract<Plan, { readonly type: 'done' | 'refuse' }>;
-
-function notProvided(name: string): never {
-  throw new Error(`member change: '${name}' is not provided`);
-}
 
 export const changeMachine = setup({
   types: { context: {} as ChangeContext, events: {} as ChangeEvent, input: {} as ChangeInput },

@@ -3,6 +3,7 @@
  * key's records but not their sizes, so a few records of each prefix are read.
  */
 import type { PrefixSize } from '../../common/api/limit-rules.js';
+import { groupBy } from '../../common/traffic/load.js';
 import type { UsageEstimate } from '../ports.js';
 import { countFrom, isDeleted, type KeyHistory, locationAtNumber } from '../state/key-history.js';
 import { FIRST_KEY, type KeyIndex, PAST_LAST_KEY } from '../state/key-index.js';
@@ -173,14 +174,3 @@ async function readSizes(engine: StoreState['engine'], strata: readonly Stratum[
 
 const sum = <T>(items: readonly T[], valueOf: (item: T) => number): number =>
   items.reduce((total, item) => total + valueOf(item), 0);
-
-function groupBy<T>(items: readonly T[], nameOf: (item: T) => string): ReadonlyMap<string, readonly T[]> {
-  const groups = new Map<string, T[]>();
-  for (const item of items) {
-    const name = nameOf(item);
-    const group = groups.get(name);
-    if (group === undefined) groups.set(name, [item]);
-    else group.push(item);
-  }
-  return groups;
-}
