@@ -25,20 +25,20 @@ export function createDoubleBarrier(session: Session, key: string, count: number
   const waiters = `${key}/waiters`;
   const ready = `${key}/ready`;
   let own: UniqueKey | undefined;
-  const entered = async (signal: AbortSignal) => {
+  const listParticipants = async (signal: AbortSignal) => {
     const inOrder = { prefix: true, sortTarget: 'create', sortOrder: 'ascend' } as const;
     const { kvs, header } = await getWithRetry(client, `${waiters}/`, inOrder, signal);
     // A key without a lease is no participant's, and would never leave.
-    return { there: kvs.filter(({ lease }) => lease !== 0n), revision: header.revision };
+    return { participants: kvs.filter(({ lease }) => lease !== 0n), revision: header.revision };
   };
 
   const enter = async (signal: AbortSignal): Promise<void> => {
-    if ((await entered(signal)).there.length >= count) throw tooMany();
+    if ((await listParticipants(signal)).participants.length >= count) throw tooMany();
     // The caller's signal does not abort the put: a key left behind unnoticed would be counted.
     const putting = putUniqueOf(session, waiters, '', session.signal);
     try {
       const mine = await unlessAborted(putting, signal);
-      await begin(mine, signal);
+      await awaitOthers(mine, signal);
       own = mine;
     } catch (error) {
       const withdrawing = putting.then((mine) => withdraw(session, mine, session.signal));
@@ -48,8 +48,8 @@ export function createDoubleBarrier(session: Session, key: string, count: number
       throw error;
     }
   };
-  const begin = async (mine: UniqueKey, signal: AbortSignal): Promise<void> => {
-    const last = (await entered(signal)).there[count - 1];
+  const awaitOthers = async (mine: UniqueKey, signal: AbortSignal): Promise<void> => {
+    const last = (await listParticipants(signal)).participants[count - 1];
     if (last !== undefined && mine.revision > last.createRevision) throw tooMany();
     if (last?.createRevision === mine.revision) {
       await retryUntilDone(clockOf(client), signal, () => client.kv.put(ready, '', { signal }));
@@ -59,12 +59,12 @@ export function createDoubleBarrier(session: Session, key: string, count: number
   };
   const leave = async (signal: AbortSignal): Promise<void> => {
     for (;;) {
-      const { there, revision } = await entered(signal);
-      const [lowest] = there;
-      const highest = there.at(-1);
+      const { participants, revision } = await listParticipants(signal);
+      const [lowest] = participants;
+      const highest = participants.at(-1);
       if (lowest === undefined || highest === undefined) return;
       const isLowest = lowest.createRevision === own?.revision;
-      if (isLowest && there.length === 1) {
+      if (isLowest && participants.length === 1) {
         await retryUntilDone(clockOf(client), signal, () => client.kv.delete(ready, { signal }));
         await withdraw(session, own, signal);
         return;

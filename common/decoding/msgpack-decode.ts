@@ -1,7 +1,7 @@
 /**
  * A MessagePack decoder with exact 64-bit integers, bytes as views of the message, and bounded depth and sizes. It
- * replaces a library because every message passes through it: a general decoder costs several times as much, and one
- * that trusts an array's length can be made to fill the memory with a few bytes.
+ * replaces `@msgpack/msgpack`'s, which accepts text that is not UTF-8 and any depth, and trusts an array's length, so
+ * that a few bytes can fill the memory.
  */
 import { tooManyValues } from '../api/errors.js';
 

@@ -1,7 +1,8 @@
 /**
  * The client's steps on etcd's lock queue: keys under a prefix, of which the smallest create revision is first.
- * contender.ts and etcd-api/lock-by-lease.ts share them. The server's queue (common/operations/lock-queue.ts) has other
- * transactions: it cannot see a NATS caller go away, so its keys wait on a short lease that the leader renews.
+ * contender.ts and server/cluster-client/lock-by-lease.ts share them. The server's queue
+ * (common/operations/lock-queue.ts) has other transactions: it cannot see a NATS caller go away, so its keys wait on a
+ * short lease that the leader renews.
  */
 import type { Claim, QueuePosition } from '../../../machines/client/contender.machine.js';
 import { compareBytes } from '../../../common/base/bytes.js';
