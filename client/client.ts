@@ -24,13 +24,6 @@ const DEFAULT_TIMEOUT_MS = 5_000;
 const DEFAULT_WATCH_BUFFER_BYTES = 4 * 1024 * 1024;
 
 /** `dial` opens the link, unless `options` provide one. */
-export async function clientOver(
-  options: ConnectOptions,
-  dial: (clock: Clock) => Promise<ClientLink>,
-): Promise<Client> {
-  return clientOn(await connectionOver(options, dial));
-}
-
 export function connectionOver(
   options: ConnectOptions,
   dial: (clock: Clock) => Promise<ClientLink>,

@@ -1,10 +1,13 @@
-/** A client on a scripted link and a manual clock, already knowing the cluster, and ways to check its calls. */
+/** Clients for tests, over any link or on a scripted one with a manual clock, and ways to check their calls. */
 import assert from 'node:assert/strict';
 import { QuorateError } from '../../common/api/errors.js';
-import { clientOver } from '../../client/client.js';
+import { clientOn, connectionOver } from '../../client/client.js';
 import type { Client, ConnectOptions } from '../../client/types.js';
 import { type ManualClock, manualClock, sameChance, turn } from './manual-clock.js';
 import { type ScriptedLink, scriptedLink, type Sent } from './scripted-link.js';
+
+export const clientOver = async (...given: Parameters<typeof connectionOver>): Promise<Client> =>
+  clientOn(await connectionOver(...given));
 
 export interface Bench {
   readonly client: Client;
@@ -14,7 +17,7 @@ export interface Bench {
   readonly sent: () => Promise<Sent[]>;
 }
 
-/** `unprimed`: nothing was asked before. */
+/** The client already knows the cluster, unless it is `unprimed`. */
 export async function benchOf(options: ConnectOptions & { readonly unprimed?: boolean } = {}): Promise<Bench> {
   const { unprimed = false, ...given } = options;
   const link = scriptedLink();

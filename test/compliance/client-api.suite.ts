@@ -13,7 +13,6 @@ import {
   decodeRequest,
   encodeRequest,
   formatClusterId,
-  formatRequestId,
   headerNames,
 } from '../../transport/wire/codec.js';
 import { describeClientApis, type ClientApiWorld } from './client-api-fixture.js';
@@ -103,7 +102,7 @@ export function clientApiSuite(name: string, begin: () => Promise<ClientApiWorld
       clientApi.lead(term(1));
       const client = new Uint8Array(16).fill(3);
       const headers = new Map([
-        [headerNames.request, formatRequestId(client, 12)],
+        [headerNames.request, `${Buffer.from(client).toString('hex')}-12`],
         [headerNames.since, '99'],
         [headerNames.timeoutMs, '250'],
         [headerNames.clusterId, formatClusterId(CLUSTER)],

@@ -4,7 +4,7 @@
  */
 import { headerOf } from '../../actors/status/header.js';
 import { toAnswer } from '../../actors/requests/responses.js';
-import { clientOver } from '../../client/client.js';
+import { clientOver } from '../client/client-of.js';
 import type { Client } from '../../client/types.js';
 import { realClock, realRandom } from '../../server/process/clock.js';
 import { encodeCommand } from '../../common/formats/codec.js';

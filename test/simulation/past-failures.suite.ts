@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { playCluster, type Stage } from './engine/cluster-script.js';
-import { clientOver } from '../../client/client.js';
+import { clientOver } from '../client/client-of.js';
 import type { Client, Watcher, WatchResponse } from '../../client/index.js';
 import { createIncarnation } from '../../test-kit/testing/simulated/incarnation.js';
 import { MemoryLink } from '../../transport/memory/link.js';

@@ -21,7 +21,6 @@ import {
   encodeAnswer,
   encodeRequest,
   type Encoding,
-  formatRequestId,
   parseCount,
   parseRequestId,
 } from '../../transport/wire/codec.js';
@@ -401,7 +400,7 @@ test('a whole batch refused is an error for the client that reads its answers', 
 
 test('request ids and counts in headers', () => {
   const client = Uint8Array.from({ length: 16 }, (_, i) => i * 16);
-  assert.deepEqual(parseRequestId(formatRequestId(client, 12)), { client, number: 12 });
+  assert.deepEqual(parseRequestId(`${Buffer.from(client).toString('hex')}-12`), { client, number: 12 });
   for (const bad of ['', 'x-1', '00-1', `${'0'.repeat(32)}-99999999999999999`]) {
     assert.throws(() => parseRequestId(bad), /it must be <32 hex digits>-<number>/);
   }

@@ -102,10 +102,6 @@ export const decodeAnswer = (op: Operation, body: Uint8Array): Answer =>
 /** As answers show it in JSON: decimal. */
 export const formatClusterId = (cluster: ClusterId): string => cluster.toString();
 
-export const formatRequestId = (client: Uint8Array, number: number): string => `${hexOf(client)}-${number}`;
-
-const hexOf = (bytes: Uint8Array): string => Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0')).join('');
-
 /** The client and number of a `Quorate-Request` header. */
 export function parseRequestId(text: string): { readonly client: Uint8Array; readonly number: number } {
   const match = /^([0-9a-f]{32})-([0-9]{1,16})$/.exec(text);

@@ -1,7 +1,7 @@
 /** A replica of `/a/` and `/b/` beside a cluster in memory, with a link that a test can slow down or break. */
 import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
-import { clientOver } from '../../../client/client.js';
+import { clientOver } from '../../client/client-of.js';
 import { rangeRequest, toCreate } from '../../../client/convert/requests.js';
 import type { GetOptions } from '../../../client/types.js';
 import { defaultPut } from '../../../common/api/default-requests.js';

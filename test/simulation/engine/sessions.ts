@@ -2,7 +2,7 @@
  * The product's own clients in a simulation: each holds leases, contends for a lock and watches everything. What they
  * saw is held against the replayed log at the end.
  */
-import { clientOver } from '../../../client/client.js';
+import { clientOver } from '../../client/client-of.js';
 import type { Client, Watcher, WatchResponse } from '../../../client/index.js';
 import { CompactedWatchError } from '../../../client/watch/watcher.js';
 import { fromText, toText } from '../../../common/base/bytes.js';

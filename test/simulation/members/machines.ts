@@ -1,7 +1,7 @@
 /** Relates the simulated machines to the members of the committed configuration. */
 import { raftNow } from '../../../actors/raft/raft.js';
 import type { NodeSettings } from '../../../actors/ports.js';
-import { clientOver } from '../../../client/client.js';
+import { clientOver } from '../../client/client-of.js';
 import type { Client, ConnectOptions } from '../../../client/index.js';
 import { findMember, membersOf } from '../../../common/api/members.js';
 import type { Configuration, Member } from '../../../common/raft-types.js';

@@ -1,7 +1,7 @@
 /** Backups at a member that is cut off, and the variants that take them without a linearizable read. */
 import { callBackup, writeBackup } from '../../../actors/backup/backup.js';
 import type { System } from '../../../actors/dispatch.js';
-import { clientOver } from '../../../client/client.js';
+import { clientOver } from '../../client/client-of.js';
 import { MemoryLink } from '../../../transport/memory/link.js';
 import { must, type SimulationFailure } from '../checks/failure.js';
 import { clients } from '../engine/client-api.js';

@@ -2,14 +2,13 @@
 import { MemoryEngineFactory } from '../../../store/engine/memory-engine.js';
 import { MvccStore } from '../../../store/mvcc.js';
 import { clientRandom } from '../../../client/clock.js';
-import { clientOver } from '../../../client/client.js';
 import type { Random } from '../../../common/base/clock.js';
 import { encodeCommand } from '../../../common/formats/codec.js';
 import { index, memberId, revision, term, type ClusterId } from '../../../common/raft-types.js';
 import { toCommand } from '../../../common/operations/commands.js';
 import type { Answer } from '../../../transport/ports/client-api.js';
 import { toAnswer } from '../../../actors/requests/responses.js';
-import { follow } from '../../client/client-of.js';
+import { clientOver, follow } from '../../client/client-of.js';
 import { manualClock, sameChance } from '../../client/manual-clock.js';
 import { scriptedLink, type Sent } from '../../client/scripted-link.js';
 import { must, SimulationFailure } from '../checks/failure.js';

@@ -1,5 +1,5 @@
 /** Histories of watchers that chance would find now and then, played on purpose with a cluster of three whole nodes. */
-import { clientOver } from '../../../client/client.js';
+import { clientOver } from '../../client/client-of.js';
 import { toWatchResponse } from '../../../client/convert/responses.js';
 import { op } from '../../../client/txn.js';
 import type { WatchResponse } from '../../../client/index.js';

@@ -1,6 +1,6 @@
 /** Scripts in which a second cluster takes the name of the first, and the broken variants that they catch. */
 import type { NodePorts, NodeSettings } from '../../../actors/ports.js';
-import { clientOver } from '../../../client/client.js';
+import { clientOver } from '../../client/client-of.js';
 import { hex16 } from '../../../common/base/bytes.js';
 import { MemoryLink } from '../../../transport/memory/link.js';
 import { replace } from '../../model/replace.js';
