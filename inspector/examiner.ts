@@ -125,7 +125,7 @@ const redactedLock = (lock: ListedLock): ListedLock => ({ ...lock, name: HIDDEN,
 
 const failureOf = (error: unknown): Outcome => ({
   diagnosis: null,
-  error: `the examination failed: ${errorText(error)}`,
+  error: `the health check failed: ${errorText(error)}`,
   isRedacted: false,
   findings: [],
 });

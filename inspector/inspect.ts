@@ -74,11 +74,11 @@ export async function inspect(given: Given): Promise<number> {
     given.environment,
   );
   if (!onLoopback && login !== null) {
-    logger.warn("the Cluster view has no login: everybody who reaches it uses it with the user's rights", {
+    logger.warn('the Cluster view has no login: anyone who can reach it has the permissions of --user', {
       host: values.host,
     });
   } else if (!onLoopback && keys.mode !== 'off') {
-    logger.warn(`the page has no login: everybody who reaches it can ${keys.mode} all keys`, { host: values.host });
+    logger.warn(`the page has no login: anyone who can reach it can ${keys.mode} all keys`, { host: values.host });
   }
   const cluster = values['cluster-name'];
   const broadcast = (message: FeedMessage): void => page.broadcast(message);
@@ -128,5 +128,5 @@ function credentialsIn({ user = '', password = '' }: Values<typeof inspectOption
   if (user === '') return {};
   const login = loginOf({ user, password });
   if (login.name !== '' && login.password) return { username: login.name, userPassword: login.password };
-  throw new ConfigError('--user: it takes name:password, or a name and the password in QUORATE_PASSWORD or --password');
+  throw new ConfigError('--user: missing name or password. Use NAME:PASSWORD, or set QUORATE_PASSWORD or --password');
 }

@@ -28,7 +28,7 @@ export async function readJson(request: IncomingMessage, bytes_max: number): Pro
   for await (const part of request) {
     parts.push(part as Buffer);
     bytes += (part as Buffer).length;
-    if (bytes > bytes_max) throw new Error(`more than ${bytes_max} bytes given`);
+    if (bytes > bytes_max) throw new Error(`request body too large (limit ${bytes_max} bytes)`);
   }
   try {
     const value: unknown = JSON.parse(Buffer.concat(parts).toString());

@@ -37,12 +37,12 @@ function shown(status: ReplicaStatus, silent_ms: number): ReplicaShown {
     state,
     isSilent,
     label: stateText(state),
-    note: isSilent ? `Last answered ${durationText(silent_ms)} ago.` : `It ${serviceText(status)}.`,
+    note: isSilent ? `Last seen ${durationText(silent_ms)} ago` : `It ${serviceText(status)}.`,
     facts: {
       revision: String(status.revision),
       age: age_ms === null || isSilent ? 'unknown' : durationText(age_ms),
       keys: String(status.keys),
-      data: sizeText(status.db_size),
+      'db size': sizeText(status.db_size),
       watchers: String(status.watchers),
     },
   };

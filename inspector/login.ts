@@ -34,11 +34,14 @@ export function userLink(state: ConnectionState, natsUser: string | undefined): 
       const reason = refusalByText(message);
       if (reason === undefined) return null;
       const remedy =
-        'start quorate inspect --user NAME for a user with the role root, with its password in QUORATE_PASSWORD';
-      const needs = `${message}: this view and its drills need the role root`;
-      if (login === null) return { text: `${needs}. Start quorate inspect with --user`, remedy };
+        'Restart quorate inspect with --user NAME for a user with the root role, and set QUORATE_PASSWORD.';
+      const needs = `${message}: the Cluster view and drills require the root role`;
+      if (login === null) return { text: `${needs}. Restart quorate inspect with --user`, remedy };
       if (reason === 'PermissionDenied') {
-        return { text: `${needs}, which user ${JSON.stringify(login.name)} lacks. Keys has what it may read`, remedy };
+        return {
+          text: `${needs}, which user ${JSON.stringify(login.name)} lacks. The Keys view still works`,
+          remedy,
+        };
       }
       if (clock.now_ms() - failure.at_ms > LOGIN_PAUSE_MS) {
         void logIn(state, login).then((refusal) => {
@@ -46,7 +49,7 @@ export function userLink(state: ConnectionState, natsUser: string | undefined): 
         });
       }
       if (failure.message === '') return { text: `${message}: logging in again` };
-      return { text: `${failure.message}. Start quorate inspect again with the present password`, remedy };
+      return { text: `${failure.message}. Restart quorate inspect with the current password`, remedy };
     },
   };
 }

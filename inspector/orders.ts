@@ -48,13 +48,15 @@ export async function requestStart(
       if (!isAbsent) refusals.add(errorText(error));
     }
   }
-  throw new Error([...refusals].join('; ') || 'no other member runs with --drill. Start this one from a shell');
+  throw new Error(
+    [...refusals].join('; ') || 'no other member is running with --drill. Restart this member from a shell',
+  );
 }
 
 async function sendDrill(link: UserLink, subject: string, body: object): Promise<string> {
   const answer = await link.request(subject, fromText(JSON.stringify(body)), NO_HEADERS, DRILL_WITHIN_MS);
   const response = JSON.parse(toText(answer.body) ?? '{}') as Failure & { readonly said?: string };
-  if (response.said === undefined) throw new Error(response.error?.message ?? 'it said nothing');
+  if (response.said === undefined) throw new Error(response.error?.message ?? 'empty response');
   return response.said;
 }
 
@@ -67,7 +69,7 @@ export async function putHello(link: UserLink, cluster: string, clock: Clock): P
     const answer = await link.request(clusterSubject(cluster, 'kv.put'), body, NO_HEADERS, PUT_WITHIN_MS);
     const took_ms = clock.now_ms() - began_ms;
     const { error, header } = JSON.parse(toText(answer.body) ?? '{}') as Failure & { readonly header?: Header };
-    if (header === undefined) return { ok: false, error: error?.message ?? 'the answer is not understood' };
+    if (header === undefined) return { ok: false, error: error?.message ?? 'invalid response' };
     const { raft_index, raft_term, revision } = header;
     return { ok: true, key: HELLO_KEY, index: raft_index, term: raft_term, revision, took_ms };
   } catch (error) {
@@ -85,11 +87,11 @@ function whyNotPut(error: unknown): string {
   if (!(error instanceof LinkError)) return errorText(error);
   switch (error.reason) {
     case 'noResponders':
-      return 'no member leads at the moment, and only a leader takes writes (an election takes a second or two)';
+      return 'the cluster has no leader; try again after the election';
     case 'timeout':
-      return `no answer came in ${PUT_WITHIN_MS / 1000} s; the key may have been written all the same`;
+      return `timed out after ${PUT_WITHIN_MS / 1000} s; the write may still have been applied`;
     case 'denied':
-      return `this inspector may look, but not write: ${error.message}`;
+      return `the inspector has no permission to write: ${error.message}`;
     default:
       return error.message;
   }

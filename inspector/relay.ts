@@ -155,8 +155,8 @@ const firstRefusal = ({ trackedMembers }: Watch): Trouble =>
 function denialOf({ cluster }: Watch, error: unknown): Trouble | null {
   if (!(error instanceof LinkError) || error.reason !== 'denied') return null;
   const remedy =
-    `let the inspector's NATS user publish to ${DISCOVERY_SUBJECT} and ${cluster}.member.*.inspect.start, ` +
-    'and subscribe below its --inbox-prefix (docs/access.md); then reload NATS';
+    `Allow the inspector's NATS user to publish to ${DISCOVERY_SUBJECT} and ${cluster}.member.*.inspect.start, ` +
+    'and to subscribe under its --inbox-prefix (docs/access.md). Then reload NATS.';
   return { text: errorText(error), remedy };
 }
 
@@ -182,10 +182,10 @@ async function findMembers(watch: Watch): Promise<void> {
   } catch (error) {
     // Discovery always ends by timing out.
     if (!(error instanceof LinkError) || error.reason === 'denied') throw error;
-    if (error.reason === 'disconnected') return reportTrouble(watch, { text: 'no connection to the NATS servers' });
+    if (error.reason === 'disconnected') return reportTrouble(watch, { text: 'not connected to NATS' });
   }
   if (trackedMembers.size === 0)
-    return reportTrouble(watch, { text: `no member of a cluster ${JSON.stringify(cluster)} answers` });
+    return reportTrouble(watch, { text: `no member of cluster ${JSON.stringify(cluster)} responds` });
   reportTrouble(watch, firstRefusal(watch));
   if (trackedMembers.size > before) watch.broadcast(membersOf(watch));
 }

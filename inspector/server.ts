@@ -63,12 +63,13 @@ export async function servePage(options: PageServerOptions): Promise<PageServer>
     });
   });
   const answer = async (request: IncomingMessage, response: ServerResponse): Promise<void> => {
-    if (!isOwnHost(request, options.host)) return respond(response, 403, { ok: false, error: 'not this host' });
+    if (!isOwnHost(request, options.host))
+      return respond(response, 403, { ok: false, error: 'Host header not allowed' });
     const path = (request.url ?? '/').split('?')[0] ?? '/';
     if (path === '/drill') return requestDrill(await opened, request, response);
     if (path === '/put') return requestPut(await opened, request, response);
     if (path.startsWith('/keys/')) return options.keys(path.slice('/keys/'.length), request, response);
-    if (request.method !== 'GET') return respond(response, 405, { ok: false, error: 'only GET' });
+    if (request.method !== 'GET') return respond(response, 405, { ok: false, error: 'method not allowed: use GET' });
     if (path === '/feed') return openFeed(await opened, pages, response);
     return sendFile(options, path, response);
   };
@@ -120,18 +121,24 @@ function sendToPage(page: Page, kind: FeedMessage['kind'], line: string): void {
 
 async function requestPut(relay: Relay, request: IncomingMessage, response: ServerResponse): Promise<void> {
   if (!isFromOwnPage(request)) {
-    return respond(response, 403, { ok: false, error: 'a put is ordered by POST from the inspector’s own page' });
+    return respond(response, 403, {
+      ok: false,
+      error: 'forbidden: a put must be a POST from the inspector’s own page',
+    });
   }
   respond(response, 200, await relay.put());
 }
 
 async function requestDrill(relay: Relay, request: IncomingMessage, response: ServerResponse): Promise<void> {
   if (!isFromOwnPage(request)) {
-    return respond(response, 403, { ok: false, error: 'a drill is ordered by POST from the inspector’s own page' });
+    return respond(response, 403, {
+      ok: false,
+      error: 'forbidden: a drill must be a POST from the inspector’s own page',
+    });
   }
   const { member, drill, for_ms } = await readJson(request, BODY_BYTES_MAX);
   if (typeof member !== 'string' || !isDrill(drill)) {
-    const error = `member must be a name and drill one of ${DRILLS.join(', ')}`;
+    const error = `"member" must be a name, and "drill" must be one of ${DRILLS.join(', ')}`;
     return respond(response, 400, { ok: false, error });
   }
   try {
@@ -154,7 +161,7 @@ async function sendFile(
   const name = normalize(path === '/' ? '/index.html' : decodeURIComponent(path));
   const type = types[extname(name)];
   const file = type === undefined ? undefined : await readFile(join(directory, name)).catch(() => undefined);
-  if (type === undefined || file === undefined) return respond(response, 404, { ok: false, error: 'no such file' });
+  if (type === undefined || file === undefined) return respond(response, 404, { ok: false, error: 'not found' });
   response.writeHead(200, {
     'content-type': type,
     'cache-control': 'no-cache',

@@ -22,37 +22,38 @@ export async function runDrill(
   const { drill: faults, clock, logger } = ports;
   const soon = (work: () => void): void => void clock.setTimeout(work, FAULT_DELAY_MS);
   if (faults === null) throw badRequest(`drill.${drill}: this member was not started with --drill`);
-  logger.warn('a drill is ordered', { drill, for_ms });
+  logger.warn('drill requested', { drill, for_ms });
   switch (drill) {
     case 'pause':
       soon(() => faults.pause(for_ms));
-      return `it stands still for ${for_ms} ms`;
+      return `pausing for ${for_ms} ms`;
     case 'isolate':
       faults.isolate(for_ms);
-      return `it neither hears nor reaches the other members for ${for_ms} ms`;
+      return `cut off from its peers for ${for_ms} ms`;
     case 'stop':
       soon(() => system.get('node')?.send({ type: 'stop' }));
-      return 'it leaves in good order';
+      return 'shutting down';
     case 'kill':
       soon(() => {
         // Their last frames tell the time of the kill.
         endInspections(KILLED);
         clock.soon(() => faults.kill());
       });
-      return 'its process ends at once, as by kill -9';
+      return 'exiting immediately';
     case 'start':
       await faults.start(member);
       return 'quorate up starts it again';
     case 'transfer':
-      contextAs('leader', system, drill, 'leads');
+      contextAs('leader', system, drill);
       post(system, 'raft', { type: 'transferLeadership', target: null });
-      return 'it hands its leadership over';
+      return 'transferring leadership';
     case 'campaign': {
-      const { leader, hardState } = contextAs('follower', system, drill, 'follows a leader');
-      if (leader === null) throw badRequest(`drill.campaign: no leader is heard: this member campaigns by itself`);
+      const { leader, hardState } = contextAs('follower', system, drill);
+      if (leader === null)
+        throw badRequest(`drill.campaign: this member has no leader, and will start an election by itself`);
       // The message that the leader would send to transfer leadership to this member (thesis §3.10).
       post(system, 'raft', { type: 'timeoutNow', from: leader, term: hardState.currentTerm });
-      return 'it campaigns, as if its leader had asked it to';
+      return 'starting an election';
     }
     default:
       return unreachable(drill);
@@ -60,10 +61,10 @@ export async function runDrill(
 }
 
 /** Returns Raft's context. Throws unless this member has the role that the drill needs. */
-function contextAs(role: Role, system: System, drill: Drill, does: string): RaftContext {
+function contextAs(role: Role, system: System, drill: Drill): RaftContext {
   const raft = raftNow(system);
   if (raft === undefined || roleOf(raft) !== role) {
-    throw badRequest(`drill.${drill}: only a member that ${does} can do that`);
+    throw badRequest(`drill.${drill}: this member is not a ${role}`);
   }
   return raft.context;
 }

@@ -80,17 +80,22 @@ export function refusalOf(
   request: IncomingMessage,
   writes: boolean,
 ): string | undefined {
-  if (!isFromOwnPage(request) || !isSameOrigin(request)) return 'Keys are served by POST to the inspector’s own page.';
+  if (!isFromOwnPage(request) || !isSameOrigin(request))
+    return 'Forbidden: key requests must be POSTs from the inspector’s own page.';
   if (mode === 'off') {
-    return 'This inspector shows no keys. Start it with --keys to show them to everybody who can reach this page.';
+    return 'Key browsing is off. Restart quorate inspect with --keys to show keys to anyone who can reach this page.';
   }
   const presented = digest(String(request.headers['x-quorate-token']));
   const matches = (right?: string): boolean => right !== undefined && timingSafeEqual(digest(right), presented);
   if (token !== undefined && !matches(token) && !matches(sharedToken)) {
-    const open = 'Open the “browse its keys” link that quorate inspect printed, once in this browser.';
-    return hasUser ? open : `${open} Or start it with --keys to show them to everybody who can reach this page.`;
+    const open = 'Open the link that quorate inspect printed. It contains the access token.';
+    return hasUser
+      ? open
+      : `${open} Or restart quorate inspect with --keys to show keys to anyone who can reach this page.`;
   }
-  return writes && mode !== 'edit' ? 'This inspector only reads keys. Start it with --keys edit.' : undefined;
+  return writes && mode !== 'edit'
+    ? 'Keys are read-only. Restart quorate inspect with --keys edit to change them.'
+    : undefined;
 }
 
 const digest = (text: string): Buffer => createHash('sha256').update(text).digest();

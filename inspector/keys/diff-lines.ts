@@ -27,7 +27,8 @@ function linesOf(difference: Difference): readonly DiffLine[] {
     case 'same':
       return [heading('The value is the same.')];
     case 'json':
-      if (difference.changes.length === 0) return [heading('The same JSON, with other spacing, escapes or order.')];
+      if (difference.changes.length === 0)
+        return [heading('The JSON differs only in white space, escapes or field order.')];
       return difference.changes.flatMap(({ path, before, after }) => replacement(path, before, after));
     case 'text':
       if (difference.hunks.length === 0) return [heading('The value is empty.')];

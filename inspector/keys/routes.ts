@@ -43,7 +43,7 @@ export function keyRoutes(
     ...writes,
   };
   return async (name, request, response) => {
-    if (!Object.hasOwn(handlers, name)) return respond(response, 404, { ok: false, error: 'no such call' });
+    if (!Object.hasOwn(handlers, name)) return respond(response, 404, { ok: false, error: 'unknown endpoint' });
     const refusal = refusalOf(access, request, name in writes);
     if (refusal !== undefined) return respond(response, 403, { ok: false, code: 'PermissionDenied', error: refusal });
     try {
@@ -51,9 +51,9 @@ export function keyRoutes(
       respond(response, 200, { ok: true, result });
     } catch (error) {
       if (!(error instanceof QuorateError)) throw error;
-      const doubt = error.maybe_applied ? '; it may have been written all the same' : '';
+      const doubt = error.maybe_applied ? '; the write may still have been applied' : '';
       const code = needsUser(error) ? 'PermissionDenied' : error.code;
-      const advice = needsUser(error) ? '; start quorate inspect with --user and its present password' : '';
+      const advice = needsUser(error) ? '; restart quorate inspect with --user and the current password' : '';
       respond(response, 200, { ok: false, code, error: `${error.message}${doubt}${advice}` });
     }
   };

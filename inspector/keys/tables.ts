@@ -35,7 +35,7 @@ export const tableReads = (connection: Connection) => ({
         readUsage,
       ).catch((error: unknown) => {
         if (isAboutRights(error)) throw error;
-        missing.push(`member ${member} is missing: ${errorText(error)}`);
+        missing.push(`member ${member} did not respond: ${errorText(error)}`);
         return [];
       });
     const answers = await Promise.all((await memberNames(client)).map(request));

@@ -27,6 +27,6 @@ export async function order<Answer>(
     return (await response.json()) as Answer;
   } catch (error) {
     const why = error instanceof Error ? error.message : String(error);
-    return { ok: false, error: `the inspector does not answer: ${why}` };
+    return { ok: false, error: `cannot reach quorate inspect: ${why}` };
   }
 }

@@ -19,7 +19,7 @@ const showStatus = (text: string): void => {
 const post = (event: object): void => {
   forwarded += 1;
   frame?.contentWindow?.postMessage(event, inspector.origin);
-  showStatus(`${forwarded} events handed on`);
+  showStatus(`${forwarded} events forwarded`);
 };
 
 /** Session ids count per process: the member in front makes them different. */
@@ -39,7 +39,8 @@ function receive({ member, events }: InspectionFrame): void {
   else {
     waiting.push(...all);
     const isActor = (event: object): boolean => 'type' in event && event.type === '@xstate.actor';
-    if (waiting.length > WAITING_MAX) waiting = [...waiting.filter(isActor), ...waiting.slice(-WAITING_MAX / 2)];
+    const oldest = waiting.length - WAITING_MAX / 2;
+    if (waiting.length > WAITING_MAX) waiting = waiting.filter((event, i) => i >= oldest || isActor(event));
   }
 }
 

@@ -109,7 +109,7 @@ export function createPageStore(fetcher: typeof fetch): PageStore {
     },
     async drill(member, drill, for_ms) {
       const answer = await requestDrill(fetcher, member, drill, for_ms);
-      const said = answer.ok ? `drill ${drill}: ${answer.said}` : `drill ${drill} was refused: ${answer.error}`;
+      const said = answer.ok ? `drill ${drill}: ${answer.said}` : `drill ${drill} failed: ${answer.error}`;
       known.eventLog.note(member, said, known.recording.span.to_ms);
       screen.changed();
       return answer;
@@ -132,7 +132,7 @@ async function readFile(name: string, lines: AsyncIterable<string>): Promise<Kno
     number++;
     if (line.trim() !== '') add(read, readRecordedLine(line, number), line.length);
   }
-  if (read.recording.size.frames === 0) throw new Error(`${name} holds no frames`);
+  if (read.recording.size.frames === 0) throw new Error(`${name} contains no recorded events`);
   const heard = read.eventLog.members.map((member) => ({ name: member, heard: true, silent_ms: 0, drill: false }));
   return { ...read, heard, at_ms: read.recording.span.to_ms };
 }

@@ -51,7 +51,7 @@ export function ThemeButton() {
   return (
     <button
       type="button"
-      aria-label={`Show in ${other} colours`}
+      aria-label={`Switch to the ${other} theme`}
       onClick={() => {
         applyTheme(other, true);
         setTheme(other);

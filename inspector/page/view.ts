@@ -1,5 +1,6 @@
 /** The view: everything to draw for one point in time, rebuilt at most ten times a second. */
 import type { Caller, MemberShown, ReplicasShown, Trouble } from '../feed.js';
+import type { Election } from './model/failover.js';
 import type { Freshness, FreshnessTracker } from './model/freshness.js';
 import { type Examined, type Health, healthOf, outdated_ms } from './model/health.js';
 import type { Member } from './model/member.js';
@@ -29,6 +30,8 @@ export interface View {
   readonly members: ReadonlyMap<string, Member>;
   /** Empty if no member reports it, as older versions do not. */
   readonly membership: readonly ListedMember[];
+  /** The last election that the page saw before this time. */
+  readonly election: Election | undefined;
   /** The age of each member's last report at this time. Members without one are absent. */
   readonly ages_ms: ReadonlyMap<string, number>;
   readonly missing: Missing;
@@ -117,6 +120,7 @@ function lookAt(known: Known, version: number, before: View | undefined): View {
     span,
     members,
     membership: known.eventLog.membershipAt(at_ms ?? Infinity),
+    election: known.eventLog.electionAt(at_ms ?? Infinity),
     ages_ms: at_ms === null && known.file === null ? freshness.ages_ms : agesAt(at_ms ?? span.to_ms, members),
     missing: recording.missing,
     bytes: recording.size.bytes,

@@ -5,8 +5,8 @@ import { KILLED } from '../../common/api/inspection.js';
 import { graphsOf } from '../../inspector/page/model/curves.js';
 import { createEventLog, type EventLog } from '../../inspector/page/model/event-log.js';
 import { electionText } from '../../inspector/page/model/failover.js';
-import { hasEnded } from '../../inspector/page/model/member-status.js';
-import { unheard } from '../../inspector/page/model/member.js';
+import { hasEnded, leaderOf } from '../../inspector/page/model/member-status.js';
+import { afterFrame, unheard } from '../../inspector/page/model/member.js';
 import { actor, frame, step, summary } from './frames.js';
 
 /** n2 leads, is killed at 2,000 ms, and n1 leads 54 ms later. */
@@ -30,10 +30,7 @@ test('an election is one line, and a leader that the page merely finds is none',
   assert.equal(log.electionAt(2_053), undefined);
   const election = log.electionAt(Infinity);
   assert.ok(election !== undefined);
-  assert.equal(
-    electionText(election),
-    'n1 was elected leader of term 3 in place of n2, 54 ms after the leader was killed.',
-  );
+  assert.equal(electionText(election), 'n1 replaced n2 as leader in term 3, 54 ms after the leader was killed.');
 });
 
 test('a member that has not answered the new leader has no lag, and an old lag is not shown as current', () => {
@@ -44,6 +41,13 @@ test('a member that has not answered the new leader has no lag, and an old lag i
     );
   assert.deepEqual(lagsAt(2_100), [['n3', 2]]);
   assert.deepEqual(lagsAt(9_000), [['n3', null]]);
+});
+
+test('a leader is no longer named once it is killed or silent', () => {
+  const leader = afterFrame(unheard('n2'), frame('n2', 1, 1_000, [actor('x:1', 'raft', 'leader')]));
+  const named = (ended: string, age_ms: number) =>
+    leaderOf(new Map([['n2', { ...leader, ended }]]), new Map([['n2', age_ms]]))?.name;
+  assert.deepEqual([named('', 100), named(KILLED, 100), named('', 2_000)], ['n2', undefined, undefined]);
 });
 
 test('a killed member counts as ended once it is silent, a paused one does not', () => {

@@ -24,12 +24,12 @@ describe('what happened', () => {
     assert.deepEqual(
       eventLog.entries.map(({ at_ms, member, text }) => `${at_ms} ${member} ${text}`),
       [
-        '1000 n1 follows',
-        '1200 n1 asks whether others would vote for it (preCandidate)',
-        '1200 n1 stands for leader (candidate)',
-        '1300 n1 leads from now on',
-        '1400 n2 follows',
-        '1500 n2 leads from now on',
+        '1000 n1 became a follower',
+        '1200 n1 started a pre-vote (preCandidate)',
+        '1200 n1 started an election (candidate)',
+        '1300 n1 became the leader',
+        '1400 n2 became a follower',
+        '1500 n2 became the leader',
       ],
     );
     assert.equal(eventLog.of('n1').roles.at(-1)?.term, 2);
@@ -59,7 +59,7 @@ describe('what happened', () => {
     eventLog.add(frame('n1', 3, 5_000, []));
     assert.deepEqual(
       eventLog.entries.map(({ text }) => text),
-      ['leads from now on', 'is silent: dead, paused or cut off', 'is heard again'],
+      ['became the leader', 'is unreachable: down, paused or partitioned', 'is reachable again'],
     );
     const bands = bandsOf(eventLog.of('n1'), { from_ms: 1_000, to_ms: 5_000 });
     assert.deepEqual(

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import type { FeedMessage, MemberShown } from '../../inspector/feed.js';
 import { createFreshnessTracker } from '../../inspector/page/model/freshness.js';
-import { statusOf, successorText } from '../../inspector/page/model/member-status.js';
+import { statusOf } from '../../inspector/page/model/member-status.js';
 import { createRecording } from '../../inspector/page/model/recording.js';
 import { actor, frame, summary } from './frames.js';
 
@@ -76,12 +76,6 @@ describe('a leader', () => {
     assert.deepEqual([kind, successor], ['outdated', { name: 'n2', term: 4, isLeader: true }]);
     assert.equal(statusOf('n2', recording.now(), 50).kind, 'reporting');
     assert.equal(statusOf('n1', recording.now(), 9_000).kind, 'silent');
-  });
-
-  test('is not said to have a successor that leads, once that one is silent too', () => {
-    const successor = { name: 'n2', term: 4, isLeader: true };
-    assert.equal(successorText(successor, new Map([['n2', 50]])), 'n2 leads term 4');
-    assert.equal(successorText(successor, new Map([['n2', 9_000]])), 'n2 led term 4');
   });
 
   test('that was never heard is unheard', () => {

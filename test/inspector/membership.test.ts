@@ -35,8 +35,8 @@ test('a replacement is logged step by step, and each step can be looked at later
     [first, { ...fresh, state: 'voter' }],
   );
   assert.deepEqual(lines(), [
-    '(c) was announced, to replace b',
-    '(c) joins and catches up, to replace b',
+    '(c) was added, to replace b',
+    '(c) joined and is catching up, to replace b',
     '(b) was removed from the cluster',
     '(c) was promoted to voter',
   ]);
@@ -80,9 +80,9 @@ test('namesakes have their own progress, while the leader reports', () => {
   const rows = (age_ms: number) =>
     membershipRows(replacing, recording.now(), new Map([['n1', age_ms]])).map(({ progress, note }) => [progress, note]);
   assert.deepEqual(rows(0), [
-    [null, 'leads'],
-    [null, 'is being replaced by c; does not answer the leader'],
-    [0.25, 'replaces b; receives a snapshot; has 20 of 80 entries'],
+    [null, 'leader'],
+    [null, 'being replaced by c; not responding to the leader'],
+    [0.25, 'replaces b; receiving a snapshot; has 20 of 80 entries'],
   ]);
   assert.deepEqual(rows(9_000)[2], [null, 'replaces b']);
 });

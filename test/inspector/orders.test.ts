@@ -36,7 +36,7 @@ test('an inspector whose user may not write says so', async () => {
   const inspecting = await startInspect(cluster, user('looker'));
   const [status, answer] = await put(inspecting.url, { 'x-quorate-inspect': '1' });
   assert.equal(status, 200);
-  assert.match(answer.ok ? '' : answer.error, /^this inspector may look, but not write: .*test\.kv\.put/);
+  assert.match(answer.ok ? '' : answer.error, /^the inspector has no permission to write: .*test\.kv\.put/);
   await inspecting.stop();
 });
 

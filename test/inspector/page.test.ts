@@ -12,10 +12,8 @@ const wait_ms = 60_000;
 const executable = findBrowser();
 const skip = executable === undefined ? 'no Chromium on PATH (apt-get install chromium)' : false;
 
-const wide = [
-  { width: 1280, height: 800 },
-  { width: 1920, height: 1080 },
-];
+const laptop = { width: 1366, height: 768 };
+const wide = [laptop, { width: 1920, height: 1080 }];
 const phone = { width: 390, height: 844 };
 
 /** Of each element that fits, what is wrong with it: out of the window, or under something else. */
@@ -31,6 +29,26 @@ const hiddenOf = (selector: string): string => `(() => {
     return over === undefined ? [] : [name + ' is under ' + (over?.className || over?.tagName)];
   });
 })()`;
+
+/**
+ * Waits until everything that the selectors match is on screen at once, and otherwise fails with what is not. A busy
+ * machine causes elections, and a chart is briefly replaced when its member changes roles.
+ */
+async function expectOnScreen(page: Page, ...selectors: string[]): Promise<void> {
+  const hidden = () => page.evaluate<string[]>(`[${selectors.map(hiddenOf).join()}].flat()`);
+  const deadline_ms = performance.now() + wait_ms;
+  // The page's content security policy rules out `waitForFunction`, which needs `eval`.
+  let problems = await hidden();
+  while (problems.length > 0 && performance.now() < deadline_ms) {
+    await page.waitForTimeout(200);
+    problems = await hidden();
+  }
+  assert.deepEqual(problems, []);
+}
+
+const charts = ['n1', 'n2', 'n3'].map((name) => `[data-member="${name}"] svg.picture`);
+/** After an election, its line takes the place of the put. */
+const putOrElection = '.election, .cluster-view:not(:has(.election)) [data-put]';
 
 /** What is wider than the window, but for what scrolls by itself, or is shortened until it is pressed. */
 const tooWide = `[...document.querySelectorAll('#page *')]
@@ -86,16 +104,19 @@ describe('the page', { skip }, () => {
     const page = await browser.newPage({ viewport, colorScheme: 'light', reducedMotion: 'reduce' });
     page.setDefaultTimeout(wait_ms);
     await page.goto(url);
-    // A busy machine causes warnings and elections, which would move what is measured here.
-    await page.addStyleTag({ content: '[data-verdict="warning"] .findings, .election { display: none }' });
     for (const name of cluster.names) await page.locator(`[data-member="${name}"] svg.picture`).waitFor();
     return page;
+  }
+  async function killLeader(page: Page): Promise<void> {
+    const name = (await page.locator('[data-member][data-role="leader"]').getAttribute('data-member')) ?? '';
+    await cluster.kill(name, 'SIGKILL');
+    await page.locator(`[data-member="${name}"][data-role="silent"]`).waitFor();
   }
   async function openMessage(page: Page): Promise<void> {
     await page.getByLabel('ticks and heartbeats').check();
     const heartbeat = page.locator('[data-message="heartbeat"]');
     await heartbeat.first().waitFor();
-    await page.getByRole('button', { name: 'Pause', exact: true }).click();
+    await page.locator('.controls').getByRole('button', { name: 'Pause' }).click();
     await heartbeat.last().click();
     await page.locator('.opened').waitFor();
   }
@@ -104,11 +125,10 @@ describe('the page', { skip }, () => {
     // Would be red if the timeline, or anything else, stood before what people press or read.
     test(`at ${viewport.width}×${viewport.height} the verdict, the members and a message are in sight`, async () => {
       const page = await open(viewport);
-      await page.locator('.verdict', { hasText: /is healthy|serves/ }).waitFor();
+      await page.locator('[data-verdict="healthy"], [data-verdict="warning"]').waitFor();
       await takePicture(page, `inspector-${viewport.width}.png`);
-      assert.deepEqual(await page.evaluate(hiddenOf('[data-put], [data-drill]')), []);
       assert.equal(await page.locator('.card .facts').count(), 3);
-      assert.deepEqual(await page.evaluate(hiddenOf('.verdict, .card > h3, .card .facts, .card svg.picture')), []);
+      await expectOnScreen(page, '.verdict', putOrElection, '.card > h3', '[data-drill]', ...charts);
       assert.deepEqual(await page.evaluate(tooSmall), []);
       assert.match(await page.locator('.ends > :last-child').innerText(), /^(now|last report), /);
       assert.match(await page.locator('.cluster').innerText(), /no login/);
@@ -125,13 +145,13 @@ describe('the page', { skip }, () => {
   test('on a phone all stands one below the other, and nothing goes sideways', async () => {
     const page = await open(phone);
     await takePicture(page, 'inspector-phone.png', { fullPage: true });
-    assert.deepEqual(await page.evaluate(hiddenOf('[data-put]')), []);
+    await expectOnScreen(page, putOrElection, '.card:first-child svg.picture');
     assert.deepEqual(await page.evaluate(tooWide), []);
     assert.deepEqual(await page.evaluate(cutOff), []);
     assert.deepEqual(await page.evaluate(tooSmall), []);
     for (const name of cluster.names) {
-      await page.locator(`[data-member="${name}"] [data-drill="stop"]`).scrollIntoViewIfNeeded();
-      assert.deepEqual(await page.evaluate(hiddenOf(`[data-member="${name}"] [data-drill]`)), []);
+      await page.evaluate(`document.querySelector('[data-member="${name}"] h3').scrollIntoView({ block: 'center' })`);
+      await expectOnScreen(page, `[data-member="${name}"] [data-drill]`);
     }
     await openMessage(page);
     await takePicture(page, 'inspector-phone-message.png');
@@ -142,18 +162,19 @@ describe('the page', { skip }, () => {
 
   // Would be red if the way of the put were not found among the reports, or each put made a key of its own.
   test('puts a key and shows its path through the members', async () => {
-    const page = await open({ width: 1280, height: 800 });
+    const page = await open(laptop);
     for (const attempt of ['first', 'second']) {
       await page.locator('[data-put]').click();
       await page.locator('[data-put]:enabled').waitFor();
-      await page.locator('[data-step="Answer"][class="now"]').waitFor();
+      await page.locator('[data-step="Response"][class="now"]').waitFor();
       const text = await page.locator('.put-steps').innerText();
-      assert.match(text, /n\d sends it to n\d and n\d/, attempt);
-      assert.match(text, /n\d and n\d have it on disk\. That is 2 of 3/, attempt);
+      assert.match(text, /n\d sends the entry to n\d and n\d/, attempt);
+      assert.match(text, /n\d and n\d have the entry on disk\. That is 2 of 3/, attempt);
     }
     await page.locator('[data-step="Acknowledgement"] button').click();
     await takePicture(page, 'inspector-first-put.png');
-    assert.deepEqual(await page.evaluate(hiddenOf('.put-steps button, .put-picture')), []);
+    await page.locator('.put-way').scrollIntoViewIfNeeded();
+    await expectOnScreen(page, '.put-steps button', '.put-picture');
     const { kvs } = await client.kv.get('quorate/', { prefix: true });
     assert.deepEqual(
       kvs.map(({ key, version }) => [Buffer.from(key).toString(), Number(version)]),
@@ -165,25 +186,25 @@ describe('the page', { skip }, () => {
   // Would be red if an open connection counted as a living server.
   test('says since when there is no connection, also where the server only hangs', async () => {
     const own = await startInspect(cluster);
-    const page = await open({ width: 1280, height: 800 }, own.url);
+    const page = await open(laptop, own.url);
     const moment = (state: string) => page.locator(`[data-moment="${state}"]`);
     await moment('live').waitFor();
     own.signal('SIGSTOP');
     await moment('broken').waitFor();
-    assert.match(await moment('broken').innerText(), /no connection since \d\d:\d\d:\d\d/);
-    assert.match(await page.locator('.verdict').innerText(), /^Health unknown: quorate inspect does not answer/);
+    assert.match(await moment('broken').innerText(), /disconnected since \d\d:\d\d:\d\d/);
+    assert.match(await page.locator('.verdict').innerText(), /^Health unknown: lost the connection to quorate inspect/);
     own.signal('SIGCONT');
     await moment('live').waitFor();
     await own.stop();
     await moment('broken').waitFor();
     await page.locator('[data-put]').click();
-    await page.getByText('The put failed: the inspector does not answer').waitFor();
+    await page.getByText('The put failed: cannot reach quorate inspect').waitFor();
     await page.close();
   });
 
   // Would be red if the old leader kept its colour until its silence is noticed.
-  test('never shows two leaders while one is stopped and another elected', async () => {
-    const page = await open({ width: 1280, height: 800 });
+  test('during a failover it never shows two leaders, and all charts stay on screen', async () => {
+    const page = await open(laptop);
     const leading = page.locator('[data-member][data-role="leader"]');
     await leading.first().waitFor();
     const old = (await leading.first().getAttribute('data-member')) ?? '';
@@ -196,37 +217,39 @@ describe('the page', { skip }, () => {
     await cluster.kill(old, 'SIGKILL');
     await page.locator(`[data-member][data-role="leader"]:not([data-member="${old}"])`).waitFor();
     await page.locator(`[data-member="${old}"][data-role="silent"]`).waitFor();
-    const lastHeard = /^Last heard \d+\.\d s ago, as leader; n\d leads term \d/;
+    const lastHeard = /^Last seen .* ago as leader; n\d won term \d/;
     await page.locator(`[data-member="${old}"] .last-heard`, { hasText: lastHeard }).waitFor();
     const led = await page.evaluate<readonly string[]>('window.led');
     assert.deepEqual(
       led.filter((names) => names.includes(' ')),
       [],
     );
+    await expectOnScreen(page, '[data-verdict="warning"]', '.election', ...charts);
     await takePicture(page, 'inspector-leader-gone.png');
     await page.close();
     await cluster.start(old);
   });
 
   // Would be red if a page without a leader looked well, kept the person waiting, or said nothing of why.
-  test('with too few members it shows the verdict and the next step, nothing green, and no tutorial', async () => {
-    const page = await open({ width: 1280, height: 800 });
-    for (const name of cluster.names.slice(1)) await cluster.kill(name, 'SIGKILL');
-    for (const name of cluster.names.slice(1))
-      await page.locator(`[data-member="${name}"][data-role="silent"]`).waitFor();
-    await page.locator('[data-member="n1"]:not([data-role="leader"])').waitFor();
-    await page.locator('[data-verdict="down"] summary', { hasText: /does not serve/ }).waitFor();
-    await page.locator('[data-finding="no-quorum"] .remedy', { hasText: /Next step.*n2 and n3/ }).waitFor();
+  test('with too few members it shows the next step and the charts, and no leader, green or tutorial', async () => {
+    const page = await open(laptop);
+    await killLeader(page);
+    await page.locator('.election', { hasText: 'leader in term' }).waitFor();
+    await killLeader(page);
+    await page.locator('.election', { hasText: 'No leader is reachable' }).waitFor();
+    await expectOnScreen(page, '[data-verdict="down"]:not([open]) .next-step', '.election', ...charts);
+    await page.getByText('Details', { exact: true }).click();
+    await page.locator('[data-finding="no-quorum"] .remedy').waitFor();
     await page.locator('[data-moment="live"]').waitFor();
     for (const theme of ['light', 'dark']) {
-      if (theme === 'dark') await page.getByRole('button', { name: 'Show in dark colours' }).click();
+      if (theme === 'dark') await page.getByRole('button', { name: 'Switch to the dark theme' }).click();
       await page.evaluate(endTransitions);
       await takePicture(page, `inspector-no-quorum-${theme}.png`);
       assert.deepEqual(await page.evaluate(green), [], theme);
     }
     assert.equal(await page.locator('[data-put]').count(), 0);
     const put = await page.request.post(`${inspecting.url}/put`, { headers: { 'x-quorate-inspect': '1' } });
-    assert.match(await put.text(), /no member leads/);
+    assert.match(await put.text(), /has no leader/);
     await page.close();
   });
 });

@@ -103,11 +103,11 @@ describe('a put', () => {
         ['Acknowledgement', 4],
         ['Commit', null],
         ['Apply', 6],
-        ['Answer', null],
+        ['Response', null],
       ],
     );
-    assert.match(steps[1]?.text ?? '', /^n2 sends it to n1 and n3/);
-    assert.match(steps[2]?.text ?? '', /^n2 and n3 have it on disk\. That is 2 of 3/);
+    assert.match(steps[1]?.text ?? '', /^n2 sends the entry to n1 and n3/);
+    assert.match(steps[2]?.text ?? '', /^n2 and n3 have the entry on disk\. That is 2 of 3/);
   });
 
   // Would be red if a busy cluster, or one of a single member, showed steps that did not happen.
@@ -117,7 +117,7 @@ describe('a put', () => {
     assert.match(unseen[2]?.text ?? '', /^2 of 3 members/);
     const alone = { leader: 'n1', proposed_ms: 1, sent: [], kept: [{ member: 'n1', at_ms: 2 }] };
     const [, append, kept] = stepsOfPut(put, { ...alone, applied_ms: 3 }, ['n1']);
-    assert.match(append?.text ?? '', /It is alone/);
-    assert.match(kept?.text ?? '', /^n1 has it on disk\. That is 1 of 1/);
+    assert.match(append?.text ?? '', /no other voters/);
+    assert.match(kept?.text ?? '', /^n1 has the entry on disk\. That is 1 of 1/);
   });
 });

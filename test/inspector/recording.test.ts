@@ -103,9 +103,9 @@ describe('what is missing', () => {
     recording.skip(3);
     assert.deepEqual(recording.missing, { untold: 5, lost: 2, skipped: 3, forgotten: 0 });
     assert.deepEqual(missingTexts(recording.missing), [
-      '5 messages not shown: more came than can be reported',
-      '3 reports not sent here: this page was too slow',
-      '2 reports lost on the way',
+      '5 messages skipped (rate limit)',
+      '3 reports skipped (browser too slow)',
+      '2 reports lost in transit',
     ]);
   });
 
@@ -188,11 +188,11 @@ test('a line of a file that is no frame is refused with its number and why', () 
   const line = JSON.stringify(frame('n1', 1, 1_000, []));
   assert.equal(readRecordedLine(line, 1).member, 'n1');
   for (const [text, why] of [
-    ['{"number":', /line 7 is no recorded frame: "\{"number":" is not JSON/],
-    ['[]', /line 7 .* names no member/],
-    ['5', /line 7 .* no object/],
-    ['{"member":"n1"}', /line 7 .* no time or no number/],
-    ['{"member":"n1","at_ms":1,"number":1}', /line 7 .* no list of events/],
+    ['{"number":', /line 7 is not JSON: "\{"number":"/],
+    ['[]', /line 7 has no "member"/],
+    ['5', /line 7 is not an object/],
+    ['{"member":"n1"}', /line 7 has no "at_ms" or no "number"/],
+    ['{"member":"n1","at_ms":1,"number":1}', /line 7 has no "events" array/],
   ] as const) {
     assert.throws(() => readRecordedLine(text, 7), why);
   }

@@ -36,7 +36,7 @@ test('it examines one at a time, only while a page is open, and goes on after a 
   for (const anybody of [true, false, true]) examiner.setWatched(anybody);
   assert.equal(begun.length, 1);
   await finish(Promise.reject(new Error('torn')));
-  assert.deepEqual([sent[0]?.diagnosis, sent[0]?.error, pauses.size], [null, 'the examination failed: torn', 1]);
+  assert.deepEqual([sent[0]?.diagnosis, sent[0]?.error, pauses.size], [null, 'the health check failed: torn', 1]);
   for (const run of pauses) run();
   examiner.setWatched(false);
   await finish(examined({}));
@@ -97,7 +97,7 @@ test('what the page may not do is part of the one verdict, and is not taken for 
   const denied: Seen = { ages: [], feed: 'silent', trouble: { text: 'denied', remedy: 'allow it' } };
   const { state, verdict, obstacle } = healthAt({}, denied);
   assert.deepEqual([state, obstacle?.evidence, obstacle?.remedy], ['warning', ['denied'], ['allow it']]);
-  assert.match(verdict, /serves, but this page may not inspect/);
+  assert.match(verdict, /is up\. The inspector has no permission to inspect/);
   assert.equal(healthAt({ down: ['n1', 'n2'], top: { has_read: false } }, denied).state, 'down');
   const unexamined = { down: ['n1', 'n2', 'n3'], top: { has_read: false, denied: ['publish to q.x'] } };
   assert.equal(healthAt(unexamined, {}).state, 'unknown');

@@ -80,11 +80,11 @@ function Panel({ title, command, prefix = '', children }: PanelProps) {
       </div>
       {failure !== undefined && (
         <p className="trouble" role="alert">
-          {result !== undefined && 'These figures are not current: '}
+          {result !== undefined && 'These figures are stale: '}
           {failure.error}
         </p>
       )}
-      {(result ?? failure) === undefined && <p className="hint">Reading …</p>}
+      {(result ?? failure) === undefined && <p className="hint">Loading…</p>}
       {result?.tables.map((table, i) => table.rows.length > 0 && <Table key={i} {...table} />)}
       {result?.notes.map((note, i) => (
         <p key={i} className="hint">

@@ -26,14 +26,14 @@ export function Confirm({ path, seen, to, written, closed }: Props) {
   }, []);
   const { write, isBusy, conflict, failure } = useWrite(({ revision }) => {
     dialog.current?.close();
-    written(to === undefined ? `Deleted at revision ${revision}.` : `Put revision ${to} back as revision ${revision}.`);
+    written(to === undefined ? `Deleted at revision ${revision}.` : `Restored revision ${to} as revision ${revision}.`);
   });
   // A key that was registered again has a live lease, which it must not lose.
   const withoutLease = failure?.code === 'NotFound' && !failure.error.includes('registered again');
   const [title, action] =
     to === undefined
       ? ['Delete this key?', 'Delete']
-      : [`Put revision ${to} back?`, withoutLease ? 'Put it back without a lease' : 'Put it back'];
+      : [`Restore revision ${to}?`, withoutLease ? 'Restore without a lease' : 'Restore'];
   const confirm = (): void =>
     to === undefined ? write('delete', { key: path, seen }) : write('undo', { key: path, seen, to, withoutLease });
   return (
@@ -43,22 +43,26 @@ export function Confirm({ path, seen, to, written, closed }: Props) {
         <code>{shortPath(path, 200)}</code>
         <p className="hint">
           {to === undefined
-            ? 'You can put it back from its history until the next compaction.'
-            : 'This writes a new revision with the value and lease of that time. What changes:'}
+            ? 'You can restore it from its history until the next compaction.'
+            : 'This writes a new revision with the old value and lease. The changes:'}
         </p>
         {to !== undefined && <Difference path={path} from={seen} to={to} />}
         <Problem
-          text={withoutLease ? 'Its lease has ended. Without one, the key stays until it is deleted.' : failure?.error}
+          text={
+            withoutLease
+              ? 'The lease has expired or was revoked. Without a lease, the key stays until it is deleted.'
+              : failure?.error
+          }
         />
         <Problem
-          text={conflict && 'Nothing was written: the key was changed meanwhile. Close this and look at it again.'}
+          text={conflict && 'Nothing was written: someone else changed the key. Close this dialog to see the change.'}
         />
       </div>
       <form method="dialog">
         <button type="submit">{conflict === undefined ? 'Cancel' : 'Close'}</button>
         {conflict === undefined && (
           <button type="button" className={to === undefined ? 'danger' : 'strong'} onClick={confirm}>
-            {isBusy ? 'Writing …' : action}
+            {isBusy ? 'Writing…' : action}
           </button>
         )}
       </form>

@@ -71,11 +71,11 @@ export function Editor({ draft, change, close, children }: Props) {
       <div className="bar">
         {conflict === undefined || seen === 0 ? (
           <button type="submit" className="strong" title="Ctrl+Enter">
-            {isBusy ? 'Saving …' : 'Save'}
+            {isBusy ? 'Saving…' : 'Save'}
           </button>
         ) : (
           <button key="overwrite" type="button" className="danger" onClick={() => save(conflict.revision)}>
-            {conflict.revision === 0 ? 'Create it again, without a lease' : `Overwrite revision ${conflict.revision}`}
+            {conflict.revision === 0 ? 'Recreate without a lease' : `Overwrite revision ${conflict.revision}`}
           </button>
         )}
         <button type="button" onClick={() => close()}>
@@ -99,7 +99,7 @@ function Sources({
   };
   const load = async (file: File): Promise<Editable> => {
     if (file.size <= file_bytes_max) return editableOf(new Uint8Array(await file.arrayBuffer()));
-    throw new Error(`${file.name} has ${sizeText(file.size)}; no cluster takes over ${sizeText(file_bytes_max)}.`);
+    throw new Error(`${file.name} is too large: ${sizeText(file.size)} (limit ${sizeText(file_bytes_max)}).`);
   };
   return (
     <div className="bar">
@@ -125,11 +125,13 @@ function remarkOn({ value, wasJson, isChanged }: Draft): string {
   if (value.format === 'hex') return '';
   if (value.format === 'bytes') {
     const size = sizeText(value.bytes.length);
-    return isChanged ? `${size} are loaded.` : `${size} are too much to type in: download, change and load the file.`;
+    return isChanged
+      ? `Loaded ${size}.`
+      : `Too large to edit here (${size}). Download the value, edit it, and load the file.`;
   }
   const error = wasJson ? jsonError(value.text.replaceAll('‹CR›', ' ')) : undefined;
   return [
-    error === undefined ? '' : `⚠ This is no longer JSON: ${error}.`,
+    error === undefined ? '' : `⚠ Invalid JSON: ${error}.`,
     { lf: '', crlf: 'Lines are saved with CRLF.', mixed: '‹CR› is saved as a carriage return.' }[value.ends],
     value.bom ? 'The byte order mark is kept.' : '',
   ]
@@ -145,7 +147,7 @@ function Conflict({ seen, conflict: { key, revision } }: { readonly seen: number
       </p>
     );
   }
-  if (revision === 0) return <Problem text="Not saved: the key was deleted meanwhile. Your draft is kept." />;
+  if (revision === 0) return <Problem text="Not saved: someone else deleted the key. Your draft is kept." />;
   return (
     <>
       <Problem text={`Not saved: the key was changed at revision ${revision}. Your draft is kept. The other change:`} />

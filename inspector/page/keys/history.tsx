@@ -45,7 +45,7 @@ export function History(props: Props) {
         History
       </h3>
       <UpToField time={page?.request.time} revision={failure ? undefined : page?.revisionThen} jump={jump} />
-      <Problem text={failure && `The history cannot be read: ${failure.error}`} />
+      <Problem text={failure && `Cannot read the history: ${failure.error}`} />
       <ol className="changes">
         {rows.map((row) => {
           const { revision } = row.change;
@@ -71,7 +71,7 @@ export function History(props: Props) {
             Older changes
           </button>
         )}
-        {page !== undefined && changes.length === 0 && 'No change of this key is recorded. '}
+        {page !== undefined && changes.length === 0 && 'This key has no recorded changes. '}
         {older === 0 &&
           compactRevision > 0 &&
           `The store was compacted at revision ${compactRevision}: earlier history is gone.`}
@@ -176,7 +176,7 @@ function OpenedChange({
         <span className="space" />
         {putBack !== undefined && value !== null && !isCurrent && (
           <button type="button" className="small" onClick={() => putBack(revision, newest)}>
-            Put this back
+            Restore this revision
           </button>
         )}
       </div>

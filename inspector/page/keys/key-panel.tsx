@@ -62,7 +62,7 @@ function KeyContent({ path, facts, refocus }: ContentProps) {
   return (
     <>
       <div className="bar">
-        {facts.modRevision === 0 ? <p className="space">This key does not exist now.</p> : <Facts {...facts} />}
+        {facts.modRevision === 0 ? <p className="space">This key does not currently exist.</p> : <Facts {...facts} />}
         {editable && seen > 0 && draft === undefined && (
           <span className="bar">
             <button type="button" onClick={() => setDraft(draftOf(path, seen, bytes))}>

@@ -9,7 +9,7 @@ import { NewKey } from './new-key.js';
 import { focusTree } from './tree-keyboard.js';
 import { Tree } from './tree.js';
 
-const verdictLink = <a href="#cluster">See the verdict and the next step</a>;
+const verdictLink = <a href="#cluster">Check the cluster’s health</a>;
 
 export function KeysPage() {
   const reading = usePolling();
@@ -21,7 +21,7 @@ export function KeysPage() {
       {live === undefined || isDenied ? (
         <main>
           <section className="nobody" role="status">
-            <h2>{isDenied ? 'Keys are not shown here' : 'Looking for the cluster …'}</h2>
+            <h2>{isDenied ? 'No access to keys' : 'Connecting to the cluster…'}</h2>
             <p>{failure?.error}</p>
             {failure !== undefined && !isDenied && verdictLink}
           </section>
@@ -38,9 +38,9 @@ export function KeysPage() {
 function KeysHeader({ result: live, failure }: Reading<Live>) {
   const [state, notice] =
     failure !== undefined
-      ? ['○ not current', `Showing what was read last, and trying again: ${failure.error}`]
+      ? ['○ stale', `Showing the last data read, and retrying: ${failure.error}`]
       : live?.stale
-        ? ['○ no leader', 'No leader answers. These keys come from any member, which may be behind.']
+        ? ['○ no leader', 'No leader is reachable. These keys were read from a member that may be behind.']
         : ['● live', ''];
   return (
     <header>
@@ -148,7 +148,7 @@ function Help() {
         <kbd>Enter</kbd> choose
       </p>
       <p>
-        For a deleted key, search for its whole name and press <kbd>Enter</kbd>.
+        For a deleted key, search for its full name and press <kbd>Enter</kbd>.
       </p>
       {!editable && (
         <p>

@@ -104,7 +104,7 @@ function Folder(props: FolderProps) {
     <>
       {failure !== undefined && (
         <Row level={level} className="note">
-          Not current: {failure.error}
+          Stale: {failure.error}
         </Row>
       )}
       {pagers('earlier')}
@@ -155,10 +155,10 @@ function NoKeys({ prefix, level }: Pick<FolderProps, 'prefix' | 'level'>) {
   return (
     <>
       <Row level={level} className="note">
-        No key begins with “{shortPath(prefix, 80)}”.
+        No key starts with “{shortPath(prefix, 80)}”.
       </Row>
       <Row level={level} className="pager" onClick={() => navigate({ key: prefix })}>
-        Look for a deleted key of this name
+        Look for a deleted key with this name
       </Row>
     </>
   );

@@ -64,7 +64,7 @@ export function CopyButton({ label, text }: { readonly label: string; readonly t
   const copy = (): void =>
     void navigator.clipboard.writeText(text).then(
       () => setOutcome('Copied'),
-      () => setOutcome('Not allowed'),
+      () => setOutcome('Copy failed'),
     );
   return (
     isSecureContext && (
@@ -77,7 +77,7 @@ export function CopyButton({ label, text }: { readonly label: string; readonly t
 
 export function Difference({ path, from, to }: { readonly path: string; readonly from: number; readonly to: number }) {
   const { result, failure } = useRead('diff', { key: path, from, to }, 0);
-  if (failure !== undefined) return <Problem text={`The difference cannot be shown: ${failure.error}`} />;
+  if (failure !== undefined) return <Problem text={`Cannot show the diff: ${failure.error}`} />;
   if (result === undefined) return <p className="hint">comparing …</p>;
   return (
     <div className="stored code diff" role="group" aria-label="Difference" tabIndex={0}>
@@ -87,7 +87,7 @@ export function Difference({ path, from, to }: { readonly path: string; readonly
         </div>
       ))}
       {result.omitted > 0 && (
-        <div data-line="heading">… {grouped(result.omitted)} more lines; quoratectl diff prints all.</div>
+        <div data-line="heading">… {grouped(result.omitted)} more lines; run quoratectl diff to see them.</div>
       )}
     </div>
   );

@@ -215,7 +215,7 @@ export const topOf = (value: StateValue | undefined): string => valueText(value)
 /** "tick, if shouldCampaign". */
 export function labelText({ from, guard, events }: EdgeLabel): string {
   const text = eventsText(events);
-  const when = guard === '' ? text || 'at once' : [text, `if ${guard}`].filter((part) => part !== '').join(', ');
+  const when = guard === '' ? text || 'always' : [text, `if ${guard}`].filter((part) => part !== '').join(', ');
   return from === '' ? when : `${from}: ${when}`;
 }
 

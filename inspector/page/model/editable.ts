@@ -27,7 +27,8 @@ export function editableAs(format: 'text' | 'hex', bytes: Uint8Array): Editable 
   const text = bom ? whole.slice(1) : whole;
   if (!text.includes('\r')) return { format, text, bom, ends: 'lf' };
   if (!/\r(?!\n)|(?<!\r)\n/.test(text)) return { format, text: text.replaceAll('\r', ''), bom, ends: 'crlf' };
-  if (text.includes('‹CR›')) return new Error('This text has both carriage returns and the sign ‹CR›: edit it as hex.');
+  if (text.includes('‹CR›'))
+    return new Error('This text has both carriage returns and the literal ‹CR›: edit it as hex.');
   return { format, text: text.replaceAll('\r', '‹CR›'), bom, ends: 'mixed' };
 }
 
@@ -51,6 +52,6 @@ export function bytesOf(editable: Editable): Uint8Array | Error {
 function readHex(text: string): Uint8Array | Error {
   const wrong = text.split(/\s+/).find((word) => word.length % 2 === 1 || /[^\da-f]/i.test(word));
   if (wrong !== undefined)
-    return new Error(`“${wrong.slice(0, 20)}” is not hex: write two digits a byte, such as 0a ff.`);
+    return new Error(`“${wrong.slice(0, 20)}” is not hex: write two digits per byte, such as 0a ff.`);
   return Uint8Array.from(text.match(/\S\S/g) ?? [], (pair) => parseInt(pair, 16));
 }

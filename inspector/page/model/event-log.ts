@@ -71,12 +71,12 @@ const unheard = (): TrackedHistory => ({
 });
 
 const became: Readonly<Record<string, string>> = {
-  follower: 'follows',
-  learner: 'is a learner: it takes entries, and has no vote',
-  preCandidate: 'asks whether others would vote for it (preCandidate)',
-  candidate: 'stands for leader (candidate)',
-  leader: 'leads from now on',
-  removed: 'is not in the membership that it knows',
+  follower: 'became a follower',
+  learner: 'became a learner (no vote)',
+  preCandidate: 'started a pre-vote (preCandidate)',
+  candidate: 'started an election (candidate)',
+  leader: 'became the leader',
+  removed: 'is no longer a member',
 };
 
 export function createEventLog(): EventLog {
@@ -99,7 +99,7 @@ export function createEventLog(): EventLog {
   return {
     add(frame) {
       const history = historyOf(frame.member);
-      if (history.life !== '' && history.life !== frame.life) log(frame.member, 'was started anew', frame.at_ms);
+      if (history.life !== '' && history.life !== frame.life) log(frame.member, 'restarted', frame.at_ms);
       if (history.life !== frame.life) history.raft = new Set();
       history.life = frame.life;
       history.until_ms = Math.max(history.until_ms, frame.at_ms);
@@ -124,7 +124,7 @@ export function createEventLog(): EventLog {
       history.isReporting = isReporting;
       const isRemoved = hasLeft(memberships.at(-1)?.members ?? [], member, history.summaries.at(-1)?.summary.id);
       if (!isFirst && !isRemoved)
-        log(member, isReporting ? 'is heard again' : 'is silent: dead, paused or cut off', at_ms);
+        log(member, isReporting ? 'is reachable again' : 'is unreachable: down, paused or partitioned', at_ms);
       history.until_ms = Math.max(history.until_ms, at_ms);
       // Its next reports will give its role.
       if (!isReporting) history.roles.push({ at_ms, role: isRemoved ? 'removed' : '', term: termOf(history) });
@@ -226,12 +226,12 @@ function addSummary(
   const before = history.summaries.at(-1)?.summary;
   history.summaries.push({ at_ms, summary });
   if (before?.id !== undefined && summary.id !== undefined && before.id !== summary.id) {
-    log(`now reports as ${shortId(summary.id)}, no longer as ${shortId(before.id)}`);
+    log(`changed its member ID from ${shortId(before.id)} to ${shortId(summary.id)}`);
   }
   const last = history.roles.at(-1);
   if (last !== undefined && last.role === summary.role && last.term !== summary.term) {
     history.roles[history.roles.length - 1] = { ...last, term: summary.term };
   }
   if (before === undefined || before.leader === summary.leader || summary.leader === null) return;
-  if (summary.role !== 'leader') log(`hears ${summary.leader} as its leader, term ${summary.term}`);
+  if (summary.role !== 'leader') log(`follows ${summary.leader} in term ${summary.term}`);
 }

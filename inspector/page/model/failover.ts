@@ -12,10 +12,16 @@ export interface Election {
   readonly delay: string;
 }
 
-/** "n1 was elected leader of term 3 in place of n2, 54 ms after the leader was killed." */
+/** "n1 replaced n2 as leader in term 3, 54 ms after the leader was killed." */
 export function electionText({ leader, term, former, delay }: Election): string {
-  const replaced = former === undefined || former === leader ? '' : ` in place of ${former}`;
-  return `${leader} was elected leader of term ${term}${replaced}${delay}.`;
+  const won = former === undefined || former === leader ? 'was elected' : `replaced ${former} as`;
+  return `${leader} ${won} leader in term ${term}${delay}.`;
+}
+
+/** Replaces `electionText` once the winner no longer leads. `current` is the member that does, if any. */
+export function supersededText({ leader, term }: Election, current: string | undefined): string {
+  if (current !== undefined) return `${current} is the leader.`;
+  return `No leader is reachable. The leader of term ${term} was ${leader}.`;
 }
 
 export interface FailoverTimer {
@@ -37,15 +43,15 @@ export function createFailoverTimer(): FailoverTimer {
     ended({ ended, at_ms }, role) {
       if (ended !== KILLED) return undefined;
       if (role === 'leader') start = { at_ms, what: 'the leader was killed' };
-      return 'is killed';
+      return 'was killed';
     },
     step(event) {
       if (event.type !== 'quorate.microstep' || event.event.type !== 'leader.gone') return undefined;
       if (!event.transitions.some(({ source }) => source.endsWith('.following'))) return undefined;
       if (!event.transitions.some(({ targets }) => targets.length > 0)) return undefined;
       const at_ms = Number(event.createdAt);
-      start = since(at_ms) ?? { at_ms, what: 'NATS reported the leader gone' };
-      return "learns from NATS that the leader's connection closed (leader.gone)";
+      start = since(at_ms) ?? { at_ms, what: 'the leader disconnected' };
+      return 'learned from NATS that the leader disconnected (leader.gone)';
     },
     elected(at_ms) {
       const began = since(at_ms);

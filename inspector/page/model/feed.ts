@@ -5,7 +5,7 @@ import type { InspectionFrame } from '../../../common/api/inspection.js';
 export function readMessage(text: string): FeedMessage {
   const message = JSON.parse(text) as FeedMessage | null;
   if (typeof message !== 'object' || message === null || !('kind' in message)) {
-    throw new Error(`a message of the feed is an object with a kind, not ${text.slice(0, 80)}`);
+    throw new Error(`invalid feed message: expected an object with a "kind", got ${text.slice(0, 80)}`);
   }
   return message;
 }
@@ -13,18 +13,19 @@ export function readMessage(text: string): FeedMessage {
 /** Parses one line of a recorded file. An error names the line, counted from 1. */
 export function readRecordedLine(line: string, number: number): InspectionFrame {
   const refuse = (why: string): never => {
-    throw new Error(`line ${number} is no recorded frame: ${why}`);
+    throw new Error(`Invalid recording: line ${number} ${why}`);
   };
   let read: unknown;
   try {
     read = JSON.parse(line);
   } catch {
-    return refuse(`"${line.slice(0, 40)}" is not JSON`);
+    return refuse(`is not JSON: "${line.slice(0, 40)}"`);
   }
   const frame = read as Partial<InspectionFrame> | null;
-  if (typeof frame !== 'object' || frame === null) return refuse('it is no object');
-  if (typeof frame.member !== 'string') return refuse('it names no member');
-  if (typeof frame.at_ms !== 'number' || typeof frame.number !== 'number') return refuse('it has no time or no number');
-  if (!Array.isArray(frame.events)) return refuse('it has no list of events');
+  if (typeof frame !== 'object' || frame === null) return refuse('is not an object');
+  if (typeof frame.member !== 'string') return refuse('has no "member"');
+  if (typeof frame.at_ms !== 'number' || typeof frame.number !== 'number')
+    return refuse('has no "at_ms" or no "number"');
+  if (!Array.isArray(frame.events)) return refuse('has no "events" array');
   return frame as InspectionFrame;
 }

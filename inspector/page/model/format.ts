@@ -31,10 +31,10 @@ export function missingTexts(missing: {
 }): readonly string[] {
   const { untold, lost, skipped, forgotten } = missing;
   return [
-    ...(untold > 0 ? [`${counted(untold, 'message')} not shown: more came than can be reported`] : []),
-    ...(skipped > 0 ? [`${counted(skipped, 'report')} not sent here: this page was too slow`] : []),
-    ...(lost > 0 ? [`${counted(lost, 'report')} lost on the way`] : []),
-    ...(forgotten > 0 ? [`${counted(forgotten, 'old report')} let go of, to stay within memory`] : []),
+    ...(untold > 0 ? [`${counted(untold, 'message')} skipped (rate limit)`] : []),
+    ...(skipped > 0 ? [`${counted(skipped, 'report')} skipped (browser too slow)`] : []),
+    ...(lost > 0 ? [`${counted(lost, 'report')} lost in transit`] : []),
+    ...(forgotten > 0 ? [`${counted(forgotten, 'old report')} discarded (memory limit)`] : []),
   ];
 }
 

@@ -38,7 +38,7 @@ const unknown = (reason: string, remedy?: string): Health => ({
   obstacle: remedy === undefined ? null : obstacleOf(reason, remedy),
 });
 
-const run_doctor = 'if this lasts, run quoratectl doctor with the same connection flags';
+const run_doctor = 'If this persists, run quoratectl doctor with the same connection flags.';
 
 export function healthOf(
   examined: Examined | null,
@@ -48,29 +48,29 @@ export function healthOf(
   trouble?: Trouble,
 ): Health {
   if (freshness.state === 'broken') {
-    const remedy = 'start quorate inspect again; this page connects by itself, and until then shows what it heard last';
-    return unknown('quorate inspect does not answer', remedy);
+    const remedy = 'Restart quorate inspect. This page will reconnect automatically.';
+    return unknown('lost the connection to quorate inspect.', remedy);
   }
-  if (examined === null || freshness.state === 'connecting') return unknown('examining the cluster …');
+  if (examined === null || freshness.state === 'connecting') return unknown('checking the cluster…');
   const { diagnosis, error, isRedacted, at_ms } = examined;
   const age_ms = now_ms - at_ms;
-  if (age_ms > outdated_ms) return unknown(`the last examination was ${Math.round(age_ms / 1000)} s ago`, run_doctor);
+  if (age_ms > outdated_ms) return unknown(`the last health check was ${Math.round(age_ms / 1000)} s ago.`, run_doctor);
   if (diagnosis === null) return unknown(error, run_doctor);
   const obstacle =
     trouble?.remedy === undefined
       ? null
-      : obstacleOf('this page may not inspect its members', trouble.remedy, trouble.text);
+      : obstacleOf('The inspector has no permission to inspect the members.', trouble.remedy, trouble.text);
   const health = { ...diagnosis, state: diagnosis.health, isRedacted, obstacle };
   if (health.state === 'down') {
     const [first] = health.findings;
     // The members report, so it is only the examination that NATS keeps out.
     const isKeptOut =
       first?.kind === 'missing-permission' && health.is_unreached === true && freshness.state === 'live';
-    return isKeptOut ? { ...unknown('NATS does not let this page examine the cluster'), findings: [first] } : health;
+    return isKeptOut ? { ...unknown('NATS permissions block the health check.'), findings: [first] } : health;
   }
   if (obstacle !== null) {
     return health.state === 'healthy'
-      ? { ...health, state: 'warning', verdict: `The cluster serves, but ${obstacle.what}` }
+      ? { ...health, state: 'warning', verdict: `The cluster is up. ${obstacle.what}` }
       : health;
   }
   const voters = membership.filter(({ state }) => state === 'voter');
@@ -80,8 +80,8 @@ export function healthOf(
   // The feed shows a loss seconds before the next examination does. Of an earlier silence the examination knows more.
   const isNew = silent.some((ms) => ms - member_silent_ms < age_ms);
   if (isNew && (health.state === 'healthy' || silent.length * 2 >= voters.length)) {
-    return unknown('a member has fallen silent; examining again …');
+    return unknown('a member stopped reporting. Checking again…');
   }
   const isUnheard = health.state === 'healthy' && freshness.state === 'silent';
-  return isUnheard ? unknown('the members answer, but none reports to this page', run_doctor) : health;
+  return isUnheard ? unknown('the members respond, but send no reports to the inspector.', run_doctor) : health;
 }

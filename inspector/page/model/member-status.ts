@@ -1,4 +1,5 @@
 /** A member's current status: its last reported role, the age of that report, and whether it still holds. */
+import { KILLED } from '../../../common/api/inspection.js';
 import { member_silent_ms } from './freshness.js';
 import { type Member, roleOf } from './member.js';
 
@@ -24,18 +25,20 @@ export function statusOf(name: string, members: ReadonlyMap<string, Member>, age
   }
   const term = termOf(member);
   const successor = role === 'leader' ? successorOf(term, members) : null;
-  const kind = age_ms > member_silent_ms ? 'silent' : successor === null ? 'reporting' : 'outdated';
+  const isSilent = age_ms > member_silent_ms || member.ended === KILLED;
+  const kind = isSilent ? 'silent' : successor === null ? 'reporting' : 'outdated';
   return { kind, role, term, age_ms, successor };
 }
 
-/** "n2 leads term 4", or "n2 led term 4" if that member has fallen silent too. */
-export function successorText(
-  { name, term, isLeader }: NonNullable<MemberStatus['successor']>,
+/** The member that is reporting as leader, and whose term is not known to be over. */
+export function leaderOf(
+  members: ReadonlyMap<string, Member>,
   ages_ms: ReadonlyMap<string, number>,
-): string {
-  const isSilent = (ages_ms.get(name) ?? Infinity) > member_silent_ms;
-  if (isSilent) return `${name} ${isLeader ? 'led' : 'was in'} term ${term}`;
-  return `${name} ${isLeader ? 'leads' : 'is in'} term ${term}`;
+): Member | undefined {
+  return [...members.values()].find(({ name }) => {
+    const { kind, role } = statusOf(name, members, ages_ms.get(name));
+    return kind === 'reporting' && role === 'leader';
+  });
 }
 
 /** Longer than the page's drill that pauses a member. */

@@ -1,7 +1,7 @@
 /** The rows of the membership table: each id's state, with its progress as the leader reports it. */
 import type { MemberSummaryReport } from '../../../common/api/inspection.js';
 import { grouped } from '../../../common/text/amounts.js';
-import { knownMatch, statusOf } from './member-status.js';
+import { knownMatch, leaderOf } from './member-status.js';
 import type { Member } from './member.js';
 import { type ListedMember, shortId } from './membership.js';
 
@@ -16,10 +16,7 @@ export function membershipRows(
   members: ReadonlyMap<string, Member>,
   ages_ms: ReadonlyMap<string, number>,
 ): readonly MembershipRow[] {
-  const leader = [...members.values()].find(({ name }) => {
-    const { kind, role } = statusOf(name, members, ages_ms.get(name));
-    return kind === 'reporting' && role === 'leader';
-  });
+  const leader = leaderOf(members, ages_ms);
   return listed
     .map((member) => rowOf(member, listed, leader?.summary ?? null))
     .sort((a, b) => a.name.localeCompare(b.name, 'en', { numeric: true }));
@@ -37,12 +34,12 @@ function rowOf(
   const match = peer !== undefined && state !== 'voter' ? knownMatch(peer.match) : null;
   const received = match === null ? null : Math.min(match, commit);
   const notes = [
-    leader?.id === id && 'leads',
+    leader?.id === id && 'leader',
     replaces !== undefined && `replaces ${shortId(replaces)}`,
-    successor !== undefined && `is being replaced by ${shortId(successor.id)}`,
-    state === 'unstarted' && 'waits for its node to start',
-    peer?.responsive === false && 'does not answer the leader',
-    peer?.responsive === true && peer.state === 'snapshotting' && 'receives a snapshot',
+    successor !== undefined && `being replaced by ${shortId(successor.id)}`,
+    state === 'unstarted' && 'waiting for its node to start',
+    peer?.responsive === false && 'not responding to the leader',
+    peer?.responsive === true && peer.state === 'snapshotting' && 'receiving a snapshot',
     received !== null && `has ${grouped(received)} of ${grouped(commit)} entries`,
   ];
   return { ...member, progress: received === null ? null : received / commit, note: notes.filter(Boolean).join('; ') };

@@ -48,10 +48,10 @@ export function changesBetween(
 function changeText(before: ListedMember | undefined, { state }: ListedMember): string {
   const wasLearner = before !== undefined && before.state !== 'unstarted';
   return {
-    unstarted: 'was announced',
-    joining: 'joins and catches up',
-    learner: 'joins as a learner',
-    voter: wasLearner ? 'was promoted to voter' : 'has joined and was promoted to voter',
+    unstarted: 'was added',
+    joining: 'joined and is catching up',
+    learner: 'joined as a learner',
+    voter: wasLearner ? 'was promoted to voter' : 'joined and was promoted to voter',
     removed: 'was removed from the cluster',
   }[state];
 }

@@ -29,16 +29,16 @@ export function stepsOfPut(put: PutDone, trace: PutTrace | undefined, voters: re
     {
       name: 'Proposal',
       text:
-        `The put went to ${leader}. One member leads, and only that one takes writes, so that all have them in one ` +
-        `order. This is number ${put.index} in the log.`,
+        `The put went to ${leader}. Only the leader accepts writes, so every member sees them in the same ` +
+        `order. This one is log entry ${put.index}.`,
       after_ms: since(trace?.proposed_ms),
     },
     {
       name: 'Append',
       text:
         voters.length === 1
-          ? `${leader} writes it to the log on its disk. It is alone, so it asks nobody else.`
-          : `${leader} sends it to ${listed(others) || 'the others'}, and writes it to its own disk meanwhile.`,
+          ? `${leader} writes the entry to its log on disk. There are no other voters.`
+          : `${leader} sends the entry to ${listed(others) || 'the followers'} while writing it to its own disk.`,
       after_ms: since(trace?.sent[0]?.at_ms),
     },
     {
@@ -51,17 +51,17 @@ export function stepsOfPut(put: PutDone, trace: PutTrace | undefined, voters: re
     },
     {
       name: 'Commit',
-      text: 'From this moment it counts. It will not be lost if a member dies now: the next leader will have it too.',
+      text: 'The entry is committed. It now survives a crash, because any future leader will have it.',
       after_ms: null,
     },
     {
       name: 'Apply',
-      text: `${leader} changes its data: the key ${put.key} has its new value, at revision ${put.revision}.`,
+      text: `${leader} applies the entry: ${put.key} has its new value at revision ${put.revision}.`,
       after_ms: since(trace?.applied_ms),
     },
     {
-      name: 'Answer',
-      text: `${leader} answers that it is done, ${put.took_ms.toFixed(1)} ms after the put was sent.`,
+      name: 'Response',
+      text: `${leader} responds to the client, ${put.took_ms.toFixed(1)} ms after the put was sent.`,
       after_ms: null,
     },
   ];
@@ -69,8 +69,8 @@ export function stepsOfPut(put: PutDone, trace: PutTrace | undefined, voters: re
 
 function acknowledgedText(members: readonly string[], voters: number): string {
   const needed = majorityOf(voters);
-  if (members.length < needed) return `${needed} of ${voters} members have it on their disks: a majority.`;
+  if (members.length < needed) return `${needed} of ${voters} members have the entry on disk, which is a quorum.`;
   const has = plural(members.length, 'has', 'have');
-  const majority = `${needed} of ${voters}: a majority, and nobody waits for the rest`;
-  return `${listed(members)} ${has} it on disk. That is ${majority}.`;
+  const majority = `${needed} of ${voters}, a quorum, so the leader need not wait for the rest`;
+  return `${listed(members)} ${has} the entry on disk. That is ${majority}.`;
 }

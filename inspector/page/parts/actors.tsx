@@ -22,12 +22,11 @@ export function ActorsPanel({ store, view, names }: Props) {
     member === undefined ? undefined : (member.actors.get(view.selected?.sessionId ?? '') ?? raftOf(member));
   return (
     <section className="panel" aria-label="Actors">
-      <h2>Inside a member</h2>
+      <h2>Actors</h2>
       <p className="hint">
-        A member is made of actors that send each other messages. Choose one to see its chart, what it remembers, and
-        which messages it receives.
+        A member is made of actors that send each other messages. Select one to see its statechart, context and mailbox.
       </p>
-      <div className="tabs" role="group" aria-label="Which member">
+      <div className="tabs" role="group" aria-label="Member">
         {names.map((each) => (
           <button key={each} type="button" aria-pressed={each === name} onClick={() => store.select(each, '')}>
             {each}
@@ -105,15 +104,15 @@ function Details({ member, actor, at_ms }: { readonly member: Member; readonly a
         <ChartView actor={actor} at_ms={at_ms} isLarge />
       </div>
       <div className="details-side">
-        <h3>What it remembers</h3>
-        <p className="hint">Its context, as of the last message that was reported.</p>
+        <h3>Context</h3>
+        <p className="hint">As of the last reported message.</p>
         <div className="context">
           <ContextTree value={actor.context} />
         </div>
-        <h3>Its messages</h3>
+        <h3>Mailbox</h3>
         <p className="hint">
-          All messages are counted, also those not shown one by one.{' '}
-          {busiest > 1 ? `At most ${counted(busiest, 'message')} waited.` : 'No message had to wait.'}
+          The counts include skipped messages.{' '}
+          {busiest > 1 ? `Longest queue: ${counted(busiest, 'message')}.` : 'No message was queued.'}
         </p>
         <Mailbox member={member} actor={actor} at_ms={at_ms} />
       </div>

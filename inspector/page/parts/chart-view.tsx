@@ -30,8 +30,8 @@ interface Lit {
 
 export function ChartView({ actor, at_ms, isLarge = false, unfolded, whenText = timeText }: Props) {
   const drawn = useDrawn(actor.definition, unfolded);
-  if (drawn === undefined) return <p className="quiet">Drawing …</p>;
-  if (drawn === null) return <p className="quiet">This actor is no statechart: it has no states to draw.</p>;
+  if (drawn === undefined) return <p className="quiet">Drawing…</p>;
+  if (drawn === null) return <p className="quiet">This actor has no statechart.</p>;
   const active = activeStates(drawn.chart.root.id, actor.value);
   return (
     <figure className="chart">
@@ -57,7 +57,7 @@ function LastStep({ taken, whenText }: { readonly taken: Taken | undefined; read
   const { source, targets, event, guard } = taken;
   return (
     <span className="last-step" title={`at ${whenText(taken.at_ms)}`}>
-      Last step: {lastOf(source)} → {targets.map(lastOf).join(', ')}, by <span className="code">{event}</span>
+      Last transition: {lastOf(source)} → {targets.map(lastOf).join(', ')} on <span className="code">{event}</span>
       {guard === '' ? '' : ` (${guard})`}
     </span>
   );

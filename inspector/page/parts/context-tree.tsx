@@ -12,7 +12,7 @@ const entries_max = 100;
 export function ContextTree({ value, depth = 0 }: Props) {
   if (typeof value !== 'object' || value === null) return <Leaf value={value} />;
   const entries = Object.entries(value as Readonly<Record<string, unknown>>);
-  if (entries.length === 0) return <span className="quiet">{Array.isArray(value) ? 'empty list' : 'nothing'}</span>;
+  if (entries.length === 0) return <span className="quiet">{Array.isArray(value) ? '[]' : '{}'}</span>;
   return (
     <ul className="values">
       {entries.slice(0, entries_max).map(([key, inner]) => (

@@ -14,25 +14,25 @@ const drills: readonly {
 }[] = [
   {
     drill: 'pause',
-    word: 'Pause 3 s',
+    word: 'Pause',
     for_ms: 3_000,
-    what: 'It stands still, as a process does that hangs, and then goes on',
+    what: 'Freeze the process for 3 seconds',
   },
   {
     drill: 'isolate',
-    word: 'Isolate 5 s',
+    word: 'Isolate',
     for_ms: 5_000,
-    what: 'It can neither send nor receive, as with a cut cable',
+    what: 'Cut this member off from the other members for 5 seconds',
   },
   {
     drill: 'transfer',
-    word: 'Hand over',
+    word: 'Transfer',
     for_ms: 0,
-    what: 'A leader hands its leadership to another member; others do nothing',
+    what: 'Transfer leadership to another member (leader only)',
   },
-  { drill: 'campaign', word: 'Campaign', for_ms: 0, what: 'It stands for leader at once' },
-  { drill: 'stop', word: 'Stop …', for_ms: 0, what: 'It leaves in good order, and its process ends' },
-  { drill: 'kill', word: 'Kill …', for_ms: 0, what: 'Its process ends at once. If it led, NATS tells the others' },
+  { drill: 'campaign', word: 'Campaign', for_ms: 0, what: 'Start an election now (followers only)' },
+  { drill: 'stop', word: 'Stop…', for_ms: 0, what: 'Shut down gracefully' },
+  { drill: 'kill', word: 'Kill…', for_ms: 0, what: 'Exit immediately, as with kill -9' },
 ];
 
 const endsProcess = (drill: Drill): drill is 'stop' | 'kill' => drill === 'stop' || drill === 'kill';
@@ -47,14 +47,14 @@ export function canBeStarted(view: View, name: string): boolean {
 export function StartButton({ store, name }: { readonly store: PageStore; readonly name: string }) {
   const [notice, setNotice] = useState({ text: '', isOk: true });
   const start = async (): Promise<void> => {
-    setNotice({ text: 'starting …', isOk: true });
+    setNotice({ text: 'Starting…', isOk: true });
     const answer = await store.drill(name, 'start', 0);
-    if (!answer.ok) setNotice({ text: `It was not started: ${answer.error}`, isOk: false });
+    if (!answer.ok) setNotice({ text: `Restart failed: ${answer.error}`, isOk: false });
   };
   return (
     <div className="start">
       <button type="button" className="small strong" data-drill="start" onClick={() => void start()}>
-        Start {name} again
+        Restart {name}
       </button>{' '}
       <span className={notice.isOk ? 'hint' : 'hint refused'} role="status">
         {notice.text}
@@ -69,10 +69,10 @@ export function Drills({ store, name }: { readonly store: PageStore; readonly na
   const verb = ending === 'stop' ? 'Stop' : 'Kill';
   const dialog = useRef<HTMLDialogElement>(null);
   const run = (drill: Drill, for_ms: number): void => {
-    setNotice({ text: `${drill}: asked …`, isOk: true });
+    setNotice({ text: `${drill}: requested…`, isOk: true });
     void store.drill(name, drill, for_ms).then((answer) => {
       setNotice({
-        text: answer.ok ? `${drill}: ${answer.said}` : `${drill} was refused: ${answer.error}`,
+        text: answer.ok ? `${drill}: ${answer.said}` : `${drill} failed: ${answer.error}`,
         isOk: answer.ok,
       });
     });
@@ -97,7 +97,7 @@ export function Drills({ store, name }: { readonly store: PageStore; readonly na
         </button>
       ))}
       {notice !== null && (
-        <p className={notice.isOk ? 'drill-said' : 'drill-said refused'} role="status">
+        <p key={notice.text} className={notice.isOk ? 'drill-said' : 'drill-said refused'} role="status">
           {notice.text}
         </p>
       )}
@@ -105,10 +105,10 @@ export function Drills({ store, name }: { readonly store: PageStore; readonly na
         <h3>
           {verb} {name}?
         </h3>
-        <p>Its process ends, and stays down until you start it again. With too few members the cluster stands still.</p>
+        <p>The member stays down until you restart it. Without a quorum, the cluster is unavailable.</p>
         <form method="dialog">
           <button type="submit" autoFocus>
-            Let it run
+            Cancel
           </button>
           <button type="submit" className="danger" onClick={() => run(ending, 0)}>
             {verb} {name}

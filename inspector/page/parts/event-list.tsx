@@ -12,15 +12,13 @@ export function EventList({ store, view }: { readonly store: PageStore; readonly
     .slice(-shown_max)
     .reverse();
   return (
-    <section id="happened" className="panel" aria-label="What happened">
-      <h2>What happened</h2>
+    <section id="happened" className="panel" aria-label="Events">
+      <h2>Events</h2>
       <p className="hint">
-        Elections, leaders, silences and membership changes, the newest first. Press a line to look at that moment.
+        Elections, outages and membership changes, newest first. Click an event to jump to its time.
       </p>
       {entries.length === 0 ? (
-        <p className="quiet">
-          Nothing yet but normal work. Kill a member, or press a drill button, and it will be told here.
-        </p>
+        <p className="quiet">No events yet.</p>
       ) : (
         <ol className="happenings">
           {entries.map(({ at_ms, member, text }, i) => (

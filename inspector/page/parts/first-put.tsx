@@ -66,7 +66,7 @@ function PutWalkthrough({ store, view, names, put }: Props & { readonly put: Put
   const [began_ms] = useState(() => performance.now());
   const trace = useTrace(store, view, put);
   if (trace?.applied_ms == null && performance.now() - began_ms < timeout_ms) {
-    return <p className="quiet">Written. Reading what the members report of it …</p>;
+    return <p className="quiet">Written. Waiting for the members’ reports…</p>;
   }
   const summary = view.members.get(trace?.leader ?? '')?.summary;
   const peers = summary?.peers.filter(({ voter }) => voter).map(({ name }) => name);

@@ -5,7 +5,7 @@ import { linesOf, saveRecording } from '../browser.js';
 import type { PageStore } from '../store.js';
 import type { View } from '../view.js';
 import type { Freshness } from '../model/freshness.js';
-import { agoText, clockText, missingTexts, timeText } from '../model/format.js';
+import { agoText, clockText, timeText } from '../model/format.js';
 import { Names, ThemeButton, Title } from '../title.js';
 import { ElectionLine } from './election.js';
 import { Verdict } from './verdict.js';
@@ -28,7 +28,6 @@ export function Header({ store, view }: Props) {
       </div>
       <Verdict view={view} />
       <ElectionLine store={store} view={view} />
-      <Gaps view={view} />
     </header>
   );
 }
@@ -50,7 +49,7 @@ function Moment({ store, view }: Props) {
         </span>
         {state === 'live' && (
           <button type="button" onClick={() => store.goTo(view.at_ms)}>
-            Pause the view
+            Pause view
           </button>
         )}
       </>
@@ -70,8 +69,8 @@ function Moment({ store, view }: Props) {
 
 /** Says whether the server or the members are silent, and since when. */
 function missingText({ state, since_ms }: Freshness): string {
-  if (state === 'connecting') return 'connecting …';
-  const what = state === 'broken' ? 'no connection' : 'no reports';
+  if (state === 'connecting') return 'connecting…';
+  const what = state === 'broken' ? 'disconnected' : 'no reports';
   return since_ms === null ? `${what} yet` : `${what} since ${clockText(performance.timeOrigin + since_ms)}`;
 }
 
@@ -79,7 +78,7 @@ function Files({ store, view }: Props) {
   const [notice, setNotice] = useState('');
   const open = (file: File | undefined): void => {
     if (file === undefined) return;
-    setNotice(`reading ${file.name} …`);
+    setNotice(`Reading ${file.name}…`);
     store.open(file.name, linesOf(file)).then(
       () => setNotice(''),
       (error: unknown) => setNotice(error instanceof Error ? error.message : String(error)),
@@ -96,7 +95,7 @@ function Files({ store, view }: Props) {
         type="button"
         disabled={view.bytes === 0}
         onClick={() => saveRecording(store)}
-        title="Saves what this page still has as a file, one message a line"
+        title="Download the recorded events as NDJSON"
       >
         Save recording ({sizeText(view.bytes)})
       </button>
@@ -117,17 +116,5 @@ function Files({ store, view }: Props) {
         </button>
       )}
     </>
-  );
-}
-
-function Gaps({ view }: Pick<Props, 'view'>) {
-  const missing = missingTexts(view.missing);
-  if (missing.length === 0) return null;
-  return (
-    <div className="notices" role="status" aria-live="polite">
-      {missing.map((text) => (
-        <span key={text}>{text}</span>
-      ))}
-    </div>
   );
 }

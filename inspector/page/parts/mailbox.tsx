@@ -15,17 +15,17 @@ export function Mailbox({
   readonly at_ms: number;
 }) {
   const boxes = [...actor.boxes.values()].sort((a, b) => b.count - a.count).slice(0, shown_max);
-  if (boxes.length === 0) return <p className="quiet">It has received nothing since this page listens.</p>;
+  if (boxes.length === 0) return <p className="quiet">No messages since this page was opened.</p>;
   return (
     <table className="mail">
       <thead>
         <tr>
           <th scope="col">from</th>
           <th scope="col">message</th>
-          <th scope="col">now</th>
-          <th scope="col">in all</th>
-          <th scope="col" title="The most messages that waited when one of these came">
-            waited
+          <th scope="col">rate</th>
+          <th scope="col">total</th>
+          <th scope="col" title="The longest queue when such a message arrived">
+            max queue
           </th>
         </tr>
       </thead>

@@ -1,9 +1,9 @@
-/** A member's card: its role and the age of that report, its numbers, its drills and its chart. */
+/** A member's card: its role and the age of that report, its drills, its chart and its numbers. */
 import type { MemberSummaryReport } from '../../../common/api/inspection.js';
 import { grouped, sizeText } from '../../../common/text/amounts.js';
 import type { PageStore } from '../store.js';
 import { type Member, raftOf } from '../model/member.js';
-import { knownMatch, type MemberStatus, statusOf, successorText } from '../model/member-status.js';
+import { knownMatch, type MemberStatus, statusOf } from '../model/member-status.js';
 import { shortId } from '../model/membership.js';
 import { agoText, timeText } from '../model/format.js';
 import type { View } from '../view.js';
@@ -31,7 +31,7 @@ export function MemberCard({ store, view, name }: Props) {
       <h3>
         <span className="name">{name}</span>
         {id !== undefined && (
-          <span className="term" title={`Member id ${id}`}>
+          <span className="term" title={`Member ID ${id}`}>
             {shortId(id)}
           </span>
         )}
@@ -39,19 +39,12 @@ export function MemberCard({ store, view, name }: Props) {
         <span className="space" />
         {status.term > 0 && <span className="term">term {status.term}</span>}
       </h3>
-      <p className="last-heard">{lastReportText(status, view)}</p>
-      {member?.summary && <Numbers summary={member.summary} />}
+      <p className="last-heard">{lastReportText(status)}</p>
       <Controls store={store} view={view} name={name} />
-      {member !== undefined && raft !== undefined ? (
-        <>
-          <ChartView actor={raft} at_ms={view.at_ms} unfolded={status.role} />
-          <Trail member={member} />
-        </>
-      ) : (
-        <p className="quiet">
-          {member === undefined ? 'It has reported nothing yet.' : 'It has not begun its Raft protocol yet.'}
-        </p>
-      )}
+      {raft !== undefined && <ChartView actor={raft} at_ms={view.at_ms} unfolded={status.role} />}
+      {member?.summary && <Numbers summary={member.summary} />}
+      {member !== undefined &&
+        (raft === undefined ? <p className="quiet">Raft has not started yet.</p> : <Trail member={member} />)}
       {member?.summary && <Progress summary={member.summary} />}
     </article>
   );
@@ -70,28 +63,30 @@ function Badge({ status }: { readonly status: MemberStatus }) {
   const { kind, role } = status;
   return (
     <span className="badge" data-role={roleShown(status)}>
-      {kind === 'reporting' ? role || 'starting' : kind === 'outdated' ? <s>{role}</s> : kind}
+      {kind === 'reporting' ? role || 'starting' : kind === 'outdated' ? <s>{role}</s> : 'unreachable'}
     </span>
   );
 }
 
-/** A report younger than this is shown as "now". */
+/** A report younger than this is shown as "Connected". */
 const now_ms = 700;
 
 /** Describes the member's last report and its age. */
-function lastReportText({ kind, role, age_ms, successor }: MemberStatus, view: View): string {
-  if (kind === 'unheard') return 'Not heard yet.';
-  const heard = age_ms < now_ms ? 'Reports now' : `Last heard ${agoText(age_ms)}`;
-  const as = age_ms < now_ms || role === '' ? '' : `, as ${role}`;
-  const after = successor === null ? '' : `; ${successorText(successor, view.ages_ms)}`;
-  return `${heard}${as}${after}.`;
+function lastReportText({ kind, role, age_ms, successor }: MemberStatus): string {
+  if (kind === 'unheard') return 'No reports yet';
+  const isConnected = kind !== 'silent' && age_ms < now_ms;
+  const seen = isConnected ? 'Connected' : `Last seen ${agoText(age_ms)}`;
+  const as = isConnected || role === '' ? '' : ` as ${role}`;
+  const after =
+    successor === null ? '' : `; ${successor.name} ${successor.isLeader ? 'won' : 'reached'} term ${successor.term}`;
+  return `${seen}${as}${after}`;
 }
 
 /** The path it has taken through the chart. */
 function Trail({ member }: { readonly member: Member }) {
   return (
     <p className="trail" data-trail={member.trail.map(({ state }) => state).join(' ')}>
-      <span className="quiet">Has been </span>
+      <span className="quiet">Roles: </span>
       {member.trail.slice(-6).map(({ state, at_ms }, i) => (
         <span key={at_ms + state}>
           {i > 0 && <span aria-label="then"> → </span>}
@@ -106,14 +101,14 @@ function Trail({ member }: { readonly member: Member }) {
 
 function Numbers({ summary }: { readonly summary: MemberSummaryReport }) {
   const facts: readonly (readonly [string, string, string])[] = [
-    ['leader', summary.leader ?? 'none', 'Which member it takes for the leader'],
-    ['vote', summary.vote ?? 'none', 'For which member it voted in this term'],
-    ['commit', grouped(summary.commit), 'The last entry of its log that it knows to be safe on a majority'],
-    ['applied', grouped(summary.applied), 'The last entry that its data shows'],
-    ['log end', grouped(summary.last), 'The last entry in its log, safe or not'],
-    ['revision', grouped(summary.revision), 'How often the data has been written'],
-    ['data', sizeText(summary.db_size), 'Size of the database'],
-    ['requests', grouped(summary.requests), 'Requests that came to it since it is inspected'],
+    ['leader', summary.leader ?? 'none', 'The leader that this member knows'],
+    ['vote', summary.vote ?? 'none', 'The member that it voted for in this term'],
+    ['commit', grouped(summary.commit), 'Commit index: the last entry known to be stored on a quorum'],
+    ['applied', grouped(summary.applied), 'Applied index: the last entry applied to the store'],
+    ['last index', grouped(summary.last), 'The last entry in the log, committed or not'],
+    ['revision', grouped(summary.revision), 'The store’s current revision'],
+    ['db size', sizeText(summary.db_size), 'Size of the database'],
+    ['requests', grouped(summary.requests), 'Requests received since the inspection began'],
   ];
   return (
     <dl className="facts">
@@ -128,8 +123,8 @@ function Numbers({ summary }: { readonly summary: MemberSummaryReport }) {
 }
 
 function lagText(confirmed: number | null, last: number): string {
-  if (confirmed === null) return 'not known';
-  return confirmed >= last ? 'has all' : `${grouped(last - confirmed)} behind`;
+  if (confirmed === null) return 'unknown';
+  return confirmed >= last ? 'up to date' : `${grouped(last - confirmed)} behind`;
 }
 
 /** Each follower's progress, as the leader knows it. */
@@ -137,7 +132,7 @@ function Progress({ summary }: { readonly summary: MemberSummaryReport }) {
   if (summary.peers.length === 0) return null;
   return (
     <table className="progress">
-      <caption>How far the others are, as this leader knows</caption>
+      <caption>Replication progress</caption>
       <tbody>
         {summary.peers.map(({ id, name, state, match, voter }) => {
           const confirmed = knownMatch(match);
@@ -158,7 +153,7 @@ function Progress({ summary }: { readonly summary: MemberSummaryReport }) {
               <td>{lagText(confirmed, summary.last)}</td>
               <td className="quiet">
                 {state}
-                {voter ? '' : ', no vote'}
+                {voter ? '' : ', learner'}
               </td>
             </tr>
           );

@@ -1,14 +1,15 @@
 /** The table of the cluster's members by id: voters, learners with their progress, and those that have left. */
+import { counted } from '../../../common/text/amounts.js';
 import { membershipRows } from '../model/membership-rows.js';
 import { labelOf, type ListedMember } from '../model/membership.js';
 import type { View } from '../view.js';
 
 /** Each state has the colour of a Raft role. */
 const states: Readonly<Record<ListedMember['state'], { readonly role: string; readonly meaning: string }>> = {
-  voter: { role: 'follower', meaning: 'Counts in elections and commits' },
+  voter: { role: 'follower', meaning: 'Counts towards the quorum' },
   joining: { role: 'learner', meaning: 'Becomes a voter once it has caught up' },
   learner: { role: 'learner', meaning: 'Receives the log, and has no vote until it is promoted' },
-  unstarted: { role: '', meaning: 'Announced by member add or member replace' },
+  unstarted: { role: '', meaning: 'Added by member add or member replace; its node has not started yet' },
   removed: { role: 'removed', meaning: 'This id is never used again' },
 };
 
@@ -21,9 +22,7 @@ export function MembershipPanel({ view }: { readonly view: View }) {
       <h2>Membership</h2>
       <table className="progress">
         <caption>
-          {voters === 1
-            ? 'One voter, which decides alone'
-            : `${voters} voters, of which ${Math.floor(voters / 2) + 1} are a majority`}
+          {counted(voters, 'voter')}; the quorum is {Math.floor(voters / 2) + 1}
         </caption>
         <tbody>
           {rows.map((row) => (

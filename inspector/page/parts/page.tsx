@@ -22,6 +22,8 @@ export function Page({ store }: { readonly store: PageStore }) {
   const current = names.filter((name) => !hasLeft(view.membership, name));
   const isEmpty = view.bytes === 0;
   const [opened, open] = useState<Message | null>(null);
+  const put = view.file === null && <FirstPut key="put" store={store} view={view} names={current} />;
+  const cards = <Cards key="cards" store={store} view={view} names={current} />;
   return (
     <div
       className="cluster-view"
@@ -38,8 +40,8 @@ export function Page({ store }: { readonly store: PageStore }) {
             </>
           ) : (
             <>
-              {view.file === null && <FirstPut store={store} view={view} names={current} />}
-              <Cards store={store} view={view} names={current} />
+              {/* The election's line takes the height that the put had above the charts. */}
+              {view.election === undefined ? [put, cards] : [cards, put]}
               <MembershipPanel view={view} />
               <Replicas view={view} />
               <Lazy>
@@ -54,7 +56,7 @@ export function Page({ store }: { readonly store: PageStore }) {
             </>
           )}
           <a className="hint licences" href="LICENSES.md" target="_blank">
-            Licences of the libraries in this page
+            Third-party licences
           </a>
         </main>
         {opened !== null && <OpenedMessage key={opened.key} message={opened} close={() => open(null)} />}
@@ -79,8 +81,8 @@ function Cards({ store, view, names }: CardsProps) {
         ))}
       </div>
       <p className="hint">
-        The members, each with the chart of its Raft protocol as it runs: the lit state is where it is now, a lit arrow
-        was just taken. Point at an arrow to read what takes it. “Inside a member” has the states of all roles.
+        Each card shows a member’s Raft statechart, with its current state and latest transitions highlighted. Hover
+        over an arrow to see its events and guards. The full chart is under “Actors”.
       </p>
     </section>
   );
@@ -101,8 +103,8 @@ function namesOf(view: View): readonly string[] {
 function Nobody() {
   return (
     <section className="nobody quiet" aria-label="Nothing to show yet">
-      <p>The members appear here as soon as they report to this page.</p>
-      <p>To look at something that was recorded, press “Open a recording” above.</p>
+      <p>No member has reported yet.</p>
+      <p>To view a saved session, click “Open a recording”.</p>
     </section>
   );
 }

@@ -87,13 +87,13 @@ const unreached = 'not reached';
 function followerState(name: string, step: number, { sent, kept }: PutTrace, enough: readonly string[]): string {
   if (step < append) return '';
   if (!sent.some(({ member }) => member === name)) return unreached;
-  if (step === append) return 'receives it';
-  if (enough.includes(name)) return 'has it on disk';
-  return kept.some(({ member }) => member === name) ? 'was slower' : 'no answer yet';
+  if (step === append) return 'receiving';
+  if (enough.includes(name)) return 'on disk';
+  return kept.some(({ member }) => member === name) ? 'was slower' : 'no response yet';
 }
 
 function leaderState(step: number, index: number): string {
-  if (step >= apply) return 'has applied it';
+  if (step >= apply) return 'applied';
   return step === commit ? 'committed' : `entry ${index}`;
 }
 

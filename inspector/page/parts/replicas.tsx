@@ -16,7 +16,7 @@ export function Replicas({ view: { replicas, isLive } }: { readonly view: View }
         ))}
       </div>
       <p className="hint">
-        The replicas that have answered since this page was opened. A silent replica may still serve its own site.
+        Replicas seen since this page was opened. An unreachable replica may still be serving its own site.
       </p>
     </section>
   );
@@ -33,7 +33,7 @@ function ReplicaCard({ replica, definition }: { readonly replica: ReplicaShown; 
       <h3>
         <span className="name">{name}</span>
         <span className="term">replica</span>
-        <span className="badge">{isSilent ? 'silent' : label}</span>
+        <span className="badge">{isSilent ? 'unreachable' : label}</span>
       </h3>
       <p className="last-heard">{note}</p>
       <dl className="facts">

@@ -26,20 +26,20 @@ export function Controls({ filter, setFilter, names }: ControlsProps) {
             })
           }
         >
-          <option value="between">the members</option>
+          <option value="between">members</option>
           {names.map((name) => (
             <option key={name} value={`inside ${name}`}>
-              the actors of {name}
+              actors of {name}
             </option>
           ))}
           <option value="all">all members and actors</option>
         </select>
       </label>
       <label>
-        Only{' '}
+        Filter{' '}
         <input
           type="search"
-          placeholder="a part of a name"
+          placeholder="name contains"
           value={filter.words}
           onChange={({ target }) => setFilter({ ...filter, words: target.value })}
         />
@@ -69,24 +69,22 @@ export function Following({ recording, at_ms, nameOf, followed, follow }: Follow
   if (followed !== null) {
     return (
       <>
-        <span>
-          One put, from its proposal until it was applied: {Math.round(followed.until_ms - followed.from_ms)} ms.
-        </span>
+        <span>One put, from proposal to apply: {Math.round(followed.until_ms - followed.from_ms)} ms.</span>
         <button type="button" className="strong" onClick={() => follow(null)}>
-          Show all messages again
+          Show all messages
         </button>
       </>
     );
   }
   const begin = (): void => {
     const put = lastPut(recording.newestFirst(at_ms), nameOf);
-    setNotice(put === undefined ? 'No put was reported whole lately. Press “Put a key and follow it” at the top.' : '');
+    setNotice(put === undefined ? 'No recent put was fully recorded. Click “Put a key and follow it” first.' : '');
     if (put !== undefined) follow(put);
   };
   return (
     <>
       <button type="button" onClick={begin} data-follow="put">
-        Show the last put alone
+        Trace the last put
       </button>
       {notice !== '' && <span role="status">{notice}</span>}
     </>

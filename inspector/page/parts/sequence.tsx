@@ -32,9 +32,9 @@ export function SequencePanel({ store, view, names, opened, open }: Props) {
   const { messages, isCut } = useMessages(store, view, filter, paused_ms, followed);
   return (
     <section className={filter.scope.kind === 'all' ? 'panel wide' : 'panel'} aria-label="Sequence of messages">
-      <h2>Messages, one after the other</h2>
+      <h2>Messages</h2>
       <p className="hint">
-        Each arrow is a message from one column to another; the newest is at the bottom. Press one to read it.
+        Each arrow is a message, and the newest is at the bottom. Click an arrow to see its fields.
       </p>
       <Controls filter={filter} setFilter={setFilter} names={names} />
       <div className="controls">
@@ -44,7 +44,7 @@ export function SequencePanel({ store, view, names, opened, open }: Props) {
             aria-pressed={paused_ms !== null}
             onClick={() => pauseAt(paused_ms === null ? view.at_ms : null)}
           >
-            {paused_ms === null ? 'Pause' : 'Go on'}
+            {paused_ms === null ? 'Pause' : 'Resume'}
           </button>
         )}
         <Following
@@ -61,11 +61,9 @@ export function SequencePanel({ store, view, names, opened, open }: Props) {
       <Scroll stick={messages.at(-1)?.key ?? ''} isStill={followed !== null}>
         {(width) => (
           <>
-            {isCut && followed === null && <p className="quiet">Older messages are not drawn.</p>}
+            {isCut && followed === null && <p className="quiet">Older messages are not shown.</p>}
             {messages.length === 0 ? (
-              <p className="quiet">
-                No such message was reported in these seconds. Choose other columns, or show ticks and heartbeats too.
-              </p>
+              <p className="quiet">No recent messages match. Change the filter, or include ticks and heartbeats.</p>
             ) : (
               <SequencePicture
                 messages={messages}

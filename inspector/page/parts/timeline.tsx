@@ -5,7 +5,7 @@ import { hasSpaceForGraphs } from '../browser.js';
 import type { PageStore } from '../store.js';
 import type { View } from '../view.js';
 import { bandsOf, type Curve, type Graph, graphsOf, positionOf, type Stretch } from '../model/curves.js';
-import { agoText, rateText, timeText } from '../model/format.js';
+import { agoText, missingTexts, rateText, timeText } from '../model/format.js';
 
 interface Props {
   readonly store: PageStore;
@@ -18,7 +18,7 @@ const width = 1000;
 const graph_height = 46;
 const stretches_ms = [15_000, 60_000, 300_000, Infinity] as const;
 const stretchName = (ms: number): string =>
-  ms === Infinity ? 'everything' : ms < 60_000 ? `${ms / 1000} s` : `${ms / 60_000} min`;
+  ms === Infinity ? 'all' : ms < 60_000 ? `${ms / 1000} s` : `${ms / 60_000} min`;
 
 export function Timeline({ store, view, names }: Props) {
   const [length_ms, setLength] = useState<number>(60_000);
@@ -33,11 +33,9 @@ export function Timeline({ store, view, names }: Props) {
     <footer className={isFolded ? 'timeline folded' : 'timeline'} aria-label="Timeline">
       <div className="timeline-head">
         <h2>Timeline</h2>
-        <span className="hint">
-          Drag the handle, or use the arrow keys, to see an earlier moment; End brings you back to now.
-        </span>
+        <span className="hint">Drag or use the arrow keys to go back in time. Press End to return to live.</span>
         <span className="space" />
-        <span className="tabs" role="group" aria-label="How much time is shown">
+        <span className="tabs" role="group" aria-label="Time range">
           {stretches_ms.map((ms) => (
             <button
               key={ms}
@@ -64,7 +62,8 @@ export function Timeline({ store, view, names }: Props) {
       </div>
       <div className="ends">
         <span>{timeText(stretch.from_ms)}</span>
-        {!view.isLive && <span>{`looking at ${timeText(view.at_ms)}, ${pastText(view)}`}</span>}
+        {!view.isLive && <span>{`viewing ${timeText(view.at_ms)}, ${pastText(view)}`}</span>}
+        <span className="gaps">{missingTexts(view.missing).join(' · ')}</span>
         <span>
           {view.isLive && <b>{view.freshness.state === 'live' ? 'now' : 'last report'}, </b>}
           {timeText(stretch.to_ms)}
@@ -95,7 +94,7 @@ function Handle({
   return (
     <input
       type="range"
-      aria-label="Moment that is shown"
+      aria-label="Time shown"
       aria-valuetext={view.isLive ? 'now' : agoText(view.span.to_ms - view.at_ms)}
       min={Math.floor(stretch.from_ms)}
       max={Math.ceil(stretch.to_ms)}
@@ -148,9 +147,9 @@ function Roles({
             className="band"
             data-role={role === '' ? 'silent' : role}
             style={{ left: `${from * 100}%`, width: `max(3px, ${(to - from) * 100}%)` }}
-            title={`${name}: ${role === '' ? 'silent' : role}, term ${term}, since ${timeText(at_ms)}`}
+            title={`${name}: ${role || 'no reports'}, term ${term}, since ${timeText(at_ms)}`}
           >
-            {to - from > 0.06 && (role === 'leader' ? `leader, term ${term}` : role === '' ? 'silent' : role)}
+            {to - from > 0.06 && (role === 'leader' ? `leader, term ${term}` : role || 'no reports')}
           </span>
         ))}
       </div>
@@ -161,21 +160,21 @@ function Roles({
 function Graphs({ graphs }: { readonly graphs: ReturnType<typeof graphsOf> }) {
   return (
     <>
-      <GraphLane name="commit index" why="How far the log is safe" graph={graphs.commit} format={grouped} />
+      <GraphLane name="commit index" why="Highest committed log index" graph={graphs.commit} format={grouped} />
       <GraphLane
         name="lag"
-        why="Entries that a follower has not confirmed to its leader"
+        why="Entries that a follower has not acknowledged yet"
         graph={graphs.lag}
         format={(value) => grouped(value)}
       />
-      <GraphLane name="requests" why="Answered in a second, by each member" graph={graphs.requests} format={rateText} />
+      <GraphLane name="requests" why="Requests per second at each member" graph={graphs.requests} format={rateText} />
     </>
   );
 }
 
 /** A file has an end, but no live view. */
 const pastText = ({ file, span, at_ms }: View): string =>
-  file === null ? agoText(span.to_ms - at_ms) : agoText(span.to_ms - at_ms).replace('ago', 'before its end');
+  file === null ? agoText(span.to_ms - at_ms) : agoText(span.to_ms - at_ms).replace('ago', 'before the end');
 
 interface GraphProps {
   readonly name: string;

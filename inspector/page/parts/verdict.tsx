@@ -1,32 +1,33 @@
-/** The banner with the verdict of `quoratectl doctor`. It opens by itself unless the cluster serves. */
+/** The banner with the verdict of `quoratectl doctor` and its first step. The full findings open on request. */
 import { useEffect, useState } from 'react';
 import type { Finding } from '../../../server/doctor/rules/examination.js';
 import { call } from '../keys/live.js';
 import type { Health } from '../model/health.js';
 import type { View } from '../view.js';
 
-export function Verdict({ view: { file, isLive, health } }: { readonly view: View }) {
-  // The user's choice holds only for the troubles that it was made at.
-  const [choice, choose] = useState({ troubles: '', isOpen: false });
-  if (file !== null) return <NoVerdict text="A recording has no verdict." />;
-  if (!isLive) return <NoVerdict text="This is an earlier moment. Go back to live for the verdict." />;
-  const troubles = [...health.findings, health.obstacle].flatMap((finding) => finding?.kind ?? []).join();
-  if (health.state === 'unknown' && troubles === '') return <NoVerdict text={health.verdict} />;
-  // While the cluster serves, the findings would push the members off a laptop's screen.
-  const isUrgent = troubles !== '' && (health.state !== 'warning' || health.obstacle !== null);
-  if (choice.troubles !== troubles) choose({ troubles, isOpen: isUrgent });
-  const { isOpen } = choice;
+export function Verdict({ view: { file, isLive, health, bytes } }: { readonly view: View }) {
+  const [choice, choose] = useState<boolean>();
+  if (file !== null) return <NoVerdict text="Recordings do not include health checks." />;
+  if (!isLive) return <NoVerdict text="You are viewing the past. Go back to live to see the cluster’s health." />;
+  const first = health.findings[0] ?? health.obstacle;
+  if (health.state === 'unknown' && first === null) return <NoVerdict text={health.verdict} />;
+  // The findings would push the charts off the screen, so they open by themselves only to say why no chart is current.
+  const isBlind = first !== null && (bytes === 0 || (health.obstacle !== null && first !== health.obstacle));
+  const isOpen = choice ?? isBlind;
+  const isUrgent = health.state !== 'warning' || first === health.obstacle;
+  const next = isUrgent && !isOpen ? first?.remedy[0] : undefined;
   return (
     <details className="verdict" data-verdict={health.state} open={isOpen}>
       <summary
         className="verdict-line"
         onClick={(event) => {
           event.preventDefault();
-          choose({ troubles, isOpen: !isOpen });
+          choose(!isOpen);
         }}
       >
         <b aria-live="polite">{health.verdict}</b>{' '}
-        <span className="hint">{isOpen ? 'Hide' : troubles === '' ? 'Details' : 'Next step and evidence'}</span>
+        {next !== undefined && <span className="next-step">Next&nbsp;step: {next} </span>}
+        <span className="hint">{isOpen ? 'Hide details' : 'Details'}</span>
       </summary>
       {isOpen && <Findings health={health} />}
     </details>
@@ -58,13 +59,12 @@ function Findings({ health: { findings, obstacle, facts, logged = [], isRedacted
     <div className="findings" role="group" aria-label="Findings" tabIndex={0}>
       {shown.map(({ kind, what, evidence, remedy }, i) => (
         <article key={i} className="panel" data-finding={kind}>
-          {i === 0 && isRedacted && what !== findings[0]?.what && <h3>{what}</h3>}
-          {i > 0 && <h3>Also: {what}</h3>}
-          <Lines kind="remedy" name="Next step" lines={remedy} />
+          <h3>{what}</h3>
+          <Lines kind="remedy" name="Steps" lines={remedy} />
           <Lines kind="evidence" name="Evidence" lines={evidence} />
         </article>
       ))}
-      <Lines kind="hint" name="Logged" lines={logged} />
+      <Lines kind="hint" name="Warnings" lines={logged} />
       {facts.length > 0 && <p className="hint">{facts.join('; ')}</p>}
     </div>
   );

@@ -42,7 +42,7 @@ test('the tables need the printed link, and show names as text', { skip }, async
   t.after(() => clearInterval(reads));
   await exclusively(client, `jobs/${MARKUP}`, async () => {
     await page.goto(`${inspecting.url}/#clients`);
-    await allShow('Open the “browse its keys” link');
+    await allShow('Open the link that quorate inspect printed');
     await page.goto(inspecting.link);
     await page.locator('[data-member]').first().waitFor();
     assert.equal(page.url(), `${inspecting.url}/#cluster`);

@@ -142,7 +142,7 @@ describe('quorate inspect', () => {
     const feed = openFeed(url);
     assert.deepEqual(await drill(url, { member: leader, drill: 'transfer' }), {
       ok: true,
-      said: 'it hands its leadership over',
+      said: 'transferring leadership',
     });
     const leads = (event: Inspected) => event.type === 'quorate.standing' && event.role === 'leader';
     await feed.until(() =>
@@ -151,7 +151,7 @@ describe('quorate inspect', () => {
       ),
     );
     const again = await drill(url, { member: leader, drill: 'transfer' });
-    assert.match(String(again['error']), /drill\.transfer: only a member that leads can do that/);
+    assert.match(String(again['error']), /drill\.transfer: this member is not a leader/);
     feed.close();
   });
 

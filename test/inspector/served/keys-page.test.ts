@@ -43,7 +43,7 @@ describe('the key browser', { skip }, () => {
   };
   const restartInspector = async (...flags: string[]) => {
     await inspecting.stop();
-    await shows('○ not current');
+    await shows('○ stale');
     inspecting = await startInspect(cluster, ['--port', new URL(inspecting.url).port, ...flags]);
     await shows('● live');
   };
@@ -66,7 +66,7 @@ describe('the key browser', { skip }, () => {
 
   test('opens with the printed link, whose token leaves the address and outlasts a restart', async () => {
     await visit('app');
-    await shows('Keys are not shown here');
+    await shows('No access to keys');
     // Earlier versions printed the link in this form.
     await page.goto(inspecting.link.replace('#cluster', '#keys'));
     await shows(/124 keys .* read-only/);
@@ -143,10 +143,10 @@ describe('the key browser', { skip }, () => {
     await use(/changed theirs/);
     await use('Value then');
     await valueShows('theirs');
-    await use('Put this back');
-    await use('Put it back');
-    await use('Put it back without a lease');
-    await shows('back as revision');
+    await use('Restore this revision');
+    await use('Restore');
+    await use('Restore without a lease');
+    await shows('Restored revision');
     assert.equal(await stored('app/ini'), 'theirs');
   });
 
@@ -163,7 +163,7 @@ describe('the key browser', { skip }, () => {
     await page.locator('dialog').waitFor({ state: 'detached' });
     await use('Delete');
     await use('Delete');
-    await shows('This key does not exist now.');
+    await shows('This key does not currently exist.');
   });
 
   test('shows JSON and its changed fields with every digit, at three sizes, light and dark', async () => {
@@ -180,7 +180,7 @@ describe('the key browser', { skip }, () => {
       '9007199254740993',
     ]);
     for (const theme of ['dark', 'light']) {
-      await use(`Show in ${theme} colours`);
+      await use(`Switch to the ${theme} theme`);
       for (const [width, height] of [
         [360, 740],
         [820, 1100],
@@ -220,17 +220,17 @@ describe('the key browser', { skip }, () => {
     await visit('/lead');
     await valueShows('value of /lead');
     await cluster.start('n1');
-    await page.getByRole('link', { name: 'Cluster' }).press('Enter');
+    await page.getByRole('link', { name: 'Cluster', exact: true }).press('Enter');
     await page.locator('[data-moment=live]').waitFor();
-    await page.getByRole('button', { name: 'Show in dark colours' }).press('Enter');
+    await page.getByRole('button', { name: 'Switch to the dark theme' }).press('Enter');
     const feedClosed = page.waitForEvent('requestfailed', (request) => request.url().endsWith('/feed'));
     await page.getByRole('link', { name: 'Keys' }).press('Enter');
     await feedClosed;
     await put('/lead', 'led again');
     await valueShows('led again');
-    await use('Show in light colours');
+    await use('Switch to the light theme');
     const feedOpened = page.waitForResponse(/feed$/);
-    await page.getByRole('link', { name: 'Cluster' }).press('Enter');
+    await page.getByRole('link', { name: 'Cluster', exact: true }).press('Enter');
     await feedOpened;
     await page.locator('[data-moment=live]').waitFor();
     assert.deepEqual(errors, []);

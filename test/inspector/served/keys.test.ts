@@ -105,8 +105,11 @@ test('requests with the headers of another site are refused', async () => {
     { 'sec-fetch-site': 'same-site' },
     { 'x-quorate-inspect': '' },
   ]) {
-    await assert.rejects(call(editing, 'value', { key: 'k' }, headers), /not this host|own page/);
-    await assert.rejects(call(editing, 'put', { key: 'k', value: '', seen: 0 }, headers), /not this host|own page/);
+    await assert.rejects(call(editing, 'value', { key: 'k' }, headers), /Host header not allowed|own page/);
+    await assert.rejects(
+      call(editing, 'put', { key: 'k', value: '', seen: 0 }, headers),
+      /Host header not allowed|own page/,
+    );
   }
   assert.equal((await call(editing, 'value', { key: 'k' }, { origin: editing.url })).modRevision, 0);
 });
@@ -122,7 +125,7 @@ test('without --keys, reading takes the printed token, and nothing can be writte
     await assert.rejects(call(plain, name, {}, headers), /--keys edit/);
   assert.equal(statSync(join(cluster.directory, 'quorate', 'inspector-token')).mode & 0o777, 0o600);
   // This spelling of 127.0.0.1 counts as any other host, so the test opens no port to the network.
-  await assert.rejects(call(await inspector('--host', '2130706433'), 'status', {}, headers), /shows no keys/);
+  await assert.rejects(call(await inspector('--host', '2130706433'), 'status', {}, headers), /Key browsing is off/);
 });
 
 test('the page comes with the licences of its libraries', async () => {
@@ -164,7 +167,7 @@ test('the feed names a subject that NATS denies the inspector, with the remedy',
     const feed = await new Promise<IncomingMessage>((resolve) => get(`${url}/feed`, resolve));
     let line = '';
     for await (line of createInterface(feed)) if (/"kind":"trouble".*does not allow/.test(line)) break;
-    assert.match(line, new RegExp(`${subject}.*"remedy":"let the inspector's NATS user publish`));
+    assert.match(line, new RegExp(`${subject}.*"remedy":"Allow the inspector's NATS user to publish`));
   }
 });
 

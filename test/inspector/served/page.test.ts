@@ -56,7 +56,7 @@ describe('the inspector’s page', { skip }, () => {
     await litIn(leader, 'raft.leader.serving').waitFor();
     const followers = cluster.names.filter((name) => name !== leader);
     for (const name of followers) await litIn(name, 'raft.follower.following').waitFor();
-    await page.locator(`[data-listed="${leader} voter"]`, { hasText: 'leads' }).waitFor();
+    await page.locator(`[data-listed="${leader} voter"]`, { hasText: 'leader' }).waitFor();
     await takePicture(page, 'inspector-serving.png');
   });
 
@@ -71,7 +71,7 @@ describe('the inspector’s page', { skip }, () => {
     }
     await takePicture(page.locator('section[aria-label="Sequence of messages"]'), 'inspector-put.png');
     assert.doesNotMatch(await page.content(), /a value that nobody may see/);
-    await page.getByRole('button', { name: 'Show all messages again' }).click();
+    await page.getByRole('button', { name: 'Show all messages' }).click();
   });
 
   // Would be red if short-lived states got lost on their way to the page, or the past could not be seen.
@@ -80,11 +80,11 @@ describe('the inspector’s page', { skip }, () => {
     await card(old).locator('[data-drill="kill"]').click();
     await page.getByRole('button', { name: `Kill ${old}` }).click();
     // The list is redrawn only while it is on screen.
-    await page.locator('section[aria-label="What happened"]').scrollIntoViewIfNeeded();
-    for (const hasText of ['leader.gone', /leads from now on, \d+ ms after the leader was killed/]) {
+    await page.locator('section[aria-label="Events"]').scrollIntoViewIfNeeded();
+    for (const hasText of ['leader.gone', /became the leader, \d+ ms after the leader was killed/]) {
       await page.locator('.happenings li', { hasText }).first().waitFor();
     }
-    await page.locator('[data-put]').scrollIntoViewIfNeeded();
+    await card(old).scrollIntoViewIfNeeded();
     await page.locator(`[data-member="${old}"][data-role="silent"]`).waitFor();
     const elected = page.locator('[data-trail$="preCandidate candidate leader"]');
     // The old leader has the same trail if the page saw its election too.
@@ -92,16 +92,16 @@ describe('the inspector’s page', { skip }, () => {
     const fresh = (await leading.first().getAttribute('data-member')) ?? '';
     assert.notEqual(fresh, old);
     await litIn(fresh, 'raft.leader').waitFor();
-    await page.locator('header .election', { hasText: `was elected leader of term` }).waitFor();
+    await page.locator('header .election', { hasText: 'leader in term' }).waitFor();
     await page.locator('[data-verdict="warning"]:not([open])').waitFor();
-    await card(fresh).locator('.progress tr', { hasText: old }).getByText('not known').waitFor();
+    await card(fresh).locator('.progress tr', { hasText: old }).getByText('unknown').waitFor();
     await takePicture(page, 'inspector-elected.png');
     // No quorate up runs these nodes.
     await page
       .locator('header')
-      .getByRole('button', { name: `Start ${old} again` })
+      .getByRole('button', { name: `Restart ${old}` })
       .click();
-    await page.getByText(/It was not started: .*quorate up/).waitFor();
+    await page.getByText(/Restart failed: .*quorate up/).waitFor();
 
     const track = await page.locator('.track').boundingBox();
     assert.ok(track !== null);
@@ -112,7 +112,7 @@ describe('the inspector’s page', { skip }, () => {
     await page.mouse.move(track.x + track.width * 0.3, y, { steps: 4 });
     await page.mouse.up();
     await page.locator('[data-moment="past"]').waitFor();
-    await page.locator('[data-verdict="unknown"]', { hasText: 'an earlier moment' }).waitFor();
+    await page.locator('[data-verdict="unknown"]', { hasText: 'viewing the past' }).waitFor();
     await litIn(old, 'raft.leader').waitFor();
     await litIn(fresh, 'raft.follower').waitFor();
     await takePicture(page, 'inspector-past.png');
@@ -126,10 +126,10 @@ describe('the inspector’s page', { skip }, () => {
   test('orders a drill, and asks before it stops a member', async () => {
     const leader = await leaderNow();
     await card(leader).locator('[data-drill="pause"]').click();
-    await card(leader).locator('.drill-said', { hasNotText: 'asked …' }).waitFor();
-    assert.doesNotMatch(await card(leader).locator('.drill-said').innerText(), /refused/);
+    await card(leader).locator('.drill-said', { hasNotText: 'requested…' }).waitFor();
+    assert.doesNotMatch(await card(leader).locator('.drill-said').innerText(), /failed/);
     await card(leader).locator('[data-drill="stop"]').click();
-    await page.getByRole('button', { name: 'Let it run' }).click();
+    await page.getByRole('button', { name: 'Cancel' }).click();
     assert.equal(await page.locator('dialog[open]').count(), 0);
   });
 
@@ -143,10 +143,10 @@ describe('the inspector’s page', { skip }, () => {
     await download.saveAs(file);
     const input = page.locator('input[type="file"]');
     await input.setInputFiles({ name: 'torn.ndjson', mimeType: 'text/plain', buffer: Buffer.from('{"number":') });
-    await page.getByText('line 1 is no recorded frame').waitFor();
+    await page.getByText('line 1 is not JSON').waitFor();
     await input.setInputFiles(file);
     await page.getByText('recording, at').waitFor();
-    await page.locator('[data-verdict="unknown"]', { hasText: 'A recording has no verdict' }).waitFor();
+    await page.locator('[data-verdict="unknown"]', { hasText: 'Recordings do not include health checks' }).waitFor();
     for (const name of cluster.names) await card(name).locator('svg.picture').waitFor();
     await page.getByRole('button', { name: 'Back to the cluster' }).click();
     await page.locator('[data-moment="live"]').waitFor();
@@ -155,7 +155,7 @@ describe('the inspector’s page', { skip }, () => {
   // Would be red if the page's policy stopped a part of it, or a part failed while it was used.
   test('is as usable in the dark and on a wide screen, and nothing in it failed', async () => {
     for (const name of cluster.names) await card(name).locator('svg.picture').waitFor();
-    await page.getByRole('button', { name: 'Show in dark colours' }).click();
+    await page.getByRole('button', { name: 'Switch to the dark theme' }).click();
     await page.setViewportSize({ width: 1920, height: 1080 });
     assert.equal(await page.locator('html').getAttribute('data-theme'), 'dark');
     await takePicture(page, 'inspector-dark.png');

@@ -54,6 +54,6 @@ test('the page follows the state of each replica, keeps a silent one, and gets n
 
   answers = [replicaStatus({ state: 'cutOff' })];
   await card('shop').getByRole('img', { name: 'active: cutOff' }).waitFor();
-  await card('ship').getByText('Last answered').waitFor();
+  await card('ship').getByText('Last seen').waitFor();
   await takePicture(page, 'replicas.png');
 });

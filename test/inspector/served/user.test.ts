@@ -65,10 +65,10 @@ await auth.enable();
 test('a confined user browses what it may read, and only with the token', async () => {
   const page = confined;
   const [, token = ''] = page.link.split('token=');
-  await assert.rejects(call(page, '', 'status', {}), /Open the “browse its keys” link/);
-  await assert.rejects(call(page, '', 'findings', {}), /Open the “browse its keys” link/);
+  await assert.rejects(call(page, '', 'status', {}), /Open the link that quorate inspect printed/);
+  await assert.rejects(call(page, '', 'findings', {}), /Open the link that quorate inspect printed/);
   assert.deepEqual(await call(page, token, 'findings', {}), []);
-  assert.match((await call(page, token, 'top', {})).notes.join(), /only the requests of your user|is missing/);
+  assert.match((await call(page, token, 'top', {})).notes.join(), /only the requests of your user|did not respond/);
   assert.equal((await call(page, token, 'status', {})).count, 63);
   const list = async (request: object) => {
     const { entries, earlier, later } = await call(page, token, 'list', request);
@@ -97,7 +97,7 @@ test('a confined user browses what it may read, and only with the token', async 
 test('the feed follows the role root, and gets a fresh token by itself', { timeout: 120_000 }, async () => {
   const page = await inspector('--user', 'app', '--password', 'a');
   const until = await openFeed(page);
-  await until(/need the role root, which user "app" lacks/);
+  await until(/require the root role, which user "app" lacks/);
   await auth.userGrantRole('app', 'root');
   await until();
   const put = await fetch(`${page.url}/put`, { method: 'POST', headers: { 'x-quorate-inspect': '1' } });
@@ -108,7 +108,7 @@ test('the feed follows the role root, and gets a fresh token by itself', { timeo
   await auth.userRevokeRole('app', 'root');
   await until(/lacks/);
   await auth.userChangePassword('app', 'b');
-  await until(/authentication failed.* Start quorate inspect again/);
+  await until(/authentication failed.* Restart quorate inspect with the current password/);
 });
 
 test(
@@ -118,8 +118,8 @@ test(
     const page = await inspector('--keys');
     await (
       await openFeed(page)
-    )(/Start quorate inspect with --user/);
-    await assert.rejects(call(page, '', 'status', {}), /user name is empty; start quorate inspect with --user/);
+    )(/Restart quorate inspect with --user/);
+    await assert.rejects(call(page, '', 'status', {}), /user name is empty; restart quorate inspect with --user/);
     assert.deepEqual(await once(spawnInspect(cluster, ['--port', '0', '--user', 'app:wrong']), 'exit'), [2, null]);
   },
 );

@@ -1,0 +1,79 @@
+/** Records docs/inspector.gif, the README's picture of a failover. It needs a build, Chromium and ffmpeg. */
+import { execFileSync } from 'node:child_process';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import type { Page } from 'playwright-core';
+import { findBrowser, startBrowser } from '../process/support/browser.js';
+import { startTestCluster } from '../process/support/cluster.js';
+import { startInspect } from '../process/support/inspecting.js';
+
+const output = fileURLToPath(new URL('../../../docs/inspector.gif', import.meta.url));
+/** The narrowest window with three cards in a row. A README shows about 830 px, so a wider one shrinks the states. */
+const viewport = { width: 1024, height: 900 };
+
+/** Kills the leader, and calls `shoot` at each scene with the number of seconds to show it for. */
+async function playFailover(page: Page, shoot: (seconds: number) => Promise<void>): Promise<void> {
+  await page.locator('[data-verdict="healthy"]').waitFor();
+  await page.locator('.card [data-state="raft.follower.following"][data-active="true"]').nth(1).waitFor();
+  await page.locator('.way.lit').first().waitFor({ state: 'detached' });
+  await shoot(2.5);
+  await page.locator('.card[data-role="leader"] [data-drill="kill"]').click();
+  await shoot(1.5);
+  await page.locator('dialog[open] button.danger').click();
+  await page.locator('.card[data-role="leader"] .way.lit').first().waitFor({ state: 'attached' });
+  await page.locator('.card[data-role="leader"] [data-state="raft.leader.serving"][data-active="true"]').waitFor();
+  await shoot(3.5);
+  await page.locator('[data-verdict="warning"]').waitFor();
+  await page.locator('.card [data-drill="start"]').waitFor();
+  await shoot(3.5);
+}
+
+/** The part of the page from the verdict to the foot of the charts. */
+async function frameOf(page: Page) {
+  const verdict = await page.locator('.verdict').boundingBox();
+  const chart = await page.locator('.card[data-role="follower"] .picture').first().boundingBox();
+  if (verdict === null || chart === null) throw new Error('the page shows no verdict or no chart');
+  return {
+    x: 0,
+    y: Math.ceil(verdict.y),
+    width: viewport.width,
+    height: Math.ceil(chart.y + chart.height - verdict.y),
+  };
+}
+
+function encode(directory: string, seconds: readonly number[]): void {
+  const list = join(directory, 'scenes.txt');
+  writeFileSync(list, seconds.map((each, i) => `file ${i}.png\nduration ${each}\n`).join(''));
+  const palette = 'split[a][b];[a]palettegen=max_colors=64[p];[b][p]paletteuse=dither=none';
+  const lastDelay = String((seconds.at(-1) ?? 0) * 100);
+  const flags = ['-vf', palette, '-fps_mode', 'passthrough', '-final_delay', lastDelay];
+  execFileSync('ffmpeg', ['-v', 'error', '-y', '-f', 'concat', '-i', list, ...flags, output], { stdio: 'inherit' });
+}
+
+const executable = findBrowser();
+if (executable === undefined) throw new Error('no Chromium on PATH (apt-get install chromium ffmpeg)');
+const cluster = await startTestCluster({ clusterName: 'quorate', flags: { drill: 'true' } });
+const inspecting = await startInspect(cluster);
+const browser = await startBrowser(executable);
+try {
+  const page = await browser.newPage({
+    viewport,
+    deviceScaleFactor: 1.5,
+    colorScheme: 'light',
+    reducedMotion: 'reduce',
+  });
+  await page.goto(inspecting.link);
+  const scenes: number[] = [];
+  let clip: Awaited<ReturnType<typeof frameOf>> | undefined;
+  await playFailover(page, async (seconds) => {
+    clip ??= await frameOf(page);
+    await page.screenshot({ path: join(cluster.directory, `${scenes.length}.png`), clip, animations: 'disabled' });
+    scenes.push(seconds);
+  });
+  encode(cluster.directory, scenes);
+} finally {
+  await browser.close();
+  await inspecting.stop();
+  await cluster.stop();
+}
