@@ -22,7 +22,7 @@ export const stateWriterActor = (kv: KvStore, vitals: RuntimeStats) =>
     },
   });
 
-/** Flushes everything that is applied, for work on the engine itself: a backup, a hash, or freeing disk space. */
+/** Flushes all that is applied, for work on the engine itself: a backup, a hash, a sample, or freeing disk space. */
 export async function flushNow(system: System, kv: KvStore): Promise<void> {
   if (kv.flushed.index < kv.applied.index) postIfOpen(system, 'state', { type: 'flushRequested' });
   await kv.whenFlushed();

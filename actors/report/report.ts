@@ -8,6 +8,7 @@ import type { NodeSettings, NodePorts } from '../ports.js';
 import type { MemberState } from '../status/member-state.js';
 import type { NodeServices } from '../services.js';
 import { postIfOpen, type System } from '../dispatch.js';
+import { flushNow } from '../apply/state-writer.js';
 import { awaitedLocks } from '../locks/list-locks.js';
 import { quotaUsed } from '../limits/quota.js';
 
@@ -31,12 +32,12 @@ export async function reportOf(node: {
   const isLarge = settings.quota_bytes > 0 && quotaUsed(ports) >= settings.quota_bytes / 4;
   const [usage, space, certificates, etcd_api_trouble = '', awaited_locks = [], limited_prefixes = []] =
     await Promise.all([
-      inTime(clock, isLarge ? kv.estimateUsage() : undefined),
+      inTime(clock, isLarge ? flushNow(node.system, kv).then(() => kv.estimateUsage()) : undefined),
       inTime(clock, host?.diskSpace()),
       inTime(clock, host?.certificates()),
       inTime(clock, host?.etcdApiTrouble?.()),
       inTime(clock, awaitedLocks(node)),
-      inTime(clock, memberState.role === 'leader' ? limitedPrefixes(ports) : undefined),
+      inTime(clock, memberState.role === 'leader' ? limitedPrefixes(node.system, ports) : undefined),
     ]);
   const observed = await new Promise<MemberObservations>((answer) =>
     postIfOpen(node.system, 'peers', { type: 'report', answer }),
@@ -72,7 +73,7 @@ export async function reportOf(node: {
 }
 
 /** Below half of its limit, a prefix's history is not worth a finding. */
-function limitedPrefixes(ports: NodePorts): Promise<MemberReport['limited_prefixes']> {
+function limitedPrefixes(system: System, ports: NodePorts): Promise<MemberReport['limited_prefixes']> {
   const shareOf = ({ bytes, rule }: PrefixSize): number => bytes / (rule.values.bytes ?? Infinity);
   const fullest = ports.kv
     .prefixSizes(rulesOf(ports))
@@ -83,7 +84,7 @@ function limitedPrefixes(ports: NodePorts): Promise<MemberReport['limited_prefix
   return Promise.all(
     fullest.map(async (size) => ({
       prefix: fromName(size.prefix),
-      history_bytes: await ports.kv.estimateHistory(size),
+      history_bytes: await flushNow(system, ports.kv).then(() => ports.kv.estimateHistory(size)),
     })),
   );
 }

@@ -74,7 +74,16 @@ test('every actor is reported, a put can be followed through them, and its value
   }
   const messages = (each: ReturnType<typeof look>) =>
     each.events.flatMap((event) => (event.type === '@xstate.event' ? [event.event.type] : []));
-  const route = ['arrived', 'propose', 'confirmAppended', 'send', 'add', 'appendEntriesResponse', 'applied', 'flushed'];
+  const route = [
+    'arrived',
+    'propose',
+    'confirmAppended',
+    'send',
+    'add',
+    'appendEntriesResponse',
+    'applied',
+    'state.flushed',
+  ];
   const isWhole = (each: ReturnType<typeof look>) => route.every((type) => messages(each).includes(type));
   await Promise.any(looks.map((each) => each.until(() => isWhole(each))));
   const all = looks.map((each) => each.text()).join('\n');
