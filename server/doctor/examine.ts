@@ -71,7 +71,7 @@ async function examineOnce(link: ClientLink, options: ExamineOptions, clock: Clo
   // NATS reports "no responders" on no subject of a stream.
   if (found.answers.length === 0 && survey.isNatsSilent && streams.length === 0) {
     link.suspect?.();
-    return unconnected(options, { is_refused: false, reason: 'the connection is open, but the server is silent' });
+    return unconnected(options, { is_refused: false, reason: 'connected, but no answer from the server' });
   }
   const nats = {
     is_clustered: link.isClustered === true,

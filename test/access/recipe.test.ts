@@ -49,7 +49,7 @@ test('three services share a cluster', { skip: whatIsMissing(), timeout: 240_000
     // The doctor quotes the member's log, which has the reads that were rightly refused above.
     const quoted = /^n1 logged .*/gm;
     for (const { stdout, stderr } of [admin, orders, byName])
-      assert.doesNotMatch(stdout.replace(quoted, '') + stderr, /not allow|denied|does not serve/i);
+      assert.doesNotMatch(stdout.replace(quoted, '') + stderr, /not allow|denied|denies some|is down|is unreachable/i);
   });
 
   await t.test("the admin's inspector hears the member", async () => {

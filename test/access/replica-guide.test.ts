@@ -51,7 +51,7 @@ test('a shop reads its keys through an outage', { skip: whatIsMissing(), timeout
     await prints(`${etcdctl} get /shops/18/opens`, /user name is empty/);
     await prints(`${etcdctl} --user root:$ROOT_PASSWORD put /common/motto hello`, /^OK/);
     assert.doesNotMatch(site.output() + central.output(), /Violation/);
-    await prints(`${atSite}quoratectl doctor`, /replica shop-17 is connected to quorate/);
+    await prints(`${atSite}quoratectl doctor`, /Replica shop-17 is connected to cluster "quorate"/);
   });
 
   await t.test('a client outside the site cannot read from it', async () => {
@@ -66,7 +66,7 @@ test('a shop reads its keys through an outage', { skip: whatIsMissing(), timeout
     await first.stop();
     await start(replica, /^ready: /m);
     await prints(reads, /^(\/shops\/17\/opens\n08:00\n){2}$/);
-    await prints(`${atSite}quoratectl doctor`, /replica shop-17 is cut off.*\[replica-cut-off\]/);
+    await prints(`${atSite}quoratectl doctor`, /Replica shop-17 is cut off.*\[replica-cut-off\]/);
   });
 
   await t.test('a watcher goes on when the link returns', async () => {

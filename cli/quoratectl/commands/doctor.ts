@@ -36,7 +36,8 @@ const findingLines = ({ severity, kind, what, evidence, remedy }: Finding): read
   '',
   `${severity.toUpperCase()}: ${what} [${kind}]`,
   ...evidence.map((line) => `  - ${line}`),
-  ...remedy.map((line) => `  > ${line}`),
+  '  What to do:',
+  ...remedy.map((step, index) => `    ${index + 1}. ${step}`),
 ];
 
 const diagnosisOutput = (hasSettings: boolean): Output<Diagnosis> => ({
@@ -48,4 +49,4 @@ const diagnosisOutput = (hasSettings: boolean): Output<Diagnosis> => ({
   json: (diagnosis) => ({ ...diagnosis, findings: diagnosis.findings.map((finding) => ({ ...finding })) }),
 });
 
-const SAME_FLAGS = 'run these quoratectl commands with the same connection flags as this one';
+const SAME_FLAGS = 'Run the suggested commands with the same connection flags as this one.';

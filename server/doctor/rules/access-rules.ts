@@ -4,7 +4,7 @@ import { listed } from '../../../common/text/amounts.js';
 import { durationText } from '../../../common/text/durations.js';
 import { refusedByNats, refusedPeer } from './cause-rules.js';
 import { type ClusterView, down, isCallersTrouble, namesOf, type Rule, warning } from './cluster-view.js';
-import { LONGER_TIMEOUTS, noConnection, OVERLOADED } from './connection-rules.js';
+import { DIAGNOSE_NODE, LONGER_TIMEOUTS, noConnection, OVERLOADED } from './connection-rules.js';
 import { stoppedNode, waitingNode } from './node-rules.js';
 
 const CERTIFICATE_WARNING_MS = 14 * 86_400_000;
@@ -23,28 +23,28 @@ const noAnswer: Rule = (view) => {
   const { no_connection, denied, unresponsive, has_read } = view;
   if (no_connection !== null) return noConnection(view);
   if (has_read) {
-    const what = 'no member gave its status, so nothing else was examined';
+    const what = 'No member returned its status, so nothing else was checked.';
     return denied.length > 0
       ? callerDenied(view)
       : [warning('mute-node', what, { remedy: [LONGER_TIMEOUTS, OVERLOADED] })];
   }
   if (denied.length > 0)
-    return [down('missing-permission', 'NATS does not let this client reach the members', permissionFor(denied))];
+    return [down('missing-permission', 'NATS permissions keep this client from the members.', permissionFor(denied))];
   return unresponsive.length > 0 || view.has_silent_subscribers ? muteCluster(view) : noCluster(view);
 };
 
 const muteCluster: Rule = ({ unresponsive, cluster_name }) => [
-  down('mute-node', 'members are connected to NATS, but none answers', {
+  down('mute-node', 'Members are connected to NATS, but none responds.', {
     members: namesOf(unresponsive),
     evidence:
       unresponsive.length > 0
         ? unresponsive.map(({ name, reason }) => `${name}: ${reason}`)
-        : [`NATS passes requests for "${cluster_name}" on, and no answer comes`],
+        : [`NATS delivers requests for "${cluster_name}", but no response arrives.`],
     remedy: [
-      'see whether their processes are paused, swapped out or without processor time; let them go on, or restart them',
-      `if they are busy: ${OVERLOADED}`,
-      "if they run: their logs say whether NATS refuses them a subject, such as this client's inbox; so does doctor " +
-        'with a --data-dir',
+      'Check whether their processes are paused, swapping or short of CPU. Resume or restart them.',
+      OVERLOADED,
+      "Check their logs for subjects that NATS denies them, such as this client's inbox.",
+      DIAGNOSE_NODE,
       LONGER_TIMEOUTS,
     ],
   }),
@@ -53,40 +53,37 @@ const muteCluster: Rule = ({ unresponsive, cluster_name }) => [
 const noCluster: Rule = ({ has_waiting_nodes, cluster_name, servers, other_clusters }) => {
   if (has_waiting_nodes) {
     const remedy = [
-      'start all nodes of --initial-members, each with the same list and the same peer key',
-      "if they all run: each one's log says what it waits for, and so does doctor with its --data-dir",
-      'if they were members before: see that each has its old --data-dir, that its volume is mounted, and that NATS ' +
-        'allows its subscriptions (docs/access.md)',
+      'Start every node in --initial-members, each with the same list and the same peer key.',
+      DIAGNOSE_NODE,
+      'If they were members before, check that each has its old --data-dir, and that its volume is mounted.',
+      'Check that NATS allows their subscriptions (docs/access.md).',
     ];
-    const evidence = ['they listen for each other, and none serves as a member'];
-    return [down('not-formed', `nodes of "${cluster_name}" run, but have formed no cluster`, { evidence, remedy })];
+    const evidence = ['They are waiting for each other, and none responds as a member.'];
+    return [down('not-formed', 'Nodes are running, but have not formed a cluster.', { evidence, remedy })];
   }
   const [other] = other_clusters ?? [];
-  const seen =
-    other === undefined
-      ? 'no other cluster answers there either'
-      : `the clusters that answer there: ${other_clusters?.join(', ')}`;
+  const seen = `Other clusters found there: ${other_clusters?.join(', ') || 'none'}.`;
+  const unseen = 'Other clusters cannot be listed: this client may not publish to $SRV.INFO.quorate.';
   return [
-    down('no-such-cluster', `no member of a cluster "${cluster_name}" answers at ${servers}`, {
-      evidence: [
-        other_clusters === null
-          ? 'other clusters cannot be seen: this client may not publish to $SRV.INFO.quorate'
-          : seen,
-      ],
+    down('no-such-cluster', `No member of "${cluster_name}" responds at ${servers}.`, {
+      evidence: [other_clusters === null ? unseen : seen],
       remedy: [
-        ...(other === undefined ? [] : [`if one of those is meant: quoratectl doctor --cluster-name ${other}`]),
-        'start the nodes; if they run, see that they use these NATS servers, this account and this --cluster-name',
-        'if a node ends or waits: its last log line says why, and so does doctor with its --data-dir',
+        ...(other === undefined
+          ? []
+          : [`If you meant another one, run \`quoratectl doctor --cluster-name ${other}\`.`]),
+        'Start the nodes.',
+        'If they are running, check that they use these NATS servers, this account and this --cluster-name.',
+        DIAGNOSE_NODE,
       ],
     }),
   ];
 };
 
 const permissionFor = (denied: readonly string[]) => ({
-  evidence: denied.map((action) => `it may not ${action}`),
+  evidence: denied.map((action) => `This client may not ${action}.`),
   remedy: [
-    "allow that in the NATS user's permissions (docs/access.md), or give the --inbox-prefix that the user may " +
-      'subscribe to',
+    "Allow that in the NATS user's permissions (docs/access.md).",
+    'If the subject is an inbox, you can instead pass an --inbox-prefix that the user may subscribe to.',
   ],
 });
 
@@ -95,7 +92,7 @@ export function restrictionOf({ probes = [] }: ClusterView): readonly string[] {
   const denied = probes.filter(({ is_denied }) => is_denied);
   if (denied.length === 0) return [];
   const text = `NATS denies this client ${listed(denied.map(({ subject }) => subject))}`;
-  if (probes.every(({ is_write, is_denied }) => is_write === is_denied)) return [`${text}: it may only read`];
+  if (probes.every(({ is_write, is_denied }) => is_write === is_denied)) return [`${text}: it is read-only`];
   return denied.some(({ is_needed }) => is_needed) ? [] : [text];
 }
 
@@ -104,18 +101,17 @@ const callerDenied: Rule = (view) => {
   const denied = [...view.denied, ...probes.map(({ subject }) => `publish to ${subject}`)];
   return denied.length === 0
     ? []
-    : [warning('missing-permission', 'NATS denies this client a request', permissionFor(denied))];
+    : [warning('missing-permission', "NATS denies some of this client's requests.", permissionFor(denied))];
 };
 
-const loginFailed: Rule = ({ login_failure }) =>
-  login_failure === ''
-    ? []
-    : [
-        warning('login-failed', 'the login failed, so not all was examined', {
-          evidence: [login_failure],
-          remedy: ['check --user and --password, or --auth-jwt-token; for a lost root password see docs/access.md'],
-        }),
-      ];
+const loginFailed: Rule = ({ login_failure }) => {
+  if (login_failure === '') return [];
+  const remedy = [
+    'Check --user and --password, or --auth-jwt-token.',
+    'If the root password is lost, see docs/access.md.',
+  ];
+  return [warning('login-failed', 'Login failed, so some checks were skipped.', { evidence: [login_failure], remedy })];
+};
 
 /** A member that gives no status is judged by whether the leader hears it. */
 const muteNodes: Rule = (view) => {
@@ -123,26 +119,26 @@ const muteNodes: Rule = (view) => {
   const refused = refusedByNats(view).flatMap((finding) => finding.members);
   const known = [...namesOf(members), ...answers.map(({ status }) => status.name), ...refused];
   // Without the member list, such a node may be a member that is too busy to answer.
-  const cure = members.length > 0 ? 'stop it if it is not meant to be a member' : `if it is busy: ${OVERLOADED}`;
+  const cure = members.length > 0 ? 'If it should not be a member, stop it.' : OVERLOADED;
   return unresponsive
     .filter(({ name }) => !known.includes(name))
     .map(({ name, reason }) =>
-      warning('mute-node', `${name} runs under this cluster's name, but gives no status`, {
+      warning('mute-node', `${name} uses this cluster's name, but returns no status.`, {
         members: [name],
         evidence: [reason],
-        remedy: [`read the log of ${name}; ${cure}`],
+        remedy: [`Read the log of ${name}.`, cure],
       }),
     );
 };
 
 const strangers: Rule = ({ strangers: others, own }) =>
   others.map(({ cluster_id, status: { name } }) =>
-    warning('foreign-node', `${name} belongs to another cluster of the same name`, {
+    warning('foreign-node', `${name} belongs to another cluster with the same name.`, {
       members: [name],
-      evidence: [`its cluster is ${hex16(cluster_id)}, that of the others ${hex16(own[0]?.cluster_id ?? 0n)}`],
+      evidence: [`Its cluster ID is ${hex16(cluster_id)}. The others have ${hex16(own[0]?.cluster_id ?? 0n)}.`],
       remedy: [
-        `find out which of the two clusters has the right data, which may be that of ${name}. Stop the nodes of the ` +
-          'other, or give it another --cluster-name (docs/disaster-recovery.md)',
+        `Find out which of the two clusters has the right data. It may be the one with ${name}.`,
+        "Stop the other cluster's nodes, or give them another --cluster-name (docs/disaster-recovery.md).",
       ],
     }),
   );
@@ -152,54 +148,50 @@ const oneServer: Rule = ({ nats, voters, own }) =>
   nats.is_clustered || nats.is_local || voters.length < 2 || own.some(({ status }) => status.own_nats)
     ? []
     : [
-        warning('one-nats-server', 'the cluster depends on one NATS server', {
-          evidence: [`${voters.length} members stop serving when that server is down`],
-          remedy: ['run three NATS servers as a cluster, and give all of them to the nodes with --servers'],
+        warning('one-nats-server', 'The cluster depends on a single NATS server.', {
+          evidence: [`All ${voters.length} voters are unavailable whenever that server is down.`],
+          remedy: ['Run three NATS servers as a cluster.', "List all of them in each node's --servers."],
         }),
       ];
 
 const openToAll: Rule = ({ nats, reports, servers }) => {
   if (reports.length === 0) return [];
-  const openNats = nats.is_open && !nats.is_local ? [`NATS at ${servers} asks for no credentials`] : [];
+  const openNats = nats.is_open && !nats.is_local ? [`NATS at ${servers} requires no credentials.`] : [];
   if (reports.some(({ report }) => report.auth_enabled)) {
     return openNats.map((line) =>
-      warning('open-to-everybody', "anybody on the network can read users' passwords, tokens and answers", {
+      warning('open-to-everybody', 'Anyone on the network can read passwords, tokens and responses.', {
         evidence: [line],
-        remedy: ['give NATS users and permissions (docs/access.md), then change the passwords'],
+        remedy: ['Set up NATS users and permissions (docs/access.md).', "Then change the users' passwords."],
       }),
     );
   }
   const evidence = [
     ...openNats,
     ...reports.flatMap(({ name, report }) =>
-      report.open_listeners.map((url) => `${name} listens at ${url} for any client`),
+      report.open_listeners.map((url) => `${name} accepts any client at ${url}.`),
     ),
   ];
   const remedy = [
-    'give NATS users; give the etcd API --client-cert-auth, or add users and run quoratectl auth enable ' +
-      '(docs/access.md)',
+    'Set up NATS users (docs/access.md).',
+    'Protect the etcd API with --client-cert-auth, or add users and run `quoratectl auth enable`.',
   ];
   return evidence.length === 0
     ? []
-    : [warning('open-to-everybody', 'anybody on the network can read and write all keys', { evidence, remedy })];
+    : [warning('open-to-everybody', 'Anyone on the network can read and write all keys.', { evidence, remedy })];
 };
 
 const certificates: Rule = ({ reports }) =>
   reports.flatMap(({ name, report }) =>
     report.certificates
       .filter(({ left_ms }) => left_ms < CERTIFICATE_WARNING_MS)
-      .map(({ flag, file, left_ms }) =>
-        warning(
-          'certificate-ends',
-          `a certificate of ${name} ` +
-            `${left_ms < 0 ? `ended ${durationText(-left_ms)} ago` : `ends in ${durationText(left_ms)}`}`,
-          {
-            members: [name],
-            evidence: [`--${flag} ${file}`],
-            remedy: [`renew that file, and send ${name} SIGHUP`],
-          },
-        ),
-      ),
+      .map(({ flag, file, left_ms }) => {
+        const when = left_ms < 0 ? `expired ${durationText(-left_ms)} ago` : `expires in ${durationText(left_ms)}`;
+        return warning('certificate-ends', `A certificate of ${name} ${when}.`, {
+          members: [name],
+          evidence: [`--${flag} ${file}`],
+          remedy: ['Renew that file.', `Send SIGHUP to ${name}.`],
+        });
+      }),
   );
 
 export const accessRules: readonly Rule[] = [

@@ -7,6 +7,7 @@ import { type ClusterView, namesOf, type Rule, warning } from './cluster-view.js
 /** Nobody can fill a gap that a backup has ended. After this time it is a fact, and no longer a warning. */
 const GAP_WARNING_MS = 86_400_000;
 const LINES_MAX = 5;
+const SEE_STATUS = 'Run `quoratectl archive status DIRECTORY` on --backup-dir to see what can be restored.';
 
 const timeText = (time_ms: number): string => momentText(1_000 * Math.floor(time_ms / 1_000));
 
@@ -30,13 +31,13 @@ const failing: Rule = (view) => {
   const failed = archivesOf(view).filter(({ error }) => error !== '');
   if (failed.length === 0) return [];
   return [
-    warning('archive-fails', `the archive fails at ${listed(namesOf(failed))}`, {
+    warning('archive-fails', `Archiving is failing on ${listed(namesOf(failed))}.`, {
       members: namesOf(failed),
       evidence: failed.map(
         ({ name, error, revision }) =>
           `${name}: ${error}${revision > 0 ? ` (archived up to revision ${revision})` : ''}`,
       ),
-      remedy: ['check that --backup-dir is mounted, is writable and has free space'],
+      remedy: ['Check that --backup-dir is mounted, is writable and has free space.'],
     }),
   ];
 };
@@ -49,22 +50,18 @@ const gap: Rule = (view) => {
     .filter(({ end_ms = Infinity }) => end_ms > since_ms);
   const newest = recent.at(-1);
   if (newest === undefined) return [];
-  const isPartial = view.reports.length < view.members.length;
+  const evidence = recent.slice(-LINES_MAX).map(({ range, end_ms }) => {
+    return `${rangeText(range)}: the next backup ${end_ms ? `is from ${timeText(end_ms)}` : 'is not written yet'}`;
+  });
+  if (view.reports.length < view.members.length)
+    evidence.push('A member that did not report may have these revisions.');
   return [
-    warning('archive-gap', `no restore reaches ${rangeText(newest.range)}`, {
-      members: [],
-      evidence: [
-        ...recent
-          .slice(-LINES_MAX)
-          .map(
-            ({ range, end_ms }) =>
-              `${rangeText(range)}: the next backup is ${end_ms ? `of ${timeText(end_ms)}` : 'not written yet'}`,
-          ),
-        ...(isPartial ? ['a member that did not report may have these revisions'] : []),
-      ],
+    warning('archive-gap', `The archive has a gap: ${rangeText(newest.range)} cannot be restored.`, {
+      evidence,
       remedy: [
-        'put back any files that were removed from --backup-dir; without them, this ends a day after the next backup',
-        'quoratectl archive status DIRECTORY',
+        SEE_STATUS,
+        'Put back any files that were removed from --backup-dir.',
+        'If there are none, wait: this warning clears a day after the next backup.',
       ],
     }),
   ];
@@ -75,13 +72,13 @@ const damage: Rule = (view) => {
   const paths = [...new Set(affected.flatMap(({ damaged }) => damaged))];
   if (paths.length === 0) return [];
   return [
-    warning('archive-damaged', `the archive has ${counted(paths.length, 'damaged file')}`, {
+    warning('archive-damaged', `The archive has ${counted(paths.length, 'damaged file')}.`, {
       members: namesOf(affected),
       evidence: paths.slice(-LINES_MAX),
       remedy: [
-        'check the disk of --backup-dir',
-        'quoratectl archive status DIRECTORY',
-        'replace each file with an intact copy and restart its member, or move it out of --backup-dir and keep it',
+        'Check the disk that holds --backup-dir.',
+        SEE_STATUS,
+        'Replace each file with an intact copy and restart its member, or move it out of --backup-dir and keep it.',
       ],
     }),
   ];
@@ -91,12 +88,12 @@ const abandonment: Rule = (view) => {
   const affected = archivesOf(view).filter(({ abandoned }) => abandoned.length > 0);
   if (affected.length === 0) return [];
   return [
-    warning('archive-abandoned', "the cluster's history went back, and the archive has begun anew", {
+    warning('archive-abandoned', "The cluster's history went back, so a new archive was started.", {
       members: namesOf(affected),
       evidence: [...new Set(affected.flatMap(({ abandoned }) => abandoned))].slice(-LINES_MAX),
       remedy: [
-        'quoratectl archive list DIRECTORY',
-        'move that directory out of --backup-dir when you need none of its changes',
+        'Run `quoratectl archive list DIRECTORY` to see what the abandoned directory holds.',
+        'When you need none of its changes, move that directory out of --backup-dir.',
       ],
     }),
   ];

@@ -1,9 +1,9 @@
 /** Rules that know why a member is out of service. Where one applies, its remedy takes the place of a guess. */
 import { listed } from '../../../common/text/amounts.js';
-import { type ClusterView, namesOf, type Rule, warning } from './cluster-view.js';
+import { type ClusterView, DANGER, namesOf, type Rule, warning } from './cluster-view.js';
 import type { Finding } from './examination.js';
 import { adviceIn, claimedName, hasCode, lineOf, type Logged, recentlyLogged } from './logged.js';
-import { stoppedNode, waitingNode } from './node-rules.js';
+import { replaceIfLost, stoppedNode, waitingNode } from './node-rules.js';
 
 /** A node logs a lasting refusal by NATS every ten seconds. */
 const REFUSAL_LOGGED_WITHIN_MS = 30_000;
@@ -21,7 +21,7 @@ function refusalsOf(view: ClusterView, name: string): readonly string[] {
   if (logged.length > 0) return logged.map(lineOf);
   // A paused node answers nothing, and NATS keeps its subscriptions.
   if (namesOf(view.unresponsive).includes(name) && view.disconnected.includes(name)) {
-    return [`${name} answers service discovery, but has no subscription for requests; its log names the subject`];
+    return [`${name} responds to service discovery, but has no subscription for requests. Its log names the subject.`];
   }
   return admitted.map((error) => `${name}: ${error}`);
 }
@@ -32,11 +32,11 @@ export const refusedByNats: Rule = (view) => {
   if (members.length === 0) return [];
   const evidence = members.flatMap((name) => refusalsOf(view, name));
   const isLogin = !/subscri|publish/.test(evidence.join());
-  const mend = isLogin ? 'credentials, certificate or limit of connections' : 'permissions or max_subscriptions';
-  const what = `NATS refuses ${listed(members)} something that a node needs`;
+  const cause = isLogin ? 'credentials, certificate or connection limit' : 'permissions or max_subscriptions';
+  const what = `NATS denies ${listed(members)} ${isLogin ? 'a connection' : 'a subject'} that a node needs.`;
   const remedy = [
-    `mend the ${mend} of the NATS user of ${listed(members)} (docs/access.md), and reload NATS; ` +
-      'nodes retry by themselves',
+    `Fix the ${cause} of the NATS user of ${listed(members)} (docs/access.md).`,
+    'Reload NATS. The nodes retry automatically.',
   ];
   return [warning('missing-permission', what, { members, evidence, remedy })];
 };
@@ -44,32 +44,22 @@ export const refusedByNats: Rule = (view) => {
 function cureOfRefusedPeer(refusals: readonly Logged[]): readonly string[] {
   const text = refusals.map(lineOf).join();
   if (/expired|not yet valid/.test(text)) {
-    return [
-      "renew the peer certificate that has ended, and send its node SIGHUP; if none has, see to the machines' clocks",
-    ];
+    return ['Renew the expired peer certificate, and send its node SIGHUP. If none has expired, check the clocks.'];
   }
   if (/valid for|IP SANs/.test(text)) {
-    return ['give each member a --peer-cert-file that names the host of its peer URL, and send it SIGHUP'];
+    return ['Give each member a --peer-cert-file that names the host of its peer URL, and send it SIGHUP.'];
   }
   return adviceIn(refusals);
 }
 
 export const refusedPeer: Rule = (view) => {
   const refusals = recentlyLogged(view).filter((each) => hasCode(each, 'peer-refused'));
-  const [first] = refusals;
   const hasAllMembers = view.absent.length === 0 && view.members.every(({ state }) => state !== 'unstarted');
-  if (first === undefined || (view.has_read && hasAllMembers)) return [];
+  if (refusals.length === 0 || (view.has_read && hasAllMembers)) return [];
   const members = [...new Set(namesOf(refusals))];
-  return [
-    warning('refused-peer', `at ${listed(members)}, ${first.text}`, {
-      members,
-      evidence: refusals.map(lineOf),
-      remedy: [
-        ...cureOfRefusedPeer(refusals),
-        'keep all data directories: the members find each other again by themselves',
-      ],
-    }),
-  ];
+  const what = `${listed(members)} cannot connect to a peer.`;
+  const remedy = [...cureOfRefusedPeer(refusals), 'Keep all data directories. The members reconnect automatically.'];
+  return [warning('refused-peer', what, { members, evidence: refusals.map(lineOf), remedy })];
 };
 
 /** A name for each member that has dropped frames in that name for their signature. */
@@ -94,11 +84,11 @@ const peerKey: Rule = (view) => {
     const model = others.find((other) => !odd.includes(other));
     const remedy =
       model === undefined
-        ? 'give all members the same --peer-key-file, and restart those whose key you have changed'
-        : `give ${name} the --peer-key-file of ${model}, and restart it`;
-    return warning('wrong-peer-key', `${name} has another peer key than ${listed(others)}`, {
+        ? 'Give all members the same --peer-key-file, and restart those whose key changed.'
+        : `Give ${name} the --peer-key-file of ${model}, and restart it.`;
+    return warning('wrong-peer-key', `${name} has a different peer key from ${listed(others)}.`, {
       members: [name],
-      evidence: [`${listed(others)} dropped frames in the name of ${name} for their signature`],
+      evidence: [`${listed(others)} dropped messages from ${name} because their signature was invalid.`],
       remedy: [remedy],
     });
   });
@@ -116,7 +106,7 @@ function signsOfNamesake(view: ClusterView, name: string): readonly string[] {
     .filter(({ age_ms }) => age_ms <= silent_ms + view.election_timeout_ms)
     .filter((each) => claimedName(each) === name);
   return [
-    ...(isLocal ? [`the node of this data directory is named ${name}, and is in no cluster`] : []),
+    ...(isLocal ? [`The node in this data directory is named ${name}, but is not in a cluster.`] : []),
     ...logged.map(lineOf),
   ];
 }
@@ -141,12 +131,10 @@ export function emptiedMembers(view: ClusterView): readonly string[] {
 /** [safety] The old directory comes first: it may only be unmounted, and a replacement ends its use for good. */
 const emptiedMember: Rule = (view) =>
   emptiedMembers(view).map((name) => {
-    const remedy = [
-      `if its old data directory still exists, as on a volume that is not mounted: restart ${name} on it`,
-    ];
+    const remedy = [`If its old data directory still exists (is its volume unmounted?), restart ${name} on it.`];
     // A replacement is an entry in the log, which takes a quorum.
-    if (view.has_read) remedy.push(`if that directory is lost: quoratectl member replace ${name}`);
-    return warning('emptied-member', `${name} was started on an empty data directory, and is not taken in`, {
+    if (view.has_read) remedy.push(replaceIfLost(name));
+    return warning('emptied-member', `${name} was started on an empty data directory, and cannot rejoin.`, {
       members: [name],
       evidence: signsOfNamesake(view, name),
       remedy,
@@ -158,15 +146,12 @@ const secondProcess: Rule = ({ local, own }) => {
   if (!local?.is_running || local.is_member) return [];
   const { name } = local;
   if (!own.some(({ status }) => status.name === name && status.role !== 'learner')) return [];
-  return [
-    warning(
-      'not-formed',
-      `the node of this data directory is in no cluster, because the member ${name} runs elsewhere`,
-      {
-        remedy: [`stop this node, or give it another --name. To move ${name} here: quoratectl member replace ${name}`],
-      },
-    ),
+  const what = `The node in this data directory cannot join, because member ${name} is running elsewhere.`;
+  const remedy = [
+    'Stop this node, or give it another --name.',
+    `${DANGER} To move ${name} here, and drop the running member, run \`quoratectl member replace ${name}\`.`,
   ];
+  return [warning('not-formed', what, { remedy })];
 };
 
 /** The findings that say why their `members` are out of service. */

@@ -114,6 +114,9 @@ const finding =
 export const down = finding('down');
 export const warning = finding('warning');
 
+/** Begins a step that destroys data, or cannot be undone. `diagnose` puts these steps last. */
+export const DANGER = 'DANGER:';
+
 export const namesOf = (members: readonly { readonly name: string }[]): string[] => members.map(({ name }) => name);
 
 /** The caller has no connection, or is denied a subject. Silence then says nothing about the nodes. */

@@ -1,48 +1,42 @@
 /** The rule for a caller that has no connection to NATS. The reason decides the remedy. */
 import { down, type Rule } from './cluster-view.js';
 
-export const LONGER_TIMEOUTS =
-  'over a slow link, or on a busy machine: give a longer --dial-timeout and --command-timeout';
+export const LONGER_TIMEOUTS = 'On a slow network or a busy machine, raise --dial-timeout and --command-timeout.';
+export const OVERLOADED = 'Run `quoratectl top --command-timeout 30s` to see whether a client overloads the cluster.';
+export const DIAGNOSE_NODE = 'If a node exits or hangs, run `quoratectl doctor --data-dir DIR` on its machine.';
 
-export const OVERLOADED = 'quoratectl top --command-timeout 30s, which shows whether a client overloads the cluster';
+const CHECK_CLOCK = "If its dates are right, correct this machine's clock.";
 
 /** The first row that fits counts. The texts are those of transport/nats/errors.ts, of OpenSSL and of NATS. */
-const REFUSALS: readonly (readonly [reason: RegExp, what: string, remedy: string])[] = [
+const REFUSALS: readonly (readonly [reason: RegExp, what: string, ...remedy: string[]])[] = [
   [
     /its certificate: .*(expired|revoked)/,
-    'has a certificate that has ended',
-    "renew the NATS server's certificate, or that of its authority, and reload NATS; nodes that are connected go on " +
-      "until they dial again. If neither has ended, this machine's clock is wrong",
+    'has an expired or revoked certificate',
+    "Renew the NATS server's certificate, or its CA's, and reload NATS. Connected nodes work until they reconnect.",
+    CHECK_CLOCK,
   ],
-  [
-    /its certificate: .*not yet valid/,
-    'has a certificate that is not valid yet',
-    'compare the clock of this machine with that of the one that issued it',
-  ],
+  [/its certificate: .*not yet valid/, 'has a certificate that is not valid yet', CHECK_CLOCK],
   [
     /its certificate: /,
-    'has a certificate for another name',
-    'give --servers a name that the certificate has, or give the NATS server a certificate for this name',
+    'has a certificate for another host name',
+    'Use a name from the certificate in --servers, or give the NATS server a certificate for this name.',
   ],
-  [/not signed by an authority/, 'has a certificate that is not trusted here', "give its authority's with --cacert"],
-  [/the server has none/, 'has no TLS', 'give the NATS server a certificate, or use nats:// without TLS files'],
-  [/TLS: .*expired/, "refuses this client's certificate, which has ended", 'renew the file of --cert'],
-  [
-    /TLS: /,
-    'refuses the TLS handshake',
-    'give --cert and --key of an authority that the NATS server trusts, and renew them if they have ended',
-  ],
-  [/(authentication|account).expired/i, 'says that the credentials have expired', "renew the user's or account's JWT"],
+  [/not signed by an authority/, 'has an untrusted certificate', "Pass its CA's certificate with --cacert."],
+  [/the server has none/, 'does not use TLS', 'Give the NATS server a certificate, or use nats:// without TLS files.'],
+  [/TLS: .*expired/, "rejects this client's certificate as expired", 'Renew the certificate in --cert.'],
+  [/TLS: /, 'rejects the TLS handshake', 'Pass a valid --cert and --key from a CA that the NATS server trusts.'],
+  [/(authentication|account).expired/i, 'rejects the credentials as expired', "Renew the user's or account's JWT."],
   [
     /maximum .*exceeded|too many connections/i,
-    'is at one of its limits',
-    'raise that limit (such as max_connections) and reload NATS, or stop the clients that use it up',
+    'has reached one of its limits',
+    'Raise that limit (such as max_connections) and reload NATS, or stop the clients that use it up.',
   ],
 ];
 
-const CREDENTIALS =
-  'give the credentials (--nats-user, --nats-creds, --nats-token, --nats-nkey) or TLS files (--cacert, --cert, ' +
-  '--key) that it asks for';
+const CREDENTIALS = [
+  'Pass the credentials that it requires: --nats-user, --nats-creds, --nats-token or --nats-nkey.',
+  'If it requires TLS, pass --cacert, --cert and --key.',
+];
 
 export const noConnection: Rule = ({ no_connection, servers, local }) => {
   if (no_connection === null) return [];
@@ -50,20 +44,20 @@ export const noConnection: Rule = ({ no_connection, servers, local }) => {
   const evidence = [reason];
   const known = REFUSALS.find(([pattern]) => pattern.test(reason));
   if (is_refused || known !== undefined) {
-    const [, what = 'refuses this client', remedy = CREDENTIALS] = known ?? [];
-    return [down('nats-refuses', `NATS at ${servers} ${what}`, { evidence, remedy: [remedy] })];
+    const [, what, ...remedy] = known ?? [null, 'rejects this client', ...CREDENTIALS];
+    return [down('nats-refuses', `NATS at ${servers} ${what}.`, { evidence, remedy })];
   }
   // A node's own server ends with it.
   if (local?.has_own_nats && !local.is_running) return [];
   const remedy = [
-    ...(/ENOTFOUND|EAI_AGAIN/.test(reason) ? ['the host name does not resolve: see to its spelling, and to DNS'] : []),
+    ...(/ENOTFOUND|EAI_AGAIN/.test(reason) ? ['The host name does not resolve. Check its spelling and your DNS.'] : []),
     local?.has_own_nats
-      ? `${local.name} runs, and restarts its server by itself: ask again, and see that it is not paused`
-      : 'start a NATS server there, or name the right ones with --servers',
-    ...(local === undefined ? ['for a node with a server of its own: start the node, and give --data-dir'] : []),
-    ...(/no answer|silent/.test(reason)
-      ? ['if the server runs: see that it is not paused, and that no firewall is in the way', LONGER_TIMEOUTS]
+      ? `${local.name} restarts its NATS server automatically. Check that it is not paused, and try again.`
+      : 'Start a NATS server there, or correct --servers.',
+    ...(local === undefined ? ['If the node runs its own NATS server, start the node and pass --data-dir.'] : []),
+    ...(/no answer/.test(reason)
+      ? ['If the server is running, check that it is not paused or behind a firewall.', LONGER_TIMEOUTS]
       : []),
   ];
-  return [down('nats-unreachable', `no NATS server answers at ${servers}`, { evidence, remedy })];
+  return [down('nats-unreachable', `No NATS server responds at ${servers}.`, { evidence, remedy })];
 };

@@ -4,7 +4,7 @@ import { durationText } from '../../../common/text/durations.js';
 import { printable } from '../../../common/text/escaping.js';
 import { accessRules, restrictionOf, unreached } from './access-rules.js';
 import { archiveFacts, archiveRules } from './archive-rules.js';
-import { type ClusterView, hasOneServer, viewOf } from './cluster-view.js';
+import { type ClusterView, DANGER, hasOneServer, viewOf } from './cluster-view.js';
 import type { Diagnosis, Examination, Finding } from './examination.js';
 import { differenceRules } from './difference-rules.js';
 import { leaderChanges } from './leader-changes.js';
@@ -50,34 +50,37 @@ function rankOf(finding: Finding): number {
   return isBusyClient(finding) ? 1 : 0;
 }
 
+const isDangerous = (step: string): boolean => step.startsWith(DANGER);
+
 const printableFinding = (finding: Finding): Finding => ({
   ...finding,
   members: finding.members.map(printable),
   what: printable(finding.what),
   evidence: finding.evidence.map(printable),
-  remedy: finding.remedy.map(printable),
+  remedy: finding.remedy.map(printable).sort((a, b) => Number(isDangerous(a)) - Number(isDangerous(b))),
 });
 
 /** [safety] It says no more than was seen: an operator who gives a cluster up may force a new one. */
 function outageOf(view: ClusterView, { kind }: Finding): string {
-  if (view.own.length === 0) return 'cannot be reached from here';
-  if (kind === 'quota' || kind === 'memory') return 'serves only reads and deletes';
-  if (kind === 'slow-disk') return 'takes no writes';
-  if (kind === 'states-differ' || hasOneServer(view)) return 'does not serve';
-  return `cannot serve through ${listed(view.own.map(({ status }) => status.name))}`;
+  if (view.own.length === 0) return 'is unreachable from here';
+  if (kind === 'quota' || kind === 'memory') return 'accepts only reads and deletes';
+  if (kind === 'slow-disk') return 'accepts no writes';
+  if (kind === 'states-differ' || hasOneServer(view)) return 'is down';
+  return `is unavailable through ${listed(view.own.map(({ status }) => status.name))}`;
 }
 
 function verdictOf(view: ClusterView, findings: readonly Finding[]): string {
   const { cluster_name, members, leader, own } = view;
   const [first] = findings;
-  const more = findings.length > 1 ? ` (and ${findings.length - 1} more)` : '';
+  const cluster = `Cluster "${cluster_name}"`;
+  const more = findings.length > 1 ? ` (${counted(findings.length - 1, 'more finding')})` : '';
   if (isAtSite(view)) return first === undefined ? siteVerdict(view) : `${first.what}${more}`;
-  if (first?.severity === 'down') return `${cluster_name} ${outageOf(view, first)}: ${first.what}${more}`;
-  if (first !== undefined) return `${cluster_name} serves, but ${first.what}${more}`;
-  const leads = leader === undefined ? '' : `, ${leader.status.name} leads`;
-  if (members.length > 0) return `${cluster_name} is healthy: ${counted(members.length, 'member')}${leads}`;
+  if (first?.severity === 'down') return `${cluster} ${outageOf(view, first)}. ${first.what}${more}`;
+  if (first !== undefined) return `${cluster} is up, but needs attention. ${first.what}${more}`;
+  const leads = leader === undefined ? '' : `, leader ${leader.status.name}`;
+  if (members.length > 0) return `${cluster} is healthy: ${counted(members.length, 'member')}${leads}.`;
   // Without the member list a missing member cannot be seen.
-  return `${cluster_name} serves: it answers at ${listed(own.map(({ status }) => status.name))}${leads}`;
+  return `${cluster} is up: ${listed(own.map(({ status }) => status.name))} responded${leads}.`;
 }
 
 function factsOf(view: ClusterView, findings: readonly Finding[]): readonly string[] {
@@ -88,14 +91,14 @@ function factsOf(view: ClusterView, findings: readonly Finding[]): readonly stri
   const ages = reports.map(({ report }) => report.backup_age_ms).filter((age_ms) => age_ms >= 0);
   const setUp = [
     status.own_nats
-      ? 'NATS servers of their own'
+      ? 'each node runs its own NATS server'
       : `${nats.is_clustered ? 'a NATS cluster' : 'one NATS server'}${nats.is_open ? ' without credentials' : ''}`,
     ...reports
       .slice(0, 1)
       .flatMap(({ report }) => [
-        `users ${report.auth_enabled ? 'on' : 'off'}`,
+        `authentication ${report.auth_enabled ? 'on' : 'off'}`,
         `automatic compaction ${report.auto_compaction ? 'on' : 'off'}`,
-        ages.length === 0 ? 'no backup known' : `newest backup ${durationText(Math.min(...ages))} old`,
+        ages.length === 0 ? 'no known backup' : `newest backup ${durationText(Math.min(...ages))} old`,
       ]),
   ];
   return [
@@ -108,7 +111,7 @@ function factsOf(view: ClusterView, findings: readonly Finding[]): readonly stri
     ...(findings.some(isBusyClient) ? [] : busiestClient(view)),
     ...restrictionOf(view),
     ...(is_report_denied
-      ? ['not all was examined: that takes the role root (--user), and a login takes a quorum']
+      ? ['some checks were skipped: they need the role root (--user), and login needs a quorum']
       : []),
   ];
 }

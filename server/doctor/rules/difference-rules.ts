@@ -17,10 +17,10 @@ const versions: Rule = ({ own }) => {
   const versionOf = ({ status, predates_reports }: (typeof own)[number]): string =>
     `${status.version}${predates_reports ? ', an earlier build' : ''}`;
   const evidence = differences(own.map((answer) => [answer.status.name, versionOf(answer)]));
-  const remedy = ['finish the upgrade, one member at a time (docs/upgrading.md)'];
+  const remedy = ['Finish the upgrade, one member at a time (docs/upgrading.md).'];
   return evidence.length === 0
     ? []
-    : [warning('versions-differ', 'the members run different versions', { evidence, remedy })];
+    : [warning('versions-differ', 'The members run different versions.', { evidence, remedy })];
 };
 
 const settings: Rule = ({ reports }) =>
@@ -29,10 +29,10 @@ const settings: Rule = ({ reports }) =>
       report.settings.filter((each) => each.flag === flag).map(({ value }) => [name, value] as const),
     );
     const evidence = differences(values);
-    const remedy = [`give all members the same --${flag}, and restart the odd ones one at a time`];
+    const remedy = [`Give all members the same --${flag}.`, 'Restart the changed members one at a time.'];
     return evidence.length === 0
       ? []
-      : [warning('settings-differ', `--${flag} differs between the members`, { evidence, remedy })];
+      : [warning('settings-differ', `--${flag} differs between the members.`, { evidence, remedy })];
   });
 
 /** Members are compared with the middle one, so the caller's own clock does not matter. */
@@ -41,18 +41,12 @@ const clocks: Rule = ({ reports }) => {
   return reports.flatMap(({ name, clock_offset_ms }) => {
     const apart_ms = clock_offset_ms - (middle?.clock_offset_ms ?? 0);
     if (Math.abs(apart_ms) < CLOCKS_APART_MS) return [];
-    return [
-      warning(
-        'clocks-differ',
-        `the clock of ${name} is ${durationText(Math.abs(apart_ms))} ${apart_ms > 0 ? 'ahead of' : 'behind'} that ` +
-          `of ${middle?.name}`,
-        {
-          members: [name],
-          evidence: ['certificates and the times in logs depend on it; tokens go by the median of all clocks'],
-          remedy: [`synchronise the clocks of the machines of ${name} and ${middle?.name}, for example with NTP`],
-        },
-      ),
-    ];
+    const offset = `${durationText(Math.abs(apart_ms))} ${apart_ms > 0 ? 'ahead of' : 'behind'}`;
+    return warning('clocks-differ', `The clock of ${name} is ${offset} that of ${middle?.name}.`, {
+      members: [name],
+      evidence: ['This affects certificates and log timestamps. Tokens expire by the median of all clocks.'],
+      remedy: [`Synchronize the clocks of ${name} and ${middle?.name}, for example with NTP.`],
+    });
   });
 };
 

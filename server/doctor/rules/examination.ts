@@ -108,8 +108,10 @@ export interface Finding {
   readonly severity: Severity;
   /** The members that it is about. */
   readonly members: readonly string[];
+  /** The problem, as a sentence. */
   readonly what: string;
   readonly evidence: readonly string[];
+  /** The steps, in order. */
   readonly remedy: readonly string[];
 }
 

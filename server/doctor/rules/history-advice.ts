@@ -1,14 +1,16 @@
-/** The remedies for history that takes too much space, of the quota or of a prefix. */
+/** The remedies for history and keys that take too much of the quota, of the memory or of a prefix. */
 import type { MemberReport } from '../../../common/operations/status.js';
-import type { Reported } from './cluster-view.js';
+import { DANGER, type Reported } from './cluster-view.js';
+
+const RETENTION = '--auto-compaction-retention';
+
+export const DELETE_KEYS = `${DANGER} Delete keys you do not need (\`quoratectl del PREFIX --prefix\`), then compact.`;
 
 export function compactNow({ status, report }: Reported): string {
   // A second compaction at the same revision is refused.
-  if (report.compact_revision >= status.revision) return 'run doctor again: the last compaction is still freeing space';
-  return `quoratectl compaction ${status.revision}, which drops the history of all keys before now`;
+  if (report.compact_revision >= status.revision) return 'Wait: the last compaction is still freeing space.';
+  return `Run \`quoratectl compaction ${status.revision}\`. It keeps the current values, and discards all history.`;
 }
 
 export const keepCompacting = ({ auto_compaction }: MemberReport): string =>
-  auto_compaction
-    ? 'start the members with a shorter --auto-compaction-retention, so that history does not grow as large again'
-    : 'start the members with --auto-compaction-retention 1h, so that history does not grow again';
+  `To limit history, start the members with ${auto_compaction ? `a shorter ${RETENTION}` : `${RETENTION} 1h`}.`;

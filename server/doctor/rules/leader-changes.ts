@@ -10,15 +10,14 @@ const CHANGES_WITHIN_MS = 15 * 60_000;
 type Departure = MemberReport['departures'][number];
 
 const remedies: Readonly<Record<Departure['why'], string>> = {
-  unknown: "read the old leader's log at that time",
-  'handed over': 'a hand-over follows a stop or move-leader: find what orders them',
-  'connection closed':
-    'a closed connection means that the process or its NATS server ended: read both logs at that time',
-  'disk stood still': 'give the data directory a disk of its own, or a faster one',
-  'event loop late': 'give the process more processor time or memory, and see that nothing pauses it or swaps it out',
-  'lost NATS': "see to the NATS servers, and the member's link to them",
-  'lost its quorum': 'see to the links between the members, and between their NATS servers',
-  'fell silent': 'a silent leader was frozen, cut off or without power: see to its machine and its link',
+  unknown: "Read the old leader's log from that time.",
+  'handed over': 'Find out what stops the leader, or runs `move-leader`.',
+  'connection closed': 'The leader or its NATS server exited. Read both logs from that time.',
+  'disk stood still': 'Move the data directory to a dedicated or faster disk.',
+  'event loop late': 'Give the process more CPU or memory, and check that it is not paused or swapping.',
+  'lost NATS': "Check the NATS servers, and the member's connection to them.",
+  'lost its quorum': 'Check the network between the members, and between their NATS servers.',
+  'fell silent': 'The leader froze, or lost its network or power. Check its machine.',
 };
 
 /** For each term, what its leader says of itself counts before what a follower saw. */
@@ -44,7 +43,7 @@ export const leaderChanges: Rule = (view) => {
   const unplanned = recent.filter(({ why }) => why !== 'handed over');
   if (unplanned.length < CHANGES_MIN && recent.length < view.voters.length + CHANGES_MIN) return [];
   return [
-    warning('leader-changes', `the leader has changed ${recent.length} times in ${durationText(CHANGES_WITHIN_MS)}`, {
+    warning('leader-changes', `The leader changed ${recent.length} times in ${durationText(CHANGES_WITHIN_MS)}.`, {
       members: [...new Set(recent.map(({ leader }) => leader))],
       evidence: recent
         .slice(-8)

@@ -5,7 +5,7 @@ import { counted, listed, percent, sizeText } from '../../../common/text/amounts
 import { quotedKey } from '../../../common/text/escaping.js';
 import { type ClusterView, type Rule, warning } from './cluster-view.js';
 import { differences } from './difference-rules.js';
-import { compactNow, keepCompacting } from './history-advice.js';
+import { compactNow, DELETE_KEYS, keepCompacting } from './history-advice.js';
 
 const WARNING_SHARE = 0.8;
 const RECENT_MS = 60_000;
@@ -14,6 +14,7 @@ const LIMITS_SHOWN = 5;
 const CROWDED_SHARE = 0.5;
 /** A smaller part of a prefix's bytes is not worth a compaction. */
 const HISTORY_SHARE = 0.25;
+const LINGERS = 'This warning clears a minute after the last rejected request.';
 
 interface Reached {
   readonly member: string;
@@ -39,18 +40,17 @@ function historyShareOf({ leader }: ClusterView, { row, use }: Reached): number 
 function waysToFreeSpace(view: ClusterView, reached: Reached): readonly string[] {
   const { name } = reached.use;
   if (shareOf(reached.use) < CROWDED_SHARE) return [];
-  if (name === 'keys') return ['delete keys that are not needed'];
+  if (name === 'keys') return [DELETE_KEYS];
   if (name !== 'bytes') return [];
   const history = historyShareOf(view, reached);
   const leader = view.reports.find(({ id }) => id === view.leader?.id);
   if (history === undefined || leader === undefined) {
     return [
-      'old and deleted values count until a compaction (--auto-compaction-retention); doctor shows the role root ' +
-        'how much they take. Delete keys only if the current values take the space',
+      'Old and deleted values count until a compaction. Run doctor as root (--user) to see how much space they use.',
     ];
   }
   if (history >= HISTORY_SHARE) return [compactNow(leader), keepCompacting(leader.report)];
-  return ['delete keys that are not needed, then run doctor again for the compaction that frees their bytes'];
+  return [DELETE_KEYS];
 }
 
 function lineOf(view: ClusterView, reached: Reached): string {
@@ -58,9 +58,9 @@ function lineOf(view: ClusterView, reached: Reached): string {
   const amount = use.name.includes('bytes') ? sizeText : Math.round;
   const history = historyShareOf(view, reached);
   return (
-    `${subjectOf(row)}, ${use.name}: ${amount(use.used)} of ${amount(use.limit)} at ${member}` +
+    `${subjectOf(row)}, ${use.name}: ${amount(use.used)} of ${amount(use.limit)} on ${member}` +
     (history === undefined ? '' : `, about ${percent(history, 1)} of it history`) +
-    (isRefusing(reached) ? `, ${counted(use.refused, 'request')} refused so far` : '') +
+    (isRefusing(reached) ? `, ${counted(use.refused, 'request')} rejected so far` : '') +
     (row.rule && ` (rule "${row.rule}")`)
   );
 }
@@ -80,26 +80,24 @@ const limitReached: Rule = (view) => {
     .sort((a, b) => Number(isRefusing(b)) - Number(isRefusing(a)) || shareOf(b.use) - shareOf(a.use));
   const [first] = all;
   if (first === undefined) return [];
-  const state = isRefusing(first) ? 'has had requests refused by' : `uses ${percent(shareOf(first.use), 1)} of`;
+  const state = isRefusing(first) ? 'is rejecting requests' : `is ${percent(shareOf(first.use), 1)} used`;
   const shown = all.slice(0, LIMITS_SHOWN);
   return [
-    warning('limit-reached', `${subjectOf(first.row)} ${state} its limit of ${first.use.name}`, {
+    warning('limit-reached', `The ${first.use.name} limit of ${subjectOf(first.row)} ${state}.`, {
       members: [...new Set(all.map(({ member }) => member))],
       evidence: [
         ...shown.map((each) => lineOf(view, each)),
         ...(all.length > LIMITS_SHOWN ? [`and ${all.length - LIMITS_SHOWN} more`] : []),
+        ...(isRefusing(first) ? [LINGERS] : []),
       ],
       remedy: [
         ...new Set(shown.flatMap((each) => waysToFreeSpace(view, each))),
-        'quoratectl usage, which shows every rule; quoratectl top shows the clients',
-        'or raise the limit in the --limits-file of every member, which needs no restart',
-        ...(isRefusing(first) ? ['a refusal is reported for a minute, even when its cause is gone'] : []),
+        'Run `quoratectl usage` to see every rule, and `quoratectl top` to see the clients.',
+        "If the usage is expected, raise the limit in every member's --limits-file. No restart is needed.",
       ],
     }),
   ];
 };
-
-const SAME_FILE = 'give every member the same --limits-file';
 
 function rulesInForce(usage: Usage | null | undefined): string {
   if (!usage) return 'a version without limits';
@@ -111,12 +109,13 @@ const unequalFiles: Rule = ({ own, leader }) => {
   if (!known.some(({ usage }) => usage?.digest)) return [];
   const evidence = differences(known.map(({ status, usage }) => [status.name, rulesInForce(usage)]));
   if (evidence.length === 0) return [];
-  const remedy = [known.every(({ usage }) => usage) ? SAME_FILE : `finish the upgrade, and ${SAME_FILE}`];
+  const remedy = ['Give every member the same --limits-file.'];
+  if (!known.every(({ usage }) => usage)) remedy.unshift('Finish the upgrade.');
   if (leader?.usage === undefined || leader.usage?.digest) {
-    return [warning('limits-file', 'the members have different limits', { evidence, remedy })];
+    return [warning('limits-file', 'The members have different limits.', { evidence, remedy })];
   }
   const { name } = leader.status;
-  return [warning('limits-file', `the leader ${name} enforces no limits`, { members: [name], evidence, remedy })];
+  return [warning('limits-file', `The leader ${name} enforces no limits.`, { members: [name], evidence, remedy })];
 };
 
 const invalidFiles: Rule = ({ own }) => {
@@ -124,10 +123,10 @@ const invalidFiles: Rule = ({ own }) => {
   if (failing.length === 0) return [];
   const members = failing.map(({ status }) => status.name);
   return [
-    warning('limits-file', `the limits file of ${listed(members)} cannot be used, so the earlier rules still apply`, {
+    warning('limits-file', `The limits file of ${listed(members)} cannot be used, so the previous rules still apply.`, {
       members,
       evidence: failing.map(({ status, usage }) => `${status.name}: ${usage?.file_error}`),
-      remedy: ['correct the file now: a member does not start with it'],
+      remedy: ['Correct the file now: a member cannot restart with it.'],
     }),
   ];
 };
@@ -137,9 +136,9 @@ const idleRules: Rule = ({ leader }) => {
   const faults = leader?.usage?.idle_rules ?? [];
   if (faults.length === 0) return [];
   return [
-    warning('limits-file', 'the limits file has rules that do not work as written', {
+    warning('limits-file', 'The limits file has rules that do not work as written.', {
       evidence: faults.slice(0, LIMITS_SHOWN),
-      remedy: ['correct them in the --limits-file of every member, which needs no restart; quoratectl usage lists all'],
+      remedy: ['Run `quoratectl usage` to list them all.', "Correct them in every member's --limits-file."],
     }),
   ];
 };
@@ -148,12 +147,11 @@ const refusedLeases: Rule = ({ leader }) => {
   const reason = leader?.usage?.lease_refusal;
   if (!reason) return [];
   return [
-    warning('limit-reached', 'new leases are refused, because there are too many', {
-      evidence: [reason],
+    warning('limit-reached', 'New leases are rejected, because there are too many.', {
+      evidence: [reason, LINGERS],
       remedy: [
-        'stop the program that grants leases and does not revoke them; its leases then end with their TTL',
-        'or restart the members, one at a time, with a larger --quota-backend-bytes, which allows more leases',
-        'a refusal is reported for a minute, even when its cause is gone',
+        'Stop the program that grants leases without revoking them. They then expire by their TTL.',
+        'To allow more leases, restart the members one at a time with a larger --quota-backend-bytes.',
       ],
     }),
   ];

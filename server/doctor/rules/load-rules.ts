@@ -23,15 +23,16 @@ const FULL_SOON_MS = 15 * 60_000;
 const FILLING_SHARE = 0.1;
 export const QUOTA_WARNING_SHARE = 0.8;
 
-export const SET_LIMITS = 'limit its prefix or user with --limits-file (docs/sharing-a-cluster.md)';
+const STOP_PROGRAM = 'Stop the program that causes the load, or slow it down.';
+export const SET_LIMITS = "Limit the program's prefix or user with --limits-file (docs/sharing-a-cluster.md).";
 
 /** The names are empty for a viewer who may not see them. */
 const who = ({ client, user }: TopRow): string =>
   `${client ? `client "${client}"` : 'one client'}${user && ` of user "${user}"`}`;
-const where = ({ prefix }: TopRow): string => prefix && `, mostly at "${prefix}"`;
+const where = ({ prefix }: TopRow): string => prefix && `, mostly under "${prefix}"`;
 
 function activityOf(row: TopRow): string {
-  const counts = { 'writes/s': row.writes, 'reads/s': row.reads, watchers: row.watchers, 'refused/s': row.refusals };
+  const counts = { 'writes/s': row.writes, 'reads/s': row.reads, watchers: row.watchers, 'rejected/s': row.refusals };
   const figures = Object.entries(counts).flatMap(([unit, count]) => (count < 1 ? [] : `${Math.round(count)} ${unit}`));
   const sizes = `sends ${sizeText(row.bytes_in)}/s, receives ${sizeText(row.bytes_out)}/s`;
   const scansMost = row.bytes_scanned > row.bytes_in + row.bytes_out;
@@ -44,9 +45,9 @@ function delaysOf({ own, leader, has_read, read_ms = 0 }: ClusterView): readonly
   const loops = own.map(({ status }) => ({ name: status.name, ms: status.vitals?.event_loop_delay_p99_ms ?? 0 }));
   const { name, ms = 0 } = highest(loops, (loop) => loop.ms) ?? {};
   return [
-    ...(!has_read && leader !== undefined ? ['a read got no answer in time'] : []),
-    ...(read_ms >= SLOW_READ_MS ? [`a read took ${durationText(read_ms)}`] : []),
-    ...(ms >= BUSY_LOOP_MS ? [`requests wait ${durationText(ms)} for the event loop of ${name} (p99)`] : []),
+    ...(!has_read && leader !== undefined ? ['A test read timed out.'] : []),
+    ...(read_ms >= SLOW_READ_MS ? [`A test read took ${durationText(read_ms)}.`] : []),
+    ...(ms >= BUSY_LOOP_MS ? [`The event loop delay of ${name} is ${durationText(ms)} (p99).`] : []),
   ];
 }
 
@@ -63,9 +64,9 @@ function causeOf({ total, clients, users, prefixes }: NonNullable<ClusterView['t
   return 'many clients cause a heavy load together';
 }
 
-const tooBusy = warning('busy-client', 'the leader answers too slowly to be examined', {
-  evidence: ['it still leads, and has served a request'],
-  remedy: [OVERLOADED, `stop the program that causes the load, or ${SET_LIMITS}`],
+const tooBusy = warning('busy-client', 'The leader responds too slowly to be checked.', {
+  evidence: ['It is still the leader, and has served a request.'],
+  remedy: [OVERLOADED, STOP_PROGRAM, SET_LIMITS],
 });
 
 /** `symptoms` are the rules about disks, event loops and links, all of which a flood slows down. */
@@ -80,17 +81,14 @@ export const busyClient =
     if (delays.length === 0 && !hasSymptoms) return [];
     const shown = top.clients.slice(0, CLIENTS_SHOWN).filter((row) => costOf(row) >= costOf(top.total) / 100);
     return [
-      warning('busy-client', `requests are slow, and ${causeOf(top)}`, {
+      warning('busy-client', `Requests are slow, and ${causeOf(top)}.`, {
         evidence: [
           ...shown.map(activityOf),
-          `these are ${top.estimated ? 'estimates' : 'averages'} for the last ${durationText(top.window_ms)}`,
+          `These are ${top.estimated ? 'estimates' : 'averages'} for the last ${durationText(top.window_ms)}.`,
           ...delays,
+          ...(hasSymptoms ? ['Load also slows disks, event loops and links, so reduce it first.'] : []),
         ],
-        remedy: [
-          'quoratectl top, which shows all clients, users and prefixes',
-          `stop the program, or ${SET_LIMITS}`,
-          ...(hasSymptoms ? ['load also slows disks, event loops and links: reduce it before you look at those'] : []),
-        ],
+        remedy: ['Run `quoratectl top` to see all clients, users and prefixes.', STOP_PROGRAM, SET_LIMITS],
       }),
     ];
   };
@@ -105,7 +103,7 @@ export function mainWriter({ top }: ClusterView, { report }: Reported): readonly
   const name = largest && toText(largest.prefix);
   const writers = top?.clients.filter(({ writes, prefix }) => writes > 0 && name && prefix.startsWith(name));
   const writer = highest(writers ?? [], ({ bytes_in }) => bytes_in);
-  return writer === undefined ? [] : [`the largest prefix is still written by ${activityOf(writer)}`];
+  return writer === undefined ? [] : [`The largest prefix is still being written by ${activityOf(writer)}`];
 }
 
 /** How much more the limits of bytes let a client store at its main prefix. */
@@ -129,9 +127,9 @@ export const fillingUp: Rule = ({ top, leader }) => {
   if (top.clients.reduce((sum, row) => sum + storable(row), 0) < quota - used) return [];
   const left_ms = (1_000 * (quota - used)) / top.clients.reduce((sum, row) => sum + storedBy(row), 0);
   return [
-    warning('filling-up', `the quota may be full in ${durationText(left_ms)}: ${who(writer)} writes most`, {
-      evidence: [activityOf(writer), `${sizeText(used)} of ${sizeText(quota)} are used`],
-      remedy: [`stop the program, or ${SET_LIMITS}`],
+    warning('filling-up', `The quota may be full in ${durationText(left_ms)}, mostly because of ${who(writer)}.`, {
+      evidence: [activityOf(writer), `${sizeText(used)} of ${sizeText(quota)} is used.`],
+      remedy: [STOP_PROGRAM, SET_LIMITS],
     }),
   ];
 };

@@ -1,44 +1,42 @@
 /** Rules about single members: who is silent, behind or restarting, and whose state differs. */
 import { isCorrupt } from '../../../common/operations/status.js';
+import { counted } from '../../../common/text/amounts.js';
 import { durationText } from '../../../common/text/durations.js';
 import { causeRules, causesOf, refusedPeer } from './cause-rules.js';
-import { absentVoters, type ClusterView, down, namesOf, type Rule, warning } from './cluster-view.js';
-import { peerPorts, waitingNode } from './node-rules.js';
-import { IF_IT_ENDS, noQuorum, seemsToRun, whyAbsent } from './quorum-rules.js';
+import { absentVoters, type ClusterView, DANGER, down, namesOf, type Rule, warning } from './cluster-view.js';
+import { DIAGNOSE_NODE } from './connection-rules.js';
+import { peerPorts, replaceIfLost, waitingNode } from './node-rules.js';
+import { noQuorum, seemsToRun, whyAbsent } from './quorum-rules.js';
 
 const BEHIND_MS = 10_000;
 const RESTARTS_MIN = 3;
 
 function wayBack(view: ClusterView, name: string): readonly string[] {
   const causes = causesOf(view).filter(({ members }) => members.includes(name));
-  if (causes.length > 0) return causes.map(({ kind }) => `follow the advice of the finding ${kind}`);
+  if (causes.length > 0) return causes.map(({ kind }) => `Follow the steps under [${kind}].`);
   const isBeingReplaced = namesOf(view.members).filter((each) => each === name).length > 1;
-  if (isBeingReplaced) return [`it is being replaced: once the new ${name} has caught up, this member is removed`];
+  if (isBeingReplaced) return [`Wait: this member is removed once the new ${name} has caught up.`];
   const isOutside = waitingNode(view).some(({ kind, members }) => kind === 'not-formed' && members.includes(name));
-  if (isOutside) return ['follow the advice of the finding not-formed'];
+  if (isOutside) return ['Follow the steps under [not-formed].'];
   const cures = refusedPeer(view).flatMap(({ remedy }) => remedy.slice(0, 1));
   if (view.own.some(({ status }) => status.name === name)) {
-    return [...cures, `see that ${name} has the others' peer key, and that its NATS server reaches theirs`];
+    return [...cures, `Check that ${name} has the others' peer key, and that its NATS server reaches theirs.`];
   }
-  const start = [
-    `start ${name} on its data directory; if it runs, it is paused, or its log says why it is cut off`,
-    `if ${name} ends at each start, ${IF_IT_ENDS}`,
-  ];
-  if (seemsToRun(view, name))
-    return [...cures, `if the process of ${name} is paused or starved, let it go on`, ...start];
-  return [...cures, ...start, `only if its data are lost: quoratectl member replace ${name}`];
+  const start = [`If ${name} is stopped, start it on its data directory.`, DIAGNOSE_NODE];
+  const resume = `If ${name} is running, check that it is not paused or short of CPU, and read its log.`;
+  return seemsToRun(view, name) ? [...cures, resume, ...start] : [...cures, ...start, resume, replaceIfLost(name)];
 }
 
 const silent: Rule = (view) => {
   const spare = view.voters.length - absentVoters(view).length - view.quorum;
   if (spare < 0 && !view.has_read) return [];
-  const margin = spare <= 0 ? 'one more loss stops writes' : `${spare} more may be lost before writes stop`;
+  const margin = spare <= 0 ? 'One more failure will stop writes.' : `The cluster can lose ${spare} more.`;
   return view.absent.map(({ name, state, silent_ms = 0 }) => {
     const since =
-      silent_ms >= view.election_timeout_ms ? `has been silent for ${durationText(silent_ms)}` : 'does not answer';
-    return warning('silent-member', `${name} ${since}${state === 'voter' ? `; ${margin}` : ''}`, {
+      silent_ms >= view.election_timeout_ms ? `has been unreachable for ${durationText(silent_ms)}` : 'is unreachable';
+    return warning('silent-member', `${name} ${since}.${state === 'voter' ? ` ${margin}` : ''}`, {
       members: [name],
-      evidence: [`it ${whyAbsent(view, name)}`, ...peerPorts(view.local, name)],
+      evidence: [whyAbsent(view, name), ...peerPorts(view.local, name)],
       remedy: wayBack(view, name),
     });
   });
@@ -48,9 +46,12 @@ const unstarted: Rule = ({ members }) =>
   members
     .filter(({ state }) => state === 'unstarted')
     .map(({ id, name }) =>
-      warning('unstarted-member', `${name || 'a member'} was announced, and has not started`, {
+      warning('unstarted-member', `${name || 'A member'} was added, but has never started.`, {
         members: [name],
-        remedy: [`start it with the command that member add printed, or: quoratectl member remove ${id.toString(16)}`],
+        remedy: [
+          'Start it with the command that `member add` printed.',
+          `If you no longer want it, run \`quoratectl member remove ${id.toString(16)}\`.`,
+        ],
       }),
     );
 
@@ -58,12 +59,12 @@ const behind: Rule = ({ members, absent }) =>
   members
     .filter((member) => (member.behind_ms ?? 0) >= BEHIND_MS && !absent.includes(member))
     .map(({ name, behind_entries = 0, behind_ms = 0 }) =>
-      warning('member-behind', `${name} is ${behind_entries} entries behind the leader`, {
+      warning('member-behind', `${name} is ${counted(behind_entries, 'entry', 'entries')} behind the leader.`, {
         members: [name],
-        evidence: [`it has not been level for ${durationText(behind_ms)}`],
+        evidence: [`It has been lagging for ${durationText(behind_ms)}.`],
         remedy: [
-          `run doctor again: if the number falls, ${name} is catching up; if not, its disk or its link is too ` +
-            `slow for the load`,
+          `Run doctor again. If the number falls, ${name} is catching up.`,
+          'Otherwise its disk or its network is too slow for the load: check both.',
         ],
       }),
     );
@@ -74,25 +75,24 @@ const restarting: Rule = ({ members, reports }) =>
     const restarts = Math.max(0, ...seen);
     if (restarts < RESTARTS_MIN) return [];
     const remedy = [
-      `read the last lines of ${name}'s log before each start, and its exit code; without a last line, look for ` +
-        `the kernel's out-of-memory killer`,
+      `Check the exit code of ${name}, and its last log lines before each start.`,
+      'If it logged no error, check the kernel log for the OOM killer.',
     ];
-    return [
-      warning('restarting-member', `${name} has restarted ${restarts} times in ten minutes`, {
-        members: [name],
-        remedy,
-      }),
-    ];
+    const what = `${name} has restarted ${restarts} times in ten minutes.`;
+    return warning('restarting-member', what, { members: [name], remedy });
   });
 
 const corrupt: Rule = ({ own }) => {
   const members = own.filter(({ status }) => isCorrupt(status)).map(({ status }) => status.name);
   if (members.length === 0) return [];
   return [
-    down('states-differ', "the members' states differ, and no majority agrees", {
+    down('states-differ', "The members' data differs, and no majority agrees.", {
       members,
-      evidence: ['alarm CORRUPT'],
-      remedy: ['compare them with quoratectl endpoint hashkv, and restore a backup (docs/disaster-recovery.md)'],
+      evidence: ['The alarm CORRUPT is raised.'],
+      remedy: [
+        'Compare the members with `quoratectl endpoint hashkv`.',
+        `${DANGER} Restore a backup (docs/disaster-recovery.md). Writes made after it are lost.`,
+      ],
     }),
   ];
 };

@@ -3,30 +3,31 @@ import { memoryCosts } from '../../../common/api/memory.js';
 import { fillsMemory, MEMORY_WARNING_SHARE, type StatusResult } from '../../../common/operations/status.js';
 import { counted, percent, sizeText } from '../../../common/text/amounts.js';
 import { type ClusterView, down, highest, type Reported, type Rule, warning } from './cluster-view.js';
-import { compactNow, keepCompacting } from './history-advice.js';
+import { compactNow, DELETE_KEYS, keepCompacting } from './history-advice.js';
 
 /** A smaller part of the memory is not worth a remedy. */
 const NOTABLE_SHARE = 0.1;
 /** A follower's limit may be this much of the leader's. It has spare memory beyond its limit. */
 const FOLLOWER_SHARE_MIN = 0.75;
 
-const MORE_MEMORY = 'or restart the members, one at a time, with more memory (docs/planning.md#memory)';
+const MORE_MEMORY =
+  'If you need the data, restart the members one at a time with more memory (docs/planning.md#memory).';
 
 const shareUsed = ({ memory_in_use, memory_limit }: StatusResult): number => memory_in_use / memory_limit;
 
 const reporting = ({ own }: ClusterView): ClusterView['own'] => own.filter(({ status }) => status.memory_limit > 0);
 
 function waysToFreeMemory(member: Reported | undefined): readonly string[] {
-  if (member === undefined) return ['run doctor with the role root (--user), which shows what takes the memory'];
+  if (member === undefined) return ['Run doctor as root (--user) to see what uses the memory.'];
   const { status, report } = member;
   const isNotable = (bytes: number): boolean => bytes >= NOTABLE_SHARE * status.memory_in_use;
   const revisions = status.revision - Math.max(0, report.compact_revision);
   const remedy: string[] = [];
   if (isNotable(revisions * memoryCosts.change)) remedy.push(compactNow(member), keepCompacting(report));
   if (isNotable(report.leases * memoryCosts.lease)) {
-    remedy.push(`there are ${counted(report.leases, 'lease')}: revoke those that are not needed, or use shorter TTLs`);
+    remedy.push(`There are ${counted(report.leases, 'lease')}. Have your programs use fewer leases, or shorter TTLs.`);
   }
-  return [...remedy, 'delete keys that are not needed, and then compact: a deleted key stays in memory until then'];
+  return [...remedy, DELETE_KEYS];
 }
 
 /** Only the leader refuses puts, so it counts before a member that is fuller. */
@@ -38,11 +39,11 @@ const fullMemory: Rule = (view) => {
   const { name, memory_in_use, memory_limit } = fullest.status;
   const details = {
     members: [name],
-    evidence: [`keys, history and leases take ${sizeText(memory_in_use)} of ${sizeText(memory_limit)} on ${name}`],
+    evidence: [`Keys, history and leases use ${sizeText(memory_in_use)} of ${sizeText(memory_limit)} on ${name}.`],
     remedy: [...waysToFreeMemory(view.reports.find(({ id }) => id === fullest.id)), MORE_MEMORY],
   };
-  if (isRefusing) return [down('memory', `the memory of the leader ${name} is full: puts are refused`, details)];
-  return [warning('memory', `${name} uses ${percent(memory_in_use, memory_limit)} of its memory for data`, details)];
+  if (isRefusing) return [down('memory', `The memory of the leader ${name} is full, so puts are rejected.`, details)];
+  return [warning('memory', `${name} uses ${percent(memory_in_use, memory_limit)} of its memory for data.`, details)];
 };
 
 const unequalMemory: Rule = (view) => {
@@ -51,13 +52,13 @@ const unequalMemory: Rule = (view) => {
   return reporting(view)
     .filter(({ status }) => status.memory_limit < FOLLOWER_SHARE_MIN * leader.memory_limit)
     .map(({ status: { name, memory_limit } }) =>
-      warning('unequal-memory', `${name} has much less memory than the leader ${leader.name}`, {
+      warning('unequal-memory', `${name} has much less memory than the leader ${leader.name}.`, {
         members: [name],
         evidence: [
-          `the leader accepts data up to ${sizeText(leader.memory_limit)}, but ${name} has ${sizeText(memory_limit)} ` +
-            'for it, and may run out of memory',
+          `The leader accepts up to ${sizeText(leader.memory_limit)} of data.`,
+          `${name} has room for ${sizeText(memory_limit)}, and may run out of memory.`,
         ],
-        remedy: [`restart ${name} with the same memory limit and --max-old-space-size as the other members`],
+        remedy: [`Restart ${name} with the same memory limit and --max-old-space-size as the other members.`],
       }),
     );
 };

@@ -2,7 +2,7 @@
 import type { LogCode } from '../../../common/log-codes.js';
 import { listed, sizeText } from '../../../common/text/amounts.js';
 import { durationText } from '../../../common/text/durations.js';
-import { type ClusterView, down, isCallersTrouble, namesOf, type Rule } from './cluster-view.js';
+import { type ClusterView, DANGER, down, isCallersTrouble, namesOf, type Rule } from './cluster-view.js';
 import type { LocalNode } from './examination.js';
 import { adviceIn, hasCode, lineOf } from './logged.js';
 
@@ -10,50 +10,54 @@ const RESTARTS_WITHIN_MS = 600_000;
 const FULL_DISK_BYTES = 64 * 1024 * 1024;
 
 const PORT_STATES = {
-  open: 'takes connections',
+  open: 'accepts connections',
   closed: 'refuses connections',
-  silent: 'cannot be reached from this machine',
+  silent: 'is unreachable from this machine',
   unresolved: 'has a host name that does not resolve',
 } as const;
 
 /** What dialling the peers from this machine has found. With a `member`, only what it has found of that one. */
 export function peerPorts(local: LocalNode | undefined, member?: string): string[] {
   const peers = (local?.peers ?? []).filter(({ name }) => member === undefined || name === member);
-  return peers.map(({ name, url, port }) => `the peer URL of ${name}, ${url}, ${PORT_STATES[port]}`);
+  return peers.map(({ name, url, port }) => `The peer URL of ${name}, ${url}, ${PORT_STATES[port]}.`);
 }
 
 function exitEvidence({ start_ages_ms, end, was_killed }: LocalNode): string[] {
   const lines: string[] = [];
   if (was_killed) {
-    lines.push('it noted no end: it was killed, has crashed, or its machine went down');
+    lines.push('It recorded no exit: it was killed, it crashed, or its machine went down.');
   } else if (end !== null) {
-    const error = end.error === '' ? '' : `: ${end.error.replace(/\s*\n\s*/g, ' ')}`;
-    lines.push(`it ended ${durationText(end.age_ms)} ago with exit code ${end.exit_code}${error}`);
+    const error = end.error === '' ? '.' : `: ${end.error.replace(/\s*\n\s*/g, ' ')}`;
+    lines.push(`It exited ${durationText(end.age_ms)} ago with exit code ${end.exit_code}${error}`);
   }
   const starts = start_ages_ms.filter((age_ms) => age_ms < RESTARTS_WITHIN_MS).length;
-  if (starts > 2) lines.push(`it was started at least ${starts} times in ten minutes`);
+  if (starts > 2) lines.push(`It started at least ${starts} times in ten minutes.`);
   return lines;
 }
 
+export const replaceIfLost = (name: string): string =>
+  `${DANGER} Only if its data is lost for good, run \`quoratectl member replace ${name}\`.`;
+
 /** The exit codes are those of docs/maintenance.md. */
 function cureOf({ name, end, was_killed }: LocalNode): string[] {
-  if (was_killed) return [`start ${name} again; if nobody killed it, look for the kernel's out-of-memory killer`];
+  if (was_killed) return [`Restart ${name}.`, 'If nobody killed it, check the kernel log for the OOM killer.'];
   switch (end?.exit_code ?? 0) {
     case 0:
-      return [`start ${name} on its data directory; if it ends again, its last log line says why`];
+      return [`Start ${name} on its data directory.`, 'If it exits again, read its last log line.'];
     case 2:
-      return [`correct the setting that its error names, and start ${name} again`];
+      return [`Correct the setting that the error names, and restart ${name}.`];
     case 3:
-      return [`once its disk has space and works, start ${name} again on the same directory`];
+      return [`Free space on its disk or repair the disk, then restart ${name} on the same directory.`];
     case 4:
       return [
-        `keep this directory, but start no node on it. At a member that serves: quoratectl member replace ${name}`,
-        `then start ${name} on an empty directory. If no member can serve, read docs/disaster-recovery.md`,
+        `Keep the data directory of ${name}, but do not start a node on it.`,
+        'If the other members have no quorum, read docs/disaster-recovery.md.',
+        `${DANGER} With a quorum, run \`quoratectl member replace ${name}\`, and start it on an empty directory.`,
       ];
     case 5:
-      return ['it is no longer a member, and this directory is not used again; you may add it anew (docs/members.md)'];
+      return [`${name} is no longer a member. To add it again, use an empty directory (docs/members.md).`];
     default:
-      return [`mend what its error names, and start ${name} again`];
+      return [`Fix the cause of the error, and restart ${name}.`];
   }
 }
 
@@ -67,14 +71,14 @@ export const stoppedNode: Rule = (view) => {
   const evidence = exitEvidence(local);
   const remedy = cureOf(local);
   if (disk_free_bytes !== null && disk_free_bytes < FULL_DISK_BYTES) {
-    evidence.push(`its disk has ${sizeText(disk_free_bytes)} left`);
-    remedy.unshift('first free space on its disk, or enlarge it; delete nothing in the data directory');
+    evidence.push(`Its disk has ${sizeText(disk_free_bytes)} left.`);
+    remedy.unshift(`Free space on the disk of ${name}, or enlarge it. Delete nothing in the data directory.`);
   }
   evidence.push(...peerPorts(local));
   if (answers.length === 0 && peers.some(({ port }) => port !== 'closed')) {
-    remedy.push('the other members were not asked, and may serve: run doctor at one of them');
+    remedy.push("Run `quoratectl doctor` on another member's machine: the rest of the cluster may be up.");
   }
-  const what = `${name}, the node of this data directory, is not running`;
+  const what = `${name}, the node in this data directory, is not running.`;
   const found = down('stopped-node', what, { members: [name], evidence, remedy });
   return [answers.length === 0 ? found : { ...found, severity: 'warning' }];
 };
@@ -89,37 +93,38 @@ function isWaiting(view: ClusterView, { name, is_running, is_member }: LocalNode
 }
 
 /** What a node logs if the other initial members contradict it, and the remedy. */
-const CONFLICTS: readonly (readonly [LogCode, remedy: string])[] = [
+const CONFLICTS: readonly (readonly [LogCode, ...remedy: string[]])[] = [
   [
     'restored-states-differ',
-    'restore the same file, with the same --bump-revision, for each listed member: stop those that differ, move ' +
-      'their data directories away, and restore and start them (docs/disaster-recovery.md)',
+    'Stop the members that differ, and move their data directories away.',
+    'Restore them from the same file with the same --bump-revision, and start them (docs/disaster-recovery.md).',
   ],
   [
     'restored-beside-cluster',
-    'to finish the restore: stop the old members, and restore them too (docs/disaster-recovery.md). To keep the ' +
-      'cluster that they form: start this node on its old data directory, or replace it (docs/members.md)',
+    'To keep the running cluster, start this node on its old data directory, or replace it (docs/members.md).',
+    `${DANGER} To finish the restore, stop the old members and restore them too (docs/disaster-recovery.md).`,
   ],
-  ['member-lists-differ', 'give all first members the same --initial-members, and restart those that differ'],
-  ['duplicate-name', 'stop one of the two nodes, or give it a --name of its own'],
+  ['member-lists-differ', 'Give all initial members the same --initial-members, and restart those that differ.'],
+  ['duplicate-name', 'Stop one of the two nodes, or give it another --name.'],
 ];
 
 const curesOfConflicts = ({ warnings }: LocalNode): string[] =>
-  CONFLICTS.filter(([code]) => warnings.some((each) => hasCode(each, code))).map(([, remedy]) => remedy);
+  CONFLICTS.flatMap(([code, ...remedy]) => (warnings.some((each) => hasCode(each, code)) ? remedy : []));
 
 /** How a node gets into a cluster depends on whether there is one. */
 function wayIn({ answers }: ClusterView, local: LocalNode): string[] {
   const { name, warnings } = local;
   const cures = curesOfConflicts(local);
   // A conflict is logged once, and may have ended since.
-  if (cures.length > 0) return [...cures, 'if that is done already, start the listed members that do not run'];
-  const joining = 'a node that joins needs `member add`, and the peer key of the members';
-  if (answers.length > 0) return [`the cluster exists already: ${joining}`];
+  if (cures.length > 0) return [...cures, 'If that is already done, start the remaining initial members.'];
+  const joining = 'To join an existing cluster, run `quoratectl member add`, and give this node the peer key.';
+  if (answers.length > 0) return [joining];
   return [
     ...adviceIn(warnings),
-    `first members need the same list of members and the same peer key; ${joining}`,
-    `if ${name} was a member, and the others still serve: start it on its old data directory. ` +
-      `If that is lost, at one of the others: quoratectl member replace ${name}`,
+    'To create a cluster, give all initial members the same member list and the same peer key.',
+    joining,
+    `If ${name} was a member of a cluster that is still up, start it on its old data directory.`,
+    replaceIfLost(name),
   ];
 }
 
@@ -133,22 +138,18 @@ export const waitingNode: Rule = (view) => {
   const remedy: string[] = [];
   const unreached = [...new Set(namesOf(peers.filter(({ port }) => port !== 'open')))];
   if (unreached.length > 0) {
-    remedy.push(
-      `start ${listed(unreached)}; where one runs, see that its peer URL is right, and can be reached from here`,
-    );
+    remedy.push(`Start ${listed(unreached)}.`, 'If they are running, check their peer URLs and the network.');
   }
   if (is_member) {
     remedy.push(...adviceIn(warnings));
-    remedy.push(
-      `if ${name} has just started, ask again; otherwise see that it is not paused, and mend what it has logged`,
-    );
+    remedy.push(`If ${name} has just started, try again.`, 'Otherwise check that it is not paused, and read its log.');
   } else {
     remedy.push(...wayIn(view, local));
   }
 
   const details = { members: [name], evidence, remedy };
   const found = is_member
-    ? down('mute-node', `${name} runs, but answers no client`, details)
-    : down('not-formed', `${name} runs, but is in no cluster yet`, details);
+    ? down('mute-node', `${name} is running, but does not respond to clients.`, details)
+    : down('not-formed', `${name} is running, but is not in a cluster yet.`, details);
   return [answers.length === 0 ? found : { ...found, severity: 'warning' }];
 };

@@ -2,17 +2,26 @@
 import { hex16 } from '../../../common/base/bytes.js';
 import { counted, listed, plural } from '../../../common/text/amounts.js';
 import { causesOf, emptiedMembers, refusedPeer, wrongKeys } from './cause-rules.js';
-import { absentVoters, type ClusterView, down, hasOneServer, highest, namesOf, type Rule } from './cluster-view.js';
-import { OVERLOADED } from './connection-rules.js';
+import {
+  absentVoters,
+  type ClusterView,
+  DANGER,
+  down,
+  hasOneServer,
+  highest,
+  namesOf,
+  type Rule,
+} from './cluster-view.js';
+import { DIAGNOSE_NODE, OVERLOADED } from './connection-rules.js';
 import type { Finding } from './examination.js';
 import { peerPorts } from './node-rules.js';
 import { disksThatStopWrites } from './resource-rules.js';
 
-export const IF_IT_ENDS = 'its last log line and its exit code say why, and so does doctor with its --data-dir';
-const LOOK_THERE =
-  'those that run may be paused, overloaded, or cut off from here and serve without this side: run doctor on their ' +
-  'machines, and see to the network, the routes between the NATS servers, the peer key and the peer certificates';
-const IF_MACHINES_ARE_LOST = 'if you find their machines or disks lost for good, read docs/disaster-recovery.md';
+const IF_RUNNING = [
+  'If a missing member is running, run doctor on its machine: it may be paused, or serving other clients.',
+  'Check the network, the NATS routes, the peer key and the peer certificates.',
+];
+const IF_MACHINES_ARE_LOST = 'If their machines or disks are lost for good, read docs/disaster-recovery.md.';
 
 /** Whether anything shows that a member that gave no status still runs on its data. */
 export function seemsToRun(view: ClusterView, name: string): boolean {
@@ -27,9 +36,9 @@ export function seemsToRun(view: ClusterView, name: string): boolean {
 
 export function whyAbsent(view: ClusterView, name: string): string {
   const hasAnswered = view.own.some(({ status }) => status.name === name);
-  if (hasAnswered) return 'answers this client, but the leader does not hear it';
-  if (view.disconnected.includes(name)) return 'is not connected to NATS as a member, as seen from here';
-  return 'gives this client no status, and may be paused or overloaded';
+  if (hasAnswered) return `${name} responds to this client, but its messages do not reach the leader.`;
+  if (view.disconnected.includes(name)) return `${name} is not connected to NATS as a member, as seen from here.`;
+  return `${name} did not return its status. It may be paused or overloaded.`;
 }
 
 /**
@@ -49,61 +58,65 @@ function isLossSeen(view: ClusterView): boolean {
 
 const rolesOf = ({ own }: ClusterView): string[] =>
   own.map(({ status: { name, role, raft_term, errors } }) =>
-    [`${name} runs as ${role} in term ${raft_term}`, ...errors].join('; '),
+    [`${name} is a ${role} in term ${raft_term}`, ...errors].join('; '),
   );
 
 /** The first step of each cause that was seen. The causes are findings too, and have the rest. */
 function curesOf(view: ClusterView): string[] {
   const firstSteps = [...causesOf(view), ...refusedPeer(view)].flatMap(({ remedy }) => remedy.slice(0, 1));
   const disks = disksThatStopWrites(view);
-  if (disks.length > 0) firstSteps.push(`see to the disk of ${listed(disks)}: a vote waits for it, as a write does`);
+  if (disks.length > 0) firstSteps.push(`Check the disk of ${listed(disks)}: votes and writes both wait for it.`);
   return [...new Set(firstSteps)];
 }
 
 /** A leader steps down without a quorum. So while members follow one, none of them is given up. */
 function unansweredLeader(view: ClusterView): Finding {
   const { leader_name: name } = view;
-  const subject = name === undefined ? 'the leader' : `the leader ${name}`;
   const cures = curesOf(view);
   const guesses = view.is_leader_disconnected
-    ? ['ask again, as it may have just ended; if it runs, see to the routes between the NATS servers, and read its log']
-    : [OVERLOADED, `if the process of ${subject} is paused, let it go on, or restart it on its data directory`];
+    ? ['Try again: the leader may have just exited.', 'If it is running, read its log and check the NATS routes.']
+    : [OVERLOADED, "If the leader's process is paused, resume it, or restart it on its data directory."];
   const remedy = cures.length > 0 ? cures : guesses;
-  return down('no-leader', `${subject} answers no read`, { evidence: rolesOf(view), remedy });
+  return down('no-leader', `The leader ${name ? `${name} ` : ''}does not respond to reads.`, {
+    evidence: rolesOf(view),
+    remedy,
+  });
 }
 
 function noElection(view: ClusterView): Finding {
   const cures = curesOf(view);
   const guesses = [
-    'ask again, as an election may be under way; if it lasts, mend any other finding',
-    'see that the NATS servers reach each other, and that the members have the same peer key',
+    'Try again: an election may be in progress. If this persists, fix any other finding first.',
+    'Check that the NATS servers reach each other, and that the members have the same peer key.',
   ];
   const remedy = cures.length > 0 ? cures : guesses;
-  return down('no-leader', 'no leader is elected', { evidence: rolesOf(view), remedy });
+  return down('no-leader', 'No leader is elected.', { evidence: rolesOf(view), remedy });
 }
 
-/** Without the member list, the missing members cannot be named. */
+const NO_MEMBER_LIST = 'The missing members cannot be named: the member list needs a login, which needs a quorum.';
+
 function unknownMembersMissing(view: ClusterView): Finding {
   const names = view.own.map(({ status }) => status.name);
   const remedy = [
     ...curesOf(view),
-    `start the members other than ${listed(names)} again, on their old data directories: nothing is lost`,
-    LOOK_THERE,
+    `Restart the members other than ${listed(names)} on their old data directories. This loses no data.`,
+    ...IF_RUNNING,
   ];
   if (view.unresponsive.length === 0) remedy.push(IF_MACHINES_ARE_LOST);
-  return down('no-quorum', `no leader, and only ${listed(names)} ${plural(names.length, 'answers', 'answer')}`, {
-    evidence: [...rolesOf(view), ...peerPorts(view.local), 'the member list takes a login, and that a quorum'],
+  return down('no-quorum', `There is no leader, and only ${listed(names)} responded.`, {
+    evidence: [...rolesOf(view), ...peerPorts(view.local), NO_MEMBER_LIST],
     remedy,
   });
 }
 
-function forceNewCluster({ own }: ClusterView): string {
+function forceNewCluster({ own }: ClusterView): string[] {
   const survivor = highest(own, ({ status }) => status.raft_index);
-  return (
-    'only if you have seen on their machines that those are gone for good: stop all members, and start ' +
-    `${survivor?.status.name} with --force-new-cluster ${hex16(survivor?.cluster_id ?? 0n)}, ` +
-    'which loses writes that it never received; or restore a backup (docs/disaster-recovery.md)'
-  );
+  const start = `start ${survivor?.status.name} with --force-new-cluster ${hex16(survivor?.cluster_id ?? 0n)}`;
+  return [
+    'Confirm on their machines that the missing members are lost for good. Go on only if they are.',
+    `${DANGER} Stop all members, and ${start}. Writes that it never received are lost.`,
+    `${DANGER} Or restore a backup (docs/disaster-recovery.md). Writes made after it are lost.`,
+  ];
 }
 
 function wayToQuorum(view: ClusterView, missing: readonly string[]): string[] {
@@ -111,27 +124,24 @@ function wayToQuorum(view: ClusterView, missing: readonly string[]): string[] {
   const unexplained = missing.filter((name) => !explained.includes(name));
   const needed = view.quorum - view.voters.length + missing.length;
   const count = needed < unexplained.length ? `at least ${needed} of ` : '';
-  const start = [
-    `start ${count}${listed(unexplained)} again, on the old data directories: nothing is lost`,
-    `if one ends again, ${IF_IT_ENDS}`,
-  ];
+  const start = [`Restart ${count}${listed(unexplained)} with the existing data. This loses nothing.`, DIAGNOSE_NODE];
   const seemAlive = refusedPeer(view).length > 0 || missing.some((name) => seemsToRun(view, name));
 
   const remedy = curesOf(view);
-  if (unexplained.length > 0) remedy.push(...(seemAlive ? [LOOK_THERE, ...start] : [...start, LOOK_THERE]));
-  if (isLossSeen(view)) remedy.push(forceNewCluster(view));
+  if (unexplained.length > 0) remedy.push(...(seemAlive ? [...IF_RUNNING, ...start] : [...start, ...IF_RUNNING]));
+  if (isLossSeen(view)) remedy.push(...forceNewCluster(view));
   else if (!seemAlive) remedy.push(IF_MACHINES_ARE_LOST);
   return remedy;
 }
 
 function votersMissing(view: ClusterView): Finding {
   const missing = namesOf(absentVoters(view));
-  return down('no-quorum', `no quorum: ${listed(missing)} ${plural(missing.length, 'is', 'are')} missing`, {
+  return down('no-quorum', `No quorum: ${listed(missing)} ${plural(missing.length, 'is', 'are')} unreachable.`, {
     members: missing,
     evidence: [
-      `${view.quorum} of ${counted(view.voters.length, 'voter')} are needed`,
+      `A quorum needs ${view.quorum} of ${counted(view.voters.length, 'voter')}.`,
       ...rolesOf(view),
-      ...missing.map((name) => `${name} ${whyAbsent(view, name)}`),
+      ...missing.map((name) => whyAbsent(view, name)),
       ...peerPorts(view.local),
     ],
     remedy: wayToQuorum(view, missing),

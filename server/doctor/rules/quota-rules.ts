@@ -8,9 +8,9 @@ import {
 } from '../../../common/operations/status.js';
 import { counted, percent, sizeText } from '../../../common/text/amounts.js';
 import { quotedKey } from '../../../common/text/escaping.js';
-import { type ClusterView, down, highest, type Reported, type Rule, warning } from './cluster-view.js';
+import { type ClusterView, DANGER, down, highest, type Reported, type Rule, warning } from './cluster-view.js';
 import type { MemberAnswer } from './examination.js';
-import { compactNow, keepCompacting } from './history-advice.js';
+import { compactNow, DELETE_KEYS, keepCompacting } from './history-advice.js';
 import { mainWriter, QUOTA_WARNING_SHARE, SET_LIMITS } from './load-rules.js';
 
 const UNCOMPACTED_REVISIONS = 1_000_000;
@@ -22,15 +22,14 @@ const PREFIXES_REPORTED = 5;
 /** Below this much free quota, hardly any put fits. */
 const SMALL_PUT_BYTES = 1024;
 
-const DELETE_KEYS =
-  'delete keys that are not needed (quoratectl del PREFIX --prefix), then run doctor again for the compaction';
-const SMALL_KEYS =
-  'the keys that were sampled take little space. See whether there are many leases (quoratectl lease list), ' +
-  'which members of version 0.2.0 do not report; otherwise look for a few large values';
+const SMALL_KEYS = [
+  'The sampled keys are small. Run `quoratectl lease list` to count the leases, which 0.2.0 does not report.',
+  'If there are few leases, look for a few large values.',
+];
 
 export function largestPrefixes({ prefixes }: MemberReport): readonly string[] {
   const sizes = prefixes.map(({ prefix, bytes: size }) => `${quotedKey(prefix)} ${sizeText(size)}`);
-  return sizes.length === 0 ? [] : [`the largest prefixes: ${sizes.join(', ')}`];
+  return sizes.length === 0 ? [] : [`largest prefixes: ${sizes.join(', ')}`];
 }
 
 const revisionsKept = ({ status, report }: Reported): number => status.revision - Math.max(0, report.compact_revision);
@@ -58,15 +57,15 @@ function mainPart(member: Reported): string {
   const shares = sharesOf(member);
   const [largest] = member.report.prefixes;
   if (largest !== undefined && shares.largest_prefix >= MAIN_SHARE) {
-    return `; most of the data is at ${quotedKey(largest.prefix)}`;
+    return ` Most of the data is under ${quotedKey(largest.prefix)}.`;
   }
-  return shares.leases >= MAIN_SHARE ? '; most of it is leases' : '';
+  return shares.leases >= MAIN_SHARE ? ' Most of the data is leases.' : '';
 }
 
 function partsOf(member: Reported): readonly string[] {
   const { report } = member;
   const { history, leases } = sharesOf(member);
-  const line = (share: number, what: string): string => `about ${percent(share, 1)} of it is ${what}`;
+  const line = (share: number, what: string): string => `About ${percent(share, 1)} of it is ${what}.`;
   const lines: string[] = [];
   if (hasEstimate(report)) lines.push(line(history, `history: ${revisionsKept(member)} revisions are kept`));
   if (leases >= NOTABLE_SHARE) lines.push(line(leases, counted(report.leases, 'lease')));
@@ -80,17 +79,15 @@ function waysToFreeSpace(member: Reported): readonly string[] {
   if (history >= NOTABLE_SHARE) remedy.push(compactNow(member), keepCompacting(member.report));
   if (leases >= NOTABLE_SHARE) {
     remedy.push(
-      'stop the program that grants the leases (quoratectl top shows the writers). They then end with their TTL',
-      'to end them sooner: quoratectl lease list, and quoratectl lease revoke ID, which also deletes its keys',
+      'Stop the program that grants the leases (see `quoratectl top`). They then expire by their TTL.',
+      `${DANGER} \`quoratectl lease list\` and \`quoratectl lease revoke ID\` end a lease now, and delete its keys.`,
     );
   }
   if (keys < MAIN_SHARE) return remedy;
-  if (!hasEstimate(member.report)) {
-    return [...remedy, 'run doctor again: the member was too busy to see what takes the space'];
-  }
+  if (!hasEstimate(member.report)) return [...remedy, 'Run doctor again: the member was too busy to measure its data.'];
   const hasAllPrefixes = member.report.prefixes.length < PREFIXES_REPORTED;
-  if (hasAllPrefixes && listed_prefixes < NOTABLE_SHARE) return [...remedy, SMALL_KEYS];
-  return [...remedy, remedy.length === 0 ? DELETE_KEYS : `if that is not enough, ${DELETE_KEYS}`];
+  if (hasAllPrefixes && listed_prefixes < NOTABLE_SHARE) return [...remedy, ...SMALL_KEYS];
+  return [...remedy, DELETE_KEYS];
 }
 
 /** Full memory raises the same alarm. */
@@ -106,8 +103,8 @@ function fullestMember({ own, leader }: ClusterView): MemberAnswer | undefined {
 
 function refusedPuts({ db_size_in_use, db_size_quota }: StatusResult): string {
   const free_bytes = db_size_quota - db_size_in_use;
-  if (free_bytes < SMALL_PUT_BYTES) return 'puts are refused';
-  return `puts are refused unless they fit into the last ${sizeText(free_bytes)}`;
+  if (free_bytes < SMALL_PUT_BYTES) return 'puts are rejected';
+  return `puts are rejected unless they fit in the last ${sizeText(free_bytes)}`;
 }
 
 export const quota: Rule = (view) => {
@@ -117,24 +114,24 @@ export const quota: Rule = (view) => {
   const isFull = hasFullQuota(fullest.status);
   if (!isFull && db_size_in_use < QUOTA_WARNING_SHARE * db_size_quota) return [];
 
-  const evidence = [`${name} uses ${sizeText(db_size_in_use)} of ${sizeText(db_size_quota)}`];
+  const evidence = [`${name} uses ${sizeText(db_size_in_use)} of ${sizeText(db_size_quota)}.`];
   const remedy: string[] = [];
   const member = view.reports.find(({ id }) => id === fullest.id);
   if (member === undefined) {
-    remedy.push('run doctor with the role root (--user), which shows whether history, keys or leases take the space');
+    remedy.push('Run doctor as root (--user) to see whether history, keys or leases use the space.');
   } else {
     evidence.push(...partsOf(member), ...mainWriter(view, member));
     remedy.push(...waysToFreeSpace(member));
   }
-  remedy.push('or restart the members, one at a time, with a larger --quota-backend-bytes');
+  remedy.push('If you need the data, restart the members one at a time with a larger --quota-backend-bytes.');
   const culprit = member === undefined ? '' : mainPart(member);
-  if (culprit !== '') remedy.push(`to keep one program from filling the quota, ${SET_LIMITS}`);
+  if (culprit !== '') remedy.push(SET_LIMITS);
 
   const details = { members: [name], evidence, remedy };
   if (isFull && fullest === (view.leader ?? fullest)) {
-    return [down('quota', `the quota is full: ${refusedPuts(fullest.status)}${culprit}`, details)];
+    return [down('quota', `The quota is full, so ${refusedPuts(fullest.status)}.${culprit}`, details)];
   }
-  return [warning('quota', `${percent(db_size_in_use, db_size_quota)} of the quota is used${culprit}`, details)];
+  return [warning('quota', `${percent(db_size_in_use, db_size_quota)} of the quota is used.${culprit}`, details)];
 };
 
 /** Some clients compact by themselves, as Kubernetes does, so the flag alone says nothing. */
@@ -146,9 +143,9 @@ export const noCompaction: Rule = (view) => {
   const isLarge = status.db_size_quota > 0 && report.history_bytes >= status.db_size_quota / 4;
   if (kept < UNCOMPACTED_REVISIONS && !isLarge) return [];
   return [
-    warning('no-compaction', 'history is not compacted, and grows until the quota is full', {
+    warning('no-compaction', 'History is not compacted, and will grow until the quota is full.', {
       evidence: [
-        `${kept} revisions are kept, and the state has ${sizeText(status.db_size_in_use)}${mainPart(member)}`,
+        `${kept} revisions are kept, and the data uses ${sizeText(status.db_size_in_use)}.${mainPart(member)}`,
         ...mainWriter(view, member),
       ],
       remedy: [compactNow(member), keepCompacting(report)],

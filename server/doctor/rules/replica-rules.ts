@@ -2,7 +2,7 @@
 import type { ReplicaState, ReplicaStatus } from '../../../common/api/replica-status.js';
 import { counted, listed } from '../../../common/text/amounts.js';
 import { durationText } from '../../../common/text/durations.js';
-import { type ClusterView, highest, namesOf, type Rule, warning } from './cluster-view.js';
+import { type ClusterView, DANGER, highest, namesOf, type Rule, warning } from './cluster-view.js';
 
 const BEHIND_MS = 30_000;
 const NAMED_MAX = 5;
@@ -31,7 +31,7 @@ export function serviceText({ state, serves_reads, age_ms, stale_reads_ms }: Rep
 function subjectOf(replicas: readonly ReplicaStatus[]): string {
   if (replicas.length > NAMED_MAX) return `${replicas.length} replicas are`;
   const names = listed(namesOf(replicas));
-  return replicas.length === 1 ? `replica ${names} is` : `replicas ${names} are`;
+  return replicas.length === 1 ? `Replica ${names} is` : `Replicas ${names} are`;
 }
 
 const evidenceOf = (replicas: readonly ReplicaStatus[]): string[] => [
@@ -39,48 +39,47 @@ const evidenceOf = (replicas: readonly ReplicaStatus[]): string[] => [
     .slice(0, NAMED_MAX)
     .flatMap((each) => [
       `${each.name}: revision ${each.revision}, ${ageText(each)}, ${serviceText(each)}`,
-      ...(each.reason === '' ? [] : [`${each.name} says: ${reasonText(each)}`]),
+      ...(each.reason === '' ? [] : [`${each.name} reports: ${reasonText(each)}`]),
     ]),
-  ...(replicas.length > NAMED_MAX ? ['quoratectl replica list shows the others'] : []),
+  ...(replicas.length > NAMED_MAX ? ['Run `quoratectl replica list` to see the others.'] : []),
 ];
 
-const halted: Rule = ({ replicas = [] }) => {
-  const found = replicas.filter(({ state }) => state === 'halted');
-  if (found.length === 0) return [];
-  const remedy = [
-    'check that the cluster has the right data: it was founded empty, or its data directories were put back',
-    'restore the right backup, or a new snapshot if the cluster is right: replicas follow a restored cluster',
-  ];
-  return [warning('replica-halted', `${subjectOf(found)} halted`, { evidence: evidenceOf(found), remedy })];
-};
-
-const cutOff: Rule = ({ replicas = [] }) => {
-  const found = replicas.filter(({ state }) => state === 'cutOff');
-  if (found.length === 0) return [];
-  const remedy = ["check the leaf node's link, the cluster's quorum, and the replica's login, permissions and disk"];
-  return [warning('replica-cut-off', `${subjectOf(found)} cut off`, { evidence: evidenceOf(found), remedy })];
-};
+/** One finding for all the replicas that `isAffected`. */
+const replicaRule =
+  (kind: string, state: string, isAffected: (replica: ReplicaStatus) => boolean, remedy: readonly string[]): Rule =>
+  ({ replicas = [] }) => {
+    const found = replicas.filter(isAffected);
+    if (found.length === 0) return [];
+    return [warning(kind, `${subjectOf(found)} ${state}.`, { evidence: evidenceOf(found), remedy })];
+  };
 
 const isLongCopying = ({ state, new_copy }: ReplicaStatus): boolean =>
   state === 'copying' && (new_copy?.elapsed_ms ?? 0) >= BEHIND_MS;
 
-const copying: Rule = ({ replicas = [] }) => {
-  const found = replicas.filter(isLongCopying);
-  if (found.length === 0) return [];
-  const remedy = ["wait while the count grows; if it does not, see the replica's log, and the limits of its prefixes"];
-  return [warning('replica-copying', `${subjectOf(found)} still copying`, { evidence: evidenceOf(found), remedy })];
-};
+function isBehind(replica: ReplicaStatus): boolean {
+  const { state, has_copy, age_ms } = replica;
+  const isConnected = state === 'following' || state === 'copying';
+  return isConnected && has_copy && (age_ms ?? Infinity) >= BEHIND_MS && !isLongCopying(replica);
+}
 
-const behind: Rule = ({ replicas = [] }) => {
-  const isBehind = ({ state, has_copy, age_ms }: ReplicaStatus): boolean =>
-    (state === 'following' || state === 'copying') && has_copy && (age_ms ?? Infinity) >= BEHIND_MS;
-  const found = replicas.filter((each) => isBehind(each) && !isLongCopying(each));
-  if (found.length === 0) return [];
-  const remedy = ['wait while it catches up; if the age grows, give it a faster link or disk, or fewer prefixes'];
-  return [warning('replica-behind', `${subjectOf(found)} behind`, { evidence: evidenceOf(found), remedy })];
-};
-
-export const replicaRules: readonly Rule[] = [halted, cutOff, copying, behind];
+export const replicaRules: readonly Rule[] = [
+  replicaRule('replica-halted', 'halted', ({ state }) => state === 'halted', [
+    "Check the cluster's data: it was recreated empty, or its data directories were put back from a copy.",
+    `${DANGER} Restore the right backup, or a new one if the data is right. Replicas follow a restored cluster.`,
+  ]),
+  replicaRule('replica-cut-off', 'cut off', ({ state }) => state === 'cutOff', [
+    "Check the leaf node's connection, and that the cluster has a quorum.",
+    "Check the replica's login, permissions and disk.",
+  ]),
+  replicaRule('replica-copying', 'still copying', isLongCopying, [
+    'Wait while the number of copied keys grows.',
+    "If it does not, check the replica's log, and the rate limits of its prefixes.",
+  ]),
+  replicaRule('replica-behind', 'behind', isBehind, [
+    'Wait for it to catch up.',
+    'If the lag grows, give it a faster network or disk, or fewer prefixes.',
+  ]),
+];
 
 /** The caller may ask replicas, but no member. That is how a replica's site is set up. */
 export const isAtSite = ({ replicas = [], answers, denied, has_read }: ClusterView): boolean =>
@@ -88,16 +87,16 @@ export const isAtSite = ({ replicas = [], answers, denied, has_read }: ClusterVi
 
 /** For a site without findings. */
 export const siteVerdict = ({ replicas = [], cluster_name }: ClusterView): string =>
-  `${subjectOf(replicas)} connected to ${cluster_name}`;
+  `${subjectOf(replicas)} connected to cluster "${cluster_name}".`;
 
 export const siteFacts = ({ replicas = [] }: ClusterView): readonly string[] => [
   ...evidenceOf(replicas),
-  'the members were not examined: this NATS user may ask only replicas',
+  'the members were not checked: this NATS user may reach only replicas',
 ];
 
 export function replicaFacts({ replicas = [] }: ClusterView): readonly string[] {
   const rank = ({ age_ms }: ReplicaStatus): number => age_ms ?? Infinity;
   const oldest = highest(replicas, rank);
   if (oldest === undefined) return [];
-  return [`${counted(replicas.length, 'replica')} answered; furthest behind: ${oldest.name}, ${ageText(oldest)}`];
+  return [`${counted(replicas.length, 'replica')} responded; furthest behind: ${oldest.name}, ${ageText(oldest)}`];
 }

@@ -37,16 +37,16 @@ const slowDisk: Rule = (view) =>
     if (trouble === null) return [];
     const what =
       trouble === 'stuck'
-        ? `has stood still for ${durationText(longestWriteMs(vitals))}`
-        : `is slow: a sync takes ${durationText(vitals.log_sync_p50_ms)}`;
-    const found = warning('slow-disk', `the disk of ${name} ${what}`, {
+        ? `has been stalled for ${durationText(longestWriteMs(vitals))}`
+        : `is slow: an fsync takes ${durationText(vitals.log_sync_p50_ms)}`;
+    const found = warning('slow-disk', `The disk of ${name} ${what}.`, {
       members: [name],
       evidence: [
-        `in the last minute, syncs of the log took ${durationText(vitals.log_sync_p50_ms)} (median) and up to ` +
-          `${durationText(vitals.log_sync_max_ms)}, ` +
-          `writes of the store ${durationText(vitals.store_write_p50_ms)}; a healthy disk needs under 10 ms`,
+        `In the last minute, the median log fsync took ${durationText(vitals.log_sync_p50_ms)}, and the slowest ` +
+          `${durationText(vitals.log_sync_max_ms)}. A healthy disk needs under 10 ms.`,
+        `The median store write took ${durationText(vitals.store_write_p50_ms)}.`,
       ],
-      remedy: [`find what else uses that disk, or move the data directory of ${name} to a local SSD`],
+      remedy: ['Find out what else uses that disk.', `Move the data directory of ${name} to a dedicated local SSD.`],
     });
     return [disksThatStopWrites(view).includes(name) ? { ...found, severity: 'down' } : found];
   });
@@ -56,16 +56,14 @@ const lateLoop: Rule = ({ own, election_timeout_ms }) =>
     if (vitals === null) return [];
     const { event_loop_delay_p50_ms: usual_ms, event_loop_delay_max_ms: worst_ms } = vitals;
     if (usual_ms < LATE_LOOP_MS && worst_ms < election_timeout_ms) return [];
-    return [
-      warning('late-event-loop', `the event loop of ${name} runs late, by up to ${durationText(worst_ms)}`, {
-        members: [name],
-        evidence: [
-          `in the last minute its timers were ${durationText(usual_ms)} late (median); a leader that is ` +
-            `${durationText(election_timeout_ms)} late is replaced`,
-        ],
-        remedy: [`give ${name} more processor time or memory, and see that nothing pauses it or swaps it out`],
-      }),
-    ];
+    return warning('late-event-loop', `The event loop of ${name} was delayed by up to ${durationText(worst_ms)}.`, {
+      members: [name],
+      evidence: [
+        `In the last minute, the median delay was ${durationText(usual_ms)}.`,
+        `A leader that is delayed by ${durationText(election_timeout_ms)} loses its leadership.`,
+      ],
+      remedy: [`Give ${name} more CPU or memory.`, 'Check that its process is not paused or swapping.'],
+    });
   });
 
 /** The delay of both ends' event loops is part of a round trip, but says nothing about the link. */
@@ -78,20 +76,14 @@ const slowLink: Rule = ({ members, own, leader, absent }) => {
         !absent.includes(member) && (member.round_trip_ms ?? 0) - late(member.id) - late(leader?.id) >= SLOW_LINK_MS,
     )
     .map(({ name, round_trip_ms = 0 }) =>
-      warning(
-        'slow-link',
-        `the link between ${name} and the leader ${leader?.status.name} is slow: a round trip takes ` +
-          `${durationText(round_trip_ms)}`,
-        {
-          members: [name],
-          evidence: ['the median time in which it answers a heartbeat, which waits for no disk'],
-          remedy: [
-            'see to the network between the two and their NATS servers; if all links of the leader are slow, ' +
-              'its own is at fault',
-            'where the distance is meant: raise --election-timeout to ten round trips',
-          ],
-        },
-      ),
+      warning('slow-link', `The network between ${name} and the leader ${leader?.status.name} is slow.`, {
+        members: [name],
+        evidence: [`The median round trip of a heartbeat, which waits for no disk, is ${durationText(round_trip_ms)}.`],
+        remedy: [
+          "Check the network between both members and their NATS servers. If all links are slow, suspect the leader's.",
+          'If this latency is expected, raise --election-timeout to ten round trips.',
+        ],
+      }),
     );
 };
 
@@ -107,13 +99,13 @@ const diskSpace: Rule = ({ reports }) =>
       return total > 0 && free < needed;
     })
     .map(({ name, report, status }) =>
-      warning('little-disk', `${name} has ${sizeText(report.disk_free_bytes)} of disk left`, {
+      warning('little-disk', `${name} has ${sizeText(report.disk_free_bytes)} of disk space left.`, {
         members: [name],
         evidence: [
-          `its disk has ${sizeText(report.disk_total_bytes)}, its state ${sizeText(status.db_size)}; a member whose ` +
-            `disk is full ends`,
+          `The disk holds ${sizeText(report.disk_total_bytes)}, and the database uses ${sizeText(status.db_size)}.`,
+          'A member exits when its disk is full.',
         ],
-        remedy: [`free space on the disk of ${name}'s data directory, or enlarge it`],
+        remedy: [`Free space on the disk with the data directory of ${name}, or enlarge it.`],
       }),
     );
 
@@ -131,17 +123,17 @@ const backups: Rule = ({ reports, own }) => {
   const names = failing.map(({ name }) => name);
   const overdue =
     ages.length === 0
-      ? `no backup has been made in ${durationText(age_ms)}`
-      : `the newest backup is ${durationText(age_ms)} old`;
+      ? `No backup has been made in ${durationText(age_ms)}.`
+      : `The newest backup is ${durationText(age_ms)} old.`;
   return [
-    warning('no-recent-backup', isOverdue ? overdue : `the scheduled backups of ${listed(names)} fail`, {
+    warning('no-recent-backup', isOverdue ? overdue : `Scheduled backups are failing on ${listed(names)}.`, {
       members: names,
       evidence: failing.map(({ name, backup_error }) => `${name}: ${backup_error}`),
       remedy: [
-        'quoratectl snapshot save backup.db',
+        'Make a backup now: run `quoratectl snapshot save backup.db`.',
         intervals.length === 0
-          ? 'schedule backups with --backup-dir (docs/backup.md)'
-          : 'see that --backup-dir can be written, and has room',
+          ? 'Schedule backups with --backup-dir (docs/backup.md).'
+          : 'Check that --backup-dir is writable and has free space.',
       ],
     }),
   ];

@@ -27,37 +27,34 @@ const as = (user: string, ...flags: string[]) =>
   doctorOf(cluster, '--nats-user', user, '--nats-password', 'secret', ...flags);
 const root = as('admin', '--user', 'root:r00t');
 const atN1 = () => as('admin', '--data-dir', cluster.dataDirectory('n1'));
-const LIMITED = /not all was examined/;
+const LIMITED = /some checks were skipped/;
 
 test('NATS refuses the caller, or denies it a subject', async () => {
   await doctorOf(cluster).finds('nats-refuses', /asks for credentials.*--nats-user/);
   await as('stranger').finds('missing-permission', /may not publish to test\.maintenance\.status/);
   await as('deaf').finds('missing-permission', /subscribe to "_INBOX.*--inbox-prefix/);
-  await as('unbatched').finds('missing-permission', /may not publish to test\.batch /);
+  await as('unbatched').finds('missing-permission', /may not publish to test\.batch\. /);
   const { facts } = await as('reader').clears('missing-permission');
-  assert.match(facts.join(), /test\.batch.*may only read/);
+  assert.match(facts.join(), /test\.batch.*is read-only/);
 });
 
 test('without service discovery the members are found by their lists', async () => {
   const found = await as('app').clears('silent-member');
   assert.deepEqual(kindsOf(found), []);
   const mistaken = doctorOf({ ...cluster, clusterName: 'other' }, '--nats-user=stranger', '--nats-password=secret');
-  await mistaken.finds('no-such-cluster', /other clusters cannot be seen/);
+  await mistaken.finds('no-such-cluster', /Other clusters cannot be listed/);
 });
 
 test('a subscription that NATS refuses the members is named, until it is allowed again', async () => {
   await nats.reload({ config: config(', permissions: { subscribe: { deny: ["_quorate.test.hashes.*"] } }') });
-  await as('admin').finds('missing-permission', /^NATS refuses n\d.*_quorate\.test\.hashes/);
+  await as('admin').finds('missing-permission', /^NATS denies n\d.*_quorate\.test\.hashes/);
   await nats.reload({ config: config() });
   await as('admin').clears('missing-permission', 'silent-member');
 });
 
 test('members that may not subscribe to requests are not taken for paused', async () => {
   await nats.reload({ config: config(', permissions: { subscribe: { deny: ["test.>"] } }') });
-  const refused = await as('admin').finds(
-    'missing-permission',
-    /^NATS refuses n1 and n2.*no subscription for requests/,
-  );
+  const refused = await as('admin').finds('missing-permission', /^NATS denies n1 and n2.*no subscription for requests/);
   assert.equal(refused.severity, 'down');
   const logged = await atN1().finds(
     'missing-permission',
@@ -72,10 +69,10 @@ test('with users on, only root sees what the reports say', async () => {
   for (const command of ['user add root:r00t', 'user add ann:ann', 'auth enable']) {
     assert.equal((await as('admin').ctl(...command.split(' '), '--command-timeout=20s')).code, 0);
   }
-  await root.until(({ facts }) => /users on/.test(facts.join()), 'the reports');
+  await root.until(({ facts }) => /authentication on/.test(facts.join()), 'the reports');
   for (const caller of [as('admin'), as('admin', '--user', 'ann:ann'), as('app')]) {
     const found = await caller.until(({ facts }) => LIMITED.test(facts.join()), 'a limited diagnosis');
-    assert.doesNotMatch(found.facts.join(), /users on|compaction|backup/);
+    assert.doesNotMatch(found.facts.join(), /authentication on|compaction|backup/);
     assert.deepEqual(kindsOf(found), []);
   }
   await as('admin', '--user', 'root:wrong').finds('login-failed', /authentication failed/);
@@ -102,8 +99,8 @@ test('a user sees only the locks that it may read, and the listed command frees 
 
 test('without a quorum nobody can log in, and those that run are still named', async () => {
   await cluster.kill('n2');
-  await root.finds('no-quorum', /only n1 answers/);
-  await as('app', '--user', 'root:r00t').finds('no-quorum', /only n1 answers/);
+  await root.finds('no-quorum', /only n1 responded/);
+  await as('app', '--user', 'root:r00t').finds('no-quorum', /only n1 responded/);
   const { stdout, stderr } = await root.ctl('endpoint', 'status');
   assert.match(stdout, /^n1, /);
   assert.match(stderr, /^Warning: cannot log in to list the members without a leader/);
@@ -112,11 +109,11 @@ test('without a quorum nobody can log in, and those that run are still named', a
 
 test('a node that waits for the other first members is told from no cluster at all', async () => {
   await cluster.kill('n1');
-  await root.finds('no-such-cluster', /no other cluster answers/);
+  await root.finds('no-such-cluster', /Other clusters found there: none/);
   rmSync(cluster.dataDirectory('n1'), { recursive: true });
   cluster.launch('n1');
   await root.finds('not-formed', /--initial-members/);
-  await atN1().finds('not-formed', /^n1 runs.*waiting for all first members.*n2/);
+  await atN1().finds('not-formed', /^n1 is running.*waiting for all first members.*n2/);
 });
 
 test('the data directory tells why its node does not run, and keeps no secret', async () => {
@@ -126,7 +123,7 @@ test('the data directory tells why its node does not run, and keeps no secret', 
   assert.equal(spawnSync('deploy/bin/quorate', words).status, 2);
   await atN1().finds('stopped-node', /exit code 2: .*unknown option '--nats-pasword'/);
   cluster.launch('n1');
-  await atN1().finds('not-formed', /^n1 runs/);
+  await atN1().finds('not-formed', /^n1 is running/);
 });
 
 test('first members that wait for each other form a cluster once all run', async () => {

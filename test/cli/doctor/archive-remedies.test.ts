@@ -91,7 +91,7 @@ test('archive-gap: a file that was removed is put back', async (t) => {
   const path = await pathOf('-r3.archive');
   await disk.rename(path, 'elsewhere/file');
   await surveyed();
-  await finds('archive-gap', /^no restore reaches revision 3 .*put back any files/);
+  await finds('archive-gap', /^The archive has a gap: revision 3 cannot .*Put back any files/);
   await disk.rename('elsewhere/file', path);
   await surveyed();
   await isWell();
@@ -102,7 +102,7 @@ test('archive-gap: for a file that is lost, the warning ends a day after the nex
   const { disk, machine, surveyed, finds, isWell, pathOf, reach } = await archiving(t);
   await disk.remove(await pathOf('-r3.archive'));
   await surveyed();
-  await finds('archive-gap', /the next backup is of .*a day after the next backup/);
+  await finds('archive-gap', /the next backup is from .*a day after the next backup/);
   machine.ahead_ms = DAY_MS;
   await isWell();
   assert.match(await reach(), /but not to revision 3$/);
@@ -119,7 +119,7 @@ test('archive-damaged: a file is replaced with an intact copy', async (t) => {
     findings.map(({ kind }) => kind),
     ['archive-gap', 'archive-damaged'],
   );
-  assert.match(findings.map(textOf).join(), /-r3\.archive.*replace each file with an intact copy and restart/);
+  assert.match(findings.map(textOf).join(), /-r3\.archive.*Replace each file with an intact copy and restart/);
   await write(path, intact);
   cluster.member('n1').restart();
   await surveyed();

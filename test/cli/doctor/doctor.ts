@@ -57,7 +57,7 @@ export function doctorOf({ servers, clusterName }: Pick<TestCluster, 'servers' |
       ),
     /** Runs the first command of a remedy as it is printed. */
     follow: async ({ remedy }: Finding): Promise<CtlResult> => {
-      const [, command = ''] = /quoratectl ([^,|]+)/.exec(remedy.join('|')) ?? [];
+      const [, command = ''] = /`quoratectl ([^`]+)`/.exec(remedy.join('|')) ?? [];
       const result = await ctl(...command.split(' '));
       assert.doesNotMatch(result.stderr, /Error/);
       return result;

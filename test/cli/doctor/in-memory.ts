@@ -66,7 +66,7 @@ export async function doctorAt(cluster: MemoryCluster, usually = (link: ClientLi
 
   /** Runs the first command of a remedy as it is printed, with `values` for its placeholders. */
   const follow = async ({ remedy }: Finding, values: Readonly<Record<string, string>> = {}): Promise<void> => {
-    const [, command = ''] = /quoratectl ([^,|)]+)/.exec(remedy.join('|')) ?? [];
+    const [, command = ''] = /`quoratectl ([^`]+)`/.exec(remedy.join('|')) ?? [];
     const words = command.split(' ').map((word) => values[word] ?? word);
     const connection = only<Connection>({ ...(await open()), absence: undefined });
     const terminal = scriptedTerminal();

@@ -52,15 +52,16 @@ test('one NATS server without credentials is a risk only beyond loopback', async
 
 test('a mistyped cluster name gets the right one', async () => {
   const mistaken = doctorOf({ ...cluster, clusterName: 'tset' });
-  const { stdout } = await mistaken.follow(await mistaken.finds('no-such-cluster', /that answer there: test/));
-  assert.match(stdout, /^test /);
+  const { stdout } = await mistaken.follow(await mistaken.finds('no-such-cluster', /found there: test/));
+  assert.match(stdout, /^Cluster "test" /);
 });
 
 test('a dead member is named, with what its loss means', async () => {
   await cluster.kill('n3');
-  await finds('silent-member', /^n3 has been silent for .*; one more loss stops writes.*start n3/);
+  await finds('silent-member', /^n3 has been unreachable for .* One more failure will stop writes.*If n3 is stopped/);
   const { stdout, code } = await ctl('doctor');
-  assert.match(stdout, /^test serves, but .*\n\nWARNING: n3 .* \[silent-member\]\n {2}- .*\n {2}> start n3/);
+  assert.match(stdout, /^Cluster "test" is up, but .*\n\nWARNING: n3 .* \[silent-member\]\n {2}- /);
+  assert.match(stdout, /\n {2}What to do:\n {4}1\. If n3 is stopped(.*\n)+ {4}4\. DANGER: .*member replace n3/);
   assert.equal(code, 1);
 });
 
@@ -68,7 +69,7 @@ test('a member with another peer key is named, and not those that it cannot hear
   const file = join(cluster.directory, 'other.key');
   writeFileSync(file, 'a key that the other members do not have');
   cluster.launch('n3', 'n3', { 'peer-key-file': file });
-  await finds('wrong-peer-key', /^n3 has another peer key/);
+  await finds('wrong-peer-key', /^n3 has a different peer key/);
   const { findings } = diagnose(await examined());
   assert.deepEqual(
     new Set(findings.filter(({ kind }) => kind === 'wrong-peer-key').flatMap(({ members }) => members)),
@@ -83,19 +84,19 @@ test('a member that was started on an empty directory is replaced by the printed
   await cluster.kill('n3');
   rmSync(cluster.dataDirectory('n3'), { recursive: true });
   cluster.launch('n3');
-  const remedy = /restart n3 on it \| if that directory is lost: quoratectl member replace n3$/;
+  const remedy = /restart n3 on it\. \| DANGER: Only if its data is lost.*quoratectl member replace n3`\.$/;
   const atN3 = doctorOf(cluster, '--data-dir', cluster.dataDirectory('n3'));
   const emptied = await finds('emptied-member', /may not join/);
   await atN3.finds('emptied-member', remedy);
-  assert.doesNotMatch(JSON.stringify((await atN3.diagnosis()).findings), /start all first|start n3 on its data/);
+  assert.doesNotMatch(JSON.stringify((await atN3.diagnosis()).findings), /start all (first|initial)|n3 is stopped/i);
   await follow(emptied);
-  await until((found) => kindsOf(found).length === 0 && /3 members|serves, but/.test(found.verdict), 'the new n3');
+  await until((found) => kindsOf(found).length === 0 && /3 members|is up, but/.test(found.verdict), 'the new n3');
   while ((await client.cluster.memberList()).members.some(({ isLearner }) => isLearner)) await pause(100);
 });
 
 test('a member that was announced and never started is removed by the printed command', async () => {
   await client.cluster.memberAdd('n4');
-  await follow(await finds('unstarted-member', /^n4 was announced/));
+  await follow(await finds('unstarted-member', /^n4 was added/));
   await clears('unstarted-member');
 });
 
@@ -114,7 +115,7 @@ test('leaders that are killed are counted with their reason, and so are restarts
 
 test('without a quorum every command that is advised works, and names who is missing', async () => {
   await Promise.all([cluster.kill('n2'), cluster.kill('n3')]);
-  await finds('no-quorum', /n2 and n3 are missing.*start at least 1 of n2 and n3/);
+  await finds('no-quorum', /n2 and n3 are unreachable.*Restart at least 1 of n2 and n3/);
   assert.match((await ctl('put', 'a', '1')).stderr, /quoratectl doctor/);
   const health = await ctl('endpoint', 'health');
   assert.match(health.stderr, /^n1 is unhealthy: .*no leader\nn2 is unhealthy: .*"n2".*\nn3 is unhealthy: .*"n3"/);
@@ -129,7 +130,7 @@ test('without a quorum every command that is advised works, and names who is mis
 
 test('a paused member is told from a paused NATS server', async () => {
   await cluster.kill('n1', 'SIGSTOP');
-  await finds('mute-node', /connected to NATS, but none answers/);
+  await finds('mute-node', /connected to NATS, but none responds/);
   await cluster.kill('n1', 'SIGCONT');
   await cluster.stopNats('SIGSTOP');
   await finds('nats-unreachable', /no answer.*not paused/);
@@ -149,7 +150,7 @@ test('the printed --force-new-cluster brings the last member back', async () => 
 
 test('a NATS server that is gone is named by its address', async () => {
   await cluster.stopNats();
-  await finds('nats-unreachable', new RegExp(`at ${cluster.servers.join('')} `));
+  await finds('nats-unreachable', new RegExp(`at ${cluster.servers.join('')}\\. `));
   await cluster.startNats();
   await clears();
 });

@@ -17,7 +17,7 @@ test('no-leader: members that clients reach can reach each other again', async (
   const { cluster, finds, isWell } = await patient(t, { members: 3, morePorts });
   for (const peers of routes) peers.isolate(3_600_000);
   await cluster.advance(5_000);
-  await finds('no-leader', /^no leader is elected.*see that the NATS servers reach each other/);
+  await finds('no-leader', /^No leader is elected.*Check that the NATS servers reach each other/);
   for (const peers of routes) peers.isolate(0);
   await cluster.advance(5_000);
   await isWell();
@@ -41,7 +41,7 @@ test('states-differ: a backup is restored', async (t) => {
   await run(client.kv.put('key', 'saved'));
   const backup = await run(client.maintenance.snapshot().then(buffer));
   await cluster.advance(15_000);
-  await finds('states-differ', /alarm CORRUPT.*restore a backup/);
+  await finds('states-differ', /alarm CORRUPT.*DANGER: Restore a backup/);
 
   await directories.startAnew(cluster, backup);
   await cluster.advance(15_000);

@@ -25,9 +25,9 @@ test('silent-member, no-quorum: members that have ended are started', async (t) 
   const { cluster, finds, isWell } = await patient(t, { members: 3 });
   cluster.member('n3').kill();
   await cluster.advance(3_000);
-  await finds('silent-member', /^n3 .*\| start n3 on its data directory/);
+  await finds('silent-member', /^n3 .*\| If n3 is stopped, start it on its data directory/);
   cluster.member('n2').kill();
-  await finds('no-quorum', /n2 and n3 are missing.*\| start at least 1 of n2 and n3 again/);
+  await finds('no-quorum', /n2 and n3 are unreachable.*\| Restart at least 1 of n2 and n3 /);
   cluster.member('n2').restart();
   await cluster.advance(3_000);
   await finds('silent-member', /^n3 /);
@@ -40,9 +40,9 @@ test('silent-member, mute-node: paused members are let go on, and none is given 
   const { cluster, finds, isWell } = await patient(t, { members: 3 });
   const leader = cluster.member('leader');
   leader.pause();
-  const paused = await finds('silent-member', new RegExp(`process of ${leader.name} is paused`));
+  const paused = await finds('silent-member', new RegExp(`If ${leader.name} is running, check that it is not paused`));
   for (const member of cluster.members) member.pause();
-  const mute = await finds('mute-node', /paused.*let them go on/);
+  const mute = await finds('mute-node', /paused.*Resume or restart them/);
   assert.doesNotMatch(textOf(paused) + textOf(mute), /replace|disaster-recovery/);
   cluster.heal();
   await cluster.advance(5_000);
@@ -85,8 +85,8 @@ test('no-compaction, quota: history is compacted', async (t) => {
   await isWell();
 
   await fill(() => run(client.kv.put('one', value)));
-  const full = await finds('quota', /puts are refused.*9\d % of it is history/);
-  assert.doesNotMatch(textOf(full), /delete keys/);
+  const full = await finds('quota', /puts are rejected.*9\d % of it is history/);
+  assert.doesNotMatch(textOf(full), /Delete keys/);
   await follow(full);
   await cluster.advance(1_000);
   await isWell();
@@ -95,8 +95,8 @@ test('no-compaction, quota: history is compacted', async (t) => {
 test('quota: keys are deleted, and then compacted', async (t) => {
   const { cluster, client, run, finds, follow, isWell } = await patient(t, { settings: { quota_bytes: 512 * KiB } });
   await fill((count) => run(client.kv.put(`logs/${count}`, value)));
-  await follow(await finds('quota', /most of the data is at "logs\/".*\| delete keys/), { PREFIX: 'logs/' });
-  await follow(await finds('quota', /\| quoratectl compaction/));
+  await follow(await finds('quota', /Most of the data is under "logs\/".*\| DANGER: Delete keys/), { PREFIX: 'logs/' });
+  await follow(await finds('quota', /\| Run `quoratectl compaction/));
   await cluster.advance(1_000);
   await isWell();
 });
@@ -108,7 +108,7 @@ test('quota: leases are revoked, and no key is blamed', async (t) => {
   await cluster.advance(11_000);
   await run(client.kv.delete('nothing'));
   const full = await finds('quota', /% of it is 800 leases.*quoratectl lease list.*quoratectl lease revoke ID/);
-  assert.doesNotMatch(textOf(full), /delete keys|quoratectl compaction/);
+  assert.doesNotMatch(textOf(full), /Delete keys|quoratectl compaction/);
   const { leases } = await run(client.lease.list());
   await run(Promise.all(leases.map((id) => client.lease.revoke(id))));
   // The leases count until their revocation is flushed.
@@ -120,7 +120,7 @@ test('filling-up: the writer is stopped', async (t) => {
   const { cluster, client, run, finds, isWell } = await patient(t, { settings: { quota_bytes: 1024 * KiB } });
   for (let count = 0; count < 10; count++) await run(client.kv.put(`logs/${count}`, value));
   await cluster.advance(1_000);
-  await finds('filling-up', /stop the program/);
+  await finds('filling-up', /Stop the program/);
   await cluster.advance(MINUTE_MS);
   await isWell();
 });
@@ -135,7 +135,7 @@ test('filling-up: a writer is not blamed while its limit protects the quota', as
   await cluster.advance(1_000);
   assert.deepEqual((await diagnosis()).findings.map(textOf), []);
   limits.rules = rulesOf({ bytes: 2048 * KiB });
-  await finds('filling-up', /stop the program/);
+  await finds('filling-up', /Stop the program/);
 });
 
 test('limit-reached: a prefix that is full of history is compacted', async (t) => {
@@ -143,7 +143,7 @@ test('limit-reached: a prefix that is full of history is compacted', async (t) =
   await run(client.kv.put('/teams/blue/kept', value));
   await fill(() => run(client.kv.put('/teams/red/status', value)));
   const full = await finds('limit-reached', /"\/teams\/red\/".*about 9\d % of it history/);
-  assert.doesNotMatch(textOf(full), /delete keys/);
+  assert.doesNotMatch(textOf(full), /Delete keys/);
   await follow(full);
   await cluster.advance(MINUTE_MS);
   await isWell('/teams/red/status');
@@ -152,9 +152,9 @@ test('limit-reached: a prefix that is full of history is compacted', async (t) =
 test('limit-reached: a prefix that is full of keys is not compacted before they are deleted', async (t) => {
   const { cluster, client, run, finds, follow, isWell } = await patient(t, { limits: limitsOf({ bytes: 256 * KiB }) });
   await fill((count) => run(client.kv.put(`/teams/red/${count}`, value)));
-  assert.doesNotMatch(textOf(await finds('limit-reached', /\| delete keys/)), /quoratectl compaction/);
+  assert.doesNotMatch(textOf(await finds('limit-reached', /\| DANGER: Delete keys/)), /quoratectl compaction/);
   await run(client.kv.delete('/teams/red/', { prefix: true }));
-  await follow(await finds('limit-reached', /\| quoratectl compaction/));
+  await follow(await finds('limit-reached', /\| Run `quoratectl compaction/));
   await cluster.advance(MINUTE_MS);
   await isWell('/teams/red/status');
 });
@@ -171,7 +171,7 @@ test('limit-reached: a limit is lifted', async (t) => {
 test('limits-file: a file that cannot be used is corrected', async (t) => {
   const limits = { ...limitsOf({ keys: 100 }), error: 'line 2: no such limit' };
   const { finds, isWell } = await patient(t, { limits });
-  await finds('limits-file', /line 2.*correct the file/);
+  await finds('limits-file', /line 2.*Correct the file/);
   limits.error = '';
   await isWell();
 });
@@ -192,7 +192,7 @@ test('long-lock-wait: a key that blocks a lock is moved', async (t) => {
   await run(client.kv.put('jobs/config', 'x'));
   const waiting = createMutex(await run(openSession(client)), 'jobs').lock();
   await cluster.advance(61_000);
-  const blocked = await finds('long-lock-wait', /nobody holds it: the key jobs\/config.*Move that key/);
+  const blocked = await finds('long-lock-wait', /Nobody holds it: the key jobs\/config.*Move that key/);
   assert.doesNotMatch(textOf(blocked), /revoke/);
   await run(client.kv.delete('jobs/config'));
   await run(waiting);
@@ -207,7 +207,7 @@ test('long-lock-wait: nothing is revoked for a queue that moves, and a newer key
   const turns = [second.lock(), third.lock()];
   await cluster.advance(61_000);
   await run(first.unlock());
-  assert.doesNotMatch(textOf(await finds('long-lock-wait', /changes hands/)), /revoke/);
+  assert.doesNotMatch(textOf(await finds('long-lock-wait', /is not stuck/)), /revoke/);
   await run(second.unlock());
   await run(Promise.all(turns));
   await run(client.kv.put('jobs/result', 'x'));
@@ -220,9 +220,9 @@ test('login-failed: the password is corrected', async (t) => {
   await run(client.auth.userAdd('root', 'secret'));
   await run(client.auth.userGrantRole('root', 'root'));
   await run(client.auth.enable());
-  await finds('login-failed', /check --user and --password/, { login: { name: 'root', password: 'wrong' } });
+  await finds('login-failed', /Check --user and --password/, { login: { name: 'root', password: 'wrong' } });
   await finds('login-failed', /invalid auth token.*--auth-jwt-token/, { token: 'has.ended.long-ago' });
   const { findings, facts } = await diagnosis({ login: { name: 'root', password: 'secret' } });
   assert.deepEqual(findings, []);
-  assert.match(facts.join(), /users on/);
+  assert.match(facts.join(), /authentication on/);
 });

@@ -42,7 +42,7 @@ test('replica-cut-off: the link is mended', async (t) => {
   faults.isDown = true;
   await becomes('cutOff');
   await put('/a/k', 'missed');
-  await finds('replica-cut-off', /edge says: the cluster does not answer.*check the leaf node's link/);
+  await finds('replica-cut-off', /edge reports: the cluster does not answer.*Check the leaf node/);
   faults.isDown = false;
   await becomes('following');
   await isWell();
@@ -58,7 +58,7 @@ test('replica-halted: a cluster that was founded empty is restored from the righ
   const { becomes, get } = await start();
   await startAnew(cluster);
   await becomes('halted');
-  await finds('replica-halted', /but the copy is of cluster.*restore the right backup/);
+  await finds('replica-halted', /but the copy is of cluster.*DANGER: Restore the right backup/);
   await startAnew(cluster, backup);
   await becomes('following');
   const { isWell } = await newDoctor();
@@ -75,7 +75,7 @@ test('replica-copying: the count grows, and waiting ends the copy', async (t) =>
   const copied = async (): Promise<number> => {
     const { findings } = await diagnosis();
     const text = textOf(findings.find(({ kind }) => kind === 'replica-copying') ?? assert.fail('it is not found'));
-    const [, keys] = /(\d+) of 1,000 keys copied.*wait while the count grows/.exec(text) ?? assert.fail(text);
+    const [, keys] = /(\d+) of 1,000 keys copied.*Wait while the number/.exec(text) ?? assert.fail(text);
     return Number(keys);
   };
   await cluster.advance(31_000);
@@ -98,7 +98,7 @@ test('replica-behind: a replica catches up once it has a faster disk', async (t)
   };
   await put('/a/k', 'late');
   await cluster.advance(31_000);
-  await finds('replica-behind', /^replica edge is behind.*revision 1,.*faster link or disk/);
+  await finds('replica-behind', /^Replica edge is behind.*revision 1,.*faster network or disk/);
   disk.emit('faster');
   await cluster.advance(2_000);
   await isWell();

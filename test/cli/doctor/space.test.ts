@@ -35,7 +35,7 @@ test('history that grows and then fills the quota is dropped by the printed comm
   await finds('no-compaction', /quoratectl compaction 41/);
   await fill(() => 'one');
   await until(({ logged }) => /a write is refused: the quota/.test(String(logged)), 'the line of the log');
-  await follow(await finds('quota', /puts are refused.*about (9\d|100) % of it is history/));
+  await follow(await finds('quota', /puts are rejected.*About (9\d|100) % of it is history/));
   await clears('quota', 'no-compaction');
   await client.kv.put('one', value);
 });
@@ -44,9 +44,9 @@ test(
   'keys that fill the quota are named by their prefix, and the compaction is advised once they are ' + 'deleted',
   async () => {
     await fill((number) => `logs/${number}`);
-    await finds('quota', /largest prefixes: "logs\/".*delete keys/);
+    await finds('quota', /largest prefixes: "logs\/".*Delete keys/);
     await client.kv.delete('logs/', { prefix: true });
-    await follow(await finds('quota', /\| quoratectl compaction/));
+    await follow(await finds('quota', /\| Run `quoratectl compaction/));
     await clears('quota');
   },
 );
@@ -64,7 +64,7 @@ test('backups that fail, and a certificate that has ended, until their files are
   const [port = 0] = await freePorts(1);
   const tls = { 'listen-client-urls': `https://127.0.0.1:${port}`, 'cert-file': cert, 'key-file': key };
   await restartWith({ ...tls, 'backup-dir': backups, 'backup-interval': '1s' });
-  await finds('certificate-ends', /of n1 ended .* ago.*cert\.pem.*SIGHUP/);
+  await finds('certificate-ends', /of n1 expired .* ago.*cert\.pem.*SIGHUP/);
   install(1);
   process.kill(cluster.pid('n1'), 'SIGHUP');
   await clears('certificate-ends');
@@ -85,7 +85,7 @@ test('little disk left', async (t) => {
   try {
     writeFileSync(join(directory, 'other'), new Uint8Array(50 * MiB));
     await restartWith({ 'data-dir': join(directory, 'n1') });
-    await finds('little-disk', /^n1 has \S+ MiB of disk left/);
+    await finds('little-disk', /^n1 has \S+ MiB of disk space left/);
     rmSync(join(directory, 'other'));
     await clears('little-disk');
   } finally {

@@ -46,7 +46,7 @@ test('a setting that differs is shown with its values', async () => {
 
 test('a clock that is ahead', async () => {
   cluster.send('n2', 'skew');
-  await finds('clocks-differ', /^the clock of n2 is \d+ s ahead/);
+  await finds('clocks-differ', /^The clock of n2 is \d+ s ahead/);
   cluster.send('n2', 'synchronise');
   await clears('clocks-differ');
 });
@@ -55,7 +55,7 @@ test('a slow disk is found, and endpoint health warns of it beside its usual lin
   await leadFromN1();
   cluster.send('n2', 'slow');
   const writing = setInterval(() => void client.kv.put('key', 'value'), 100);
-  await finds('slow-disk', /^the disk of n2 is slow: a sync takes \d+ ms/).finally(() => clearInterval(writing));
+  await finds('slow-disk', /^The disk of n2 is slow: an fsync takes \d+ ms/).finally(() => clearInterval(writing));
   const { stdout, stderr, code } = await ctl('endpoint', 'health', '--members', 'n2');
   assert.match(stdout, /^n2 is healthy: successfully committed proposal: took = \S+\n$/);
   assert.match(stderr, /^Warning: the disk of n2 is slow: a sync takes \S+; quoratectl doctor/);
@@ -67,8 +67,8 @@ test('a member whose disk stands still falls behind, and catches up', async () =
   await leadFromN1();
   cluster.send('n3', 'stall');
   for (let count = 0; count < 5; count++) await client.kv.put('key', 'value');
-  await finds('slow-disk', /^the disk of n3 has stood still/);
-  await finds('member-behind', /^n3 is \d+ entries behind/).finally(() => cluster.send('n3', 'resume'));
+  await finds('slow-disk', /^The disk of n3 has been stalled/);
+  await finds('member-behind', /^n3 is [\d,]+ entr\w+ behind/).finally(() => cluster.send('n3', 'resume'));
   await clears('member-behind');
 });
 
@@ -77,7 +77,10 @@ test('disks of a majority that stand still are named as the cause of the outage'
   for (const name of ['n2', 'n3']) cluster.send(name, 'stall');
   const writing = client.kv.put('key', 'value').catch(() => undefined);
   try {
-    await until(({ verdict }) => /^test takes no writes: the disk of n\d has stood still/.test(verdict), 'an outage');
+    await until(
+      ({ verdict }) => /^Cluster "test" accepts no writes\. The disk of n\d has been stalled/.test(verdict),
+      'an outage',
+    );
   } finally {
     for (const name of ['n2', 'n3']) cluster.send(name, 'resume');
   }
@@ -89,13 +92,13 @@ test('disks of a majority that stand still are named as the cause of the outage'
 test('a member that was paused has a late event loop', async () => {
   await cluster.kill('n3', 'SIGSTOP');
   await finds('silent-member', /^n3 /).finally(() => cluster.kill('n3', 'SIGCONT'));
-  await finds('late-event-loop', /^the event loop of n3 runs late/);
+  await finds('late-event-loop', /^The event loop of n3 was delayed/);
 });
 
 test('a slow link', async () => {
   await restart('n3', { servers: await slowLink() });
   await leadFromN1();
-  await finds('slow-link', /n3 .* is slow: a round trip takes \d+ ms/);
+  await finds('slow-link', /n3 .* is slow.*round trip .* is \d+ ms/);
   await restart('n3');
   await clears('slow-link', 'silent-member');
 });

@@ -5,7 +5,7 @@ import type { ClientLink } from '../../../transport/ports/link.js';
 import { patient, textOf } from './in-memory.js';
 
 const ROOT = { name: 'root', password: 'secret' };
-const GIVING_UP = /disaster-recovery|force-new-cluster|member replace|start (the members|at least|n\d)/;
+const GIVING_UP = /disaster-recovery|force-new-cluster|member replace|Restart (the members|at least|n\d)|is stopped/;
 
 /** A cluster with users, and a way to it on which each request for the leader waits in line. */
 async function withSlowLeader(t: TestContext, members: number, wait_ms: number) {
@@ -61,7 +61,7 @@ for (const [members, wait_ms] of [
 test('a leader that is followed, but neither answers nor commits, is no reason to give members up', async (t) => {
   const { diagnosis, through } = await withSlowLeader(t, 3, 20_000);
   const { health, findings } = await diagnosis({ login: ROOT }, through);
-  assert.deepEqual([health, findings[0]?.what], ['down', 'the leader answers no read']);
+  assert.deepEqual([health, findings[0]?.what], ['down', 'The leader does not respond to reads.']);
   assert.doesNotMatch(findings.map(textOf).join(), GIVING_UP);
 });
 

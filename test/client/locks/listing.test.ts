@@ -66,7 +66,7 @@ test('each kind of lock is listed, and only a wait that is no standby is a findi
   assert.equal((await rows('mu')).length, 1);
   assert.deepEqual(
     await findings(),
-    ['mutex', 'rw'].map((name) => `a client has waited 2 min for the lock ${name}`),
+    ['mutex', 'rw'].map((name) => `A client has waited 2 min for the lock ${name}.`),
   );
 });
 

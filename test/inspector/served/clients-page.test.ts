@@ -24,7 +24,7 @@ const client = await cluster.connect({ name: MARKUP, timeoutMs: 60_000 });
 for (const key of ['a', 'b', 'c', 'd']) await client.kv.put(`/teams/${MARKUP}/${key}`, 'value');
 
 test('the doctor names a prefix that is near its limit', async () => {
-  await doctorOf(cluster).finds('limit-reached', /"\/teams\/<img src=x>\/" uses 80 % of its limit of keys/);
+  await doctorOf(cluster).finds('limit-reached', /keys limit of prefix "\/teams\/<img src=x>\/" is 80 % used/);
 });
 
 test('the tables need the printed link, and show names as text', { skip }, async (t) => {

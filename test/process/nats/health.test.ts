@@ -36,7 +36,7 @@ test("health checks and doctor fail while the etcd API's connection is of no use
   assert.match(await page('readyz', 503), /\[-\]nats_connected failed: no connection to NATS \(etcd API\)/);
   assert.match(await page('health', 503), /NATS NOT CONNECTED/);
   await page('livez', 200);
-  await doctor.finds('etcd-api-disconnected', /the etcd API of n1 cannot use NATS.*does not allow this user/);
+  await doctor.finds('etcd-api-disconnected', /The etcd API of n1 cannot use NATS.*does not allow this user/);
 
   await server.reload(denying('nothing'));
   await page('readyz', 200);

@@ -33,7 +33,7 @@ test('its clients move to a server that reaches the cluster, and doctor names it
     for (let run = 0; run < 6; run++) {
       const found = await doctorOf(cluster).until((each) => kindsOf(each).includes('cut-off-server'), 'the server');
       assert.deepEqual(kindsOf(found), ['cut-off-server']);
-      assert.ok(found.findings.some(({ what }) => what === `the NATS server ${address} is cut off from the cluster`));
+      assert.ok(found.findings.some(({ what }) => what === `The NATS server ${address} is cut off from the cluster.`));
     }
     // NATS 2.9 may or may not go on naming the servers that it has lost.
     await doctorOf({ ...cluster, servers: [third] }).finds('cut-off-server', new RegExp(`server ${address} `));

@@ -60,7 +60,7 @@ async function addStream(t: TestContext, ...subjects: string[]): Promise<void> {
 test('a stream on all subjects harms no client and no replica, and doctor names it', async (t) => {
   await addStream(t, 'test.>');
   await assertServes(t, 1_200_000);
-  await doctor.finds('overlapping-stream', /the JetStream stream KEPT/);
+  await doctor.finds('overlapping-stream', /The JetStream stream KEPT/);
   assert.deepEqual(kindsOf(await doctor.clears()), ['overlapping-stream']);
 
   const [port] = await freePorts(1);

@@ -26,21 +26,21 @@ test('a gap is not reported if another member covers it, or may still cover it',
 
 test('a gap that no member covers is a warning until a day after the next backup', () => {
   const fact = `${REACH}, but not to revisions 11 to 29`;
-  assert.deepEqual(judge(holed, holed), ['no restore reaches revisions 11 to 29', fact]);
+  assert.deepEqual(judge(holed, holed), ['The archive has a gap: revisions 11 to 29 cannot be restored.', fact]);
   assert.deepEqual(judge(holed, holed, 1e9), [fact]);
   const open = { ...holed, backups: backups(1) };
-  assert.equal(judge(open, open, 1e9)[0], 'no restore reaches revisions 11 to 50');
+  assert.equal(judge(open, open, 1e9)[0], 'The archive has a gap: revisions 11 to 50 cannot be restored.');
 });
 
 test('a failing member hides no gap, and damage is reported', () => {
   assert.deepEqual(judge({ ...holed, damaged: ['/a'] }, { error: 'no space' }).slice(0, -1), [
-    'the archive fails at n2',
-    'no restore reaches revisions 11 to 29',
-    'the archive has 1 damaged file',
+    'Archiving is failing on n2.',
+    'The archive has a gap: revisions 11 to 29 cannot be restored.',
+    'The archive has 1 damaged file.',
   ]);
 });
 
 test('an abandoned history is reported while its directory is there', () => {
   const [finding] = judge({ spans: [span(2, 50)], backups: backups(1), abandoned: ['/b/abandoned'] }, {});
-  assert.equal(finding, "the cluster's history went back, and the archive has begun anew");
+  assert.equal(finding, "The cluster's history went back, so a new archive was started.");
 });

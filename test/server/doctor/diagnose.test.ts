@@ -39,49 +39,53 @@ const troubles: readonly (readonly [kind: string, changes: Changes, text: RegExp
     /nats:\/\/here:4222/,
   ],
   ['nats-refuses', refusing('Authorization'), /--nats-user/],
-  ['nats-refuses', refusing('its certificate: certificate has expired'), /renew the NATS server's/],
-  ['nats-refuses', refusing('TLS: sslv3 alert certificate expired'), /renew the file of --cert/],
-  ['stopped-node', stopped({ was_killed: true }), /cannot be reached from here: n3.*killed.*may serve/],
+  ['nats-refuses', refusing('its certificate: certificate has expired'), /Renew the NATS server's/],
+  ['nats-refuses', refusing('TLS: sslv3 alert certificate expired'), /Renew the certificate in --cert/],
+  ['stopped-node', stopped({ was_killed: true }), /unreachable from here\. n3.*killed.*may be up/],
   [
     'stopped-node',
     stopped({ end: { age_ms: 9, exit_code: 3, error: 'ENOSPC' }, disk_free_bytes: 0 }),
-    /code 3: ENOSPC.*0 B left.*free space/,
+    /code 3: ENOSPC.*0 B left.*Free space/,
   ],
   [
     'not-formed',
     { down: ALL, top: { local: localNode('unresolved', { is_member: false }) } },
     /n1:2380, has a host name that does not resolve/,
   ],
-  ['mute-node', { down: ALL, top: { has_read: true, has_silent_subscribers: true } }, /serves, but no member gave/],
+  [
+    'mute-node',
+    { down: ALL, top: { has_read: true, has_silent_subscribers: true } },
+    /is up, but .* No member returned/,
+  ],
   ['no-such-cluster', { down: ['n1', 'n2', 'n3'], top: { other_clusters: ['orders'] } }, /--cluster-name orders/],
   ['missing-permission', { down: ['n1', 'n2', 'n3'], top: { denied: ['publish to q.x'] } }, /may not publish to q\.x/],
-  ['missing-permission', { reports: { n2: { nats_refusals: ['subscription to q.>'] } } }, /refuses n2.*q\.>/],
+  ['missing-permission', { reports: { n2: { nats_refusals: ['subscription to q.>'] } } }, /denies n2.*q\.>/],
   [
     'no-quorum',
     { down: ['n1', 'n2'], top: { has_read: false, disconnected: ['n1', 'n2'], nats: ONE_SERVER } },
-    /does not serve.*n1 and n2 are missing.*start n3 with --force-new-cluster 0+7/,
+    /is down.*n1 and n2 are unreachable.*DANGER: .*start n3 with --force-new-cluster 0+7/,
   ],
   [
     'no-quorum',
     { down: ['n1', 'n2'], answers: { n3: { report: null } }, top: { has_read: false, member_list: [] } },
-    /only n3 answers/,
+    /only n3 responded/,
   ],
   ['not-formed', { down: ['n1', 'n2', 'n3'], top: { has_waiting_nodes: true } }, /--initial-members/],
-  ['mute-node', { down: ['n1', 'n2', 'n3'], top: { has_silent_subscribers: true } }, /cannot be reached.*paused/],
-  ['cut-off-server', { top: { cut_off_servers: ['c:4222'] } }, /serves, but the NATS server c:4222 is cut off/],
-  ['overlapping-stream', { top: { streams: ['KEPT'] } }, /the JetStream stream KEPT stores/],
-  ['etcd-api-disconnected', { reports: { n2: { etcd_api_trouble: 'not connected' } } }, /the etcd API of n2 cannot/],
-  ['mute-node', { top: { unresponsive: [{ name: 'n9', reason: 'no answer in time' }] } }, /serves, but n9 runs/],
+  ['mute-node', { down: ['n1', 'n2', 'n3'], top: { has_silent_subscribers: true } }, /unreachable from here.*paused/],
+  ['cut-off-server', { top: { cut_off_servers: ['c:4222'] } }, /is up, but .* The NATS server c:4222 is cut off/],
+  ['overlapping-stream', { top: { streams: ['KEPT'] } }, /The JetStream stream KEPT stores/],
+  ['etcd-api-disconnected', { reports: { n2: { etcd_api_trouble: 'not connected' } } }, /The etcd API of n2 cannot/],
+  ['mute-node', { top: { unresponsive: [{ name: 'n9', reason: 'no answer in time' }] } }, /is up, but .* n9 uses/],
   ['login-failed', { top: { login_failure: 'wrong password' } }, /--password/],
   ['versions-differ', { answers: { n3: { report: null, predates_reports: true } } }, /n3: 0\.1\.0, an earlier build/],
-  ['no-leader', { statuses: { n1: { role: 'follower' } }, top: { has_read: false } }, /no leader is elected/],
+  ['no-leader', { statuses: { n1: { role: 'follower' } }, top: { has_read: false } }, /No leader is elected/],
   [
     'silent-member',
     { down: ['n3'], peers: { n3: { silent_ms: 240_000 } } },
-    /n3 has been silent for 4 min; one more loss stops writes/,
+    /n3 has been unreachable for 4 min\. One more failure will stop writes/,
   ],
-  ['silent-member', { peers: { n3: { silent_ms: 5_000 } } }, /answers this client, but the leader does not hear it/],
-  ['silent-member', { down: ['n3'], top: { disconnected: ['n3'] } }, /n3 does not answer.*not connected to NATS/],
+  ['silent-member', { peers: { n3: { silent_ms: 5_000 } } }, /responds to this client, but its messages do not reach/],
+  ['silent-member', { down: ['n3'], top: { disconnected: ['n3'] } }, /n3 is unreachable.*not connected to NATS/],
   ['member-behind', { peers: { n2: { behind_entries: 900, behind_ms: 20_000 } } }, /n2 is 900 entries behind/],
   ['restarting-member', { peers: { n2: { restarts: 4 } } }, /n2 has restarted 4 times/],
   ['unstarted-member', { down: ['n3'], peers: { n3: { state: 'unstarted' } } }, /member remove 3/],
@@ -96,9 +100,9 @@ const troubles: readonly (readonly [kind: string, changes: Changes, text: RegExp
     },
     /term 2: fell silent.*term 3: disk stood still.*term 4/,
   ],
-  ['slow-disk', { vitals: { n2: { log_sync_p50_ms: 400 } } }, /disk of n2 is slow: a sync takes 400 ms/],
-  ['slow-disk', { vitals: { n2: { log_sync_under_way_ms: 5_000 } } }, /stood still for 5 s/],
-  ['late-event-loop', { vitals: { n3: { event_loop_delay_max_ms: 1_500 } } }, /n3 runs late, by up to 1500 ms/],
+  ['slow-disk', { vitals: { n2: { log_sync_p50_ms: 400 } } }, /disk of n2 is slow: an fsync takes 400 ms/],
+  ['slow-disk', { vitals: { n2: { log_sync_under_way_ms: 5_000 } } }, /stalled for 5 s/],
+  ['late-event-loop', { vitals: { n3: { event_loop_delay_max_ms: 1_500 } } }, /n3 was delayed by up to 1500 ms/],
   ['slow-link', { peers: { n2: { round_trip_ms: 300 } } }, /n2 and the leader n1.*300 ms/],
   [
     'quota',
@@ -111,7 +115,7 @@ const troubles: readonly (readonly [kind: string, changes: Changes, text: RegExp
       statuses: { n1: { db_size_in_use: 99 * MiB, errors: ['memberID:1 alarm:NOSPACE'] } },
       reports: { n1: { prefixes: [{ prefix: Buffer.from('logs/'), bytes: 90 * MiB }] } },
     },
-    /serves only reads.*logs\/.* 90 MiB.*delete keys/,
+    /accepts only reads.*logs\/.* 90 MiB.*Delete keys/,
   ],
   [
     'memory',
@@ -121,18 +125,18 @@ const troubles: readonly (readonly [kind: string, changes: Changes, text: RegExp
   [
     'memory',
     { statuses: { n1: { memory_in_use: 400 * MiB, errors: ['memberID:1 alarm:NOSPACE'] } } },
-    /^(?!.*quota).*serves only reads.*memory of the leader n1 is full.*more memory/,
+    /^(?!.*quota).*accepts only reads.*memory of the leader n1 is full.*more memory/,
   ],
   ['unequal-memory', { statuses: { n3: { memory_limit: 64 * MiB } } }, /n3 has much less memory.*400 MiB.*64 MiB/],
   ['no-compaction', { statuses: { n1: { revision: 2_000_000 } } }, /--auto-compaction-retention/],
-  ['little-disk', { reports: { n3: { disk_free_bytes: 50 * MiB } } }, /n3 has 50 MiB of disk left/],
+  ['little-disk', { reports: { n3: { disk_free_bytes: 50 * MiB } } }, /n3 has 50 MiB of disk space left/],
   ['no-recent-backup', { reports: { n1: { backup_interval_ms: 60_000, backup_age_ms: 600_000 } } }, /10 min old/],
-  ['no-recent-backup', { statuses: { n2: { backup_error: 'no space' } } }, /backups of n2 fail.*no space/],
-  ['no-recent-backup', { reports: { n1: { uptime_ms: 8 * DAY_MS } } }, /no backup has been made in 8 days/],
+  ['no-recent-backup', { statuses: { n2: { backup_error: 'no space' } } }, /backups are failing on n2.*no space/],
+  ['no-recent-backup', { reports: { n1: { uptime_ms: 8 * DAY_MS } } }, /No backup has been made in 8 days/],
   [
     'certificate-ends',
     { reports: { n1: { certificates: [{ flag: 'cert-file', file: 'a.pem', left_ms: 3 * DAY_MS }] } } },
-    /ends in 3 days.*a\.pem/,
+    /expires in 3 days.*a\.pem/,
   ],
   ['versions-differ', { statuses: { n3: { version: '0.2.0' } } }, /n1 and n2: 0\.1\.0.*n3: 0\.2\.0/],
   [
@@ -146,18 +150,25 @@ const troubles: readonly (readonly [kind: string, changes: Changes, text: RegExp
     { top: { nats: { is_clustered: false, is_local: false, is_open: false } } },
     /three NATS servers/,
   ],
-  ['open-to-everybody', { reports: { n1: { open_listeners: ['http://0.0.0.0:2379'] } } }, /n1 listens at http/],
+  [
+    'open-to-everybody',
+    { reports: { n1: { open_listeners: ['http://0.0.0.0:2379'] } } },
+    /n1 accepts any client at http/,
+  ],
   [
     'open-to-everybody',
     { top: { nats: { is_clustered: true, is_local: false, is_open: true } }, reports: { n1: { auth_enabled: true } } },
-    /then change the passwords/,
+    /Then change the users' passwords/,
   ],
 ];
 
 for (const [kind, changes, text] of troubles) {
   test(`${kind}: ${text.source}`, () => {
     assert.deepEqual(kindsOf(changes), [kind]);
-    assert.match(JSON.stringify(diagnose(examined(changes))), text);
+    const diagnosis = diagnose(examined(changes));
+    assert.match(JSON.stringify(diagnosis), text);
+    const steps = diagnosis.findings[0]?.remedy.map((step) => (step.startsWith('DANGER') ? 'D' : 's'));
+    assert.match(steps?.join('') ?? '', /^s+D*$/, 'it begins with a safe step, and the dangerous ones are last');
   });
 }
 
@@ -177,7 +188,7 @@ test('[safety] a new cluster is advised only where the majority was seen to be g
       reports: { n3 },
       top: { has_read: false, disconnected: ['n1', 'n2'], ...top },
     };
-    return /force-new-cluster|restore a backup/.test(JSON.stringify(diagnose(examined(changes))));
+    return /force-new-cluster|restore a backup/i.test(JSON.stringify(diagnose(examined(changes))));
   };
   assert.ok(isGivenUp({ local: localNode('closed') }));
   assert.ok(!isGivenUp({}), 'a route between NATS servers may be broken');
@@ -194,10 +205,10 @@ const remediesOf = (changes: Changes): string =>
 
 test('[safety] neither keys nor history are dropped while nobody has seen what fills the quota', () => {
   const statuses = { n1: { db_size_in_use: 90 * MiB } };
-  assert.doesNotMatch(remediesOf({ statuses }), /delete|compaction/, 'the estimate came too late');
-  assert.doesNotMatch(remediesOf({ statuses, answers: { n1: { report: null } } }), /delete|compaction/);
+  assert.doesNotMatch(remediesOf({ statuses }), /delete|compaction/i, 'the estimate came too late');
+  assert.doesNotMatch(remediesOf({ statuses, answers: { n1: { report: null } } }), /delete|compaction/i);
   const reports = { n1: { lease_bytes: 80 * MiB } };
-  assert.doesNotMatch(remediesOf({ statuses, reports }), /delete keys|quoratectl compaction/);
+  assert.doesNotMatch(remediesOf({ statuses, reports }), /Delete keys|quoratectl compaction/);
 });
 
 test("a follower's full quota refuses no put", () => {
@@ -213,7 +224,7 @@ test('two members that blame each other are not told to swap their peer keys', (
     statuses: { n1: { role: 'follower' } },
     top: { has_read: false },
   });
-  assert.match(remedies, /^give all members the same --peer-key-file/);
+  assert.match(remedies, /^Give all members the same --peer-key-file/);
   assert.doesNotMatch(remedies, /the --peer-key-file of/);
 });
 
@@ -221,17 +232,17 @@ test('a member with damaged data is not told to start on them', () => {
   const local = localNode('open', { is_running: false, end: { age_ms: 9, exit_code: 4, error: 'damaged' } });
   const remedies = remediesOf({ down: ['n3'], top: { disconnected: ['n3'], local } });
   assert.match(remedies, /member replace n3/);
-  assert.doesNotMatch(remedies, /start n3 on its data/);
+  assert.doesNotMatch(remedies, /n3 is stopped/);
 });
 
 test('[safety] no member is replaced while it runs elsewhere, or while there is no quorum', () => {
   const local = localNode('open', { is_member: false });
-  assert.match(remediesOf({ top: { local } }), /^stop this node/);
+  assert.match(remediesOf({ top: { local } }), /^Stop this node/);
   const reports = { n1: logs('a process with an empty data directory asks to be n2; it has') };
   const top = { local, has_read: false, disconnected: ['n2', 'n3'], nats: ONE_SERVER };
   const peers = { n2: { silent_ms: 9_000 } };
   const remedies = remediesOf({ reports, peers, down: ['n2', 'n3'], statuses: { n1: { role: 'follower' } }, top });
-  assert.match(remedies, /^if its old data directory still exists.*only if you have seen.*--force-new-cluster/);
+  assert.match(remedies, /^If its old data directory still exists.*Confirm on their machines.*--force-new-cluster/);
   assert.doesNotMatch(remedies, /member replace/);
 });
 
@@ -240,7 +251,7 @@ test('an emptied member is known by its own log, where the member list takes a l
   const top = { local: localNode('open', { is_member: false, ...log }), member_list: [], is_report_denied: true };
   const answers = { n1: { report: null }, n2: { report: null } };
   const remedies = remediesOf({ down: ['n3'], answers, top });
-  assert.match(remedies, /^if its old data directory still exists.*member replace n3$/);
+  assert.match(remedies, /^If its old data directory still exists.*member replace n3`\.$/);
   const withoutQuorum = remediesOf({ down: ['n2', 'n3'], answers, top: { ...top, has_read: false } });
   assert.doesNotMatch(withoutQuorum, /member (add|replace)/);
 });
@@ -257,18 +268,21 @@ test('first members that contradict each other are not told to start', () => {
   const nodeThatLogs = (text: string) =>
     localNode('open', { is_member: false, warnings: [...logs(text).warnings, waiting] });
   for (const [text, remedy] of [
-    ['n1 has an empty data directory, this node has …: all listed members must restore the same file', /^restore/],
+    [
+      'n1 has an empty data directory, this node has …: all listed members must restore the same file',
+      /from the same file/,
+    ],
     ['n1 lists the members n1,n3, this node lists n1,n2,n3: all must list the same', /same --initial-members/],
-    ['two data directories answer to the name n1: each member needs a name of its own', /--name of its own/],
+    ['two data directories answer to the name n1: each member needs a name of its own', /another --name/],
   ] as const) {
     const remedies = remediesOf({ down: ALL, top: { local: nodeThatLogs(text) } });
     assert.match(remedies, remedy);
-    assert.doesNotMatch(remedies, /start all first members|member replace/);
+    assert.doesNotMatch(remedies, /start all first members|member replace/i);
   }
   const local = nodeThatLogs('n1 is in a cluster already, and a restored directory joins none: stop and restore it');
   const besideOldMembers = remediesOf({ down: ['n3'], top: { local, disconnected: ['n3'] } });
-  assert.match(besideOldMembers, /^to finish the restore/);
-  assert.doesNotMatch(besideOldMembers, /start n3 on its data directory/);
+  assert.match(besideOldMembers, /^To keep the running cluster.*DANGER: To finish the restore/);
+  assert.doesNotMatch(besideOldMembers, /n3 is stopped/);
 });
 
 test("the refusals of an earlier doctor without a login are not shown as the members' warnings", () => {
@@ -291,8 +305,8 @@ test('[safety] keys that were seen to be small are not deleted, where a member o
     return remediesOf({ statuses, reports: { n1: { prefixes } } });
   };
   assert.match(remediesFor('cfg/'), /quoratectl lease list/);
-  assert.doesNotMatch(remediesFor('cfg/'), /delete keys/);
-  assert.match(remediesFor('a', 'b', 'c', 'd', 'e'), /delete keys/, 'a full list leaves other keys out');
+  assert.doesNotMatch(remediesFor('cfg/'), /Delete keys/);
+  assert.match(remediesFor('a', 'b', 'c', 'd', 'e'), /Delete keys/, 'a full list leaves other keys out');
 });
 
 test('an earlier trouble is not taken for the cause of a new one', () => {
@@ -338,7 +352,10 @@ const harmless: Readonly<Record<string, Changes>> = {
 for (const [what, changes] of Object.entries(harmless)) {
   test(`no alarm for ${what}`, () => {
     const { health, verdict, findings } = diagnose(examined(changes));
-    assert.deepEqual([health, verdict, findings], ['healthy', 'quorate is healthy: 3 members, n1 leads', []]);
+    assert.deepEqual(
+      [health, verdict, findings],
+      ['healthy', 'Cluster "quorate" is healthy: 3 members, leader n1.', []],
+    );
   });
 }
 
@@ -356,14 +373,14 @@ test('what stops requests comes first, and makes the verdict', () => {
   const { health, verdict } = diagnose(examined(changes));
   assert.deepEqual(
     [health, verdict],
-    ['down', 'quorate cannot serve through n3: no quorum: n1 and n2 are missing (and 1 more)'],
+    ['down', 'Cluster "quorate" is unavailable through n3. No quorum: n1 and n2 are unreachable. (1 more finding)'],
   );
 });
 
 test('a server without routes is named, and the members behind it are not given up', () => {
   const top = { nats: ONE_SERVER, has_read: false, disconnected: ['n1', 'n2'], server_without_routes: 'c:4222' };
   const text = JSON.stringify(diagnose(examined({ down: ['n1', 'n2'], top })).findings);
-  assert.match(text, /the NATS server c:4222 has no route to another server/);
+  assert.match(text, /The NATS server c:4222 has no route to another server/);
   assert.doesNotMatch(text, /force-new-cluster/);
 });
 
@@ -374,7 +391,7 @@ test('each kind of finding and each alert has its section in the manual', () => 
     title.toLowerCase().replaceAll(' ', '-'),
   );
   const kinds = readdirSync('server/doctor/rules').flatMap((file) =>
-    all(read(`server/doctor/rules/${file}`), /(?:down|warning)\(\s*'([\w-]+)'/g),
+    all(read(`server/doctor/rules/${file}`), /(?:down|warning|replicaRule)\(\s*'([\w-]+)'/g),
   );
   const alerts = readdirSync('deploy/prometheus')
     .map((file) => read(`deploy/prometheus/${file}`))

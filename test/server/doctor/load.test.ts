@@ -20,7 +20,10 @@ for (const flood of [
   test(`a client with ${JSON.stringify(flood)} is named before the symptoms`, () => {
     const changes = { top: { top: topOf(shop, flood) }, vitals: late };
     assert.deepEqual(kindsOf(changes), ['busy-client', 'late-event-loop']);
-    assert.match(verdictOf(changes), /client "importer" of user "red" causes 9\d % of the load, mostly at "\/red\/"/);
+    assert.match(
+      verdictOf(changes),
+      /client "importer" of user "red" causes 9\d % of the load, mostly under "\/red\/"/,
+    );
   });
 }
 
@@ -42,10 +45,10 @@ test('a writer is named while it fills the quota, and its prefix after it has st
     top: { top: topOf(shop, { writes: 10, bytes_in: MiB, refusals }) },
     statuses: { n1: { db_size_in_use: 40 * MiB } },
   });
-  assert.match(verdictOf(writing(0)), /may be full in 60 s: client "importer"/);
+  assert.match(verdictOf(writing(0)), /may be full in 60 s, mostly because of client "importer"/);
   assert.deepEqual(kindsOf(writing(10)), []);
   const reports = { n1: { prefixes: [{ prefix: Buffer.from('/red/'), bytes: 80 * MiB }] } };
-  assert.match(verdictOf({ reports, statuses: { n1: { db_size_in_use: 90 * MiB } } }), /the data is at "\/red\/"/);
+  assert.match(verdictOf({ reports, statuses: { n1: { db_size_in_use: 90 * MiB } } }), /the data is under "\/red\/"/);
 });
 
 test('only a writer of the largest prefix is named for a full quota', () => {
@@ -55,12 +58,12 @@ test('only a writer of the largest prefix is named for a full quota', () => {
       diagnose(examined({ reports, statuses: { n1: { db_size_in_use: used } }, top: { top: topOf(...flows) } })),
     );
   assert.doesNotMatch(textOf(90 * MiB, shop), /shop/);
-  assert.match(textOf(90 * MiB, shop, { writes: 1 }), /still written by client ..importer/);
+  assert.match(textOf(90 * MiB, shop, { writes: 1 }), /still being written by client ..importer/);
   assert.match(textOf(60 * MiB), /healthy.*largest prefixes: ..\/red/);
 });
 
 test('a cluster that was too slow to be examined is not healthy', () => {
-  assert.match(verdictOf({ top: { is_unfinished: true } }), /serves, but the leader answers too slowly/);
+  assert.match(verdictOf({ top: { is_unfinished: true } }), /is up, but .* The leader responds too slowly/);
 });
 
 test('a thousand watchers are a heavy load', () => {
@@ -71,9 +74,9 @@ test('a limit is reported from 80 %, and while it refuses', () => {
   const at = (use: object): string => verdictOf({ answers: { n1: limited(use) } });
   assert.match(at({ used: 79 }), /healthy/);
   assert.match(at({ used: 500, limit: -1 }), /healthy/);
-  assert.match(at({ used: 80 }), /prefix "\/red\/" uses 80 % of its limit of keys/);
+  assert.match(at({ used: 80 }), /The keys limit of prefix "\/red\/" is 80 % used/);
   assert.match(at({ refused: 3, refused_age_ms: 90_000 }), /healthy/);
-  assert.match(at({ refused: 3, refused_age_ms: 0 }), /prefix "\/red\/" has had requests refused/);
+  assert.match(at({ refused: 3, refused_age_ms: 0 }), /prefix "\/red\/" is rejecting requests/);
 });
 
 test('limits that are not in force everywhere are reported', () => {
@@ -81,9 +84,9 @@ test('limits that are not in force everywhere are reported', () => {
   assert.match(withLeader(limited({})), /healthy/);
   assert.match(withLeader({ usage: undefined }), /healthy/);
   assert.match(withLeader(limited({}, { digest: 'other' })), /different limits/);
-  assert.match(withLeader(limited({}, { digest: '' })), /the leader n1 enforces no limits/);
-  assert.match(withLeader({ usage: null }), /the leader n1 enforces no limits/);
+  assert.match(withLeader(limited({}, { digest: '' })), /The leader n1 enforces no limits/);
+  assert.match(withLeader({ usage: null }), /The leader n1 enforces no limits/);
   assert.match(withLeader(limited({}, { idle_rules: ['no such user'] })), /rules that do not work as written/);
-  assert.match(withLeader(limited({}, { lease_refusal: 'too many' })), /new leases are refused/);
+  assert.match(withLeader(limited({}, { lease_refusal: 'too many' })), /New leases are rejected/);
   assert.match(withLeader(limited({}, { file_error: 'line 3' })), /file of n1 cannot be used/);
 });

@@ -12,7 +12,7 @@ const judge = (...changes: Partial<ReplicaStatus>[]) =>
 test('replicas that follow or make their first copy are only a fact', () => {
   const { health, facts } = judge({ age_ms: 29_999 }, { name: 'new', state: 'copying', has_copy: false, age_ms: null });
   assert.equal(health, 'healthy');
-  assert.ok(facts.includes('2 replicas answered; furthest behind: new, no copy yet'));
+  assert.ok(facts.includes('2 replicas responded; furthest behind: new, no copy yet'));
 });
 
 test('replicas in the same trouble share a warning', () => {
@@ -25,7 +25,7 @@ test('replicas in the same trouble share a warning', () => {
   );
   assert.deepEqual(
     findings.map(({ what }) => what),
-    ['replica shop is halted', '9 replicas are cut off', 'replicas a and b are behind'],
+    ['Replica shop is halted.', '9 replicas are cut off.', 'Replicas a and b are behind.'],
   );
 });
 
@@ -42,7 +42,7 @@ test('a copy that lasts is reported with its progress', () => {
   const copying = (elapsed_ms: number) =>
     judge({ state: 'copying', has_copy: false, new_copy: { keys: 40, keys_total: 100, elapsed_ms } }).findings;
   assert.deepEqual(copying(29_000), []);
-  assert.equal(copying(45_000)[0]?.what, 'replica shop is still copying');
+  assert.equal(copying(45_000)[0]?.what, 'Replica shop is still copying.');
   assert.match(copying(45_000)[0]?.evidence[0] ?? '', /40 of 100 keys copied in 45 s/);
 });
 
@@ -57,11 +57,11 @@ test('at a site, where only replicas may be asked, it judges those alone', () =>
       replicas: changes.map(replicaStatus),
     });
   assert.deepEqual([atSite({}).health, atSite({}).findings], ['healthy', []]);
-  assert.match(atSite({}).verdict, /^replica shop is connected to /);
-  assert.match(atSite({}).facts.join(), /members were not examined/);
+  assert.match(atSite({}).verdict, /^Replica shop is connected to /);
+  assert.match(atSite({}).facts.join(), /members were not checked/);
   assert.deepEqual(
     [atSite({ state: 'cutOff' }).health, atSite({ state: 'cutOff' }).verdict],
-    ['warning', 'replica shop is cut off'],
+    ['warning', 'Replica shop is cut off.'],
   );
   assert.equal(atSite().findings[0]?.kind, 'missing-permission');
 });
