@@ -36,7 +36,7 @@ export async function checkIn(pod: Pod, values: PodValues, keyFile: string): Pro
     return await exchange(pod, values, keyFile);
   } catch (error) {
     if (error instanceof Hindrance || !staysMember || !existsSync(keyFile)) throw error;
-    pod.logger.warn('starting from the volume alone', { reason: errorText(error) });
+    pod.logger.warn('Kubernetes check-in failed; starting from the volume', { reason: errorText(error) });
     return { names: [pod.name], isNew: false };
   }
 }
@@ -59,8 +59,8 @@ function requireNotOutdated({ directory }: Pod): void {
   const mark = join(directory, OUTDATED);
   if (!existsSync(mark)) return;
   throw new Hindrance(
-    `its data are marked as outdated, for the reason in ${mark}`,
-    `delete no volume before you have read "Outdated members" in the chart's README`,
+    `its data is marked as outdated; the reason is in ${mark}`,
+    `before you delete any volume, read "Outdated members" in the chart's README`,
   );
 }
 
@@ -90,7 +90,7 @@ function setReplacedAside(pod: Pod, values: PodValues): void {
     if (values['restore-file'] === undefined) {
       throw new Hindrance(
         `its volume has data of cluster ${replaces}, which restore.replaces would replace with an empty one`,
-        'set restore.file, or remove restore.replaces. To give these data up, delete the claim and the pod',
+        'set restore.file, or remove restore.replaces. To discard this data, delete the claim and the pod',
       );
     }
     setAside(pod, `replaced-${replaces}`);
@@ -131,7 +131,7 @@ function requireRecordedCluster(pod: Pod, { state, kept }: Records): void {
   if (cluster === undefined || recorded.length === 0 || recorded.some((each) => own.includes(each))) return;
   throw new Hindrance(
     `its volume has data of cluster ${cluster}, but the recorded cluster is ${recorded[0]}`,
-    'to give these data up, delete the claim and the pod. To go back to them, stop the other cluster, remove ' +
+    'to discard this data, delete the claim and the pod. To go back to it, stop the other cluster, remove ' +
       'restore from the values, and run: ' +
       `kubectl patch configmap ${pod.set}-state -p '{"data":{"cluster":"${cluster}"}}'`,
   );

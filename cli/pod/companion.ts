@@ -39,7 +39,7 @@ export function companionOf(pod: Pod, values: PodValues, credentials: Credential
   let isConnected = false;
   const setUpUsers = async (node: RunningNode, setup: NodeSetup, file: string): Promise<void> => {
     await node.serving;
-    const accounts = await untilDone(pod.logger, 'the users are not set up yet', () =>
+    const accounts = await untilDone(pod.logger, 'failed to set up the users; retrying', () =>
       asRoot(node, setup, async (connection) => {
         const auth = authOf(connection);
         // A member that restarts while the API server is down must become ready all the same.
@@ -96,7 +96,7 @@ async function requestPlace(pod: Pod, credentials: Credentials, founders: number
     }
     // The change was seen a round ago, so a first member that is only a moment late does not start again.
     if (change !== undefined) {
-      logger.info(`${change}: starting again`);
+      logger.info(`${change}; restarting`);
       process.kill(process.pid, 'SIGTERM');
       return;
     }
@@ -111,10 +111,10 @@ async function requestPlace(pod: Pod, credentials: Credentials, founders: number
 async function changeSinceStart(pod: Pod, { key }: Credentials, founders: number, isRestored: boolean) {
   const { kubernetes, replaces } = pod;
   if (founders > 0 && founders !== (await kubernetes.replicas())) {
-    return 'the number of replicas has changed before the cluster was founded';
+    return 'the number of replicas changed before the cluster was created';
   }
   const sharedKey = key === undefined ? undefined : (await kubernetes.peerKey.read())[PEER_KEY];
-  if (sharedKey && sharedKey !== key) return 'the members have another peer key';
+  if (sharedKey && sharedKey !== key) return 'the members have a different peer key';
   if (!isRestored) return undefined;
   const state = await kubernetes.state.read();
   const hasCluster = state[CLUSTER] !== undefined && state[CLUSTER] !== replaces;
@@ -124,7 +124,7 @@ async function changeSinceStart(pod: Pod, { key }: Credentials, founders: number
 async function tendWhileLeading(pod: Pod, node: RunningNode): Promise<never> {
   await node.serving;
   for (;;) {
-    await untilDone(pod.logger, 'the members cannot follow the StatefulSet', async () => {
+    await untilDone(pod.logger, 'failed to reconcile the members with the StatefulSet; retrying', async () => {
       const status = node.own.status();
       const raft = raftNow(node.system)?.context;
       if (status?.isLeader !== true || raft === undefined) return;
@@ -150,6 +150,6 @@ async function leave({ name, set, kubernetes, logger }: Pod, node: RunningNode):
   if (node.own.status() === null) return;
   const replicas = await kubernetes.replicas().catch(() => 0);
   if (!isSurplus(name, set, replicas)) return;
-  logger.info('the StatefulSet has shrunk: waiting to be removed from the cluster');
+  logger.info('StatefulSet scaled down; waiting to be removed from the cluster');
   await node.closed;
 }

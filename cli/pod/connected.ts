@@ -32,12 +32,12 @@ async function unheardMembers(node: RunningNode, setup: NodeSetup, ports: NodePo
 
 export async function untilConnected(node: RunningNode, setup: NodeSetup, ports: NodePorts): Promise<void> {
   await node.serving;
-  await untilDone(setup.logger, 'the leader does not tell which members run', async () => {
+  await untilDone(setup.logger, 'failed to get the running members from the leader; retrying', async () => {
     const unheard = await unheardMembers(node, setup, ports);
     if (unheard.length === 0) return;
     throw new Hindrance(
       `it is not connected to ${unheard.join(' and ')} yet`,
-      'nothing, while DNS may give out old addresses. If it lasts, check that the pods reach each other at port 2380',
+      'wait: DNS may still return old addresses. If this persists, check that the pods reach each other on port 2380',
     );
   });
 }

@@ -38,8 +38,8 @@ async function chooseSource(pod: Pod, original: string): Promise<string> {
   const [newest] = copied;
   if (newest === undefined || 2 * copied.length <= names.length) {
     throw new Hindrance(
-      `${copied.length} of ${names.length} pods have a copy of cluster ${original}, and it takes a majority`,
-      'nothing, if the other pods are starting. Else copy their volumes too, or lower replicas',
+      `${copied.length} of ${names.length} pods have a copy of cluster ${original}, but a majority is needed`,
+      'wait if the other pods are starting. Otherwise copy their volumes too, or lower replicas',
     );
   }
   const chosen = await pod.kubernetes.state.update((state) => ({ [sourceKey]: state[sourceKey] ?? newest }));
@@ -50,7 +50,7 @@ async function chooseSource(pod: Pod, original: string): Promise<string> {
 export async function takeCopy(pod: Pod, values: PodValues, keyFile: string): Promise<void> {
   if (values['peer-domain'] === undefined) {
     throw new Hindrance(
-      "on outside NATS servers, a copy would answer the original's clients",
+      "with external NATS servers, a copy would serve the original's clients",
       'restore a backup into a new installation with another clusterName instead',
     );
   }

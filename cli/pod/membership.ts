@@ -34,9 +34,9 @@ export async function tendMembers({ set, kubernetes, logger }: Pod, leader: Lead
     if (why === undefined) continue;
     // The removal of a running member may be refused until that of a dead one is done.
     await remove(member.id).then(
-      () => logger.info('a member is removed', { member: member.name, why }),
+      () => logger.info('member removed', { member: member.name, why }),
       (error: unknown) =>
-        logger.warn('a member is not removed yet', { member: member.name, why, reason: errorText(error) }),
+        logger.warn('failed to remove a member; retrying', { member: member.name, why, reason: errorText(error) }),
     );
   }
 }

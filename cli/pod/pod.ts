@@ -34,7 +34,7 @@ export async function runPod(given: Given): Promise<number> {
     return { ...place, target: backup !== undefined && place.isNew ? await targetFlags(pod, values, backup) : {} };
   });
   const flags = { ...given.flags, ...memberFlags(names, values['peer-domain']), 'peer-key-file': keyFile };
-  if (backup !== undefined && !isNew) logger.info('nothing is restored, because the cluster was founded before');
+  if (backup !== undefined && !isNew) logger.info('skipping the restore: the cluster already exists');
   if (backup !== undefined && isNew) {
     const code = await restoreBackup(pod, { ...given, flags: { ...flags, ...target } }, backup);
     if (code !== exitCodes.stopped) return code;
@@ -42,7 +42,7 @@ export async function runPod(given: Given): Promise<number> {
   const founds = isNew && (await untilDone(logger, WAITING, () => claimFounding(pod)));
   const cluster = clusterIn(directory);
   if (!founds && cluster === undefined) {
-    logger.warn('this pod has no data: it joins the existing cluster, and founds no second cluster', {
+    logger.warn('this pod has no data: it will join the existing cluster, and not create a second one', {
       cluster: recorded,
       do: `nothing, unless most members have lost their volumes: then see "Restore a backup" in the chart's README`,
     });

@@ -13,7 +13,7 @@ const REFILL_EVERY_MS = 5_000;
 export async function refillRecords(pod: Pod, credentials: Credentials, node: RunningNode): Promise<never> {
   if (ownerOf(pod).cluster === undefined) await node.serving;
   for (;;) {
-    await untilDone(pod.logger, 'the key and the cluster cannot be recorded in Kubernetes', async () => {
+    await untilDone(pod.logger, 'failed to record the peer key and cluster ID in Kubernetes', async () => {
       const isLeader = node.own.status()?.isLeader === true;
       await recordCredentials(pod, credentials, isLeader);
       await recordCluster(pod, isLeader);
@@ -26,7 +26,7 @@ export async function refillRecords(pod: Pod, credentials: Credentials, node: Ru
 export async function refillPasswords({ kubernetes, logger }: Pod): Promise<never> {
   let passwords: Entries = {};
   for (;;) {
-    passwords = await untilDone(logger, "the users' passwords cannot be recorded in Kubernetes", () =>
+    passwords = await untilDone(logger, "failed to record the users' passwords in Kubernetes", () =>
       kubernetes.users.update((found) => (Object.keys(found).length === 0 ? passwords : {})),
     );
     await pause(REFILL_EVERY_MS);

@@ -17,7 +17,7 @@ import { setAside } from './volume.js';
  */
 export async function targetFlags({ replaces }: Pod, values: PodValues, backup: string): Promise<Given['flags']> {
   if (!existsSync(backup)) {
-    throw new Hindrance(`it is waiting for the backup to restore, ${backup}`, 'copy it there, or correct restore.file');
+    throw new Hindrance(`the backup to restore is missing: ${backup}`, 'copy it there, or correct restore.file');
   }
   if (!statSync(backup).isDirectory()) return {};
   const clusters = (await new Archive(new FileDisk('.'), [backup]).clusters()).map(({ cluster }) => cluster);

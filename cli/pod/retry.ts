@@ -20,7 +20,7 @@ export class Hindrance extends Error {
 /** `waiting` is logged with each failure's reason. A failure with an exit code of its own, as a full disk, is final. */
 export async function untilDone<T>(logger: Logger, waiting: string, step: () => Promise<T>): Promise<T> {
   const log = createLogThrottle<unknown>(realClock, (error) => {
-    if (error instanceof Hindrance) logger.warn(`this pod waits: ${error.message}`, { do: error.advice });
+    if (error instanceof Hindrance) logger.warn(`this pod is waiting: ${error.message}`, { do: error.advice });
     else logger.warn(waiting, { reason: errorText(error) });
   });
   for (;;) {

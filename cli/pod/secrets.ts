@@ -42,8 +42,8 @@ export async function settlePeerKey(pod: Pod, file: string, role: 'member' | 'fo
   );
   if (!shared) {
     throw new Hindrance(
-      `the Secret ${pod.set}-peer-key is empty. An empty pod draws no second key, and founds no second cluster`,
-      `start a member that has its volume, which refills the Secret. Else see "Restore a backup" in the chart's README`,
+      `the Secret ${pod.set}-peer-key is empty. An empty pod will not generate a new key or create a second cluster`,
+      `start a member that has its volume, which refills the Secret, or see "Restore a backup" in the chart's README`,
     );
   }
   if (role === 'member' && own) return own === shared;

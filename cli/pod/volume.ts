@@ -24,7 +24,7 @@ export function setAside(pod: Pod, reason: Reason): void {
   const aside = `${directory}.${reason}`;
   rmSync(aside, { recursive: true, force: true });
   renameSync(directory, aside);
-  logger.info('the data are set aside until this pod serves again', { old_data: aside });
+  logger.info('old data moved aside until this pod is ready again', { old_data: aside });
 }
 
 /** Kubernetes hands the volume of a removed member to the next pod of that name. */
@@ -46,13 +46,13 @@ export function putReplacedBack(pod: Pod, replaces: string | undefined): void {
   if (existsSync(directory)) setAside(pod, 'restored');
   renameSync(`${directory}.${reason}`, directory);
   keepOwner(pod, { cluster: clusterIn(directory) });
-  logger.info('the data that were set aside are back, because their cluster is no longer to be replaced');
+  logger.info('old data moved back: its cluster is no longer being replaced');
 }
 
 export async function dropAsides(pod: Pod): Promise<void> {
   try {
     for (const reason of reasonsFound(pod)) await rm(`${pod.directory}.${reason}`, { recursive: true, force: true });
   } catch (error) {
-    pod.logger.warn('the data that were set aside cannot be deleted', { error });
+    pod.logger.warn('failed to delete the old data that was moved aside', { error });
   }
 }

@@ -8,7 +8,7 @@ import { isOn } from './settings.js';
 import type { Draft } from './types.js';
 
 const WILDCARD = /(?<=^https?:\/\/)(0\.0\.0\.0|\[::\]|)(?=:)/i;
-const NO_EXPIRY = 'the certificates that members make for each other do not expire';
+const NO_EXPIRY = 'generated peer certificates never expire';
 
 const urlsIn = (text = ''): string[] =>
   bare(text)
@@ -54,7 +54,7 @@ export function settleOrigins({ flags, notes }: Draft): void {
   const ignored = given.filter((each) => origin.read(each) === undefined);
   if (ignored.length === 0) return;
   flags['cors'] = joined(given.filter((each) => !ignored.includes(each)));
-  notes.push(['warn', 'items of --cors are ignored', { ignored, because: `each must be ${origin.takes}` }]);
+  notes.push(['warn', 'ignoring invalid items in --cors', { ignored, because: `each must be ${origin.takes}` }]);
 }
 
 /** No client can dial 0.0.0.0. The host at which peers reach this member is the best guess. */
@@ -92,7 +92,7 @@ function settlePeerCertificates({ etcd, flags, notes }: Draft): void {
   const certificate = flags['peer-cert-file'];
   if (certificate === undefined) {
     if (!isOn(etcd, 'peer-auto-tls')) {
-      notes.push(['warn', 'the https:// peer URL has no --peer-cert-file, so the member makes a certificate', {}]);
+      notes.push(['warn', 'the https:// peer URL has no --peer-cert-file, so a certificate is generated', {}]);
     }
     if (etcd.has('self-signed-cert-validity')) notes.push(['warn', NO_EXPIRY, {}]);
   } else if (flags['peer-trusted-ca-file'] === undefined) {
@@ -102,7 +102,7 @@ function settlePeerCertificates({ etcd, flags, notes }: Draft): void {
     notes.push(['warn', 'only the certificates in --peer-cert-file are trusted for peers', { do: advice }]);
   } else if (!['', 'experimental-'].some((prefix) => isOn(etcd, `${prefix}peer-skip-client-san-verification`))) {
     const advice = 'use a CA that signs only members, or give all members the same QUORATE_PEER_KEY_FILE';
-    notes.push(['warn', "a peer's certificate is not compared with the address that it dials from", { do: advice }]);
+    notes.push(['warn', "peer certificates are not checked against the peer's source address", { do: advice }]);
   }
 }
 

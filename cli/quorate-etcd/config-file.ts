@@ -57,7 +57,7 @@ export function readEtcdFile(given: string, notes: Note[]): Settings {
     if (other !== undefined) throw new ConfigError(`${source} and ${other.source} are the same setting: remove one`);
     settings.set(name, { text: DURATION.test(name) && /^\d+$/.test(text) ? `${text}ns` : text, source });
   }
-  if (unknown.length > 0) notes.push(['warn', 'unknown keys of --config-file are ignored', { file, keys: unknown }]);
+  if (unknown.length > 0) notes.push(['warn', 'ignoring unknown keys in --config-file', { file, keys: unknown }]);
   if (settings.size === 0) notes.push(['warn', '--config-file has no settings', { file }]);
   return settings;
 }

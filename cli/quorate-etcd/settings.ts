@@ -72,7 +72,6 @@ function readVariables(environment: Given['environment'], notes: Note[]): Settin
     if (etcdFlags.has(name) && !['version', 'help', 'h'].includes(name)) settings.set(name, { text, source });
     else unknown.push(source);
   }
-  if (unknown.length > 0)
-    notes.push(['warn', 'unknown variables in the environment are ignored', { variables: unknown }]);
+  if (unknown.length > 0) notes.push(['warn', 'ignoring unknown environment variables', { variables: unknown }]);
   return settings;
 }

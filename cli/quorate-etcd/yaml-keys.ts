@@ -57,7 +57,7 @@ export function readLeaves(file: string, notes: Note[]): readonly Leaf[] {
 
   const leaves = isMap(document.contents) ? [...byKey(document.contents, []).values()].flat() : [];
   if (repeated.size > 0) {
-    notes.push(['warn', 'keys of --config-file are given twice, and the last counts', { file, keys: [...repeated] }]);
+    notes.push(['warn', 'duplicate keys in --config-file; the last value wins', { file, keys: [...repeated] }]);
   }
   return leaves;
 }

@@ -52,7 +52,7 @@ export class UpCluster {
   /** Takes over a server that runs. */
   keepNats(server: NatsServer): void {
     const ended = (ending: Ending, pause_ms: number): boolean =>
-      this.startAgain(`${server.name} ended: ${describe(ending)}, see ${server.log}`, pause_ms, server.command);
+      this.startAgain(`${server.name} exited: ${describe(ending)}, see ${server.log}`, pause_ms, server.command);
     this.natsServers.push(supervise({ launch: server.launch, ended }, server.process));
   }
 
@@ -81,7 +81,7 @@ export class UpCluster {
       return child;
     };
     const ended = (ending: Ending, pause_ms: number, times: number): boolean => {
-      const what = `${own.name} ended: ${describe(ending)}`;
+      const what = `${own.name} exited: ${describe(ending)}`;
       const hopeless = !this.options.restart || times >= FIRST_STARTS_MAX || ending.code === exitCodes.badConfiguration;
       if (ending.code === exitCodes.removed) {
         this.names = this.names.filter((name) => name !== own.name);
@@ -105,7 +105,7 @@ export class UpCluster {
     const plan = this.leftDown.get(name);
     if (plan === undefined) return `${name} still runs, or quorate up has printed why it does not start it now`;
     this.leftDown.delete(name);
-    report(`${name} is started again by a drill`);
+    report(`restarting ${name} for a drill`);
     this.nodes.set(name, supervise(plan));
     return null;
   }
@@ -116,14 +116,14 @@ export class UpCluster {
   }
 
   private startAgain(what: string, pause_ms: number, command: string): boolean {
-    if (this.options.restart) report(`${what}. It is started again in ${pause_ms / 1000} s`);
+    if (this.options.restart) report(`${what}. Restarting it in ${pause_ms / 1000} s`);
     else report(`${what}. To start it again:\n  ${command}`);
     return this.options.restart;
   }
 
   private giveUp(what: string, ending: Ending, command: string): void {
-    const advice = isFinal(ending) ? '' : `. Once the cause is mended, start it again:\n  ${command}`;
-    report(`${what}. It is not started again${advice}`);
+    const advice = isFinal(ending) ? '' : `. Once the cause is fixed, start it again:\n  ${command}`;
+    report(`${what}. It will not be restarted${advice}`);
     this.givenUp++;
     if (this.givenUp < this.nodes.size) return;
     report('no node can be started: stopping');

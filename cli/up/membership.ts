@@ -84,7 +84,7 @@ export async function replaceIfWiped(address: ClusterAddress, name: string, isRu
       if (lost === undefined || looks < LOOKS_BEFORE_REPLACING) return;
       const { error } = await replace(link, address, lost);
       const outcome =
-        error === undefined ? 'it is replaced by a new member' : `it cannot be replaced yet: ${error.message}`;
+        error === undefined ? 'replacing it with a new member' : `it cannot be replaced yet: ${error.message}`;
       if (outcome !== reported) report(`${name} (member ${hexOf(lost.id)}) has lost its data directory: ${outcome}`);
       reported = outcome;
     });

@@ -23,13 +23,13 @@ export const nodeEvents = (cluster: UpCluster, address: ClusterAddress): NodeEve
     if (readNode(directory, name).cluster !== null || readNodes(directory).every(({ id }) => id === null)) return;
     import('./membership.js')
       .then(({ replaceIfWiped }) => replaceIfWiped(address, name, isRunning))
-      .catch((error: unknown) => report(`the membership of ${name} cannot be checked: ${errorText(error)}`));
+      .catch((error: unknown) => report(`failed to check the membership of ${name}: ${errorText(error)}`));
   },
   removed: () => {
     try {
       writeList(address.directory, cluster.names);
     } catch (error) {
-      report(`the list of nodes cannot be written: ${errorText(error)}`);
+      report(`failed to write the list of nodes: ${errorText(error)}`);
     }
   },
 });
@@ -57,7 +57,7 @@ function reportLostMajority({ names, directory }: Running): void {
   if (readNodes(directory).every(({ cluster }) => cluster === null)) return;
   report(
     `no leader yet${empty.length === 0 ? '' : `, and no data in ${empty.join(', ')}`}. A majority of the members ` +
-      'must run with their data. If those are lost, see docs/disaster-recovery.md, or give another --data-dir',
+      'must run with their data. If those are lost, see docs/disaster-recovery.md, or use another --data-dir',
   );
 }
 

@@ -66,7 +66,7 @@ export async function up(given: Given): Promise<number> {
   checkAccess(values);
   const directory = resolve(values['data-dir']);
   const earlier = readNodes(directory).map(({ name }) => name);
-  await awaitLeftNodes(directory, earlier, () => report('waiting for the nodes of one that was killed to end'));
+  await awaitLeftNodes(directory, earlier, () => report('waiting for the nodes of a killed `quorate up` to exit'));
   const plan = planNodes(readNodes(directory), values.nodes);
   const { names } = plan;
   await checkUrls(values, names.length);
@@ -115,7 +115,7 @@ function checkAccess(values: UpValues): void {
     );
   }
   if (hasCredentials(access))
-    report('the NATS credentials are only for --servers: this NATS server lets every local client in');
+    report('the NATS credentials apply only to --servers: this NATS server accepts every local client');
 }
 
 const urlFlags = ['listen-metrics-urls', 'listen-client-urls', 'advertise-client-urls'] as const;
@@ -161,7 +161,7 @@ async function reportOtherPort([first, ...others]: readonly NatsServer[]): Promi
   const wanted =
     others.length === 0 ? `port ${NATS_PORT}` : `one of the ports ${NATS_PORT} to ${NATS_PORT + others.length}`;
   const other = (await greets(NATS_PORT)) ? ` (to use the NATS server that is there: --servers ${usual})` : '';
-  report(`${wanted} is in use, so the cluster has its NATS at ${first.url}${other}`);
+  report(`${wanted} is in use, so the cluster's NATS server listens at ${first.url}${other}`);
 }
 
 /** Each node's own flags, beside the shared ones. */

@@ -26,7 +26,7 @@ export function openJwt(setting: string | undefined, logger: Pick<Logger, 'warn'
   const options = readOptions(pairs);
   const known = type === 'jwt' ? OPTIONS : [];
   const unknown = [...options.keys()].filter((name) => !known.includes(name));
-  if (unknown.length > 0) logger.warn('--auth-token has unknown options, which have no effect', { unknown, known });
+  if (unknown.length > 0) logger.warn('ignoring unknown options in --auth-token', { unknown, known });
   if (type === 'simple') return undefined;
   const method = options.get('sign-method') ?? '';
   if (!METHOD.test(method)) {
@@ -38,7 +38,7 @@ export function openJwt(setting: string | undefined, logger: Pick<Logger, 'warn'
     refuse(`ttl is ${JSON.stringify(ttl)}: it takes a duration from 1s to ${TTL_HOURS_MAX}h, such as 10m`);
   }
   const keys = method.startsWith('HS') ? readSecret(options) : readKeyPair(options);
-  if (keys.signing === undefined) logger.warn('--auth-token has no priv-key, so this member refuses logins');
+  if (keys.signing === undefined) logger.warn('--auth-token has no priv-key, so this member rejects logins');
   try {
     return { ttl_ms, ...withKeys(method as Algorithm, keys) };
   } catch (error) {

@@ -61,13 +61,13 @@ export async function openEtcdApi(settings: EtcdApiSettings): Promise<EtcdApi & 
   const member = own?.name ?? null;
   const owner = member ?? 'gateway';
   const dial = () => connectLink(settings.access, realClock, `${clusterName} ${owner} etcd door`);
-  const logRefusal = ({ message }: Error) => logger.warn('etcd clients are not answered', { reason: message });
+  const logRefusal = ({ message }: Error) => logger.warn('etcd API: NATS refused the connection', { reason: message });
   // A node waits for its NATS servers, and serves its health pages here meanwhile.
   const link = member === null ? await dial() : await linkNowOrLater(dial, realClock, logRefusal);
   const client = await openClusterClient(link, clusterName, own);
   const cluster = settings.wrap?.(client) ?? client;
   cluster.onReplaced(() =>
-    logger.warn('cluster ID mismatch: a new cluster has this name and is used from now on', { cluster: clusterName }),
+    logger.warn('cluster ID mismatch: switching to the new cluster with this name', { cluster: clusterName }),
   );
   return { ...(await serveEtcdApi(cluster, settings)), link };
 }
@@ -80,7 +80,7 @@ export async function serveEtcdApi(
   const { own, logger } = settings;
   const listeners = socketsOf(settings.listeners);
   const refusals = createLogThrottle<TlsRefusal>(realClock, (refusal, times) =>
-    logger.warn('the TLS handshake of an etcd client failed', { event: REJECTED, ...refusal, times }),
+    logger.warn('TLS handshake with an etcd client failed', { event: REJECTED, ...refusal, times }),
   );
   const api = openEtcdServer({
     cluster,
@@ -94,7 +94,7 @@ export async function serveEtcdApi(
     ...(settings.started === undefined ? {} : { started: settings.started }),
     http: settings.http,
     otherwise: settings.otherwise(cluster),
-    onError: (error) => logger.error('serving an etcd client failed', { reason: errorText(error) }),
+    onError: (error) => logger.error('failed to serve an etcd client', { reason: errorText(error) }),
     onRefusal: (refusal) => refusals.note(`${refusal.address.replace(/:\d+$/, '')} ${refusal.reason}`, refusal),
   });
   const tls = listeners.find((listener) => listener.tls !== null)?.tls;
@@ -124,6 +124,6 @@ export async function serveEtcdApi(
     throw error;
   }
   const urls = settings.listeners.map((each) => bound.get(each) ?? each.url);
-  logger.info('etcd clients are answered', { urls });
+  logger.info('listening for etcd clients', { urls });
   return { urls: urls.filter((_, at) => !settings.listeners[at]?.isForHttp), meters: api.meters, close };
 }

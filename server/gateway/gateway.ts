@@ -36,10 +36,10 @@ export async function gateway(given: Given): Promise<number> {
   const logger = openLogger('gateway', values['log-level'], values['log-format']);
   warnOfUnprotectedAccess(listeners, logger);
   if (values['client-cert-auth'])
-    logger.info("a certificate's common name is no user at a gateway: with auth enabled, clients need a password");
+    logger.info('a gateway does not log clients in by certificate: with auth enabled, they need a password');
   if (ownUrls.urls.length === 0) {
     logger.warn(
-      '--advertise-client-urls is missing: where the nodes advertise nothing either, the member list names no endpoint',
+      '--advertise-client-urls is not set: the member list will have no endpoints unless the nodes advertise some',
       { urls },
     );
   }

@@ -60,7 +60,7 @@ export async function listen(
     const server = answeringHalfClosed(serverFor(url));
     try {
       const bound = await listenAtUrl(server, url, 'listen-metrics-urls');
-      if (bound !== url) logger.info('metrics are served', { url: bound });
+      if (bound !== url) logger.info('serving metrics', { url: bound });
       servers.push(server);
     } catch (error) {
       await close();

@@ -154,13 +154,13 @@ export class LimitsFile implements LimitsSource {
       this.error = '';
     } catch (thrown) {
       const error = (thrown as Error).message;
-      if (error !== this.error) this.logger.warn('the limits file is invalid, so the old rules stay', { error });
+      if (error !== this.error) this.logger.warn('invalid limits file; keeping the previous rules', { error });
       this.error = error;
     }
   }
 
   #logRules(): void {
     const { prefixes, users, digest } = this.rules;
-    this.logger.info('read the limits file', { file: this.file, rules: prefixes.length + users.size, digest });
+    this.logger.info('limits file loaded', { file: this.file, rules: prefixes.length + users.size, digest });
   }
 }

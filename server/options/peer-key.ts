@@ -13,13 +13,13 @@ export function readPeerKey(file: string | undefined, settings: NodeSettings, lo
     const secret = readSecret(file);
     const doubt = doubtAbout(secret);
     if (doubt !== undefined) {
-      const advice = 'give all members the very same --peer-key-file, better one from: openssl rand -hex 32 > peer.key';
+      const advice = 'give all members an identical --peer-key-file, ideally from: openssl rand -hex 32 > peer.key';
       logger.warn(doubt, { file, do: advice });
     }
     return keyOf(secret, settings.cluster_name);
   }
   if (settings.initial_members.length !== 1) {
-    logger.warn('peer frames are not authenticated: whoever may publish at NATS can speak as a member', {
+    logger.warn('peer traffic is not authenticated: anyone who can publish to NATS can impersonate a member', {
       do: 'give every member the same --peer-key-file, for example from: openssl rand -hex 32 > peer.key',
     });
   }
@@ -34,10 +34,10 @@ const keyOf = (secret: string, cluster: string): Uint8Array =>
 
 function doubtAbout(secret: string): string | undefined {
   if (/-----BEGIN [\w ]*(KEY|CERTIFICATE)-----/.test(secret)) {
-    return '--peer-key-file holds a TLS key or certificate, as for etcd; here it is the secret that all members share';
+    return '--peer-key-file holds a TLS key or certificate; unlike in etcd, it is a secret shared by all members';
   }
   if (!/[\0\uFFFD]/.test(secret)) return undefined;
-  return 'the peer key file is not UTF-8: a member whose file has the same text in UTF-8 has another key';
+  return 'the peer key file is not UTF-8: the same text saved as UTF-8 gives a different key';
 }
 
 /**

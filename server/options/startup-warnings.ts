@@ -12,10 +12,10 @@ export function warnOfSetting({ initial_members }: NodeSettings, directory: stri
   const members = initial_members.length;
   if (members > 0 && members % 2 === 0) {
     const does = `${members} members survive the failure of ${Math.ceil(members / 2) - 1}, as ${members - 1} would`;
-    logger.warn('an even number of members is no safer than one less', { because: does });
+    logger.warn('an even number of members adds no fault tolerance', { because: does });
   }
   if (inMemory.has(statfsSync(directory).type)) {
-    logger.warn('the data directory is in memory: what it keeps is gone when this machine restarts', { directory });
+    logger.warn('the data directory is in memory: its data will be lost when this machine restarts', { directory });
   }
 }
 
@@ -23,7 +23,7 @@ export function warnOfUnprotectedAccess(apiListeners: readonly EtcdApiListener[]
   const urls = openToOthers(apiListeners);
   if (urls.length === 0) return;
   logger.warn(
-    'etcd clients need no certificate: whoever reaches these addresses can read and write unless auth is enabled',
+    'no client certificate required: unless auth is enabled, anyone who reaches these URLs can read and write',
     { urls },
   );
 }
@@ -37,10 +37,10 @@ export function warnOfVariables(
   // The context is quoratectl's.
   const known = new Set(['context', ...flags].map(environmentName));
   const unknown = Object.keys(environment).filter((name) => name.startsWith('QUORATE_') && !known.has(name));
-  if (unknown.length > 0) logger.warn('unknown variables in the environment are ignored', { variables: unknown });
+  if (unknown.length > 0) logger.warn('ignoring unknown environment variables', { variables: unknown });
   const etcds = Object.keys(environment).filter((name) => isEtcdSetting(name) && environment[name] !== '');
   if (etcds.length === 0) return;
-  logger.warn("etcd's variables in the environment are ignored", {
+  logger.warn("ignoring etcd's environment variables", {
     variables: etcds,
     do: etcds.flatMap((name) => adviceFor(name, flags)),
   });

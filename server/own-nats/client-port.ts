@@ -49,7 +49,7 @@ export async function openClientPort(
   );
   const url = `${clients.tls === null ? 'nats' : 'tls'}://${hostAndPort(clients)}`;
   await listenAt(listener, clients, `--listen-nats-urls: ${url}`);
-  return listener.on('error', (error) => logger.warn('a NATS client cannot be accepted', { error }));
+  return listener.on('error', (error) => logger.warn('failed to accept a NATS client connection', { error }));
 }
 
 function passOn(

@@ -67,7 +67,7 @@ export class Neighbours {
       } catch (error) {
         return fail(new Error('the peer key cannot be written', { cause: error }));
       }
-      logger.info('the peer key was handed over', { by: name });
+      logger.info('peer key received', { by: name });
       return dropRoutes();
     }
     const isOwed = greeting.wants_key && routes.admits(name, urls);
@@ -96,8 +96,8 @@ export class Neighbours {
     if (!isOfEarlierVersion) return;
     const isNews = routes.avoid(urls);
     if (!isNews) return;
-    const advice = 'upgrade that cluster, and take its address out of this one with `member update` or `member remove`';
-    logger.warn('a peer has drawn another key', { code: 'peer-refused', peer: name, urls, do: advice });
+    const advice = 'upgrade that cluster, and remove its address from this one with `member update` or `member remove`';
+    logger.warn('a peer belongs to another cluster', { code: 'peer-refused', peer: name, urls, do: advice });
     dropRoutes();
   }
 
@@ -129,7 +129,7 @@ export class Neighbours {
       [...others, ...this.#heard.keys()].every((name) => this.#heard.get(name)?.wants_key === true);
     for (let waited_ms = 0; secrets.key === null; waited_ms += POLL_MS) {
       if (waited_ms % REMIND_EVERY_MS === ROUTE_MS_MAX) {
-        const advice = founder === undefined ? 'announce this node with `member add`' : START_ALL;
+        const advice = founder === undefined ? 'add this node to the cluster with `member add`' : START_ALL;
         const unlisted = this.#strangers.size > 0 && { not_in_initial_cluster: [...this.#strangers] };
         const missing = settings.initial_members.filter((name) => name !== settings.name && !this.#heard.has(name));
         logger.warn('waiting for the peer key', {

@@ -78,7 +78,7 @@ export async function startOwnNats(setup: OwnNatsSetup): Promise<OwnNats> {
   // former one may have made it refuse a renewed peer certificate.
   const onRenewed = (): void => routing.reload();
   const clientPort = await openClientPort(config, secrets, logger, { protocol, onRenewed });
-  logger.info('starting a NATS server', {
+  logger.info('starting the NATS server', {
     ...program,
     peers: hostAndPort(config.listen),
     clients: localUrl(config.clients),
@@ -122,7 +122,7 @@ async function layOut(setup: OwnNatsSetup, files: OwnNatsFiles, secrets: Secrets
   const peer_urls = [advertised, ...further];
   if (plan.routeTls === null) {
     if (peerKey === null && !isLoopback(listen.host)) {
-      logger.warn('the peer port is not protected: whoever reaches it can get the peer key, and read and write', {
+      logger.warn('the peer port is not protected: anyone who reaches it can get the peer key, and read and write', {
         do: 'give all members the same peer key file, or certificates for their peer URLs',
       });
     }

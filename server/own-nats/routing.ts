@@ -42,7 +42,7 @@ export interface Routing {
 
 const GREET_EVERY_MS = 2_000;
 const CONNECT_EVERY_MS = 10;
-const NOT_WRITTEN = "the NATS server's routes cannot be written";
+const NOT_WRITTEN = "failed to write the NATS server's routes";
 
 export function startRouting(setup: RoutingSetup): Routing {
   const { settings, logger, routes, secrets, write } = setup;

@@ -67,8 +67,8 @@ export function serverLog(logger: Logger, clock: Clock, logins: Logins): ServerL
   };
 }
 
-const REFUSED = 'a peer has another key, or a certificate that is not accepted';
-const FOREIGN = 'a peer has another key, so it is in another cluster and gets no route';
+const REFUSED = 'a peer has a different peer key, or a certificate that was rejected';
+const FOREIGN = 'a peer belongs to another cluster: its peer key differs, so its route was rejected';
 const LOGIN_FAILED = /(\S+) - rid:\d+ .*(?:Authorization Violation|authentication error)/;
 
 function complaintOf(said: string): Complaint | null {
@@ -80,10 +80,10 @@ function complaintOf(said: string): Complaint | null {
     if (/EOF$|connection reset|broken pipe/.test(reason)) return null;
     if (!/certificate|x509/.test(reason))
       return ['the TLS handshake with a peer failed', { code: 'peer-refused', address, reason }];
-    const advice = 'give all members the same peer key and cluster name, or certificates of one CA for their peer URLs';
+    const advice = 'give all members the same peer key and cluster name, or peer certificates from the same CA';
     // A client that was given the peer port may try only once. Operators search etcd's log for the words of `event`.
     const fields = { event: 'rejected connection on peer endpoint', address, reason, do: advice };
-    if (/provide a certificate/.test(reason)) return ['a caller at the peer port has shown no certificate', fields];
+    if (/provide a certificate/.test(reason)) return ['rejected a peer connection without a certificate', fields];
     return [REFUSED, { code: 'peer-refused', ...fields }];
   }
   const peer = LOGIN_FAILED.exec(said)?.[1];
@@ -98,6 +98,6 @@ function complaintOf(said: string): Complaint | null {
   const dial = /^Error trying to connect to route[^:]*: (.*)/.exec(said)?.[1];
   if (dial !== undefined) return ['a peer cannot be reached', { code: 'peer-unreachable', reason: dial }];
   const reload = /^Failed to reload server configuration: (.*)/.exec(said)?.[1];
-  if (reload === undefined) return ['the NATS server reports', { said }];
-  return ['the NATS server refuses to reload, and keeps its former routes and certificates', { reason: reload }];
+  if (reload === undefined) return ['message from the NATS server', { said }];
+  return ['NATS server failed to reload; it keeps its previous routes and certificates', { reason: reload }];
 }

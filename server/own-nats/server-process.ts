@@ -61,7 +61,7 @@ export function runServer(program: string, files: OwnNatsFiles, logger: Logger, 
       try {
         writePrivate(files.pid, `${child.pid ?? ''}\n`);
       } catch (error) {
-        logger.warn("the NATS server's process id cannot be written", { error });
+        logger.warn("failed to write the NATS server's PID file", { error });
       }
       return child;
     },
@@ -72,7 +72,7 @@ export function runServer(program: string, files: OwnNatsFiles, logger: Logger, 
       run.isUp = false;
       const how = error?.message ?? (signal === null ? `exit code ${code}` : `killed by ${signal}`);
       const startsAgain = failedStarts < FAILED_STARTS_MAX;
-      if (startsAgain) logger.warn('the NATS server has ended, and is started again', { how });
+      if (startsAgain) logger.warn('NATS server exited; restarting it', { how });
       else fail(new Error(`the NATS server did not start, ${failedStarts} times in a row (${how}): ${log.last()}`));
       return startsAgain;
     },
@@ -90,7 +90,7 @@ export function runServer(program: string, files: OwnNatsFiles, logger: Logger, 
       if (run.missedPings <= PINGS_MISSED_MAX || isStarting) return;
       run.missedPings = 0;
       const wasRunning = run.child.kill('SIGKILL');
-      if (wasRunning) logger.warn('the NATS server does not answer, and is killed');
+      if (wasRunning) logger.warn('NATS server is not responding; killing it');
     },
     answered() {
       run.isUp = true;

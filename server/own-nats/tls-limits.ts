@@ -15,7 +15,7 @@ export function tlsLimits(
   const isBefore = (other: string): boolean => version.localeCompare(other, 'en', { numeric: true }) < 0;
   const cannot = (setting: string, because: string, advice: string): void => {
     if (requiresPeerTls) throw new ConfigError(`${setting} cannot hold for peers, because ${because}: ${advice}`);
-    logger.warn('a limit on TLS does not hold for the http:// peer URL', { setting, because });
+    logger.warn('a TLS setting is not enforced for the http:// peer URL', { setting, because });
   };
   if (!protocol.hasTls13) cannot('--tls-max-version TLS1.2', 'the NATS server always takes TLS 1.3', 'leave it out');
   const suites = protocol.suites

@@ -15,8 +15,8 @@ export async function notifyReady(logger: Pick<Logger, 'warn'>, socket = process
   try {
     await sendDatagram(socket, Buffer.from('READY=1'));
   } catch (error) {
-    const advice = 'give the unit Type=exec, or install the optional npm package koffi if that is missing';
-    logger.warn('systemd cannot be told that this service is ready', { socket, error, do: advice });
+    const advice = 'set Type=exec in the unit, or install the optional npm package koffi if it is missing';
+    logger.warn('failed to notify systemd that the service is ready', { socket, error, do: advice });
   }
 }
 

@@ -55,9 +55,9 @@ export async function runReplica(given: Given): Promise<number> {
   warnOfEmptyConfig(values['config-file'], Object.keys(replicaOptions), logger);
   warnOfVariables(given.environment, Object.keys(replicaOptions), logger);
   if (values['stale-reads'] !== undefined)
-    logger.warn('--stale-reads: while this replica is cut off, its linearizable reads may return old values');
+    logger.warn('--stale-reads: linearizable reads may return stale values while this replica is cut off');
   if (values['allow-anonymous-reads'])
-    logger.warn('--allow-anonymous-reads: whoever reaches this replica reads its prefixes');
+    logger.warn('--allow-anonymous-reads: anyone who reaches this replica can read its prefixes');
   const parts: Closable[] = [];
   const keep: Setup['keep'] = (part) => {
     parts.unshift(part);
@@ -115,7 +115,7 @@ async function serveUntilStopped(setup: Setup): Promise<void> {
 
 /** A copy is served even if no NATS server answers, or none lets the replica in. */
 async function openLink(dial: () => Promise<ClientLink>, hasCopy: boolean, logger: Logger): Promise<ClientLink> {
-  const refused = ({ message }: Error) => logger.error('NATS refuses this replica', { reason: message });
+  const refused = ({ message }: Error) => logger.error('NATS refused the connection', { reason: message });
   if (!hasCopy) return linkNowOrLater(dial, realClock, refused);
   // `linkLater` dials at once, and again after each failure. Only the first attempt is awaited.
   let attempt: Promise<ClientLink> | undefined;

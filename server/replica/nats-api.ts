@@ -54,7 +54,7 @@ export async function serveOverNats(parts: NatsApiParts): Promise<{ isConnected(
       }
       return merged;
     },
-    refused: (kind, reason) => warnings.note(kind, `NATS clients may not reach this replica: ${reason}`),
+    refused: (kind, reason) => warnings.note(kind, `NATS clients may be unable to reach this replica: ${reason}`),
     failed: (error) => warnings.note('failed', `a request over NATS failed: ${errorText(error)}`),
   };
   const taken = `another replica is named ${JSON.stringify(parts.name)}: give this one a --name of its own`;
@@ -66,7 +66,7 @@ export async function serveOverNats(parts: NatsApiParts): Promise<{ isConnected(
     status: () => encodeReplicaStatus(replica.status()),
     nameTaken: () => {
       isTaken = true;
-      warnings.note('name', `NATS clients do not reach this replica, because ${taken}`);
+      warnings.note('name', `NATS clients cannot reach this replica, because ${taken}`);
     },
   });
   await api.open();

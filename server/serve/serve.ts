@@ -76,11 +76,11 @@ export async function serve(given: Given, compose = composeNode, companion?: Com
   const directory = prepareDirectory(values['data-dir'] ?? defaultDirectory(flagged.name), (text) => logger.warn(text));
   refuseEtcdDirectory(directory, flagged, values);
   if (plan === null && isOpenToOthers(outside)) {
-    logger.warn('the NATS servers ask for no credentials: whoever reaches them can read and write', {
+    logger.warn('the NATS servers require no credentials: anyone who reaches them can read and write', {
       servers: outside.servers,
     });
   }
-  if (values.drill) logger.warn('--drill: whoever reaches NATS can pause, isolate and stop this node');
+  if (values.drill) logger.warn('--drill: anyone who reaches NATS can pause, isolate and stop this node');
   warnOfUnprotectedAccess(apiListeners ?? [], logger);
   warnOfSetting(flagged, directory, logger);
   warnOfEmptyConfig(values['config-file'], Object.keys(serveOptions), logger);
@@ -169,7 +169,7 @@ async function runNode(
   const outcome = await Promise.race([node.closed, ...(own === null ? [] : [own.failed.then(failure)])]);
   await Promise.all([listener.close(), api?.close()]);
   if (settings.backup_schedule !== undefined) {
-    await killAtExitIfDiskHangs(() => logger.warn('--backup-dir does not respond, so the process ends with SIGKILL'));
+    await killAtExitIfDiskHangs(() => logger.warn('--backup-dir is not responding; exiting with SIGKILL'));
   }
   if (!outcome.ok) return endedBy(outcome.error, logger);
   if (outcome.retired) {
@@ -184,7 +184,7 @@ const REMOVED_IN_ETCDS_WORDS = 'the member has been permanently removed from the
 
 function endedBy(error: unknown, logger: Logger): number {
   if (error instanceof RemovedError) logger.warn(REMOVED_IN_ETCDS_WORDS);
-  logger.error('the node has ended', { error });
+  logger.error('node stopped by a fatal error', { error });
   return recordEnd(exitCodeOf(error), errorText(error));
 }
 
@@ -193,7 +193,7 @@ const failure = (error: Error) => ({ ok: false, error }) as const;
 /** An uncaught error is a fault of unknown extent, so the node exits. */
 function endOnFault(logger: Logger): void {
   const end = (error: unknown) => {
-    logger.error('fault', { error: error instanceof Error ? (error.stack ?? error.message) : error });
+    logger.error('uncaught exception', { error: error instanceof Error ? (error.stack ?? error.message) : error });
     process.exit(recordEnd(exitCodeOf(error), errorText(error)));
   };
   process.on('uncaughtException', end);

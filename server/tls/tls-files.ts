@@ -152,7 +152,7 @@ function followTlsFiles(first: ListenerTls, renew: RenewTls, logger: Logger) {
     if (read !== undefined && JSON.stringify(read) !== JSON.stringify(tls)) {
       dates = authorityDates(read);
       tls = read;
-      logger.info('the renewed TLS files are in use', {
+      logger.info('TLS certificates reloaded', {
         certificate: tls.settings.certFile,
         expires: parsed(tls.cert.toString())?.validTo,
       });
@@ -185,7 +185,7 @@ function changeReader(files: TlsSettings, logger: Logger): () => Promise<Listene
     } catch (error) {
       failures++;
       // A certificate and its key are replaced one after the other, so the first failure is no news.
-      if (failures === 2) logger.warn('the TLS files are not usable; the former stay in use', { reason: error });
+      if (failures === 2) logger.warn('TLS reload failed; keeping the previous certificates', { reason: error });
       return undefined;
     }
   };

@@ -54,9 +54,9 @@ test('the first node is replaced after losing its directory, and a removed one s
   });
   rmSync(join(directory, 'n1'), { recursive: true });
   await withUp([], async (up, client) => {
-    await up.line(/n1 \(member \w{16}\) has lost its data directory: it is replaced/);
+    await up.line(/n1 \(member \w{16}\) has lost its data directory: replacing it/);
     await assertCluster(client, ['n1', 'n2', 'n3']);
     await client.cluster.memberRemove('n2');
-    assert.match(await up.line(/n2 ended: /), /exit code 5 .* It is not started again$/);
+    assert.match(await up.line(/n2 exited: /), /exit code 5 .* It will not be restarted$/);
   });
 });

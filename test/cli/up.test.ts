@@ -52,7 +52,7 @@ test('prints exactly the ready line on stdout, and serves then', async () => {
 test('each node serves the etcd API at the given URL, in order', async () => {
   for (const [index, url] of apiUrls.entries()) {
     assert.equal((await fetch(`${url}/health`)).status, 200, url);
-    await up.line(new RegExp(`err n${index + 1} .*${url}.*etcd clients are answered`));
+    await up.line(new RegExp(`err n${index + 1} .*${url}.*listening for etcd clients`));
   }
 });
 
@@ -92,11 +92,11 @@ test('what dies is started again: each node in turn, and the NATS server', async
   const client = await connect({ servers: `nats://127.0.0.1:${port}`, timeoutMs: 60_000 });
   for (const name of ['n1', 'n2', 'n3']) {
     process.kill(processWith(`--data-dir=${join(data, name)}`), 'SIGKILL');
-    await up.line(new RegExp(`err quorate up: ${name} ended: killed by SIGKILL. It is started again in 0.5 s`));
+    await up.line(new RegExp(`err quorate up: ${name} exited: killed by SIGKILL. Restarting it in 0.5 s`));
     await up.line(new RegExp(`err ${name} . ready: `), 2);
   }
   process.kill(processWith(join(data, 'nats', 'nats-1.conf')), 'SIGKILL');
-  await up.line(/err quorate up: nats-1 ended: killed by SIGKILL, see \S+nats-1.log. It is started again/);
+  await up.line(/err quorate up: nats-1 exited: killed by SIGKILL, see \S+nats-1.log. Restarting it/);
   await client.kv.put('foo', 'still here');
   await client.close();
 });
@@ -123,7 +123,7 @@ test('where one was killed, the next waits for its nodes to end, and goes on wit
   ups.push(next);
   await next.line(/^out ready: /);
   assert.equal(
-    next.printed.find((line) => / ended: /.test(line)),
+    next.printed.find((line) => / exited: /.test(line)),
     undefined,
     next.printed.join('\n'),
   );
@@ -139,18 +139,18 @@ test('a node stopped by a drill stays down until the printed command starts it, 
   const drilled = startUp(...flags, '--nodes', '2', '--drill');
   ups.push(drilled);
   await drilled.line(/^out ready: /);
-  await drilled.line(/^err n[12] . warning: --drill: whoever reaches NATS can pause/);
+  await drilled.line(/^err n[12] . warning: --drill: anyone who reaches NATS can pause/);
   const nats = await dial({ servers: `nats://127.0.0.1:${port}` });
   await nats.request('quorate.member.n1.drill.stop', '{}');
   await nats.close();
-  await drilled.line(/err quorate up: n1 ended: exit code 0 \(stopped\). To start it again:/);
+  await drilled.line(/err quorate up: n1 exited: exit code 0 \(stopped\). To start it again:/);
   const command = (await drilled.line(/quorate serve --name=n1/)).replace(/^err +/, '');
   const byHand = spawn('/bin/sh', ['-c', `exec ${command}`], { stdio: ['ignore', 'pipe', 'ignore'] });
   try {
     await once(byHand.stdout, 'data');
     // The last node of its own: those started by hand still need the NATS server.
     process.kill(processWith(`--data-dir=${join(drills, 'n2')}`), 'SIGTERM');
-    await drilled.line(/err quorate up: n2 ended: .* To start it again:/);
+    await drilled.line(/err quorate up: n2 exited: .* To start it again:/);
     assert.equal(hasEnded(drilled.child), false);
     await (await dial({ servers: `nats://127.0.0.1:${port}` })).close();
     const ended = ending(drilled);
@@ -184,7 +184,7 @@ test('the drill start runs a node of its own again once it has ended, and nothin
   }
   for (const times of [1, 2]) {
     await drill('n2.drill.kill', {});
-    await drilled.line(/n2 ended: /, times);
+    await drilled.line(/n2 exited: /, times);
     assert.match(await drill('n1.drill.start', { member: 'n2', flags: '--name=n3' }), /"error".*flags/);
     assert.match(await drill('n1.drill.start', { member: 'n2' }), /starts it again/);
     assert.match(await drill('n1.drill.start', { member: 'n2' }), /n2 still runs/);
@@ -245,7 +245,7 @@ test('it ends where no node can be started', async () => {
   ups.push(hopeless);
   const ended = ending(hopeless);
   await hopeless.line(/^err n1 . quorate serve: --data-dir: ".*n1" is not a writable directory/);
-  await hopeless.line(/err quorate up: n1 ended: exit code 2 .* It is not started again. Once the cause is mended/);
+  await hopeless.line(/err quorate up: n1 exited: exit code 2 .* It will not be restarted. Once the cause is fixed/);
   await hopeless.line(/err quorate up: no node can be started: stopping/);
   assert.deepEqual(await ended, { code: 1, signal: null });
 });

@@ -193,10 +193,13 @@ test('only a certificate that is refused again gets advice about keys, and no li
   assert.doesNotMatch(handshake('read tcp: i/o timeout'), /^$|key/);
   assert.equal(handshake('remote error: tls: bad certificate'), '');
   now_ms = 2_000;
-  assert.match(handshake('remote error: tls: bad certificate'), /another key.*10\.0\.0\.2:42000/);
-  assert.match(handshake("tls: client didn't provide a certificate"), /no certificate.*rejected connection on peer/);
+  assert.match(handshake('remote error: tls: bad certificate'), /different peer key.*10\.0\.0\.2:42000/);
+  assert.match(
+    handshake("tls: client didn't provide a certificate"),
+    /without a certificate.*rejected connection on peer/,
+  );
 
   log.add(`[7] [ERR] Failed to reload server configuration: near "${'ab'.repeat(32)}"`);
-  assert.match(warnings.join(), /refuses to reload/);
+  assert.match(warnings.join(), /failed to reload/);
   assert.doesNotMatch(warnings.join() + log.last(), /abab/);
 });

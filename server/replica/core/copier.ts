@@ -145,7 +145,7 @@ export class Copier implements CopyEnds<RangePage> {
 
   async startOver(why: unknown): Promise<void> {
     const { logger, store } = this.parts;
-    logger.warn('the copy starts over, because it cannot follow the changes since it began', { reason: String(why) });
+    logger.warn('restarting the copy: cannot catch up with the changes made since it began', { reason: String(why) });
     this.#rangeIndex = 0;
     this.#keys = 0;
     this.#isEmpty = true;

@@ -38,7 +38,6 @@ const PROBE_MS = 500;
 const COMPACTION_CHECK_MS = 5_000;
 /** The pause after a refusal of the replica's login, or a failure of the disk. */
 const RETRY_MS = 5_000;
-const HALT_ADVICE = 'It follows a cluster that is restored or forced anew. To give up its copy here instead:';
 
 export class Tracker {
   readonly age: Age;
@@ -167,9 +166,11 @@ export class Tracker {
     if (state === before.value && reason === before.context.reason) return;
     const { logger, store, afresh } = this.options;
     const { revision } = store;
-    if (state === 'halted') logger.error(`the replica is halted: ${reason}. ${HALT_ADVICE} ${afresh}`, { revision });
-    else if (state === 'cutOff') logger.warn(`the replica is cut off: ${reason}`, { revision });
-    else logger.info(`the replica is ${state}`, { revision });
+    const advice = `It resumes once the cluster is restored or forced. To discard its copy instead: ${afresh}`;
+    const text = `the replica is ${state === 'cutOff' ? 'cut off' : state}`;
+    if (state === 'halted') logger.error(`${text}: ${reason}. ${advice}`, { code: 'replica-halted', revision });
+    else if (state === 'cutOff') logger.warn(`${text}: ${reason}`, { code: 'replica-cut-off', revision });
+    else logger.info(text, { revision });
     this.listener.stateChanged();
   }
 

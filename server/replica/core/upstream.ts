@@ -105,7 +105,7 @@ export class Upstream {
         if (isError(error, 'LeaderChanged')) continue;
         if (!isOverRate(error)) throw error;
         const { message } = error as QuorateError;
-        if (message !== logged) logger.warn('a limit of the cluster holds the replica back', { reason: message });
+        if (message !== logged) logger.warn('replication is throttled by a rate limit', { reason: message });
         logged = message;
       }
       await pause(clock, OVER_RATE_MS, signal);

@@ -14,8 +14,8 @@ test('refused-peer: a new member gets the same peer key, and keeps its data dire
   const { finds, clears } = doctorOf(target, '--data-dir', n1.directory);
 
   n2.launch({ 'peer-key-file': nodes.file('other.key', 'a key of another test cluster') });
-  await Promise.all([n1, n2].map((node) => node.logged(/a peer has another key/)));
-  await finds('refused-peer', /a peer has another key.*Give all members the same peer key/);
+  await Promise.all([n1, n2].map((node) => node.logged(/a peer has a different peer key/)));
+  await finds('refused-peer', /a peer has a different peer key.*Give all members the same peer key/);
   await n2.stop('SIGKILL');
   await startAll(n2);
   await clears('refused-peer', 'unstarted-member', 'silent-member');

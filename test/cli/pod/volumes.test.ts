@@ -58,7 +58,7 @@ for (const hasRecord of [true, false]) {
     const files = filesOf(copy);
     for (api.status of [503, 200]) await assert.rejects(start(copy), /belongs to the namespace prod, not to copy/);
     await assert.rejects(start(copy, { 'moved-from': 'other', 'copied-from': 'third' }), /belongs to the namespace/);
-    await assert.rejects(start(copy, { 'copied-from': 'prod' }), /on outside NATS servers/);
+    await assert.rejects(start(copy, { 'copied-from': 'prod' }), /with external NATS servers/);
     assert.deepEqual([filesOf(copy), api.objects.size], [files, 0]);
     await start(copy, { 'moved-from': 'prod' });
     await start(copy);
@@ -145,7 +145,7 @@ test('an empty pod draws no second key, and a member keeps its own', async (t) =
   const member = withData(emptyPod('q-1'));
   await start(member);
   api.objects.delete('secrets/q-peer-key');
-  await assert.rejects(start(emptyPod('q-0')), /draws no second key/);
+  await assert.rejects(start(emptyPod('q-0')), /will not generate a new key/);
   assert.deepEqual(await kubernetes.peerKey.read(), {});
 
   await kubernetes.peerKey.update(() => ({ 'peer.key': 'a second key' }));

@@ -145,7 +145,7 @@ describe('the file is read as by etcd', () => {
 tls: &tls {client-cert-auth: true, trusted-ca-file: ${ca}}
 client-transport-security: {cert-file: , auto-tls: false}
 client-transport-security: {<<: *tls, cert-file: ${cert}, key-file: ${key}}`);
-    assert.match(gives(start, { 'client-cert-auth': true, 'trusted-ca-file': ca }), /given twice/);
+    assert.match(gives(start, { 'client-cert-auth': true, 'trusted-ca-file': ca }), /duplicate keys/);
   });
 
   test('an empty flag does not hide the file of the variable', () => {
@@ -222,9 +222,9 @@ test("--version and --help have etcd's forms", () => {
 test('TLS settings that work otherwise than in etcd cause a warning', () => {
   const warnings = {
     '': /has no --peer-cert-file/,
-    '--peer-auto-tls --self-signed-cert-validity=1': /do not expire/,
+    '--peer-auto-tls --self-signed-cert-validity=1': /never expire/,
     '--peer-cert-file=a': /only the certificates in --peer-cert-file are trusted/,
-    '--peer-cert-file=a --peer-trusted-ca-file=b': /not compared with the address/,
+    '--peer-cert-file=a --peer-trusted-ca-file=b': /not checked against the peer's source address/,
     '--auto-tls --client-crl-file=a': /--auto-tls.*--client-crl-file.*no client URL has TLS/,
   };
   for (const [flags, warning] of Object.entries(warnings)) {

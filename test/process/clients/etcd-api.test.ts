@@ -297,7 +297,7 @@ describe('the only node', () => {
 
   test('lets a watch that wants a leader wait until there is one', async () => {
     only.launch('n1');
-    await only.logged('n1', /etcd clients are answered[^]*etcd clients are answered/);
+    await only.logged('n1', /listening for etcd clients[^]*listening for etcd clients/);
     const session = await openSession(port);
     const stream = session.open(WATCH, { hasleader: 'true' });
     const outcome = answerOf(stream);

@@ -97,8 +97,8 @@ test('what may not be meant is started all the same, with a warning', async (t) 
       reported += `${line}\n`;
       if (line.includes('waiting for a NATS server')) break;
     }
-    assert.match(reported, /"warn".*the NATS servers ask for no credentials/);
-    assert.match(reported, /"warn".*peer frames are not authenticated/);
+    assert.match(reported, /"warn".*the NATS servers require no credentials/);
+    assert.match(reported, /"warn".*peer traffic is not authenticated/);
     assert.match(reported, /"warn".*2 members survive the failure of 0, as 1 would.*an even number of members/);
     assert.match(reported, /"warn".*the data directory is in memory/);
     assert.match(reported, /"warn".*"variables":\["QUORATE_HARTBEAT_INTERVAL"\]/);

@@ -73,7 +73,7 @@ test('a new leader knows the sizes, and a changed file applies', async () => {
   await client.maintenance.moveLeader(next);
   await assert.rejects(client.kv.put('/t/a/more', ''), /20 keys/);
   allowKeys(21);
-  await cluster.untilOutput(() => cluster.output(next).split('read the limits file').length > 2);
+  await cluster.untilOutput(() => cluster.output(next).split('limits file loaded').length > 2);
   await client.kv.put('/t/a/more', '');
 });
 

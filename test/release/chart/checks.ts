@@ -64,7 +64,7 @@ async function loseFirstVolume(): Promise<void> {
 
 async function loseAllVolumes(): Promise<void> {
   await loseVolumes(names(3));
-  for (const pod of names(3)) await logged(pod, 'founds no second cluster');
+  for (const pod of names(3)) await logged(pod, 'create a second');
   await assert.rejects(kubectl('wait', '--for=condition=Ready', 'pod/quorate-0', '--timeout=30s'), /timed out/);
   assert.equal(await field('ready', 'pods', ...names(3)), 'false false false');
   await assert.rejects(helm('test'), /failed/i);

@@ -20,7 +20,7 @@ test('the first members agree on a key, and a wiped founder draws no second one'
 
   await n1.stop('SIGKILL');
   n1.wipe();
-  await n1.launch().logged(/the peer key was handed over/);
+  await n1.launch().logged(/peer key received/);
   assert.equal(keyOf(n1), key);
 
   // No member knows this address, so it has to be dialled back.
@@ -57,6 +57,6 @@ test('a lone founder hands its key only to an announced node, and stays apart on
   assert.equal(await n1.stop(), exitCodes.stopped);
 
   n1.wipe();
-  await n1.launch(existing).logged(/the peer key was handed over/);
+  await n1.launch(existing).logged(/peer key received/);
   assert.equal(keyOf(n1), keyOf(n2));
 });

@@ -17,7 +17,7 @@ const faults: Record<string, (node: OwnNode, others: () => Promise<void>) => Pro
   },
   'a killed server': async (node, others) => {
     killServer(node, 'SIGKILL');
-    await Promise.all([others(), node.logged(/the NATS server has ended, and is started again/)]);
+    await Promise.all([others(), node.logged(/NATS server exited; restarting it/)]);
   },
   'a killed pair': async (node, others) => {
     killServer(node, 'SIGKILL');
@@ -28,7 +28,7 @@ const faults: Record<string, (node: OwnNode, others: () => Promise<void>) => Pro
   'a frozen server': async (node, others) => {
     const frozen = node.serverPid();
     killServer(node, 'SIGSTOP');
-    await Promise.all([others(), node.logged(/the NATS server does not answer, and is killed/)]);
+    await Promise.all([others(), node.logged(/NATS server is not responding; killing it/)]);
     await until('the frozen server ends', () => !isRunning(frozen));
   },
   'a frozen node': async (node, others) => {
@@ -72,5 +72,5 @@ test('each fault hits the leader of the moment', async (t) => {
   }
   await assertKept(client, load);
   await assertSameState(client, names);
-  for (const { output } of three) assert.doesNotMatch(output, /another key/);
+  for (const { output } of three) assert.doesNotMatch(output, /peer-refused/);
 });

@@ -49,7 +49,7 @@ test('members join, move, are replaced and removed, and find each other without 
     assert.equal(await n3.exitCode(), exitCodes.removed);
     await assertSameState(client, ['n2', 'n3']);
     await until('n2 dials the successor', () => dials(n2, next.url));
-    for (const { output } of [n1, n2, n3, next]) assert.doesNotMatch(output, /another key|handshake/);
+    for (const { output } of [n1, n2, n3, next]) assert.doesNotMatch(output, /peer-refused|handshake/);
   });
 });
 

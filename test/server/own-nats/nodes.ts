@@ -19,7 +19,7 @@ export type Flags = Record<string, string | undefined>;
 
 export const drawing = { 'peer-key-file': undefined, 'auto-peer-key': 'true' };
 export const existing = { 'initial-cluster-state': 'existing' };
-export const FOREIGN = /is in another cluster and gets no route/;
+export const FOREIGN = /belongs to another cluster.*its route was rejected/;
 
 const WAIT_MS_MAX = 45_000;
 

@@ -12,7 +12,7 @@ import { connectNats as dialNats } from '../../../transport/nats/connection.js';
 import { type Authority, newAuthority } from '../../access/certificates.js';
 import { listOf, OwnNodes, startAll, until } from './nodes.js';
 
-const ANOTHER_KEY = /a peer has another key.*127\.0\.0\.1:\d+.*the same peer key/;
+const ANOTHER_KEY = /a peer has a different peer key.*127\.0\.0\.1:\d+.*the same peer key/;
 
 test('with a peer key', async (t) => {
   const nodes = new OwnNodes(t);
@@ -142,14 +142,14 @@ test("with the operator's certificates, which are renewed without a signal", asy
 
   nodes.file('n1.pem', 'half written');
   n1.signal('SIGHUP');
-  await n1.logged(/the NATS server refuses to reload.*certificate/);
+  await n1.logged(/NATS server failed to reload.*certificate/);
   certify('n1', second);
   await n2.ready();
   await until('n2 is listed', async () => (await client.cluster.memberList()).members.length === 2);
-  assert.doesNotMatch(n1.output, /the NATS server has ended/);
+  assert.doesNotMatch(n1.output, /NATS server exited/);
 
   certify('clients', second);
-  await n1.logged(/^(?=.*clients\.pem).*the renewed TLS files are in use/m);
+  await n1.logged(/^(?=.*clients\.pem).*TLS certificates reloaded/m);
   const tls = { ca: forClients['peer-trusted-ca-file'] };
   await (await nodes.connect(n1, { servers, tls })).kv.put('large', 'x'.repeat(200_000));
   assert.equal((await (await nodes.connect(n1)).kv.get('large')).count, 1, 'also without TLS');

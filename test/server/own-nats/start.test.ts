@@ -69,6 +69,6 @@ test('a server that never starts ends the node with its last lines', async (t) =
   const nodes = new OwnNodes(t);
   const script = `#!/bin/sh\n[ "$1" = -v ] && exec '${nats}' -v\necho 'out of order' >&2\nexit 7\n`;
   const n1 = await nodes.add('n1', { 'nats-server-path': nodes.file('nats-server', script, 0o700) });
-  await n1.launch().logged(/the node has ended.*5 times in a row \(exit code 7\): out of order/);
+  await n1.launch().logged(/node stopped by a fatal error.*5 times in a row \(exit code 7\): out of order/);
   assert.equal(await n1.exitCode(), exitCodes.failed);
 });

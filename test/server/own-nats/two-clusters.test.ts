@@ -83,7 +83,7 @@ test('with a version whose routes take no password', { skip: releasedIsMissing }
     await n2.stop();
     await n3.launch({}, released).logged(/the peer key was handed over by: "n1"/);
     await Promise.all([n2.launch({}, released).ready(), n3.ready()]);
-    assert.doesNotMatch(n1.output, /another key/);
+    assert.doesNotMatch(n1.output, /peer-refused/);
     await cluster.memberRemove('n3');
     await cluster.memberRemove('n2');
     await Promise.all([n2.stop(), n3.stop()]);
@@ -95,7 +95,7 @@ test('with a version whose routes take no password', { skip: releasedIsMissing }
     n2.wipe();
     await n2.launch({ 'initial-cluster-state': 'new', 'initial-cluster': listOf(n2) }, released).ready();
     await startAll(n1);
-    await n1.logged(/a peer has drawn another key/);
+    await n1.logged(/a peer belongs to another cluster.*upgrade that cluster/);
     await assertApart(nodes, n1, n2);
   });
 });

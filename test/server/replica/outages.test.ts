@@ -171,7 +171,7 @@ test('a copy that outlasts the history keeps its pages, and ends with the keys o
   assert.equal(await get('/a/', { ...LOCAL, prefix: true }), kvs.map(({ value }) => Buffer.from(value)).join());
   assert.ok(progress.length > 3 && progress.every((keys, at) => keys >= (progress[at - 1] ?? 0)), progress.join());
   assert.deepEqual(
-    log.filter((line) => /starts over|halted/.test(line)),
+    log.filter((line) => /restarting the copy|halted/.test(line)),
     [],
   );
 });
@@ -186,7 +186,7 @@ test('a copy whose changes are lost in an outage says that it starts over', asyn
   Object.assign(faults, { isDown: false, delay_ms: 0 });
   await becomes('following');
   assert.equal(await get('/a/1000'), '');
-  assert.match(log.join(), /starts over/);
+  assert.match(log.join(), /restarting the copy/);
 });
 
 test('a history that went back halts it, although the revision is higher', async (t) => {

@@ -92,7 +92,7 @@ async function reinstall(): Promise<void> {
   prod.loseVolume(0);
   prod.objects.api.replicas = 1;
   prod.start([0], `--restore-file=${backup}`);
-  await prod.logged([0], /founds no second cluster/);
+  await prod.logged([0], /create a second/);
 
   // Without any record, the empty pod draws a key and restores. It must join all the same.
   await prod.stop([0]);
@@ -172,7 +172,7 @@ async function reviveOutdated(): Promise<void> {
     { detached: true, stdio: 'ignore' },
   );
   await until('the original is marked', () => existsSync(`${prod.directory(2)}/OUTDATED`));
-  await prod.logged([2], /its data are marked as outdated/);
+  await prod.logged([2], /its data is marked as outdated/);
 
   cloned.kill('SIGTERM');
   await until('the clone has ended', () => hasEnded(cloned));

@@ -169,7 +169,7 @@ async function putDirectoriesBack({ deployment, record, chance, witnesses }: Rou
   witnesses.link.mend();
   for (const site of sites) {
     await site.link.change({ type: 'mend' });
-    await until(`the replica ${site.name} halts`, () => site.replica.output.includes('halted'));
+    await until(`the replica ${site.name} halts`, () => site.replica.output.includes('replica-halted'));
     await deployment.killReplica(site);
     emptyDirectory(site.replica.directory);
     await site.replica.start();
