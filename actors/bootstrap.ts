@@ -38,7 +38,7 @@ export interface JoinInput {
   readonly restored?: RestoredState | undefined;
 }
 
-export const START_ALL = 'start all first members: unlike in etcd, a majority of them does not found a cluster';
+export const START_ALL = 'start all initial members: unlike in etcd, a majority cannot create a cluster';
 
 const ROUND_MS = 200;
 const ROUNDS_BETWEEN_LOGS = 25;
@@ -83,7 +83,7 @@ async function enter(input: JoinInput, { cluster, id, lineage }: Acceptance, sig
     await ports.identity.prepare(cluster, lineage);
   }
   await ports.log.install(ports.log.start, state.stateDirectory, cluster);
-  ports.logger.info('the cluster has taken this node in', { cluster: hex16(cluster), id: hex16(id) });
+  ports.logger.info('joined the cluster', { cluster: hex16(cluster), id: hex16(id) });
   return { ...state, cluster, self };
 }
 
@@ -97,7 +97,7 @@ async function retryUntilConnected(
   for (let failures = 0; ; failures++) {
     try {
       await open();
-      if (failures > 0) logger.info('a NATS server is there');
+      if (failures > 0) logger.info('connected to NATS');
       return;
     } catch (error) {
       if (signal.aborted || !mayPass(error)) throw error;
@@ -166,7 +166,7 @@ function startRound(state: BootstrapState): void {
   const verdict = verdictOf(known);
   const isLogDue = !state.hasMetCluster && known.round % ROUNDS_BETWEEN_LOGS === 1;
   if (isLogDue && verdict.type === 'waiting' && verdict.missing.length > 0) {
-    ports.logger.info('waiting for all first members before the cluster is born', {
+    ports.logger.info('waiting for all initial members to create the cluster', {
       code: 'waiting-for-members',
       missing: verdict.missing,
       do: START_ALL,
@@ -221,7 +221,7 @@ function bootstrap(state: BootstrapState, members: readonly Member[]): void {
   end(state);
   const { ports, self, known } = state;
   const names = members.map(({ name }) => name);
-  ports.logger.info('the cluster is born', { members: names, founder: founderOf(known.names) });
+  ports.logger.info('cluster created', { members: names, founder: founderOf(known.names) });
   const logState = ports.log.bootstrap({ cluster_name: self.cluster_name, members });
   state.resolve(logState);
   if (founderOf(known.names) !== self.member.name) return;

@@ -75,7 +75,7 @@ export function spaceInLog({ log, logger }: Pick<NodePorts, 'log' | 'logger'>): 
     full = log.bytes > limits.log_bytes_max;
     if (full && !before) {
       const fields = { log_bytes: log.bytes };
-      logger.warn('the state does not keep up with the log: no more entries are accepted until it does', fields);
+      logger.warn('Raft log is full: accepting no more entries until the store has applied its backlog', fields);
     }
     return !full;
   };

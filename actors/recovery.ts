@@ -81,11 +81,11 @@ async function repairState(ports: NodePorts, state: LogState, reason: Error): Pr
     await kv.verify();
     if (applied < log.start.index) throw new DamagedStateError(`what is left of it ends at entry ${String(applied)}`);
     await log.install(log.start, directory, cluster);
-    logger.warn('the state did not open and was repaired whole', { directory: damaged, reason: reason.message });
+    logger.warn('database repaired after it failed to open', { directory: damaged, reason: reason.message });
     return { applied, state: { ...state, stateDirectory: directory } };
   } catch (error) {
     if (error instanceof DiskError || !(error instanceof Error)) throw error;
-    logger.warn('the state cannot be repaired', { directory: damaged, reason: error.message });
+    logger.warn('failed to repair the database', { directory: damaged, reason: error.message });
     await kv.close();
     await snapshots.sweep(damaged);
     return null;
@@ -107,7 +107,7 @@ async function replaceState(ports: NodePorts, own: MemberId, state: LogState, re
   await markDamaged(ports, damaged, reason);
   const directory = await snapshots.unused();
   const source = isWholeInLog ? 'its own log' : 'another member';
-  logger.error('the state is damaged and is built anew', { directory: damaged, reason, from: source });
+  logger.error('the database is corrupt; rebuilding it', { directory: damaged, reason, from: source });
   const { applied } = await kv.open(directory);
   if (!isWholeInLog) return { applied, state };
   await log.install(log.start, directory, cluster);

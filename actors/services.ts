@@ -43,15 +43,15 @@ export function createServices(ports: NodePorts, settings: Pick<NodeSettings, 't
     started_ms: clock.now_ms(),
     time,
     tokens: new Tokens({ secrets, kv, clock: time }, settings.token_ttl_ms),
-    rates: new Rates(ports, eachMinute('a request is refused by a rule of the limits file', 16)),
+    rates: new Rates(ports, eachMinute('request rejected by a rule in the limits file', 16)),
     traffic: new TrafficCounter(clock),
     nats: new NatsTrouble(clock, logger),
     logs: {
-      failed: createLogThrottle<unknown>(clock, (error, times) => logger.error('a request failed', { error, times })),
-      misdirected: eachMinute('requests dropped: nodes do not answer at such a reply subject'),
-      overQuota: eachMinute('a write is refused: the quota has no space for it'),
-      prefixFull: eachMinute('a write is refused: its prefix is full', 8),
-      leasesFull: eachMinute('a lease is refused: there are too many'),
+      failed: createLogThrottle<unknown>(clock, (error, times) => logger.error('request failed', { error, times })),
+      misdirected: eachMinute('requests dropped: their reply subject is not allowed'),
+      overQuota: eachMinute('write rejected: database quota exceeded'),
+      prefixFull: eachMinute('write rejected: its prefix is full', 8),
+      leasesFull: eachMinute('lease rejected: too many leases'),
     },
   };
 }

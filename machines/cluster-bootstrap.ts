@@ -78,10 +78,10 @@ const conflict = (code: BootstrapConflict, reason: string): Verdict => ({ type: 
 function alreadyBootstrapped({ restored, self }: Gathering, from: Member): Verdict {
   const exists = `${from.name} is in a cluster already`;
   if (restored) {
-    const advice = 'stop and restore it too, or start this node on an empty directory to join that cluster';
-    return conflict('restored-beside-cluster', `${exists}, and a restored directory joins none: ${advice}`);
+    const advice = 'stop and restore that member too, or start this node on an empty directory to join its cluster';
+    return conflict('restored-beside-cluster', `${exists}, and a restored data directory cannot join it: ${advice}`);
   }
-  const advice = `it takes part once the cluster has taken in its identity (quoratectl member replace ${self.name})`;
+  const advice = `if its old data is lost, run: quoratectl member replace ${self.name}`;
   return conflict('cluster-exists', `${exists}, and this data directory of ${self.name} is new: ${advice}`);
 }
 
@@ -95,9 +95,9 @@ function otherState(known: Gathering, from: Member, answer: BootstrapAnswer): Ve
 }
 
 function otherList(known: Gathering, from: Member, members: readonly string[]): Verdict {
-  const lists = `${from.name} lists the members ${members.join()}, this node lists ${known.names.join()}`;
-  return conflict('member-lists-differ', `${lists}: all must list the same`);
+  const lists = `${from.name} lists the members ${members.join()}, but this node lists ${known.names.join()}`;
+  return conflict('member-lists-differ', `${lists}: use the same list on all of them`);
 }
 
 const twoOfOneName = ({ name }: Member): Verdict =>
-  conflict('duplicate-name', `two data directories answer to the name ${name}: each member needs a name of its own`);
+  conflict('duplicate-name', `two nodes with different data directories are named ${name}: give each a unique name`);

@@ -39,7 +39,7 @@ export const compactorActor = fromCallback<CompactorMessage, CompactorInput>(({ 
       // A new leader refuses proposals until its first entry is committed.
       if (isError(error, 'NotLeader')) due ??= revision;
       else if (error instanceof Error) logger.warn('automatic compaction failed', { revision, error: error.message });
-      else logger.info('compacted', { revision, mode: mode.mode });
+      else logger.info('automatic compaction finished', { revision, mode: mode.mode });
     };
     post(system, 'requests', {
       type: 'propose',

@@ -129,7 +129,7 @@ function judge(state: HashCheckState, part: Part, from: MemberId, report: StateH
   findings[part] = found;
   const { revision } = comparisons[part];
   const fields = part === 'keys' ? { revision } : { users_at_index: revision };
-  if (found === 'split') state.ports.logger.error('the members’ states differ, and no majority agrees', fields);
+  if (found === 'split') state.ports.logger.error('data inconsistency: no majority of the hashes agrees', fields);
   const corrupt = Object.values(findings).includes('split');
   post(system, 'requests', { type: 'stateUpdated', update: { corrupt } });
   post(system, 'backupSchedule', { type: 'compared', corrupt });

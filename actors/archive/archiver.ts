@@ -279,7 +279,7 @@ export class Archiver {
     const first = this.#archived + 1;
     const last = this.#backlog.firstAvailable(first) - 1;
     if (last < first) return;
-    this.input.ports.logger.warn("this member's archive has a gap: the revisions are compacted", { first, last });
+    this.input.ports.logger.warn('archive gap: revisions were compacted before archiving', { first, last });
     this.#archived = last;
     this.#upkeep_due_ms = -Infinity;
   }
@@ -287,8 +287,8 @@ export class Archiver {
   #logHealth(): void {
     const { logger } = this.input.ports;
     const { error, revision } = this.state();
-    if (error !== '' && !this.#wasFailing) logger.error('the archive fails', { error, revision });
-    if (error === '' && this.#wasFailing) logger.info('the archive works again', { revision });
+    if (error !== '' && !this.#wasFailing) logger.error('archiving failed', { error, revision });
+    if (error === '' && this.#wasFailing) logger.info('archiving resumed', { revision });
     this.#wasFailing = error !== '';
   }
 }

@@ -43,7 +43,7 @@ export class HistoryStart {
       return members.get(nameInFile(member))?.revision ?? Math.min(backedUp ?? Infinity, this.revision);
     }
     const abandoned = await this.#moveAside([...files, ...backups]);
-    ports.logger.warn('the archive begins anew, because its files are of an abandoned history', {
+    ports.logger.warn('starting a new archive: the existing files belong to an abandoned history', {
       reason: divergence,
       abandoned,
     });

@@ -19,7 +19,7 @@ export interface AuthLog {
 
 export function openAuthLog({ kv, clock, logger }: Pick<NodePorts, 'kv' | 'clock' | 'logger'>): AuthLog {
   const refusals = createLogThrottle<object>(clock, (fields, times) =>
-    logger.warn('a request is refused', { ...fields, times }),
+    logger.warn('request denied', { ...fields, times }),
   );
   const nameOf = (principal: Principal): string | undefined => (principal.type === 'user' ? principal.name : undefined);
   return {
@@ -36,7 +36,7 @@ export function openAuthLog({ kv, clock, logger }: Pick<NodePorts, 'kv' | 'clock
           name === 'name' ? 'target' : name,
           value instanceof Uint8Array ? shown(value) : value,
         ]);
-      logger.info('rights have changed', {
+      logger.info('auth configuration changed', {
         change: type,
         by: nameOf(principal),
         ...(Object.fromEntries(fields) as object),

@@ -62,7 +62,7 @@ async function removeExpired(files: ScheduleFiles, written: ScheduledBackup | nu
       await directory.remove(backup);
       files.ports.logger.info('old backup removed', { file: backup.path });
     } catch (error) {
-      files.ports.logger.warn('an old backup cannot be removed', { file: backup.path, error });
+      files.ports.logger.warn('failed to remove an old backup', { file: backup.path, error });
     }
   }
 }

@@ -34,8 +34,8 @@ export const backupScheduleActor = fromCallback<BackupScheduleMessage, BackupSch
   let others: readonly MemberId[] = [];
 
   const { archive, ...schedule } = settings.backup_schedule;
-  ports.logger.info('backups are scheduled', schedule);
-  if (archive !== undefined) ports.logger.info('changes are archived', { ...archive });
+  ports.logger.info('scheduled backups enabled', schedule);
+  if (archive !== undefined) ports.logger.info('archiving enabled', { ...archive });
   const { archiver, lateness } = startArchive(actor.input, system, () => corrupt) ?? {};
   const runner = new ScheduleRunner({
     ...schedule,

@@ -25,7 +25,7 @@ export class SharedCopy {
       .run((signal) => this.#write(signal), this.#cancel)
       .catch((error: unknown) => {
         this.#error = asCopyError(error);
-        ports.logger.warn('no snapshot written for a client', { reason: this.#error.message });
+        ports.logger.warn('failed to write a snapshot for a client', { reason: this.#error.message });
       })
       .then(() => this.#polls.forEach((wake) => wake()));
   }
@@ -60,7 +60,7 @@ export class SharedCopy {
     this.#cancel.abort(new Error('its last reader has left'));
     this.#ready?.file
       .close()
-      .catch((error: unknown) => this.ports.logger.warn('snapshot file not closed', { reason: String(error) }));
+      .catch((error: unknown) => this.ports.logger.warn('failed to close a snapshot file', { reason: String(error) }));
   }
 
   async #write(signal: AbortSignal): Promise<void> {

@@ -66,7 +66,7 @@ export function logIdleRules(ports: Ports & Pick<NodePorts, 'logger'>): (now_ms:
     checked_ms = now_ms;
     const faults = idleRules(ports);
     for (const reason of faults.filter((fault) => !known.has(fault))) {
-      ports.logger.warn('a rule of the limits file does not work as written', { reason });
+      ports.logger.warn('a rule in the limits file does not work as written', { reason });
     }
     known = new Set(faults);
   };

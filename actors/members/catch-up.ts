@@ -19,7 +19,7 @@ export function advanceMembers(state: MembersState, raft: RaftContext): void {
     const intent = { type: 'advance', member: id } as const;
     const decision = decide(view, intent);
     if (!('error' in decision)) enqueue(state, { key: `advance ${id}`, intent, callers: [] });
-    else state.warnings.note(`advance ${id}`, [`${name} has caught up, but has to wait: ${decision.error.message}`]);
+    else state.warnings.note(`advance ${id}`, [`${name} cannot be promoted yet: ${decision.error.message}`]);
   }
 }
 

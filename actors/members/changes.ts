@@ -100,7 +100,7 @@ function finish(state: MembersState, { intent, callers }: Job, result: ChangeRes
   fail(callers, result.error);
   if (!isRefusal || intent.type === 'advance') return;
   const reason = result.error.message;
-  if (intent.type === 'command') return warnings.note(reason, [`${intent.request.op} is refused: ${reason}`]);
+  if (intent.type === 'command') return warnings.note(reason, [`${intent.request.op} rejected: ${reason}`]);
   const fields = isNameTaken(reason) ? ({ code: 'name-claimed', member: intent.node.name } as const) : {};
   warnings.note(reason, [`${intent.node.name} may not join: ${reason}`, fields]);
   const final = result.final ?? false;

@@ -35,7 +35,7 @@ const BOOTSTRAP_ROUNDS = 5;
 const UNANSWERED_MAX = 6;
 
 const WRONG_KEY =
-  'the members answer with another peer key: give this node the same --peer-key-file. If they have none, ' +
+  'the members have a different peer key: give this node the same --peer-key-file. If they have none, ' +
   'restart them with this one, or start this node without';
 
 export const joinRequest = ({ join, peer_urls }: NodeSettings, cluster: ClusterId | null): JoinRequest => ({
@@ -60,7 +60,7 @@ export function attemptJoin(
     }),
   );
   const noAnswer =
-    `no leader of cluster ${settings.cluster_name} answers: check --cluster-name and --servers, that the cluster has ` +
+    `no response from a leader of ${settings.cluster_name}: check --cluster-name and --servers, that the cluster has ` +
     'a quorum, and that its version can add members';
   let rounds = mayBootstrap ? -BOOTSTRAP_ROUNDS : 0;
   let unanswered = 0;

@@ -158,7 +158,7 @@ function noteCommitted(state: MembersState, committed: Configuration): void {
   if (state.removed.includes(state.self.member.id)) return retire(state);
   if (before === null || before.voters.length === 0) return;
   const log = ({ id, name }: Member, now: string): void =>
-    ports.logger.info('the membership changed', { member: name, id: hex16(id), state: now });
+    ports.logger.info('membership changed', { member: name, id: hex16(id), state: now });
   for (const member of membersOf(before)) {
     if (!state.removed.includes(member.id)) continue;
     log(member, 'removed');

@@ -58,7 +58,7 @@ export function gossipClientUrls({ ports, settings, self, time, changed, ...inpu
     );
     if (others.length + ports.identity.addresses.length === 0) return;
     ports.identity.keepAddresses(others).catch((error: unknown) => {
-      ports.logger.warn("the members' URLs cannot be written to the data directory", { error });
+      ports.logger.warn("failed to save the members' URLs in the data directory", { error });
     });
   };
 

@@ -169,8 +169,9 @@ function logLeaderChanges({ logger }: Pick<NodePorts, 'logger'>) {
     if (current === leader) return;
     leader = current;
     const why = cause.why === 'leaderGone' && { why: reasonOf(status) };
-    if (current === null) return logger.warn('no leader is heard', { code: 'leader-lost', term, role, ...why });
+    if (current === null)
+      return logger.warn('no leader: contact was lost', { code: 'leader-lost', term, role, ...why });
     const name = nameOf(current, configuration);
-    logger.info(role === 'leader' ? 'this member leads' : 'a leader is heard', { leader: name, term });
+    logger.info(role === 'leader' ? 'elected leader' : 'following a leader', { leader: name, term });
   };
 }

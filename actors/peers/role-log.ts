@@ -32,6 +32,6 @@ export function logRoleChanges({ logger }: Pick<NodePorts, 'logger'>) {
     const from = role;
     role = to;
     if (from === null || from === to) return;
-    logger.info('role', { from, to, term, why: reasonOf(status) });
+    logger.info('role changed', { from, to, term, why: reasonOf(status) });
   };
 }

@@ -24,7 +24,7 @@ export function logDroppedFrames({ logger, clock }: Pick<NodePorts, 'logger' | '
     const more = first ? {} : { since_then: times - 1 };
     const level = reason === 'answer to an earlier life' ? 'info' : 'warn';
     const sender = from === undefined ? {} : { [isUnverified(reason) ? 'unverified_sender' : 'from']: from };
-    logger[level]('peer frame dropped', { reason, ...sender, ...more, ...meaning(reason, from, self) });
+    logger[level]('peer message dropped', { reason, ...sender, ...more, ...meaning(reason, from, self) });
   };
   const throttle = createLogThrottle(clock, log, bounds);
   const unverified = createLogThrottle(clock, log, { ...bounds, kinds_max: UNVERIFIED_KINDS_MAX });
@@ -44,15 +44,15 @@ function meaning(reason: string, from: string | undefined, self: string): Record
     case 'foreign cluster':
       return { meaning: `${from ?? 'somebody'} is a member of another cluster with this name` };
     case 'not a member':
-      return { meaning: `its sender calls itself ${from ?? 'a member'}, but is not one of this cluster's members` };
+      return { meaning: `the sender claims to be ${from ?? 'a member'}, but is not a member of this cluster` };
     case 'epoch':
       return {
         meaning:
-          `another process was started as ${from ?? 'this member'} after its sender: two run on copies of one data ` +
-          'directory, or an old one has not ended. Only the one started last is heard: stop the other',
+          `a newer process runs as ${from ?? 'this member'}: either two processes use copies of one data ` +
+          'directory, or an old process has not exited. Only the newest is accepted: stop the other',
       };
     case 'answer to an earlier life':
-      return { meaning: `it answers what ${self} asked before it was started again` };
+      return { meaning: `a reply addressed to a previous run of ${self}` };
     default:
       return {};
   }
@@ -87,6 +87,6 @@ const isStranger = ({ voters, learners }: Configuration, from: Member): boolean 
   [...voters, ...learners].some(({ name, id }) => name === from.name && id !== from.id);
 
 const strangerText = (from: Member): string =>
-  `a process with an empty data directory asks to be ${from.name}; it has the identity ${hex16(from.id)}, which is ` +
-  `not the one that this cluster knows. A second process as ${from.name}? Stop it. Or has ${from.name} lost its ` +
-  `directory? It takes part once the cluster has taken in its new identity (quoratectl member replace ${from.name})`;
+  `a process with an empty data directory asks to be ${from.name}; its ID ${hex16(from.id)} is ` +
+  `unknown to this cluster. If it is a second process, stop it. If ${from.name} has lost its data ` +
+  `directory, run: quoratectl member replace ${from.name}`;

@@ -53,7 +53,7 @@ export const snapshotActor = fromCallback<SnapshotMessage, SnapshotInput>(({ rec
     state.fetching?.giveUp();
     state.fetching = null;
     closeStreams(state.streams, () => true).catch((error: unknown) => {
-      input.ports.logger.warn('a snapshot stream did not close', { error: String(error) });
+      input.ports.logger.warn('failed to close a snapshot stream', { error: String(error) });
     });
   };
 });
@@ -175,7 +175,7 @@ function abandon(state: SnapshotsState): void {
 
 function fail(state: SnapshotsState, { index }: Fetch, reason: string): void {
   state.fetching = null;
-  state.ports.logger.warn('snapshot not installed', { index, reason });
+  state.ports.logger.warn('failed to install a snapshot', { index, reason });
   postIfOpen(state.system, 'snapshot', { type: 'fetchFailed', index, reason });
 }
 

@@ -66,7 +66,7 @@ export class MemberWatch {
     if (message.type === 'preVote' && this.#status?.role === 'leader') return;
     if (watched.isLoggedSilent) {
       watched.isLoggedSilent = false;
-      this.ports.logger.info('a silent member is heard again', this.#logFields(watched));
+      this.ports.logger.info('member is reachable again', this.#logFields(watched));
     }
     watched.heard_ms = this.#awake_ms;
     const { timed } = watched;
@@ -131,7 +131,7 @@ export class MemberWatch {
     else if (!hasNats) watched.heard_ms = this.#awake_ms;
     else if (this.#awake_ms - watched.heard_ms >= SILENT_TIMEOUTS * this.election_ms) {
       watched.isLoggedSilent = true;
-      this.ports.logger.warn('a member is silent', { ...this.#logFields(watched), code: 'member-silent' });
+      this.ports.logger.warn('lost contact with a member', { ...this.#logFields(watched), code: 'member-silent' });
     }
   }
 

@@ -28,7 +28,7 @@ export class NatsTrouble {
   ) {
     const throttled = (code: LogCode, what: string): LogThrottle =>
       createLogThrottle(clock, (reason, times) => logger.warn(what, { code, reason, ...(times > 1 && { times }) }));
-    this.#refusalLog = throttled('nats-refused', 'NATS refuses');
+    this.#refusalLog = throttled('nats-refused', 'NATS refused an operation');
     this.#slowLog = throttled('nats-slow-consumer', 'NATS has dropped a slow connection');
   }
 
@@ -49,7 +49,7 @@ export class NatsTrouble {
     }
     this.#silent.delete(link);
     if (this.#unreachable_ms === null) {
-      this.logger.info('connection heard', { link, silent_ms: Math.round(now_ms - since_ms) });
+      this.logger.info('NATS connection recovered', { link, silent_ms: Math.round(now_ms - since_ms) });
     } else if (this.#silent.size === 0) {
       this.logger.info('NATS is reachable again', { after_ms: Math.round(now_ms - this.#unreachable_ms) });
       this.#unreachable_ms = null;
@@ -62,7 +62,7 @@ export class NatsTrouble {
     this.#slowLog.tick();
     if (this.#silent.size === 0 || this.refusals().length > 0) return;
     const silent_ms = this.clock.now_ms() - Math.min(...this.#silent.values());
-    if (silent_ms >= SILENT_MAX_MS) this.#beginOutage('its messages to itself do not come back');
+    if (silent_ms >= SILENT_MAX_MS) this.#beginOutage('test messages to this node do not arrive');
   }
 
   /** What NATS refuses now. */

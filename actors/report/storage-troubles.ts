@@ -15,7 +15,7 @@ export function logStorageTroubles(
 ): (now_ms: number) => void {
   const { logger } = ports;
   const disk = lasting(logger, 'disk-slow', 'the disk is slow', 'the disk is fast again');
-  const quota = lasting(logger, 'quota-full', 'the quota is full: puts are refused', 'the quota has space again');
+  const quota = lasting(logger, 'quota-full', 'the quota is full: puts are rejected', 'the quota is no longer full');
   const scarceMemory = lasting(
     logger,
     'memory-low',
@@ -25,8 +25,8 @@ export function logStorageTroubles(
   const fullMemory = lasting(
     logger,
     'memory-full',
-    'memory is full: the leader refuses puts',
-    'memory has space again',
+    'memory is full: the leader rejects puts',
+    'memory is no longer full',
   );
   let checked_ms = -Infinity;
   return (now_ms) => {

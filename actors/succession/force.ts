@@ -34,7 +34,7 @@ export function clusterToReplace({ ports, settings, state: { cluster }, applied 
     throw refusal('this data directory is in no cluster: give the --data-dir of a surviving member, or use --join');
   }
   if (ports.identity.lineage.predecessors.some((each) => namesCluster(given, each))) {
-    ports.logger.info('--force-new-cluster is ignored: that cluster was replaced already', { cluster: hex16(cluster) });
+    ports.logger.info('ignoring --force-new-cluster: that cluster was already replaced', { cluster: hex16(cluster) });
     return null;
   }
   if (!namesCluster(given, cluster)) {
@@ -74,7 +74,7 @@ export async function forceNewCluster(input: ForceInput, old: ClusterId, signal:
   const successor = { cluster, mark, lineage, directory, revision_jump: REVISION_JUMP };
   const founded = await foundSuccessor(ports, state, successor, signal);
   const { revision, keys } = ports.kv.status;
-  logger.warn('a new cluster was forced: start the other nodes with --join on empty directories', {
+  logger.warn('new cluster forced: start the other nodes with --join on empty directories', {
     ...fields,
     revision,
     keys,

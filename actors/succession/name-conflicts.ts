@@ -93,7 +93,7 @@ export function guardName(
       if (contested_ticks > 0) contested_ticks--;
       if (contestEnds) {
         clientApi.requireClusterId(false);
-        logger.info('the other cluster of this name no longer serves: all requests are accepted again');
+        logger.info('the other cluster with this name is gone; accepting all requests again');
       }
       const hasGainedLeader = !own.has_leader && unsettled_ticks === 1;
       // Every conflict that ends a member involves a lone cluster or a successor, so others look only during a contest.
@@ -111,7 +111,7 @@ export function guardName(
       if (contested_ticks === 0) {
         // [safety] Otherwise both clusters would apply such a request, and either might answer it.
         clientApi.requireClusterId(true);
-        logger.error('two clusters serve under this name: new clients are refused until one is stopped', fields);
+        logger.error('two clusters use this name: new clients are rejected until one is stopped', fields);
       }
       contested_ticks = SETTLED_AFTER_TIMEOUTS * election_ticks;
     },

@@ -46,6 +46,6 @@ export async function foundOnRestored(
     await step();
   }
   const { revision, keys } = kv.status;
-  logger.info('a new cluster begins with the restored state', { cluster: hex16(cluster), revision, keys });
+  logger.info('cluster created from a restored backup', { cluster: hex16(cluster), revision, keys });
   return FIRST.index;
 }

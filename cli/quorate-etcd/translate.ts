@@ -99,7 +99,7 @@ function keepStoredName({ flags, notes }: Draft, { name, cluster, restored }: St
     .split(',')
     .map((item) => (nameIn(item) === given ? item.replace(/^[^=]*/, name) : item))
     .join();
-  notes.push(['warn', 'the member keeps the name that its data directory has', { given, used: name }]);
+  notes.push(['warn', 'keeping the member name from the data directory', { given, used: name }]);
 }
 
 /** etcd takes any number for these. */

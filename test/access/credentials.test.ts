@@ -137,7 +137,7 @@ describe('users and keys', () => {
     const changed = config.replace(password, secret('another battery')).replace(key.publicKey, newUserKey().publicKey);
     await nats.reload({ config: changed });
     for (const name of cluster.names)
-      await cluster.logged(name, /"NATS refuses".*|"reason":".*Authorization Violation/);
+      await cluster.logged(name, /"nats-refused".*|"reason":".*Authorization Violation/);
     const health = await ctl(['endpoint', 'health', '--members=n1', ...at(deployment), '--command-timeout=2s'], {
       QUORATECTL_NATS_USER: 'node',
       QUORATECTL_NATS_PASSWORD: 'another battery',

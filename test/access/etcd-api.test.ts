@@ -36,7 +36,7 @@ async function put(url: string | undefined): Promise<{ readonly status: number; 
 test('a node with what the document lists for it answers etcd clients, and nothing is refused to it', async () => {
   const { status, body } = await put(urls[0]);
   assert.deepEqual([status, /"revision":"\d+"/.test(body)], [200, true], body);
-  assert.doesNotMatch(cluster.output('n1'), /NATS refuses/);
+  assert.doesNotMatch(cluster.output('n1'), /nats-refused/);
 });
 
 test('a gateway needs what an app has', async () => {

@@ -133,11 +133,11 @@ test('random, damaged, repeated, foreign and unsigned frames and pieces under lo
 
 test('the log reports it, and is not flooded', () => {
   for (const name of cluster.names) {
-    const reported = cluster.output(name).match(/"msg":"peer frame dropped"/g) ?? [];
+    const reported = cluster.output(name).match(/"msg":"peer message dropped"/g) ?? [];
     assert.ok(reported.length > 0, `${name} tells nothing`);
     // Several reasons, each logged at once and then now and then: thousands of frames, tens of lines.
     assert.ok(reported.length < 100, `${name} tells ${reported.length} times`);
-    assert.match(cluster.output(name), /"reason":"signature",.*"msg":"peer frame dropped"/);
+    assert.match(cluster.output(name), /"reason":"signature",.*"msg":"peer message dropped"/);
     assert.match(cluster.output(name), /"reason":"signature","unverified_sender":"n\d"/);
   }
 });

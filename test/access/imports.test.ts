@@ -71,5 +71,5 @@ test('a plain client finds the members, gets the event feed, and is told the sub
   assert.equal(await fed, null);
   const { headers } = await request('quorate.watch.create', '{"key":"fed"}');
   assert.match(headers?.get('Quorate-Session') ?? '', /^member\.n1\.watch\.\w+$/);
-  assert.doesNotMatch(cluster.output('n1'), /NATS refuses/);
+  assert.doesNotMatch(cluster.output('n1'), /nats-refused/);
 });

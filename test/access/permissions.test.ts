@@ -140,7 +140,7 @@ test('a client receives the event feed', async () => {
 });
 
 test('nothing that a node or client does in good order is refused', () => {
-  for (const name of cluster.names) assert.doesNotMatch(cluster.output(name), /NATS refuses/);
+  for (const name of cluster.names) assert.doesNotMatch(cluster.output(name), /nats-refused/);
 });
 
 test('a client cannot publish as a member, serve the client API, or receive what is not for it', async () => {
@@ -204,7 +204,7 @@ for (const [permission, instead, pattern] of losses) {
       await cluster.kill('n3', 'SIGTERM');
       cluster.launch('n3');
     }
-    const refusal = new RegExp(`"reason":"[^\\n]*${pattern.source}[^\\n]*"msg":"NATS refuses"`);
+    const refusal = new RegExp(`"reason":"[^\\n]*${pattern.source}[^\\n]*"msg":"NATS refused an operation"`);
     const seen = cluster
       .untilOutput(() => cluster.names.some((name) => refusal.test(cluster.output(name))))
       .then(() => true);

@@ -12,5 +12,5 @@ test('of two processes of one name the members say that only the later one is he
   const logDropped = logDroppedFrames({ logger, clock: manualClock() }, 'n1');
   for (let frame = 0; frame < 100; frame++) logDropped('epoch', 'n3');
   assert.equal(logged.length, 1);
-  assert.match(logged[0] ?? '', /^peer frame dropped .*another process was started as n3 after its sender/);
+  assert.match(logged[0] ?? '', /^peer message dropped .*a newer process runs as n3/);
 });

@@ -69,7 +69,7 @@ test('a healthy member reports its members and settings, and no trouble', async 
     assert.ok(settings.every(({ flag }) => flag in serveOptions));
     assert.equal(settings.find(({ flag }) => flag === 'auto-compaction-retention')?.value, '7 revisions');
   }
-  assert.deepEqual(logged(/silent|slow|quota|NATS/), []);
+  assert.deepEqual(logged(/silent|lost contact|slow|quota|NATS/), []);
 });
 
 test('the leader reports a dead follower as silent and behind, and logs that once, and its return once', async (t) => {
@@ -85,8 +85,8 @@ test('the leader reports a dead follower as silent and behind, and logs that onc
   assert.deepEqual([back.silent_ms <= 200, back.behind_ms, back.behind_entries, back.restarts], [true, 0, 0, 1]);
   const fields = `{"member":"${follower.name}"`;
   assert.deepEqual(
-    logged(/silent member|is silent/).map((line) => line.split(',')[0]),
-    [`${leader.name} a member is silent ${fields}`, `${leader.name} a silent member is heard again ${fields}`],
+    logged(/reachable again|member-silent/).map((line) => line.split(',')[0]),
+    [`${leader.name} lost contact with a member ${fields}`, `${leader.name} member is reachable again ${fields}`],
   );
   await cluster.advance(600_000);
   assert.equal((await peer(leader.name, follower.name)).restarts, 0);
@@ -98,7 +98,7 @@ test('a member reports without a quorum, and knows that it lost it', async (t) =
   await cluster.advance(8_000);
   assert.deepEqual(await departures(leader.name), [`${leader.name}: lost its quorum`]);
   assert.equal((await report(leader.name)).members.filter(({ silent_ms }) => silent_ms > 7_000).length, 2);
-  assert.equal(logged(/a member is silent/).length, 2);
+  assert.equal(logged(/lost contact with a member/).length, 2);
 });
 
 test('a paused leader blames its event loop and no member; its followers saw it fall silent', async (t) => {
@@ -110,7 +110,7 @@ test('a paused leader blames its event loop and no member; its followers saw it 
   await cluster.advance(2_000);
   assert.deepEqual(await departures(leader.name), [`${leader.name}: event loop late`]);
   assert.deepEqual(await departures(successor), [`${leader.name}: fell silent`]);
-  assert.deepEqual(logged(new RegExp(`^${leader.name} a member is silent`)), []);
+  assert.deepEqual(logged(new RegExp(`^${leader.name} lost contact with a member`)), []);
 });
 
 test('a leader whose disk stands still says so', async (t) => {
@@ -170,7 +170,7 @@ test('a full quota is logged once and its end once, and the report says what fil
   assert.equal((await report(leader.name)).compact_revision, revision);
   assert.deepEqual(
     logged(new RegExp(`^${leader.name} the quota`)).map((line) => line.slice(3).split(' {')[0]),
-    ['the quota is full: puts are refused', 'the quota has space again'],
+    ['the quota is full: puts are rejected', 'the quota is no longer full'],
   );
 });
 

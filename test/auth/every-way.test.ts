@@ -497,7 +497,7 @@ test('no password, hash or token is in a log, an error, a statistic or an inspec
   subscription.unsubscribe();
   for (const port of ports) seen.push(await (await fetch(`http://127.0.0.1:${port}/metrics`)).text());
   const all = [...seen, ...gateway.said, ...cluster.names.map((member) => cluster.output(member))].join('\n');
-  for (const wanted of [/auth\.useradd/, /last_error/, /rights have changed/, /a request is refused/])
+  for (const wanted of [/auth\.useradd/, /last_error/, /auth configuration changed/, /request denied/])
     assert.match(all, wanted);
   assert.doesNotMatch(
     all,

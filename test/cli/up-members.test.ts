@@ -41,7 +41,7 @@ async function assertCluster(client: Client, voters: readonly string[]): Promise
 test('a growth from one node to three is interrupted, and ends at a start without --nodes', async () => {
   await withUp(['--nodes', '1'], (_, client) => client.kv.put('kept', 'yes'));
   const growing = startUp('--data-dir', directory, '--nats-port', port, '--nodes', '3', '--log-format', 'json');
-  await growing.line(/the membership changed/).finally(() => endChild(growing.child, 30_000));
+  await growing.line(/membership changed/).finally(() => endChild(growing.child, 30_000));
   await withUp([], (_, client) => assertCluster(client, ['n1', 'n2', 'n3']));
 });
 

@@ -58,9 +58,9 @@ test('each node serves the etcd API at the given URL, in order', async () => {
 
 test('where --log-format was given, what the nodes say is on the terminal too', async () => {
   for (const name of ['n1', 'n2', 'n3']) {
-    await up.line(new RegExp(`^err ${name} . {"level":"info".*"msg":"the cluster is born"`));
+    await up.line(new RegExp(`^err ${name} . {"level":"info".*"msg":"cluster created"`));
     await up.line(new RegExp(`^err ${name} . ready: node ${name}, cluster quorate`));
-    assert.match(readFileSync(join(data, 'logs', `${name}.log`), 'utf8'), /"msg":"the cluster is born"/);
+    assert.match(readFileSync(join(data, 'logs', `${name}.log`), 'utf8'), /"msg":"cluster created"/);
   }
 });
 

@@ -44,9 +44,12 @@ test('one member with a log keeps a second cluster from being bootstrapped', () 
 test('lists that differ, and two identities of one name, are reported and not guessed', () => {
   const known = gathering(member('n1', 1n), names, 1);
   const other = receive(known, [member('n2', 2n), empty(1, ['n1', 'n2'])]);
-  assert.match(other.type === 'conflict' ? other.reason : '', /n2 lists the members n1,n2, this node lists n1,n2,n3/);
+  assert.match(
+    other.type === 'conflict' ? other.reason : '',
+    /n2 lists the members n1,n2, but this node lists n1,n2,n3/,
+  );
   const twice = receive(known, [member('n2', 2n), empty(1)], [member('n2', 9n), empty(1)]);
-  assert.match(twice.type === 'conflict' ? twice.reason : '', /two data directories answer to the name n2/);
+  assert.match(twice.type === 'conflict' ? twice.reason : '', /different data directories are named n2/);
 });
 
 test('a member takes the first entry only when it stands in it with its identity', () => {

@@ -47,10 +47,10 @@ test('a refusal is reported while it repeats; silence without one is an outage',
   reportFailedDial(new LinkError('disconnected', 'maximum connections exceeded'), nats.refused);
   time.now_ms += 5_000;
   nats.tick();
-  assert.deepEqual([lines, nats.refusals()], [['NATS refuses'], ['maximum connections exceeded']]);
+  assert.deepEqual([lines, nats.refusals()], [['NATS refused an operation'], ['maximum connections exceeded']]);
   time.now_ms += 5_000;
   nats.tick();
-  assert.deepEqual([lines, nats.refusals()], [['NATS refuses', 'NATS is unreachable'], []]);
+  assert.deepEqual([lines, nats.refusals()], [['NATS refused an operation', 'NATS is unreachable'], []]);
 });
 
 test('a leader that misses its quorum, and then NATS, has lost NATS', () => {

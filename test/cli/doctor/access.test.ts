@@ -113,7 +113,7 @@ test('a node that waits for the other first members is told from no cluster at a
   rmSync(cluster.dataDirectory('n1'), { recursive: true });
   cluster.launch('n1');
   await root.finds('not-formed', /--initial-members/);
-  await atN1().finds('not-formed', /^n1 is running.*waiting for all first members.*n2/);
+  await atN1().finds('not-formed', /^n1 is running.*waiting for all initial members.*n2/);
 });
 
 test('the data directory tells why its node does not run, and keeps no secret', async () => {

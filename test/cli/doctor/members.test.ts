@@ -88,7 +88,7 @@ test('a member that was started on an empty directory is replaced by the printed
   const atN3 = doctorOf(cluster, '--data-dir', cluster.dataDirectory('n3'));
   const emptied = await finds('emptied-member', /may not join/);
   await atN3.finds('emptied-member', remedy);
-  assert.doesNotMatch(JSON.stringify((await atN3.diagnosis()).findings), /start all (first|initial)|n3 is stopped/i);
+  assert.doesNotMatch(JSON.stringify((await atN3.diagnosis()).findings), /start all initial|n3 is stopped/i);
   await follow(emptied);
   await until((found) => kindsOf(found).length === 0 && /3 members|is up, but/.test(found.verdict), 'the new n3');
   while ((await client.cluster.memberList()).members.some(({ isLearner }) => isLearner)) await pause(100);

@@ -34,7 +34,7 @@ test('history that grows and then fills the quota is dropped by the printed comm
   for (let count = 0; count < 40; count++) await client.kv.put('one', value);
   await finds('no-compaction', /quoratectl compaction 41/);
   await fill(() => 'one');
-  await until(({ logged }) => /a write is refused: the quota/.test(String(logged)), 'the line of the log');
+  await until(({ logged }) => /write rejected: database quota/.test(String(logged)), 'the line of the log');
   await follow(await finds('quota', /puts are rejected.*About (9\d|100) % of it is history/));
   await clears('quota', 'no-compaction');
   await client.kv.put('one', value);

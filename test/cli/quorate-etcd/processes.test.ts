@@ -219,7 +219,7 @@ test('kubeadm, with TLS also on a socket and for metrics, a free port, and a log
   await hasKey({ ...at(Number(new URL(url).port)), ...certified });
   await call({ ...at(place.metrics), ...certified }, '/readyz');
   for (const to of [at(place.metrics), socket]) await assert.rejects(call({ ...to, ...anonymous }, '/readyz'));
-  assert.match(read('etcd.log'), /--feature-gates.*this member leads.*ready to serve client requests/s);
+  assert.match(read('etcd.log'), /--feature-gates.*elected leader.*ready to serve client requests/s);
   assert.match(read('etcd.log'), /^{"level":"info","time":.*"ts":"[\d-]+T[\d:.]+Z","caller":"(?!logger)[\w.-]+:\d+"/m);
   await node.stop();
 });

@@ -110,7 +110,9 @@ test('B-86: health is open, the status needs a user, and administration needs ro
     snapshot.close();
   });
   const { cluster } = served;
-  await cluster.untilOutput(() => cluster.names.some((name) => /kv\.compact.*app.*refused/.test(cluster.output(name))));
+  await cluster.untilOutput(() =>
+    cluster.names.some((name) => /kv\.compact.*app.*request denied/.test(cluster.output(name))),
+  );
 });
 
 test('every page of a range stream is read as its caller', async () => {

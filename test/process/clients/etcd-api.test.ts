@@ -225,7 +225,7 @@ describe('a node', () => {
     assert.equal((await cluster.ended('second')).code, 2);
     const reported = /--listen-client-urls: http:\S+ cannot be listened on: its port is in use: give another one/;
     assert.match(cluster.output('second'), reported);
-    assert.doesNotMatch(cluster.output('second'), /the cluster is born/);
+    assert.doesNotMatch(cluster.output('second'), /cluster created/);
   });
 
   test('closes its etcd API and ends with 0, also while somebody watches through it', async () => {

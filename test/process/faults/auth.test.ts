@@ -84,7 +84,7 @@ test('rights and logins hold through a change of leader, a restart, a repair, an
     if (file.includes('MANIFEST-')) writeFileSync(join(store, file), 'damaged');
   }
   await cluster.start('n1');
-  assert.match(cluster.output('n1'), /repaired whole/);
+  assert.match(cluster.output('n1'), /database repaired/);
   await assertGuarded(app, ['n1']);
   for (let count = 0; count < 60; count++) await app.kv.put('app/key', 'value');
   older.delete('n4');

@@ -32,7 +32,7 @@ test('a stalled log write turns health red, the leader steps down, and no call f
   await load.more(80);
   const stalled = await leaderOf(client, cluster.names);
   const others = cluster.names.filter((name) => name !== stalled);
-  const leads = /this member leads/g;
+  const leads = /elected leader/g;
   const before = others.map((name) => cluster.output(name).match(leads)?.length ?? 0);
   order(stalled, 'stall');
   await cluster.untilOutput(() =>

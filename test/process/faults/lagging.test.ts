@@ -31,7 +31,7 @@ test('a member that was away while the log was trimmed installs a snapshot, and 
 
 test('killed while it fetches one, it fetches the next', async () => {
   /** With the leader comes its offer. */
-  const leadersFound = () => cluster.output('n3').match(/a leader is heard/g)?.length ?? 0;
+  const leadersFound = () => cluster.output('n3').match(/following a leader/g)?.length ?? 0;
   const received = () => cluster.output('n3').match(/snapshot received/g)?.length ?? 0;
   const known = received();
   await cluster.kill('n3');
@@ -66,7 +66,7 @@ test('kill -9 of the leader that a member fetches a snapshot from: the two that 
   await cluster.untilOutput(() => output().length > before);
   await cluster.kill(source);
   // It gives up since another campaigns and wants its vote, not since the dead one stays silent.
-  await cluster.untilOutput(() => /snapshot not installed/.test(output()[before] ?? ''));
+  await cluster.untilOutput(() => /failed to install a snapshot/.test(output()[before] ?? ''));
   assert.match(output()[before] ?? '', /the leader that offered it leads no more/);
   await client.kv.put('elected', 'x', { timeoutMs: 120_000 });
   await cluster.start(source);

@@ -43,7 +43,7 @@ test('a member with damaged data files fetches its state anew, and serves nothin
   flipBits('n3', 50_000, cluster);
   await cluster.start('n3');
   await assertWholeAt(client, 'n3');
-  assert.match(cluster.output('n3'), /the state is damaged and is built anew/);
+  assert.match(cluster.output('n3'), /the database is corrupt; rebuilding it/);
 });
 
 test('one whole member heals the others, also where they alone had the last writes', async (t) => {
@@ -71,7 +71,7 @@ test('one whole member heals the others, also where they alone had the last writ
     }
     assert.equal(hashes.size, 1, 'their states are equal');
     damaged.forEach((name, at) => {
-      assert.match(three.output(name).slice(before[at]), /"another member".*built anew/, `${name} was damaged`);
+      assert.match(three.output(name).slice(before[at]), /"another member".*rebuilding it/, `${name} was damaged`);
     });
   };
   await write(125);
@@ -120,7 +120,7 @@ test('a member alone repairs the list of its files, and keeps what it cannot rep
   flip(/^MANIFEST-/);
   await alone.start('n1');
   await assertWhole();
-  assert.match(alone.output('n1'), /the state did not open and was repaired whole/);
+  assert.match(alone.output('n1'), /database repaired after it failed to open/);
 
   await alone.kill('n1', 'SIGTERM');
   flip(/\.sst$/);

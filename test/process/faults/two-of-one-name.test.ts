@@ -37,7 +37,7 @@ test('two processes on copies of one data directory: one is accepted, the other 
   assert.deepEqual(load.failures, []);
   await assertKept(client, load);
   const reported = ['n1', 'n2'].map((name) => cluster.output(name)).join('');
-  assert.ok((reported.match(/peer frame dropped/g)?.length ?? 0) < 10, 'told, and not with every frame');
+  assert.ok((reported.match(/peer message dropped/g)?.length ?? 0) < 10, 'told, and not with every frame');
   await cluster.kill(other);
   await assertSameState(client, ['n1', 'n2']);
 

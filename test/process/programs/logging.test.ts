@@ -28,7 +28,7 @@ const rolesOf = (name: string): readonly RoleLine[] =>
   cluster
     .output(name)
     .split('\n')
-    .filter((line) => line.includes('"msg":"role"'))
+    .filter((line) => line.includes('"msg":"role changed"'))
     .map((line) => JSON.parse(line) as RoleLine);
 const leads = (name: string) => rolesOf(name).at(-1)?.to === 'leader';
 

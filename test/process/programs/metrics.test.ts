@@ -173,7 +173,7 @@ test('without its NATS server no node is ready, and each says why; with it they 
   for (const name of names) while ((await of(name, '/readyz')).status !== 200) await pause(50);
   for (const name of names) {
     await cluster.logged(name, /NATS is reachable again/);
-    assert.deepEqual(cluster.output(name).match(/NATS (is unreachable|refuses)/g), ['NATS is unreachable']);
+    assert.deepEqual(cluster.output(name).match(/NATS (is unreachable|refused)/g), ['NATS is unreachable']);
   }
 });
 
@@ -185,7 +185,7 @@ test('a node that waits for its cluster lives, and is not ready', async () => {
     'data-dir': join(cluster.directory, 'waiting'),
     'listen-metrics-urls': url,
   });
-  await cluster.logged('waiting', /waiting for all first members/);
+  await cluster.logged('waiting', /waiting-for-members/);
   assert.deepEqual(await get(url, '/livez?verbose'), { status: 200, body: '[+]serializable_read ok\nok\n' });
   const ready = await get(url, '/readyz');
   assert.equal(ready.status, 503);
@@ -207,7 +207,7 @@ test('without a quorum what is left lives, and is not ready', async () => {
   );
   const [leader = ''] = reported.find(([, leads]) => leads === 1) ?? [];
   const [follower = '', survivor = ''] = names.filter((name) => name !== leader);
-  const lost = () => cluster.output(survivor).match(/no leader is heard/g)?.length ?? 0;
+  const lost = () => cluster.output(survivor).match(/leader-lost/g)?.length ?? 0;
   const before = lost();
   await Promise.all([cluster.kill(String(leader)), cluster.kill(follower)]);
   await cluster.untilOutput(() => lost() > before);

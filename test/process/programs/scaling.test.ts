@@ -51,7 +51,7 @@ test('compose.yaml scales up and down, and takes in a node that lost its disk', 
   await Promise.all(founders.map(wipe));
   for (const name of founders) cluster.launch(name, `empty ${name}`);
   for (const name of founders) {
-    await cluster.logged(`empty ${name}`, /no leader of cluster \w+ answers|the cluster is born/);
-    assert.doesNotMatch(cluster.output(`empty ${name}`), /the cluster is born/);
+    await cluster.logged(`empty ${name}`, /no response from a leader|cluster created/);
+    assert.doesNotMatch(cluster.output(`empty ${name}`), /cluster created/);
   }
 });

@@ -10,7 +10,9 @@ const keyOf = (node: OwnNode): string => readFileSync(node.files.peerKey, 'utf8'
 test('the first members agree on a key, and a wiped founder draws no second one', async (t) => {
   const nodes = new OwnNodes(t);
   const [n1, n2, n3] = await nodes.three(drawing);
-  await Promise.all([n1, n2].map((node) => node.launch().logged(/waiting for the peer key.*start all first members/)));
+  await Promise.all(
+    [n1, n2].map((node) => node.launch().logged(/waiting for the peer key.*start all initial members/)),
+  );
   assert.ok(!existsSync(n1.files.peerKey), 'n3 has not said yet that it has none');
   await Promise.all([n1.ready(), n2.ready(), n3.launch().ready()]);
   const key = keyOf(n1);

@@ -72,6 +72,6 @@ test('three hosts', async (t) => {
     await far.logged(/snapshot received/);
     await assertSameState(client, names);
     assert.equal((await client.kv.get('x')).header.raftTerm, before.raftTerm);
-    assert.doesNotMatch(far.output.slice(far.output.indexOf('a leader is heard')), /candidate/i);
+    assert.doesNotMatch(far.output.slice(far.output.indexOf('following a leader')), /candidate/i);
   });
 });

@@ -100,7 +100,7 @@ async function reinstall(): Promise<void> {
   prod.objects.api.objects.clear();
   prod.objects.api.replicas = 3;
   prod.start([0], `--restore-file=${backup}`);
-  await prod.logged([0], /waiting for all first members/);
+  await prod.logged([0], /waiting-for-members/);
   prod.start([1, 2], `--restore-file=${backup}`);
   await prod.ready(ALL);
   assert.equal(await prod.get(0), 'after the backup');
