@@ -58,7 +58,7 @@ test('a slow disk is found, and endpoint health warns of it beside its usual lin
   await finds('slow-disk', /^The disk of n2 is slow: an fsync takes \d+ ms/).finally(() => clearInterval(writing));
   const { stdout, stderr, code } = await ctl('endpoint', 'health', '--members', 'n2');
   assert.match(stdout, /^n2 is healthy: successfully committed proposal: took = \S+\n$/);
-  assert.match(stderr, /^Warning: the disk of n2 is slow: a sync takes \S+; quoratectl doctor/);
+  assert.match(stderr, /^Warning: the disk of n2 is slow: a sync takes \S+; run quoratectl doctor/);
   assert.equal(code, 0);
   cluster.send('n2', 'resume');
 });
