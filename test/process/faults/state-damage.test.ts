@@ -37,6 +37,8 @@ test('a member with damaged data files fetches its state anew, and serves nothin
   for (let starts = 0; starts < 2; starts++) {
     // Else it may just be fetching what it was too slow for.
     await assertWholeAt(client, 'n3');
+    // A hash makes the member flush.
+    await client.maintenance.hashKv('n3');
     await cluster.kill('n3', 'SIGTERM');
     if (starts === 0) await cluster.start('n3');
   }
