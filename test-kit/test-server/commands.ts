@@ -21,7 +21,7 @@ const span: Kind<number> = {
     return span_ms !== undefined && span_ms <= YEAR_MS ? span_ms : undefined;
   },
 };
-const target = textSuchAs('the name of a member or an endpoint, or leader, or follower');
+const target = textSuchAs('name', 'the name of a member or an endpoint, or leader, or follower');
 const word = token(64);
 const name: Kind<string> = {
   takes: `${word.takes}, other than a member's name and ${RESERVED_NAMES.join(', ')}`,

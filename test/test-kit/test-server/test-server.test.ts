@@ -200,7 +200,7 @@ scenario('bad requests are refused with the reason, and change nothing', async (
     ['advance?by=1s&constructor=1', /400 "constructor" is no parameter of this request; it takes: by, until/],
     ['advance', /400 the body is not valid JSON/, '{"by":'],
     ['advance?by=1s', /413 /, ' '.repeat(70_000)],
-    ['kill', /400 target is missing/],
+    ['kill', /400 target is missing: give the name of a member/],
     ['kill?target=default', /400 target is "default"; it must be n1, n2, n3/],
     ['heal?target=', /400 target is ""/],
     ['slow-disk?target=n1', /400 sync is missing/],
