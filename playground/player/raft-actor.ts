@@ -51,11 +51,11 @@ export interface RoleChange {
 export function onRoleChange(actor: Actor<RaftMachine>, listener: (change: RoleChange) => void): void {
   actor.system.inspect((inspected) => {
     if (inspected.type !== '@xstate.microstep') return;
-    for (const { source, target, guard, eventType } of inspected._transitions) {
+    for (const { source, target, guard } of inspected._transitions) {
       const from = source.path[0];
       const to = target?.[0]?.path[0];
       if (from === undefined || to === undefined || from === to) continue;
-      const cause = guardName(guard) || eventType;
+      const cause = guardName(guard) || inspected.event.type;
       const [label = cause] = Object.entries(raftCauses).find(([, names]) => names.includes(cause)) ?? [];
       listener({ from, to, label });
     }
