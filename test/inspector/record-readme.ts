@@ -1,4 +1,7 @@
-/** Records docs/inspector.gif, the README's picture of a failover. It needs a build, Chromium and ffmpeg. */
+/**
+ * Records docs/inspector.gif, the README's picture of a failover. It needs a build, Chromium and ffmpeg. Run it on an
+ * idle machine, because the picture says how long the election took.
+ */
 import { execFileSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -18,8 +21,10 @@ async function playFailover(page: Page, shoot: (seconds: number) => Promise<void
   await page.locator('.card [data-state="raft.follower.following"][data-active="true"]').nth(1).waitFor();
   await page.locator('.way.lit').first().waitFor({ state: 'detached' });
   await shoot(2.5);
-  await page.locator('.card[data-role="leader"] [data-drill="kill"]').click();
-  await shoot(1.5);
+  const kill = page.locator('.card[data-role="leader"] [data-drill="kill"]');
+  await kill.focus();
+  await shoot(1);
+  await kill.click();
   await page.locator('dialog[open] button.danger').click();
   await page.locator('.card[data-role="leader"] .way.lit').first().waitFor({ state: 'attached' });
   await page.locator('.card[data-role="leader"] [data-state="raft.leader.serving"][data-active="true"]').waitFor();
@@ -29,17 +34,11 @@ async function playFailover(page: Page, shoot: (seconds: number) => Promise<void
   await shoot(3.5);
 }
 
-/** The part of the page from the verdict to the foot of the charts. */
-async function frameOf(page: Page) {
+/** The election's line and the cards down to the foot of their charts. The verdict above them changes its height. */
+async function clipOf(page: Page) {
   const verdict = await page.locator('.verdict').boundingBox();
-  const chart = await page.locator('.card[data-role="follower"] .picture').first().boundingBox();
-  if (verdict === null || chart === null) throw new Error('the page shows no verdict or no chart');
-  return {
-    x: 0,
-    y: Math.ceil(verdict.y),
-    width: viewport.width,
-    height: Math.ceil(chart.y + chart.height - verdict.y),
-  };
+  if (verdict === null) throw new Error('the page shows no verdict');
+  return { x: 0, y: Math.ceil(verdict.y + verdict.height), width: viewport.width, height: 502 };
 }
 
 function encode(directory: string, seconds: readonly number[]): void {
@@ -65,9 +64,8 @@ try {
   });
   await page.goto(inspecting.link);
   const scenes: number[] = [];
-  let clip: Awaited<ReturnType<typeof frameOf>> | undefined;
   await playFailover(page, async (seconds) => {
-    clip ??= await frameOf(page);
+    const clip = await clipOf(page);
     await page.screenshot({ path: join(cluster.directory, `${scenes.length}.png`), clip, animations: 'disabled' });
     scenes.push(seconds);
   });
