@@ -42,7 +42,7 @@ export async function runDrill(
       return 'exiting immediately';
     case 'start':
       await faults.start(member);
-      return 'quorate up starts it again';
+      return 'quorate up is restarting the member';
     case 'transfer':
       contextAs('leader', system, drill);
       post(system, 'raft', { type: 'transferLeadership', target: null });

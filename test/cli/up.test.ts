@@ -186,7 +186,7 @@ test('the drill start runs a node of its own again once it has ended, and nothin
     await drill('n2.drill.kill', {});
     await drilled.line(/n2 exited: /, times);
     assert.match(await drill('n1.drill.start', { member: 'n2', flags: '--name=n3' }), /"error".*flags/);
-    assert.match(await drill('n1.drill.start', { member: 'n2' }), /starts it again/);
+    assert.match(await drill('n1.drill.start', { member: 'n2' }), /is restarting the member/);
     assert.match(await drill('n1.drill.start', { member: 'n2' }), /n2 still runs/);
     while (!(await drill('n2.maintenance.status', {}).catch(() => '')).includes('"header"')) await pause(50);
   }
