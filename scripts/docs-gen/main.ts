@@ -7,7 +7,7 @@ import { withExcerpts } from './excerpts.js';
 import { flagTable } from './flag-table.js';
 import { clientLimits, nodeLimits } from './limits-table.js';
 import { metricTable } from './metrics-table.js';
-import { drawRaft } from './raft-chart.js';
+import { drawRaft, raftTransitions } from './raft-chart.js';
 
 interface Drawing {
   /** Without a mark, the drawing is the whole file. */
@@ -18,6 +18,7 @@ interface Drawing {
 
 const drawings: readonly Drawing[] = [
   { mark: 'raft chart', documents: ['docs/architecture.md'], draw: drawRaft },
+  { mark: 'raft transitions', documents: ['docs/reference/raft.md'], draw: raftTransitions },
   { mark: 'machines', documents: ['docs/reference/diagrams.md'], draw: drawCharts },
   { mark: 'flags', documents: ['docs/reference/flags.md'], draw: flagTable },
   { mark: 'metrics', documents: ['docs/reference/metrics.md'], draw: metricTable },

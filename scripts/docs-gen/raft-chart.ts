@@ -1,13 +1,13 @@
-/** The Raft chart for docs/architecture.md: the roles, then the inside of each role, then a table of transitions. */
+/** The Raft chart for the manual: diagrams of the roles and of the inside of each, and a table of all transitions. */
 import { raftCauses } from '../../machines/chart-labels.js';
 import { raftChart } from '../../machines/raft/raft.machine.js';
 import { type Arrow, arrowsIn, type Chart, compoundsIn, drawLevels } from './mermaid.js';
 
-export function drawRaft(root: Chart = raftChart.root): string {
-  const diagrams = drawLevels(root, (role) => `### Inside the ${role.key}`, usualCause);
-  const table = ['| arrow | causes |', '|---|---|', ...[root, ...compoundsIn(root)].flatMap(rowsOf)];
-  return [...diagrams, '### All transitions', table.join('\n')].join('\n\n');
-}
+export const drawRaft = (root: Chart = raftChart.root): string =>
+  drawLevels(root, (role) => `### Inside the ${role.key}`, usualCause).join('\n\n');
+
+export const raftTransitions = (root: Chart = raftChart.root): string =>
+  ['| arrow | causes |', '|---|---|', ...[root, ...compoundsIn(root)].flatMap(rowsOf)].join('\n');
 
 /** On two lines, because wide labels would cover each other. */
 function usualCause(arrow: Arrow): string {

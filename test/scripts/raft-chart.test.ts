@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createMachine } from 'xstate';
-import { drawRaft } from '../../scripts/docs-gen/raft-chart.js';
+import { drawRaft, raftTransitions } from '../../scripts/docs-gen/raft-chart.js';
 import { blocks } from '../examples/blocks.js';
 
 test('the roles come first, then the inside of each, and no diagram is nested or has long labels', () => {
@@ -17,7 +17,7 @@ test('the roles come first, then the inside of each, and no diagram is nested or
 });
 
 test('the table has every cause of an arrow, also those of inner states', () => {
-  const rows = drawRaft().split('\n');
+  const rows = raftTransitions().split('\n');
   const row = (start: string): string => rows.find((each) => each.startsWith(start)) ?? '';
   for (const guard of ['newerTerm', 'quorumLost', 'isStalled', 'intactVoterCaughtUp']) {
     assert.match(row('| leader → follower |'), new RegExp(guard));
