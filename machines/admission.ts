@@ -16,7 +16,7 @@ export interface AdmissionState {
   readonly draining: boolean;
   /** The members' states differ and the right one is unknown, so writes are refused (B-80). */
   readonly corrupt: boolean;
-  readonly requests_waiting: number;
+  readonly requestsWaiting: number;
   readonly unapplied_entries: number;
   readonly unapplied_bytes: number;
   readonly db_size_in_use: number;
@@ -34,7 +34,7 @@ export function refusal(
   route: Route,
   servedTerm: Term | null,
 ): QuorateError | null {
-  if (state.requests_waiting >= limits.requests_waiting_max) return errorOf('RequestTooManyRequests');
+  if (state.requestsWaiting >= limits.requests_waiting_max) return errorOf('RequestTooManyRequests');
   // Clients that knew a replaced member by this name retry this error at another member.
   if (state.joining && op !== 'maintenance.status') return errorOf('CatchingUp');
   if (route === 'local') return state.role === 'learner' && op === 'kv.txn' ? notForLearner() : null;

@@ -42,7 +42,7 @@ export function noteProgress(state: MembersState, id: MemberId, progress: CatchU
   const isOwn = id === self.member.id;
   if (member === undefined && !isOwn) return;
   state.catchUp = new Map(state.catchUp).set(id, progress);
-  post(state.system, 'requests', { type: 'stateUpdated', update: { catch_up: state.catchUp } });
+  post(state.system, 'requests', { type: 'stateUpdated', update: { catchUp: state.catchUp } });
   const isJoining = member === undefined || member.auto_promote === true;
   const isBehind = progress.phase !== 'silent' && progress.match_index < progress.commit_index;
   if (!isJoining || !isBehind || (!isOwn && state.serving === null)) return;

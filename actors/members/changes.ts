@@ -113,7 +113,7 @@ export function succeed(state: MembersState, callers: readonly Caller[], now: Co
   const { kv } = state.ports;
   const { currentTerm, commitIndex } = hardState;
   const header = headerOf(state.cluster, state.self.member.id, kv.status.revision, currentTerm, commitIndex, kv);
-  const gossip = { reports: state.reports, catch_up: state.catchUp };
+  const gossip = { reports: state.reports, catchUp: state.catchUp };
   const members = listMembers(state.settings.cluster_name, now, gossip);
   const member = members.find(({ id }) => id === subject);
   for (const { pending } of callers) {

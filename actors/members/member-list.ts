@@ -9,7 +9,7 @@ type Listed = ResultBody<'cluster.list'>['members'][number];
 
 interface Gossip {
   readonly reports: readonly ClientAddresses[];
-  readonly catch_up: ReadonlyMap<MemberId, CatchUp>;
+  readonly catchUp: ReadonlyMap<MemberId, CatchUp>;
 }
 
 export const listMembers = (cluster_name: string, configuration: Configuration, gossip: Gossip): readonly Listed[] =>
@@ -26,7 +26,7 @@ export const listMembers = (cluster_name: string, configuration: Configuration, 
       state,
       announced_name: member.unstarted ? member.name : '',
       replaces: findMember(configuration, member.replaces)?.id ?? memberId(0n),
-      progress: isCatchingUp ? (gossip.catch_up.get(member.id) ?? null) : null,
+      progress: isCatchingUp ? (gossip.catchUp.get(member.id) ?? null) : null,
     };
   });
 

@@ -101,7 +101,7 @@ function viewOf(state: MembersState, raft: RaftContext, hasAnswered: (of: Progre
     answered: withSelf(answering),
     caughtUp: withSelf(answering.filter(([, { matchIndex: match }]) => match >= needed)),
     advertised: advertisedUrls(state.reports),
-    format_needed: statusNow(state.system)?.formatNeeded() ?? null,
+    formatNeeded: statusNow(state.system)?.formatNeeded() ?? null,
     capable: membersKnowing(CONFIGURATION_FORMAT, state.reports, state.ports.peers),
   };
 }

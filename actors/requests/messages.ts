@@ -8,7 +8,7 @@ import type { OwnProposal } from '../proposals.js';
 
 /** The parts of the member state that other actors report. */
 type FromOthers =
-  'archive' | 'backup' | 'catch_up' | 'corrupt' | 'inspections' | 'leaderless_ticks' | 'removed' | 'reports';
+  'archive' | 'backup' | 'catchUp' | 'corrupt' | 'inspections' | 'leaderless_ticks' | 'removed' | 'reports';
 
 export type RequestsMessage =
   /** From clients. These count against the rates, unlike the requests that other actors send as `received`. */

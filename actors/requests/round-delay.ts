@@ -30,8 +30,8 @@ export class RoundDelay {
   ) {}
 
   /** Whether to propose now. A round is never smaller than the writes in flight, so rounds grow with the load. */
-  isDue({ gathered, in_flight }: Writes): boolean {
-    if (gathered.length < in_flight.count && gathered[0]?.term === in_flight.term) return false;
+  isDue({ gathered, inFlight }: Writes): boolean {
+    if (gathered.length < inFlight.count && gathered[0]?.term === inFlight.term) return false;
     return !this.waitsForMore(gathered.length);
   }
 

@@ -37,7 +37,7 @@ export interface Writes {
   /** Appended, and not yet applied. */
   readonly appended: TransientMap<Index, PendingWrite>;
   /** The number of proposals without an outcome, in the latest term that had any. */
-  in_flight: { readonly term: Term; count: number };
+  inFlight: { readonly term: Term; count: number };
   readonly counts: Pick<Counts, 'proposals_failed'>;
 }
 
@@ -47,7 +47,7 @@ export const openWrites = (counts: Writes['counts']): Writes => ({
   bytes: 0,
   proposed: new TransientMap(),
   appended: new TransientMap(),
-  in_flight: { term: 0 as Term, count: 0 },
+  inFlight: { term: 0 as Term, count: 0 },
   counts,
 });
 
@@ -106,8 +106,8 @@ export const gatherOnce =
 export function takeWrites(writes: Writes, now_ms: number): ReadonlyMap<Term, readonly Proposal[]> {
   const batches = new Map<Term, Proposal[]>();
   for (const write of writes.gathered) {
-    if (write.term !== writes.in_flight.term) writes.in_flight = { term: write.term, count: 0 };
-    writes.in_flight.count++;
+    if (write.term !== writes.inFlight.term) writes.inFlight = { term: write.term, count: 0 };
+    writes.inFlight.count++;
     if (write.deadline_ms <= now_ms) {
       end(writes, write, timedOut(false));
       continue;
@@ -176,7 +176,7 @@ function expireIn<K>(writes: Writes, pending: TransientMap<K, PendingWrite>, now
 
 function release(writes: Writes, write: PendingWrite): void {
   writes.bytes -= write.data.length;
-  if (write.term === writes.in_flight.term) writes.in_flight.count--;
+  if (write.term === writes.inFlight.term) writes.inFlight.count--;
 }
 
 function end(writes: Writes, write: PendingWrite, error: QuorateError): void {

@@ -26,7 +26,7 @@ export interface MemberState {
   serving: Term | null;
   draining: boolean;
   /** This member has known a leader since it started. */
-  had_leader: boolean;
+  hadLeader: boolean;
   /** Ticks without a leader; negative while a connection is silent. */
   leaderless_ticks: number;
   /** The members' states differ, and no majority of them agrees. */
@@ -34,7 +34,7 @@ export interface MemberState {
   /** What each member last reported of itself: its URLs and its log format. */
   reports: readonly ClientAddresses[];
   /** The learners' progress, as the leader last reported it. */
-  catch_up: ReadonlyMap<MemberId, CatchUp>;
+  catchUp: ReadonlyMap<MemberId, CatchUp>;
   /** The members whose removal is committed. */
   removed: ReadonlySet<MemberId>;
   /** The number of open inspections. */
@@ -57,11 +57,11 @@ export const initialState = (): MemberState => ({
   raftStatus: null,
   serving: null,
   draining: false,
-  had_leader: false,
+  hadLeader: false,
   leaderless_ticks: 0,
   corrupt: false,
   reports: [],
-  catch_up: new Map(),
+  catchUp: new Map(),
   removed: new Set(),
   inspections: 0,
   backup: null,
@@ -78,7 +78,7 @@ export const admissionStateOf = (
     readonly memberState: MemberState;
     readonly writes: { readonly appended: { readonly size: number }; readonly bytes: number };
   },
-  requests_waiting: number,
+  requestsWaiting: number,
 ): AdmissionState => ({
   role: of.memberState.role,
   joining: of.memberState.joining,
@@ -86,7 +86,7 @@ export const admissionStateOf = (
   serving: of.memberState.serving,
   draining: of.memberState.draining,
   corrupt: of.memberState.corrupt,
-  requests_waiting,
+  requestsWaiting,
   unapplied_entries: of.writes.appended.size,
   unapplied_bytes: of.writes.bytes,
   db_size_in_use: quotaUsed(of.ports),
@@ -104,7 +104,7 @@ export function updateLeader(
   memberState.term = raftStatus.term;
   memberState.raftStatus = raftStatus;
   if (raftStatus.leader !== null) {
-    memberState.had_leader = true;
+    memberState.hadLeader = true;
     memberState.leaderless_ticks = 0;
   } else if (before !== null && raftStatus.cause.why === 'leaderGone') {
     // The others may still need their election timeout to notice, so the count begins after it.
@@ -114,7 +114,7 @@ export function updateLeader(
 }
 
 /** As in etcd, this many election timeouts without a leader mean a lost quorum rather than an election. */
-const elections_missed = 3;
+const ELECTIONS_MISSED = 3;
 
 /** Returns true once the member has had no leader for longer than an election takes. */
 export function countLeaderlessTick(
@@ -124,5 +124,5 @@ export function countLeaderlessTick(
   const { raftStatus, role, joining } = memberState;
   if (raftStatus?.leader !== null || role === 'removed' || role === 'learner' || joining) return false;
   memberState.leaderless_ticks++;
-  return memberState.leaderless_ticks >= elections_missed * election_ticks;
+  return memberState.leaderless_ticks >= ELECTIONS_MISSED * election_ticks;
 }

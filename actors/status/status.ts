@@ -36,7 +36,7 @@ export function statusOf(of: {
     db_size_quota: of.settings.quota_bytes,
     db_size_in_use,
     leader: leader ?? 0n,
-    leader_lost: leader === null && of.memberState.had_leader,
+    leader_lost: leader === null && of.memberState.hadLeader,
     raft_index: Math.max(log.last, of.applied),
     raft_term: of.memberState.term,
     raft_applied_index: of.applied,

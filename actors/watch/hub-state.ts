@@ -78,7 +78,7 @@ export interface Hub {
   applied: Omit<AppliedChanges, 'events'>;
   /** The revisions that wait for the next delivery, and the number of their events. */
   readonly gathered: AppliedChanges['events'][number][];
-  gathered_events: number;
+  gatheredEvents: number;
   /** Changes were received since the last delivery, perhaps without events. */
   isDeliveryDue: boolean;
   /** The commit index at startup. Clients may have seen that much from this member, even if it lost its state. */

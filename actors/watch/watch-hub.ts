@@ -73,7 +73,7 @@ function newHub({ ports, settings, self, cluster, raft, services, header }: Watc
     joining: false,
     applied: { index, revision },
     gathered: [],
-    gathered_events: 0,
+    gatheredEvents: 0,
     isDeliveryDue: false,
     committed: raft.hardState.commitIndex,
     draining: false,
@@ -142,21 +142,21 @@ function gather(hub: Hub, { index, revision, events }: AppliedChanges): void {
   if (first !== hub.applied.revision + 1) takeGathered(hub);
   for (const each of events) {
     hub.gathered.push(each);
-    hub.gathered_events += each.events.length;
+    hub.gatheredEvents += each.events.length;
   }
   hub.applied = { index, revision };
   hub.isDeliveryDue = true;
 }
 
 function takeGathered(hub: Hub): Hub['gathered'] {
-  hub.gathered_events = 0;
+  hub.gatheredEvents = 0;
   return hub.gathered.splice(0);
 }
 
 /** A delivery waits for the previous one and for the pause after it, unless a whole slice of events has gathered. */
 function deliverGathered(hub: Hub): void {
   if (!hub.isDeliveryDue) return;
-  const isFull = hub.gathered_events >= limits.watch_slice_events;
+  const isFull = hub.gatheredEvents >= limits.watch_slice_events;
   const mayBegin = isFull || !isWatched(hub) || (hub.backlog.isEmpty && requestDelivery(hub));
   if (!mayBegin) return;
   const changes = { ...hub.applied, events: takeGathered(hub) };

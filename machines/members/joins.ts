@@ -33,12 +33,12 @@ export function planJoin(view: View, node: Member, { format, volunteers, peer_ur
   if (view.removed.includes(node.id) || findMember(configuration, node.id) !== undefined) {
     return refuseWith(`the identity ${hex16(node.id)} was used before: start ${name} on an empty directory`, true);
   }
-  const needed = view.format_needed ?? CONFIGURATION_FORMAT;
+  const needed = view.formatNeeded ?? CONFIGURATION_FORMAT;
   if (format < needed) {
     return refuseWith(`${name} knows log format ${format}, and the cluster needs ${needed}: upgrade it`, true);
   }
   // [safety] An entry that is not applied yet may be the first of a newer format.
-  if (view.format_needed === null && format < LOG_FORMAT) return { type: 'wait', error: errorOf('CatchingUp') };
+  if (view.formatNeeded === null && format < LOG_FORMAT) return { type: 'wait', error: errorOf('CatchingUp') };
   const announced = announcedFor(configuration, name, peer_urls);
   const holder = membersOf(configuration).find(
     (member) => member.name === name && member !== announced && member.id !== announced?.replaces,

@@ -36,7 +36,7 @@ export interface View {
   /** The members that have reported, since their last known start, that they know CONFIGURATION_FORMAT. */
   readonly capable: ReadonlySet<MemberId>;
   /** The log format that a new member must know. Null until this leader has applied its predecessors' entries. */
-  readonly format_needed: number | null;
+  readonly formatNeeded: number | null;
   /** The peer URLs that running members were started with. They count where the configuration has none. */
   readonly advertised?: ReadonlyMap<MemberId, readonly string[]>;
 }

@@ -19,7 +19,7 @@ const all = ids(1, 2, 3, 4, 5);
 const healthy: View = {
   ...of(3),
   ...{ self: id(1), cluster_name: 'c', learners_max: 1, base: index(7), commit: index(9), removed: [] },
-  ...{ answered: all, caughtUp: all, capable: all, format_needed: 2 },
+  ...{ answered: all, caughtUp: all, capable: all, formatNeeded: 2 },
 };
 
 function command(op: MemberOperation, body: Fields, view: Partial<View> = {}): Decision {
@@ -96,9 +96,9 @@ test('a node is matched by its peer URL, and refused for an older format', () =>
 });
 
 test('once there are users, a node of format 2 neither joins nor claims an announced member', () => {
-  const join = (format: number, format_needed: number | null, ...learners: Member[]): string => {
+  const join = (format: number, formatNeeded: number | null, ...learners: Member[]): string => {
     const request = { type: 'join.requested', cluster: null, format, volunteers: true, peer_urls: [] } as const;
-    const view = { ...healthy, ...of(3, ...learners), format_needed };
+    const view = { ...healthy, ...of(3, ...learners), formatNeeded };
     return textOf(decide(view, { type: 'join', node: member(8), request }));
   };
   const refusal = 'quorate: n8 knows log format 2, and the cluster needs 3: upgrade it';

@@ -158,7 +158,7 @@ const variants: readonly AuthVariant[] = [
   {
     name: 'older node joins at a new leader',
     breaks: 'a leader lets a node of log format 2 join before it has applied the entries of earlier terms',
-    twist: seeing(({ format_needed }) => ({ format_needed: format_needed ?? 2 })),
+    twist: seeing(({ formatNeeded }) => ({ formatNeeded: formatNeeded ?? 2 })),
     play: scripts.playOldJoiner,
     check: 'after the first auth write no older node joins',
   },
