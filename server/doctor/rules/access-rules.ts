@@ -26,14 +26,14 @@ const noAnswer: Rule = (view) => {
     const what = 'No member returned its status, so nothing else was checked.';
     return denied.length > 0
       ? callerDenied(view)
-      : [warning('mute-node', what, { remedy: [LONGER_TIMEOUTS, OVERLOADED] })];
+      : warning('mute-node', what, { remedy: [LONGER_TIMEOUTS, OVERLOADED] });
   }
   if (denied.length > 0)
-    return [down('missing-permission', 'NATS permissions keep this client from the members.', permissionFor(denied))];
+    return down('missing-permission', 'NATS permissions keep this client from the members.', permissionFor(denied));
   return unresponsive.length > 0 || view.has_silent_subscribers ? muteCluster(view) : noCluster(view);
 };
 
-const muteCluster: Rule = ({ unresponsive, cluster_name }) => [
+const muteCluster: Rule = ({ unresponsive, cluster_name }) =>
   down('mute-node', 'Members are connected to NATS, but none responds.', {
     members: namesOf(unresponsive),
     evidence:
@@ -47,8 +47,7 @@ const muteCluster: Rule = ({ unresponsive, cluster_name }) => [
       DIAGNOSE_NODE,
       LONGER_TIMEOUTS,
     ],
-  }),
-];
+  });
 
 const noCluster: Rule = ({ has_waiting_nodes, cluster_name, servers, other_clusters }) => {
   if (has_waiting_nodes) {
@@ -59,24 +58,20 @@ const noCluster: Rule = ({ has_waiting_nodes, cluster_name, servers, other_clust
       'Check that NATS allows their subscriptions (docs/access.md).',
     ];
     const evidence = ['They are waiting for each other, and none responds as a member.'];
-    return [down('not-formed', 'Nodes are running, but have not formed a cluster.', { evidence, remedy })];
+    return down('not-formed', 'Nodes are running, but have not formed a cluster.', { evidence, remedy });
   }
   const [other] = other_clusters ?? [];
   const seen = `Other clusters found there: ${other_clusters?.join(', ') || 'none'}.`;
   const unseen = 'Other clusters cannot be listed: this client may not publish to $SRV.INFO.quorate.';
-  return [
-    down('no-such-cluster', `No member of "${cluster_name}" responds at ${servers}.`, {
-      evidence: [other_clusters === null ? unseen : seen],
-      remedy: [
-        ...(other === undefined
-          ? []
-          : [`If you meant another one, run \`quoratectl doctor --cluster-name ${other}\`.`]),
-        'Start the nodes.',
-        'If they are running, check that they use these NATS servers, this account and this --cluster-name.',
-        DIAGNOSE_NODE,
-      ],
-    }),
-  ];
+  return down('no-such-cluster', `No member of "${cluster_name}" responds at ${servers}.`, {
+    evidence: [other_clusters === null ? unseen : seen],
+    remedy: [
+      ...(other === undefined ? [] : [`If you meant another one, run \`quoratectl doctor --cluster-name ${other}\`.`]),
+      'Start the nodes.',
+      'If they are running, check that they use these NATS servers, this account and this --cluster-name.',
+      DIAGNOSE_NODE,
+    ],
+  });
 };
 
 const permissionFor = (denied: readonly string[]) => ({
@@ -101,7 +96,7 @@ const callerDenied: Rule = (view) => {
   const denied = [...view.denied, ...probes.map(({ subject }) => `publish to ${subject}`)];
   return denied.length === 0
     ? []
-    : [warning('missing-permission', "NATS denies some of this client's requests.", permissionFor(denied))];
+    : warning('missing-permission', "NATS denies some of this client's requests.", permissionFor(denied));
 };
 
 const loginFailed: Rule = ({ login_failure }) => {
@@ -110,7 +105,7 @@ const loginFailed: Rule = ({ login_failure }) => {
     'Check --user and --password, or --auth-jwt-token.',
     'If the root password is lost, see docs/access.md.',
   ];
-  return [warning('login-failed', 'Login failed, so some checks were skipped.', { evidence: [login_failure], remedy })];
+  return warning('login-failed', 'Login failed, so some checks were skipped.', { evidence: [login_failure], remedy });
 };
 
 /** A member that gives no status is judged by whether the leader hears it. */
@@ -122,7 +117,7 @@ const muteNodes: Rule = (view) => {
   const cure = members.length > 0 ? 'If it should not be a member, stop it.' : OVERLOADED;
   return unresponsive
     .filter(({ name }) => !known.includes(name))
-    .map(({ name, reason }) =>
+    .flatMap(({ name, reason }) =>
       warning('mute-node', `${name} uses this cluster's name, but returns no status.`, {
         members: [name],
         evidence: [reason],
@@ -132,7 +127,7 @@ const muteNodes: Rule = (view) => {
 };
 
 const strangers: Rule = ({ strangers: others, own }) =>
-  others.map(({ cluster_id, status: { name } }) =>
+  others.flatMap(({ cluster_id, status: { name } }) =>
     warning('foreign-node', `${name} belongs to another cluster with the same name.`, {
       members: [name],
       evidence: [`Its cluster ID is ${hex16(cluster_id)}. The others have ${hex16(own[0]?.cluster_id ?? 0n)}.`],
@@ -147,18 +142,16 @@ const strangers: Rule = ({ strangers: others, own }) =>
 const oneServer: Rule = ({ nats, voters, own }) =>
   nats.is_clustered || nats.is_local || voters.length < 2 || own.some(({ status }) => status.own_nats)
     ? []
-    : [
-        warning('one-nats-server', 'The cluster depends on a single NATS server.', {
-          evidence: [`All ${voters.length} voters are unavailable whenever that server is down.`],
-          remedy: ['Run three NATS servers as a cluster.', "List all of them in each node's --servers."],
-        }),
-      ];
+    : warning('one-nats-server', 'The cluster depends on a single NATS server.', {
+        evidence: [`All ${voters.length} voters are unavailable whenever that server is down.`],
+        remedy: ['Run three NATS servers as a cluster.', "List all of them in each node's --servers."],
+      });
 
 const openToAll: Rule = ({ nats, reports, servers }) => {
   if (reports.length === 0) return [];
   const openNats = nats.is_open && !nats.is_local ? [`NATS at ${servers} requires no credentials.`] : [];
   if (reports.some(({ report }) => report.auth_enabled)) {
-    return openNats.map((line) =>
+    return openNats.flatMap((line) =>
       warning('open-to-everybody', 'Anyone on the network can read passwords, tokens and responses.', {
         evidence: [line],
         remedy: ['Set up NATS users and permissions (docs/access.md).', "Then change the users' passwords."],
@@ -177,14 +170,14 @@ const openToAll: Rule = ({ nats, reports, servers }) => {
   ];
   return evidence.length === 0
     ? []
-    : [warning('open-to-everybody', 'Anyone on the network can read and write all keys.', { evidence, remedy })];
+    : warning('open-to-everybody', 'Anyone on the network can read and write all keys.', { evidence, remedy });
 };
 
 const certificates: Rule = ({ reports }) =>
   reports.flatMap(({ name, report }) =>
     report.certificates
       .filter(({ left_ms }) => left_ms < CERTIFICATE_WARNING_MS)
-      .map(({ flag, file, left_ms }) => {
+      .flatMap(({ flag, file, left_ms }) => {
         const when = left_ms < 0 ? `expired ${durationText(-left_ms)} ago` : `expires in ${durationText(left_ms)}`;
         return warning('certificate-ends', `A certificate of ${name} ${when}.`, {
           members: [name],

@@ -30,16 +30,13 @@ function reachOf(view: ClusterView) {
 const failing: Rule = (view) => {
   const failed = archivesOf(view).filter(({ error }) => error !== '');
   if (failed.length === 0) return [];
-  return [
-    warning('archive-fails', `Archiving is failing on ${listed(namesOf(failed))}.`, {
-      members: namesOf(failed),
-      evidence: failed.map(
-        ({ name, error, revision }) =>
-          `${name}: ${error}${revision > 0 ? ` (archived up to revision ${revision})` : ''}`,
-      ),
-      remedy: ['Check that --backup-dir is mounted, is writable and has free space.'],
-    }),
-  ];
+  return warning('archive-fails', `Archiving is failing on ${listed(namesOf(failed))}.`, {
+    members: namesOf(failed),
+    evidence: failed.map(
+      ({ name, error, revision }) => `${name}: ${error}${revision > 0 ? ` (archived up to revision ${revision})` : ''}`,
+    ),
+    remedy: ['Check that --backup-dir is mounted, is writable and has free space.'],
+  });
 };
 
 const gap: Rule = (view) => {
@@ -55,48 +52,42 @@ const gap: Rule = (view) => {
   });
   if (view.reports.length < view.members.length)
     evidence.push('A member that did not report may have these revisions.');
-  return [
-    warning('archive-gap', `The archive has a gap: ${rangeText(newest.range)} cannot be restored.`, {
-      evidence,
-      remedy: [
-        SEE_STATUS,
-        'Put back any files that were removed from --backup-dir.',
-        'If there are none, wait: this warning clears a day after the next backup.',
-      ],
-    }),
-  ];
+  return warning('archive-gap', `The archive has a gap: ${rangeText(newest.range)} cannot be restored.`, {
+    evidence,
+    remedy: [
+      SEE_STATUS,
+      'Put back any files that were removed from --backup-dir.',
+      'If there are none, wait: this warning clears a day after the next backup.',
+    ],
+  });
 };
 
 const damage: Rule = (view) => {
   const affected = archivesOf(view).filter(({ damaged }) => damaged.length > 0);
   const paths = [...new Set(affected.flatMap(({ damaged }) => damaged))];
   if (paths.length === 0) return [];
-  return [
-    warning('archive-damaged', `The archive has ${counted(paths.length, 'damaged file')}.`, {
-      members: namesOf(affected),
-      evidence: paths.slice(-LINES_MAX),
-      remedy: [
-        'Check the disk that holds --backup-dir.',
-        SEE_STATUS,
-        'Replace each file with an intact copy and restart its member, or move it out of --backup-dir and keep it.',
-      ],
-    }),
-  ];
+  return warning('archive-damaged', `The archive has ${counted(paths.length, 'damaged file')}.`, {
+    members: namesOf(affected),
+    evidence: paths.slice(-LINES_MAX),
+    remedy: [
+      'Check the disk that holds --backup-dir.',
+      SEE_STATUS,
+      'Replace each file with an intact copy and restart its member, or move it out of --backup-dir and keep it.',
+    ],
+  });
 };
 
 const abandonment: Rule = (view) => {
   const affected = archivesOf(view).filter(({ abandoned }) => abandoned.length > 0);
   if (affected.length === 0) return [];
-  return [
-    warning('archive-abandoned', "The cluster's history went back, so a new archive was started.", {
-      members: namesOf(affected),
-      evidence: [...new Set(affected.flatMap(({ abandoned }) => abandoned))].slice(-LINES_MAX),
-      remedy: [
-        'Run `quoratectl archive list DIRECTORY` to see what the abandoned directory holds.',
-        'When you need none of its changes, move that directory out of --backup-dir.',
-      ],
-    }),
-  ];
+  return warning('archive-abandoned', "The cluster's history went back, so a new archive was started.", {
+    members: namesOf(affected),
+    evidence: [...new Set(affected.flatMap(({ abandoned }) => abandoned))].slice(-LINES_MAX),
+    remedy: [
+      'Run `quoratectl archive list DIRECTORY` to see what the abandoned directory holds.',
+      'When you need none of its changes, move that directory out of --backup-dir.',
+    ],
+  });
 };
 
 export const archiveRules: readonly Rule[] = [failing, gap, damage, abandonment];

@@ -38,7 +38,7 @@ export const refusedByNats: Rule = (view) => {
     `Fix the ${cause} of the NATS user of ${listed(members)} (docs/access.md).`,
     'Reload NATS. The nodes retry automatically.',
   ];
-  return [warning('missing-permission', what, { members, evidence, remedy })];
+  return warning('missing-permission', what, { members, evidence, remedy });
 };
 
 function cureOfRefusedPeer(refusals: readonly Logged[]): readonly string[] {
@@ -59,7 +59,7 @@ export const refusedPeer: Rule = (view) => {
   const members = [...new Set(namesOf(refusals))];
   const what = `${listed(members)} cannot connect to a peer.`;
   const remedy = [...cureOfRefusedPeer(refusals), 'Keep all data directories. The members reconnect automatically.'];
-  return [warning('refused-peer', what, { members, evidence: refusals.map(lineOf), remedy })];
+  return warning('refused-peer', what, { members, evidence: refusals.map(lineOf), remedy });
 };
 
 /** A name for each member that has dropped frames in that name for their signature. */
@@ -78,7 +78,7 @@ const peerKey: Rule = (view) => {
   const heard = namesOf(members.filter((member) => !absent.includes(member)));
   const isOdd = (name: string): boolean => (leader === undefined ? count(name) === most : !heard.includes(name));
   const odd = [...new Set(complaints)].filter(isOdd);
-  return odd.map((name) => {
+  return odd.flatMap((name) => {
     const others = namesOf(reports.filter(({ report }) => report.wrong_key_from.includes(name)));
     // Two members that blame each other must not be told to swap their keys.
     const model = others.find((other) => !odd.includes(other));
@@ -130,7 +130,7 @@ export function emptiedMembers(view: ClusterView): readonly string[] {
 
 /** [safety] The old directory comes first: it may only be unmounted, and a replacement ends its use for good. */
 const emptiedMember: Rule = (view) =>
-  emptiedMembers(view).map((name) => {
+  emptiedMembers(view).flatMap((name) => {
     const remedy = [`If its old data directory still exists (is its volume unmounted?), restart ${name} on it.`];
     // A replacement is an entry in the log, which takes a quorum.
     if (view.has_read) remedy.push(replaceIfLost(name));
@@ -151,7 +151,7 @@ const secondProcess: Rule = ({ local, own }) => {
     'Stop this node, or give it another --name.',
     `${DANGER} To move ${name} here, and drop the running member, run \`quoratectl member replace ${name}\`.`,
   ];
-  return [warning('not-formed', what, { remedy })];
+  return warning('not-formed', what, { remedy });
 };
 
 /** The findings that say why their `members` are out of service. */

@@ -99,17 +99,12 @@ export const highest = <T>(items: readonly T[], rank: (item: T) => number): T | 
 
 type Details = Partial<Pick<Finding, 'members' | 'evidence' | 'remedy'>>;
 
-const finding =
+/** Returns a list, as a rule does. */
+export const finding =
   (severity: Finding['severity']) =>
-  (kind: string, what: string, details: Details): Finding => ({
-    kind,
-    severity,
-    what,
-    members: [],
-    evidence: [],
-    remedy: [],
-    ...details,
-  });
+  (kind: string, what: string, { members = [], evidence = [], remedy = [] }: Details): readonly Finding[] => [
+    { kind, severity, what, members, evidence, remedy },
+  ];
 
 export const down = finding('down');
 export const warning = finding('warning');

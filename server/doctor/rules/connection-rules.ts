@@ -45,7 +45,7 @@ export const noConnection: Rule = ({ no_connection, servers, local }) => {
   const known = REFUSALS.find(([pattern]) => pattern.test(reason));
   if (is_refused || known !== undefined) {
     const [, what, ...remedy] = known ?? [null, 'rejects this client', ...CREDENTIALS];
-    return [down('nats-refuses', `NATS at ${servers} ${what}.`, { evidence, remedy })];
+    return down('nats-refuses', `NATS at ${servers} ${what}.`, { evidence, remedy });
   }
   // A node's own server ends with it.
   if (local?.has_own_nats && !local.is_running) return [];
@@ -59,5 +59,5 @@ export const noConnection: Rule = ({ no_connection, servers, local }) => {
       ? ['If the server is running, check that it is not paused or behind a firewall.', LONGER_TIMEOUTS]
       : []),
   ];
-  return [down('nats-unreachable', `No NATS server responds at ${servers}.`, { evidence, remedy })];
+  return down('nats-unreachable', `No NATS server responds at ${servers}.`, { evidence, remedy });
 };

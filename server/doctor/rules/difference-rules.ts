@@ -20,7 +20,7 @@ const versions: Rule = ({ own }) => {
   const remedy = ['Finish the upgrade, one member at a time (docs/upgrading.md).'];
   return evidence.length === 0
     ? []
-    : [warning('versions-differ', 'The members run different versions.', { evidence, remedy })];
+    : warning('versions-differ', 'The members run different versions.', { evidence, remedy });
 };
 
 const settings: Rule = ({ reports }) =>
@@ -32,7 +32,7 @@ const settings: Rule = ({ reports }) =>
     const remedy = [`Give all members the same --${flag}.`, 'Restart the changed members one at a time.'];
     return evidence.length === 0
       ? []
-      : [warning('settings-differ', `--${flag} differs between the members.`, { evidence, remedy })];
+      : warning('settings-differ', `--${flag} differs between the members.`, { evidence, remedy });
   });
 
 /** Members are compared with the middle one, so the caller's own clock does not matter. */

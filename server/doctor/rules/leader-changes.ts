@@ -42,13 +42,11 @@ export const leaderChanges: Rule = (view) => {
   // A rolling restart hands over once for each member.
   const unplanned = recent.filter(({ why }) => why !== 'handed over');
   if (unplanned.length < CHANGES_MIN && recent.length < view.voters.length + CHANGES_MIN) return [];
-  return [
-    warning('leader-changes', `The leader changed ${recent.length} times in ${durationText(CHANGES_WITHIN_MS)}.`, {
-      members: [...new Set(recent.map(({ leader }) => leader))],
-      evidence: recent
-        .slice(-8)
-        .map(({ age_ms, leader, term, why }) => `${durationText(age_ms)} ago, ${leader} in term ${term}: ${why}`),
-      remedy: [...new Set(recent.map(({ why }) => remedies[why]))],
-    }),
-  ];
+  return warning('leader-changes', `The leader changed ${recent.length} times in ${durationText(CHANGES_WITHIN_MS)}.`, {
+    members: [...new Set(recent.map(({ leader }) => leader))],
+    evidence: recent
+      .slice(-8)
+      .map(({ age_ms, leader, term, why }) => `${durationText(age_ms)} ago, ${leader} in term ${term}: ${why}`),
+    remedy: [...new Set(recent.map(({ why }) => remedies[why]))],
+  });
 };

@@ -82,21 +82,19 @@ const limitReached: Rule = (view) => {
   if (first === undefined) return [];
   const state = isRefusing(first) ? 'is rejecting requests' : `is ${percent(shareOf(first.use), 1)} used`;
   const shown = all.slice(0, LIMITS_SHOWN);
-  return [
-    warning('limit-reached', `The ${first.use.name} limit of ${subjectOf(first.row)} ${state}.`, {
-      members: [...new Set(all.map(({ member }) => member))],
-      evidence: [
-        ...shown.map((each) => lineOf(view, each)),
-        ...(all.length > LIMITS_SHOWN ? [`and ${all.length - LIMITS_SHOWN} more`] : []),
-        ...(isRefusing(first) ? [LINGERS] : []),
-      ],
-      remedy: [
-        ...new Set(shown.flatMap((each) => waysToFreeSpace(view, each))),
-        'Run `quoratectl usage` to see every rule, and `quoratectl top` to see the clients.',
-        "If the usage is expected, raise the limit in every member's --limits-file. No restart is needed.",
-      ],
-    }),
-  ];
+  return warning('limit-reached', `The ${first.use.name} limit of ${subjectOf(first.row)} ${state}.`, {
+    members: [...new Set(all.map(({ member }) => member))],
+    evidence: [
+      ...shown.map((each) => lineOf(view, each)),
+      ...(all.length > LIMITS_SHOWN ? [`and ${all.length - LIMITS_SHOWN} more`] : []),
+      ...(isRefusing(first) ? [LINGERS] : []),
+    ],
+    remedy: [
+      ...new Set(shown.flatMap((each) => waysToFreeSpace(view, each))),
+      'Run `quoratectl usage` to see every rule, and `quoratectl top` to see the clients.',
+      "If the usage is expected, raise the limit in every member's --limits-file. No restart is needed.",
+    ],
+  });
 };
 
 function rulesInForce(usage: Usage | null | undefined): string {
@@ -112,49 +110,47 @@ const unequalFiles: Rule = ({ own, leader }) => {
   const remedy = ['Give every member the same --limits-file.'];
   if (!known.every(({ usage }) => usage)) remedy.unshift('Finish the upgrade.');
   if (leader?.usage === undefined || leader.usage?.digest) {
-    return [warning('limits-file', 'The members have different limits.', { evidence, remedy })];
+    return warning('limits-file', 'The members have different limits.', { evidence, remedy });
   }
   const { name } = leader.status;
-  return [warning('limits-file', `The leader ${name} enforces no limits.`, { members: [name], evidence, remedy })];
+  return warning('limits-file', `The leader ${name} enforces no limits.`, { members: [name], evidence, remedy });
 };
 
 const invalidFiles: Rule = ({ own }) => {
   const failing = own.filter(({ usage }) => usage?.file_error);
   if (failing.length === 0) return [];
   const members = failing.map(({ status }) => status.name);
-  return [
-    warning('limits-file', `The limits file of ${listed(members)} cannot be used, so the previous rules still apply.`, {
+  return warning(
+    'limits-file',
+    `The limits file of ${listed(members)} cannot be used, so the previous rules still apply.`,
+    {
       members,
       evidence: failing.map(({ status, usage }) => `${status.name}: ${usage?.file_error}`),
       remedy: ['Correct the file now: a member cannot restart with it.'],
-    }),
-  ];
+    },
+  );
 };
 
 /** The leader's state is the newest, so a user that was just added is known there. */
 const idleRules: Rule = ({ leader }) => {
   const faults = leader?.usage?.idle_rules ?? [];
   if (faults.length === 0) return [];
-  return [
-    warning('limits-file', 'The limits file has rules that do not work as written.', {
-      evidence: faults.slice(0, LIMITS_SHOWN),
-      remedy: ['Run `quoratectl usage` to list them all.', "Correct them in every member's --limits-file."],
-    }),
-  ];
+  return warning('limits-file', 'The limits file has rules that do not work as written.', {
+    evidence: faults.slice(0, LIMITS_SHOWN),
+    remedy: ['Run `quoratectl usage` to list them all.', "Correct them in every member's --limits-file."],
+  });
 };
 
 const refusedLeases: Rule = ({ leader }) => {
   const reason = leader?.usage?.lease_refusal;
   if (!reason) return [];
-  return [
-    warning('limit-reached', 'New leases are rejected, because there are too many.', {
-      evidence: [reason, LINGERS],
-      remedy: [
-        'Stop the program that grants leases without revoking them. They then expire by their TTL.',
-        'To allow more leases, restart the members one at a time with a larger --quota-backend-bytes.',
-      ],
-    }),
-  ];
+  return warning('limit-reached', 'New leases are rejected, because there are too many.', {
+    evidence: [reason, LINGERS],
+    remedy: [
+      'Stop the program that grants leases without revoking them. They then expire by their TTL.',
+      'To allow more leases, restart the members one at a time with a larger --quota-backend-bytes.',
+    ],
+  });
 };
 
 export const limitRules: readonly Rule[] = [invalidFiles, unequalFiles, limitReached, refusedLeases, idleRules];

@@ -74,23 +74,21 @@ export const busyClient =
   (symptoms: readonly Rule[]): Rule =>
   (view) => {
     const { top } = view;
-    if (view.is_serving && (view.is_unfinished || !view.has_read)) return [tooBusy];
+    if (view.is_serving && (view.is_unfinished || !view.has_read)) return tooBusy;
     if (top === undefined || (costOf(top.total) < HEAVY_LOAD && top.total.watchers < MANY_WATCHERS)) return [];
     const delays = delaysOf(view);
     const hasSymptoms = symptoms.some((rule) => rule(view).length > 0);
     if (delays.length === 0 && !hasSymptoms) return [];
     const shown = top.clients.slice(0, CLIENTS_SHOWN).filter((row) => costOf(row) >= costOf(top.total) / 100);
-    return [
-      warning('busy-client', `Requests are slow, and ${causeOf(top)}.`, {
-        evidence: [
-          ...shown.map(activityOf),
-          `These are ${top.estimated ? 'estimates' : 'averages'} for the last ${durationText(top.window_ms)}.`,
-          ...delays,
-          ...(hasSymptoms ? ['Load also slows disks, event loops and links, so reduce it first.'] : []),
-        ],
-        remedy: ['Run `quoratectl top` to see all clients, users and prefixes.', STOP_PROGRAM, SET_LIMITS],
-      }),
-    ];
+    return warning('busy-client', `Requests are slow, and ${causeOf(top)}.`, {
+      evidence: [
+        ...shown.map(activityOf),
+        `These are ${top.estimated ? 'estimates' : 'averages'} for the last ${durationText(top.window_ms)}.`,
+        ...delays,
+        ...(hasSymptoms ? ['Load also slows disks, event loops and links, so reduce it first.'] : []),
+      ],
+      remedy: ['Run `quoratectl top` to see all clients, users and prefixes.', STOP_PROGRAM, SET_LIMITS],
+    });
   };
 
 /** The bytes that a client stores each second. Reads and refused writes send bytes too, but store none. */
@@ -126,12 +124,10 @@ export const fillingUp: Rule = ({ top, leader }) => {
   const storable = (row: TopRow): number => Math.min(capacityOf(leader, row), (storedBy(row) * FULL_SOON_MS) / 1_000);
   if (top.clients.reduce((sum, row) => sum + storable(row), 0) < quota - used) return [];
   const left_ms = (1_000 * (quota - used)) / top.clients.reduce((sum, row) => sum + storedBy(row), 0);
-  return [
-    warning('filling-up', `The quota may be full in ${durationText(left_ms)}, mostly because of ${who(writer)}.`, {
-      evidence: [activityOf(writer), `${sizeText(used)} of ${sizeText(quota)} is used.`],
-      remedy: [STOP_PROGRAM, SET_LIMITS],
-    }),
-  ];
+  return warning('filling-up', `The quota may be full in ${durationText(left_ms)}, mostly because of ${who(writer)}.`, {
+    evidence: [activityOf(writer), `${sizeText(used)} of ${sizeText(quota)} is used.`],
+    remedy: [STOP_PROGRAM, SET_LIMITS],
+  });
 };
 
 /** Names the busiest client without blaming it. In a slow cluster a light load counts too. */

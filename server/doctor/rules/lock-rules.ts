@@ -10,7 +10,7 @@ import { DANGER, type Rule, warning } from './cluster-view.js';
 const STUCK_MS = 60_000;
 
 export const longLockWaits: Rule = ({ leader }) =>
-  (leader?.report?.awaited_locks ?? []).map((lock) => {
+  (leader?.report?.awaited_locks ?? []).flatMap((lock) => {
     const what = `A client has waited ${durationText(lock.waited_ms)} for the lock ${shownBytes(lock.name)}.`;
     return warning('long-lock-wait', what, { evidence: evidenceOf(lock), remedy: remedyOf(lock) });
   });

@@ -31,7 +31,7 @@ const silent: Rule = (view) => {
   const spare = view.voters.length - absentVoters(view).length - view.quorum;
   if (spare < 0 && !view.has_read) return [];
   const margin = spare <= 0 ? 'One more failure will stop writes.' : `The cluster can lose ${spare} more.`;
-  return view.absent.map(({ name, state, silent_ms = 0 }) => {
+  return view.absent.flatMap(({ name, state, silent_ms = 0 }) => {
     const since =
       silent_ms >= view.election_timeout_ms ? `has been unreachable for ${durationText(silent_ms)}` : 'is unreachable';
     return warning('silent-member', `${name} ${since}.${state === 'voter' ? ` ${margin}` : ''}`, {
@@ -45,7 +45,7 @@ const silent: Rule = (view) => {
 const unstarted: Rule = ({ members }) =>
   members
     .filter(({ state }) => state === 'unstarted')
-    .map(({ id, name }) =>
+    .flatMap(({ id, name }) =>
       warning('unstarted-member', `${name || 'A member'} was added, but has never started.`, {
         members: [name],
         remedy: [
@@ -58,7 +58,7 @@ const unstarted: Rule = ({ members }) =>
 const behind: Rule = ({ members, absent }) =>
   members
     .filter((member) => (member.behind_ms ?? 0) >= BEHIND_MS && !absent.includes(member))
-    .map(({ name, behind_entries = 0, behind_ms = 0 }) =>
+    .flatMap(({ name, behind_entries = 0, behind_ms = 0 }) =>
       warning('member-behind', `${name} is ${counted(behind_entries, 'entry', 'entries')} behind the leader.`, {
         members: [name],
         evidence: [`It has been lagging for ${durationText(behind_ms)}.`],
@@ -85,16 +85,14 @@ const restarting: Rule = ({ members, reports }) =>
 const corrupt: Rule = ({ own }) => {
   const members = own.filter(({ status }) => isCorrupt(status)).map(({ status }) => status.name);
   if (members.length === 0) return [];
-  return [
-    down('states-differ', "The members' data differs, and no majority agrees.", {
-      members,
-      evidence: ['The alarm CORRUPT is raised.'],
-      remedy: [
-        'Compare the members with `quoratectl endpoint hashkv`.',
-        `${DANGER} Restore a backup (docs/disaster-recovery.md). Writes made after it are lost.`,
-      ],
-    }),
-  ];
+  return down('states-differ', "The members' data differs, and no majority agrees.", {
+    members,
+    evidence: ['The alarm CORRUPT is raised.'],
+    remedy: [
+      'Compare the members with `quoratectl endpoint hashkv`.',
+      `${DANGER} Restore a backup (docs/disaster-recovery.md). Writes made after it are lost.`,
+    ],
+  });
 };
 
 export const memberRules: readonly Rule[] = [noQuorum, corrupt, causeRules, restarting, silent, unstarted, behind];

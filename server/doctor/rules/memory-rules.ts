@@ -42,8 +42,8 @@ const fullMemory: Rule = (view) => {
     evidence: [`Keys, history and leases use ${sizeText(memory_in_use)} of ${sizeText(memory_limit)} on ${name}.`],
     remedy: [...waysToFreeMemory(view.reports.find(({ id }) => id === fullest.id)), MORE_MEMORY],
   };
-  if (isRefusing) return [down('memory', `The memory of the leader ${name} is full, so puts are rejected.`, details)];
-  return [warning('memory', `${name} uses ${percent(memory_in_use, memory_limit)} of its memory for data.`, details)];
+  if (isRefusing) return down('memory', `The memory of the leader ${name} is full, so puts are rejected.`, details);
+  return warning('memory', `${name} uses ${percent(memory_in_use, memory_limit)} of its memory for data.`, details);
 };
 
 const unequalMemory: Rule = (view) => {
@@ -51,7 +51,7 @@ const unequalMemory: Rule = (view) => {
   if (leader === undefined) return [];
   return reporting(view)
     .filter(({ status }) => status.memory_limit < FOLLOWER_SHARE_MIN * leader.memory_limit)
-    .map(({ status: { name, memory_limit } }) =>
+    .flatMap(({ status: { name, memory_limit } }) =>
       warning('unequal-memory', `${name} has much less memory than the leader ${leader.name}.`, {
         members: [name],
         evidence: [

@@ -4,7 +4,7 @@ import { DANGER, type Rule, warning } from './cluster-view.js';
 const CHECK_ROUTES = ["Read that server's log.", 'Check its routes, its route password and the network.'];
 
 const cutOffServers: Rule = ({ cut_off_servers = [] }) =>
-  cut_off_servers.map((server) =>
+  cut_off_servers.flatMap((server) =>
     warning('cut-off-server', `The NATS server ${server} is cut off from the cluster.`, {
       evidence: ['It reports "no responders" for requests that succeed through another server.'],
       remedy: CHECK_ROUTES,
@@ -14,16 +14,14 @@ const cutOffServers: Rule = ({ cut_off_servers = [] }) =>
 /** With no other server to compare it with, this is only a suspicion. */
 const serverWithoutRoutes: Rule = ({ server_without_routes: server, is_serving }) =>
   server !== undefined && !is_serving
-    ? [
-        warning('cut-off-server', `The NATS server ${server} has no route to another server.`, {
-          evidence: ['It is part of a NATS cluster, so the members may be reachable through the other servers.'],
-          remedy: ['Run doctor with all NATS servers in --servers.', ...CHECK_ROUTES],
-        }),
-      ]
+    ? warning('cut-off-server', `The NATS server ${server} has no route to another server.`, {
+        evidence: ['It is part of a NATS cluster, so the members may be reachable through the other servers.'],
+        remedy: ['Run doctor with all NATS servers in --servers.', ...CHECK_ROUTES],
+      })
     : [];
 
 const overlappingStreams: Rule = ({ streams = [], cluster_name }) =>
-  streams.map((stream) =>
+  streams.flatMap((stream) =>
     warning('overlapping-stream', `The JetStream stream ${stream} stores the cluster's requests.`, {
       evidence: [
         'It keeps their values, passwords and tokens.',
@@ -37,7 +35,7 @@ const overlappingStreams: Rule = ({ streams = [], cluster_name }) =>
 const disconnectedEtcdApis: Rule = ({ reports }) =>
   reports
     .filter(({ report }) => report.etcd_api_trouble !== '')
-    .map(({ name, report }) =>
+    .flatMap(({ name, report }) =>
       warning('etcd-api-disconnected', `The etcd API of ${name} cannot use NATS.`, {
         members: [name],
         evidence: [report.etcd_api_trouble],

@@ -2,7 +2,7 @@
 import type { LogCode } from '../../../common/log-codes.js';
 import { listed, sizeText } from '../../../common/text/amounts.js';
 import { durationText } from '../../../common/text/durations.js';
-import { type ClusterView, DANGER, down, isCallersTrouble, namesOf, type Rule } from './cluster-view.js';
+import { type ClusterView, DANGER, finding, isCallersTrouble, namesOf, type Rule } from './cluster-view.js';
 import type { LocalNode } from './examination.js';
 import { adviceIn, hasCode, lineOf } from './logged.js';
 
@@ -64,6 +64,8 @@ function cureOf({ name, end, was_killed }: LocalNode): string[] {
 const hasAnswered = ({ answers }: ClusterView, name: string): boolean =>
   answers.some(({ status }) => status.name === name);
 
+const downUnlessAnswered = ({ answers }: ClusterView) => finding(answers.length === 0 ? 'down' : 'warning');
+
 export const stoppedNode: Rule = (view) => {
   const { local, answers } = view;
   if (local === undefined || local.is_running || hasAnswered(view, local.name)) return [];
@@ -79,8 +81,7 @@ export const stoppedNode: Rule = (view) => {
     remedy.push("Run `quoratectl doctor` on another member's machine: the rest of the cluster may be up.");
   }
   const what = `${name}, the node in this data directory, is not running.`;
-  const found = down('stopped-node', what, { members: [name], evidence, remedy });
-  return [answers.length === 0 ? found : { ...found, severity: 'warning' }];
+  return downUnlessAnswered(view)('stopped-node', what, { members: [name], evidence, remedy });
 };
 
 /** The node runs, and has not begun to answer clients. One that is subscribed and silent is left to other rules. */
@@ -129,7 +130,7 @@ function wayIn({ answers }: ClusterView, local: LocalNode): string[] {
 }
 
 export const waitingNode: Rule = (view) => {
-  const { local, answers } = view;
+  const { local } = view;
   if (local === undefined || !isWaiting(view, local)) return [];
   const { name, is_member, warnings, peers, end } = local;
   const evidence = [...peerPorts(local), ...warnings.map((each) => lineOf({ ...each, name }))];
@@ -148,8 +149,7 @@ export const waitingNode: Rule = (view) => {
   }
 
   const details = { members: [name], evidence, remedy };
-  const found = is_member
-    ? down('mute-node', `${name} is running, but does not respond to clients.`, details)
-    : down('not-formed', `${name} is running, but is not in a cluster yet.`, details);
-  return [answers.length === 0 ? found : { ...found, severity: 'warning' }];
+  return is_member
+    ? downUnlessAnswered(view)('mute-node', `${name} is running, but does not respond to clients.`, details)
+    : downUnlessAnswered(view)('not-formed', `${name} is running, but is not in a cluster yet.`, details);
 };

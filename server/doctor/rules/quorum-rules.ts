@@ -70,7 +70,7 @@ function curesOf(view: ClusterView): string[] {
 }
 
 /** A leader steps down without a quorum. So while members follow one, none of them is given up. */
-function unansweredLeader(view: ClusterView): Finding {
+function unansweredLeader(view: ClusterView): readonly Finding[] {
   const { leader_name: name } = view;
   const cures = curesOf(view);
   const guesses = view.is_leader_disconnected
@@ -83,7 +83,7 @@ function unansweredLeader(view: ClusterView): Finding {
   });
 }
 
-function noElection(view: ClusterView): Finding {
+function noElection(view: ClusterView): readonly Finding[] {
   const cures = curesOf(view);
   const guesses = [
     'Try again: an election may be in progress. If this persists, fix any other finding first.',
@@ -95,7 +95,7 @@ function noElection(view: ClusterView): Finding {
 
 const NO_MEMBER_LIST = 'The missing members cannot be named: the member list needs a login, which needs a quorum.';
 
-function unknownMembersMissing(view: ClusterView): Finding {
+function unknownMembersMissing(view: ClusterView): readonly Finding[] {
   const names = view.own.map(({ status }) => status.name);
   const remedy = [
     ...curesOf(view),
@@ -134,7 +134,7 @@ function wayToQuorum(view: ClusterView, missing: readonly string[]): string[] {
   return remedy;
 }
 
-function votersMissing(view: ClusterView): Finding {
+function votersMissing(view: ClusterView): readonly Finding[] {
   const missing = namesOf(absentVoters(view));
   return down('no-quorum', `No quorum: ${listed(missing)} ${plural(missing.length, 'is', 'are')} unreachable.`, {
     members: missing,
@@ -151,10 +151,10 @@ function votersMissing(view: ClusterView): Finding {
 export const noQuorum: Rule = (view) => {
   const { voters, quorum, has_leader, leader } = view;
   if (view.is_serving || (has_leader && view.denied.length > 0)) return [];
-  if (voters.length === 0) return [has_leader ? unansweredLeader(view) : unknownMembersMissing(view)];
+  if (voters.length === 0) return has_leader ? unansweredLeader(view) : unknownMembersMissing(view);
   const hasEnoughVoters = voters.length - absentVoters(view).length >= quorum;
-  if (hasEnoughVoters) return [has_leader ? unansweredLeader(view) : noElection(view)];
+  if (hasEnoughVoters) return has_leader ? unansweredLeader(view) : noElection(view);
   // That members do not answer the caller says little beside a leader that runs, unless that leader misses them too.
   const mayBeLoad = has_leader && !view.is_leader_disconnected && !leader?.report;
-  return [mayBeLoad ? unansweredLeader(view) : votersMissing(view)];
+  return mayBeLoad ? unansweredLeader(view) : votersMissing(view);
 };

@@ -129,9 +129,9 @@ export const quota: Rule = (view) => {
 
   const details = { members: [name], evidence, remedy };
   if (isFull && fullest === (view.leader ?? fullest)) {
-    return [down('quota', `The quota is full, so ${refusedPuts(fullest.status)}.${culprit}`, details)];
+    return down('quota', `The quota is full, so ${refusedPuts(fullest.status)}.${culprit}`, details);
   }
-  return [warning('quota', `${percent(db_size_in_use, db_size_quota)} of the quota is used.${culprit}`, details)];
+  return warning('quota', `${percent(db_size_in_use, db_size_quota)} of the quota is used.${culprit}`, details);
 };
 
 /** Some clients compact by themselves, as Kubernetes does, so the flag alone says nothing. */
@@ -142,13 +142,11 @@ export const noCompaction: Rule = (view) => {
   const kept = revisionsKept(member);
   const isLarge = status.db_size_quota > 0 && report.history_bytes >= status.db_size_quota / 4;
   if (kept < UNCOMPACTED_REVISIONS && !isLarge) return [];
-  return [
-    warning('no-compaction', 'History is not compacted, and will grow until the quota is full.', {
-      evidence: [
-        `${kept} revisions are kept, and the data uses ${sizeText(status.db_size_in_use)}.${mainPart(member)}`,
-        ...mainWriter(view, member),
-      ],
-      remedy: [compactNow(member), keepCompacting(report)],
-    }),
-  ];
+  return warning('no-compaction', 'History is not compacted, and will grow until the quota is full.', {
+    evidence: [
+      `${kept} revisions are kept, and the data uses ${sizeText(status.db_size_in_use)}.${mainPart(member)}`,
+      ...mainWriter(view, member),
+    ],
+    remedy: [compactNow(member), keepCompacting(report)],
+  });
 };

@@ -50,7 +50,7 @@ const replicaRule =
   ({ replicas = [] }) => {
     const found = replicas.filter(isAffected);
     if (found.length === 0) return [];
-    return [warning(kind, `${subjectOf(found)} ${state}.`, { evidence: evidenceOf(found), remedy })];
+    return warning(kind, `${subjectOf(found)} ${state}.`, { evidence: evidenceOf(found), remedy });
   };
 
 const isLongCopying = ({ state, new_copy }: ReplicaStatus): boolean =>

@@ -3,7 +3,7 @@ import { diskTrouble, longestWriteMs } from '../../../common/operations/status.j
 import { listed, sizeText } from '../../../common/text/amounts.js';
 import { durationText } from '../../../common/text/durations.js';
 import { quorumSize } from '../../../machines/raft/quorum.js';
-import { absentVoters, type ClusterView, type Rule, warning } from './cluster-view.js';
+import { absentVoters, type ClusterView, finding, type Rule, warning } from './cluster-view.js';
 import { limitRules } from './limit-rules.js';
 import { busyClient, fillingUp } from './load-rules.js';
 import { memoryRules } from './memory-rules.js';
@@ -39,7 +39,8 @@ const slowDisk: Rule = (view) =>
       trouble === 'stuck'
         ? `has been stalled for ${durationText(longestWriteMs(vitals))}`
         : `is slow: an fsync takes ${durationText(vitals.log_sync_p50_ms)}`;
-    const found = warning('slow-disk', `The disk of ${name} ${what}.`, {
+    const severity = disksThatStopWrites(view).includes(name) ? 'down' : 'warning';
+    return finding(severity)('slow-disk', `The disk of ${name} ${what}.`, {
       members: [name],
       evidence: [
         `In the last minute, the median log fsync took ${durationText(vitals.log_sync_p50_ms)}, and the slowest ` +
@@ -48,7 +49,6 @@ const slowDisk: Rule = (view) =>
       ],
       remedy: ['Find out what else uses that disk.', `Move the data directory of ${name} to a dedicated local SSD.`],
     });
-    return [disksThatStopWrites(view).includes(name) ? { ...found, severity: 'down' } : found];
   });
 
 const lateLoop: Rule = ({ own, election_timeout_ms }) =>
@@ -75,7 +75,7 @@ const slowLink: Rule = ({ members, own, leader, absent }) => {
       (member) =>
         !absent.includes(member) && (member.round_trip_ms ?? 0) - late(member.id) - late(leader?.id) >= SLOW_LINK_MS,
     )
-    .map(({ name, round_trip_ms = 0 }) =>
+    .flatMap(({ name, round_trip_ms = 0 }) =>
       warning('slow-link', `The network between ${name} and the leader ${leader?.status.name} is slow.`, {
         members: [name],
         evidence: [`The median round trip of a heartbeat, which waits for no disk, is ${durationText(round_trip_ms)}.`],
@@ -98,7 +98,7 @@ const diskSpace: Rule = ({ reports }) =>
       );
       return total > 0 && free < needed;
     })
-    .map(({ name, report, status }) =>
+    .flatMap(({ name, report, status }) =>
       warning('little-disk', `${name} has ${sizeText(report.disk_free_bytes)} of disk space left.`, {
         members: [name],
         evidence: [
@@ -125,18 +125,16 @@ const backups: Rule = ({ reports, own }) => {
     ages.length === 0
       ? `No backup has been made in ${durationText(age_ms)}.`
       : `The newest backup is ${durationText(age_ms)} old.`;
-  return [
-    warning('no-recent-backup', isOverdue ? overdue : `Scheduled backups are failing on ${listed(names)}.`, {
-      members: names,
-      evidence: failing.map(({ name, backup_error }) => `${name}: ${backup_error}`),
-      remedy: [
-        'Make a backup now: run `quoratectl snapshot save backup.db`.',
-        intervals.length === 0
-          ? 'Schedule backups with --backup-dir (docs/backup.md).'
-          : 'Check that --backup-dir is writable and has free space.',
-      ],
-    }),
-  ];
+  return warning('no-recent-backup', isOverdue ? overdue : `Scheduled backups are failing on ${listed(names)}.`, {
+    members: names,
+    evidence: failing.map(({ name, backup_error }) => `${name}: ${backup_error}`),
+    remedy: [
+      'Make a backup now: run `quoratectl snapshot save backup.db`.',
+      intervals.length === 0
+        ? 'Schedule backups with --backup-dir (docs/backup.md).'
+        : 'Check that --backup-dir is writable and has free space.',
+    ],
+  });
 };
 
 const speedRules = [slowDisk, lateLoop, slowLink];

@@ -391,7 +391,7 @@ test('each kind of finding and each alert has its section in the manual', () => 
     title.toLowerCase().replaceAll(' ', '-'),
   );
   const kinds = readdirSync('server/doctor/rules').flatMap((file) =>
-    all(read(`server/doctor/rules/${file}`), /(?:down|warning|replicaRule)\(\s*'([\w-]+)'/g),
+    all(read(`server/doctor/rules/${file}`), /(?:down|warning|replicaRule|\))\(\s*'([\w-]+)'/g),
   );
   const alerts = readdirSync('deploy/prometheus')
     .map((file) => read(`deploy/prometheus/${file}`))
