@@ -4,7 +4,7 @@ import { unreachable } from '../../common/base/invariant.js';
 import { limits } from '../../common/limits.js';
 import { MEMBER } from '../../common/api/principal.js';
 import type { PendingRequest } from '../../transport/ports/client-api.js';
-import { flushNow } from '../apply/state-writer.js';
+import { flushNow } from '../flush-now.js';
 import { post, type System } from '../dispatch.js';
 import type { BackupMessage, Reply, WrittenBackup } from './messages.js';
 import { CopyQueue } from './copy-queue.js';

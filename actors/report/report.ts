@@ -8,7 +8,7 @@ import type { NodeSettings, NodePorts } from '../ports.js';
 import type { MemberState } from '../status/member-state.js';
 import type { NodeServices } from '../services.js';
 import { postIfOpen, type System } from '../dispatch.js';
-import { flushNow } from '../apply/state-writer.js';
+import { flushNow } from '../flush-now.js';
 import { awaitedLocks } from '../locks/list-locks.js';
 import { quotaUsed } from '../limits/quota.js';
 

@@ -11,7 +11,7 @@ import type { AppliedEntry } from '../../store/ports.js';
 import type { Answer, PendingRequest } from '../../transport/ports/client-api.js';
 import { toAnswer } from './responses.js';
 import { holdLeases } from '../leases/lease-requests.js';
-import { flushNow } from '../apply/state-writer.js';
+import { flushNow } from '../flush-now.js';
 import { failIn } from '../dispatch.js';
 import type { ProposalResult } from '../proposals.js';
 import { isBeyondLog, refuseBeyondLog } from './foreign-writes.js';

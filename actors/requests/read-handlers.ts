@@ -8,7 +8,7 @@ import { normalize } from '../../common/api/ranges.js';
 import type { KvStore } from '../../store/ports.js';
 import type { Operation, Result, PendingRequest } from '../../transport/ports/client-api.js';
 import { callBackup } from '../backup/backup.js';
-import { flushNow } from '../apply/state-writer.js';
+import { flushNow } from '../flush-now.js';
 import { stoppingError } from '../backup/copy.js';
 import { post, type System } from '../dispatch.js';
 import type { MemberState } from '../status/member-state.js';
