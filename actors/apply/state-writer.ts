@@ -2,7 +2,7 @@
 import { writeBehindMachine, writer } from '../../machines/write-behind.machine.js';
 import type { KvStore, StoreMark } from '../../store/ports.js';
 import { index } from '../../common/raft-types.js';
-import { post, postIfOpen, type System } from '../dispatch.js';
+import { post, postIfOpen } from '../dispatch.js';
 import type { RuntimeStats } from '../ports.js';
 import { timed } from '../stats/metric-counters.js';
 
@@ -21,9 +21,3 @@ export const stateWriterActor = (kv: KvStore, vitals: RuntimeStats) =>
       },
     },
   });
-
-/** Flushes all that is applied, for work on the engine itself: a backup, a hash, a sample, or freeing disk space. */
-export async function flushNow(system: System, kv: KvStore): Promise<void> {
-  if (kv.flushed.index < kv.applied.index) postIfOpen(system, 'state', { type: 'flushRequested' });
-  await kv.whenFlushed();
-}
