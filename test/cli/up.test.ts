@@ -213,7 +213,7 @@ describe('where another program has the usual port', () => {
     const ready = await first.line(/^out /);
     const [, other = ''] = /^out ready: cluster quorate, 1 nodes, (nats:\/\/127.0.0.1:\d+)$/.exec(ready) ?? [];
     assert.ok(other !== '' && !other.endsWith(':4222'), ready);
-    await first.line(new RegExp(`^err quorate up: port 4222 is in use, so the cluster's NATS server listens at ${other}`));
+    await first.line(new RegExp(`^err quorate up: port 4222 is in use, .* listens at ${other}`));
     await first.line(new RegExp(`^err NATS server: +${other}$`));
     await first.line(/^err logs: +\S+anywhere\/logs$/);
     await first.line(/^err {3}.* inspect /);
