@@ -11,6 +11,7 @@ import {
   sendTo,
   setup,
 } from 'xstate';
+import { notProvided } from '../common/base/invariant.js';
 import { limits } from '../common/limits.js';
 
 export interface WriteBehindContext {
@@ -52,21 +53,17 @@ export const writer = <Written>(
     });
   });
 
-const notProvided = (name: string) => (): never => {
-  throw new Error(`write-behind: '${name}' is not provided`);
-};
-
 /** `Written` is the result of a write; the action `flushed` receives it with the number of batches flushed. */
 export function writeBehindMachine<Written>() {
   return setup({
     types: { context: {} as WriteBehindContext, events: {} as WriteBehindEvent<Written> },
-    actors: { writer: writer<Written>(notProvided('writer')) },
+    actors: { writer: writer<Written>(() => notProvided('writer')) },
     actions: {
       count: assign(({ context }) => ({ waiting: context.waiting + 1 })),
       remember: assign({ flushRequested: true }),
       takeAll: assign(({ context }) => ({ writing: context.waiting, waiting: 0, flushRequested: false })),
       write: sendTo('writer', { type: 'write' } satisfies WriteOrder),
-      flushed: (_, _done: { readonly batches: number; readonly outcome: Written }) => notProvided('flushed')(),
+      flushed: (_, _done: { readonly batches: number; readonly outcome: Written }) => notProvided('flushed'),
       /** A failed write is not retried: the actor stops with the error. */
       fail: (_, { error }: { readonly error: unknown }) => {
         throw error;
