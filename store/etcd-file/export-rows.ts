@@ -45,43 +45,43 @@ export const bucketsOf = ({ leases, auth }: Tables): Record<keyof Tables, readon
 /** Throws unless the row is a whole change of a key. */
 export function checkChange(row: Uint8Array, record: Uint8Array): void {
   const kind = record[0] ?? 0;
-  const isKnownKind = kind >= recordLayout.put && kind <= recordLayout.last_kind;
+  const isKnownKind = kind >= recordLayout.put && kind <= recordLayout.lastKind;
   const holdsKey = record.length >= keyStart(record) && record.length >= keyEnd(record);
-  if (row.length !== keyLayout.bytes_with_part || !isKnownKind || !holdsKey) refuseRow(row, 'a put or a tombstone');
+  if (row.length !== keyLayout.bytesWithPart || !isKnownKind || !holdsKey) refuseRow(row, 'a put or a tombstone');
 }
 
 const isPut = (record: Uint8Array): boolean => record[0] === recordLayout.put;
-const keyStart = (record: Uint8Array): number => (isPut(record) ? recordLayout.put_head : recordLayout.tombstone_head);
-const keyEnd = (record: Uint8Array): number => keyStart(record) + takeUint32(record, recordLayout.key_length_at);
+const keyStart = (record: Uint8Array): number => (isPut(record) ? recordLayout.putHead : recordLayout.tombstoneHead);
+const keyEnd = (record: Uint8Array): number => keyStart(record) + takeUint32(record, recordLayout.keyLengthAt);
 
 /** Adds a row that passed `checkChange`: a revision key, and a KeyValue message as its value. */
 export function putChange(tree: TreeWriter, row: Uint8Array, record: Uint8Array): void {
-  const entry_at = tree.reserve(OVERHEAD_BYTES_MAX + record.length);
+  const entryAt = tree.reserve(OVERHEAD_BYTES_MAX + record.length);
   const { bytes } = tree;
-  const message_at = writeRevisionKey(bytes, entry_at, numberOfKey(row), partOfKey(row), !isPut(record));
-  let at = writeBytes(bytes, message_at, kvTags.key, record.subarray(keyStart(record), keyEnd(record)));
+  const messageAt = writeRevisionKey(bytes, entryAt, numberOfKey(row), partOfKey(row), !isPut(record));
+  let at = writeBytes(bytes, messageAt, kvTags.key, record.subarray(keyStart(record), keyEnd(record)));
   if (isPut(record)) {
-    at = copyInt64(bytes, at, kvTags.create, record, recordLayout.create_at);
-    at = copyInt64(bytes, at, kvTags.mod, row, keyLayout.number_at);
-    at = copyInt64(bytes, at, kvTags.version, record, recordLayout.version_at);
+    at = copyInt64(bytes, at, kvTags.create, record, recordLayout.createAt);
+    at = copyInt64(bytes, at, kvTags.mod, row, keyLayout.numberAt);
+    at = copyInt64(bytes, at, kvTags.version, record, recordLayout.versionAt);
     at = writeBytes(bytes, at, kvTags.value, record.subarray(keyEnd(record)));
-    at = copyInt64(bytes, at, kvTags.lease, record, recordLayout.lease_at);
+    at = copyInt64(bytes, at, kvTags.lease, record, recordLayout.leaseAt);
   }
-  tree.commit(message_at - entry_at, at - message_at);
+  tree.commit(messageAt - entryAt, at - messageAt);
 }
 
 /** Adds a lease: its id as the key, and a Lease message as the value. */
 function putLease(tree: TreeWriter, row: Uint8Array, times: Uint8Array): void {
   if (row.length !== keyLayout.bytes || times.length !== leaseLayout.bytes) refuseRow(row, 'a lease');
-  const id = row.subarray(keyLayout.number_at);
-  const entry_at = tree.reserve(OVERHEAD_BYTES_MAX);
+  const id = row.subarray(keyLayout.numberAt);
+  const entryAt = tree.reserve(OVERHEAD_BYTES_MAX);
   const { bytes } = tree;
-  bytes.set(id, entry_at);
-  const message_at = entry_at + id.length;
-  let at = copyInt64(bytes, message_at, leaseTags.id, row, keyLayout.number_at);
-  at = writeSeconds(bytes, at, leaseTags.ttl, takeUint64(times, leaseLayout.ttl_at));
-  at = writeSeconds(bytes, at, leaseTags.remaining, takeUint64(times, leaseLayout.remaining_at));
-  tree.commit(id.length, at - message_at);
+  bytes.set(id, entryAt);
+  const messageAt = entryAt + id.length;
+  let at = copyInt64(bytes, messageAt, leaseTags.id, row, keyLayout.numberAt);
+  at = writeSeconds(bytes, at, leaseTags.ttl, takeUint64(times, leaseLayout.ttlAt));
+  at = writeSeconds(bytes, at, leaseTags.remaining, takeUint64(times, leaseLayout.remainingAt));
+  tree.commit(id.length, at - messageAt);
 }
 
 function refuseRow(row: Uint8Array, expected: string): never {
@@ -91,9 +91,9 @@ function refuseRow(row: Uint8Array, expected: string): never {
 /* ---- each of these writes one protobuf field at `at`, and returns where it ends ---------------------------------- */
 
 function writeBytes(bytes: Buffer, at: number, tag: number, content: Uint8Array): number {
-  const content_at = writeField(bytes, at, tag, 0, content.length);
-  bytes.set(content, content_at);
-  return content_at + content.length;
+  const contentAt = writeField(bytes, at, tag, 0, content.length);
+  bytes.set(content, contentAt);
+  return contentAt + content.length;
 }
 
 /** Takes the big-endian number at `from` in `source` as two halves, so a lease id keeps its sign and all 64 bits. */

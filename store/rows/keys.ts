@@ -29,7 +29,7 @@ export const authPrefix = 'u';
 type Prefix = 'a' | 'j' | 'k' | 'l' | 'm' | 'n' | 'q' | 'r' | 't' | 'u';
 
 /** Where a key has its number or lease and its part, and its length without and with a part. */
-export const keyLayout = { number_at: 1, part_at: 9, bytes: 9, bytes_with_part: 13 } as const;
+export const keyLayout = { numberAt: 1, partAt: 9, bytes: 9, bytesWithPart: 13 } as const;
 
 /** `<prefix> <number:8>` */
 export function numberKey(prefix: Prefix, number: number): Buffer {
@@ -41,10 +41,10 @@ export function numberKey(prefix: Prefix, number: number): Buffer {
 
 /** `<prefix> <number:8> <part:4>` */
 export function numberPartKey(prefix: Prefix, number: number, part: number): Buffer {
-  const key = Buffer.allocUnsafe(keyLayout.bytes_with_part);
+  const key = Buffer.allocUnsafe(keyLayout.bytesWithPart);
   key[0] = prefix.charCodeAt(0);
   writeNumber(key, number);
-  key.writeUInt32BE(part, keyLayout.part_at);
+  key.writeUInt32BE(part, keyLayout.partAt);
   return key;
 }
 
@@ -52,7 +52,7 @@ export function numberPartKey(prefix: Prefix, number: number, part: number): Buf
 export function leaseKey(prefix: 'a' | 'l', lease: bigint): Buffer {
   const key = Buffer.allocUnsafe(keyLayout.bytes);
   key[0] = prefix.charCodeAt(0);
-  key.writeBigInt64BE(lease, keyLayout.number_at);
+  key.writeBigInt64BE(lease, keyLayout.numberAt);
   return key;
 }
 
@@ -62,13 +62,13 @@ export const nameKey = (name: string): Buffer => Buffer.from(`${namePrefix}${nam
 /** The number after the prefix. */
 export function numberOfKey(key: Uint8Array): number {
   invariant(key.length >= keyLayout.bytes, 'a stored key carries 8 bytes of number', { length: key.length });
-  return takeUint64(key, keyLayout.number_at);
+  return takeUint64(key, keyLayout.numberAt);
 }
 
 /** The part after the number. */
 export function partOfKey(key: Uint8Array): number {
-  invariant(key.length === keyLayout.bytes_with_part, 'a stored key with a part has 13 bytes', { length: key.length });
-  return takeUint32(key, keyLayout.part_at);
+  invariant(key.length === keyLayout.bytesWithPart, 'a stored key with a part has 13 bytes', { length: key.length });
+  return takeUint32(key, keyLayout.partAt);
 }
 
 /** Where everything with this prefix begins and ends. */
@@ -79,5 +79,5 @@ export function prefixRange(prefix: Prefix): readonly [from: Uint8Array, to: Uin
 
 function writeNumber(key: Buffer, number: number): void {
   invariant(Number.isSafeInteger(number) && number >= 0, 'a stored number is below 2^53', { number });
-  putUint64(key, keyLayout.number_at, number);
+  putUint64(key, keyLayout.numberAt, number);
 }

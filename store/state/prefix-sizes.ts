@@ -12,7 +12,7 @@ const NAME_BYTES_MAX = 1024;
 
 type Counters = Map<string, { bytes: number; keys: number }>;
 
-export const PUT_RECORD_BYTES = ROW_BYTES + recordLayout.put_head;
+export const PUT_RECORD_BYTES = ROW_BYTES + recordLayout.putHead;
 
 export class PrefixCounts {
   readonly #byPattern: ReadonlyMap<string, Counters>;
@@ -50,7 +50,7 @@ export class PrefixCounts {
     if (this.#byPattern.size === 0) return;
     for (const { kv, tombstone } of changes) {
       if (tombstone) {
-        this.add(kv.key, ROW_BYTES + recordLayout.tombstone_head + kv.key.length, -1);
+        this.add(kv.key, ROW_BYTES + recordLayout.tombstoneHead + kv.key.length, -1);
         continue;
       }
       const bytes = PUT_RECORD_BYTES + pairBytes(kv);

@@ -22,13 +22,13 @@ const PUT_HEAD = TOMBSTONE_HEAD + 24;
 /** For code that converts records without decoding them. */
 export const recordLayout = {
   put: PUT,
-  last_kind: PUT + causes.size,
-  key_length_at: 1,
-  create_at: 5,
-  version_at: 13,
-  lease_at: 21,
-  tombstone_head: TOMBSTONE_HEAD,
-  put_head: PUT_HEAD,
+  lastKind: PUT + causes.size,
+  keyLengthAt: 1,
+  createAt: 5,
+  versionAt: 13,
+  leaseAt: 21,
+  tombstoneHead: TOMBSTONE_HEAD,
+  putHead: PUT_HEAD,
 } as const;
 
 /** A change of a key: what the key index remembers of it, and the record that watchers and readers see. */

@@ -171,7 +171,7 @@ export class LeaseTable implements ReplicatedTable {
   }
 }
 
-export const leaseLayout = { ttl_at: 0, remaining_at: 8, bytes: 16 } as const;
+export const leaseLayout = { ttlAt: 0, remainingAt: 8, bytes: 16 } as const;
 /** An engine may take an empty value for none. */
 const ATTACHED = Buffer.from([1]);
 
@@ -182,8 +182,8 @@ function leaseWrite({ id, after }: LeaseChange): EngineWrite {
   const key = leaseKey(leasePrefix, id);
   if (after === null) return { type: 'delete', key };
   const value = Buffer.allocUnsafe(leaseLayout.bytes);
-  value.writeBigUInt64BE(BigInt(after.ttl_ms), leaseLayout.ttl_at);
-  value.writeBigUInt64BE(BigInt(after.remaining_ms), leaseLayout.remaining_at);
+  value.writeBigUInt64BE(BigInt(after.ttl_ms), leaseLayout.ttlAt);
+  value.writeBigUInt64BE(BigInt(after.remaining_ms), leaseLayout.remainingAt);
   return { type: 'put', key, value };
 }
 
@@ -201,7 +201,7 @@ function decodeLease([key, row]: EnginePair): Lease {
   const numbers = new DataView(row.buffer, row.byteOffset);
   return {
     id: id.getBigInt64(1),
-    ttl_ms: Number(numbers.getBigUint64(leaseLayout.ttl_at)),
-    remaining_ms: Number(numbers.getBigUint64(leaseLayout.remaining_at)),
+    ttl_ms: Number(numbers.getBigUint64(leaseLayout.ttlAt)),
+    remaining_ms: Number(numbers.getBigUint64(leaseLayout.remainingAt)),
   };
 }
