@@ -42,7 +42,7 @@ export function explain(step: Step, before: Step | undefined): readonly Sentence
       waiting.map((by) => ({
         by,
         weight: 'aside',
-        text: 'heard from no leader, and its election timer kept running.',
+        text: 'heard from no leader, and kept counting down to an election.',
       })),
     );
   return [{ weight: 'routine', text: ticking.length > 0 ? 'Time passed, and no member acted.' : 'Nothing changed.' }];

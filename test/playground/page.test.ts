@@ -104,6 +104,16 @@ describe('the playground', { skip }, () => {
     await page.close();
   });
 
+  test("the active state's name fits in its box", async () => {
+    const page = await open('?lesson=failover&step=14');
+    await press(page, 'Statechart');
+    const state = page.locator('[data-state="raft.leader.committingNoOp"][data-active="true"]');
+    const name = (await state.locator('text').boundingBox()) ?? assert.fail();
+    const box = (await state.locator('rect').boundingBox()) ?? assert.fail();
+    assert.ok(name.width < box.width, `${name.width} px in ${box.width} px`);
+    await page.close();
+  });
+
   test('a phone shows the logs of Figure 8 together with the picture', async () => {
     const page = await open('?lesson=figure-8&step=22', { viewport: { width: 390, height: 780 } });
     const lastLog = (await page.locator('[data-member="5"]').boundingBox()) ?? assert.fail();
