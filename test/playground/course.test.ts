@@ -9,7 +9,7 @@ import { lastRoleChange, type Session, type Step } from '../../playground/player
 import { act, lessonSession, said } from './support.js';
 
 const lessons = lessonsOf(readFileSync('docs/raft-step-by-step.md', 'utf8'));
-const architecture = readFileSync('docs/architecture.md', 'utf8');
+const transitions = readFileSync('docs/reference/raft.md', 'utf8');
 
 /** The step at which "Next" comes to rest. */
 const restOf = ({ steps }: Session, heading: string) => steps.findLastIndex(({ move }) => move.narration === heading);
@@ -95,7 +95,7 @@ for (const { name, parts } of lessons) {
       const roles: string[] = session.steps[at]?.members.map(({ role }) => role) ?? [];
       const named = [...markdown.matchAll(/`(follower|preCandidate|candidate|leader|learner|removed)`/g)];
       if (change === undefined) assert.deepEqual(named, [], heading);
-      else assert.match(architecture, new RegExp(`^\\| ${change.from} → ${change.to} \\|.*[ >]${change.label}: `, 'm'));
+      else assert.match(transitions, new RegExp(`^\\| ${change.from} → ${change.to} \\|.*[ >]${change.label}: `, 'm'));
       // The last state that a text names is where its member ends.
       const end = named.at(-1)?.[1];
       if (end !== undefined) assert.ok(roles.includes(end), heading);
