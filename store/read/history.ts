@@ -87,7 +87,7 @@ async function readPart(state: StoreState, request: HistoryRequest): Promise<His
   // A concurrent compaction may have removed some of the events.
   refuseCompacted(state, from);
   const events = request.prev_kv
-    ? await readPrevious(state, found.events)
+    ? await readPrevious(state, found.events, state.applied.compact_revision)
     : found.events.map((event) => ({ event, prev_kv: null }));
   const revisions = byRevision(events);
   const stop = found.locations[events.length] ?? found.stop;
@@ -126,7 +126,7 @@ class Found {
   private revisions = 0;
 
   constructor(
-    private readonly request: HistoryRequest,
+    readonly request: HistoryRequest,
     readonly start: RevisionLocation,
     readonly flushedEnd: RevisionLocation,
   ) {
@@ -249,14 +249,22 @@ async function scan(state: StoreState, spans: readonly Span[], found: Found): Pr
 
 /** Scans the changes that were unflushed when the read began, up to `end`. */
 async function scanUnflushed(
-  { budget }: StoreState,
+  { budget, overlay }: StoreState,
   changes: readonly Change[],
   spans: readonly Span[],
   end: RevisionLocation,
   found: Found,
 ): Promise<void> {
+  const first = countBefore(changes, found.start);
   const last = countBefore(changes, end);
-  for (let n = countBefore(changes, found.start); n < last; n++) {
+  // After a reconnect, thousands of watchers of unchanged keys share one sort. A part of a revision is just scanned.
+  if (last - first > SMALL.changes && found.request.before === undefined) {
+    const keys = await overlay.sortedKeys(end.main - 1, budget.pace);
+    const isChanged = ({ from, to }: Span): boolean => keys.getRange(from, to, false, 1).length > 0;
+    // [safety] After a flush, the sorted keys no longer cover `changes`.
+    if (overlay.unflushed === changes && !spans.some(isChanged)) return;
+  }
+  for (let n = first; n < last; n++) {
     const turn = budget.pace(spans.length);
     if (turn !== undefined) await turn;
     const change = changes[n] as Change;
@@ -316,7 +324,7 @@ export async function readPage(state: StoreState, request: PageRequest): Promise
         const fetched = [...(await fetchLocations(state, flushed))];
         for (const { record } of some) {
           if (bytes >= request.bytes_max) return { kvs, more: true };
-          const kv = record ?? (fetched.shift() as KeyValue);
+          const kv = (record ?? fetched.shift()) as KeyValue;
           kvs.push(kv);
           bytes += pairBytes(kv);
           tally.examined_bytes += pairCost(kv);

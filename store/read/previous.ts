@@ -14,12 +14,20 @@ import { cachedRecord } from './records.js';
 const RECORDS_AT_FIRST = 2;
 const RECORDS_PER_FETCH_MAX = 64;
 
-/** Adds the previous pairs to the first events. It handles at least one, and stops when the pairs fill a fragment. */
-export async function readPrevious(state: StoreState, events: readonly StoreEvent[]): Promise<readonly WatchEvent[]> {
+/**
+ * Adds the previous pairs to the first events. It handles at least one, and stops when the pairs fill a fragment.
+ * Revisions before `oldest` count as compacted. Live events name none, so a compaction that follows them closely takes
+ * their pairs only once it is flushed.
+ */
+export async function readPrevious(
+  state: StoreState,
+  events: readonly StoreEvent[],
+  oldest = 0,
+): Promise<readonly WatchEvent[]> {
   const found: WatchEvent[] = [];
   let bytes = 0;
   for (let count = RECORDS_AT_FIRST; found.length < events.length;) {
-    for (const each of await fetchPrevious(state, events.slice(found.length, found.length + count))) {
+    for (const each of await fetchPrevious(state, events.slice(found.length, found.length + count), oldest)) {
       found.push(each);
       if (each.prev_kv !== null) bytes += pairBytes(each.prev_kv);
       if (bytes >= limits.watch_fragment_bytes) return found;
@@ -30,12 +38,16 @@ export async function readPrevious(state: StoreState, events: readonly StoreEven
 }
 
 /** `prev_kv` is null if the event created the key, or if the previous pair is compacted. */
-async function fetchPrevious(state: StoreState, events: readonly StoreEvent[]): Promise<readonly WatchEvent[]> {
+async function fetchPrevious(
+  state: StoreState,
+  events: readonly StoreEvent[],
+  oldest: number,
+): Promise<readonly WatchEvent[]> {
   const prev: (KeyValue | null)[] = events.map(() => null);
   const absent: { readonly n: number; readonly location: RevisionLocation }[] = [];
   for (const [n, { type, kv }] of events.entries()) {
     const before = kv.mod_revision - 1;
-    if ((type === 'put' && kv.version === 1) || before < state.applied.compact_revision) continue;
+    if ((type === 'put' && kv.version === 1) || before < Math.max(oldest, state.flushed.compact_revision)) continue;
     const located = locateOne(state, toLatin1(kv.key), before);
     if (located === undefined) continue;
     const cached = cachedRecord(state, located);
