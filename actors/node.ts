@@ -96,6 +96,7 @@ export function startNode(parts: NodeParts, raft: typeof raftActor = raftActor, 
       error: (error) => resolve({ ok: false, error }),
     });
   });
+  const fromClients = clientHandlers(system, ports, services);
   actor.start();
   return {
     system,
@@ -104,7 +105,7 @@ export function startNode(parts: NodeParts, raft: typeof raftActor = raftActor, 
     stats: () => statusNow(system)?.stats() ?? null,
     isLearner: () => statusNow(system)?.isLearner() ?? false,
     time: services.time,
-    request: clientHandlers(system, ports, services).received,
+    request: (requests) => fromClients.received(requests),
     own: {
       ...ownNodeOf(system, ports, services),
       onStepDown: (listener) => {

@@ -11,7 +11,7 @@ export interface SharedStatus {
   /** Whether that member's removal is committed. */
   isRemoved(member: MemberId): boolean;
   /** Whether a write at this member waits for the result of that entry. */
-  isAwaited(index: Index): boolean;
+  readonly isAwaited: (index: Index) => boolean;
   /** False while the state is so incomplete that it may show auth as off although it is on. */
   knowsRights(): boolean;
   /** The log format that a new member must know; null while that is not known. */

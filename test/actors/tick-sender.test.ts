@@ -13,18 +13,17 @@ async function flushesFor(writes: string): Promise<string> {
   let flushes = '';
   const input = { clock, vitals: { noteDelay: () => undefined }, settings: { tick_ms, event_feed: false } };
   const ticker = createActor(tickerActor, { input });
-  let isFlushed = false;
   const flush = (): void => {
-    isFlushed = true;
+    flushes += 'f';
     ticker.send({ type: 'unflushed', batches: 0 });
   };
   Object.assign(ticker.system, { get: (address: string) => ({ send: () => address === 'state' && flush() }) });
   ticker.start();
   for (const write of writes) {
     if (write === 'w') ticker.send({ type: 'unflushed', batches: 1 });
-    isFlushed = false;
+    const ticks = flushes.length + 1;
     await clock.pass(tick_ms);
-    flushes += isFlushed ? 'f' : '.';
+    flushes = flushes.padEnd(ticks, '.');
   }
   ticker.stop();
   return flushes;
