@@ -112,7 +112,7 @@ test('begun again, it deletes what was deleted meanwhile, and nothing that it do
   await kv.compact(header.revision);
   await kv.delete('r/2');
   const output = await mirrorUntil('r/', ['r/1=a', 'r/3=c', 'r/4=a', 'r/own=b']);
-  assert.match(output, /^Warning: "r\/1" and 1 more at the destination: .*; --prune deletes such keys\n$/);
+  assert.match(output, /^Warning: keeping "r\/1" and 1 more at the destination, .*; --prune deletes such keys\n$/);
   assert.equal(await mirrorUntil('r/', ['r/3=c', 'r/4=a'], '--prune'), '');
 });
 
