@@ -70,21 +70,22 @@ test('replica-copying: the count grows, and waiting ends the copy', async (t) =>
   const { cluster, client, run, start, diagnosis, isWell } = await replicated(t, {
     '/a/': { 'read-bytes-per-second': 10_000 },
   });
-  await run(Promise.all(Array.from({ length: 1_000 }, (_, n) => client.kv.put(`/a/${n}`, 'v'.repeat(1_000)))));
+  await run(Promise.all(Array.from({ length: 3_000 }, (_, n) => client.kv.put(`/a/${n}`, 'v'.repeat(1_000)))));
   const { store } = await start('copying');
   const copied = async (): Promise<number> => {
     const { findings } = await diagnosis();
     const text = textOf(findings.find(({ kind }) => kind === 'replica-copying') ?? assert.fail('it is not found'));
-    const [, keys] = /(\d+) of 1,000 keys copied.*Wait while the number/.exec(text) ?? assert.fail(text);
-    return Number(keys);
+    const [, keys = ''] = /([\d,]+) of 3,000 keys copied.*Wait while the number/.exec(text) ?? assert.fail(text);
+    return Number(keys.replace(',', ''));
   };
   await cluster.advance(31_000);
   const first = await copied();
-  await cluster.advance(30_000);
+  // The count grows by whole pages, and one page can take a minute at this rate.
+  await cluster.advance(90_000);
   assert.ok((await copied()) > first);
   assert.ok(await cluster.until(() => store.hasCopy, 600_000));
   // The reads that the limit has refused are a finding for a while.
-  await cluster.advance(120_000);
+  await cluster.advance(300_000);
   await isWell();
 });
 
