@@ -17,7 +17,7 @@ import { readPrevious } from './read/previous.js';
 import { readKeyChanges } from './read/key-changes.js';
 import type { AppliedChanges, AppliedEntry, KvStatus, KvStore, LeaseView, SnapshotSource, StoreMark } from './ports.js';
 import type { EngineFactory } from './engine/ports.js';
-import { readLeaseKeys, readRange, readTxn } from './read/reads.js';
+import { readLeaseKeys, readKeyInMemory, readRange, readTxn } from './read/reads.js';
 import { recoverState } from './state/recovery.js';
 import type { StoreState } from './state/store-state.js';
 import { streamOf } from './snapshot/snapshot-stream.js';
@@ -220,7 +220,8 @@ export class MvccStore implements KvStore {
     return this.#open().leases;
   }
 
-  readonly range: KvStore['range'] = (request, tally) => this.#read((state) => readRange(state, request, tally));
+  readonly range: KvStore['range'] = (request, tally) =>
+    readKeyInMemory(this.#open(), request, tally) ?? this.#read((state) => readRange(state, request, tally));
   readonly read: KvStore['read'] = (txn, tally) => this.#read((state) => readTxn(state, txn, tally));
   readonly leaseKeys: KvStore['leaseKeys'] = (id) => this.#read((state) => readLeaseKeys(state, this.clock, id));
   readonly history: KvStore['history'] = (request) => this.#read((state) => readHistory(state, request));

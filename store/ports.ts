@@ -346,7 +346,7 @@ export interface KvStore {
   readonly memory: { readonly memory_in_use: number; readonly memory_limit: number };
   readonly status: KvStatus;
   /** Throws QuorateError (Compacted, FutureRev). */
-  range(request: RangeRequest, tally?: Tally): Promise<RangeResult>;
+  range(request: RangeRequest, tally?: Tally): Eventually<RangeResult>;
   /** A transaction that only reads (B-17). All its operations see the same revision. */
   read(txn: TxnRequest, tally?: Tally): Promise<TxnResult>;
   /** The leases as applied. */

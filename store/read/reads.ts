@@ -27,10 +27,10 @@ import {
   returnsAllRows,
   rowsWanted,
 } from './range.js';
-import { readRecords, SLICE_RECORDS } from './records.js';
+import { cachedRecord, readRecords, SLICE_RECORDS } from './records.js';
 import type { StoreState } from '../state/store-state.js';
 import { manyFromLatin1, toLatin1 } from '../rows/bytes.js';
-import { newTally, pairCost, type Tally } from '../../common/api/cost.js';
+import { KEY_COST_BYTES, newTally, pairCost, type Tally } from '../../common/api/cost.js';
 
 type Revisions = Omit<StoreMark, 'index'>;
 
@@ -64,6 +64,18 @@ export const readRange = (state: StoreState, request: RangeRequest, tally = newT
     resolveRevision(state.applied, request.revision);
     return sparingRangeAt(reading, request, state.applied.revision);
   });
+
+/** The current value of one key, without a promise. Null if the request is for more, or the value is only on disk. */
+export function readKeyInMemory(state: StoreState, request: RangeRequest, tally = newTally()): RangeResult | null {
+  if (request.range_end.length > 0 || request.revision > 0 || !needsValues(request)) return null;
+  const revision = state.applied.revision as Revision;
+  const located = locateOne(state, toLatin1(request.key), revision);
+  if (located === undefined) return finishRange(request, revision, 0, []);
+  const kv = cachedRecord(state, located);
+  if (kv === undefined) return null;
+  tally.examined_bytes += KEY_COST_BYTES + kv.key.length + kv.value.length;
+  return finishRange(request, revision, 1, [kv]);
+}
 
 /** Chooses the cheapest way to read a client's range. */
 async function sparingRangeAt(reading: Reading, request: RangeRequest, current: number): Promise<RangeResult> {

@@ -24,7 +24,7 @@ export async function openKvFixture(factory: EngineFactory): Promise<KvFixture> 
   const store = new MvccStore(factory, eagerClock);
   const { applied } = await store.open(DIRECTORY);
   const driver = new Driver(store, applied);
-  const range: KvFixture['range'] = (key, given) => store.range(rangeRequest(key, given));
+  const range: KvFixture['range'] = async (key, given) => store.range(rangeRequest(key, given));
   const textOf = (bytes: Uint8Array): string => Buffer.from(bytes).toString('latin1');
   return {
     store,

@@ -19,11 +19,14 @@ const DIRECTORY = 'store/0';
 async function compareRange(store: MvccStore, model: KvModel, request: RangeRequest): Promise<void> {
   const expected = range(model, request);
   if (typeof expected === 'string') {
-    await assert.rejects(store.range(request), (error) => {
-      assert.ok(error instanceof QuorateError);
-      assert.equal(error.message, errors[expected].message);
-      return true;
-    });
+    await assert.rejects(
+      async () => store.range(request),
+      (error) => {
+        assert.ok(error instanceof QuorateError);
+        assert.equal(error.message, errors[expected].message);
+        return true;
+      },
+    );
     return;
   }
   const [alone, inTxn] = await Promise.all([store.range(request), store.read(txnRequest([], [{ range: request }]))]);

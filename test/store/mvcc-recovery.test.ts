@@ -90,7 +90,7 @@ test('a record that the index knows and the engine does not have is damage, not 
   await store.close();
   await tamper(disk, [{ type: 'delete', key: numberPartKey('r', 2, 0) }]);
   const again = await open(disk);
-  await assert.rejects(again.store.range(rangeRequest('a')), DamagedError);
+  await assert.rejects(async () => again.store.range(rangeRequest('a')), DamagedError);
   await assert.rejects(again.driver.apply(put('a', '2', { prev_kv: true })), DamagedError);
 });
 

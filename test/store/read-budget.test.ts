@@ -94,7 +94,7 @@ test('a range that is too large is refused, and what fits is read: with a limit,
   const value = 'x'.repeat(limits.request_bytes_max);
   for (let n = 0; n < count; n++) await driver.run(put(`k${n}`, value));
   const whole = { range_end: ALL };
-  await assert.rejects(store.range(rangeRequest(ALL, whole)), /more than 128 MiB of keys and values/);
+  await assert.rejects(async () => store.range(rangeRequest(ALL, whole)), /more than 128 MiB of keys and values/);
   assert.equal((await store.range(rangeRequest(ALL, { ...whole, limit: 10 }))).kvs.length, 10);
   assert.equal((await store.range(rangeRequest(ALL, { ...whole, keys_only: true }))).kvs.length, count);
   assert.equal((await store.range(rangeRequest(ALL, { ...whole, count_only: true }))).count, count);

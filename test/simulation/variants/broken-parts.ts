@@ -62,7 +62,7 @@ export function answerLocally({ clientApi, kv }: NodePorts): ClientApi {
     const { op, body } = ask.request;
     if (op !== 'kv.range' || !body.serializable) return false;
     const { revision } = kv.flushed;
-    kv.range({ ...body, revision: body.revision || revision }).then(
+    Promise.resolve(kv.range({ ...body, revision: body.revision || revision })).then(
       (found) => {
         const result = { ...found, revision: revision as Revision };
         const header = { cluster_id: 0n, member_id: 0n, revision, raft_term: 0, raft_index: 0 };
