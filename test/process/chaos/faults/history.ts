@@ -25,7 +25,7 @@ async function tryUndo({ deployment, record, ledger, chance, log }: Round): Prom
   const { stdout, stderr, code } = await deployment.ctl(...words);
   const report = stdout === '' ? undefined : (JSON.parse(stdout) as Omit<Undo, 'prefix' | 'after'>);
   // Keys that a caller has changed meanwhile are skipped, which is the only error after a whole undo.
-  if (report === undefined || (code !== 0 && !/meanwhile/.test(stderr))) {
+  if (report === undefined || (code !== 0 && !/skipped .* changed in the meantime/.test(stderr))) {
     log(`undo failed: ${stderr.trim()}`);
     await pause(1_000);
     return false;
