@@ -91,7 +91,7 @@ async function readQueue(kv: KvStore, name: string, seen: SeenQueue): Promise<Pa
   const [first = '', second = ''] = seen.keys.keys();
   const wanted = new Set([first, second, await oldestKey(kv, name)]);
   const unread = [...wanted].map(fromName).filter((key) => compareBytes(key, page.kvs.at(-1)?.key ?? EMPTY) > 0);
-  const found = await Promise.all(unread.map((key) => kv.range(defaultRange(key))));
+  const found = await Promise.all(unread.map(async (key) => kv.range(defaultRange(key))));
   return { kvs: [page, ...found].flatMap(({ kvs }) => kvs), more: true };
 }
 

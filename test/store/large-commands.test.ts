@@ -56,7 +56,7 @@ for (const [what, operation] of Object.entries(deletions)) {
       const attached = store.leaseKeys(LEASE);
       const short = rangeRequest('k/', { range_end: keyOf(10) });
       const requests = [rangeRequest(keyOf(0)), rangeRequest(keyOf(count - 1)), short];
-      const results = await Promise.all(requests.map((request) => store.range(request)));
+      const results = await Promise.all(requests.map(async (request) => store.range(request)));
       assert.deepEqual(
         results.map(({ kvs }) => kvs.length),
         [1, 1, 10].map((all) => expected(revision, all)),

@@ -59,7 +59,9 @@ test('of many short ranges at once, only a few fetch at a time, and all are answ
   await new Driver(store).run(...keys.map((key) => put(key)));
   await store.close().then(() => store.open('store/0'));
   const firsts = keys.filter((_, n) => n % 16 === 0);
-  const found = await Promise.all(firsts.map((key) => store.range(rangeRequest(key, { range_end: ALL, limit: 16 }))));
+  const found = await Promise.all(
+    firsts.map(async (key) => store.range(rangeRequest(key, { range_end: ALL, limit: 16 }))),
+  );
   assert.equal(found.flatMap(({ kvs }) => kvs).length, keys.length);
   assert.ok(most > 1 && most < 16, `${most} fetches at once`);
 });
