@@ -11,15 +11,7 @@ import { failIn, post, postIfOpen, type System } from '../dispatch.js';
 import type { OwnProposal } from '../proposals.js';
 import type { RequestsMessage } from './messages.js';
 import type { RequestsInput } from './input.js';
-import {
-  expireReads,
-  isReadIndexDue,
-  openReads,
-  serveApplied,
-  serveIndexed,
-  takeReads,
-  cancelReads,
-} from './reads.js';
+import { expireReads, isReadIndexDue, openReads, serveApplied, serveIndexed, takeReads, cancelReads } from './reads.js';
 import { countLeaderlessTick, initialState, updateLeader } from '../status/member-state.js';
 import { beginTransfers, expireTransfers, noteLeader, openTransfers } from './transfers.js';
 import {
