@@ -217,6 +217,6 @@ function lateError({ id, ttl_ms }: KeptLease): QuorateError {
   const lease = BigInt.asUintN(64, id).toString(16);
   return new QuorateError(
     'DeadlineExceeded',
-    `quorate: lease ${lease} may be over: no renewal was answered for ${ttl_ms} ms`,
+    `quorate: lease ${lease} may have expired: no renewal was answered for ${ttl_ms} ms`,
   );
 }

@@ -31,7 +31,7 @@ export const maintenanceOf = (connection: Connection): Maintenance => ({
   hashKv: (member, revision = 0, options) =>
     rejecting(() => {
       if (!Number.isSafeInteger(revision)) {
-        throw badRequest(`client: revision is ${String(revision)}; it must be whole`);
+        throw badRequest(`client: revision is ${String(revision)}; it must be a whole number`);
       }
       return send(connection, { op: 'maintenance.hashkv', body: { revision } }, at(member, options), readHash);
     }),
@@ -54,7 +54,7 @@ export async function fetchTop(connection: Connection, members: readonly string[
       if ((await status) === null) return { member, reason: 'it does not answer' };
       const { message } = error as Error;
       const isOld = message === silentMember(member).message;
-      return { member, reason: isOld ? 'it runs a version before 0.2.0, which does not count' : message };
+      return { member, reason: isOld ? 'it runs a version before 0.2.0, which does not count traffic' : message };
     }
   };
   return mergeTraffic(await Promise.all(members.map(answerOf)));

@@ -42,7 +42,8 @@ export function send<T>(
 export function reading<Op extends Operation, T>(op: Op, make: (header: ResponseHeader, body: ResultBody<Op>) => T) {
   return (answer: Succeeded): T => {
     if ('truncated' in answer) throw truncatedError(answer.header.revision);
-    if (answer.result.op !== op) throw badRequest(`client: ${answer.result.op} was answered where ${op} was asked`);
+    if (answer.result.op !== op)
+      throw badRequest(`client: expected a response to ${op}, but got one to ${answer.result.op}`);
     return make(toHeader(answer.header), answer.result.body as ResultBody<Op>);
   };
 }

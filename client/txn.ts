@@ -141,8 +141,8 @@ export function txnBuilder(commit: Commit): TxnBuilder {
   const begin = (part: (typeof parts)[number]): void => {
     const at = parts.indexOf(part);
     const before = parts[last];
-    if (last === at) throw badRequest(`client: txn: ${part} is given twice`);
-    if (before !== undefined && last > at) throw badRequest(`client: txn: ${part} stands after ${before}`);
+    if (last === at) throw badRequest(`client: txn: ${part}() was called twice`);
+    if (before !== undefined && last > at) throw badRequest(`client: txn: ${part}() must come before ${before}()`);
     last = at;
   };
   const builder: TxnBuilder = {

@@ -26,7 +26,7 @@ export class RemovedError extends Error {
   override readonly name = 'RemovedError';
   constructor() {
     super(
-      'this member was removed from its cluster, and its data directory is not used again: to join as a new member, ' +
+      'this member was removed from its cluster, so its data directory cannot be reused: to join as a new member, ' +
         'start the node with --join on an empty directory',
     );
   }

@@ -75,7 +75,7 @@ export function parseIdentity(bytes: Uint8Array): StoredIdentity {
     typeof name === 'string' &&
     typeof cluster_name === 'string' &&
     isCount(epoch);
-  if (!whole) throw new DamagedError(`${PATH} does not hold an identity: ${JSON.stringify(value)}`);
+  if (!whole) throw new DamagedError(`${PATH} is not a valid identity file: ${JSON.stringify(value)}`);
   return {
     member_id: BigInt(`0x${member_id}`) as MemberId,
     name,

@@ -43,7 +43,7 @@ export class FileIdentity implements IdentityStore {
 
   async open(name: string, cluster_name: string): Promise<Identity> {
     await this.disk.makeDirectory('.').catch((error: unknown) => {
-      throw new DirectoryError(`the data directory cannot be made: ${String(error)}`, { cause: error });
+      throw new DirectoryError(`cannot create the data directory: ${String(error)}`, { cause: error });
     });
     await this.lock.acquire();
     try {
@@ -141,7 +141,7 @@ export class FileIdentity implements IdentityStore {
     const reason = await this.disk.read(OUTDATED);
     if (reason === undefined) return;
     throw new DamagedError(
-      `this data directory is marked ${OUTDATED}, and is not used again: ${toText(reason)?.trim() ?? ''}`,
+      `this data directory is marked ${OUTDATED} and cannot be reused: ${toText(reason)?.trim() ?? ''}`,
     );
   }
 
@@ -162,8 +162,7 @@ export class FileIdentity implements IdentityStore {
       if (found.length === 0) continue;
       throw new DamagedError(
         `${PATH} is missing, but ${part}/ holds ${found.length} ${holds}: restore it, ` +
-          `or remove the whole data directory and let the ` +
-          'cluster take this node in as a new member',
+          'or remove the whole data directory and add this node to the cluster as a new member',
       );
     }
   }
@@ -175,9 +174,9 @@ export class FileIdentity implements IdentityStore {
   async #requireLog(cluster: ClusterId): Promise<void> {
     if ((await this.disk.list('log')).length > 0) return;
     throw new DamagedError(
-      `log/ is empty, but ${PATH} says that this node is a member of cluster ${hex16(cluster)}: is a file system not ` +
-        'mounted? Bring log/ back, or remove the whole data directory and let the cluster take this node in as a new ' +
-        'member',
+      `log/ is empty, but ${PATH} says that this node is a member of cluster ${hex16(cluster)}: check that its ` +
+        'volume is mounted. Restore log/, or remove the whole data directory and add this node to the cluster ' +
+        'as a new member',
     );
   }
 

@@ -58,7 +58,7 @@ export function checkOptions(of: string, options: unknown, known: Readonly<Recor
   const { signal } = options as { readonly signal?: unknown };
   if (signal !== undefined && signal !== null && known['signal'] === true && !isSignal(signal)) {
     throw badRequest(
-      `client: the signal of ${of} is ${describe(signal)}; it must be an AbortSignal, as controller.signal is`,
+      `client: the signal of ${of} is ${describe(signal)}; it must be an AbortSignal, such as controller.signal`,
     );
   }
 }

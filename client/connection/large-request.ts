@@ -112,6 +112,6 @@ export const refusalIn = (error: unknown): QuorateError | undefined =>
 const aboveMaxPayload = (link: ClientLink, bytes: number): QuorateError =>
   detailedError(
     'RequestTooLarge',
-    `it has ${bytes} bytes, the NATS server's max_payload is ${link.max_payload}, and the member is of a version ` +
-      'that takes no pieces',
+    `it has ${bytes} bytes, the NATS server's max_payload is ${link.max_payload}, and the member is too old ` +
+      'to accept a request in pieces',
   );

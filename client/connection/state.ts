@@ -232,8 +232,8 @@ export function sendQueueTo(state: ConnectionState, destination: Destination): S
 /** Throws if the client would hold too many bytes with this call. */
 export function requireCapacity({ calls, held_bytes }: ConnectionState, call: Call): void {
   if (held_bytes + call.bytes <= bounds.held_bytes_max || calls.size === 0) return;
-  const held = `${calls.size} calls of ${bounds.held_bytes_max / MiB} MiB in all`;
-  const text = `quorate: client: ${held} wait for answers; await some before making more`;
+  const held = `${calls.size} calls are pending, at the limit of ${bounds.held_bytes_max / MiB} MiB`;
+  const text = `quorate: client: ${held}; await some before making more`;
   throw new QuorateError('ResourceExhausted', text);
 }
 

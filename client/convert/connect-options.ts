@@ -39,14 +39,15 @@ export function subjectRootOf({ clusterName = DEFAULT_CLUSTER, natsUser, inboxPr
 export function replicaOf({ replica, natsUser }: ConnectOptions): string | undefined {
   if (replica === undefined) return undefined;
   if (natsUser !== undefined)
-    throw badRequest('client: replica and natsUser are given; a replica passes on only a login with a password');
+    throw badRequest('client: replica cannot be used with natsUser; a replica forwards only password logins');
   if (typeof replica === 'string' && isMemberName(replica)) return replica;
   throw badRequest(`client: replica is ${JSON.stringify(replica)}; it must be ${MEMBER_NAME_RULE}`);
 }
 
 export function credentialsOf({ username, userPassword, natsUser }: ConnectOptions) {
   if (username === undefined && userPassword === undefined) return undefined;
-  if (natsUser !== undefined) throw badRequest('client: natsUser and a login are given; it must be one of them');
+  if (natsUser !== undefined)
+    throw badRequest('client: natsUser cannot be used with username and userPassword; pass one or the other');
   if (typeof username !== 'string' || username === '' || typeof userPassword !== 'string')
     throw badRequest('client: a login needs both username and userPassword, as strings');
   return { name: username, password: userPassword };

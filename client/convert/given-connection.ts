@@ -16,7 +16,7 @@ export function linkOver(nats: NatsConnectionLike, options: ConnectOptions, cloc
   const given = DIAL_OPTIONS.filter((name) => options[name] !== undefined).join(', ');
   if (given !== '') {
     const login = "; Quorate's own login is username and userPassword";
-    const text = `client: nats is given with ${given}; a connection has its servers and credentials, so leave that out`;
+    const text = `client: nats is given with ${given}; omit that, as a connection has its own servers and credentials`;
     throw badRequest(options.user === undefined && options.password === undefined ? text : text + login);
   }
   const prefix = options.inboxPrefix ?? defaultPrefix(inboxPrefixOf(nats), options.natsUser);

@@ -32,7 +32,7 @@ export function rangeOf(key: Bytes, span: RangeOptions): Range {
   const from = toBytes('the key', key);
   const given = [span.rangeEnd !== undefined && 'rangeEnd', span.prefix && 'prefix', span.fromKey && 'fromKey'];
   const names = given.filter((name) => typeof name === 'string');
-  if (names.length > 1) throw badRequest(`client: ${names.join(' and ')} are given; it must be one of them`);
+  if (names.length > 1) throw badRequest(`client: ${names.join(' and ')} cannot be combined; pass only one of them`);
   if (span.rangeEnd !== undefined) return { key: from, range_end: toBytes('rangeEnd', span.rangeEnd) };
   if (!span.prefix && !span.fromKey) return { key: from, range_end: EMPTY };
   if (from.length === 0) return { key: NUL, range_end: NUL };
@@ -120,7 +120,9 @@ export function toCreate(key: Bytes, options: WatchOptions): WatchCreate {
   }
   const others = listOf('ranges', options.ranges ?? []);
   if (others.length >= limits.watch_ranges_max) {
-    throw badRequest(`client: ${others.length} ranges given; at most ${limits.watch_ranges_max} go in one watcher`);
+    throw badRequest(
+      `client: ${others.length} ranges besides the key; a watcher takes at most ${limits.watch_ranges_max} in all`,
+    );
   }
   for (const range of others) checkOptions('a range of watch', range, WATCH_RANGE);
   const first = rangeOf(key, options);

@@ -20,7 +20,7 @@ export interface Budget {
 export const newBudget = (): Budget => ({ comparisons: 10_000_000 });
 
 /** Throwing is the only way to stop the package's search. */
-const SPENT = new Error('the budget of comparisons is spent');
+const SPENT = new Error('the diff reached its limit of comparisons');
 
 /** Gives equal texts the same number, so that comparing two items costs the same whatever their size. */
 export function makeNumbering(): (text: string) => number {

@@ -11,7 +11,7 @@ import { completeStamps, isMoment, isUnknownOperation, readPage, revisionAt, toR
 
 export function atLeast(least: number, name: string, value: number): number {
   if (Number.isSafeInteger(value) && value >= least) return value;
-  throw badRequest(`client: ${name} is ${String(value)}; it must be a whole number from ${least} on`);
+  throw badRequest(`client: ${name} is ${String(value)}; it must be a whole number, ${least} or more`);
 }
 
 export async function readHistory(

@@ -48,7 +48,8 @@ export async function planUndo(
     },
     async write({ signal } = {}) {
       if (shortage !== undefined) throw shortage;
-      if (writing !== undefined) throw badRequest('client: this plan was written before; call planUndo again');
+      if (writing !== undefined)
+        throw badRequest('client: write() was already called on this plan; call planUndo again');
       writing = writer.write(steps, signal);
       await writing;
     },

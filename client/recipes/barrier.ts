@@ -29,7 +29,7 @@ export function createBarrier(client: Client, key: string): Barrier {
         () => client.kv.txn().if(free).then(op.put(key, '')).commit(options),
         options,
       );
-      if (!succeeded) throw new QuorateError('FailedPrecondition', `quorate: the barrier ${key} stands already`);
+      if (!succeeded) throw new QuorateError('FailedPrecondition', `quorate: the barrier ${key} is already held`);
     },
     release: async (options) => {
       await withinLimits(client, () => client.kv.delete(key, options), options);
@@ -37,7 +37,7 @@ export function createBarrier(client: Client, key: string): Barrier {
     wait: async (given) => {
       const options = optionsOf('barrier.wait', given, WAIT_OPTIONS);
       const clock = clockOf(client);
-      await withTimeout(clock, `the barrier ${key} was not taken away`, options, (signal) =>
+      await withTimeout(clock, `the barrier ${key} was not released`, options, (signal) =>
         retryAcrossRestores(clock, signal, async () => {
           for (;;) {
             const { kvs, header } = await client.kv.get(key, { signal });

@@ -77,8 +77,14 @@ export function createDoubleBarrier(session: Session, key: string, count: number
   };
   return {
     enter: (options = {}) =>
-      withTimeout(clockOf(client), `${count} had not entered ${key}`, bounded(session, options), enter),
-    leave: (options = {}) => withTimeout(clockOf(client), `not all had left ${key}`, bounded(session, options), leave),
+      withTimeout(
+        clockOf(client),
+        `fewer than ${count} participants entered the barrier ${key}`,
+        bounded(session, options),
+        enter,
+      ),
+    leave: (options = {}) =>
+      withTimeout(clockOf(client), `not all participants left the barrier ${key}`, bounded(session, options), leave),
   };
 }
 

@@ -57,7 +57,7 @@ export async function* followWork(
   for await (const { changes } of mirror(client, { key, prefix: false, decode, signal })) {
     for (const { now } of changes) {
       if (now === undefined && begun)
-        throw new QuorateError('Aborted', `quorate: the work ${key} ended before its end`);
+        throw new QuorateError('Aborted', `quorate: the work ${key} was abandoned before it finished`);
       const progress = validOnly(now, options)?.value;
       if (progress === undefined) continue;
       begun = true;

@@ -124,7 +124,7 @@ async function dequeue(
 ): Promise<Uint8Array> {
   options = optionsOf('dequeue', options, WAIT_OPTIONS);
   const keys = `${prefix}/`;
-  return withTimeout(clockOf(client), `nothing came into the queue ${prefix}`, options, async (signal) => {
+  return withTimeout(clockOf(client), `no item arrived in the queue ${prefix}`, options, async (signal) => {
     for (;;) {
       const first = await retryAcrossRestores(clockOf(client), signal, async () => {
         const { kvs, header } = await readFirst(signal);

@@ -26,7 +26,8 @@ export async function firstMatch(
 
 /** The pairs that a get inside a transaction returned. */
 export function kvsOf(response: OpResponse | undefined): readonly KeyValue[] {
-  if (response?.type !== 'get') throw badRequest(`client: ${String(response?.type)} was answered where get was asked`);
+  if (response?.type !== 'get')
+    throw badRequest(`client: expected a response to get, but got one to ${String(response?.type)}`);
   return response.kvs;
 }
 

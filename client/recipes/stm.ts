@@ -58,7 +58,7 @@ export async function transact<T>(
   options: StmOptions = {},
 ): Promise<Transacted<T>> {
   checkClient('transact', client);
-  checkFunction('the work of transact', apply);
+  checkFunction('the callback of transact', apply);
   options = optionsOf('transact', options, OPTIONS);
   const isolation = options.isolation ?? 'serializableSnapshot';
   return withTimeout(clockOf(client), 'the transaction did not commit', options, async (signal) => {

@@ -74,7 +74,7 @@ export const taskDecoder = (prefix: string): Decode<Task> =>
     if (typeof name !== 'string' || recordKey(prefix, name) !== key) return '"name" must be the end of the key';
     if (!STATES.includes(state)) return `"state" must be one of ${STATES.join(', ')}`;
     if (![attempt, attemptsMax].every(Number.isInteger)) return '"attempt" and "attemptsMax" must be whole numbers';
-    if (!isDelay(retryDelayMs)) return '"retryDelayMs" must be a whole number from 0';
+    if (!isDelay(retryDelayMs)) return '"retryDelayMs" must be a whole number, 0 or more';
     if (worker !== null && typeof worker !== 'string') return '"worker" must be a string or null';
     return Array.isArray(failures)
       ? ({ ...fields, worker, failures, result } as unknown as Task)

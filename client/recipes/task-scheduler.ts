@@ -74,10 +74,12 @@ export function createTaskScheduler(client: Client, prefix: string, records: Rec
         ...call
       } = optionsOf('schedule', options, SCHEDULE_OPTIONS);
       if (!Number.isInteger(attemptsMax) || attemptsMax < 1) {
-        throw badRequest(`client: attemptsMax is ${attemptsMax}; it must be a whole number from 1`);
+        throw badRequest(`client: attemptsMax is ${attemptsMax}; it must be a whole number, 1 or more`);
       }
       if (!isDelay(retryDelayMs ?? 0)) {
-        throw badRequest(`client: retryDelayMs is ${retryDelayMs}; it must be a whole number of milliseconds from 0`);
+        throw badRequest(
+          `client: retryDelayMs is ${retryDelayMs}; it must be a whole number of milliseconds, 0 or more`,
+        );
       }
       const key = recordKey(prefix, name);
       const put = op.put(key, encodeTask(newTask(name, work, attemptsMax, retryDelayMs ?? undefined)));
@@ -86,13 +88,13 @@ export function createTaskScheduler(client: Client, prefix: string, records: Rec
         () => client.kv.txn().if(keyMissing(key)).then(put).commit(call),
         call,
       );
-      if (!succeeded) throw new QuorateError('FailedPrecondition', `quorate: a task named "${name}" is there already`);
+      if (!succeeded) throw new QuorateError('FailedPrecondition', `quorate: a task named "${name}" already exists`);
     },
     task: async (name, call) => {
       const { kvs } = await withinLimits(client, () => client.kv.get(recordKey(prefix, name), call), call);
       const record = kvs[0] && (await decodeEntry(taskDecoder(prefix), kvs[0]));
       if (record === undefined || !isInvalid(record)) return record?.value;
-      throw badRequest(`client: ${record.key} is no task: ${record.reason}`);
+      throw badRequest(`client: ${record.key} is not a valid task: ${record.reason}`);
     },
     delete: async (name, call) => {
       const key = recordKey(prefix, name);

@@ -21,7 +21,7 @@ export function stringifyJson(value: unknown): { readonly value: string } | Prob
   function check(this: Record<string, unknown>, name: string, converted: unknown): unknown {
     const isOmitted = converted === undefined && !isTop && !Array.isArray(this);
     const kind = isOmitted ? undefined : unfitKind(this[name], converted);
-    if (kind !== undefined) reason ??= `${isTop ? 'it' : JSON.stringify(name)} is ${kind}, which JSON cannot carry`;
+    if (kind !== undefined) reason ??= `${isTop ? 'it' : JSON.stringify(name)} is ${kind}, which JSON cannot represent`;
     isTop = false;
     return reason === undefined ? converted : null;
   }

@@ -29,7 +29,7 @@ export function checkSchema(given: unknown): void {
   if (given === undefined || isSchema(given)) return;
   throw badRequest(
     `client: the schema is ${given === null ? 'null' : `of type ${typeof given}`} and has no "~standard"; ` +
-      'it must be a Standard Schema, as those of Zod 3.24 or Valibot 1 and later are',
+      'it must be a Standard Schema, such as a schema of Zod 3.24+ or Valibot 1+',
   );
 }
 
@@ -41,5 +41,5 @@ export function describeIssues(issues: readonly SchemaIssue[]): string {
     return where === '' ? message : `${where}: ${message}`;
   });
   if (issues.length > ISSUES_SHOWN) shown.push(`and ${issues.length - ISSUES_SHOWN} more`);
-  return shown.join('; ') || 'the schema refuses it';
+  return shown.join('; ') || 'it does not match the schema';
 }

@@ -98,7 +98,7 @@ function decoderOf(as: ViewForm, schema: Schema | undefined): Decode<unknown> {
   if (as === 'json') return jsonCodec(schema).decode;
   if (as === 'text') return validating(textCodec.decode, schema);
   if (as === 'bytes') return validating(decodeBytes, schema);
-  throw badRequest(`client: as is ${String(as)}; it must be text, json or bytes`);
+  throw badRequest(`client: the option "as" is ${String(as)}; it must be text, json or bytes`);
 }
 
 function sizeCheck(prefix: string, { maxKeys = DEFAULT_MAX_KEYS, maxBytes = DEFAULT_MAX_BYTES }: ViewOptions) {

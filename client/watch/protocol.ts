@@ -104,7 +104,7 @@ export function receive(stream: StreamState, message: WatchMessage, bytes: numbe
   // [safety] A message that is delivered again is not handled again.
   if (message.number < expected) return;
   // [safety] A gap in the numbers is a lost response. It is not requested again: the stream resumes at another member.
-  if (message.number > expected) return loseMember(stream, 'a response is missing');
+  if (message.number > expected) return loseMember(stream, 'a watch response was lost');
   stream.number = message.number;
   stream.term = message.header.raft_term;
   const { link } = stream;
@@ -225,10 +225,10 @@ function noteLeader(stream: StreamState, hasLeader: boolean): void {
     return stream.accepted.forEach((subscription) => subscription.noteReplica(replica, !hasLeader));
   stream.leaderless = hasLeader ? 0 : stream.leaderless + 1;
   if (hasLeader) stream.leader_seen_ms = stream.received_ms;
-  if (stream.leaderless >= LEADERLESS_MAX) loseMember(stream, 'the member hears no leader');
+  if (stream.leaderless >= LEADERLESS_MAX) loseMember(stream, 'the member has no leader');
   else if (stream.session?.subject && own?.isReady() && !isSilent(members, own.name, stream.received_ms)) {
     stream.member = undefined;
-    loseMember(stream, 'its own member serves again');
+    loseMember(stream, 'switching back to the local member');
   }
 }
 

@@ -212,12 +212,14 @@ function timeoutReason(stream: StreamState): string | null {
   if (stream.link === null) return null;
   const now = stream.connection.clock.now_ms() - (stream.connection.slack_ms?.() ?? 0);
   const silence_ms = stream.session === null ? openingTimeout(stream) : SILENCE_MS;
-  if (now - stream.received_ms > silence_ms) return 'nothing is heard from the member';
+  if (now - stream.received_ms > silence_ms) return 'the member is not responding';
   // The member's answers may be among the messages that wait for a check of the history.
   if (stream.unchecked.length > 0) return null;
   const [first] = stream.creating.values();
   const creating_ms = stream.connection.replica === undefined ? OPENING_MS : REPLICA_CREATING_MS;
-  return first !== undefined && now - first.sent_ms > creating_ms ? 'the member does not take a watcher' : null;
+  return first !== undefined && now - first.sent_ms > creating_ms
+    ? 'timed out waiting for the member to create a watcher'
+    : null;
 }
 
 function checkTimeout(stream: StreamState): void {

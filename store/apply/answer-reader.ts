@@ -1,6 +1,6 @@
 /**
  * Reads what only a write's answer needs: its ranges and previous pairs. The write's changes depend on none of it, so
- * the answer is given up when it costs too much, and the write is applied all the same.
+ * the response was abandoned when it costs too much, and the write is applied all the same.
  */
 import type { KeyValue, RangeRequest, RangeResult } from '../../common/api/store-types.js';
 import { limits } from '../../common/limits.js';
@@ -17,7 +17,7 @@ import { newTally } from '../../common/api/cost.js';
 /** What a pair counts for besides its key and value: about what its other fields take in an answer. */
 const ROW_BYTES = 64;
 
-const GIVEN_UP = new Error('the answer is given up');
+const GIVEN_UP = new Error('the response was abandoned');
 
 /**
  * [safety] Every member records the same result. What is counted does not depend on caches or flushes, and a member
@@ -52,7 +52,7 @@ export class AnswerReader {
     return rows ?? [];
   }
 
-  /** `isReturned`: all that `work` reads is part of the result. Null once the answer is given up. */
+  /** `isReturned`: all that `work` reads is part of the result. Null once the response was abandoned. */
   async #read<T>(isReturned: boolean, work: (reading: Reading) => Promise<T>): Promise<T | null> {
     if (this.isGivenUp) return null;
     const take = (rows: number, bytes: number): void => {

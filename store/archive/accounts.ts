@@ -118,13 +118,13 @@ export function accountsAt(history: AccountsHistory, target: TargetMoment): File
 function refuseDoubt(history: AccountsHistory, next: Recorded, step: number, target: TargetMoment): void {
   const refuse = (problem: string, reachable?: number): never => {
     const advice = 'Add the directory of another member, choose another target, or add --discard-auth';
-    throw new ArchiveError('gap', `the users and roles of that moment are not known: ${problem}. ${advice}`, reachable);
+    throw new ArchiveError('gap', `the users and roles at that point are unknown: ${problem}. ${advice}`, reachable);
   };
   const { revision } = target;
   const time_ms = target.isRevisionsTime ? undefined : target.time_ms;
   if (next.accounts.from === step) {
     const mayPrecede = time_ms !== undefined && next.late && next.revision === revision;
-    if (mayPrecede) refuse(`a change of them at revision ${revision} was archived late`, revision);
+    if (mayPrecede) refuse(`an auth change at revision ${revision} was archived late`, revision);
     return;
   }
   // A change is missing. Users from before it are right for its own revision, but not for every time of that revision.
@@ -133,10 +133,10 @@ function refuseDoubt(history: AccountsHistory, next: Recorded, step: number, tar
   /** The last revision at which a missing change would belong to the target. */
   const last = isAfterBackup ? revision : revision - 1;
   const first = missingSince(history, next);
-  if (first <= last) refuse(`no intact archive file has a change of them after revision ${first}`, first);
+  if (first <= last) refuse(`an auth change after revision ${first} is in no intact archive file`, first);
   // Nothing shows where the change is missing, so a whole file is gone.
   if (precedes(next, target) || next.revision <= last) {
-    refuse(`a change of them up to revision ${next.revision} is missing`);
+    refuse(`an auth change at or before revision ${next.revision} is missing`);
   }
 }
 

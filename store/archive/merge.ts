@@ -86,7 +86,7 @@ export function mergeRevision(copies: readonly Copy<ArchivedRevision>[]): Archiv
     throw new ArchiveError(
       'conflict',
       `${fullest.file.path} and ${other.file.path} hold different changes for revision ${revision}: ` +
-        `the last revision within reach is ${revision - 1}, unless you move the wrong files away`,
+        `the last restorable revision is ${revision - 1}, unless you move the wrong files away`,
       revision - 1,
     );
   }

@@ -120,6 +120,6 @@ export class ArchiveError extends Error {
 /** Throws for revisions that no intact file has. */
 export function refuseGap(gap: RevisionRange): never {
   const reachable = gap.first - 1;
-  const message = `no intact archive file has ${rangeText(gap)}: the last revision within reach is ${reachable}`;
+  const message = `no intact archive file has ${rangeText(gap)}: the last restorable revision is ${reachable}`;
   throw new ArchiveError('gap', message, reachable);
 }

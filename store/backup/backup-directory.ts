@@ -22,7 +22,7 @@ export class FileBackupDirectory implements BackupDirectory {
     } catch (cause) {
       const { code, message } = cause as NodeJS.ErrnoException;
       const reason = code === 'EEXIST' ? 'it is a file' : message;
-      throw new Error(`--backup-dir ${this.root} is not a directory to write in: ${reason}`, { cause });
+      throw new Error(`--backup-dir ${this.root} is not a writable directory: ${reason}`, { cause });
     }
     const path = this.#newPath(cluster);
     // A backup is written under its path with `.part` added.

@@ -144,7 +144,7 @@ export class BoltReader {
 function readMeta(source: BoltSource): Meta {
   const { size, refuse } = source;
   const need = (bytes: number): void => {
-    if (size < bytes) refuse(`is cut short: its database has ${size} bytes and needs at least ${bytes}`);
+    if (size < bytes) refuse(`is truncated: its database has ${size} bytes and needs at least ${bytes}`);
   };
   const start = source.read(0, Math.min(size, META_BYTES));
   if (!hasMagic(start)) refuse("is not a bbolt database: it lacks bbolt's magic number");

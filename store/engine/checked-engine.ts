@@ -136,7 +136,7 @@ function withoutChecksum(key: Uint8Array, row: Uint8Array): Uint8Array {
   const end = row.length - CHECKSUM_BYTES;
   const value = row.subarray(0, Math.max(0, end));
   if (end >= 0 && asBuffer(row).readUInt32BE(end) === checksumOf(key, value)) return value;
-  throw new DamagedStateError(`store: the row at ${asBuffer(key).toString('hex')} is not what its checksum says`);
+  throw new DamagedStateError(`store: the row at ${asBuffer(key).toString('hex')} does not match its checksum`);
 }
 
 const smallRows = new ChecksumBatch();
@@ -212,5 +212,5 @@ function readFormat(row: Uint8Array): Format {
   } catch {
     // Reported below, with the row's content.
   }
-  throw new DamagedStateError(`store: its format is not to be read: ${JSON.stringify(asBuffer(row).toString())}`);
+  throw new DamagedStateError(`store: the format record is unreadable: ${JSON.stringify(asBuffer(row).toString())}`);
 }

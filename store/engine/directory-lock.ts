@@ -50,7 +50,7 @@ export class SocketLock implements DirectoryLock {
       heldLocks.add(this);
     } catch (error) {
       await directory.close();
-      throw new DirectoryError(`${this.directory}: cannot make the lock's socket: ${String(error)}`, { cause: error });
+      throw new DirectoryError(`${this.directory}: cannot create the lock socket: ${String(error)}`, { cause: error });
     }
     // [safety] Only now, listening itself, does it look for others.
     for (const name of await readdir(this.directory)) {
@@ -58,7 +58,7 @@ export class SocketLock implements DirectoryLock {
       if (await answers(join(directory.path, name))) {
         await this.release();
         throw new DirectoryError(
-          `${this.directory} is in use by another process; one data directory belongs to one running node`,
+          `${this.directory} is in use by another process; each running node needs its own data directory`,
         );
       }
       await rm(join(this.directory, name), { force: true });

@@ -37,7 +37,7 @@ export async function openChecksums(directory: string): Promise<FileChecksums> {
     const sum = listed.get(name);
     if (sum === undefined) continue;
     const file = await readDataFile(join(directory, name));
-    if (file?.sum !== sum) throw new DamagedStateError(`store: the data file ${name} is not what was written`);
+    if (file?.sum !== sum) throw new DamagedStateError(`store: the data file ${name} does not match its checksum`);
     known.set(name, file);
   }
   let updating: Promise<void> | null = null;

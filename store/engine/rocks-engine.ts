@@ -187,7 +187,7 @@ class RocksEngine implements Engine {
     // A rewrite that fills the disk would end the node. It first writes the write buffer out, whole.
     const needed_bytes = kept_bytes + Math.min(this.db.size_bytes(), rocksLimits.write_buffer_bytes);
     if (bavail * bsize < needed_bytes) {
-      const text = `quorate: rewriting the store needs ${needed_bytes} bytes of free disk space, and there are`;
+      const text = `quorate: rewriting the store needs ${needed_bytes} bytes of free disk space, but has only`;
       throw new QuorateError('ResourceExhausted', `${text} ${bavail * bsize}`);
     }
     this.#reclaiming = call('reclaim', () => this.db.compact());

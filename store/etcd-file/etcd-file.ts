@@ -81,10 +81,10 @@ async function verify(handle: FileHandle, rule: HashRule, refuse: Refuse): Promi
   const size = hasHash ? size_bytes - HASH_BYTES : size_bytes;
   const database = new BoltReader({ size, read, refuse });
   if (!hasHash && excess !== 0) {
-    refuse(`is cut short or was appended to: it ends with ${excess} bytes where a SHA-256 has ${HASH_BYTES}`);
+    refuse(`is truncated or has extra bytes: it ends with ${excess} bytes where a SHA-256 has ${HASH_BYTES}`);
   }
   if (!hasHash && rule === 'required') {
-    refuse("has no SHA-256 at its end: it is cut short, or it is etcd's member/snap/db, which needs --skip-hash-check");
+    refuse("has no SHA-256 at its end: it is truncated, or it is etcd's member/snap/db, which needs --skip-hash-check");
   }
   const sha256 = await hashOf(handle, size, refuse);
   const stored = hasHash ? read(size, HASH_BYTES).toString('hex') : null;

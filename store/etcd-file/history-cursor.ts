@@ -79,7 +79,7 @@ export class HistoryCursor {
     }
     const main = takeUint64(bytes, start);
     const sub = takeUint64(bytes, start + SUB_AT);
-    if (main === this.main && sub === this.sub) this.#refuseChange('is there twice');
+    if (main === this.main && sub === this.sub) this.#refuseChange('appears twice');
     this.main = main;
     this.sub = sub;
     this.tombstone = end - start > REVISION_KEY_BYTES;

@@ -61,7 +61,7 @@ export async function unpack(source: BoltSource, scratch: Scratch): Promise<File
   } catch (error) {
     await file?.close();
     const { code, message } = error as NodeJS.ErrnoException;
-    if (code?.startsWith('Z_') === true) source.refuse(`is a ${format} file that is damaged or cut short: ${message}`);
+    if (code?.startsWith('Z_') === true) source.refuse(`is a ${format} file that is damaged or truncated: ${message}`);
     throw error;
   }
 }

@@ -24,7 +24,7 @@ export interface ZipEntry {
 
 export function zipEntries(source: BoltSource): readonly ZipEntry[] {
   const { size, refuse } = source;
-  const damaged = (): never => refuse('is a zip archive that is damaged or cut short');
+  const damaged = (): never => refuse('is a zip archive that is damaged or truncated');
   const read = (at: number, length: number): Buffer => (at + length <= size ? source.read(at, length) : damaged());
   const tail_bytes = Math.min(size, LOCATOR_BYTES + END_BYTES + COMMENT_BYTES_MAX);
   const tail = read(size - tail_bytes, tail_bytes);

@@ -62,10 +62,10 @@ const lengthOf = (body: Uint8Array | Entry): number =>
 export function decodeRecords(payload: Buffer): LogRecord[] {
   const records: LogRecord[] = [];
   for (let at = 0; at < payload.length;) {
-    if (at + RECORD_HEAD > payload.length) throw new DecodeError('log record: its head is cut short');
+    if (at + RECORD_HEAD > payload.length) throw new DecodeError('log record: its header is truncated');
     const kind = payload.readUInt8(at);
     const end = at + RECORD_HEAD + payload.readUInt32BE(at + 1);
-    if (end > payload.length) throw new DecodeError('log record: it is cut short');
+    if (end > payload.length) throw new DecodeError('log record: it is truncated');
     records.push(recordFrom(kind, payload.subarray(at + RECORD_HEAD, end)));
     at = end;
   }

@@ -90,7 +90,7 @@ function readSegment(
   cursor.segments.push({ number, highest: 0 });
   if (head === undefined) return unmadeSegment(cursor, bytes, number, is);
   if (head.nextFrame.segment !== number)
-    throw new DamagedError(`${path}: it says that it is segment ${head.nextFrame.segment}`);
+    throw new DamagedError(`${path}: its header belongs to segment ${head.nextFrame.segment}`);
   if (is.first) {
     cursor.content = head.content;
     cursor.nextFrame = head.nextFrame;
@@ -115,7 +115,7 @@ function unmadeSegment(
 ): LastSegment {
   const begun = findFrame(bytes, 0, number, cursor.nextFrame.sequence) !== undefined;
   if (!is.last || begun || (is.first && number > 1)) {
-    throw new DamagedError(`${segmentPath(number)}: its head is damaged`);
+    throw new DamagedError(`${segmentPath(number)}: its header is damaged`);
   }
   return { position: 0, unmade: true, torn: false, lastWrite: { at: 0, bytes: new Uint8Array(0) } };
 }
@@ -147,7 +147,7 @@ function wholePayload(cursor: Cursor, bytes: Buffer, position: number, frame: Fr
     return payloadOf(bytes, position, frame);
   }
   throw new DamagedError(
-    `${segmentPath(segment)}: at byte ${position} stands batch ${frame.sequence} of segment ${frame.segment} where ` +
+    `${segmentPath(segment)}: found batch ${frame.sequence} of segment ${frame.segment} at byte ${position}, where ` +
       `batch ${sequence} of the chain was expected`,
   );
 }
@@ -164,9 +164,9 @@ function requireTorn(cursor: Cursor, bytes: Buffer, position: number, frame: Fra
   const later = findFrame(bytes, from, segment, sequence + 1);
   if (isLast && later === undefined) return;
   throw new DamagedError(
-    `${segmentPath(segment)}: batch ${sequence} at byte ${position} is broken, but ` +
-      (later === undefined ? 'a later segment exists' : `a later batch stands at byte ${later}`) +
-      ': it was written and synced, and is not any more what was written',
+    `${segmentPath(segment)}: batch ${sequence} at byte ${position} is damaged, and ` +
+      (later === undefined ? 'a later segment exists' : `a later batch starts at byte ${later}`) +
+      ': the data was corrupted after it was synced, so this is not a torn write',
   );
 }
 

@@ -92,11 +92,13 @@ function appendEntry(content: LogContent, entry: Entry): void {
   const at = entry.index - content.first;
   if (at > content.entries.length) {
     throw new DamagedError(
-      `raft log: entry ${entry.index} follows entry ${lastIndex(content)}; those between are missing`,
+      `raft log: entry ${entry.index} follows entry ${lastIndex(content)}; the entries between them are missing`,
     );
   }
   if (entry.index <= content.start.index) {
-    throw new DamagedError(`raft log: entry ${entry.index} replaces what was trimmed up to ${content.start.index}`);
+    throw new DamagedError(
+      `raft log: entry ${entry.index} overwrites the log that was trimmed up to entry ${content.start.index}`,
+    );
   }
   dropFrom(content, Math.max(0, at));
   // Replaces entries of segments that are gone: those before it are still missing.

@@ -143,7 +143,7 @@ export class RaftLog implements LogStore {
       if (this.#failure === null) return await work();
     } catch (error) {
       if (!(error instanceof Error) || isBugOrBadData(error)) throw error;
-      this.#failure = new DiskError(`raft log: ${what} failed: ${error.message}; nothing more can be kept`, {
+      this.#failure = new DiskError(`raft log: ${what} failed: ${error.message}; the log accepts no more writes`, {
         cause: error,
       });
     } finally {

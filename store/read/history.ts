@@ -65,7 +65,7 @@ async function readRest(state: StoreState, request: HistoryRequest, first: Histo
   }
 }
 
-const ADVICE = 'watch it with fragment, or go on from the next revision';
+const ADVICE = 'watch it with the fragment option, or resume from the next revision';
 
 /** Reads whole revisions, or one part of a revision that is larger than a fragment. */
 async function readPart(state: StoreState, request: HistoryRequest): Promise<History> {

@@ -10,7 +10,7 @@ import { normalize } from '../../common/api/ranges.js';
 import type { KeyRange } from '../../common/api/watch-types.js';
 
 const FORMAT = 1;
-const ADVICE = 'remove the data directory, and the replica copies its keys again';
+const ADVICE = 'remove the data directory, and the replica will copy its keys again';
 /** After a crash, the copy counts as older than it is by this much at most. */
 const CONTACT_SAVE_MS = 5_000;
 

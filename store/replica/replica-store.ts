@@ -79,7 +79,7 @@ export class ReplicaStore {
   static async open(options: ReplicaStoreOptions): Promise<ReplicaStore> {
     const { disk, lock } = options;
     await disk.makeDirectory('.').catch((error: unknown) => {
-      throw new DirectoryError(`the data directory cannot be made: ${String(error)}`, { cause: error });
+      throw new DirectoryError(`cannot create the data directory: ${String(error)}`, { cause: error });
     });
     await lock.acquire();
     try {
@@ -105,7 +105,7 @@ export class ReplicaStore {
       if (this.#store.copied_revision === undefined) throw new DamagedError(`${copy.directory} is empty`);
       // Until a new copy is whole, the old one serves those of its keys that are still wanted.
       this.#held = sharedRanges(this.#prefixes, copy.prefixes);
-      if (copy.prefixes.join() !== this.#prefixes.join()) this.lost = 'the stored copy has other prefixes';
+      if (copy.prefixes.join() !== this.#prefixes.join()) this.lost = 'the stored copy was made for different prefixes';
     } catch (error) {
       if (!(error instanceof DamagedError)) throw error;
       this.lost = `the stored copy is damaged: ${error.message}`;

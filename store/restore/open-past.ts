@@ -27,7 +27,8 @@ export async function openPast(
     let file: EtcdFile | undefined;
     try {
       file = await openEtcdFile(backup.path);
-      if (file.revision !== backup.revision) file.refuse(`has revision ${file.revision}, unlike its name`);
+      if (file.revision !== backup.revision)
+        file.refuse(`has revision ${file.revision}, which does not match its name`);
       if (backup.revision < revision) await requireOneHistory(archive, backup, file);
       const state = await pastState({ backup: file, archived: (range) => archive.revisions(cluster, range) }, options);
       return { ...state, backup, file };
@@ -38,7 +39,7 @@ export async function openPast(
     }
   }
   const later = backups.find((each) => each.revision > revision);
-  const reach = later ? `the first revision within reach is ${later.revision}` : 'no revision is within reach';
+  const reach = later ? `the first restorable revision is ${later.revision}` : 'no revision can be restored';
   throw new ArchiveError('gap', `there is no intact backup at or below revision ${revision}: ${reach}`);
 }
 

@@ -54,7 +54,7 @@ export class StreamReader {
         return this.#takeDigest();
       case 'nothing':
         if (this.#received.length > 0)
-          throw new DamagedError(`snapshot: ${this.#received.length} bytes follow its end`);
+          throw new DamagedError(`snapshot: ${this.#received.length} unexpected bytes after the end mark`);
         return false;
     }
   }
@@ -67,7 +67,7 @@ export class StreamReader {
     const bodyAt = STREAM_MAGIC.length + 4;
     if (this.#received.length < bodyAt) return false;
     const length = this.#received.readUInt32BE(STREAM_MAGIC.length);
-    if (length > HEAD_MAX) throw new DamagedError(`snapshot: its head says that it is ${length} bytes long`);
+    if (length > HEAD_MAX) throw new DamagedError(`snapshot: invalid header length of ${length} bytes`);
     if (this.#received.length < bodyAt + length) return false;
     this.head = readHead(this.#received.subarray(bodyAt, bodyAt + length));
     this.#take(bodyAt + length);
@@ -79,18 +79,18 @@ export class StreamReader {
     if (this.#received.length < 4) return false;
     const length = this.#received.readUInt32BE(0);
     if (length === 0) {
-      if (this.#contentBytes > 0) throw new DamagedError('snapshot: it ends inside a pair');
+      if (this.#contentBytes > 0) throw new DamagedError('snapshot: it ends in the middle of a key-value pair');
       this.#take(4);
       this.#awaiting = 'digest';
       return true;
     }
     if (length > limits.snapshot_chunk_bytes)
-      throw new DamagedError(`snapshot: a chunk says that it has ${length} bytes`);
+      throw new DamagedError(`snapshot: invalid chunk length of ${length} bytes`);
     if (this.#received.length < CHUNK_HEAD + length) return false;
     this.#chunks++;
     const content = this.#received.subarray(CHUNK_HEAD, CHUNK_HEAD + length);
     if (crc32c(content) !== this.#received.readUInt32BE(4)) {
-      throw new DamagedError(`snapshot: chunk ${this.#chunks} is not what its checksum says`);
+      throw new DamagedError(`snapshot: chunk ${this.#chunks} does not match its checksum`);
     }
     this.#content.push(content);
     this.#contentBytes += length;
@@ -125,7 +125,7 @@ export class StreamReader {
   #takeDigest(): boolean {
     if (this.#received.length < DIGEST_BYTES) return false;
     const given = this.#received.subarray(0, DIGEST_BYTES);
-    if (!this.#digest.digest().equals(given)) throw new DamagedError('snapshot: it is not what its SHA-256 says');
+    if (!this.#digest.digest().equals(given)) throw new DamagedError('snapshot: the data does not match its SHA-256');
     this.#received = this.#received.subarray(DIGEST_BYTES);
     this.#awaiting = 'nothing';
     return true;

@@ -75,7 +75,8 @@ class EngineSink implements SnapshotSink {
   ) {}
 
   async add(piece: Uint8Array): Promise<void> {
-    if (this.#state !== 'receiving') throw new Error(`snapshot: ${this.directory} is ${this.#state} and takes no more`);
+    if (this.#state !== 'receiving')
+      throw new Error(`snapshot: ${this.directory} is ${this.#state} and accepts no more data`);
     const pairs = this.#reader.add(piece);
     if (pairs.length === 0) return;
     const ready = this.#held;

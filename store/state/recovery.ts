@@ -119,7 +119,8 @@ async function replayJournal(
       const link = replay.add(row);
       if (link.from !== flushed.index) {
         throw new DamagedStateError(
-          `store: batches are lost: the one to ${link.mark.index} follows ${link.from}, we are at ${flushed.index}`,
+          `store: batches are missing: the batch up to entry ${link.mark.index} follows entry ${link.from}, ` +
+            `but the state ends at entry ${flushed.index}`,
         );
       }
       flushed = link.mark;
@@ -128,5 +129,7 @@ async function replayJournal(
   }
   replay.flush();
   if (flushed.index >= base.pages_to) return { flushed, journal_bytes };
-  throw new DamagedStateError(`store: the state ends at ${flushed.index}, but it was once at ${base.pages_to}`);
+  throw new DamagedStateError(
+    `store: the state ends at entry ${flushed.index}, but had already reached entry ${base.pages_to}`,
+  );
 }

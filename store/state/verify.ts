@@ -29,7 +29,7 @@ export async function verifyState(state: StoreState, clock: Clock): Promise<void
     if (state.closed) return;
     if (state.flushed.compact_revision !== compact_revision) continue;
     if (found === known) return;
-    throw new DamagedStateError(`store: it holds ${found} records, and the key index knows ${known}`);
+    throw new DamagedStateError(`store: it holds ${found} records, but the key index lists ${known}`);
   }
 }
 

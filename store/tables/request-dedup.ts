@@ -105,7 +105,7 @@ export class RequestTable implements ReplicatedTable {
     row ??= (await engine.getMany([numberKey(requestsPrefix, to)]))[0] ?? EMPTY;
     this.#lastRead = { to, row: new WeakRef(row) };
     for (const record of decodeRecords(row)) if (record.index === index) return readResult(record.result);
-    throw new DamagedStateError(`store: the remembered answer of log entry ${index} is missing`);
+    throw new DamagedStateError(`store: the recorded result of log entry ${index} is missing`);
   }
 
   has({ client, number }: RequestId): boolean {

@@ -80,7 +80,7 @@ test('a target is reached or refused, and never ignored', async () => {
   const directory = fresh();
   const file = await backUp(directory, 3);
   await assertRefused(4, /--to-revision 3\./, directory, '--to-revision=4');
-  await assertRefused(4, /the first revision within reach is 3/, directory, '--to-revision=2');
+  await assertRefused(4, /the first restorable revision is 3/, directory, '--to-revision=2');
   await assertRefused(2, /--to-revision needs a backup directory/, file, '--to-revision=2');
   await backUp(directory, 5, 2n as ClusterId);
   await assertRefused(2, /--cluster-id/, directory);

@@ -162,7 +162,7 @@ test('[safety] a change of users that a crash kept from the archive is refused w
   await start();
   await stop();
   assert.deepEqual((await restore()).state, await stateOf(kv));
-  await assert.rejects(restore({ 'to-revision': '3' }), { message: /users and roles .* not known/, reachable: 2 });
+  await assert.rejects(restore({ 'to-revision': '3' }), { message: /users and roles .* unknown/, reachable: 2 });
   assert.deepEqual((await restore({ 'to-revision': '2' })).state, before);
 });
 
@@ -192,7 +192,7 @@ test('after crashes, a restore accepts exactly the revisions that count as resto
   for (let revision = 1; revision <= kv.status.revision; revision++) {
     const restoring = restore({ 'to-revision': `${revision}` });
     if (restorable.some(({ first, last }) => first <= revision && revision <= last)) await restoring;
-    else await assert.rejects(restoring, /users and roles .* not known/, `revision ${revision}`);
+    else await assert.rejects(restoring, /users and roles .* unknown/, `revision ${revision}`);
   }
   for (const { first, last, first_ms, last_ms } of restorable) {
     await restore(atTime(first_ms));

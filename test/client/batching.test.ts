@@ -175,7 +175,7 @@ test('what a client holds is bounded: a call beyond is refused, with a text that
   const value = new Uint8Array(1536 * 1024);
   const held = Array.from({ length: 170 }, () => client.kv.put('k', value));
   const error = await errorOfCall(client.kv.put('k', value));
-  assert.match(error.message, /^quorate: client: 170 calls of 256 MiB/);
+  assert.match(error.message, /^quorate: client: 170 calls are pending, at the limit of 256 MiB/);
   assert.equal(error.code, 'ResourceExhausted');
   const closing = Promise.allSettled(held);
   await client.close();

@@ -163,7 +163,7 @@ test('work whose worker dies ends those who follow it with an error', async () =
   const { ended } = collect(followWork(cluster.client, '/work'));
   await turn();
   await cluster.expireUnheard(cluster.lastLease());
-  await assert.rejects(ended, /the work \/work ended before its end/);
+  await assert.rejects(ended, /the work \/work was abandoned before it finished/);
 });
 
 test('a task is done by one of many workers, and everybody sees its states', async () => {
@@ -193,7 +193,7 @@ test('a task is done by one of many workers, and everybody sees its states', asy
   );
   for (const name of ['two', 'three', 'four']) await collect(scheduler.follow(name)).ended;
   assert.deepEqual([...ran].sort(), ['four', 'one', 'three', 'two'], 'each once');
-  assert.match((await errorOfCall(scheduler.schedule('one', ''))).message, /a task named "one" is there already/);
+  assert.match((await errorOfCall(scheduler.schedule('one', ''))).message, /a task named "one" already exists/);
   stop.abort();
   await Promise.all(workers);
 });

@@ -163,7 +163,7 @@ test('a program plans the undo of a prefix in a namespace, and writes the plan o
     kvs.map(({ key }) => Buffer.from(key).toString()),
     ['a/3', 'team/a/1'],
   );
-  await assert.rejects(plan.write(), /written before/);
+  await assert.rejects(plan.write(), /already called on this plan/);
   await assert.rejects(planUndo(client, '', { to: 2, prefix: true }), /key is not provided/);
   assert.equal((await client.kv.undo('a/', { to: 1, prefix: true } as never)).action, 'none');
 });

@@ -91,7 +91,7 @@ test('[safety] lost once no renewal was answered for its TTL, though one is on i
   await clock.pass(889);
   assert.ok(kept.alive);
   await clock.pass(1);
-  assert.match(lost.reason?.message ?? '', /quorate: lease 1 may be over: no renewal was answered for 900 ms/);
+  assert.match(lost.reason?.message ?? '', /quorate: lease 1 may have expired: no renewal was answered for 900 ms/);
   assert.equal(kept.alive, false);
   assert.equal(asked.at(-1)?.timeoutMs, 600, 'nobody waits for an answer longer than it matters');
 });

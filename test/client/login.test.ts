@@ -136,7 +136,7 @@ test('a leader without users is named as the reason', async () => {
 test('options that do not go together are refused before anything is sent', async () => {
   for (const [options, text] of [
     [{ username: 'a' }, /needs both username and userPassword/],
-    [{ username: 'a', userPassword: 'b', natsUser: 'a' }, /it must be one of them/],
+    [{ username: 'a', userPassword: 'b', natsUser: 'a' }, /natsUser cannot be used with username/],
     [{ natsUser: 'a.b' }, /natsUser is "a.b"; it must be one token/],
     [{ natsUser: 'a', inboxPrefix: '_INBOX.ab' }, /it must be "_INBOX.a" or below/],
   ] as const)

@@ -108,7 +108,7 @@ test('a wait ends with its timeout or its signal, and takes its key along', asyn
   await cluster.clock.pass(499);
   assert.equal(timed.state, 'open');
   await cluster.clock.pass(1);
-  assert.equal(timed.error?.message, 'quorate: the lock /lock was not to be had within 500 ms');
+  assert.equal(timed.error?.message, 'quorate: the lock /lock was not acquired within 500 ms');
   assert.equal(cluster.keys().length, 1);
   const controller = new AbortController();
   const aborted = follow(b.lock({ signal: controller.signal }));
@@ -158,7 +158,7 @@ test('one call at a time, and a session that is closed locks nothing', async () 
   await mutexes[0]?.lock();
   const waiting = follow(mutexes[1]?.lock() ?? assert.fail());
   await turn();
-  assert.match((await errorOfCall(mutexes[1]?.lock() ?? assert.fail())).message, /another call is under way/);
+  assert.match((await errorOfCall(mutexes[1]?.lock() ?? assert.fail())).message, /another call is in progress/);
   await sessions[1]?.close();
   await turn();
   assert.equal(waiting.error?.message, 'mutex: session is expired');

@@ -52,7 +52,7 @@ test('a barrier lets nobody pass while it stands, and is put up once', async () 
   const barrier = createBarrier(client, '/barrier');
   await barrier.wait();
   await barrier.hold();
-  assert.match((await errorOfCall(barrier.hold())).message, /\/barrier stands already/);
+  assert.match((await errorOfCall(barrier.hold())).message, /\/barrier is already held/);
   const waiting = [follow(barrier.wait()), follow(createBarrier(client, '/barrier').wait())];
   await turn();
   assert.deepEqual(
@@ -106,7 +106,7 @@ test('a process that gives up while its key is being put into a double barrier i
   const entering = follow(barrier.enter({ timeoutMs: 100 }));
   await turn();
   await cluster.clock.pass(100);
-  assert.match(entering.error?.message ?? '', /had not entered \/db within 100 ms/);
+  assert.match(entering.error?.message ?? '', /participants entered the barrier \/db within 100 ms/);
   cluster.before = undefined;
   for (const answer of answers) answer();
   await turn();
@@ -146,7 +146,7 @@ test('an empty queue is waited for as long as the caller likes', async () => {
   const { client, clock } = modelCluster();
   const waiting = follow(createQueue(client, '/q').dequeue({ timeoutMs: 100 }));
   await clock.pass(100);
-  assert.equal(waiting.error?.message, 'quorate: nothing came into the queue /q within 100 ms');
+  assert.equal(waiting.error?.message, 'quorate: no item arrived in the queue /q within 100 ms');
 });
 
 test('of a priority queue the lowest comes first, and among equals the first that came', async () => {

@@ -10,12 +10,12 @@ const text = (bytes: Uint8Array): string => new TextDecoder('latin1').decode(byt
 test('if, then, else: each once, in order', async () => {
   const { client } = await benchOf();
   const txn = (): TxnBuilder => client.kv.txn();
-  assert.throws(() => txn().then().if(), /txn: if stands after then/);
-  assert.throws(() => txn().else().then(), /txn: then stands after else/);
-  assert.throws(() => txn().if().if(), /txn: if is given twice/);
+  assert.throws(() => txn().then().if(), /txn: if\(\) must come before then\(\)/);
+  assert.throws(() => txn().else().then(), /txn: then\(\) must come before else\(\)/);
+  assert.throws(() => txn().if().if(), /txn: if\(\) was called twice/);
   const committed = txn();
   void committed.commit().catch(() => undefined);
-  assert.match((await errorOfCall(committed.commit())).message, /txn: commit is given twice/);
+  assert.match((await errorOfCall(committed.commit())).message, /txn: commit\(\) was called twice/);
   // TypeScript refuses to await the builder; JavaScript takes it for a promise.
   const awaited: unknown = txn();
   await assert.rejects(Promise.resolve(awaited), /await its commit/);
@@ -121,7 +121,7 @@ test('prefix, fromKey and rangeEnd: one of them, and an empty key means all', as
   message?.answerAll();
   await Promise.all(calls);
   const both = await errorOfCall(client.kv.get('a', { prefix: true, rangeEnd: 'b' }));
-  assert.equal(both.message, 'quorate: client: rangeEnd and prefix are given; it must be one of them');
+  assert.equal(both.message, 'quorate: client: rangeEnd and prefix cannot be combined; pass only one of them');
 });
 
 test('bad arguments reject the call, with what would be right', async () => {

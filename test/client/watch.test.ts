@@ -127,7 +127,7 @@ test('a stall of the client is not held against its member, but silence after it
   await clock.pass(1_000);
   assert.deepEqual([troubles, link.opened.length], [[], 1]);
   await clock.pass(2_000);
-  assert.deepEqual(troubles, ['nothing is heard from the member']);
+  assert.deepEqual(troubles, ['the member is not responding']);
   await client.close();
 });
 

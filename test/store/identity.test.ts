@@ -88,7 +88,7 @@ test('[safety] a member of a cluster does not start without its log, wherever it
   await identity.join(cluster);
   await identity.close();
   disk.files.set('store/1/CURRENT', Buffer.from('x'));
-  await assert.rejects(identityOn(disk).open('n1', 'quorate'), /log\/ is empty.*0000000000001234.*not mounted/);
+  await assert.rejects(identityOn(disk).open('n1', 'quorate'), /log\/ is empty.*0000000000001234.*is mounted/);
   disk.files.set('log/0000000000000001', Buffer.from('x'));
   const again = identityOn(disk);
   assert.equal((await again.open('n1', 'quorate')).cluster, cluster);

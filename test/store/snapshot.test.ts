@@ -149,7 +149,7 @@ test('directories: the next free number, an unfinished one is removed, the sweep
   await unfinished.add(pieces[0] as Uint8Array);
   const sink = await store.receive();
   assert.deepEqual(await engines.list('store'), ['0', '1'], 'the unfinished one was removed');
-  await assert.rejects(unfinished.add(pieces[1] as Uint8Array), /aborted and takes no more/);
+  await assert.rejects(unfinished.add(pieces[1] as Uint8Array), /aborted and accepts no more data/);
   for (const piece of pieces) await sink.add(piece);
   const { stateDirectory } = await sink.finish();
   await sink.abort();

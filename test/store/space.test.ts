@@ -153,7 +153,7 @@ test('a rewrite for which the disk is too full is refused, and the store goes on
   t.mock.method(engine, 'reclaim', () => reclaim(2 ** 60));
   t.mock.method(factory, 'open', () => Promise.resolve(engine));
   const { store, run, rows } = await openKvFixture(factory);
-  await assert.rejects(store.reclaim(), /rewriting the store needs \d+ bytes of free disk space, and there are \d+$/);
+  await assert.rejects(store.reclaim(), /rewriting the store needs \d+ bytes of free disk space, but has only \d+$/);
   await run(put('a', '1'));
   assert.deepEqual(await rows(), ['a=1@2']);
   await store.close();

@@ -254,4 +254,4 @@ function expiredError({ expired, session }: ContenderParts): QuorateError {
 }
 
 const busy = (id: string): QuorateError =>
-  new QuorateError('FailedPrecondition', `quorate: ${id}: another call is under way; await it first`);
+  new QuorateError('FailedPrecondition', `quorate: ${id}: another call is in progress; await it first`);

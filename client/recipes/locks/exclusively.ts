@@ -78,7 +78,7 @@ export async function exclusively<T>(client: Client, name: string, work: Work<T>
   checkClient('exclusively', client, name);
   options = optionsOf('exclusively', options, OPTIONS);
   if (typeof work !== 'function')
-    throw badRequest(`client: the work of exclusively is ${typeof work}; it must be a function`);
+    throw badRequest(`client: the callback of exclusively is ${typeof work}; it must be a function`);
   const { signal, repeat } = options;
   const once = async (): Promise<T> => run(await awaitHold(client, name, options), work, signal);
   if (repeat !== true) return once();
@@ -106,7 +106,7 @@ function awaitHold(client: Client, name: string, options: ExclusivelyOptions): P
   const clock = clockOf(client);
   const { timeoutMs } = options;
   const limit = timeoutMs === 0 ? { signal: options.signal } : options;
-  return withTimeout(clock, `the lock ${name} was not to be had`, limit, (signal) =>
+  return withTimeout(clock, `the lock ${name} was not acquired`, limit, (signal) =>
     timeoutMs === 0
       ? queueOnce(client, name, options, { timeoutMs, signal })
       : retryAcrossRestores(clock, signal, () => queueOnce(client, name, options, { signal })),

@@ -88,7 +88,7 @@ export function mutexOf(session: Session, prefix: string, isStandby: boolean, op
       claim: async (signal) => (await claim(contestant, `${prefix}/`, key, null, signal)).position,
       value: () => null,
       rivals: () => `${prefix}/`,
-      timeoutText: `the lock ${prefix} was not to be had`,
+      timeoutText: `the lock ${prefix} was not acquired`,
       expired: () => errorOf('SessionExpired'),
     }),
   );

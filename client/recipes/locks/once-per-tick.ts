@@ -44,7 +44,7 @@ export async function oncePerTick(
   options: TickOptions,
 ): Promise<void> {
   checkClient('oncePerTick', client, name);
-  checkFunction('the work of oncePerTick', work);
+  checkFunction('the callback of oncePerTick', work);
   const logError = (error: unknown): void => console.error(`quorate: a tick of ${name} failed:`, error);
   const { everyMs, ttlMs, signal, onError = logError } = optionsOf('oncePerTick', options, OPTIONS);
   checkFunction('the option onError of oncePerTick', onError);

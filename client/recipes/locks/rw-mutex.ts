@@ -45,7 +45,7 @@ function side(session: Session, prefix: string, mode: string, rivals: string, op
       },
       value: () => null,
       rivals: () => rivals,
-      timeoutText: `the lock ${prefix} was not to be had for ${mode === 'read' ? 'reading' : 'writing'}`,
+      timeoutText: `the lock ${prefix} was not acquired for ${mode === 'read' ? 'reading' : 'writing'}`,
       expired: () => errorOf('SessionExpired'),
     });
   });

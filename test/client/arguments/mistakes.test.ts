@@ -196,7 +196,7 @@ const refused: readonly (readonly [RegExp, () => unknown])[] = [
   [/createMutex was given a client; it takes a session/, () => quorate.createMutex(untyped(client), 'm')],
   [/createQueue was given a session; .* session\.client/, () => quorate.createQueue(untyped(session), 'q')],
   [/the name given to createMutex is undefined/, () => quorate.createMutex(session, untyped(undefined))],
-  [/the work of transact is undefined/, () => quorate.transact(client, untyped(undefined))],
+  [/the callback of transact is undefined/, () => quorate.transact(client, untyped(undefined))],
   [/signal of observeLeader is an object/, () => quorate.observeLeader(client, 'e', untyped({ signal })).next()],
 ];
 

@@ -52,7 +52,7 @@ test('stray values and copied records hold up neither workers nor followers', as
   void scheduler.work(await quorate.openSession(client), { name: 'w', run: ({ work }) => work });
   await cluster.settle();
   for (const value of STRAY) await Promise.all([client.kv.put('t/task/a', value), client.kv.put('w', value)]);
-  await assert.rejects(scheduler.task('a'), /t\/task\/a is no task: it is not valid UTF-8/);
+  await assert.rejects(scheduler.task('a'), /t\/task\/a is not a valid task: it is not valid UTF-8/);
   await client.kv.put('t/task/a', edited(record));
   await client.kv.put('w', edited({ percent: 100 }));
   await cluster.until(() => tasks.at(-1)?.result === 2, { within: '1s' });

@@ -30,7 +30,7 @@ test('text is stored exactly, with put options, inside its namespace', async () 
   assert.deepEqual([await root.text.get('exact/é'), await text.get('none')], ['', undefined]);
   assert.equal(await text.get('é', { revision: modRevision }), entry.value);
   await assert.rejects(text.put('k', 5 as never), /"k" was not stored: it is number; it must be a string/);
-  await assert.rejects(text.put('k', '😀'.slice(0, 1)), /half a surrogate pair/);
+  await assert.rejects(text.put('k', '😀'.slice(0, 1)), /lone surrogate/);
   await assert.rejects(text.get('', { prefix: true } as never), /prefix is given, but get reads one value/);
 });
 

@@ -121,7 +121,7 @@ test('locks pass from holder to waiter, inside and outside its prefixes', async 
 test('a wrong name or a NATS user is refused, and an absent replica is named', async () => {
   const { servers } = cluster;
   await assert.rejects(connectClient({ servers, replica: 'a.>' }), /replica is "a.>"/);
-  await assert.rejects(connectClient({ servers, replica: 'a', natsUser: 'b' }), /replica and natsUser/);
+  await assert.rejects(connectClient({ servers, replica: 'a', natsUser: 'b' }), /replica cannot be used with natsUser/);
   const lost = await cluster.connect({ replica: 'nobody', timeoutMs: 500 });
   while (
     !(await lost.kv.get('in/a').then(() => assert.fail('answered'), String)).includes('no replica named "nobody"')

@@ -137,6 +137,6 @@ test(
     for (const path of filesOf('n2')) rmSync(path);
     for (const name of readdirSync(shared))
       if (name.endsWith('.db') && !name.endsWith('-r1.db')) rmSync(join(shared, name));
-    await assert.rejects(restore('reader', ...inGap), { code: 4, stderr: /within reach is \d+/ });
+    await assert.rejects(restore('reader', ...inGap), { code: 4, stderr: /restorable revision is \d+/ });
   },
 );

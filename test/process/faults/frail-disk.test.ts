@@ -65,7 +65,7 @@ test('a failed write or sync ends the leader with exit code 3 and the reason, an
   const failed = await leaderOf(client, cluster.names);
   order(failed, 'fail');
   assert.deepEqual(await cluster.ended(failed), { code: 3, signal: null }, cluster.output(failed));
-  assert.match(cluster.output(failed), /raft log: write failed: EIO: i\/o error.*; nothing more can be kept/);
+  assert.match(cluster.output(failed), /raft log: write failed: EIO: i\/o error.*; the log accepts no more writes/);
   await load.more(80);
   await cluster.start(failed);
   await load.more(80);

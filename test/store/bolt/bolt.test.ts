@@ -88,7 +88,7 @@ const breakages: Record<string, readonly [(bytes: Buffer) => unknown, RegExp]> =
   'a changed older meta page': [(b) => (b[PAGE + 64] = 9), /meta page 1 does not match/],
   'a tiny page size': [(b) => setMeta(b, 0, { page_bytes: 80 }), /page size is 80/],
   'two page sizes': [(b) => setMeta(b, 1, { page_bytes: 512 }), /two page sizes/],
-  'more pages than the file has': [(b) => setMeta(b, 0, { pages: 2 ** 50 }), /cut short/],
+  'more pages than the file has': [(b) => setMeta(b, 0, { pages: 2 ** 50 }), /truncated/],
   'a bad root in a newer page 1': [(b) => setMeta(b, 1, { root: 1, transaction: 3 }), /page 1 is outside/],
   'a child beyond the file': [(b) => b.fill(0xff, branch + 24, branch + 32), /is outside/],
   'a branch that is its own child': [(b) => (b[branch + 24] = branch / PAGE), /used twice/],

@@ -44,9 +44,9 @@ test('a file that etcd 3.4 to 3.7 serve is written to the byte, and has the stat
 test('a flipped bit or a cut is refused wherever it is', async () => {
   for (let at = 1; at < example.length; at += at % 4096 < 100 ? 7 : 100) {
     await assert.rejects(open(flipped(at)), BadFileError, `bit at ${at}`);
-    await assert.rejects(open(example.subarray(0, at)), at < 20 ? /not an etcd snapshot/ : /cut short/);
+    await assert.rejects(open(example.subarray(0, at)), at < 20 ? /not an etcd snapshot/ : /truncated/);
   }
-  for (const at of [32, 8224, 12_288]) await assert.rejects(open(example.subarray(0, at)), /cut short/);
+  for (const at of [32, 8224, 12_288]) await assert.rejects(open(example.subarray(0, at)), /truncated/);
   await assert.rejects(open(withHash(example.subarray(0, 8192))), /has 8192 bytes and needs at least 12288/);
 });
 
@@ -114,7 +114,7 @@ test('records that etcd would misread are refused', () => {
         [deletionAt2, hex('0a0161')],
       ],
     },
-    /is there twice/,
+    /appears twice/,
   );
   refused(one('lease', hex('3412000000000000'), '08b424 10d804'), /has the id 1234/);
   refused(one('lease', hex('0000000000001234'), '08b424'), /TTL of 0 s/);

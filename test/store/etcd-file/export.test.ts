@@ -173,7 +173,7 @@ test('a revision that jumped is carried by both compaction marks', async () => {
 test('damaged and missing rows fail the export, and not the store', async () => {
   const garbage: EngineWrite = { type: 'put', key: revisionKey(2, 0), value: Buffer.alloc(40, 1) };
   const cases: readonly (readonly [EngineWrite, RegExp, hasChecksums: boolean])[] = [
-    [garbage, /not what its checksum says/, true],
+    [garbage, /does not match its checksum/, true],
     [garbage, /not a put or a tombstone/, false],
     [{ type: 'delete', key: revisionKey(2, 0) }, /holds 1 records, and should hold 2/, true],
     [{ type: 'delete', key: leaseKey('l', 7n) }, /holds 0 leases, and should hold 1/, true],

@@ -63,12 +63,12 @@ test('what cannot be unpacked is refused with the cause', async () => {
   const tar = Buffer.concat([Buffer.alloc(257), Buffer.from('ustar'), Buffer.alloc(250), snapshot]);
   const changed = zip([snapshot], { stored: true }).fill(7, 9000, 9001);
   const cases: readonly (readonly [Buffer, RegExp])[] = [
-    [gzipSync(snapshot).subarray(0, -20), /gzip file that is damaged or cut short/],
+    [gzipSync(snapshot).subarray(0, -20), /gzip file that is damaged or truncated/],
     [gzipSync(snapshot.subarray(0, -32)), /has no SHA-256/],
     [gzipSync(other), /gzip file without an etcd snapshot/],
     [gzipSync(tar), /packed with tar and gzip: unpack it/],
     [Buffer.from('28b52ffd00', 'hex'), /packed with zstd: unpack it/],
-    [zip([snapshot]).subarray(0, -30), /zip archive that is damaged or cut short/],
+    [zip([snapshot]).subarray(0, -30), /zip archive that is damaged or truncated/],
     [zip([snapshot, snapshot]), /several snapshots, such as "backup\/0" and "backup\/1"/],
     [changed, /does not match the checksum of the archive/],
   ];

@@ -146,7 +146,10 @@ describe('damage is refused', () => {
     const batch = encodeRecords([{ type: 'entry', entry: entry(9, 3) }]);
     sealFrame(batch, { segment: 1, sequence: frame.sequence + 1, chain: frame.chain });
     disk.files.set(PATH, Buffer.concat([bytesOf(disk).subarray(0, last.end), batch]));
-    await assert.rejects(new RaftLog(disk, large).open(), /entry 9 follows entry 7; those between are missing/);
+    await assert.rejects(
+      new RaftLog(disk, large).open(),
+      /entry 9 follows entry 7; the entries between them are missing/,
+    );
   });
 
   test('[safety] after a clean close, the last batch of entries too', async () => {
