@@ -38,7 +38,7 @@ export class MvccStore implements KvStore {
   #failure: Error | null = null;
   readonly #waiters = { flushed: makeWaiters(), swept: makeWaiters(), reclaimed: makeWaiters() };
   #backgroundWork = initialBackgroundWork();
-  /** Of the state that was opened last. */
+  /** The directory of the most recently opened state. */
   directory = '';
   #observer: Parameters<KvStore['observe']>[0];
   /** The size of the journal at which an index checkpoint is due. Tests lower it to force one. */
@@ -72,7 +72,7 @@ export class MvccStore implements KvStore {
       this.#backgroundWork = initialBackgroundWork(await engine.size_bytes(), this.clock.now_ms());
       this.#state = state;
       this.directory = stateDirectory;
-      // A sweep that a crash cut short left no trace in memory: it begins anew (B-25).
+      // A compaction sweep that a crash interrupted left no trace in memory, so it starts over (B-25).
       state.finished_compaction = -1;
       this.#work();
       return { applied: state.flushed.index as Index };

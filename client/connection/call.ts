@@ -24,7 +24,7 @@ export interface RequestOptions extends CallOptions {
 export type Succeeded = Extract<Answer, { readonly ok: true }>;
 
 export interface Call {
-  /** Names the call in every attempt: with the client's id it is the request id of a write. */
+  /** Identifies the call across attempts. Together with the client's id, it forms a write's request id. */
   readonly number: number;
   /** The request id that is sent in place of the client's id and `number`. */
   readonly passedId?: RequestId | undefined;

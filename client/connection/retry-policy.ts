@@ -12,7 +12,7 @@ import {
 import type { LinkError } from '../../transport/ports/link.js';
 import type { Call } from './call.js';
 
-/** Texts that say nothing about the request: another member, or the same one later, may serve it. */
+/** Errors that are not about the request itself: another member, or the same one later, may serve it. */
 const transient: ReadonlySet<string> = new Set([
   errors.NotLeader.message,
   errors.LeaderChanged.message,
@@ -47,10 +47,10 @@ const memberSpecific: ReadonlySet<string> = new Set([
   errors.NotSupportedForLearner.message,
 ]);
 
-/** Texts that depend on a member's own flags: one with larger bounds may have taken an earlier attempt. */
+/** Errors that depend on a member's flags: a member with higher limits may have accepted an earlier attempt. */
 const memberLimits: ReadonlySet<string> = new Set([errors.RequestTooLarge.message, errors.TooManyOps.message]);
 
-/** Another cluster of the same name was asked. */
+/** The request reached another cluster with the same name. */
 export const isForeign = (error: unknown): boolean => isError(error, 'ClusterIDMismatch');
 
 /** Two clusters serve under the name, and the request named neither. */
@@ -91,7 +91,7 @@ export const deniedError = (call: Call, error: LinkError): QuorateError =>
 export const awaitsOutcome = (call: Call): boolean =>
   call.untilOutcome && call.possibleDeliveries > 0 && !isForeign(call.lastError);
 
-/** Time is up. [safety] Only 503 for every attempt, or no attempt at all, means that a write was not applied. */
+/** The timeout error. [safety] A write is certainly unapplied only if it was never sent, or always got NATS's 503. */
 export function deadlineError(call: Call, connected: boolean, link: LinkError | undefined): QuorateError {
   // A write that waits for its queue's primer reports the primer's error.
   const cause = call.lastError ?? call.queue.primer?.lastError ?? link;
@@ -105,7 +105,7 @@ export function deadlineError(call: Call, connected: boolean, link: LinkError | 
   return silentMember(member);
 }
 
-/** All of the read's attempts but one found nobody. They follow so quickly that the last may still be open. */
+/** All but one of the read's attempts got "no responders". Retries are so quick that the last may still be open. */
 const isUnservedRead = ({ write, queue, attempts, possibleDeliveries }: Call): boolean =>
   !write && queue.unserved && attempts > 1 && possibleDeliveries === 1;
 

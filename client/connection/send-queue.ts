@@ -19,7 +19,7 @@ const SLOW_MIN_MS = 10;
 const SLOW_MAX_MS = 100;
 /** "No responders" comes at once and costs a node nothing, so retries are frequent and find a new leader quickly. */
 const UNSERVED_WAIT_LAST_MS = 30;
-/** A leader whose process has ended is replaced within these retries. Each leaves at the connection's next sweep. */
+/** These retries cover the election after a leader exits. Each is sent at the connection's next sweep. */
 const QUICK_RETRIES = 30;
 const QUICK_WAIT_MS = 4;
 

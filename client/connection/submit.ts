@@ -20,7 +20,7 @@ export interface Submission {
   readonly write: boolean;
   readonly destination: Destination;
   readonly options: RequestOptions | undefined;
-  /** The call was attempted before, elsewhere than over this connection, under this id. */
+  /** The request id of an earlier attempt that did not use this connection. */
   readonly attempted?: RequestId | undefined;
   /** The client makes this small call for itself. Other work depends on it, so `held_bytes_max` does not refuse it. */
   readonly isInternal?: boolean;

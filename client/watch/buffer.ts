@@ -107,7 +107,7 @@ function endOf(over: { error: Error | null }, reader: Reader): void {
   const { error } = over;
   over.error = null;
   if (error === null) reader.resolve({ done: true, value: undefined });
-  // Finding the caller takes a moment, in which a later reader would be answered first.
+  // Getting the caller's stack is asynchronous, so a later reader would be answered first.
   else if (reader.next === null) reader.resolve(rejectAtCaller(error));
   else reader.reject(error);
 }

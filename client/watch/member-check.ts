@@ -38,7 +38,7 @@ async function probeMember(stream: StreamState): Promise<void> {
   }
 }
 
-/** Asks another member to answer when it has a new leader. One of an earlier version answers at once, and plainly. */
+/** Asks another member to answer when it has a new leader. An older member answers at once instead. */
 function awaitNextLeader(stream: StreamState, now_ms: number): void {
   const { connection, leaderWait } = stream;
   const { members } = connection;

@@ -80,7 +80,7 @@ export function receiveEncoded(stream: StreamState, { reply, body, headers }: Li
   try {
     message = decodeWatchMessage(body);
   } catch (error) {
-    // Without the header it is no refusal, but another program's message.
+    // Without the error header, the message came from another program and is not a refusal.
     if (headers.has(headerNames.error)) refused(stream, error);
     return;
   }
@@ -112,11 +112,11 @@ export function receive(stream: StreamState, message: WatchMessage, bytes: numbe
   if (stream.link !== link) return;
   stream.unchecked.push({ message, bytes });
   deliverChecked(stream);
-  // Also for a heartbeat that waits: the check needs a leader.
+  // This includes heartbeats that wait for the history check, because that check needs a leader.
   if (stream.link === link && message.heartbeat !== null) noteLeader(stream, message.heartbeat.leader);
 }
 
-/** [safety] A message of another timeline waits until that is known to continue what the client has seen. */
+/** [safety] A message from another timeline waits until that timeline is known to continue the client's history. */
 function deliverChecked(stream: StreamState): void {
   const { connection } = stream;
   for (let [next] = stream.unchecked; next !== undefined; [next] = stream.unchecked) {
@@ -126,7 +126,7 @@ function deliverChecked(stream: StreamState): void {
   }
 }
 
-/** After a check that has failed, the member's next heartbeat begins another. */
+/** If the history check fails, the member's next heartbeat starts a new one. */
 function awaitCheck(stream: StreamState): void {
   const { check } = stream.connection.history;
   if (check === stream.awaitedCheck) return;

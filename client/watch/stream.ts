@@ -34,7 +34,7 @@ const OPENING_MS = 1_500;
 const REPLICA_CREATING_MS = 15_000;
 const QUICK_OPENING_MS = 400;
 const QUICK_OPENINGS = 4;
-/** A heartbeat that is this late casts doubt on the NATS server. */
+/** A heartbeat this late suggests that the NATS server may be frozen. */
 const LATE_MS = 50;
 const SILENCE_MS = 3 * limits.watch_heartbeat_ms;
 const CHECK_MS = 250;
@@ -180,7 +180,7 @@ function scheduleCheck(stream: StreamState): void {
   setTimer(stream.connection, check, checkDelay(stream));
 }
 
-/** The time for which this process stood still does not count against the member, which may run in it too. */
+/** A stall of this process does not count as the member's silence: the member may run in the same process. */
 function discountStall(stream: StreamState, stalled_ms: number): void {
   if (stalled_ms === 0) return;
   const later = (at_ms: number): number => Math.min(stream.connection.clock.now_ms(), at_ms + stalled_ms);

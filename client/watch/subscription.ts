@@ -72,7 +72,7 @@ export class Subscription {
   private isCutOff = false;
   /** [safety] The position belongs to this cluster's history, and means nothing to a replacement. */
   private readonly replacements: number;
-  /** The connection's count when a member first accepted the watcher. */
+  /** `ConnectionState.expiries` when a member first accepted the watcher. */
   private expiries = 0;
 
   constructor(

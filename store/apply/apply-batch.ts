@@ -19,7 +19,7 @@ import { clientName, type RequestRecord } from '../tables/request-dedup.js';
 import type { StoreState } from '../state/store-state.js';
 import type { Tally } from '../../common/api/cost.js';
 
-/** A batch ends with the entry at which its answers reach this size, so that they can leave. */
+/** A batch ends once its responses reach this size, so that they can be sent. */
 const ANSWERS_BYTES = 4 * 1024 * 1024;
 
 interface Step {
@@ -76,7 +76,7 @@ function commit(
   const leases = state.leases.changes;
   if (record !== null) state.requests.add(record);
   for (const table of state.tables) table.commit(entry.index);
-  // The first change counts without its overhead, so a single put weighs no more than its entry.
+  // The first change counts without its overhead, so a single put counts no more than its log entry.
   let bytes = -limits.key_memory_bytes;
   for (const change of changes) {
     pending.changes.push(change);

@@ -11,10 +11,10 @@ import type { Pending } from '../state/write-batch.js';
 export interface EventBatch {
   /** Whole revisions, in order. Those in between changed only keys that the replica does not hold. */
   readonly revisions: readonly { readonly revision: number; readonly events: readonly StoreEvent[] }[];
-  /** The batch lacks no event up to this revision. */
+  /** The batch is complete up to this revision. */
   readonly upTo: number;
   readonly compact_revision: number;
-  /** A timeline that has `upTo`, or 0 if none is known. Absent in a batch that only compacts. */
+  /** A timeline that contains `upTo`, or 0 if none is known. Absent in a batch that only compacts. */
   readonly timeline?: number;
 }
 

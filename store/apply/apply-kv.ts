@@ -26,7 +26,7 @@ import { locateOne, type Reading, scanKeys } from '../read/locate.js';
 import { errorInRevision } from '../read/reads.js';
 import { readRecords } from '../read/records.js';
 
-/** What the changes depend on is always read. What only the answer needs is read through `answer`. */
+/** Data that the changes depend on is always read. Data that only the response needs is read through `answer`. */
 export interface Applying extends Reading {
   readonly answer: AnswerReader;
 }
@@ -62,7 +62,7 @@ function executePut(applying: Applying, put: PutRequest): Eventually<PutResult> 
       const before = located?.record ?? located?.metadata;
       const main = state.overlay.revision + 1;
       const lease = makeOwnLease(state, put);
-      // `old` is missing only if this transaction deleted the key (a gap in B-12); what is kept is then empty.
+      // `old` is missing only if this transaction deleted the key (a gap in B-12); kept fields are then empty.
       state.overlay.put(key, {
         key: put.key,
         create_revision: before?.create_revision ?? main,
@@ -95,7 +95,7 @@ export async function applyDelete(applying: Applying, request: DeleteRequest): P
 
 /* ---- transactions --------------------------------------------------------------------------------------------- */
 
-/** The branches taken, all settled before anything is executed (B-11). */
+/** The branches taken, all chosen before anything is executed (B-11). */
 interface Path {
   readonly succeeded: boolean;
   readonly steps: readonly Step[];

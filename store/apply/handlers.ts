@@ -29,7 +29,7 @@ type Handler<Type extends CommandType> = (
 const onAccounts =
   <Body>(change: (accounts: WritableAccounts, body: Body) => ErrorName | null) =>
   ({ state }: Applying, body: Body) => {
-    // Even one that fails is in the log, which only nodes that know its format can read.
+    // Even a failed auth command stays in the log, which only nodes that know its format can then read.
     if (!state.auth.isInUse) state.auth.setStatus(false, state.auth.revision);
     return change(state.auth, body) ?? { revision: state.overlay.revision as Revision };
   };

@@ -1,4 +1,4 @@
-/** Fills the value cache for commands that are about to be applied, so that not each of them waits for the engine. */
+/** Fills the value cache for commands that are about to be applied, so they do not each wait for the engine. */
 import { decodeCommand } from '../../common/formats/codec.js';
 import type { TxnOperation } from '../../common/api/store-types.js';
 import type { CommandBody } from '../../common/operations/commands.js';
@@ -12,7 +12,7 @@ import { toLatin1 } from '../rows/bytes.js';
 import type { StoreState } from '../state/store-state.js';
 import { newTally } from '../../common/api/cost.js';
 
-/** How far it looks ahead. */
+/** Limits on how far one prefetch looks ahead. */
 const KEYS_MAX = 500;
 const ENTRY_BYTES_MAX = 256 * 1024;
 

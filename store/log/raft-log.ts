@@ -20,7 +20,7 @@ export class RaftLog implements LogStore {
   #position = 0;
   #file: DiskFile | null = null;
   #failure: DiskError | null = null;
-  /** The operations that run or wait. */
+  /** The number of running and queued operations. */
   #operations = 0;
   readonly #waiting: (() => void)[] = [];
   written_bytes = 0;
@@ -113,7 +113,7 @@ export class RaftLog implements LogStore {
 
   install(mark: SnapshotMark, stateDirectory: string, cluster: ClusterId): Promise<void> {
     return this.#inTurn('install', async () => {
-      // A snapshot may be at the log's start itself: the log is whole, and the snapshot brings back a lost state.
+      // A snapshot may be at the log's start itself: the log is intact, and the snapshot restores a lost state.
       invariant(mark.index >= this.start.index, 'an installed snapshot is not older than the log', { mark });
       const kept = this.termAt(mark.index) === mark.term;
       await this.#append([{ type: 'install', mark, stateDirectory, cluster, kept }]);
@@ -182,7 +182,7 @@ export class RaftLog implements LogStore {
     await this.#makeSegment();
   }
 
-  /** [safety] File, head and name are durable before the first batch goes into it. */
+  /** [safety] The file, its header and its directory entry are durable before the first batch is written to it. */
   async #makeSegment(): Promise<void> {
     const file = await this.disk.open(segmentPath(this.#nextFrame.segment));
     this.#file = file;
@@ -211,7 +211,7 @@ export class RaftLog implements LogStore {
     await this.disk.syncDirectory(LOG_DIRECTORY);
   }
 
-  /** [safety] Only after the record that moved the log's start is durable; and the oldest first. */
+  /** [safety] Runs only once the record that moved the log's start is durable. Removes the oldest first. */
   async #removeOldSegments(): Promise<void> {
     while (this.#segments.length > 1 && (this.#segments[0] as SegmentInfo).highest <= this.start.index) {
       const oldest = this.#segments.shift() as SegmentInfo;

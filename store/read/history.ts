@@ -318,7 +318,7 @@ export async function readPage(state: StoreState, request: PageRequest): Promise
   try {
     for (const span of spansAfter(request.ranges, after)) {
       for await (const some of scanKeys(reading, span, options)) {
-        // The caller pays only for the keys that fit the page.
+        // Only the keys that fit the page count towards the caller's rate limit.
         tally.examined_bytes -= KEY_COST_BYTES * some.length + keyBytesOf(some);
         const flushed = some.filter(({ record }) => record === undefined).map(({ location }) => location);
         const fetched = [...(await fetchLocations(state, flushed))];

@@ -16,8 +16,8 @@ const RECORDS_PER_FETCH_MAX = 64;
 
 /**
  * Adds the previous pairs to the first events. It handles at least one, and stops when the pairs fill a fragment.
- * Revisions before `oldest` count as compacted. Live events name none, so a compaction that follows them closely takes
- * their pairs only once it is flushed.
+ * Revisions before `oldest` count as compacted. For live events no `oldest` is given, so a compaction right after them
+ * hides their previous pairs only once it is flushed.
  */
 export async function readPrevious(
   state: StoreState,

@@ -5,7 +5,7 @@ import { unreachable } from '../../common/base/invariant.js';
 import type { Revision } from '../../common/raft-types.js';
 import type { RevisionLocation } from '../state/key-history.js';
 
-/** A key that is alive at the revision asked, and where its record stands. */
+/** A key that exists at the requested revision, and the location of its record. */
 export interface Located {
   readonly key: string;
   readonly location: RevisionLocation;
@@ -33,7 +33,7 @@ export const needsLastRows = (request: RangeRequest): boolean =>
 
 export const needsValues = (request: RangeRequest): boolean => !request.keys_only || request.sort_target === 'value';
 
-/** Whether all keys of the range are examined to choose a few, for which their values are not needed. */
+/** Whether the request picks a few keys out of the whole range by metadata alone, without their values. */
 export const choosesByMetadata = (request: RangeRequest): boolean =>
   request.limit > 0 && rowsWanted(request) === Infinity && !needsLastRows(request) && request.sort_target !== 'value';
 
@@ -60,7 +60,7 @@ export function finishRange(
   return { revision, ...cut(request, kvs, total), count };
 }
 
-/** The same in steps of about `slice` rows each, the last of which gives the result. */
+/** Like `finishRange`, but yields after about every `slice` rows. */
 export function* finishLongRange(
   request: RangeRequest,
   revision: Revision,
@@ -86,7 +86,7 @@ function cut(request: RangeRequest, rows: readonly KeyValue[], total: number): P
   return { kvs, more: kvs.length < total };
 }
 
-/** Sorts runs of `slice` items, and merges two and two until there is one; equal items keep their order. */
+/** A stable merge sort: sorts runs of `slice` items, then merges them in pairs. */
 function* sortInSlices<T>(
   items: readonly T[],
   order: (a: T, b: T) => number,

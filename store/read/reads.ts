@@ -114,7 +114,7 @@ async function cachedRangeAt(
   const wanted = Math.min(count, rowsWanted(request));
   const rows = wanted <= SHORT_RANGE_KEYS ? state.ranges.rows(range, wanted) : null;
   if (rows === null) return null;
-  // If all rows are returned, the caller pays for them as its answer.
+  // Rows that are all returned count towards the caller's rate limit as the response, not as examined bytes.
   if (!returnsAllRows(request)) for (const row of rows) tally.examined_bytes += pairCost(row);
   return finishRange(request, current as Revision, count, rows);
 }

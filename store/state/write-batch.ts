@@ -49,7 +49,7 @@ async function* slicesOf({ pace }: StoreState, changes: readonly Change[]): Asyn
   }
 }
 
-/** What a batch leads to. */
+/** The store's position and bookkeeping after a batch is written. */
 export interface WrittenBatch {
   readonly mark: Mark;
   readonly base: Base;
@@ -57,7 +57,7 @@ export interface WrittenBatch {
   readonly tables: readonly TableFlush[];
 }
 
-/** [safety] One synced batch: data, link, tables, format; all of it or none of it. Call it in turn. */
+/** [safety] Writes data, link, tables and format in one atomic, synced batch. Call it within `state.inTurn`. */
 export async function writeBatch(state: StoreState, pending: Pending): Promise<WrittenBatch> {
   const { index, term, revision, compact_revision, changes } = pending;
   const { records, record_bytes } = state.flushed;

@@ -52,7 +52,7 @@ export function clientName(client: Uint8Array): string {
   return lastClient;
 }
 
-/** What `encodeRecords` makes of the numbers and lengths of a usual record. */
+/** The encoded size of a typical record's numbers and lengths: see `encodeRecords`. */
 const NUMBERS_BYTES = 16;
 
 /** What a packed result takes in memory besides its bytes. */
@@ -71,7 +71,7 @@ export class RequestTable implements ReplicatedTable {
   #released = 0;
   #held_bytes = 0;
   #record_bytes = 0;
-  /** Its rows in the engine, oldest first, by the index that each ends at. */
+  /** The last log index of each of the table's rows in the engine, oldest first. */
   readonly #rows: number[] = [];
   /** Retries come in runs, and so mostly need the row that was read last. */
   #lastRead: { readonly to: number; readonly row: WeakRef<Uint8Array> } | null = null;
@@ -80,7 +80,7 @@ export class RequestTable implements ReplicatedTable {
     return this.#record_bytes + this.#rows.length * ROW_BYTES;
   }
 
-  /** The result for a request met at log index `index`, or null if it is new and must be applied. */
+  /** The result for a request found at log index `index`, or null if it is new and must be applied. */
   lookup(
     engine: Engine,
     request: RequestId,
@@ -164,7 +164,7 @@ export class RequestTable implements ReplicatedTable {
     return { writes, done };
   }
 
-  /** The records, and not the rows: these end where this member happened to flush. */
+  /** Hashes records, not rows: row boundaries depend on when this member flushed. */
   hashed(engine: Engine, index: number): readonly Pages[] {
     return [recordsAfter(oldestForgotten(index), engine.iterate(...prefixRange(requestsPrefix), PAGE_BYTES))];
   }
@@ -194,7 +194,7 @@ export class RequestTable implements ReplicatedTable {
     this.#dropped = 0;
   }
 
-  /** Lets go of the oldest flushed results until the rest fit. Small ones go too, because they share their buffers. */
+  /** Evicts the oldest flushed results until the rest fit. That includes small ones, which share buffers. */
   #release(flushed: number): void {
     while (this.#held_bytes > limits.remembered_answers_bytes_max) {
       const record = this.#order[this.#released];
