@@ -73,7 +73,7 @@ export function startNode(parts: NodeParts, raft: typeof raftActor = raftActor, 
       recover: fromPromise(({ input }) => recover(ports, settings, input.damage)),
       join: fromPromise(({ input, signal }) => {
         const { recovered } = input;
-        invariant(recovered !== null, 'a node joins after it has recovered');
+        invariant(recovered !== null, 'recovery finishes before a node joins');
         return joinCluster({ ...parts, owner, system }, recovered, signal);
       }),
       close: fromPromise(({ input }) => close(ports, lastWork.splice(0), input.error, input.retired)),
@@ -139,7 +139,7 @@ async function joinCluster(
   const configurations = joined.configurations;
   const latest = configurations.at(-1)?.configuration ?? { voters: [], learners: [] };
   if (behind && latest.voters.length === 1 && latest.voters[0]?.id === self.member.id) {
-    throw lostState(`it ends at entry ${String(applied)}`, state.stateDirectory);
+    throw lostState(`it ends at entry ${String(applied)}, before the log begins`, state.stateDirectory);
   }
   const hardState = { ...joined.hardState, commitIndex: index(Math.max(joined.hardState.commitIndex, applied)) };
   services.tokens.join(joined.cluster);

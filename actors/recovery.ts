@@ -23,7 +23,7 @@ export async function recover(ports: NodePorts, settings: NodeSettings, damage: 
   const identity = await ports.identity.open(settings.name, settings.cluster_name);
   const log = await ports.log.open();
   if (log.cluster === null && identity.cluster !== null) {
-    throw new DamagedError('the log holds nothing, but identity.json says that this node is a member of a cluster');
+    throw new DamagedError('the Raft log is empty, but identity.json says that this node is a member of a cluster');
   }
   const { member_id: own, restored } = identity;
   const open = async (): Promise<Opened> => {
@@ -34,8 +34,8 @@ export async function recover(ports: NodePorts, settings: NodeSettings, damage: 
   const { applied, state } = await open();
   if (applied > ports.log.last) {
     throw new DamagedError(
-      `the state has applied entry ${String(applied)}, but the log ends at ${String(ports.log.last)}: ` +
-        'the log has lost what it had kept',
+      `the database has applied entry ${String(applied)}, but the log ends at ${String(ports.log.last)}: ` +
+        'the log has lost entries that were synced to disk',
     );
   }
   const member = { id: identity.member_id, name: identity.name };
@@ -79,7 +79,7 @@ async function repairState(ports: NodePorts, state: LogState, reason: Error): Pr
     if (!(await snapshots.repair(damaged, directory))) throw new DamagedStateError('some of its files are damaged');
     const { applied } = await kv.open(directory);
     await kv.verify();
-    if (applied < log.start.index) throw new DamagedStateError(`what is left of it ends at entry ${String(applied)}`);
+    if (applied < log.start.index) throw new DamagedStateError(`the repaired copy ends at entry ${String(applied)}`);
     await log.install(log.start, directory, cluster);
     logger.warn('database repaired after it failed to open', { directory: damaged, reason: reason.message });
     return { applied, state: { ...state, stateDirectory: directory } };
@@ -120,9 +120,9 @@ async function markDamaged({ snapshots, clock }: NodePorts, directory: string, r
   const now_ms = clock.wall_ms();
   if (last !== null && now_ms - Date.parse(last.found) < MENDED_AGAIN_AFTER_MS) {
     throw new DamagedError(
-      `the state is damaged again (${reason}), after ${last.found} (${last.reason}): the disk or the memory of this ` +
-        'machine is not to be trusted. Give the node another one; to have its state fetched anew here all the same, ' +
-        'remove store/damage.json in its data directory and start it again',
+      `the database is damaged again (${reason}); it was last found damaged at ${last.found} (${last.reason}). ` +
+        "This machine's disk or memory may be faulty: replace it, or move the node. To rebuild the database here " +
+        'anyway, remove store/damage.json from the data directory and restart the node',
     );
   }
   await snapshots.markDamaged({ directory, found: new Date(now_ms).toISOString(), reason });
@@ -131,6 +131,6 @@ async function markDamaged({ snapshots, clock }: NodePorts, directory: string, r
 /** No other member has the state, and the log does not reach back to its beginning. */
 export const lostState = (reason: string, directory: string): DamagedError =>
   new DamagedError(
-    `the state is damaged (${reason}), the log does not reach back to its beginning, and no other member has it. ` +
-      `Nothing was changed: it lies in ${directory} in the data directory`,
+    `the database is damaged (${reason}) and cannot be rebuilt: the log was trimmed, and this is the only voter. ` +
+      `Restore a backup. Nothing was changed: the damaged database is in ${directory} in the data directory`,
   );

@@ -51,11 +51,11 @@ export function advance(watcher: Watcher, event: WatcherEvent): Watcher {
     case 'windowOpened':
       return watcher.phase === 'lagging' ? { phase: 'catchingUp', next: watcher.next } : watcher;
     case 'caughtUp':
-      invariant(watcher.phase === 'catchingUp', 'only a row that catches up reads from the store', {
+      invariant(watcher.phase === 'catchingUp', 'only a watcher that is catching up reads the store', {
         watcher,
         news: event,
       });
-      invariant(event.upTo + 1 >= watcher.next, 'a row that catches up never goes back', { watcher, news: event });
+      invariant(event.upTo + 1 >= watcher.next, "a watcher's next revision never decreases", { watcher, news: event });
       // [safety] Live only if no write falls between the last one read and the next one published.
       return newWatcher(event.upTo + 1, event.published);
     case 'passedOver':

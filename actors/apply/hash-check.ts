@@ -129,13 +129,13 @@ function judge(state: HashCheckState, part: Part, from: MemberId, report: StateH
   findings[part] = found;
   const { revision } = comparisons[part];
   const fields = part === 'keys' ? { revision } : { users_at_index: revision };
-  if (found === 'split') state.ports.logger.error('data inconsistency: no majority of the hashes agrees', fields);
+  if (found === 'split') state.ports.logger.error('data inconsistency: state hashes differ, with no majority', fields);
   const corrupt = Object.values(findings).includes('split');
   post(system, 'requests', { type: 'stateUpdated', update: { corrupt } });
   post(system, 'backupSchedule', { type: 'compared', corrupt });
   if (found !== 'wrong') return;
-  const what = part === 'keys' ? `at revision ${revision} it is` : `at entry ${revision} its users and roles are`;
-  failIn(system, 'requests')(new DamagedStateError(`store: ${what} not what a majority of the members has`));
+  const what = part === 'keys' ? `the keys at revision ${revision}` : `the users and roles at log entry ${revision}`;
+  failIn(system, 'requests')(new DamagedStateError(`store: ${what} differ from those of the majority`));
 }
 
 const idsOf = ({ voters }: Configuration): readonly MemberId[] => voters.map(({ id }) => id);

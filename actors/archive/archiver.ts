@@ -271,7 +271,7 @@ export class Archiver {
   }
 
   #refuseCorrupt(): void {
-    if (this.input.isCorrupt()) throw new Error('the alarm CORRUPT is raised');
+    if (this.input.isCorrupt()) throw new Error('the CORRUPT alarm is active');
   }
 
   /** Gives up the revisions that a compaction has taken before they were archived. */

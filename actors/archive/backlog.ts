@@ -98,7 +98,7 @@ export class Backlog {
   async #readStore(first: number, last: number): Promise<readonly ArchivedRevision[]> {
     const found = await this.#readChanges(first, last);
     if (first <= this.ports.kv.status.compact_revision) return [];
-    if (!found.has(first)) throw new Error(`the store has no changes of revision ${first}`);
+    if (!found.has(first)) throw new Error(`the store has no changes for revision ${first}`);
     // A revision whose stamp was not kept is marked as late. It was made no later than the one that follows.
     const time_ms = this.stampOf(last + 1)?.time_ms ?? this.#wall_ms();
     const batch: ArchivedRevision[] = [];

@@ -36,7 +36,8 @@ export class HistoryStart {
         return undefined;
       }
     }
-    let divergence = auth_step > stepOf(ports.kv.auth) ? "the cluster's users and roles went back" : null;
+    let divergence =
+      auth_step > stepOf(ports.kv.auth) ? "the cluster's users and roles reverted to an earlier state" : null;
     for (const each of known) divergence ??= await findDivergence(ports.kv, each);
     if (divergence === null) {
       // A member without files begins at the newest backup, so that a restore can go on from there.

@@ -20,14 +20,14 @@ export class CopyQueue {
     const { signal } = cancel;
     const limit = (what: string): unknown =>
       this.clock.setTimeout(() => cancel.abort(tooLong(what)), limits.backup_copy_ms_max);
-    let timer = limit('waited for another one');
+    let timer = limit('waiting for another snapshot');
     this.#open.add(cancel);
     return new Promise<T>((resolve, reject) => {
       signal.addEventListener('abort', () => reject(asCopyError(signal.reason)), { once: true });
       const start = (): Promise<T> => {
         signal.throwIfAborted();
         this.clock.clearTimeout(timer);
-        timer = limit('was being written');
+        timer = limit('writing it');
         return copy(signal);
       };
       this.#last = this.#last.then(start).then(resolve, (error: unknown) => reject(asCopyError(error)));
@@ -46,5 +46,5 @@ export class CopyQueue {
 const tooLong = (what: string): QuorateError =>
   new QuorateError(
     'Aborted',
-    `quorate: the snapshot failed: it ${what} for ${limits.backup_copy_ms_max / 60_000} minutes, which is the limit`,
+    `quorate: the snapshot failed: timed out after ${limits.backup_copy_ms_max / 60_000} minutes while ${what}`,
   );

@@ -89,12 +89,12 @@ const IDLE = `${limits.backup_idle_ms / 1_000} s`;
 const tooMany = (what: string): QuorateError =>
   new QuorateError(
     'ResourceExhausted',
-    `quorate: this member has ${what} open, which is the limit; one is closed once it is read, or unread for ${IDLE}`,
+    `quorate: this member has ${what} open, which is the limit; retry when a download finishes or is idle for ${IDLE}`,
   );
 
 const unknownId = (id: string): QuorateError =>
   new QuorateError(
     'NotFound',
-    `quorate: this member has no snapshot ${JSON.stringify(id.slice(0, 64))}: it was ended, went unread for ${IDLE}, ` +
-      'or is of another member or from before a restart',
+    `quorate: this member has no snapshot ${JSON.stringify(id.slice(0, 64))}: it was closed, was idle for ${IDLE}, ` +
+      'belongs to another member, or predates a restart. Start the download again',
   );

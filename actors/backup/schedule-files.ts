@@ -31,7 +31,7 @@ export async function writeScheduled(files: ScheduleFiles): Promise<Newest> {
   const { cluster, directory } = files;
   const { clock, logger, vitals } = files.ports;
   // [safety] Backups of a doubtful state would displace the good ones.
-  if (files.isCorrupt()) throw new Error('the alarm CORRUPT is raised, so the earlier backups are kept');
+  if (files.isCorrupt()) throw new Error('the CORRUPT alarm is active, so the earlier backups are kept');
   const newest = { begun_ms: clock.now_ms(), stamp_ms: Math.floor(clock.wall_ms()) };
   const path = await directory.prepare(cluster);
   // Also beforehand, so that lowering --backup-keep frees a full disk.

@@ -42,7 +42,7 @@ export class ScheduleRunner {
   tick(role: Schedule['role'], members: readonly MemberId[]): void {
     if (this.#work !== null && this.input.ports.clock.now_ms() >= this.#work.deadline_ms) {
       this.#work.deadline_ms = Infinity;
-      this.#fail(`it has not ended in ${STUCK_MINUTES} minutes: check that the file system of --backup-dir responds`);
+      this.#fail(`still running after ${STUCK_MINUTES} minutes: check that the file system of --backup-dir responds`);
     }
     const isUrgent = this.input.archiver?.needsBackup ?? false;
     this.#step({ type: 'tick', role: this.#work === null ? role : 'unfit', members, isUrgent });

@@ -57,7 +57,7 @@ export class SharedCopy {
 
   /** Cancels the copy or frees its file. */
   drop(): void {
-    this.#cancel.abort(new Error('its last reader has left'));
+    this.#cancel.abort(new Error('no client is downloading it any more'));
     this.#ready?.file
       .close()
       .catch((error: unknown) => this.ports.logger.warn('failed to close a snapshot file', { reason: String(error) }));

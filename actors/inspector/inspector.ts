@@ -32,7 +32,7 @@ interface InspectorState extends InspectorInput {
   readonly open: Map<InspectionStream, (why: string) => void>;
 }
 
-const CLOSING = 'the member closes';
+const CLOSING = 'the member is shutting down';
 
 export const inspectorActor = fromCallback<InspectorMessage, InspectorInput>((actor) => {
   const system = actor.system as OpenSystem;
@@ -106,7 +106,7 @@ function begin(
   const next = (): void => {
     const denied = denial(ports.kv, principal, { op: 'inspect.start', body: null });
     if (denied !== null) return end(denied.message, false);
-    if (clock.now_ms() >= until_ms) return end('the time is over');
+    if (clock.now_ms() >= until_ms) return end('the inspection reached its time limit');
     sendFrame(state, stream, inspection, '');
     timer = clock.setTimeout(next, limits.inspection_frame_ms);
   };

@@ -19,14 +19,14 @@ export function idleRules(ports: Ports): readonly string[] {
 
 function faultsOfUsers({ enabled, users }: Accounts, names: readonly string[]): readonly string[] {
   if (names.length > 0 && !enabled) {
-    return ['the rules of users limit nothing, because authentication is off; enable it, or limit prefixes instead'];
+    return ['user rules have no effect, because authentication is off; enable it, or limit prefixes instead'];
   }
   return names.flatMap((name) => {
-    const rule = `the rule of the user ${JSON.stringify(name)} limits nothing`;
+    const rule = `the rule for user ${JSON.stringify(name)} has no effect`;
     if (name === '*') return [];
     if (!users.has(name)) return `${rule}, because there is no such user; correct the name, or remove the rule`;
     const isRoot = users.get(name)?.roles.includes(ROOT);
-    return isRoot ? `${rule}, because the user has the role root; limit a prefix instead` : [];
+    return isRoot ? `${rule}, because users with the role root are exempt; limit a prefix instead` : [];
   });
 }
 
@@ -37,12 +37,12 @@ function faultsOfPrefixes(ports: Ports, view: PrefixSizeView): readonly string[]
   const namingKeys = new Set(sizes.filter(({ prefix }) => view.exists(prefix)).map(({ rule }) => rule));
   return rulesOf(ports).prefixes.flatMap((rule) => {
     const { pattern } = rule;
-    const subject = `the rule of the prefix ${JSON.stringify(pattern)}`;
+    const subject = `the rule for prefix ${JSON.stringify(pattern)}`;
     const meant = used.has(rule) ? null : withOtherStart(ports, view, rule);
-    if (meant !== null) return `${subject} matches no key; check its first slash, and write ${JSON.stringify(meant)}`;
+    if (meant !== null) return `${subject} matches no key; check the leading slash, and write ${JSON.stringify(meant)}`;
     if (!/\/.*[\p{L}\p{N}]$/u.test(pattern) || namingKeys.has(rule)) return [];
     return (
-      `${subject} lacks its last slash, so it also counts longer names, and replaces no rule with *; ` +
+      `${subject} has no trailing slash, so it also matches longer names and does not override a rule with *; ` +
       `write ${JSON.stringify(`${pattern}/`)}`
     );
   });

@@ -60,7 +60,7 @@ export class LeaseLimit {
     const part = Math.floor(leases_max / 2 / PARTS);
     const fits = (): boolean => holder.ids.size + holder.in_flight + ids.length <= part;
     if (!fits()) forgetEnded(ports, holder);
-    if (!fits()) return this.#refuse(ports, `${state}, and ${name} has its share of them`);
+    if (!fits()) return this.#refuse(ports, `${state}, and ${name} has used up its share`);
     holder.in_flight += ids.length;
     const release = (): void => {
       holder.in_flight -= ids.length;

@@ -97,7 +97,7 @@ interface Results {
 
 export function resultOf<Op extends keyof Results>(answer: Succeeded, op: Op): Results[Op] {
   if (!('truncated' in answer) && answer.result.op === op) return answer.result.body as Results[Op];
-  throw new QuorateError('Internal', `quorate: ${op} has no result`);
+  throw new QuorateError('Internal', `quorate: ${op} returned no result`);
 }
 
 export const revisionOf = (answer: Succeeded): Revision => answer.header.revision as Revision;

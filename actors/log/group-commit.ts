@@ -61,7 +61,7 @@ export const groupCommitActor = <Item, Written, Other extends EventObject = neve
       switch (message.type) {
         case 'add':
           if (waiting.length + message.items.length > items_max) {
-            throw new Error(`gather: more than ${items_max} items wait to be written`);
+            throw new Error(`write queue overflow: more than ${items_max} items are waiting to be written`);
           }
           waiting = waiting.length === 0 ? message.items : [...waiting, ...message.items];
           if (writing === null) begin(waiting);

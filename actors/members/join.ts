@@ -36,7 +36,7 @@ const UNANSWERED_MAX = 6;
 
 const WRONG_KEY =
   'the members have a different peer key: give this node the same --peer-key-file. If they have none, ' +
-  'restart them with this one, or start this node without';
+  'restart them with this one, or start this node without a key';
 
 export const joinRequest = ({ join, peer_urls }: NodeSettings, cluster: ClusterId | null): JoinRequest => ({
   type: 'join.requested',

@@ -192,7 +192,7 @@ function answerJoin(state: MembersState, node: Member, request: JoinRequest): vo
   const to = node.id;
   if (request.cluster !== null && request.cluster !== cluster) {
     const reason =
-      `the directory of ${node.name} belongs to cluster ${hex16(request.cluster)}, but ${state.self.member.name} ` +
+      `${node.name}'s data directory belongs to cluster ${hex16(request.cluster)}, but ${state.self.member.name} ` +
       `is in cluster ${hex16(cluster)} of the same name: only an empty directory can join another cluster`;
     state.warnings.note(`foreign ${to}`, [reason]);
     return peers.sendMembership({ type: 'join.refused', cluster, to, reason, final: false });

@@ -5,21 +5,21 @@ import { nameOf } from '../members/member-list.js';
 
 /** The text for each cause. `by` is the member that brought it about. */
 const reasons: Readonly<Record<Cause['why'], (by: string) => string>> = {
-  started: () => 'it started',
+  started: () => 'node started',
   electionTimeout: () => 'election timeout',
-  noLeader: () => 'no member knows a leader',
+  noLeader: () => 'no member has a leader',
   leaderGone: () => "the leader's connection closed",
-  preVoteWon: () => 'a quorum would vote for it',
-  electionWon: () => 'a quorum voted for it',
-  electionLost: () => 'a quorum refused its vote',
-  timeoutNow: (by) => `its leader ${by} asked it to campaign`,
+  preVoteWon: () => 'won the pre-vote',
+  electionWon: () => 'won the election',
+  electionLost: () => 'vote request rejected by a quorum',
+  timeoutNow: (by) => `leadership transfer from ${by}`,
   newerTerm: (by) => `newer term from ${by}`,
-  leaderDiscovered: (by) => `${by} leads this term`,
-  voteGranted: (by) => `it voted for ${by}`,
-  quorumLost: () => 'nothing heard from a quorum for an election timeout',
-  stalled: () => 'it cannot write, be heard or commit',
-  membershipChanged: () => 'the membership changed',
-  removalCommitted: () => 'its removal from the cluster is committed',
+  leaderDiscovered: (by) => `${by} is the leader of this term`,
+  voteGranted: (by) => `voted for ${by}`,
+  quorumLost: () => 'no response from a quorum within the election timeout',
+  stalled: () => 'a log write or replication stalled, or a NATS connection is down',
+  membershipChanged: () => 'membership changed',
+  removalCommitted: () => 'removed from the cluster',
 };
 
 export const reasonOf = ({ cause, configuration }: EffectOf<'reportStatus'>): string =>

@@ -40,9 +40,9 @@ function meaning(reason: string, from: string | undefined, self: string): Record
           "not signed with this cluster's key: another cluster of this name, or a member with another --peer-key-file",
       };
     case 'signature of a request to join':
-      return { meaning: `a node is refused: its --peer-key-file differs from that of ${self}, or only one has a key` };
+      return { meaning: `join rejected: the node's --peer-key-file differs from ${self}'s, or only one has a key` };
     case 'foreign cluster':
-      return { meaning: `${from ?? 'somebody'} is a member of another cluster with this name` };
+      return { meaning: `${from ?? 'the sender'} is a member of another cluster with this name` };
     case 'not a member':
       return { meaning: `the sender claims to be ${from ?? 'a member'}, but is not a member of this cluster` };
     case 'epoch':
@@ -64,13 +64,13 @@ export class SupersededError extends DirectoryError {}
 /** The error that ends a process whose frames the other members now ignore. */
 export const supersededError = (name: string): SupersededError =>
   new SupersededError(
-    `another process was started as ${name} after this one, on a copy of this data directory, and the members hear ` +
-      `that one: run one process as ${name}, on one directory. If no other runs, this directory is older than one ` +
-      'that did; start it again only if that one is gone for good',
+    `another process was started as ${name} after this one, on a copy of this data directory, so the members ` +
+      `ignore this one. Run only one process as ${name}, on one directory. If no other is running, this directory ` +
+      'is an outdated copy: restart on it only if the newer copy is permanently lost',
   );
 
 export const newerFormatError = (): DirectoryError =>
-  new DirectoryError('the cluster uses a log format that this build does not know: upgrade this node');
+  new DirectoryError('the cluster uses a log format that this version does not support: upgrade this node');
 
 /** Warns once for each new identity that claims the name of an existing member. */
 export function logUnknownMembers({ logger }: Pick<NodePorts, 'logger'>) {

@@ -170,7 +170,7 @@ function abandon(state: SnapshotsState): void {
   const { fetching } = state;
   if (fetching === null) return;
   fetching.giveUp();
-  fail(state, fetching, 'the leader that offered it leads no more');
+  fail(state, fetching, 'the member that offered it is no longer the leader');
 }
 
 function fail(state: SnapshotsState, { index }: Fetch, reason: string): void {
@@ -204,7 +204,7 @@ async function fetch(state: SnapshotsState, effect: EffectOf<'fetchSnapshot'>, f
 /** Not a race against one promise for the whole fetch: before Node.js 26, that promise would keep every piece. */
 const pullUnlessGivenUp: typeof pull = (state, effect, number, fetching) =>
   new Promise((resolve, reject) => {
-    fetching.giveUp = () => reject(new Error('given up'));
+    fetching.giveUp = () => reject(new Error('the snapshot download was abandoned'));
     if (state.fetching === fetching) pull(state, effect, number, fetching).then(resolve, reject);
     else fetching.giveUp();
   });

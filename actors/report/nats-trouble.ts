@@ -62,7 +62,7 @@ export class NatsTrouble {
     this.#slowLog.tick();
     if (this.#silent.size === 0 || this.refusals().length > 0) return;
     const silent_ms = this.clock.now_ms() - Math.min(...this.#silent.values());
-    if (silent_ms >= SILENT_MAX_MS) this.#beginOutage('test messages to this node do not arrive');
+    if (silent_ms >= SILENT_MAX_MS) this.#beginOutage('this node is not receiving its own test messages');
   }
 
   /** What NATS refuses now. */

@@ -12,7 +12,7 @@ import type { MemberState } from './member-state.js';
 import { quotaUsed } from '../limits/quota.js';
 
 const WITHOUT_NATS =
-  'quorate: its connection for clients is lost, or NATS refuses its subscriptions; its log says which';
+  'quorate: this member lost its NATS connection for clients, or NATS refuses its subscriptions; see its log';
 
 export function statusOf(of: {
   readonly self: { readonly member: { readonly id: MemberId } };

@@ -31,7 +31,7 @@ export function clusterToReplace({ ports, settings, state: { cluster }, applied 
   if (cluster === null) {
     // A node that cannot found a cluster on its own may share its flags with the forced member.
     if (settings.initial_members.length === 0 || (settings.join && settings.initial_members.length > 1)) return null;
-    throw refusal('this data directory is in no cluster: give the --data-dir of a surviving member, or use --join');
+    throw refusal("this data directory belongs to no cluster: give a surviving member's --data-dir, or use --join");
   }
   if (ports.identity.lineage.predecessors.some((each) => namesCluster(given, each))) {
     ports.logger.info('ignoring --force-new-cluster: that cluster was already replaced', { cluster: hex16(cluster) });

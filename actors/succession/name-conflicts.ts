@@ -27,7 +27,7 @@ export function yieldError(reason: ReasonToYield, own: ClusterId, other: Cluster
       );
     case 'predecessor leads':
       return new NameInUseError(
-        `this member's ${ours} is to replace ${theirs}, but ${from.name} reports that the old one has a leader. ` +
+        `this member's ${ours} should replace ${theirs}, but ${from.name} reports that the old one has a leader. ` +
           `Stop all members of the old cluster and start this node again; or, to keep the old one, ${join}`,
       );
     case 'younger':

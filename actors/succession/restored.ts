@@ -33,7 +33,9 @@ export async function foundOnRestored(
   signal: AbortSignal,
 ): Promise<Index> {
   const voters = log.firstMembers;
-  invariant(voters !== null && log.last === 1, 'a restored member has only bootstrapped', { last: log.last });
+  invariant(voters !== null && log.last === 1, "a restored member's log has only the bootstrap entry", {
+    last: log.last,
+  });
   const steps = [
     () => kv.apply(applied === 0 ? log.slice(FIRST.index, FIRST.index, Infinity) : []),
     () => kv.flush(),

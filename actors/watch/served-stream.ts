@@ -52,7 +52,7 @@ export const newServedStream = <Watcher>(stream: WatchStream, window_bytes: numb
 export function refusalByStream({ watchers }: ServedStream, { watch_id }: WatchCreate): string | null {
   if (watch_id !== 0 && watchers.has(watch_id)) return 'mvcc: duplicate watch ID provided on the WatchStream';
   const most = limits.watchers_per_session_max;
-  return watchers.size >= most ? `quorate: ${most} watchers hang on this stream already; open another one` : null;
+  return watchers.size >= most ? `quorate: too many watchers on this stream (limit ${most}); open a new stream` : null;
 }
 
 /** The response to a watcher that is not created. */

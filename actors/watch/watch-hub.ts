@@ -177,7 +177,7 @@ function opened(hub: Hub, stream: WatchStream, { create, window_bytes }: WatchOp
   if (hub.learner) return stream.refuse(errorOf('NotSupportedForLearner'));
   const most = limits.watch_sessions_max;
   if (hub.sessions.size >= most) {
-    const text = `quorate: ${most} streams of watches hang on this member already; ask another one`;
+    const text = `quorate: too many watch streams on this member (limit ${most}); try another member`;
     return stream.refuse(new QuorateError('ResourceExhausted', text));
   }
   const session = newSession(stream, window_bytes, hub.ports.clock.now_ms());
@@ -234,7 +234,7 @@ function sendHeartbeat(hub: Hub, session: Session, now_ms: number): void {
 function drain(hub: Hub): void {
   hub.draining = true;
   for (const session of [...hub.sessions.values()]) {
-    sendControl(session, headerNow(hub), { heartbeat: null, ended: 'this member stops' });
+    sendControl(session, headerNow(hub), { heartbeat: null, ended: 'the member is shutting down' });
     endSession(hub, session);
   }
 }

@@ -265,7 +265,7 @@ export const contenderMachine = base.createMachine({
 });
 
 function positionOf({ position }: ContenderContext): QueuePosition {
-  if (position === null) throw new InvariantError('a contender in the queue has a place', {});
+  if (position === null) throw new InvariantError('a contender in the queue has a position', {});
   return position;
 }
 

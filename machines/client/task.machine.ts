@@ -157,11 +157,11 @@ export const taskMachine = setup({
 });
 
 function claimOf({ claim }: TaskContext): TaskClaim {
-  if (claim === null) throw new InvariantError('a task in work is claimed', {});
+  if (claim === null) throw new InvariantError('a running task has a claim', {});
   return claim;
 }
 
 function outcomeOf({ outcome }: TaskContext): TaskOutcome {
-  if (outcome === null) throw new InvariantError('what is recorded has come to something', {});
+  if (outcome === null) throw new InvariantError('a task has an outcome before it is recorded', {});
   return outcome;
 }

@@ -112,7 +112,7 @@ export class Meter {
     const scope = toText(this.scope.name.subarray(0, SHOWN_BYTES_MAX)) ?? '';
     const whom =
       scope !== '' && (hasStar(rule) || !rule.pattern.startsWith(scope)) ? ` for ${JSON.stringify(scope)}` : '';
-    const which = `the rule of the ${rule.kind} ${JSON.stringify(rule.pattern)}`;
+    const which = `the rule for ${rule.kind} ${JSON.stringify(rule.pattern)}`;
     return detailedError('RequestTooManyRequests', `${which} allows ${limit} ${name}${whom}`);
   }
 }

@@ -54,7 +54,7 @@ function planAdd(view: View, { name, peer_urls, is_learner }: RequestBody<'clust
   const badUrls = name === '' || peer_urls.length > 0 ? checkUrls(view, peer_urls) : null;
   if (badUrls !== null) return badUrls;
   if (name !== '' && membersOf(view.configuration).some((member) => member.name === name)) {
-    return refuse('MemberExist', `a member is named ${name}: choose another name, or replace that member`);
+    return refuse('MemberExist', `a member named ${name} already exists: choose another name, or replace that member`);
   }
   const member: Member = { id, name, unstarted: true, ...(peer_urls.length > 0 && { peer_urls }) };
   if (!is_learner) return checkNewVoter(view) ?? addLearner(view, { ...member, auto_promote: true });

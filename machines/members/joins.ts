@@ -31,7 +31,7 @@ export function planJoin(view: View, node: Member, { format, volunteers, peer_ur
   const known = memberForDirectory(configuration, node);
   if (known !== undefined) return { type: 'done', member: known.id };
   if (view.removed.includes(node.id) || findMember(configuration, node.id) !== undefined) {
-    return refuseWith(`the identity ${hex16(node.id)} was used before: start ${name} on an empty directory`, true);
+    return refuseWith(`member ID ${hex16(node.id)} was used before: start ${name} on an empty data directory`, true);
   }
   const needed = view.formatNeeded ?? CONFIGURATION_FORMAT;
   if (format < needed) {
@@ -49,7 +49,7 @@ export function planJoin(view: View, node: Member, { format, volunteers, peer_ur
     return update({ ...claimed, name, directory: node.id });
   }
   if (!volunteers) {
-    return refuseWith(`${name} is not announced: run \`quoratectl member add ${name}\`, or start it with --join`);
+    return refuseWith(`${name} has not been added: run \`quoratectl member add ${name}\`, or start it with --join`);
   }
   const holders = holdersOf(view, peer_urls);
   if (holders.length > 0) return refuseWith(`a peer URL of ${name} belongs to ${namesOf(holders)}`, true);

@@ -115,7 +115,7 @@ const rejection = (
 
 /** Answers a heartbeat and adopts its commit index, which the leader has capped at this member's match index. */
 export const handleHeartbeat: Handler<EventOf<'heartbeat'>> = (c, event) => {
-  const lost = 'what this member acknowledged is in its log (or its directory is an older copy, or its disk lost it)';
+  const lost = 'the log has all acknowledged entries (if not, the data directory is an old copy or the disk lost data)';
   if (event.leaderCommit > lastIndex(c))
     throw new LostDataError(lost, { acknowledged: event.leaderCommit, last: lastIndex(c) });
   return followedBy(c, { next: leaderContact(c, event.from), out: [heartbeatResponse(c, event)] }, (then) =>

@@ -205,7 +205,7 @@ export function initialContext(input: RaftInput): RaftContext {
   invariant(configurations.length > 0, 'the membership at the start of the log is known', { configurations });
   invariant(
     needsSnapshot || flushedIndex >= log.start.index,
-    'a state that the log does not reach is fetched, not assumed',
+    'a state that ends before the log begins is replaced by a snapshot',
     {
       flushedIndex,
       start: log.start.index,

@@ -39,7 +39,7 @@ export const appendProposals: Handler<EventOf<'propose'>> = (c, event) => {
 /** Appends a membership change, which takes effect at once. */
 export const appendConfChange: Handler<EventOf<'proposeConfChange'>> = (c, event) => {
   const changed = applyChange(activeConfiguration(c), event.change);
-  invariant(changed !== undefined, 'a change that means nothing is refused before', event.change);
+  invariant(changed !== undefined, 'an invalid membership change is never appended', event.change);
   const configuration = event.history === undefined ? changed : { ...changed, history: event.history };
   const at = index(lastIndex(c) + 1);
   const { currentTerm: term } = c.hardState;
@@ -166,7 +166,7 @@ export function withProgress(c: RaftContext, id: MemberId, progress: Progress): 
 export const advanceMatchIndex: Handler<EventOf<'appendEntriesResponse'>> = (c, event) => {
   const progress = c.progress.get(event.from);
   if (progress === undefined) return nothing;
-  invariant(event.matchIndex <= lastIndex(c), 'nobody acknowledges what its leader does not hold', {
+  invariant(event.matchIndex <= lastIndex(c), 'no member acknowledges entries that the leader lacks', {
     event,
     last: lastIndex(c),
   });

@@ -20,7 +20,7 @@ import * as logTrimming from './extensions/log-trimming.js';
 import * as stallCheck from './extensions/stall-check.js';
 
 function notProvided(name: string): never {
-  throw new Error(`raft's action '${name}' is not provided: hand it in with provide({ actions })`);
+  throw new Error(`raft's action '${name}' is not provided: pass it to provide({ actions })`);
 }
 
 const base = setup({

@@ -4,11 +4,11 @@ import { TUNING } from './limits-format.js';
 export const watchRows = {
   watch_sessions_max: [
     'watch streams at one member',
-    'ResourceExhausted: `quorate: 4096 streams of watches hang on this member already; ask another one`',
+    'ResourceExhausted: `quorate: too many watch streams on this member (limit 4096); try another member`',
   ],
   watchers_per_session_max: [
     'watchers on one stream, which all watches of a TypeScript client share',
-    'canceled: `quorate: 10000 watchers hang on this stream already; open another one`',
+    'canceled: `quorate: too many watchers on this stream (limit 10000); open a new stream`',
   ],
   etcd_api_watchers_per_stream_max: [
     'watchers on one stream of an etcd client',

@@ -126,7 +126,7 @@ test('a hung directory is a failure, holds up no other member, and is not tried 
   assert.equal((await tickAfter(runner, 2_000))[0].phase, 'writing');
   const [report, state] = await tickAfter(runner, HOUR_MS);
   assert.equal(report.phase, 'idle');
-  assert.match(state.error, /has not ended in 15 minutes/);
+  assert.match(state.error, /still running after 15 minutes/);
   await tickAfter(runner, HOUR_MS);
   assert.equal(prepare.mock.callCount(), 1);
 });

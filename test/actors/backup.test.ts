@@ -177,7 +177,7 @@ test('a copy that hangs fails at the time limit, and no other starts beside it',
   let release: () => void = nothing;
   const released = new Promise<void>((resolve) => (release = resolve));
   files.before = (operation) => operation === 'write' && released;
-  for (const expected of [/was being written for 10 minutes/, /waited for another one/]) {
+  for (const expected of [/after 10 minutes while writing it/, /while waiting for another snapshot/]) {
     await Promise.all([assert.rejects(write('late'), expected), clock.pass(limits.backup_copy_ms_max)]);
     assert.equal(files.open, 1);
   }

@@ -89,7 +89,7 @@ test('[safety] a lone member without the beginning of its log changes nothing an
   const { engines, start, stop } = await livedIn(members.slice(0, 1), true);
   for (let starts = 0; starts < 2; starts++) {
     const ports = start();
-    await assert.rejects(recover(ports, settings, null), /no other member has it.*store\/0/);
+    await assert.rejects(recover(ports, settings, null), /this is the only voter.*store\/0/);
     assert.deepEqual(await engines.list('store'), ['0']);
     await stop(ports);
   }

@@ -91,7 +91,7 @@ test('a node is matched by its peer URL, and refused for an older format', () =>
   const claim = join({});
   const claimed = { id: 4n, name: 'n8', peer_urls, directory: 8n };
   assert.deepEqual(claim.type === 'append' && claim.proposal.change, { type: 'update', member: claimed });
-  assert.match(textOf(join({ peer_urls: [] })), /n8 is not announced/);
+  assert.match(textOf(join({ peer_urls: [] })), /n8 has not been added/);
   assert.match(textOf(join({ format: 1 })), /upgrade it/);
 });
 

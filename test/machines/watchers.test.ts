@@ -19,9 +19,12 @@ describe('a watcher', () => {
 
   test('never goes back, and only one that catches up reads', () => {
     const behind: Watcher = { phase: 'catchingUp', next: 5 };
-    assert.throws(() => advance(behind, { type: 'caughtUp', upTo: 3, published: 3 }), /never goes back/);
+    assert.throws(() => advance(behind, { type: 'caughtUp', upTo: 3, published: 3 }), /never decreases/);
     const live: Watcher = { phase: 'live', next: 5 };
-    assert.throws(() => advance(live, { type: 'caughtUp', upTo: 9, published: 9 }), /only a row that catches up/);
+    assert.throws(
+      () => advance(live, { type: 'caughtUp', upTo: 9, published: 9 }),
+      /only a watcher that is catching up/,
+    );
   });
 
   test('that is held back keeps where it goes on: what was published counts, a start to come too', () => {

@@ -89,7 +89,7 @@ play('a wrong or missing id, an empty directory and a running member are refused
     const member = s.start(s.survivor, { force_new_cluster });
     await s.refused('the right id is named', [member], new RegExp(`use --force-new-cluster ${s.oldId} `));
   }
-  await s.refused('there is nothing to force', [s.force(s.cluster.add('n4', {}))], /is in no cluster/);
+  await s.refused('there is nothing to force', [s.force(s.cluster.add('n4', {}))], /belongs to no cluster/);
   await s.refused('discovery finds a member', [s.force()], /of the old cluster is running/);
   s.cluster.switchboard.serving.clear();
   await s.refused('heartbeats show a member', [s.force()], /of the old cluster is running/);

@@ -13,7 +13,7 @@ test('writes over the rate wait, and the rest is refused with the rule and not a
   const puts = Array.from({ length: 50 }, (_, n) => client.kv.put(`/t/a/${n}`, 'v'));
   assert.equal(await served(50, async (n) => puts[n]), 9);
   await assert.rejects(Promise.all(puts), {
-    message: 'etcdserver: too many requests; the rule of the prefix "/t/*/" allows 5 writes-per-second for "/t/a/"',
+    message: 'etcdserver: too many requests; the rule for prefix "/t/*/" allows 5 writes-per-second for "/t/a/"',
     maybe_applied: false,
   });
   assert.equal((await run(client.kv.get('/t/', { prefix: true }))).count, 9);
@@ -121,7 +121,7 @@ test("root is exempt from users' rules only, and denied requests cost a prefix n
   assert.equal(await served(5, () => root.kv.put('/a/k', 'v')), 1);
   assert.equal(await served(5, () => root.kv.get('/a/k')), 5);
   await assert.rejects(run(bob.kv.get('k')), /permission denied/);
-  await assert.rejects(run(bob.kv.get('k')), /the user "\*" allows 1 reads-per-second for "bob"/);
+  await assert.rejects(run(bob.kv.get('k')), /the rule for user "\*" allows 1 reads-per-second for "bob"/);
 });
 
 test('watchers from before a rule count, a refused one ends alone, and a cancelled one makes room', async (t) => {

@@ -51,7 +51,7 @@ test('a program that leaks leases is stopped, and others still get theirs', asyn
   for (let round = 0; round < 4; round++) await served(2_500, () => red.lease.grant(600_000));
   const { id } = await run(red.lease.grant(600_000));
   assert.equal(await served(200, () => red.lease.grant(600_000)), 155);
-  await assert.rejects(run(red.kv.put('/t/red/k', '', { ttlMs: 600_000 })), /exceeded; .* has its share of them/);
+  await assert.rejects(run(red.kv.put('/t/red/k', '', { ttlMs: 600_000 })), /exceeded; .* has used up its share/);
   await run(blue.kv.put('/t/blue/k', 'x'.repeat(90 * KiB), { ttlMs: 600_000 }));
   assert.match((await run(blue.maintenance.usage('n1'))).leaseRefusal ?? '', /10156 of the 20000 leases/);
   await run(red.lease.revoke(id));

@@ -52,7 +52,7 @@ test('a member that is killed leaves no file behind, and its download fails', as
     [],
   );
   await cluster.start('n2');
-  await assert.rejects(buffer(snapshot), { code: 'NotFound', message: /before a restart/ });
+  await assert.rejects(buffer(snapshot), { code: 'NotFound', message: /predates a restart/ });
 });
 
 test('without a quorum, only a serializable snapshot is given', async (t) => {

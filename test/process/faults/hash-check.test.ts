@@ -22,7 +22,7 @@ test('a member whose values are not the others’ has them again', async (t) => 
   }
   await engine.close();
   await cluster.start('n3');
-  const mended = cluster.logged('n3', /not what a majority of the members has.*rebuilding it/);
+  const mended = cluster.logged('n3', /differ from those of the majority.*rebuilding it/);
   // A new revision makes a new comparison due.
   await client.kv.put('key/0', 'right');
   await mended;

@@ -67,7 +67,7 @@ test('kill -9 of the leader that a member fetches a snapshot from: the two that 
   await cluster.kill(source);
   // It gives up since another campaigns and wants its vote, not since the dead one stays silent.
   await cluster.untilOutput(() => /failed to install a snapshot/.test(output()[before] ?? ''));
-  assert.match(output()[before] ?? '', /the leader that offered it leads no more/);
+  assert.match(output()[before] ?? '', /the member that offered it is no longer the leader/);
   await client.kv.put('elected', 'x', { timeoutMs: 120_000 });
   await cluster.start(source);
   await assertSameState(client, cluster.names);

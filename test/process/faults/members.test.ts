@@ -81,7 +81,7 @@ test('a wiped member that starts under its old name names the command that takes
 test('a node without the key is refused, and both sides say why', async () => {
   assert.equal((await cluster.ended('keyless')).code, exitCodes.badConfiguration);
   assert.match(cluster.output('keyless'), /a different peer key/);
-  assert.match(cluster.output('n1'), /its --peer-key-file differs/);
+  assert.match(cluster.output('n1'), /the node's --peer-key-file differs/);
 });
 
 test('three become five, and three again', async () => {

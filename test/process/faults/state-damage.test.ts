@@ -130,7 +130,7 @@ test('a member alone repairs the list of its files, and keeps what it cannot rep
     alone.launch('n1');
     assert.deepEqual(await alone.ended('n1'), { code: 4, signal: null }, `start ${start}: ${alone.output('n1')}`);
   }
-  assert.match(alone.output('n1'), /no other member has it.*it lies in store\/1/);
+  assert.match(alone.output('n1'), /this is the only voter.*database is in store\/1/);
   flip(/\.sst$/);
   await alone.start('n1');
   await assertWhole();

@@ -51,7 +51,7 @@ test('two processes on copies of one data directory: one is accepted, the other 
 function assertLogsReason(as: string, ending: Ending): void {
   const output = cluster.output(as);
   const fenced = /another process was started as n3 after this one/.test(output);
-  if (!fenced) assert.match(output, /what this member acknowledged is in its log/);
+  if (!fenced) assert.match(output, /the log has all acknowledged entries/);
   assert.deepEqual(ending, { code: 4, signal: null }, output);
 }
 

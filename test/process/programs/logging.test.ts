@@ -45,11 +45,8 @@ test('an election is logged step by step, each with its term and why', async () 
   assert.equal(asking.to, 'preCandidate');
   // On a busy machine the timeout can come first.
   assert.match(asking.why, /^(the leader's connection closed|election timeout)$/);
-  assert.deepEqual(
-    [candidacy.from, candidacy.to, candidacy.why],
-    ['preCandidate', 'candidate', 'a quorum would vote for it'],
-  );
-  assert.deepEqual([leading.from, leading.to, leading.why], ['candidate', 'leader', 'a quorum voted for it']);
+  assert.deepEqual([candidacy.from, candidacy.to, candidacy.why], ['preCandidate', 'candidate', 'won the pre-vote']);
+  assert.deepEqual([leading.from, leading.to, leading.why], ['candidate', 'leader', 'won the election']);
   assert.equal(candidacy.term, asking.term + 1, 'asking raises no term, standing does');
   assert.equal(leading.term, candidacy.term);
   assert.equal(lines[0]?.from, 'follower');
@@ -72,7 +69,7 @@ test('a leader that hands over names its heir, and the heir who asked it', async
   const candidacy = rolesOf(heir).at(-2);
   assert.deepEqual(
     [candidacy?.from, candidacy?.to, candidacy?.why],
-    ['follower', 'candidate', `its leader ${winner} asked it to campaign`],
+    ['follower', 'candidate', `leadership transfer from ${winner}`],
   );
 });
 

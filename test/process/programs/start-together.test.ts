@@ -12,7 +12,7 @@ const elections = () =>
 test('in a new cluster one of them campaigns, since nobody knows a leader', async () => {
   assert.deepEqual(
     elections().map(([, why]) => why),
-    ['no member knows a leader'],
+    ['no member has a leader'],
   );
   const client = await connect({ servers: cluster.servers, clusterName: cluster.clusterName });
   await client.kv.put('kept', 'x');
@@ -25,5 +25,5 @@ test('so it is when all were killed and are back, with what was written', async 
   const client = await connect({ servers: cluster.servers, clusterName: cluster.clusterName });
   assert.equal((await client.kv.get('kept')).count, 1);
   await client.close();
-  assert.deepEqual(new Set(elections().map(([, why]) => why)), new Set(['no member knows a leader']));
+  assert.deepEqual(new Set(elections().map(([, why]) => why)), new Set(['no member has a leader']));
 });

@@ -50,7 +50,7 @@ test('three hosts', async (t) => {
     const server = far.serverPid();
     run(`ip link set dev ${far.name} nomaster`);
     await client.kv.put('during', 'the partition');
-    await far.logged(/nothing heard from a quorum/);
+    await far.logged(/no response from a quorum/);
     run(`ip link set dev ${far.name} master hub`);
     await assertSameState(client, names);
     assert.equal(far.serverPid(), server);

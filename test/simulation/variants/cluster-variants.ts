@@ -303,7 +303,7 @@ export const clusterVariants: readonly ClusterVariant[] = [
     level: 'cluster',
     name: 'snapshot installed in two steps',
     breaks: "one record makes the received state current, the next one moves the log's start",
-    check: /^DamagedError: .* the log has lost what it had kept/,
+    check: /^DamagedError: .* the log has lost entries that were synced/,
     twist: () => ({ ports: (ports) => ({ ...ports, log: installInTwoSteps(ports.log) }) }),
     seeds: 5,
     play: playInstall,

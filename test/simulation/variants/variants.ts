@@ -246,7 +246,7 @@ export const raftVariants: readonly RaftVariant[] = [
     level: 'raft',
     name: "heartbeat carries the leader's commit index",
     breaks: 'a follower is told to commit what it may not hold, or holds of another term',
-    check: /^InvariantError: what this member acknowledged is in its log/,
+    check: /^InvariantError: the log has all acknowledged entries/,
     twist: {
       machine: raftChart.provide({
         actions: {
@@ -264,7 +264,7 @@ export const raftVariants: readonly RaftVariant[] = [
     level: 'raft',
     name: 'a repeated acknowledgement counted twice',
     breaks: 'an acknowledgement that brings nothing new is counted for another member',
-    check: /^InvariantError: what this member acknowledged is in its log/,
+    check: /^InvariantError: the log has all acknowledged entries/,
     twist: {
       machine: raftChart.provide({ actions: { advanceMatchIndex: step<'appendEntriesResponse'>(countTwice) } }),
     },
