@@ -70,7 +70,7 @@ export function clientHandlers(
   };
 }
 
-/** The request with its user, for whom it is counted when it is answered. */
+/** Identifies the request's user, and counts the request in that user's traffic when it is answered. */
 function identified(
   { tokens, traffic }: Pick<NodeServices, 'tokens' | 'traffic'>,
   given: PendingRequest,

@@ -27,7 +27,7 @@ export const failIn =
   (error: unknown): void =>
     postIfOpen(system, actor, { type: 'failed', error });
 
-/** The id of every membership change, of which one is proposed at a time. No write has it. */
+/** All membership changes share this proposal id, because only one is proposed at a time. No write uses it. */
 export const CHANGE_PROPOSAL = -1 as ProposalId;
 
 /** Sends Raft's messages: those for other members to the peers actor, and then this member's own back to Raft. */

@@ -41,9 +41,9 @@ export function refusal(
   if (state.role === 'learner') return notForLearner();
   if (route === 'readIndex') return state.leader === null ? errorOf('NoLeader') : null;
   if (state.leader === null && state.serving === null) return errorOf('NoLeader');
-  // A leader that is still settling in its term starts the transfer once it serves.
+  // A new leader that does not serve yet accepts the transfer, and starts it once it does.
   if (route === 'transfer' && state.role === 'leader' && !state.draining) return null;
-  // [safety] A request belongs to the term whose endpoint received it. This is only a hint: nothing was appended.
+  // [safety] A request belongs to the term whose endpoint received it. Nothing was appended, so a retry is safe.
   if (state.serving === null || state.draining) return errorOf('NotLeader');
   if (servedTerm !== null && servedTerm !== state.serving) return errorOf('NotLeader');
   if (route !== 'propose') return null;

@@ -37,11 +37,11 @@ export function withDirectSteps(chart: Chart, isInspected: () => boolean): Chart
     if (snapshot.status !== 'active' || isInspected()) return chart.transition(snapshot, event, scope);
     // XState makes a new list of active states whenever they change. Until then, snapshots differ in context only.
     if (entered?.snapshot._nodes !== snapshot._nodes) entered = { snapshot, choices: choicesIn(chart, snapshot) };
-    // V8 copies one and the same object quickly, and copies of copies slowly.
+    // Always copy the first snapshot: V8 is fast at copying the same object, and slow at copying copies.
     const { snapshot: first, choices } = entered;
     const effects: Effect[] = [];
     const context = run(choices, snapshot.context, event, effects);
-    // [safety] Guards and handlers are pure and no effect has left, so XState can take the event from the start.
+    // [safety] Guards and handlers are pure and no effect was emitted yet, so XState can redo the whole event.
     if (context === null) return chart.transition(snapshot, event, scope);
     if (effects.length > 0) ready({ context, event, self: scope.self, system: scope.system }, { effects });
     return context === snapshot.context ? snapshot : { ...first, context };

@@ -10,7 +10,7 @@ const SLASH = 0x2f;
 
 /* ---- tokens ---------------------------------------------------------------------------------------------------- */
 
-/** What each byte is written as: A-Z a-z 0-9 - _ ~ as themselves, all others as % and two hex digits. */
+/** The encoding of each byte: A-Z a-z 0-9 - _ ~ as themselves, all others as % and two hex digits. */
 const written: readonly string[] = Array.from({ length: 256 }, (_, byte) => {
   const character = String.fromCharCode(byte);
   return /[A-Za-z0-9_~-]/.test(character) ? character : `%${byte.toString(16).toUpperCase().padStart(2, '0')}`;
@@ -22,7 +22,7 @@ const tokenOf = (bytes: Uint8Array): string =>
 /** Splits the key at each slash. The first token that does not fit, and all after it, become one LONG_TOKEN. */
 export function tokensOf(key: Uint8Array): readonly string[] {
   const tokens: string[] = [];
-  // Each token takes the dot behind it along, which the last one does not need.
+  // Each token is counted with a trailing dot. The last one has none, hence the extra byte.
   let space = limits.event_feed_subject_bytes_max + 1;
   for (let from = 0; from <= key.length;) {
     const found = key.indexOf(SLASH, from);
@@ -45,7 +45,7 @@ export function tokensOf(key: Uint8Array): readonly string[] {
 export interface Numbers {
   young: Map<string, number>;
   old: Map<string, number>;
-  /** The highest number that was forgotten: a prefix that comes up again goes on above it, which shows as a gap. */
+  /** The highest number that was dropped. A prefix that returns continues above it, so subscribers see a gap. */
   floor: number;
   readonly generation_max: number;
 }

@@ -9,7 +9,7 @@ interface Interval<Item> extends Span {
   readonly items: Set<Item>;
 }
 
-/** New intervals wait in a list until there are more than so many. */
+/** New intervals wait in a list until there are more than this many. */
 const LOOSE_MAX = 32;
 
 interface IntervalTree<Item> {

@@ -3,7 +3,7 @@ import { invariant, unreachable } from '../common/base/invariant.js';
 
 /** `next`: all events before this revision were sent to the watcher's session. */
 export type Watcher =
-  /** It reads from the store: it is new, came back, or was slow. */
+  /** It reads from the store, because it is new, has reconnected, or was slow. */
   | { readonly phase: 'catchingUp'; readonly next: number }
   /** It receives every write as it happens. `next` is updated lazily, so it may be stale. */
   | { readonly phase: 'live'; readonly next: number }
@@ -20,7 +20,7 @@ export type WatcherEvent =
   | { readonly type: 'caughtUp'; readonly upTo: number; readonly published: number }
   /** Revisions are not published: a snapshot has replaced the state, a write is missing, or one is too large. */
   | { readonly type: 'passedOver'; readonly published: number }
-  /** Revisions before this one are gone. */
+  /** Revisions before this one are compacted. */
   | { readonly type: 'compacted'; readonly revision: number }
   | { readonly type: 'cancelled' };
 

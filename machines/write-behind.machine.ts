@@ -15,9 +15,9 @@ import { notProvided } from '../common/base/invariant.js';
 import { limits } from '../common/limits.js';
 
 export interface WriteBehindContext {
-  /** Applied batches that no write has taken yet. */
+  /** Applied batches that are waiting for a write. */
   readonly waiting: number;
-  /** Batches that the write under way takes. */
+  /** Batches in the current write. */
   readonly writing: number;
   /** A flush was requested during the current write. */
   readonly flushRequested: boolean;

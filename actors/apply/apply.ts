@@ -14,7 +14,7 @@ import type { NodePorts } from '../ports.js';
 export interface Applied {
   readonly applied: readonly AppliedEntry[];
   readonly switched: SnapshotMark | null;
-  /** The entries before which the store stopped, so that large results can leave first. */
+  /** Entries that are not applied yet: the store stopped early, so that large results can be sent first. */
   readonly left: readonly Entry[];
 }
 

@@ -1,4 +1,4 @@
-/** What the apply actor knows of the flushes: it reports applied batches to the state writer, which reports back. */
+/** Tracks flushes for the apply actor, which reports applied batches to the state writer and gets its progress. */
 import { limits } from '../../common/limits.js';
 import { post, postIfOpen, type System } from '../dispatch.js';
 import type { FlushProgress } from './messages.js';
@@ -6,13 +6,13 @@ import type { FlushProgress } from './messages.js';
 export class FlushTracker {
   /** Batches that were reported to the state writer, and are not flushed yet. */
   #unflushed = 0;
-  /** The state writer knows of a batch that its next flush has to take. */
+  /** A batch was reported since the last flush began, so another flush will follow. */
   #isScheduled = false;
   readonly #waiting: (() => void)[] = [];
 
   constructor(private readonly system: System) {}
 
-  /** A flush takes all that is applied, so only the first batch after one is reported, and those at the size limit. */
+  /** A flush writes everything applied. So only the first batch since it began is reported, or any at the limit. */
   applied(unflushed_bytes: number): void {
     if (this.#isScheduled && unflushed_bytes < limits.unflushed_bytes_before_flush) return;
     this.#isScheduled = true;

@@ -15,7 +15,7 @@ export interface GroupCommitOptions<Item, Written, Other = never> {
   readonly write: (items: readonly Item[]) => Promise<Written>;
   /** Called after each write, before the next one begins. */
   readonly written: (items: readonly Item[], outcome: Written) => void;
-  /** What a write has left for the next. Default: nothing. */
+  /** The items that a write did not finish, which go into the next one. Default: none. */
   readonly leftOver?: (outcome: Written) => readonly Item[];
   /** Handles the actor's other messages. */
   readonly other?: (message: Other) => void;

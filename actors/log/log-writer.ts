@@ -40,7 +40,7 @@ function run(log: LogStore, group: readonly LogJob[]): Promise<void> {
   return log.write({ hardState: last.hardState, entries: merged(group as readonly Persist[]) });
 }
 
-/** The entries of several writes as one: a later one replaces what an earlier one has from its first index on. */
+/** Merges the entries of several writes. A later write replaces all earlier entries from its first index on. */
 function merged(writes: readonly Persist[]): readonly Entry[] {
   const single = writes[0];
   if (writes.length === 1 && single) return single.entries;

@@ -8,9 +8,8 @@ import type { Clock } from '../../common/base/clock.js';
 import type { EffectOf, MemberId, PeerMessage, ReadId } from '../../common/raft-types.js';
 
 /**
- * No read has this id. A member with watchers, or with serializable reads that wait, requests a read index with it at
- * an interval, to get its notices at once. A leader that does not know this answers as usual, and Raft
- * ignores the answer.
+ * A reserved read id. A member with watchers or waiting serializable reads periodically requests a read index with it,
+ * which asks the leader not to delay its commit notices. An older leader answers as usual, and Raft ignores the answer.
  */
 const WATCHING = 0 as ReadId;
 export const WATCHING_INTERVAL_MS = 1_000;
@@ -24,7 +23,7 @@ export interface Outgoing {
   readonly message: PeerMessage;
 }
 
-/** A member's reports to its leader that something here waits: one in each interval, and one for each new leader. */
+/** Tells the leader that watchers or reads are waiting here: once per interval, and again after a leader change. */
 export class WaitingReports {
   #report: Outgoing | null = null;
   #sent_ms = -Infinity;
@@ -49,7 +48,7 @@ export class WaitingReports {
   }
 }
 
-/** Shorter than a leader waits before it asks again for an acknowledgement that was lost. */
+/** How long duplicate acknowledgements are dropped. Shorter than the leader's timeout for a lost one. */
 export const REPEAT_MS = 2 * limits.commit_notice_ms;
 
 /** Returns a check of whether a message is an acknowledgement that has just been sent. */
@@ -66,9 +65,9 @@ function repeatedAcks(clock: Clock): (message: PeerMessage) => boolean {
 }
 
 export interface Notices {
-  /** Returns the messages to send now. Raft tolerates the loss of any message, and so its delay. */
+  /** Returns the messages to send now. Raft tolerates lost messages, so it also tolerates delayed ones. */
   takeSendable(envelopes: readonly Outgoing[]): readonly Outgoing[];
-  /** The member has watchers. This holds for two intervals. */
+  /** Records that the member has watchers. The mark expires after two intervals. */
   markWatching(member: MemberId): void;
   close(): void;
 }

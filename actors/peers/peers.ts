@@ -1,4 +1,4 @@
-/** The actor that sends Raft's messages to the other members, and keeps track of what comes from them. */
+/** The actor that sends Raft's messages to the other members, and tracks the messages that it receives. */
 import { fromCallback } from 'xstate';
 import { unreachable } from '../../common/base/invariant.js';
 import type { ClusterId, Configuration, EffectOf, Member, MemberId } from '../../common/raft-types.js';

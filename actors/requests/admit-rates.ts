@@ -35,13 +35,13 @@ export function admitWithinRates(state: RequestsState, requests: readonly Pendin
   exits.admit(passed);
 }
 
-/** An oversized transaction, which admission refuses, or the retry of an applied write. */
+/** Requests that count against no rate: a transaction that admission will refuse, or a retry of an applied write. */
 const isFree = ({ ports, settings }: RequestsState, { request, id }: PendingRequest): boolean =>
   (request.op === 'kv.txn' && validate(request, settings) !== null) || (id !== null && ports.kv.hasApplied(id));
 
 /**
- * [safety] The refusal is not logged, so it must not hide an applied write: a linearizable read comes first. Another
- * attempt may still be on its way. Only the client knows whether it made one, so the error says `maybe_applied`.
+ * [safety] The refusal is not logged, so a linearizable read first checks that the write was not applied. Another
+ * attempt may still be in flight. Only the client knows whether it made one, so the error says `maybe_applied`.
  */
 function refuse(state: RequestsState, pending: PendingRequest, meter: Meter): void {
   const { ports, services, memberState, reads } = state;

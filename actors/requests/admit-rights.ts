@@ -40,7 +40,7 @@ export function admitWhenApplied(state: RequestsState, pending: PendingRequest, 
   addRead(state.reads, wait, 'local', now_ms, { last: null });
 }
 
-/** What applying cannot check, because it reads no clock, no flag and no notes. */
+/** Checks that must run on arrival, because applying a command cannot depend on a clock, a flag or local state. */
 export function errorOnArrival(
   { ports, reads }: RequestsState,
   { principal, request }: PendingRequest,
@@ -51,7 +51,7 @@ export function errorOnArrival(
   return request.op === 'auth.enable' && !reads.of.services.tokens.canSign ? withoutPeerKey() : null;
 }
 
-/** [safety] A lease does not expire while its renewal or revocation is under way, so a denied one must not count. */
+/** [safety] A pending renewal or revocation keeps a lease from expiring, so rights are checked before it begins. */
 export function leaseDenial({ ports }: RequestsState, { principal, request }: PendingRequest): ErrorName | null {
   if (request.op !== 'lease.keepalive' && request.op !== 'lease.revoke') return null;
   if (hasTokenEnded(ports.kv.auth, principal)) return 'InvalidAuthToken';
@@ -59,7 +59,7 @@ export function leaseDenial({ ports }: RequestsState, { principal, request }: Pe
   return deny(ports.kv, principal, mayWriteLeases, { ids });
 }
 
-/** The request is admitted again when it has its hash. */
+/** Hashes the request's password, and then submits the request for admission again. */
 export function admitWithHash(state: RequestsState, pending: PendingRequest, given: WithPassword): void {
   withHash(state.ports.secrets, given).then(
     (request) => admitAgain(state, { ...pending, request }),

@@ -75,12 +75,12 @@ function admit(
     }
     return propose(state, pending, forbidden, now_ms, group);
   }
-  // Only root may have a member spend time on a hash.
+  // Hashing a password is expensive, so only root may request it.
   const denied = deny(state.ports.kv, pending.principal, 'root', null);
   return denied ? propose(state, pending, denied, now_ms, group) : admitWithHash(state, pending, pending.request);
 }
 
-/** A write that the state forbids is logged with its refusal if it has a request id: it may repeat an applied write. */
+/** A forbidden write with a request id is still logged, marked as refused: it may be a retry of an applied write. */
 function propose(
   state: RequestsState,
   pending: PendingRequest,

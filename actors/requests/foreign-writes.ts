@@ -22,7 +22,7 @@ export function isBeyondLog({ ports, system }: RequestsState, { id }: PendingReq
 export function refuseBeyondLog(state: RequestsState, pending: PendingRequest, now_ms: number): void {
   const term = state.memberState.serving;
   const answer = (read: Answer): void => {
-    // A member that led all along had every committed entry when the request arrived, whatever it appended since.
+    // If this member was the leader throughout, its log had every committed entry when the request arrived.
     const isExpired = read.ok && term !== null && state.memberState.serving === term;
     pending.answer({ ok: false, error: errorOf(isExpired ? 'RequestExpired' : 'NotLeader') });
   };

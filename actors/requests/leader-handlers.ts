@@ -8,7 +8,7 @@ import type { RequestsState } from './state.js';
 import { transferTo } from './transfers.js';
 import type { MemberOperation } from '../../machines/members/types.js';
 
-/** It must see to it that `pending.answer` is called exactly once, within `pending.timeout_ms`. */
+/** A handler must ensure that `pending.answer` is called exactly once, within `pending.timeout_ms`. */
 type LeaderHandler<Op extends Operation> = (state: RequestsState, pending: PendingRequest<Op>, now_ms: number) => void;
 
 const toLockService: LeaderHandler<CoordinationRequest['op']> = ({ system }, pending) =>

@@ -34,7 +34,7 @@ export function errorInFormat(state: RequestsState, body: CommandBody): QuorateE
 
 /**
  * The format that a node must know to join. Null while an entry of an earlier term may still raise it.
- * [safety] A format counts from the moment that its first command is admitted.
+ * [safety] A format is required as soon as its first command is admitted.
  */
 export function formatNeeded(state: RequestsState): number | null {
   const { ports, memberState, timelineTerm } = state;

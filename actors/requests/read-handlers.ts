@@ -86,7 +86,7 @@ const handlers: { readonly [Op in RoutedTo<'local' | 'readIndex' | 'leaderRead'>
     is_leader: memberState.role === 'leader',
   }),
   'snapshot.read': async (request, { system, memberState, ports }) => {
-    // A download always has a read waiting, which would hold up the shutdown.
+    // A download always has a read waiting, which would delay the shutdown.
     if (memberState.draining) throw stoppingError();
     const part = await callBackup<ResultBody<'snapshot.read'>>(system, (reply) => ({ type: 'read', request, reply }));
     if (part.done_bytes === part.file?.size_bytes) memberState.snapshot_saved_ms = ports.clock.now_ms();
@@ -118,7 +118,7 @@ export function handleRead(
     : ({ op, body: found } as Result);
 }
 
-/** [safety] A linearizable list shows no change that may still be truncated. A local one shows what is in force. */
+/** [safety] A linearizable list shows no change that may still be truncated. A local one shows Raft's latest view. */
 function memberList({ linearizable }: RequestBody<'cluster.list'>, node: ReadContext): ResultBody<'cluster.list'> {
   const { settings, memberState } = node;
   const configuration = linearizable ? node.committedMembers() : memberState.raftStatus?.configuration;

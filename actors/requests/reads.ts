@@ -167,7 +167,7 @@ function tryToServe(reads: Reads, { index: needed, pending }: PendingRead): bool
 
 function serve(reads: Reads, pending: PendingRequest): void {
   const { ports, failures } = reads.of;
-  // [safety] Taken in the same step as the handler's revision: clients judge by it how fresh the answer is.
+  // [safety] Read in the same step as the handler's revision, because clients use it to detect stale answers.
   const at = index(ports.kv.applied.index);
   const answer = (result: Result): void => {
     countRead(ports.vitals.counts, result);

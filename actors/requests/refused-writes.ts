@@ -1,6 +1,6 @@
 /**
  * Decides whether the leader refuses a write for its size, and what it then logs. A refusal is logged if the write has
- * a request id: the write may repeat an applied one, or another attempt may be on its way.
+ * a request id: it may be a retry of an applied write, or another attempt may be in flight.
  */
 import type { ErrorName, QuorateError } from '../../common/api/errors.js';
 import { ANONYMOUS } from '../../common/api/principal.js';
@@ -22,7 +22,7 @@ const STAND_IN: CommandBody = { type: 'txn', txn: { compare: [], success: [], fa
 export interface Decision {
   /** The error to log, or null. [safety] Every released member knows the names that are used here. */
   readonly refused: ErrorName | null;
-  /** The same error with its particulars, for the client. */
+  /** The same error with details, for the client. */
   readonly detailed?: QuorateError;
   /** To be called when the write has an outcome. */
   readonly release?: () => void;
@@ -58,7 +58,7 @@ export function checkLimits(state: RequestsState, pending: PendingRequest, opera
 
 export interface LoggedWrite {
   readonly data: Uint8Array;
-  /** The applied entry with the result that the client is to get. */
+  /** The applied entry with the result to send to the client. */
   readonly outcomeOf: (entry: AppliedEntry) => Eventually<AppliedEntry>;
 }
 
@@ -81,7 +81,7 @@ export function toLog(
     : null;
   const standIn = { ...command, refused: denied ?? refused, operation: STAND_IN };
   const isRefused = standIn.refused !== null;
-  // [safety] Another attempt of the request may have been logged in the other form. Its recorded result is the outcome.
+  // [safety] If another attempt was logged in the other form (whole, or as the stand-in), its recorded result counts.
   const outcomeOf = (entry: AppliedEntry): Eventually<AppliedEntry> => {
     if (entry.result?.type !== 'error' || entry.result.error !== 'RequestIdReused') return entry;
     const recorded = kv.recordedResult(isRefused ? command : standIn);

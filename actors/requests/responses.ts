@@ -25,7 +25,7 @@ export function toAnswer(
   return { ok: true, header, result: { op, body } as Result };
 }
 
-/** Why raft did not append: the attempt had no effect, and another member, or a later moment, may take it. */
+/** The error for a proposal that Raft rejected. It had no effect, so it can be retried later or at another member. */
 export function requestError(reason: RejectionReason): QuorateError {
   switch (reason) {
     case 'notLeader':

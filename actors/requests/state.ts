@@ -22,9 +22,9 @@ export interface RequestsState extends RequestsInput {
   readonly repeats: Repeats;
   readonly reads: Reads;
   readonly transfers: Transfers;
-  /** The first entry of the term that it serves, or served last. */
+  /** The index of the first entry of the latest term in which this member served as leader. */
   servingFrom: number;
-  /** In that term. */
+  /** Whether a command in the auth format was proposed in that term. */
   hasProposedAuth: boolean;
   /** The last term in which this member has proposed a timeline. Null after a failure. */
   timelineTerm: Term | null;

@@ -1,4 +1,4 @@
-/** Has the leader begin a timeline in each of its terms, as soon as every member knows that format. */
+/** Starts a new timeline in each of the leader's terms, as soon as every member knows that format. */
 import { MEMBER } from '../../common/api/principal.js';
 import { encodeCommand } from '../../common/formats/codec.js';
 import { limits } from '../../common/limits.js';

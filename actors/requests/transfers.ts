@@ -42,7 +42,7 @@ export function transferTo(
 const begin = ({ system }: Transfers, { target }: Transfer): void =>
   post(system, 'raft', { type: 'transferLeadership', target });
 
-/** Starts the transfers that were requested while this leader was settling in its term. */
+/** Starts the transfers that were requested before this leader began to serve. */
 export function beginTransfers(transfers: Transfers): void {
   for (const transfer of transfers.waiting) begin(transfers, transfer);
 }
@@ -59,7 +59,7 @@ export function noteLeader(transfers: Transfers): void {
   }
 }
 
-/** A member that still leads after `transfer_ticks_max` has given the transfer up, or was busy with another. */
+/** A member that still leads after `transfer_ticks_max` has abandoned the transfer, or was busy with another. */
 export function expireTransfers(transfers: Transfers, now_ms: number): void {
   const { memberState } = transfers.reads.of;
   for (const transfer of transfers.waiting) {

@@ -69,7 +69,7 @@ export function gatherWrite(
   return write;
 }
 
-/** A smaller write costs less to replicate again than to look up. */
+/** Below this size, replicating a retry again is cheaper than searching for the pending original. */
 const LARGE_BYTES = 64 * 1024;
 
 interface LargeWrite {
@@ -134,7 +134,7 @@ export function markAppended(writes: Writes, ids: readonly ProposalId[], first: 
   });
 }
 
-/** Not appended, and never will be by this node. */
+/** Fails proposals that Raft rejected. This node has not appended them, and never will. */
 export function refuseWrites(writes: Writes, ids: readonly ProposalId[], error: QuorateError): void {
   for (const id of ids) {
     const write = writes.proposed.get(id);

@@ -1,12 +1,12 @@
-/** Jobs that go through the events of writes: in order, and a slice in each turn of the event loop. */
+/** A queue of jobs that process the events of writes. They run in order, one slice per event loop turn. */
 import { limits } from '../../common/limits.js';
 
 /** Each step yields the number of events that it has handled. */
 export type Job = Generator<number, void>;
 
-/** Slices grow by one event for so many that wait, so that the backlog cannot grow without end. */
+/** A slice grows by one event for every this many waiting events, which keeps the backlog bounded. */
 const WAITING_PER_EVENT = 100;
-/** A job of more events counts as so many: it is a mass delete, not a sign of lasting load. */
+/** A job counts as at most this many events. A larger one is a mass delete, not a sign of sustained load. */
 const JOB_EVENTS_MAX = 20_000;
 
 export class Backlog {
@@ -20,7 +20,7 @@ export class Backlog {
     return this.jobs.length === 0;
   }
 
-  /** The job begins at once, unless others wait. */
+  /** Starts the job immediately, unless others are queued. */
   add(job: Job, writes: readonly { readonly events: readonly unknown[] }[]): void {
     const count = writes.reduce((sum, { events }) => sum + events.length, 0);
     const events = Math.min(count, JOB_EVENTS_MAX);

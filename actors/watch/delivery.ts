@@ -151,7 +151,7 @@ function readPrevious(hub: Hub): void {
   );
 }
 
-/** `writes` are the oldest waiting writes. None means that the first one's previous values don't fit one read. */
+/** `writes` are the oldest waiting writes. Empty if the first write's previous values do not fit in one read. */
 export function receivePrevious(hub: Hub, round: number, writes: readonly RevisionEvents[]): void {
   if (round !== hub.round) return;
   hub.readingPrevious = false;

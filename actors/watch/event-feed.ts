@@ -43,7 +43,7 @@ export const eventFeedActor = fromCallback<EventFeedMessage, EventFeedInput>(
   ({ input: { ports, settings, raft }, receive, system }) => {
     let state: FeedState | null = null;
     let term: Term | null = null;
-    /** As far as the feed has been told. The store may already be further. */
+    /** The last applied changes that the feed has received. The store may already be further. */
     let applied: Omit<AppliedChanges, 'events'> = { index: raft.flushedIndex, revision: ports.kv.status.revision };
     const later = (): void => ports.clock.soon(() => postIfOpen(system, 'eventFeed', { type: 'continue' }));
     /** [safety] The feed waits while the log is replayed after a restart, because those events are old. */

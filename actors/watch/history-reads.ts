@@ -1,4 +1,4 @@
-/** A read of past events for a group of watchers: what catching up and transfers have in common. */
+/** Reads past events for a group of watchers. Catch-up and transfers both use it. */
 import { QuorateError } from '../../common/api/errors.js';
 import { limits } from '../../common/limits.js';
 import { type WatchResponse, watchResponse } from '../../common/api/watch-types.js';
@@ -14,7 +14,7 @@ import type { Group, Bundle, Span, WatcherRecord } from './session.js';
 export const openOf = ({ watchers }: Group): WatcherRecord[] =>
   watchers.filter(({ state }) => state.phase !== 'closed');
 
-/** Reads from revision `from` on, up to the end of `span` if that lies ahead, and nothing else of its revision. */
+/** Reads from revision `from`. Stops before the revision of `span`; if it starts there, reads only the span. */
 export async function readHistory(
   hub: Hub,
   bundle: Bundle,

@@ -1,4 +1,4 @@
-/** The watch hub's state: its sessions, the watched ranges, and how far delivery has come. */
+/** The watch hub's state: its sessions, the watched ranges, and the progress of delivery. */
 import type { Header } from '../../common/api/store-types.js';
 import type { ClusterId, Index, MemberId, Term } from '../../common/raft-types.js';
 import type { RevisionEvents } from '../../common/api/watch-types.js';
@@ -45,7 +45,7 @@ export interface Hub {
   readonly rates: Rates;
   readonly cluster: ClusterId;
   readonly member: MemberId;
-  /** Set in a replica, which has no Raft of its own to describe. */
+  /** Set in a replica, which has no Raft status of its own to report. */
   readonly header: ((revision: number) => Header) | undefined;
   readonly sessions: Map<WatchStream, Session>;
   /** Writes that are being delivered. */
@@ -64,7 +64,7 @@ export interface Hub {
   readonly overRate: Set<WatcherRecord>;
   /** The groups whose reads are in progress. */
   readonly reading: Set<Group>;
-  /** Next in line first. */
+  /** Transfers of large revisions, in the order of their next turns. */
   readonly transfers: Set<Transfer>;
   readingPart: boolean;
   /** A transfer is assembling one response for watchers that accept no fragments. */

@@ -14,19 +14,19 @@ import type { WatchStream } from '../../transport/ports/client-api.js';
 
 export interface ServedStream<Watcher = unknown> {
   readonly stream: WatchStream;
-  /** So many bytes may be unacknowledged or in the outbox. Beyond that, watchers are held back. */
+  /** The most bytes that may be unacknowledged or in the outbox. Beyond that, watchers are held back. */
   readonly window_bytes: number;
   /** If the client sends no acknowledgements, the window empties at a fixed rate. */
   readonly acknowledges: boolean;
   readonly watchers: Map<number, Watcher>;
   outbox: WatchResponse[];
   outbox_bytes: number;
-  /** The number of the last message that was sent. A client takes a gap in the numbers for a lost message. */
+  /** The number of the last message that was sent. A client treats a gap in the numbers as a lost message. */
   number: number;
   /** The messages that are sent and not acknowledged, oldest first. */
   inFlight: { readonly number: number; readonly bytes: number }[];
   in_flight_bytes: number;
-  /** A long message is on its way in pieces, and only heartbeats may pass it. */
+  /** A long message is being sent in pieces, and only heartbeats may overtake it. */
   blocked: boolean;
   /** Where the search for a free watch id begins. */
   nextId: number;
@@ -70,7 +70,7 @@ const canSend = ({ blocked, stream }: ServedStream): boolean => !blocked && !str
 export const hasCapacity = (served: ServedStream): boolean =>
   served.in_flight_bytes + served.outbox_bytes < served.window_bytes && canSend(served);
 
-/** Watchers that were held back go on only when half of the window is free, so that they do not stop again at once. */
+/** Paused watchers resume only when half of the window is free, so that they do not pause again immediately. */
 export const isHalfFree = (served: ServedStream): boolean =>
   served.in_flight_bytes * 2 <= served.window_bytes && canSend(served);
 
@@ -85,7 +85,7 @@ export function acknowledge(served: ServedStream, number: number): void {
   served.inFlight.splice(0, count);
 }
 
-/** Empties the window of a client that does not acknowledge, by what it can have read in this time. */
+/** For a client that sends no acknowledgements, frees as much of the window as it could have read in this time. */
 export function assumeRead(served: ServedStream, elapsed_ms: number): void {
   if (served.acknowledges) return;
   served.in_flight_bytes = Math.max(0, served.in_flight_bytes - (limits.watch_bytes_per_second * elapsed_ms) / 1_000);
@@ -149,7 +149,7 @@ export function flush<Watcher>(
         const watcher = served.watchers.get(id);
         if (watcher !== undefined) cancel(watcher, eventsNotEncoded(error).message);
       }
-      // A response without events may be for no watcher that `cancel` could tell, so it counts as lost.
+      // A response without events may have no watcher for `cancel` to notify, so it counts as lost.
       return events.length > 0;
     }
   };

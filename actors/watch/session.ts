@@ -19,7 +19,7 @@ export interface Bundle {
   readonly watchers: Set<WatcherRecord>;
 }
 
-/** The changes of a revision from `from` on, and before `to`. */
+/** A range of the changes within one revision, by sub-revision: `from` is inclusive, `to` exclusive. */
 export interface Span {
   readonly revision: number;
   readonly from: number;
@@ -38,7 +38,7 @@ export interface WatcherRecord {
   initial: { readonly revision: number; after: Uint8Array } | null;
   /** A catch-up read or a transfer is in progress. */
   reading: boolean;
-  /** Where its events lie in the last large revision that it fell behind at. */
+  /** The position of its events in the last revision that was too large to deliver live. */
   span: Span | null;
   /** When it was last sent a response. */
   responded_ms: number;
@@ -47,36 +47,36 @@ export interface WatcherRecord {
 /** Watchers of a bundle that read from the store together. */
 export interface Group {
   readonly bundle: Bundle;
-  /** The revision that they go on from. */
+  /** The next revision to read. */
   readonly next: number;
   watchers: readonly WatcherRecord[];
-  /** What their read has examined. */
+  /** How much data their read has scanned. */
   readonly tally: Tally;
 }
 
-/** A large revision on its way to a group (transfers.ts). */
+/** A large revision that is being sent to a group (transfers.ts). */
 export interface Transfer extends Group {
   /** The changes that are not read yet. */
   rest: Span;
   phase: 'queued' | 'idle' | 'reading' | 'sending';
   /** Whether a part had events for the group. */
   hasEvents: boolean;
-  /** The events so far, for watchers that take no fragments. */
+  /** The events so far, for watchers that do not accept fragments. */
   whole: LongResponse | null;
 }
 
-/** A request in a session's queue. Of a `create` for which there is no memory, only the id is kept. */
+/** A request in a session's queue. If the memory for watchers is full, a `create` keeps only its watch id. */
 export interface WaitingRequest {
   readonly request: WatchRequest | { readonly type: 'noMemory'; readonly watch_id: number };
   readonly principal: Principal;
   readonly index: number;
-  /** What it counts for in the memory for watchers. */
+  /** Its size, as counted against the memory limit of watchers. */
   readonly bytes: number;
 }
 
 export interface Session extends ServedStream<WatcherRecord> {
   readonly bundles: Map<string, Bundle>;
-  /** Watchers that the window holds back. */
+  /** Watchers that are paused because the window is full. */
   readonly lagging: Set<WatcherRecord>;
   /** Watchers with `progress_notify`. */
   readonly notified: Set<WatcherRecord>;
@@ -84,7 +84,7 @@ export interface Session extends ServedStream<WatcherRecord> {
   transferring: boolean;
   beat_ms: number;
   progressRequested: boolean;
-  /** Requests queued, in order, from a `create` on that waits for the state to reach its index. */
+  /** A `create` that waits for the state to reach its index, and the requests after it, in order. */
   waiting: WaitingRequest[];
   ended: boolean;
 }

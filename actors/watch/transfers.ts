@@ -1,6 +1,6 @@
 /**
  * Transfers: a revision that is too large for one read goes from the store to its watchers part by part. Each part is a
- * fragment, sent as the window allows. For watchers that take none, the encoded parts are joined and then sent.
+ * fragment, sent as the window allows. If a watcher accepts no fragments, the encoded parts are joined first.
  */
 import { eventsNotEncoded, type QuorateError, revisionTooLarge } from '../../common/api/errors.js';
 import { limits } from '../../common/limits.js';
@@ -16,7 +16,7 @@ import { isHalfFree, nextMessage, noteSent } from './served-stream.js';
 import type { Group, Transfer } from './session.js';
 import { countEvents } from './watch-traffic.js';
 
-/** Space for the rest of a message beside its events, with the ids of all watchers that a stream can have. */
+/** Space reserved in a message for everything but events, including the ids of a full stream's watchers. */
 const HEAD_BYTES = 256 * 1024;
 
 const areAlike = (a: Group, b: Group): boolean => a.bundle === b.bundle && a.next === b.next;
@@ -33,7 +33,7 @@ export function queueTransfer(hub: Hub, group: Group): void {
   hub.transfers.add({ ...group, rest, phase: 'queued', hasEvents: false, whole: null });
 }
 
-/** Reads the next part of one transfer. They take turns, and use half of a window: other watchers go on. */
+/** Reads the next part of one transfer. Transfers take turns, and leave half of the window to other watchers. */
 export function continueTransfers(hub: Hub): void {
   if (hub.readingPart) return;
   for (const transfer of hub.transfers) {
@@ -62,7 +62,7 @@ export function continueTransfers(hub: Hub): void {
 function mayBegin(hub: Hub, transfer: Transfer): boolean {
   const { session, create } = transfer.bundle;
   if (session.transferring || (hub.joiningResponse && !create.fragment) || !isHalfFree(session)) return false;
-  // Watchers that came back together are about to find the same revision, and then share the transfer.
+  // Wait for similar groups that are still reading: they will reach the same revision, and can share the transfer.
   return ![...hub.reading].some((group) => areAlike(group, transfer));
 }
 

@@ -36,7 +36,7 @@ export const watchHubActor = withView({ open: newHub, view: (hub) => () => watch
 
 function close(hub: Hub): void {
   endPace(hub);
-  // The rates outlast the actors, which a repair starts again.
+  // The rate meters survive when a repair restarts the actors, so the watchers must be removed from them.
   for (const { watchers } of hub.sessions.values()) for (const each of watchers.values()) hub.rates.removeWatcher(each);
 }
 
@@ -182,7 +182,7 @@ function opened(hub: Hub, stream: WatchStream, { create, window_bytes }: WatchOp
   }
   const session = newSession(stream, window_bytes, hub.ports.clock.now_ms());
   hub.sessions.set(stream, session);
-  // The watcher of a lock often lives for less than a tick, and must not wait for delayed commit notices.
+  // A lock's watcher often lives for less than a tick, and must not wait for delayed commit notices.
   postIfOpen(hub.system, 'peers', { type: 'waiting' });
   receiveRequest(hub, session, { type: 'create', create }, principal);
 }
@@ -220,7 +220,7 @@ function sendHeartbeat(hub: Hub, session: Session, now_ms: number): void {
   for (const watcher of [...session.watchers.values()]) {
     watcher.state = advance(watcher.state, { type: 'compacted', revision: compact_revision });
     if (watcher.state.phase === 'closed') cancelCompacted(hub, watcher);
-    // [safety] The outbox of a blocked session may hold events that the heartbeat passes.
+    // [safety] The heartbeat may overtake events in the outbox of a blocked session.
     else if (watcher.state.phase !== 'live' || session.blocked) behind.push(watcher.id);
   }
   flushOrEnd(hub, session);

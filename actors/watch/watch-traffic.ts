@@ -1,4 +1,4 @@
-/** Counts what watchers cost: in the traffic of their clients, and at the meters of their limits. */
+/** Counts the cost of watchers in their clients' traffic statistics, and against their rate limits. */
 import type { Principal } from '../../common/api/principal.js';
 import { eventsBytes } from '../../common/api/sizes.js';
 import type { WatchCreate, WatchEvent, WatchResponse } from '../../common/api/watch-types.js';
@@ -8,7 +8,7 @@ import type { Hub } from './hub-state.js';
 import type { Group, Session, WatcherRecord } from './session.js';
 import { eventsCost, KEY_COST_BYTES } from '../../common/api/cost.js';
 
-/** Of more watchers than these, a sample is counted: for one response, and for one report. */
+/** Above these numbers of watchers, in one response and in one report, only a sample is counted. */
 const RECEIVERS_MAX = 4;
 const REPORTED_MAX = 5_000;
 
@@ -47,8 +47,8 @@ export function countEvents(
 }
 
 /**
- * Counts what a read of the store has examined and not sent. The limits count only the watcher's own keys, and only in
- * the past that it has requested: otherwise the writes of other teams could keep it from catching up.
+ * Counts the bytes that a read scanned but did not send. Rate limits count only the watcher's own keys, and only for
+ * history from before it was created. Otherwise other teams' writes could keep it from catching up.
  */
 export function countUnsent(
   { traffic, rates }: Hub,

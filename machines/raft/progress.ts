@@ -11,7 +11,7 @@ interface Inflight {
 
 /**
  * probe: one append at a time until it is known where the logs agree.
- * replicate: appends leave without waiting, within a window.
+ * replicate: appends are pipelined, within a window.
  * snapshot: the member needs entries that were trimmed, so it gets a snapshot (`pendingSnapshot`, once prepared).
  */
 export interface Progress {
@@ -103,7 +103,7 @@ const becomeReplicate = (progress: Progress, matchIndex: Index): Progress => ({
   pendingSnapshot: null,
 });
 
-/** Back to one append at a time, from `nextIndex` on; the window is forgotten. */
+/** Returns to probing with one append at a time, from `nextIndex` on, and clears the window. */
 export const becomeProbe = (progress: Progress, nextIndex: Index, tick: number): Progress => ({
   ...progress,
   state: 'probe',

@@ -28,7 +28,7 @@ export function quorumMatch(c: RaftContext): Index {
 export const quorumGranted = (c: RaftContext): boolean =>
   isQuorum(activeConfiguration(c), (id) => c.votes.get(id) === true);
 
-/** So many have rejected that no quorum can grant any more. */
+/** So many voters have rejected the request that a quorum is no longer possible. */
 export function electionLost(c: RaftContext): boolean {
   const { voters } = activeConfiguration(c);
   let open = 0;

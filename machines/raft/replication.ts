@@ -123,7 +123,7 @@ function fillWindow(
     const prevLogIndex = index(progress.nextIndex - 1);
     const prevLogTerm = termAt(c, prevLogIndex);
     if (prevLogTerm === undefined) {
-      // Without a state there is nothing to make a snapshot of.
+      // A leader that has lost its state cannot make a snapshot.
       if (c.needsSnapshot) return progress;
       out.push({ type: 'prepareSnapshot', to: id });
       return becomeSnapshot(progress, c.ticks);
