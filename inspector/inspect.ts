@@ -74,11 +74,13 @@ export async function inspect(given: Given): Promise<number> {
     given.environment,
   );
   if (!onLoopback && login !== null) {
-    logger.warn('the Cluster view has no login: anyone who can reach it has the permissions of --user', {
+    logger.warn('--host is not loopback: anyone who reaches it can use the Cluster view as --user, without a login', {
       host: values.host,
     });
   } else if (!onLoopback && keys.mode !== 'off') {
-    logger.warn(`the page has no login: anyone who can reach it can ${keys.mode} all keys`, { host: values.host });
+    logger.warn(`--host is not loopback: anyone who reaches it can ${keys.mode} all keys, without a login`, {
+      host: values.host,
+    });
   }
   const cluster = values['cluster-name'];
   const broadcast = (message: FeedMessage): void => page.broadcast(message);

@@ -60,7 +60,7 @@ async function main() {
  */
 function preparePackage() {
   const compiler = inRoot('node_modules/typescript/bin/tsc');
-  if (!existsSync(compiler)) return report('not built: the packages for development were left out');
+  if (!existsSync(compiler)) return report('skipping the build: development dependencies are not installed');
   bindPrebuilds(bindingFolder);
   compileNothing(bindingFolder);
   // npm asks twice when it installs from a git URL.
@@ -132,11 +132,11 @@ async function checkStorageBinding() {
   if (process.arch === 'arm64') {
     // npm leaves the second package's binary out where the Node that installs is too old for it.
     fail(
-      `RocksDB does not load on this machine with Node.js ${process.versions.node}. It takes 22.18 or newer here. ` +
+      `RocksDB does not load on this machine with Node.js ${process.versions.node}. It needs 22.18 or newer here. ` +
         'After changing Node.js, run: npm ci --ignore-scripts',
     );
   }
-  report('RocksDB has no ready-made binary for this machine: compiling it, which takes a while');
+  report('RocksDB has no prebuilt binary for this machine: compiling it, which takes a while');
   const manager = findManager();
   if (manager !== undefined && !['make', 'g++', 'python3'].every(which)) {
     const packages = compilers[manager.program];
@@ -170,7 +170,7 @@ async function installNatsServer() {
   const hasCopy = makeCopy(which, report);
   if (hasCopy) return;
   const otherWays =
-    'Or install Go (https://go.dev/dl), with which it is built here without root.\n' +
+    'Or install Go (https://go.dev/dl), and it will be built from source, without root.\n' +
     'Or put nats-server 2.9 or newer on PATH: https://github.com/nats-io/nats-server/releases';
   const manager = findManager();
   if (manager === undefined) fail(`nats-server is missing. Install it with your system's packages.\n${otherWays}`);

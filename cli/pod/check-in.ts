@@ -68,7 +68,7 @@ async function exchange(pod: Pod, values: PodValues, keyFile: string): Promise<P
   const { name, set, kubernetes } = pod;
   await kubernetes.state.update(() => ({ [waitingKey(name)]: null }));
   const names = podNames(set, await kubernetes.replicas());
-  if (!names.includes(name)) throw new Error(`the StatefulSet has ${names.length} replicas, and ${name} is not one`);
+  if (!names.includes(name)) throw new Error(`the StatefulSet has ${names.length} replicas, which excludes ${name}`);
   const usesKeySecret = values['peer-key-file'] === undefined;
   const records = await readRecords(pod, usesKeySecret);
   if (records.cluster === pod.replaces) setReplacedAside(pod, values);

@@ -59,7 +59,9 @@ export function companionOf(pod: Pod, values: PodValues, credentials: Credential
   return {
     readiness: {
       ...(usersFile !== undefined && { users: () => Promise.resolve(isGuarded ? null : 'not set up yet') }),
-      ...(hasOwnNats && { members: () => Promise.resolve(isConnected ? null : 'not connected to all that run') }),
+      ...(hasOwnNats && {
+        members: () => Promise.resolve(isConnected ? null : 'not yet connected to all running members'),
+      }),
     },
     mayDial: (url) => !isInOtherNamespace(pod, url),
     begin: (node, setup, ports) => {

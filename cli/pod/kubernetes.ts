@@ -114,7 +114,7 @@ class AnswerError extends Error {
     readonly status: number,
     body: string,
   ) {
-    super(`the API server answers ${status}: ${body.slice(0, 500)}`);
+    super(`the API server returned ${status}: ${body.slice(0, 500)}`);
   }
 }
 

@@ -63,7 +63,7 @@ function podOf(values: PodValues, { environment }: Given): Pod {
   const set = setOf(name);
   if (set === undefined) throw new ConfigError(`--name: ${name} is not a pod of a StatefulSet, such as quorate-0`);
   if (values['moved-from'] !== undefined && values['moved-from'] === values['copied-from']) {
-    throw new ConfigError(`--moved-from and --copied-from both name ${values['moved-from']}: give one of the two`);
+    throw new ConfigError(`--moved-from and --copied-from both name ${values['moved-from']}: use only one`);
   }
   const kubernetes = kubernetesOf(apiServer(environment), set);
   const domain = values['peer-domain'];

@@ -29,7 +29,7 @@ export async function targetFlags({ replaces }: Pod, values: PodValues, backup: 
   throw new Hindrance(
     `restore.clusterId is ${hex16(wanted)}, but ${backup} has newer files of cluster ${hex16(newest)}`,
     `if the value is left from an earlier restore, set restore.clusterId=${hex16(newest)}, and check restore.toTime ` +
-      `and restore.toRevision. If the older cluster is meant, add restore.olderThan=${hex16(newest)}`,
+      `and restore.toRevision. To restore the older cluster, add restore.olderThan=${hex16(newest)}`,
   );
 }
 

@@ -108,7 +108,7 @@ function settlePeerCertificates({ etcd, flags, notes }: Draft): void {
 
 function drop({ flags, notes }: Draft, names: readonly string[], because: string): void {
   const given = names.filter((name) => flags[name] !== undefined && flags[name] !== 'false');
-  if (given.length > 0) notes.push(['warn', 'flags are ignored', { flags: given.map(etcdName), because }]);
+  if (given.length > 0) notes.push(['warn', 'ignoring flags', { flags: given.map(etcdName), because }]);
   // An empty flag also hides a QUORATE_ variable.
   for (const name of given) flags[name] = '';
 }

@@ -53,7 +53,7 @@ export function collectSettings(flags: Settings, environment: Given['environment
     ? [...given.values()].filter((setting) => setting !== file)
     : [...variables].filter(([name]) => flags.has(name)).map(([, setting]) => setting);
   if (unused.length > 0) {
-    const text = file ? 'settings beside the configuration file are ignored' : 'flags override these variables';
+    const text = file ? 'ignoring settings outside the configuration file' : 'flags override these variables';
     notes.push(['warn', text, { settings: unused.map(({ source }) => source) }]);
   }
   return file ? withoutEmpty(readEtcdFile(file.text, notes)) : given;

@@ -48,7 +48,7 @@ function passOn({ etcd, flags, notes }: Draft): Translation['sources'] {
     const { source } = setting;
     const text = isSwitch ? String(isOn(etcd, name)) : setting.text;
     // Values are never shown: some are secrets.
-    if (fate.is === 'ignored') notes.push([fate.level, 'a setting is ignored', { setting: source, because: fate.why }]);
+    if (fate.is === 'ignored') notes.push([fate.level, 'ignoring a setting', { setting: source, because: fate.why }]);
     if (fate.is === 'refused' && !fate.harmless.includes(bare(text))) {
       refusals.push(
         `${source} is not supported${fate.harmless.map((each) => `, except as ${each}`).join('')}: ${fate.why}`,
@@ -78,7 +78,7 @@ function settleMember(draft: Draft): void {
 
   if (flags['force-new-cluster'] !== 'true') return;
   flags['force-new-cluster'] = cluster === null ? 'false' : hex16(cluster);
-  const advice = 'take the flag out after this start: each start with it drops all other members';
+  const advice = 'remove the flag after this start: each start with it drops all other members';
   notes.push(['warn', '--force-new-cluster is set', { do: advice }]);
 }
 
@@ -118,7 +118,7 @@ function settleLimits({ flags, notes }: Draft): void {
   const replace = (flag: string, used: string): void => {
     notes.push([
       'warn',
-      'a value is out of range, and another is used',
+      'value out of range; using the nearest valid one',
       { flag: `--${flag}`, given: flags[flag], used },
     ]);
     flags[flag] = used;
@@ -142,7 +142,7 @@ function settleLimits({ flags, notes }: Draft): void {
   if (bare(flags['auto-compaction-mode'] ?? '') !== 'revision' || !isDuration) return;
   flags['auto-compaction-retention'] = '0';
   const advice = 'give a number of revisions, or --auto-compaction-mode periodic';
-  notes.push(['warn', 'history is not compacted: the mode is revision, and the retention a duration', { do: advice }]);
+  notes.push(['warn', 'auto-compaction is off: revision mode does not accept a duration', { do: advice }]);
 }
 
 function settleLog({ etcd, flags }: Draft): void {

@@ -77,7 +77,9 @@ export function printReport(
     ...(auth === null ? [] : authLines(auth)),
     `  size      ${sizeText(size_bytes)}`,
     `  state     ${digest}`,
-    ...(others.length > 0 ? [`Restore ${same} for ${others.join(', ')}: the cluster begins once all run.`] : []),
+    ...(others.length > 0
+      ? [`Restore ${same} for ${others.join(', ')}: the cluster starts once all are running.`]
+      : []),
     `Stop the old cluster, then start this node, adding your ${toAdd}:`,
     `  ${commandLine(['quorate', 'serve'], Object.entries(flags))}`,
   ];

@@ -67,7 +67,7 @@ async function targetAt(archive: Archive, survey: ArchiveSurvey, time_ms: number
   if (end_ms >= time_ms) return target;
   const ends = `the archive ends before that time, at ${momentText(end_ms)}`;
   if (time_ms - end_ms <= AFTER_END_MS) return { ...target, warnings: [ends] };
-  throw new ArchiveError('time', `${ends}, and cannot show that nothing was written since. ${nearest}`, revision);
+  throw new ArchiveError('time', `${ends}, so later writes may be missing. ${nearest}`, revision);
 }
 
 function refuseLostEnd(survey: ArchiveSurvey): void {

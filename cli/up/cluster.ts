@@ -103,7 +103,7 @@ export class UpCluster {
     if (this.stopping) return 'quorate up is stopping';
     if (!this.names.includes(name)) return `member must be one of the nodes of quorate up: ${this.names.join(', ')}`;
     const plan = this.leftDown.get(name);
-    if (plan === undefined) return `${name} still runs, or quorate up has printed why it does not start it now`;
+    if (plan === undefined) return `${name} is still running, or cannot be restarted now: see quorate up's output`;
     this.leftDown.delete(name);
     report(`restarting ${name} for a drill`);
     this.nodes.set(name, supervise(plan));

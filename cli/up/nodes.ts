@@ -12,9 +12,9 @@ const LEADER_EXPECTED_MS = 15_000;
 
 export function reportPlan({ joining, removed }: NodePlan): void {
   if (removed.length > 0) {
-    report(`removed from the cluster, and not started: ${removed.join(', ')}. Deleting a directory frees its name`);
+    report(`not starting removed members: ${removed.join(', ')}. To reuse a name, delete its data directory`);
   }
-  if (joining.length > 0) report(`joining the cluster: ${joining.join(', ')}`);
+  if (joining.length > 0) report(`adding nodes to the cluster: ${joining.join(', ')}`);
 }
 
 export const nodeEvents = (cluster: UpCluster, address: ClusterAddress): NodeEvents => ({
@@ -57,7 +57,7 @@ function reportLostMajority({ names, directory }: Running): void {
   if (readNodes(directory).every(({ cluster }) => cluster === null)) return;
   report(
     `no leader yet${empty.length === 0 ? '' : `, and no data in ${empty.join(', ')}`}. A majority of the members ` +
-      'must run with their data. If those are lost, see docs/disaster-recovery.md, or use another --data-dir',
+      'must be running with their data. If it is lost, see docs/disaster-recovery.md, or use another --data-dir',
   );
 }
 
@@ -69,6 +69,6 @@ function reportOtherMembers(running: Running, members: readonly string[]): void 
   );
   report(
     `the cluster has ${members.length} members, and these are not started here: ${others.join(', ')}. ` +
-      `Unless they run elsewhere, give --nodes ${members.length}, or shrink the cluster:${commands.join('')}`,
+      `Unless they run elsewhere, pass --nodes ${members.length}, or shrink the cluster:${commands.join('')}`,
   );
 }

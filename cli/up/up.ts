@@ -115,7 +115,7 @@ function checkAccess(values: UpValues): void {
     );
   }
   if (hasCredentials(access))
-    report('the NATS credentials apply only to --servers: this NATS server accepts every local client');
+    report('the NATS credentials apply only to --servers: the local NATS server accepts any client on this machine');
 }
 
 const urlFlags = ['listen-metrics-urls', 'listen-client-urls', 'advertise-client-urls'] as const;
@@ -149,7 +149,7 @@ async function startNats(cluster: UpCluster, directory: string, values: UpValues
     program.path,
   );
   for (const server of servers) cluster.keepNats(server);
-  report(`the NATS server is ${program.path}, version ${program.version}`);
+  report(`using NATS server ${program.version} at ${program.path}`);
   if (values['nats-port'] === undefined) await reportOtherPort(servers);
   return servers.map((server) => server.url);
 }

@@ -62,7 +62,7 @@ function go(args, platform) {
   });
   if (status === 0) return stdout.trim();
   throw new Error(
-    `go ${args[0]} failed${error ? ` (${error.message})` : ''}. Building the NATS server takes Go ` +
-      `${pinned(/^go (\S+)/m)} or newer (https://go.dev/dl), and at first the network, for its modules`,
+    `go ${args[0]} failed${error ? ` (${error.message})` : ''}. Building the NATS server needs Go ` +
+      `${pinned(/^go (\S+)/m)} or newer (https://go.dev/dl), and network access to download its modules once`,
   );
 }

@@ -20,7 +20,7 @@ function main() {
   const wanted = values.platform.split(',');
   const unknown = wanted.find((platform) => !Object.hasOwn(platforms, platform));
   if (unknown !== undefined) {
-    throw new Error(`--platform: ${JSON.stringify(unknown)} is none of ${Object.keys(platforms).join(', ')}`);
+    throw new Error(`--platform: ${JSON.stringify(unknown)} is not one of ${Object.keys(platforms).join(', ')}`);
   }
   for (const platform of wanted) pack(platform, values['pack-destination']);
 }

@@ -22,7 +22,7 @@ function refuse(text: string): never {
 /** Undefined for `simple`. Throws ConfigError. */
 export function openJwt(setting: string | undefined, logger: Pick<Logger, 'warn'>): Jwt | undefined {
   const [type, ...pairs] = bare(setting ?? 'simple').split(',');
-  if (type !== 'simple' && type !== 'jwt') refuse('it takes simple, or jwt,sign-method=METHOD,priv-key=FILE');
+  if (type !== 'simple' && type !== 'jwt') refuse('expected simple, or jwt,sign-method=METHOD,priv-key=FILE');
   const options = readOptions(pairs);
   const known = type === 'jwt' ? OPTIONS : [];
   const unknown = [...options.keys()].filter((name) => !known.includes(name));
@@ -30,19 +30,19 @@ export function openJwt(setting: string | undefined, logger: Pick<Logger, 'warn'
   if (type === 'simple') return undefined;
   const method = options.get('sign-method') ?? '';
   if (!METHOD.test(method)) {
-    refuse(`sign-method is ${JSON.stringify(method)}: it takes EdDSA, or HS, RS, PS or ES with 256, 384 or 512`);
+    refuse(`sign-method is ${JSON.stringify(method)}: expected EdDSA, or HS, RS, PS or ES with 256, 384 or 512`);
   }
   const ttl = options.get('ttl') || '5m';
   const ttl_ms = Math.floor(readDurationMs(ttl) ?? 0);
   if (ttl_ms < 1_000 || ttl_ms > TTL_HOURS_MAX * 3_600_000) {
-    refuse(`ttl is ${JSON.stringify(ttl)}: it takes a duration from 1s to ${TTL_HOURS_MAX}h, such as 10m`);
+    refuse(`ttl is ${JSON.stringify(ttl)}: expected a duration from 1s to ${TTL_HOURS_MAX}h, such as 10m`);
   }
   const keys = method.startsWith('HS') ? readSecret(options) : readKeyPair(options);
   if (keys.signing === undefined) logger.warn('--auth-token has no priv-key, so this member rejects logins');
   try {
     return { ttl_ms, ...withKeys(method as Algorithm, keys) };
   } catch (error) {
-    return refuse(`the key does not suit sign-method=${method}: ${errorText(error)}`);
+    return refuse(`the key cannot be used with sign-method=${method}: ${errorText(error)}`);
   }
 }
 
@@ -50,7 +50,7 @@ function readOptions(pairs: readonly string[]): JwtOptions {
   const options = new Map<string, string>();
   for (const [name = '', value, ...rest] of pairs.map((pair) => pair.split('='))) {
     if (value === undefined || rest.length > 0) refuse(`option ${options.size + 1} must have the form NAME=VALUE`);
-    if (options.has(name)) refuse(`${name} is given twice: give it once`);
+    if (options.has(name)) refuse(`${name} is set twice: remove one`);
     options.set(name, value);
   }
   return options;
@@ -68,7 +68,7 @@ function readKey<Key>(options: JwtOptions, name: string, parse: (content: Buffer
     return file ? parse(readFileSync(file)) : undefined;
   } catch (error) {
     const { code, syscall } = error as NodeJS.ErrnoException;
-    return refuse(`${name} must name a file ${syscall ? 'that can be read' : 'with such a key in PEM'} (${code})`);
+    return refuse(`${name} must name a file ${syscall ? 'that can be read' : 'with a PEM key of that type'} (${code})`);
   }
 }
 
@@ -81,8 +81,8 @@ function readKeyPair(options: JwtOptions): Keys {
   const secret = readKey(options, 'priv-key', createPrivateKey);
   const given = readKey(options, 'pub-key', createPublicKey);
   const pem = (key: KeyObject) => key.export({ type: key.type === 'private' ? 'pkcs8' : 'spki', format: 'pem' });
-  const verifying = pem(secret ? createPublicKey(secret) : (given ?? refuse('it needs priv-key, pub-key or both')));
-  if (given && pem(given) !== verifying) refuse('pub-key is not the public key of priv-key: give a pair');
+  const verifying = pem(secret ? createPublicKey(secret) : (given ?? refuse('priv-key, pub-key or both are required')));
+  if (given && pem(given) !== verifying) refuse('pub-key does not match priv-key: use the two keys of one pair');
   return { signing: secret && pem(secret), verifying };
 }
 

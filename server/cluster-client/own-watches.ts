@@ -75,7 +75,7 @@ function streamTo(
       return bytes;
     },
     beginResponse: (): never => {
-      throw new InvariantError("the client's watchers take fragments", {});
+      throw new InvariantError('unexpected unfragmented response: local watchers always accept fragments', {});
     },
     refuse: (error) => clock.soon(() => refused(error)),
     complain: (error) => clock.soon(() => refused(error)),

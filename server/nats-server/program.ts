@@ -19,10 +19,10 @@ export function findNatsServer(given?: string): NatsProgram {
   const { stdout, error } = spawnSync(path, ['-v'], { encoding: 'utf8', timeout: 10_000 });
   const [, version, major, minor] = /v((\d+)\.(\d+)\S*)/.exec(stdout ?? '') ?? [];
   if (version === undefined) {
-    throw new ConfigError(`${path} is not a NATS server that runs here: ${error?.message ?? 'it tells no version'}`);
+    throw new ConfigError(`${path} is not a working NATS server: ${error?.message ?? '-v printed no version'}`);
   }
   if (Number(major) > 2 || (Number(major) === 2 && Number(minor) >= 9)) return { path, version };
-  throw new ConfigError(`${path} is NATS ${version}: it takes 2.9 or later`);
+  throw new ConfigError(`${path} is NATS ${version}: Quorate needs 2.9 or later`);
 }
 
 function inPackage(): string | undefined {
@@ -45,9 +45,9 @@ function onPath(): string {
   const found = folders.map((folder) => join(folder, 'nats-server')).find((path) => existsSync(path));
   if (found !== undefined) return found;
   throw new ConfigError(
-    'nats-server is not on PATH. Install the NATS server (npm start does where it can; else apt-get install ' +
-      'nats-server, brew install nats-server or https://github.com/nats-io/nats-server/releases), ' +
-      'or give --servers with the addresses of running ones. --nats-server-path names a program elsewhere. ' +
-      `In a clone of Quorate, npm run packages makes ${packageName}-VERSION.tgz: install that file beside Quorate`,
+    'nats-server is not on PATH. Install the NATS server (with npm start, apt-get install ' +
+      'nats-server or brew install nats-server, or from https://github.com/nats-io/nats-server/releases), ' +
+      'set --nats-server-path to its location, or connect to running servers with --servers. ' +
+      `In a clone of Quorate, npm run packages builds ${packageName}-VERSION.tgz: install it alongside Quorate`,
   );
 }

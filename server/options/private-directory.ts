@@ -21,8 +21,8 @@ export function makePrivate(directory: string, warn: (text: string) => void): vo
   // Earlier versions left it open, unlike the log.
   if (existsSync(join(directory, PATH))) close(join(directory, 'store'));
   warn(
-    `the data directory is open to other users of this machine, and its permissions stay because ${obstacle}: ` +
-      `if they need nothing in it, run chmod o-rwx ${quoted(directory)}`,
+    `the data directory is open to other users of this machine; Quorate did not restrict it because ${obstacle}. ` +
+      `Unless they need access, run chmod o-rwx ${quoted(directory)}`,
   );
 }
 
@@ -41,8 +41,8 @@ function close(directory: string, hasOtherUses?: (directory: string) => boolean)
     // Somebody has chosen such a group, as Kubernetes does for fsGroup.
     const keepsGroup = (mode & SETGID) !== 0 || gid !== process.getegid?.();
     chmodSync(directory, mode & 0o7777 & ~(keepsGroup ? OTHERS : OTHERS | GROUP));
-    return (statSync(directory).mode & OTHERS) === 0 ? null : 'its file system ignores them';
+    return (statSync(directory).mode & OTHERS) === 0 ? null : 'its file system ignores permissions';
   } catch (error) {
-    return `they cannot be changed (${errorText(error)})`;
+    return `chmod failed (${errorText(error)})`;
   }
 }

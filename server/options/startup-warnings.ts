@@ -11,7 +11,7 @@ const inMemory: ReadonlySet<number> = new Set([0x01021994, 0x858458f6]); // tmpf
 export function warnOfSetting({ initial_members }: NodeSettings, directory: string, logger: Logger): void {
   const members = initial_members.length;
   if (members > 0 && members % 2 === 0) {
-    const does = `${members} members survive the failure of ${Math.ceil(members / 2) - 1}, as ${members - 1} would`;
+    const does = `a cluster of ${members} tolerates no more failures than a cluster of ${members - 1}`;
     logger.warn('an even number of members adds no fault tolerance', { because: does });
   }
   if (inMemory.has(statfsSync(directory).type)) {
@@ -63,8 +63,8 @@ function adviceFor(variable: string, flags: readonly string[]): readonly string[
   const etcds = variable.slice('ETCD_'.length).toLowerCase().replaceAll('_', '-');
   const { [etcds]: ours = etcds } = counterparts;
   if (ours === null || !flags.includes(ours)) return [];
-  const note = ours === 'initial-members' ? ', with names alone; without it a new node founds a cluster of one' : '';
-  return [`for ${variable} give --${ours} or ${environmentName(ours)}${note}`];
+  const note = ours === 'initial-members' ? ' (names only); without it, a new node creates a one-node cluster' : '';
+  return [`instead of ${variable}, use --${ours} or ${environmentName(ours)}${note}`];
 }
 
 /** A file that was emptied would leave everything at its default, such as the cluster and its servers. */

@@ -31,13 +31,13 @@ function accessIn(directory: string, refusal: Refusal): ClientAccess {
     if (typeof access.url === 'string' && typeof access.password === 'string') return access;
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
-    if (code === 'EACCES') throw refusal(`--data-dir: ${file} cannot be read: run this as the node's user`);
+    if (code === 'EACCES') throw refusal(`--data-dir: cannot read ${file}: run this as the node's user`);
     if (code !== undefined) {
       throw refusal(
-        `--data-dir: ${errorText(error)}. It takes the directory of a node with --listen-peer-urls; for others ` +
-          `give --servers`,
+        `--data-dir: ${errorText(error)}. Expected the directory of a node with --listen-peer-urls; otherwise ` +
+          `use --servers`,
       );
     }
   }
-  throw refusal(`--data-dir: ${file} is damaged: the node writes it again when it starts`);
+  throw refusal(`--data-dir: ${file} is damaged: restart the node to recreate it`);
 }

@@ -65,7 +65,7 @@ export class Neighbours {
       try {
         secrets.keep(key.secret);
       } catch (error) {
-        return fail(new Error('the peer key cannot be written', { cause: error }));
+        return fail(new Error('failed to save the peer key', { cause: error }));
       }
       logger.info('peer key received', { by: name });
       return dropRoutes();

@@ -14,10 +14,10 @@ export function tlsLimits(
 ): readonly string[] {
   const isBefore = (other: string): boolean => version.localeCompare(other, 'en', { numeric: true }) < 0;
   const cannot = (setting: string, because: string, advice: string): void => {
-    if (requiresPeerTls) throw new ConfigError(`${setting} cannot hold for peers, because ${because}: ${advice}`);
+    if (requiresPeerTls) throw new ConfigError(`${setting} cannot be enforced for peers, as ${because}: ${advice}`);
     logger.warn('a TLS setting is not enforced for the http:// peer URL', { setting, because });
   };
-  if (!protocol.hasTls13) cannot('--tls-max-version TLS1.2', 'the NATS server always takes TLS 1.3', 'leave it out');
+  if (!protocol.hasTls13) cannot('--tls-max-version TLS1.2', 'the NATS server always accepts TLS 1.3', 'remove it');
   const suites = protocol.suites
     ?.filter((name) => OF_NATS.test(name))
     .map((name) => (isBefore('2.12') ? name.replace('POLY1305_SHA256', 'POLY1305') : name));

@@ -43,8 +43,7 @@ function withCauses(error: unknown): readonly unknown[] {
 
 /** What a program prints as it ends. Only an error that nobody expected has its stack. */
 export function failureText(error: unknown): string {
-  if (withCauses(error).some(isDiskFull))
-    return `the disk is full: free some space, and start again (${errorText(error)})`;
+  if (withCauses(error).some(isDiskFull)) return `the disk is full: free some space and restart (${errorText(error)})`;
   return error instanceof ConfigError || error instanceof LinkError || !(error instanceof Error)
     ? errorText(error)
     : (error.stack ?? error.message);
@@ -55,11 +54,11 @@ export function describeEnd(code: number | null, signal: NodeJS.Signals | null):
   if (code === null) return `killed by ${signal ?? 'a signal'}`;
   const meaning: Record<number, string> = {
     [exitCodes.stopped]: 'stopped',
-    [exitCodes.failed]: 'failed, see its last lines',
-    [exitCodes.badConfiguration]: 'a flag, its data directory or its way into NATS is not usable',
+    [exitCodes.failed]: 'failed; see the end of its log',
+    [exitCodes.badConfiguration]: 'bad configuration: check its flags, data directory and NATS credentials',
     [exitCodes.disk]: 'disk full, or a sync failed',
-    [exitCodes.damaged]: 'damaged or outdated data: do not start it again on this directory',
-    [exitCodes.removed]: 'removed from the cluster: its directory is not used again',
+    [exitCodes.damaged]: 'damaged or outdated data: do not restart it with this data directory',
+    [exitCodes.removed]: 'removed from the cluster: its data directory cannot be reused',
   };
   return `exit code ${code}${code in meaning ? ` (${meaning[code]})` : ''}`;
 }

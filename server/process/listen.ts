@@ -28,8 +28,8 @@ export async function listenAt(server: Server, { host, port }: ListenAddress, wh
     await (host === EVERY_ADDRESS ? bind('::').catch(() => bind(host)) : bind(host));
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException;
-    const why = code === 'EADDRINUSE' ? 'its port is in use' : message;
-    throw new ConfigError(`${what} cannot be listened on: ${why}: give another one`);
+    const why = code === 'EADDRINUSE' ? 'address already in use' : message;
+    throw new ConfigError(`${what} is unavailable: ${why}; choose another`);
   }
 }
 
@@ -55,13 +55,13 @@ async function listenAtSocket(server: Server, given: string, what: string): Prom
   const path = /^[./]/.test(given) ? given : `./${given}`;
   try {
     if (Buffer.byteLength(path) > SOCKET_PATH_BYTES_MAX)
-      throw new Error(`its path has over ${SOCKET_PATH_BYTES_MAX} bytes`);
+      throw new Error(`the path is longer than ${SOCKET_PATH_BYTES_MAX} bytes`);
     if (await isStaleSocket(path)) unlinkSync(path);
     await once(server.listen({ path, exclusive: true }), 'listening');
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException;
-    const why = code === 'EADDRINUSE' ? 'its path is in use' : message;
-    throw new ConfigError(`${what} cannot be listened on: ${why}: give another one`);
+    const why = code === 'EADDRINUSE' ? 'address already in use' : message;
+    throw new ConfigError(`${what} is unavailable: ${why}; choose another`);
   }
 }
 

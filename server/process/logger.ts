@@ -18,7 +18,7 @@ function descriptorOf(output: string): number {
   try {
     return openSync(output, 'a', 0o640);
   } catch (error) {
-    throw new ConfigError(`--log-outputs: ${JSON.stringify(output)} cannot be written: ${errorText(error)}`, {
+    throw new ConfigError(`--log-outputs: cannot write to ${JSON.stringify(output)}: ${errorText(error)}`, {
       cause: error,
     });
   }

@@ -26,7 +26,7 @@ export function surviveHangup(): void {
 export function onStop(stop: (why: string) => void): void {
   for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => stop(signal));
   if (!survivesHangup) process.once('SIGHUP', () => stop('SIGHUP'));
-  if (process.connected) process.once('disconnect', () => stop('quorate up has ended'));
+  if (process.connected) process.once('disconnect', () => stop('quorate up exited'));
   // A closed output pipe is no reason to abandon work in progress.
   for (const stream of [process.stdout, process.stderr]) stream.on('error', () => undefined);
 }

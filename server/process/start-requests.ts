@@ -16,7 +16,7 @@ const RESPONSE_WITHIN_MS = 1_500;
 
 /** In a node. Rejects unless the named node was started. */
 export async function requestStart(name: string): Promise<void> {
-  if (!process.connected) throw badRequest('drill.start: quorate up does not run this member, so it can start nothing');
+  if (!process.connected) throw badRequest('drill.start: only a member run by quorate up can restart other members');
   let receive: (message: unknown) => void = () => undefined;
   const responded = new Promise<StartResponse>((resolve) => {
     receive = (message) => {
@@ -27,7 +27,7 @@ export async function requestStart(name: string): Promise<void> {
   process.send?.({ start: name } satisfies StartRequest, ignoreClosedChannel);
   const response = await within(RESPONSE_WITHIN_MS, responded);
   process.off('message', receive);
-  if (response === undefined) throw badRequest('drill.start: quorate up does not answer');
+  if (response === undefined) throw badRequest('drill.start: quorate up did not respond');
   if (response.refusal !== null) throw badRequest(`drill.start: ${response.refusal}`);
 }
 

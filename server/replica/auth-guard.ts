@@ -21,7 +21,7 @@ const MARK = 'auth-enabled';
 
 const refusal = (why: string, flags: string): ConfigError =>
   new ConfigError(
-    `${why}, but a replica has no users: whoever reaches it reads its prefixes. If that is meant, give ${flags}`,
+    `${why}, but a replica has no users: anyone who reaches it can read its keys. To accept that, pass ${flags}`,
   );
 
 /** Returns the login with which the replica copies. Throws a ConfigError if the replica may not start. */
@@ -34,7 +34,7 @@ export function checkedLogin(values: ReplicaValues, directory: string) {
   }
   const username = required('user', user, replicaOptions.user.kind);
   const file = required('password-file', given, replicaOptions['password-file'].kind);
-  if (!isAllowed) throw refusal('--user copies keys that auth protects', '--allow-anonymous-reads');
+  if (!isAllowed) throw refusal('--user replicates keys that are protected by auth', '--allow-anonymous-reads');
   const password = passwordReader(file);
   writeMark(directory);
   return { username, password };
@@ -59,7 +59,7 @@ function readPassword(file: string): string {
     if (password === '') throw new Error('it is empty');
     return password;
   } catch (error) {
-    throw new ConfigError(`--password-file: ${JSON.stringify(file)} gives no password: ${errorText(error)}`);
+    throw new ConfigError(`--password-file: cannot read a password from ${JSON.stringify(file)}: ${errorText(error)}`);
   }
 }
 

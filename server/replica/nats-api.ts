@@ -77,7 +77,7 @@ export async function serveOverNats(parts: NatsApiParts): Promise<{ isConnected(
   return {
     isConnected: () => api.connected,
     close: () => {
-      for (const stream of source.streams) stream.end('the replica stops');
+      for (const stream of source.streams) stream.end('the replica is shutting down');
       return api.close();
     },
   };

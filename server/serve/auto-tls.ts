@@ -22,7 +22,7 @@ export function withAutoTls(values: ServeValues): ServeValues {
   if (!values['auto-tls'] || (values['cert-file'] ?? values['key-file']) !== undefined) return values;
   const urls = [...listenUrls(values), values['listen-nats-urls']?.replace(/^tls/i, 'https') ?? ''].filter(hasTls);
   if (urls.length === 0) {
-    throw new ConfigError('--auto-tls means nothing without TLS: give --listen-client-urls that begin with https://');
+    throw new ConfigError('--auto-tls has no effect without TLS: use an https:// URL in --listen-client-urls');
   }
   const named = [...urls, ...(values['advertise-client-urls'] ?? [])]
     .filter((url) => socketPathOf(url) === undefined)
@@ -39,7 +39,7 @@ export function withAutoTls(values: ServeValues): ServeValues {
       writePrivate(keyFile, key, true);
       writePrivate(certFile, cert, true);
     } catch (error) {
-      throw new ConfigError(`--auto-tls: the certificate cannot be written: ${errorText(error)}`, { cause: error });
+      throw new ConfigError(`--auto-tls: cannot write the certificate: ${errorText(error)}`, { cause: error });
     }
   }
   return { ...values, 'cert-file': certFile, 'key-file': keyFile };

@@ -16,7 +16,7 @@ export async function loadRocksdb(wanted?: 'rocksdb' | 'rocksdb-js'): Promise<Ro
     const why = `RocksDB's npm package rocksdb does not load on this machine (${machine})`;
     if (wanted === 'rocksdb') throw new ConfigError(`--rocksdb-package: ${why}: ${errorText(error)}`);
     const isAtCopy = errorText(error).includes('quorate-rocksdb-');
-    return loadRocksdbJs(`${why}${isAtCopy ? ': its copy needs a TMPDIR to write to and run from' : ''}. `);
+    return loadRocksdbJs(`${why}${isAtCopy ? ': it needs a writable TMPDIR without noexec' : ''}. `);
   }
 }
 
@@ -31,7 +31,7 @@ async function loadRocksdbJs(why: string): Promise<RocksPackage> {
   const { node } = process.versions;
   if (!isNewEnough(node)) {
     throw new ConfigError(
-      `${why}@harperfast/rocksdb-js takes Node.js 22.18, 24 or newer, and this is ${node}: start Quorate with a ` +
+      `${why}@harperfast/rocksdb-js needs Node.js 22.18, 24 or newer, but this is ${node}: start Quorate with a ` +
         'newer Node.js',
     );
   }
@@ -39,8 +39,8 @@ async function loadRocksdbJs(why: string): Promise<RocksPackage> {
     return (await import('../../store/engine/package-rocksdb-js.js')).rocksJsPackage(realClock);
   } catch (error) {
     throw new ConfigError(
-      `${why}@harperfast/rocksdb-js does not load: install it beside Quorate, with -g where Quorate was ` +
-        `installed so: npm install @harperfast/rocksdb-js@2 (${errorText(error)})`,
+      `${why}@harperfast/rocksdb-js does not load: install it alongside Quorate (add -g if Quorate is ` +
+        `installed globally): npm install @harperfast/rocksdb-js@2 (${errorText(error)})`,
     );
   }
 }

@@ -21,12 +21,11 @@ export function clientCheck(
   const ids = new Set(revoked);
   return (certificate) => {
     const chain = chainOf(certificate);
-    if (ids.size > 0 && !leadsToOneOf(chain, authorities))
-      return 'its chain has a certificate that does not belong in it';
+    if (ids.size > 0 && !leadsToOneOf(chain, authorities)) return 'its chain does not lead to a trusted CA';
     if (chain.some(({ raw }) => ids.has(certificateId(raw)))) return 'it is revoked';
     if (commonNames?.some((name) => name === certificate.subject.CN) === false) return 'its common name is not allowed';
     if (hosts !== undefined && !namesOneOf(new X509Certificate(certificate.raw), hosts))
-      return 'it names no allowed host';
+      return 'it is not valid for any allowed host';
     return null;
   };
 }

@@ -39,7 +39,7 @@ export const change = <Values>(
 
 export function needed<T>(name: string, value: T | undefined, kind: Kind<T>): T {
   if (value !== undefined) return value;
-  throw new Refusal(400, `${name} is missing: give ${kind.takes}`);
+  throw new Refusal(400, `${name} is missing: expected ${kind.takes}`);
 }
 
 function readValues(kinds: Readonly<Record<string, Kind<unknown>>>, texts: URLSearchParams): object {
@@ -48,9 +48,9 @@ function readValues(kinds: Readonly<Record<string, Kind<unknown>>>, texts: URLSe
     const kind = Object.hasOwn(kinds, name) ? kinds[name] : undefined;
     if (kind === undefined) {
       const known = Object.keys(kinds).join(', ') || 'none';
-      throw new Refusal(400, `${quoted(name)} is no parameter of this request; it takes: ${known}`);
+      throw new Refusal(400, `${quoted(name)} is not a parameter of this request; valid parameters: ${known}`);
     }
-    if (name in values) throw new Refusal(400, `${name} is given twice; give it once`);
+    if (name in values) throw new Refusal(400, `${name} is set twice; remove one`);
     values[name] = text === '' ? undefined : kind.read(text);
     if (values[name] === undefined) throw new Refusal(400, `${name} is ${quoted(text)}; it must be ${kind.takes}`);
   }

@@ -30,7 +30,7 @@ const name: Kind<string> = {
 const { members, seed, port } = testServerOptions;
 
 const advance = change({ by: span, until: oneOf('leader') }, async (served, { by, until }) => {
-  if ((by === undefined) === (until === undefined)) throw new Refusal(400, 'give either by=15s or until=leader');
+  if ((by === undefined) === (until === undefined)) throw new Refusal(400, 'pass either by=15s or until=leader');
   await (by === undefined ? served.elect() : served.core.advance(by));
   return {};
 });
@@ -40,10 +40,10 @@ const endpoint = change({ name, port: port.kind }, async (served, values, hosts)
   const url = served.endpoints.get(wanted)?.port.url;
   if (url !== undefined) {
     if (!values.port || url.endsWith(`:${values.port}`)) return { url };
-    throw new Refusal(409, `endpoint ${wanted} is at ${url} already: give another name, or no port`);
+    throw new Refusal(409, `endpoint ${wanted} already exists at ${url}: use another name, or omit port`);
   }
   if (served.endpoints.size >= ENDPOINTS_MAX) {
-    throw new Refusal(409, `there are ${ENDPOINTS_MAX} endpoints, which is the limit: use one of them, or POST /reset`);
+    throw new Refusal(409, `too many endpoints (limit ${ENDPOINTS_MAX}): reuse one, or POST /reset`);
   }
   const opened = await openPort(hosts, values.port ?? 0, 'port').catch(({ message }: Error) => {
     throw new Refusal(409, message);
@@ -61,7 +61,7 @@ function hit<T extends Host>(host: T, fault: (host: T) => void): object {
 const targetOf = (values: { readonly target?: string }): string => needed('target', values.target, target);
 
 function pause(host: Host): void {
-  if (host.faults().includes('killed')) throw new Refusal(409, `${host.name} is killed: restart it before a pause`);
+  if (host.faults().includes('killed')) throw new Refusal(409, `${host.name} was killed: restart it before pausing it`);
   host.pause();
 }
 

@@ -27,7 +27,7 @@ async function answer(server: Controlled, request: IncomingMessage): Promise<obj
   const command = Object.hasOwn(commands, path) ? commands[path] : undefined;
   if (command === undefined) {
     const known = Object.entries(commands).map(([each, { method }]) => `${method} ${each}`);
-    throw new Refusal(404, `${quoted(path)} is no control request; there are: ${known.join(', ')}`);
+    throw new Refusal(404, `${quoted(path)} is not a control request; valid requests: ${known.join(', ')}`);
   }
   if (request.method !== command.method) {
     throw new Refusal(405, `${path} takes ${command.method}, not ${request.method ?? ''}`);
@@ -58,7 +58,8 @@ async function readBody(request: IncomingMessage): Promise<string> {
     bytes += part.length;
     if (bytes <= BODY_BYTES_MAX) parts.push(part);
   }
-  if (bytes > BODY_BYTES_MAX) throw new Refusal(413, `the body has ${bytes} bytes; it may have ${BODY_BYTES_MAX}`);
+  if (bytes > BODY_BYTES_MAX)
+    throw new Refusal(413, `request body too large: ${bytes} bytes (limit ${BODY_BYTES_MAX})`);
   return Buffer.concat(parts).toString().trim();
 }
 

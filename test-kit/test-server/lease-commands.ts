@@ -28,11 +28,11 @@ async function leaseOfKey({ kv }: Client, name: string, options: CallOptions): P
 
 const onLease = (run: (served: ServedCluster, found: TimeToLiveResponse) => void | Promise<void>): Command =>
   change({ lease, key }, async (served, values) => {
-    if (Object.keys(values).length !== 1) throw new Refusal(400, 'give either lease=ID or key=KEY');
+    if (Object.keys(values).length !== 1) throw new Refusal(400, 'pass either lease=ID or key=KEY');
     const found = await served.call(async (client, options) =>
       client.lease.timeToLive(values.lease ?? (await leaseOfKey(client, values.key ?? '', options)), options),
     );
-    if (found === null) throw new Refusal(409, 'no leader answers now: POST /heal or /advance?until=leader first');
+    if (found === null) throw new Refusal(409, 'no leader is reachable: POST /heal or /advance?until=leader first');
     if (found.ttlMs < 0) throw new Refusal(409, `there is no lease ${found.id}; GET /state lists the leases`);
     await run(served, found);
     return { lease: String(found.id) };
@@ -41,7 +41,7 @@ const onLease = (run: (served: ServedCluster, found: TimeToLiveResponse) => void
 export const leaseCommands: Readonly<Record<string, Command>> = {
   '/expire': onLease(async (served, { id }) => {
     const revoked = await served.call((client, options) => client.lease.revoke(id, options), limits.request_timeout_ms);
-    if (revoked === null) throw new Error(`the end of lease ${id} was not committed in time, but may still be`);
+    if (revoked === null) throw new Error(`timed out expiring lease ${id}; the revocation may still be committed`);
     for (const { host, leases } of served.endpoints.values()) if (host.isReachable) leases.reportLost(id);
   }),
   '/keep': onLease(({ endpoints }, { id, grantedTtlMs }) => {

@@ -74,15 +74,15 @@ export class ServedCluster {
     if (![...names, 'leader', 'follower'].includes(target)) {
       throw new Refusal(
         400,
-        `target is ${quoted(target)}; it must be ${names.join(', ')}, leader or follower, or for cut-off, pause and ` +
-          `heal an endpoint: ${[...this.endpoints.keys()].join(', ')}`,
+        `target is ${quoted(target)}; it must be ${names.join(', ')}, leader or follower. cut-off, pause and ` +
+          `heal also accept an endpoint: ${[...this.endpoints.keys()].join(', ')}`,
       );
     }
     try {
       return core.member(target);
     } catch {
       const advice = target === 'leader' ? 'POST /advance?until=leader' : 'POST /heal';
-      throw new Refusal(409, `there is no ${target} without a fault now: name a member, or ${advice}`);
+      throw new Refusal(409, `there is no ${target} available right now: name a member, or ${advice}`);
     }
   }
 

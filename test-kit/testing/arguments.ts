@@ -19,7 +19,7 @@ export function durationOf(what: string, value: unknown): number {
   throw badArgument(
     what,
     value,
-    "a number of milliseconds or a text such as '500ms', '15s' or '1h30m', from 0 to a year",
+    "a number of milliseconds or a string such as '500ms', '15s' or '1h30m', from 0 to a year",
   );
 }
 
@@ -43,5 +43,5 @@ export function checkOptions(of: string, options: unknown, known: Readonly<Recor
 
 /** A test that names two targets would otherwise pass with half of its fault. */
 export function refuseFurtherTargets(more: readonly unknown[]): void {
-  if (more.length > 0) throw badArgument('the second argument', more[0], 'left out: each call takes one target');
+  if (more.length > 0) throw badArgument('the second argument', more[0], 'omitted: each call takes one target');
 }

@@ -74,7 +74,7 @@ export class Callers {
     if (this.cluster.now_ms - this.#fruitless_since_ms <= FRUITLESS_MS_MAX) return true;
     if (!this.#hasWarned) {
       process.stderr.write(
-        `quorate/testing: time stops, because calls have waited in vain for ${FRUITLESS_MS_MAX / 60_000} minutes. ` +
+        `quorate/testing: simulated time stopped: calls have been stuck for ${FRUITLESS_MS_MAX / 60_000} minutes. ` +
           `Heal or close the cluster, or wait longer with until().\n${this.describe()}\n`,
       );
     }

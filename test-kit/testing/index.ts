@@ -127,7 +127,7 @@ class RunningCluster implements TestCluster {
   pause(target: Target, ...more: unknown[]): string {
     const host = this.#host(target, more);
     if (host.incarnation.state === 'over')
-      throw badArgument('the target of pause()', host.name, 'one that is not killed');
+      throw badArgument('the target of pause()', host.name, 'a target that has not been killed');
     host.pause();
     return host.name;
   }
@@ -135,7 +135,7 @@ class RunningCluster implements TestCluster {
   resume(target: Target, ...more: unknown[]): string {
     const host = this.#host(target, more);
     if (host.incarnation.state !== 'paused') {
-      throw badArgument('the target of resume()', host.name, 'one that is paused: pause() returns its name');
+      throw badArgument('the target of resume()', host.name, 'a paused target: pause() returns its name');
     }
     host.resume();
     return host.name;

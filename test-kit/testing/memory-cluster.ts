@@ -149,7 +149,7 @@ export class MemoryCluster {
     const found = target === 'leader' ? leader : members.find((each) => each !== leader && each.faults().length === 0);
     if (found !== undefined) return found;
     const [missing, advice] =
-      target === 'leader' ? ['leader', 'let time pass for an election'] : ['follower without a fault', 'heal one'];
+      target === 'leader' ? ['leader', 'let time pass for an election'] : ['healthy follower', 'heal one'];
     throw testError(
       'FailedPrecondition',
       `there is no ${missing} now; name a member, or ${advice}. ${this.describe()}`,

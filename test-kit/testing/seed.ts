@@ -49,7 +49,7 @@ export function printSeedOnFailure(seed: number, isGiven: boolean): void {
 function printAtExit(code: number): void {
   if (code === 0 && Number(process.exitCode ?? 0) === 0) return;
   if (clusters.open > 0) {
-    print('if a test never ended, it may await something that needs time, such as the end of a lease: use until()');
+    print('if a test hung, it may be waiting for simulated time to pass, as for a lease to expire: use until()');
   }
   const all = [...reported];
   // A loop over seeds ends with the one that failed.

@@ -89,7 +89,7 @@ test('an overdue list refuses the revoked clients and those of a revoked authori
     assert.match(await outcome(flags, {}, stolen), /revoked/);
     assert.match(await outcome(flags, {}, { certificate: certificate + branch.certificate, key }), /revoked/);
     const hidden = certificate + newAuthority('branch', undefined, -1).certificate + branch.certificate;
-    assert.match(await outcome(flags, {}, { certificate: hidden, key }), /does not belong/);
+    assert.match(await outcome(flags, {}, { certificate: hidden, key }), /does not lead to a trusted CA/);
   }
   assert.equal(await outcome({ 'client-crl-file': file('crl', branch.revoke(stolen)) }, {}, stolen), 'served');
   const below = { certificate: certificate + branch.certificate, key };
@@ -100,7 +100,7 @@ test('only clients with an allowed name get in', async () => {
   const hosts = { 'client-cert-allowed-hostname': 'a.b.test,127.0.0.1' };
   assert.equal(await outcome(hosts), 'served');
   assert.equal(await outcome(hosts, {}, root.issue('c', ['*.b.test'])), 'served');
-  assert.match(await outcome(hosts, {}, root.issue('a.b.test', [])), /no allowed host/);
+  assert.match(await outcome(hosts, {}, root.issue('a.b.test', [])), /not valid for any allowed host/);
   assert.equal(await outcome({ 'client-cert-allowed-cn': 'a,server' }), 'served');
   assert.match(await outcome({ 'client-cert-allowed-cn': 'serve' }), /common name/);
 });
@@ -126,7 +126,7 @@ test('each version of NATS gets the limits in its own words, or they are refused
   assert.match(limits(CHACHA, '2.12.0'), /POLY1305_SHA256"]/);
   assert.equal(limits(ONLY_13, '2.11.0'), 'min_version: "1.3"');
   assert.throws(() => limits(ONLY_13, '2.9.10'), /install NATS 2.11/);
-  assert.throws(() => limits(ONLY_12, '2.12.0'), /always takes TLS 1.3/);
+  assert.throws(() => limits(ONLY_12, '2.12.0'), /always accepts TLS 1.3/);
   assert.deepEqual([limits(ONLY_12, '2.12.0', false), warn.mock.callCount()], ['', 1]);
 });
 

@@ -93,12 +93,12 @@ test('a setting that cannot be obeyed is refused', () => {
     ['sign-method=RS256', /priv-key, pub-key or both/],
     [`${RS256},ttl=5`, /ttl is "5"/],
     [`${RS256},ttl`, /option 3 must have the form/],
-    [`${RS256},${RS256}`, /given twice/],
+    [`${RS256},${RS256}`, /set twice/],
     [`${RS256}.missing`, /can be read \(ENOENT/],
-    [`${RS256}.pub`, /such a key in PEM/],
-    [`${RS256},pub-key=${ec}.pub`, /give a pair/],
-    [`sign-method=ES384,priv-key=${ec}`, /does not suit/],
-    [`sign-method=RS256,pub-key=${ed}.pub`, /does not suit/],
+    [`${RS256}.pub`, /a PEM key of that type/],
+    [`${RS256},pub-key=${ec}.pub`, /pub-key does not match priv-key/],
+    [`sign-method=ES384,priv-key=${ec}`, /cannot be used with sign-method/],
+    [`sign-method=RS256,pub-key=${ed}.pub`, /cannot be used with sign-method/],
   ] as const)
     assert.throws(() => member(options), error);
 });

@@ -84,7 +84,7 @@ test('--nats-server-path comes before any other server, and must be one', () => 
   const missing = join(directory, 'no-server');
   const args = [program, 'up', '--data-dir', join(directory, 'other'), '--nats-server-path', missing];
   const second = spawnSync(process.execPath, [...args, '--nats-port', String(port)], { encoding: 'utf8' });
-  assert.ok(second.stderr.includes(`${missing} is not a NATS server that runs here`), second.stderr);
+  assert.ok(second.stderr.includes(`${missing} is not a working NATS server`), second.stderr);
   assert.equal(second.status, 2);
 });
 
@@ -178,7 +178,7 @@ test('the drill start runs a node of its own again once it has ended, and nothin
   t.after(() => nats.close());
   const drill = async (subject: string, body: object): Promise<string> =>
     (await nats.request(`quorate.member.${subject}`, JSON.stringify(body), { timeout: 30_000 })).string();
-  assert.match(await drill('n1.drill.start', { member: 'n2' }), /n2 still runs/);
+  assert.match(await drill('n1.drill.start', { member: 'n2' }), /n2 is still running/);
   for (const member of ['', 'n3', '../n2', 'n2 --name=n3']) {
     assert.match(await drill('n1.drill.start', { member }), /must be one of the nodes of quorate up: n1, n2/);
   }
@@ -187,7 +187,7 @@ test('the drill start runs a node of its own again once it has ended, and nothin
     await drilled.line(/n2 exited: /, times);
     assert.match(await drill('n1.drill.start', { member: 'n2', flags: '--name=n3' }), /"error".*flags/);
     assert.match(await drill('n1.drill.start', { member: 'n2' }), /is restarting the member/);
-    assert.match(await drill('n1.drill.start', { member: 'n2' }), /n2 still runs/);
+    assert.match(await drill('n1.drill.start', { member: 'n2' }), /n2 is still running/);
     while (!(await drill('n2.maintenance.status', {}).catch(() => '')).includes('"header"')) await pause(50);
   }
 });

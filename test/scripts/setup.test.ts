@@ -237,7 +237,7 @@ test("where the system's package cannot be had, Go builds the server", () => {
 test('where every way fails, it says what to install, and keeps no server that does not run', () => {
   const dpkg = 'mkdir -p usr/bin; touch usr/bin/nats-server';
   const { status, stderr, copy, systemChanges } = setUpOn({ scripts: { ...debian, dpkg, go: 'exit 1' } });
-  assert.match(stderr, /takes Go 1\.\d+/);
+  assert.match(stderr, /needs Go 1\.\d+/);
   assert.match(stderr, /Please run:\n.*\n {2}sudo apt-get install .*nats-server\nOr install Go/);
   assert.deepEqual([status, copy, systemChanges], [1, undefined, []]);
 });

@@ -30,9 +30,9 @@ test("etcd's variables are named with their counterparts, and without their valu
       {
         variables: Object.keys(settings),
         do: [
-          'for ETCD_INITIAL_CLUSTER give --initial-members or QUORATE_INITIAL_MEMBERS, with names alone; ' +
-            'without it a new node founds a cluster of one',
-          'for ETCD_DATA_DIR give --data-dir or QUORATE_DATA_DIR',
+          'instead of ETCD_INITIAL_CLUSTER, use --initial-members or QUORATE_INITIAL_MEMBERS (names only); ' +
+            'without it, a new node creates a one-node cluster',
+          'instead of ETCD_DATA_DIR, use --data-dir or QUORATE_DATA_DIR',
         ],
       },
     ],

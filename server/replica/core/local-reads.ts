@@ -51,7 +51,7 @@ export async function readLocally(parts: ReadParts, request: Read, limit: WaitLi
   if (!store.hasCopy) throw cutOff('has no copy');
   const age_ms = tracker.age.ms;
   const isTooOld = !isCurrent && !serializable && (age_ms ?? Infinity) >= stale_reads_ms;
-  if (isTooOld) throw cutOff('serves linearizable reads only within --stale-reads');
+  if (isTooOld) throw cutOff('refuses linearizable reads unless --stale-reads covers its age');
   try {
     const result = await readStore(store.kv, request);
     return { ok: true, header: parts.header(result.body.revision), result, age_ms };

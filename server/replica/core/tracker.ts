@@ -166,7 +166,7 @@ export class Tracker {
     if (state === before.value && reason === before.context.reason) return;
     const { logger, store, afresh } = this.options;
     const { revision } = store;
-    const advice = `It resumes once the cluster is restored or forced. To discard its copy instead: ${afresh}`;
+    const advice = `It resumes after a restore or --force-new-cluster. To discard its copy instead: ${afresh}`;
     const text = `the replica is ${state === 'cutOff' ? 'cut off' : state}`;
     if (state === 'halted') logger.error(`${text}: ${reason}. ${advice}`, { code: 'replica-halted', revision });
     else if (state === 'cutOff') logger.warn(`${text}: ${reason}`, { code: 'replica-cut-off', revision });
@@ -265,7 +265,7 @@ export class Tracker {
     this.#answered = 0;
     this.probedHeader = undefined;
     if (this.#hasDiverged) this.#send({ type: 'wentBack', reason: store.file.halted });
-    else this.#send({ type: 'replaced', reason: `it changes to cluster ${hex16(cluster_id)}` });
+    else this.#send({ type: 'replaced', reason: `switching to cluster ${hex16(cluster_id)}` });
   }
 
   #noteWentBack(from: number, to: number): void {

@@ -87,7 +87,7 @@ test("Kubernetes' tests: a socket in the data directory, and nothing is left aft
 
   const other = await newPlace();
   const rival = launch(other, { words: [...start.words, `--data-dir=${other.directory}`] });
-  await assert.rejects(rival.ready, /exit code 2: .*etcd.sock cannot be listened on: its path is in use/s);
+  await assert.rejects(rival.ready, /exit code 2: .*etcd.sock is unavailable: address already in use/s);
   assert.deepEqual(processesIn(other.directory), []);
 
   first.child.kill('SIGKILL');

@@ -53,7 +53,7 @@ test('undo shows its plan, and writes only the keys of the prefix that differ', 
   for (const rest of ['a/', ' --to 4', 'a/ --to 4 --to-time 14:00Z', 'a/ --to 4 --dry-run='])
     await undo(`--prefix ${rest}`, 128);
   await undo('--prefix a/ --to 4 -w table', 4);
-  assert.match(await undo('--prefix a/ --to 4 --seen 8'), /^put back "a\/0"\n.*the repair is revision 10\n/s);
+  assert.match(await undo('--prefix a/ --to 4 --seen 8'), /^put back "a\/0"\n.*the undo is revision 10\n/s);
   assert.deepEqual(await state(), before);
   assert.match(await undo('--prefix a/ --to 4'), /^nothing to undo/);
 });
@@ -81,7 +81,7 @@ test('undo continues after a break, and outlasts limits and a compaction', async
     detailedError('RequestTooManyRequests', 'a rule'),
   ];
   events.push(...refusals.map((error) => () => Promise.reject(error)), () => kv.compact(303));
-  assert.match(await undo('--prefix a/ --to 301'), /\nput back 172 keys.*\nthe repair is not one revision/);
+  assert.match(await undo('--prefix a/ --to 301'), /\nput back 172 keys.*\nthe undo was not atomic/);
   assert.deepEqual(await state(), before);
   assert.match(await undo('--prefix a/ --to 301', 1), /compacted.*add --from/);
 });

@@ -205,7 +205,7 @@ describe('quorate inspect', () => {
     const { port } = new URL(url);
     const taken = await runInspect(['--port', port]);
     assert.equal(taken.code, 2);
-    assert.match(taken.output, new RegExp(`--port: ${port} on 127\\.0\\.0\\.1 cannot be listened on`));
+    assert.match(taken.output, new RegExp(`--port: ${port} on 127\\.0\\.0\\.1 is unavailable`));
     const nobody = await runInspect(['--port', '0', '--servers', 'nats://127.0.0.1:1']);
     assert.equal(nobody.code, 1);
     assert.match(nobody.output, /127\.0\.0\.1:1/);

@@ -223,7 +223,7 @@ describe('a node', () => {
     const flags = { 'data-dir': join(cluster.directory, 'second'), 'listen-client-urls': plain };
     cluster.launch('n3', 'second', { ...flags, 'cluster-name': 'second', 'initial-members': 'n3' });
     assert.equal((await cluster.ended('second')).code, 2);
-    const reported = /--listen-client-urls: http:\S+ cannot be listened on: its port is in use: give another one/;
+    const reported = /--listen-client-urls: http:\S+ is unavailable: address already in use; choose another/;
     assert.match(cluster.output('second'), reported);
     assert.doesNotMatch(cluster.output('second'), /cluster created/);
   });
@@ -362,7 +362,7 @@ describe('a gateway', () => {
   test('ends with code 2 where its port is taken', () => {
     const where = ['--servers', cluster.servers.join(','), '--cluster-name', cluster.clusterName];
     const { code, stderr } = run(...where, '--listen-client-urls', plain);
-    assert.match(stderr, /--listen-client-urls: http:\S+ cannot be listened on: its port is in use: give another one/);
+    assert.match(stderr, /--listen-client-urls: http:\S+ is unavailable: address already in use; choose another/);
     assert.equal(code, 2);
   });
 });

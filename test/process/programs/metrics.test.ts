@@ -198,7 +198,7 @@ test('a node that waits for its cluster lives, and is not ready', async () => {
 test('a URL that another process listens on ends a node with code 2, before it has opened anything', async () => {
   cluster.launch('n1', 'second', { 'data-dir': join(cluster.directory, 'second') });
   assert.equal((await cluster.ended('second')).code, 2);
-  assert.match(cluster.output('second'), /--listen-metrics-urls: http:\S+ cannot be listened on: its port is in use/);
+  assert.match(cluster.output('second'), /--listen-metrics-urls: http:\S+ is unavailable: address already in use/);
 });
 
 test('without a quorum what is left lives, and is not ready', async () => {

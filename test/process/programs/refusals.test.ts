@@ -55,14 +55,14 @@ describe('a command line that is not usable', () => {
         ...['up', '--data-dir', never, '--nodes', '1', '--insecure-listen'],
         ...['--listen-client-urls', 'http://192.0.2.1:2379'],
       ],
-      /--listen-client-urls: http:\/\/192.0.2.1:2379 cannot be listened on: /,
+      /--listen-client-urls: http:\/\/192.0.2.1:2379 is unavailable: /,
     ],
     [
       [
         ...['up', '--data-dir', never, '--nodes', '1', '--listen-metrics-urls', 'http://127.0.0.1:23791'],
         ...['--listen-client-urls', 'http://127.0.0.1:23791'],
       ],
-      /--listen-client-urls: http:\/\/127.0.0.1:23791 cannot be listened on: its port is in use/,
+      /--listen-client-urls: http:\/\/127.0.0.1:23791 is unavailable: address already in use/,
     ],
     [['up', '--nodes', '0'], /--nodes: invalid value "0"/],
     [['up', 'now'], /too many arguments/],
@@ -99,7 +99,7 @@ test('what may not be meant is started all the same, with a warning', async (t) 
     }
     assert.match(reported, /"warn".*the NATS servers require no credentials/);
     assert.match(reported, /"warn".*peer traffic is not authenticated/);
-    assert.match(reported, /"warn".*2 members survive the failure of 0, as 1 would.*an even number of members/);
+    assert.match(reported, /"warn".*2 tolerates no more failures than a cluster of 1.*an even number of members/);
     assert.match(reported, /"warn".*the data directory is in memory/);
     assert.match(reported, /"warn".*"variables":\["QUORATE_HARTBEAT_INTERVAL"\]/);
   } finally {

@@ -27,7 +27,9 @@ test('a node keeps its directory and port, is not ready without its server, and 
   const [twin, rival] = [await nodes.add('n1', { 'data-dir': n1.directory }), await nodes.add('n2')];
   await Promise.all([
     twin.launch().logged(/^quorate serve: --data-dir: .* is in use by another process.*\n$/m),
-    rival.launch({ 'listen-peer-urls': n1.url }).logged(/^quorate serve: --listen-peer-urls: .* its port is in use/m),
+    rival
+      .launch({ 'listen-peer-urls': n1.url })
+      .logged(/^quorate serve: --listen-peer-urls: .* address already in use/m),
   ]);
   for (const node of [twin, rival]) assert.equal(await node.exitCode(), exitCodes.badConfiguration);
   assert.ok(isRunning(server), 'a second start takes no running server for one that was left behind');
@@ -41,7 +43,7 @@ test('a node keeps its directory and port, is not ready without its server, and 
 
   writeFileSync(broken, '');
   process.kill(n1.serverPid(), 'SIGKILL');
-  await n1.logged(/the NATS server did not start, 5 times in a row \(exit code 7\).*out of order/s);
+  await n1.logged(/the NATS server failed to start 5 times in a row \(exit code 7\).*out of order/s);
   assert.equal(await n1.exitCode(), exitCodes.failed);
 });
 

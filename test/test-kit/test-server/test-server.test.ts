@@ -137,7 +137,7 @@ scenario('without a quorum calls fail at their real deadline, move no time and a
   assert.match((await callJson(endpoint, 'kv/put', { key }, { 'grpc-timeout': '50m' })).error ?? '', /^etcdserver: /);
   await assert.rejects(post('advance?until=leader'), /409 no leader can be elected/);
   await assert.rejects(post('kill?target=leader'), /409 there is no leader/);
-  await assert.rejects(post('expire?lease=1'), /409 no leader answers/);
+  await assert.rejects(post('expire?lease=1'), /409 no leader is reachable/);
   assert.equal((await callJson(endpoint, 'kv/range', { key, serializable: true })).error, undefined);
   assert.equal((await state()).now_ms, now_ms);
   await post('heal');
@@ -192,15 +192,18 @@ scenario('bad requests are refused with the reason, and change nothing', async (
   await put(endpoint);
   const before = await state();
   const refused: readonly (readonly [string, RegExp, string?])[] = [
-    ['advance', /400 give either by=15s or until=leader/],
+    ['advance', /400 pass either by=15s or until=leader/],
     ['advance?by=15', /400 by is "15"; it must be a duration with a unit/],
     ['advance?by=-1s', /400 by is/],
     ['advance?by=400d', /400 by is/],
-    ['advance?by=1s', /400 by is given twice/, 'by=2s'],
-    ['advance?by=1s&constructor=1', /400 "constructor" is no parameter of this request; it takes: by, until/],
+    ['advance?by=1s', /400 by is set twice/, 'by=2s'],
+    [
+      'advance?by=1s&constructor=1',
+      /400 "constructor" is not a parameter of this request; valid parameters: by, until/,
+    ],
     ['advance', /400 the body is not valid JSON/, '{"by":'],
     ['advance?by=1s', /413 /, ' '.repeat(70_000)],
-    ['kill', /400 target is missing: give the name of a member/],
+    ['kill', /400 target is missing: expected the name of a member/],
     ['kill?target=default', /400 target is "default"; it must be n1, n2, n3/],
     ['heal?target=', /400 target is ""/],
     ['slow-disk?target=n1', /400 sync is missing/],

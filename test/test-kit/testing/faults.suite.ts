@@ -93,7 +93,7 @@ test('bad arguments are refused, and change nothing', async () => {
     [() => cluster.client({ servers: '' } as never), /'servers'; it must be one of/],
     [() => cluster.client({ name: 'n1' }), /not in use/],
     [() => cluster.client({ timeoutMs: 0 }), /timeoutMs is 0/],
-    [() => cluster.cutOff(...(['n1', 'n2'] as unknown as ['n1'])), /'n2'; it must be left out/],
+    [() => cluster.cutOff(...(['n1', 'n2'] as unknown as ['n1'])), /'n2'; it must be omitted/],
     ...['15', 'soon', -1, NaN, Infinity].map((bad) => [() => cluster.advance(bad), /such as '500ms'/] as const),
     [() => cluster.until(false as never), /is false; it must be a function/],
     [() => cluster.until(() => true, '5s' as never), /an object with any of: within/],
@@ -101,7 +101,7 @@ test('bad arguments are refused, and change nothing', async () => {
     [() => cluster.kill(undefined as never), /is undefined/],
     [() => cluster.cutOff(foreign), /a client of this cluster/],
     [() => cluster.restart(own as never), /it must be n1/],
-    [() => cluster.resume('n1'), /one that is paused/],
+    [() => cluster.resume('n1'), /a paused target/],
     [() => cluster.slowDisk('n1', 'very'), /'very'/],
     [() => other.kill('follower'), /no follower/],
   ];

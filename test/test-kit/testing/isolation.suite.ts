@@ -66,7 +66,7 @@ test('no global changes, RocksDB is not loaded, and the process ends beside endl
     cluster.cutOff(client);
     (async () => { for (;;) await client.kv.put('key', '').catch(() => {}); })();`);
   assert.equal(status, 0, stderr);
-  assert.match(stderr, /time stops.*kv.put of client 1/s);
+  assert.match(stderr, /time stopped.*kv.put of client 1/s);
 });
 
 test('the documentation shows the tests of the examples as they are', () => {

@@ -45,7 +45,7 @@ function linesOf(survey: ArchiveSurvey & Reach): string[] {
       (range) => `unknown users: ${rangeText(range)} can be restored only with --discard-auth`,
     ),
     ...damaged.map(({ path, at }) => `damaged: ${path}${path.endsWith('.db') ? '' : `, at byte ${at}`}`),
-    ...abandoned.map((path) => `abandoned: ${path} holds a history that the cluster has left`),
+    ...abandoned.map((path) => `abandoned: ${path} holds a history that the cluster has discarded`),
     ...archived.map((span) => `archived: ${spanText(span)}`),
     `archive files: ${files.length}${origin}`,
     `backups: ${backups.length}`,

@@ -78,9 +78,7 @@ export const resultOutput = (planned: readonly UndoStep[]): Output<Report> => ({
     return [
       ...skipped,
       sumsOf(plan, ['put back', 'changed', 'deleted']),
-      revisions.length === 1
-        ? `the repair is revision ${revisions[0]}`
-        : `the repair is not one revision: it took ${several}`,
+      revisions.length === 1 ? `the undo is revision ${revisions[0]}` : `the undo was not atomic: it took ${several}`,
     ];
   },
 });

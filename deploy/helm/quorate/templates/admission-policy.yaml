@@ -26,7 +26,7 @@ spec:
     - expression: >-
         int(oldObject.metadata.labels['apps.kubernetes.io/pod-index']) >= params.spec.replicas ||
         params.status.?readyReplicas.orValue(0) >= params.spec.replicas
-      message: the rollout waits until all members are ready. To go on regardless, set upgrade.whileMemberIsDown=true
+      message: the rollout waits until all members are ready. To continue anyway, set upgrade.whileMemberIsDown=true
 ---
 # Once no binding needs StatefulSets, an API server stops watching them until it restarts, and would judge later
 # rollouts by what it saw last. So this binding, which refuses nothing, outlives the override and the release.

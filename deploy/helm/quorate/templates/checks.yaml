@@ -1,7 +1,7 @@
 {{- /* Refuses values that contradict each other. The schema checks each one alone. */}}
 {{- $name := include "quorate.name" . }}
 {{- if not (regexMatch "^[a-z][a-z0-9-]{0,51}$" $name) }}
-{{- fail (printf "%q cannot name a StatefulSet and its Service: set fullnameOverride to at most 52 of a-z, 0-9 and -, with a letter first" $name) }}
+{{- fail (printf "%q is not a valid StatefulSet and Service name: set fullnameOverride to at most 52 characters of a-z, 0-9 and -, starting with a letter" $name) }}
 {{- end }}
 {{- with .Values }}
 {{- if and .etcdApi.enabled (not .tls.existingSecret) (not .etcdApi.allowPlaintext) }}
@@ -11,7 +11,7 @@
 {{- fail "etcdApi.clientCertAuth needs etcdApi.enabled and tls.existingSecret" }}
 {{- end }}
 {{- if and .tls.existingSecret .externalNats.servers (not .etcdApi.enabled) }}
-{{- fail "tls.existingSecret would protect nothing: set etcdApi.enabled. Certificates for outside NATS servers belong in externalNats.filesSecret" }}
+{{- fail "tls.existingSecret would protect nothing: set etcdApi.enabled. Certificates for external NATS servers belong in externalNats.filesSecret" }}
 {{- end }}
 {{- if and (or .externalNats.existingSecret .externalNats.filesSecret) (not .externalNats.servers) }}
 {{- fail "externalNats.existingSecret and externalNats.filesSecret need externalNats.servers" }}
@@ -36,7 +36,7 @@
 {{- fail "restore.olderThan needs restore.clusterId" }}
 {{- end }}
 {{- if and (.volumes).copiedFrom (eq (.volumes).copiedFrom ((.volumes).movedFrom | default "")) }}
-{{- fail "volumes.copiedFrom and volumes.movedFrom name the same namespace: set one of the two" }}
+{{- fail "volumes.copiedFrom and volumes.movedFrom name the same namespace: set only one" }}
 {{- end }}
 {{- if and (.volumes).copiedFrom .externalNats.servers }}
 {{- fail "volumes.copiedFrom cannot be used with externalNats, where the copy would answer the original's clients: restore a backup with another clusterName instead" }}
@@ -51,6 +51,6 @@
 {{- fail "backups.existingClaim, and a restore.file in /backups, need backups.enabled=true" }}
 {{- end }}
 {{- if and .alerts.enabled (not .serviceMonitor.enabled) }}
-{{- fail "alerts.enabled needs serviceMonitor.enabled=true: the rules select the job that it makes" }}
+{{- fail "alerts.enabled needs serviceMonitor.enabled=true: the alert rules select the ServiceMonitor's job" }}
 {{- end }}
 {{- end }}

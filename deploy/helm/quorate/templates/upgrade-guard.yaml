@@ -25,6 +25,6 @@
 {{- end }}
 {{- /* Without a majority there is no quorum to lose, and the upgrade may be the cure. */}}
 {{- if and $stopsPods $isAtRisk (gt (mul 2 $ready) $count) }}
-{{- fail (printf "not ready: %s. This upgrade could stop another member, and take the quorum. Mend that first, or set upgrade.whileMemberIsDown=true for this one upgrade" (join ", " $down)) }}
+{{- fail (printf "not ready: %s. This upgrade could stop another member and cause a loss of quorum. Fix that first, or set upgrade.whileMemberIsDown=true for this one upgrade" (join ", " $down)) }}
 {{- end }}
 {{- end }}
