@@ -1,5 +1,5 @@
 /**
- * Routes the calls of a node's etcd API. The node itself gets reads, and writes while it leads. Every other call is
+ * Routes the calls of a node's etcd API. The node serves reads itself, and writes while it leads. Every other call is
  * forwarded over NATS, and so is a call that the node fails to finish.
  */
 import type { RequestId } from '../../common/api/store-types.js';
@@ -41,7 +41,7 @@ interface Parts {
 }
 
 interface Router extends Parts {
-  /** Answers a call that is open at the node as leader, by its request number. */
+  /** The reply callbacks of the calls that this node is serving as leader, by request number. */
   readonly openAtLeader: TransientMap<number, (answer: Answer) => void>;
   /** The highest log index in the answer to a forwarded call, and when that answer arrived. */
   lastForwarded: { readonly index: number; readonly at_ms: number };
@@ -121,8 +121,8 @@ async function callMember(router: Router, call: Call): Promise<Answered> {
 
 /**
  * As in etcd, a client reads its own writes at the same member, so the read waits until the node has applied the
- * forwarded writes. A node without a quorum never does. So reads wait only shortly after such a write, and after a
- * timeout not again until the node has caught up. The caller checks the answer against what its client has seen.
+ * forwarded writes. A node without a quorum never applies them, so a read waits only if such a write is recent. After a
+ * timeout, no read waits until the node has caught up. The caller checks the answer against what its client has seen.
  */
 async function readSerializably(router: Router, call: Call): Promise<Answer> {
   const { index, at_ms } = router.lastForwarded;

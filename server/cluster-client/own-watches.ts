@@ -11,7 +11,7 @@ import type { ConnectionState, OwnMember, WatchSession } from '../../client/inte
 import { atOwnNode } from './certified-callers.js';
 import type { CheckPermission } from './permissions.js';
 
-/** What a message or an event counts in the stream's window beside its keys and values. */
+/** Bytes that each message or event adds to the stream's flow-control window, on top of its keys and values. */
 const OVERHEAD_BYTES = 64;
 
 interface Watched extends Pick<OwnNode, 'watch'> {

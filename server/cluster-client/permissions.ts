@@ -1,5 +1,5 @@
 /**
- * Learns whether NATS lets this process publish on a subject. What it forbids, a node's etcd API refuses, also where
+ * Checks whether NATS lets this process publish on a subject. A node's etcd API rejects what NATS forbids, even if
  * the call would not pass through NATS.
  */
 import { LinkError } from '../../transport/ports/link.js';
@@ -28,7 +28,7 @@ export function permissionsOf({ link, clock }: Pick<ConnectionState, 'link' | 'c
     const answer = await link.request(subject, PROBE_BODY, PROBE_HEADERS, PROBE_TIMEOUT_MS).catch((e: unknown) => e);
     known.probe = null;
     if (!(answer instanceof LinkError) || answer.reason === 'noResponders') known.verdict = null;
-    // While NATS is away or silent, its last verdict holds.
+    // While NATS is disconnected or does not respond, the last verdict stays in effect.
     else if (answer.reason === 'denied') known.verdict = answer;
     else if (known.verdict === undefined) return answer;
     known.probed_ms = clock.now_ms();
