@@ -16,7 +16,7 @@ export function hashIn(base64: string): string {
   const hash = /^[A-Za-z0-9+/]{80}$/.test(base64) ? atob(base64) : '';
   if (isUsableHash(hash)) return hash;
   const costs = `${limits.bcrypt_cost_min} to ${limits.bcrypt_cost_max}`;
-  throw badRequest(`hashed_password is not usable; it must be a hash of bcrypt with a cost of ${costs}, in base64`);
+  throw badRequest(`hashed_password is invalid; it must be a base64-encoded bcrypt hash with a cost of ${costs}`);
 }
 
 /** bcrypt ignores what follows 72 bytes. */

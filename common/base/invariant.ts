@@ -8,7 +8,7 @@ export class InvariantError extends Error {
     sentence: string,
     readonly facts: unknown,
   ) {
-    super(`${sentence}: does not hold, ${describe(facts)}`);
+    super(`${sentence}: internal assertion failed, ${describe(facts)}`);
   }
 }
 

@@ -13,7 +13,7 @@ export class UnknownVersionError extends DecodeError {
     readonly version: number,
     known: number,
   ) {
-    super(`${what}: version ${version} is not known to this build, which knows ${known}; a newer build wrote it`);
+    super(`${what}: format version ${version} was written by a newer Quorate; this build supports ${known}`);
   }
 }
 
@@ -67,13 +67,13 @@ export function count(value: unknown, what: string): number {
 /** An unsigned id of 64 bits, never 0. */
 export function id64(value: unknown, what: string): bigint {
   if (typeof value === 'bigint' && value > 0n && value < 1n << 64n) return value;
-  return refuse(what, 'an id of 64 bits', value);
+  return refuse(what, 'a 64-bit id', value);
 }
 
 /** A signed number of 64 bits. */
 export function signed64(value: unknown, what: string): bigint {
   if (typeof value === 'bigint' && value === BigInt.asIntN(64, value)) return value;
-  return refuse(what, 'a signed number of 64 bits', value);
+  return refuse(what, 'a signed 64-bit integer', value);
 }
 
 /** The word at that index of the table. Words are encoded as indexes, so a table may only grow at its end. */

@@ -118,7 +118,7 @@ function readNumber(type: number): number | bigint {
     case 0xd3:
       return safeOrBig(view.getBigInt64(take(8)));
     default:
-      throw new MalformedError(`MessagePack type 0x${type.toString(16)} is not used here`);
+      throw new MalformedError(`MessagePack type 0x${type.toString(16)} is not supported`);
   }
 }
 

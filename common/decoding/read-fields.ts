@@ -18,7 +18,7 @@ export function readMap(what: string, value: Value | undefined): Fields {
 /** A request's map. A field that is not in `known` is an error. */
 export function readFields(what: string, value: Value | undefined, known: ReadonlySet<string>): Fields {
   if (value === undefined || value === null) return EMPTY_MAP;
-  if (!isMap(value)) throw badRequest(`${what}: ${describe(value)} given where a map of fields should be`);
+  if (!isMap(value)) throw badRequest(`${what}: expected a map of fields, got ${describe(value)}`);
   for (const name in value) {
     if (known.has(name)) continue;
     throw badRequest(`${what}: unknown field ${quote(name)}; known: ${[...known].join(', ') || 'none'}`);

@@ -12,7 +12,7 @@ export function readKeyRange(what: string, fields: Fields): KeyRange {
   const key = readBytes(what, fields, 'key');
   const range_end = readBytes(what, fields, 'range_end');
   if (!readFlag(what, fields, 'prefix')) return { key, range_end };
-  if (range_end.length > 0) throw badRequest(`${what}: range_end and prefix are given; it must be one of them`);
+  if (range_end.length > 0) throw badRequest(`${what}: range_end and prefix cannot be used together`);
   // [safety] A forgotten key must not delete everything.
   if ((fields['key'] ?? null) === null) throw errorOf('EmptyKey');
   return { key: key.length === 0 ? NUL : key, range_end: prefixEnd(key) };

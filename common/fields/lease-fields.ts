@@ -12,7 +12,7 @@ import { type Field, message, presentIf, propertiesOf, type ResponseCodec, type 
 function readTtl(what: string, body: Fields): number {
   const seconds = readInteger(what, body, 'ttl');
   const ttl_ms = readInteger(what, body, 'ttl_ms');
-  if (seconds !== 0 && ttl_ms !== 0) throw badRequest(`${what}: ttl and ttl_ms are given; it must be one of them`);
+  if (seconds !== 0 && ttl_ms !== 0) throw badRequest(`${what}: ttl and ttl_ms cannot be used together`);
   return Math.max(0, ttl_ms, Math.min(seconds * SECOND_MS, Number.MAX_SAFE_INTEGER));
 }
 
@@ -41,7 +41,7 @@ export const leaseIds: Field<readonly bigint[]> = {
     const id = field.leaseId.read(scope, fields, 'id');
     const { length } = readList(scope.what, fields, 'ids');
     if (length > limits.keepalive_leases_max) {
-      throw badRequest(`${scope.what}: ${length} ids given; at most ${limits.keepalive_leases_max} go in one request`);
+      throw badRequest(`${scope.what}: ${length} ids given; the limit is ${limits.keepalive_leases_max} per request`);
     }
     const ids = idList.read(scope, fields, 'ids');
     return id === 0n && ids.length > 0 ? ids : [id, ...ids];

@@ -20,7 +20,7 @@ export function readRanges(what: string, fields: Fields): readonly KeyRange[] {
     readRange(what, readFields(what, value, RANGE_FIELDS)),
   );
   if (others.length >= limits.watch_ranges_max) {
-    throw badRequest(`${what}: ${others.length} ranges given; at most ${limits.watch_ranges_max} go in one watcher`);
+    throw badRequest(`${what}: ${others.length} ranges given; the limit is ${limits.watch_ranges_max} per watcher`);
   }
   const own =
     fields['key'] !== undefined ||
@@ -58,7 +58,7 @@ export function readEvent(value: Value | undefined): WatchEvent {
   const fields = readMap('event', value);
   const { prev_kv } = fields;
   const type = readText('event', fields, 'type');
-  if (type !== 'put' && type !== 'delete') throw badRequest(`watch: an event of type ${JSON.stringify(type)}`);
+  if (type !== 'put' && type !== 'delete') throw badRequest(`watch: unknown event type ${JSON.stringify(type)}`);
   // An unknown cause is passed on as it is, not reported as `user`.
   const cause = (readText('event', fields, 'cause') || 'user') as DeleteCause;
   return {

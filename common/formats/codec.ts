@@ -104,10 +104,10 @@ export function decodeEntry(bytes: Uint8Array): Entry {
   if (whole.length < ENTRY_HEAD)
     throw new DecodeError(`entry: expected at least ${ENTRY_HEAD} bytes, got ${whole.length}`);
   if (whole[0] !== 0x94 || whole[2] !== 0xcf || whole[11] !== 0xcf || whole[20] !== 0xc6) {
-    throw new DecodeError('entry: its head is not that of an entry');
+    throw new DecodeError('entry: invalid header');
   }
   if (takeUint32(whole, 21) !== whole.length - ENTRY_HEAD) {
-    throw new DecodeError(`entry: says ${takeUint32(whole, 21)} bytes of data, has ${whole.length - ENTRY_HEAD}`);
+    throw new DecodeError(`entry: expected ${takeUint32(whole, 21)} data bytes, got ${whole.length - ENTRY_HEAD}`);
   }
   return entryOf(
     whole[1] as number,
@@ -128,7 +128,7 @@ function entryOf(number: number, index: Index, term: Term, data: Uint8Array): En
   if (index === 0 || term === 0) throw new DecodeError(`entry: index ${index} and term ${term} must both be above 0`);
   if (kind === 'command') return { index, term, kind, data };
   if (kind === 'configuration') return { index, term, kind, configuration: decodeConfiguration(data) };
-  if (data.length > 0) throw new DecodeError(`entry: an empty one carries ${data.length} bytes`);
+  if (data.length > 0) throw new DecodeError(`entry: expected no data, got ${data.length} bytes`);
   return { index, term, kind };
 }
 

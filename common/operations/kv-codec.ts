@@ -193,6 +193,6 @@ function compareFromTuple(value: unknown): Compare {
 
 function flagsOf(value: unknown, mask: number, what: string): number {
   const bits = count(value, what);
-  if ((bits & ~mask) !== 0 || bits > mask) throw new DecodeError(`${what}: ${bits} has bits that mean nothing here`);
+  if ((bits & ~mask) !== 0 || bits > mask) throw new DecodeError(`${what}: ${bits} has unknown flag bits`);
   return bits;
 }

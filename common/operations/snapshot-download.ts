@@ -108,7 +108,10 @@ async function* readChunks(
     const length = Math.min(CHUNK_BYTES, size_bytes - offset);
     const { data } = await read(offset, length);
     if (data.length === length) return data;
-    throw new QuorateError('DataLoss', `quorate: got ${data.length} snapshot bytes at ${offset}, not ${length}`);
+    throw new QuorateError(
+      'DataLoss',
+      `quorate: expected ${length} snapshot bytes at offset ${offset}, got ${data.length}`,
+    );
   };
   const inFlight: Promise<Uint8Array>[] = [];
   try {

@@ -27,7 +27,7 @@ export function cautionsOf({ kind, name, is_partial }: ListedLock): readonly str
   if (is_partial)
     return [`${shownBytes(name)} has too many keys to read, so its holder and its waiters are estimates.`];
   return [
-    'Stop the holder first if you can. A holder that still runs may go on working beside the next holder.',
+    'Stop the holder first if you can. If it keeps running, it may work at the same time as the next holder.',
     'Revoking a lease deletes all its keys, also those of other locks. "lease timetolive ID --keys" lists them.',
   ];
 }

@@ -41,7 +41,7 @@ export const topNotes = ({ total, ...top }: Top): string[] => [
     `${count(total.reads)} reads/s, ${count(total.writes)} writes/s, ` +
     `${count(total.watchers)} watchers, ${count(total.refusals)} refused/s`,
   ...(top.estimated ? ['the figures are estimates from a sample, and small ones may be missing'] : []),
-  ...(top.own_only ? ['only the requests of your user are shown; the role root sees all'] : []),
+  ...(top.own_only ? ['only the requests of your user are shown; the root role sees all'] : []),
   ...top.missing.map(({ member, reason }) => `member ${member} is missing: ${reason}`),
 ];
 

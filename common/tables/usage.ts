@@ -36,13 +36,13 @@ function notesOn(answers: readonly Usage[], isEmpty: boolean): string[] {
   if (answers.length === 0) return [];
   if (answers.every(({ digest }) => digest === ''))
     return ['No limits are set. Start the members with --limits-file (docs/reference/limits-file.md).'];
-  const notes = isEmpty ? ['There is no rule that you may see.'] : [];
+  const notes = isEmpty ? ['You do not have permission to see any rule.'] : [];
   if (new Set(answers.map(({ digest }) => digest)).size > 1) {
     const digests = answers.map(({ member, digest }) => `${member} ${digest || 'none'}`);
     notes.push(`The members have different rules: ${digests.join(', ')}.`);
   }
   if (!answers.some(({ is_leader }) => is_leader))
-    notes.push('These figures are not from the leader, so they lack the writes.');
+    notes.push('These figures are not from the leader, so they do not include writes.');
   const { idle_rules = [], lease_refusal = '' } = answers.find(({ is_leader }) => is_leader) ?? answers[0] ?? {};
   notes.push(...idle_rules.map((fault) => `Warning: ${fault}.`));
   if (lease_refusal !== '') notes.push(`New leases are refused: ${lease_refusal}.`);

@@ -112,13 +112,13 @@ describe('users and keys', () => {
     const stranger = newUserKey();
     const turnedAway = (reason: string) =>
       new RegExp(`no NATS server of nats://127.0.0.1:${port} lets .* in: 'Authorization Violation': ${reason}$`);
-    await assertTurnedAway(target(), turnedAway('it asks for credentials, and none were given'));
+    await assertTurnedAway(target(), turnedAway('the server requires credentials, but none were given'));
     const asUser = { ...target(), user: 'node', password: wrong };
-    await assertTurnedAway(asUser, turnedAway('it does not take user "node" with the password given'));
-    await assertTurnedAway({ ...target(), token: wrong }, turnedAway('it does not take the token given'));
+    await assertTurnedAway(asUser, turnedAway('the server rejected user "node" or its password'));
+    await assertTurnedAway({ ...target(), token: wrong }, turnedAway('the server rejected the token'));
     const inUrl = { ...target(), servers: `nats://${encodeURIComponent(wrong)}@127.0.0.1:${port}` };
-    await assertTurnedAway(inUrl, turnedAway('it does not take the token given'));
-    await assertTurnedAway({ ...target(), nkey: secret(stranger.seed) }, turnedAway('it does not take the nkey given'));
+    await assertTurnedAway(inUrl, turnedAway('the server rejected the token'));
+    await assertTurnedAway({ ...target(), nkey: secret(stranger.seed) }, turnedAway('the server rejected the nkey'));
     const result = await ctl(['get', 'x', ...at(deployment), '--nats-user=node', `--nats-password=${wrong}`]);
     assert.equal(result.code, 2);
     assert.match(
@@ -129,7 +129,7 @@ describe('users and keys', () => {
       QUORATE_NATS_PASSWORD: wrong,
     });
     assert.equal(node.code, 2, node.stderr);
-    assert.match(node.stderr, new RegExp(`nats://127.0.0.1:${port} lets .*does not take user \\\\"node\\\\"`));
+    assert.match(node.stderr, new RegExp(`nats://127.0.0.1:${port} lets .*rejected user \\\\"node\\\\"`));
   });
 
   test('credentials that the server no longer takes: nodes live on, say so, and are back with the server', async () => {
@@ -179,7 +179,7 @@ describe('TLS', () => {
   });
 
   test('an authority that is not known, another one, or a server for another host is refused', async () => {
-    const untrusted = /in: its certificate is not signed by an authority that is trusted here \(.*\): name that/;
+    const untrusted = /in: its certificate is not signed by an authority that is trusted here \(.*\); configure its CA/;
     await assertTurnedAway(target(), untrusted);
     await assertTurnedAway({ ...target(), tls: { ca: otherCa } }, untrusted);
     const result = await ctl(['get', 'x', ...at(deployment), `--nats-creds=${credentials}`]);
@@ -191,7 +191,7 @@ describe('TLS', () => {
   });
 
   test('credentials of another operator are refused', async () => {
-    const reason = /'Authorization Violation': it does not take the credentials of ".*strange.creds"$/;
+    const reason = /'Authorization Violation': the server rejected the credentials in ".*strange.creds"$/;
     await assertTurnedAway({ ...target(), creds: strange, tls: { ca } }, reason);
   });
 });
@@ -226,14 +226,14 @@ describe('TLS on both sides', () => {
   test('without a certificate of our own we are not let in, and told so', async () => {
     await assertTurnedAway(
       { ...target(), tls: { ca } },
-      /no certificate of our own was given|it may ask for a certificate of our own/,
+      /no client certificate was given|it may require a client certificate/,
     );
   });
 
   test('a server without TLS is not spoken to where TLS is wanted', async () => {
     const plain = await startNatsServer();
     try {
-      const wanted = /TLS is wanted here, and the server has none/;
+      const wanted = /TLS is configured here, but the server has none/;
       await assertTurnedAway({ servers: plain.url.replace('nats:', 'tls:') }, wanted);
       await assertTurnedAway({ servers: plain.url, tls: { ca } }, wanted);
     } finally {

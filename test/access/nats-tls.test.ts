@@ -93,7 +93,7 @@ test('a server that greets only after it was taken for one that waits is dialled
   };
   await dial(t, await slowAtFirst(plain.port));
   await dial(t, await slowAtFirst(secure.port), ca);
-  await assert.rejects(dial(t, await slowAtFirst(plain.port), ca), /TLS is wanted here, and the server has none/);
+  await assert.rejects(dial(t, await slowAtFirst(plain.port), ca), /TLS is configured here, but the server has none/);
 });
 
 test('where only the server asks for TLS, its certificate must have the dialled address too', async (t) => {

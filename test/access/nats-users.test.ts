@@ -94,9 +94,9 @@ test('with static permissions', async (t) => {
     for (const name of ['bob', 'root']) await assert.rejects((await as(name)).kv.get(`${name}/a`), denied);
     const [withToken, withInfo] = [headers(), headers()];
     withToken.set('Quorate-Token', (await root.auth.authenticate('root', 'secret')).token);
-    assert.match(await request('kv.range', '{"key":"other"}', withToken), /it must be one or the other/);
+    assert.match(await request('kv.range', '{"key":"other"}', withToken), /use one or the other/);
     const item = '{"requests":[{"op":"kv.range","body":{"key":"other"},"token":"x"}]}';
-    assert.match(await request('batch', item), /it must be one or the other/);
+    assert.match(await request('batch', item), /use one or the other/);
     withInfo.set('Nats-Request-Info', '{"user":"alice"}');
     const answer = await admin.request('quorate.kv.range', '{"key":"alice/a"}', { timeout, headers: withInfo });
     assert.match(answer.string(), /user name is empty/);

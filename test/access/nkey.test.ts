@@ -25,6 +25,6 @@ test('a credentials file gives what nats.js gives', () => {
 test('a damaged seed is refused', () => {
   const changed = seed.slice(0, 9) + (seed[9] === 'A' ? 'B' : 'A') + seed.slice(10);
   for (const wrong of ['', 'SU', changed, seed.slice(0, -2), `${seed}AA`, `${seed}!`]) {
-    assert.throws(() => nkeyAuthenticator(wrong)('nonce'), /seed is damaged/);
+    assert.throws(() => nkeyAuthenticator(wrong)('nonce'), /seed is invalid/);
   }
 });

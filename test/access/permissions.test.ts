@@ -109,10 +109,10 @@ test('a reader reads, of the leader and of each member, and changes nothing', as
   });
   const write = '{"requests":[{"number":1,"op":"kv.put","body":{"key":"app","value":"x"}}]}';
   const answer = await raw.request('quorate.batch.read', write, { timeout: 10_000 });
-  assert.match(answer.string(), /batch\.read: kv\.put given; it takes reads/);
+  assert.match(answer.string(), /batch\.read: kv\.put given; only reads are allowed/);
   const change = '{"requests":[{"number":1,"op":"cluster.remove","body":{"name":"n1"}}]}';
   const refused = await raw.request('quorate.batch.read', change, { timeout: 10_000 });
-  assert.match(refused.string(), /batch\.read: cluster\.remove given; it takes reads/);
+  assert.match(refused.string(), /batch\.read: cluster\.remove given; only reads are allowed/);
   await raw.close();
   const { kvs } = await using(optionsOf('app'), (client) => client.kv.get('app'));
   assert.equal(new TextDecoder().decode(kvs[0]?.value), 'by quoratectl');
@@ -170,7 +170,8 @@ test('a client cannot publish as a member, serve the client API, or receive what
 });
 
 test('a client that may not subscribe to its inbox gets an error when it connects', async () => {
-  const pattern = /does not allow this user to subscribe to "_INBOX\..*": choose an inbox prefix that it may have/;
+  const pattern =
+    /does not allow this user to subscribe to "_INBOX\..*": choose an inbox prefix that it may subscribe to/;
   await assertTurnedAway({ ...optionsOf('app'), inboxPrefix: undefined }, pattern);
   const result = await ctl(['get', 'app', ...flagsOf('app').slice(0, 3)]);
   assert.equal(result.code, 2);

@@ -152,9 +152,9 @@ describe('what is not ours is refused', () => {
     const key = new Uint8Array(1);
     for (const [bytes, text] of [
       [put(key, key, 0n), /put: expected 5 values, got 4/],
-      [put(key, key, 0, 0), /put.lease: expected a signed number of 64 bits, got 0/],
+      [put(key, key, 0, 0), /put.lease: expected a signed 64-bit integer, got 0/],
       [put(key, key, 2n ** 63n, 0), /put.lease/],
-      [put(key, key, 0n, 8), /put.flags: 8 has bits/],
+      [put(key, key, 0n, 8), /put.flags: 8 has unknown flag bits/],
       [pack([1, null, null, [9]]), /operation: expected the code of a command, got 9/],
       [pack([1, null, 'NoSuchError', [3, 1]]), /command.refused: expected the name of an error/],
       [pack([1, null, null, [3, 1.5]]), /compact.revision: expected a whole number/],
@@ -224,6 +224,6 @@ describe('what is not ours is refused', () => {
     const bytes = encodeEntry(entry(1, 1)).slice();
     bytes[3] = 0xff;
     assert.throws(() => decodeEntry(bytes), /entry.index: expected a whole number below 2\^53/);
-    assert.throws(() => decodeConfiguration(pack([[[0n, 'n1']], []])), /member.id: expected an id of 64 bits, got 0/);
+    assert.throws(() => decodeConfiguration(pack([[[0n, 'n1']], []])), /member.id: expected a 64-bit id, got 0/);
   });
 });

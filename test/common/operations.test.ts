@@ -44,7 +44,7 @@ test('an error names the field, its value and the right type, at any depth', () 
     [{ nam: 'a' }, 'add: unknown field "nam"; known: name, urls, learner, replaces'],
     [{ urls: ['a', 1] }, 'add: field "urls": 1 given; it must be a string'],
     [{ name: 'a.b' }, 'a name has no dot'],
-    [{ replaces: 7 }, 'member: 7 given where a map of fields should be'],
+    [{ replaces: 7 }, 'member: expected a map of fields, got 7'],
     [{ replaces: { url: 'a' } }, 'member: unknown field "url"; known: id, urls'],
   ] as const;
   for (const [given, text] of cases) {

@@ -92,12 +92,12 @@ export function clientApiInspectionSuite(name: string, begin: () => Promise<Clie
       const subject = memberSubject(cluster, 'n1', 'inspect.start');
       const wrong: readonly (readonly [unknown, RegExp])[] = [
         [{ kye: 1 }, /unknown field "kye"; known: for_ms, filter/],
-        [{ for_ms: 3_600_001 }, /for_ms is 3600001; it must be between 0 \(the usual\) and 3600000/],
+        [{ for_ms: 3_600_001 }, /for_ms is 3600001; it must be between 0 \(the default\) and 3600000/],
         [{ for_ms: 'x' }, /for_ms/],
         [{ filter: { kinds: ['snapshots'] } }, /one of event, snapshot, microstep, letter/],
         [{ filter: { actors: [7] } }, /a name such as "raft"/],
         [{ filter: { per_second: -1 } }, /per_second is -1/],
-        [[], /where a map of fields should be/],
+        [[], /expected a map of fields/],
       ];
       for (const [body, expected] of wrong) {
         const answer = (await ask(subject, body)) as { error: { code: string; message: string } };
@@ -118,7 +118,7 @@ export function clientApiInspectionSuite(name: string, begin: () => Promise<Clie
       const refused = (await ask(subject('drill.transfer'), {})) as { error: { message: string } };
       assert.match(refused.error.message, /it does not lead/);
       const tooLong = (await ask(subject('drill.pause'), { for_ms: 60_001 })) as { error: { message: string } };
-      assert.match(tooLong.error.message, /for_ms is 60001; it must be between 0 \(the usual\) and 60000/);
+      assert.match(tooLong.error.message, /for_ms is 60001; it must be between 0 \(the default\) and 60000/);
       assert.deepEqual(ordered, [
         ['pause', 100],
         ['transfer', 3_000],

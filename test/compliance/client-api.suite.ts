@@ -112,7 +112,7 @@ export function clientApiSuite(name: string, begin: () => Promise<ClientApiWorld
       assert.equal(asked[0]?.[0]?.timeout_ms, 250);
       headers.delete(headerNames.since);
       const without = await ask(clusterSubject(cluster, 'kv.put'), text('{"key":"k"}'), headers);
-      assert.match(read(without.body), /header Quorate-Since is missing beside Quorate-Request/);
+      assert.match(read(without.body), /header Quorate-Since is required with Quorate-Request/);
     });
 
     test('a client that pins another cluster is refused', async () => {

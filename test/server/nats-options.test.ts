@@ -45,9 +45,9 @@ const accessOf = (flags: Flags, environment: Flags = {}) => {
 
 describe('flags that are not usable are refused with their names', () => {
   const cases: readonly (readonly [string, Flags, RegExp])[] = [
-    ['a user alone', { 'nats-user': 'u' }, /^--nats-password is missing: --nats-user is given, and they go together$/],
+    ['a user alone', { 'nats-user': 'u' }, /^--nats-password is missing: --nats-user requires it$/],
     ['a password alone', { 'nats-password': 'p' }, /^--nats-user is missing: --nats-password is given/],
-    ['two ways', { 'nats-token': 't', 'nats-creds': creds }, /^--nats-token and --nats-creds are given: one of them/],
+    ['two ways', { 'nats-token': 't', 'nats-creds': creds }, /^--nats-token and --nats-creds cannot be used together/],
     [
       'an address and a way',
       { 'nats-nkey': seed, servers: 'nats://u:p@a' },
@@ -56,15 +56,15 @@ describe('flags that are not usable are refused with their names', () => {
     [
       'two addresses',
       { servers: 'nats://u:p@a,nats://u:q@b' },
-      /^--servers: the addresses carry different credentials/,
+      /^--servers: the addresses contain different credentials/,
     ],
     ['no seed file', { 'nats-nkey': none }, /^--nats-nkey: ".*none" cannot be read: ENOENT/],
-    ['no seed', { 'nats-nkey': nonsense }, /^--nats-nkey: what is given is no nkey seed of a user/],
+    ['no seed', { 'nats-nkey': nonsense }, /^--nats-nkey: not a user nkey seed/],
     ['no credentials file', { 'nats-creds': none }, /^--nats-creds: ".*none" cannot be read/],
-    ['no credentials', { 'nats-creds': nonsense }, /^--nats-creds: ".*nonsense" is no NATS credentials file/],
+    ['no credentials', { 'nats-creds': nonsense }, /^--nats-creds: ".*nonsense" is not a NATS credentials file/],
     ['no authority', { cacert: nonsense }, /^--cacert: ".*nonsense" is not a certificate in PEM form$/],
     ['no file of an authority', { cacert: none }, /^--cacert: ".*none" cannot be read/],
-    ['a certificate alone', { cert }, /^--key is missing: --cert is given, and they go together$/],
+    ['a certificate alone', { cert }, /^--key is missing: --cert requires it$/],
     ['a key alone', { key }, /^--cert is missing: --key is given/],
     [
       'a key of another',
@@ -101,7 +101,7 @@ describe('flags that are not usable are refused with their names', () => {
   test('all that is wrong at once, from the environment too', () => {
     assert.throws(
       () => accessOf({ cacert: none }, { QUORATE_NATS_USER: 'u', QUORATE_NATS_TOKEN: 't' }),
-      /--nats-password is missing[^]*--nats-user and --nats-token are given[^]*--cacert: .* cannot be read/,
+      /--nats-password is missing[^]*--nats-user and --nats-token cannot be[^]*--cacert: .* cannot be read/,
     );
   });
 });

@@ -143,7 +143,7 @@ test('requests of every size near the limit are served, or refused with a reason
     for (const extra of [-2, -1, 0, 1, 2, 1_000]) {
       const asked = put(link, max_payload - frame + extra);
       if (extra > 0)
-        await assert.rejects(asked, { reason: 'tooLarge', message: /bytes to faults.kv.put; the server takes/ });
+        await assert.rejects(asked, { reason: 'tooLarge', message: /to faults.kv.put is too large: \d+ bytes/ });
       else assert.equal(decodeAnswer('kv.put', (await asked).body).ok, true);
     }
   }
@@ -246,7 +246,7 @@ test('headers that no library would send are refused with a reason, and the clie
       [`${start}a b: c\r\n\r\n`, /headers are malformed: ' '/],
       [`${start}a\0: c\r\n\r\n`, /headers are malformed/],
       [`${start}кто: c\r\n\r\n`, /headers are malformed/],
-      [`${start}${many}\r\n`, /bytes of headers given; at most 8192 are read/],
+      [`${start}${many}\r\n`, /bytes of headers given; the limit is 8192/],
       [`${start}a: ${'x'.repeat(100_000)}\r\n\r\n`, /bytes of headers given/],
       [`${start}${id}\r\n`, /Quorate-Since is missing/],
       [`${start}${id}${id}Quorate-Since: 1\r\n\r\n`, /Quorate-Request is given 2 times/],

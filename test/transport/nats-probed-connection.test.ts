@@ -63,7 +63,7 @@ test('a connection that a server ends since it is not read counts as a slow cons
   // As a process that stands still: nothing is read until the server has had enough.
   assert.notEqual(Atomics.wait(done, 0, 0, 60_000), 'timed-out');
   connection.probe();
-  await reported(/more came than this process read/);
+  await reported(/this process read too slowly/);
   assert.equal(connection.meters.slow_consumers, 1);
   await ended;
 });

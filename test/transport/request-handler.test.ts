@@ -161,7 +161,7 @@ test('[safety] a read-only client renews no lease and chooses no leader: batch.r
     [4, 'maintenance.moveleader'],
   ] as const) {
     const refused = answers.find((each) => each.number === number)?.answer;
-    assert.equal(refused && messageOf(refused), `quorate: batch.read: ${op} given; it takes reads`);
+    assert.equal(refused && messageOf(refused), `quorate: batch.read: ${op} given; only reads are allowed`);
   }
 });
 

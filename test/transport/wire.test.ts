@@ -314,7 +314,7 @@ const refusals: readonly (readonly [Operation, string | Uint8Array, RegExp])[] =
   ],
   ['kv.put', '{"key":"a","lease":1.5}', /field "lease": 1.5 given/],
   ['kv.put', '{"key":"a","prev_kv":"yes"}', /field "prev_kv": "yes" given; it must be true or false/],
-  ['kv.put', '[]', /^quorate: put: a list given where a map of fields should be$/],
+  ['kv.put', '[]', /^quorate: put: expected a map of fields, got a list$/],
   ['kv.put', '{"key":', /^quorate: put: the body is not JSON/],
   ['kv.put', 'key', /neither a JSON nor a MessagePack map \(first byte 0x6b\)/],
   ['kv.put', Uint8Array.of(0x81, 0xa3, 0x6b), /the body is not MessagePack: the message ends in the middle/],
@@ -484,10 +484,7 @@ test('a TTL is seconds under etcd’s name and milliseconds under ours, and one 
     return request.op === 'lease.grant' ? request.body.ttl_ms : NaN;
   };
   assert.deepEqual(['{"ttl":60}', '{"ttl_ms":1500}', '{"ttl":-5}', ''].map(ttlOf), [60_000, 1_500, 0, 0]);
-  assert.throws(
-    () => ttlOf('{"ttl":1,"ttl_ms":1000}'),
-    /quorate: grant: ttl and ttl_ms are given; it must be one of them/,
-  );
+  assert.throws(() => ttlOf('{"ttl":1,"ttl_ms":1000}'), /quorate: grant: ttl and ttl_ms cannot be used together/);
 });
 
 test('answers on leases show etcd’s fields: one that was kept stands at the top, what remains is rounded down', () => {
@@ -521,5 +518,5 @@ test('a keepalive takes one id or a list of them, as many as the limit allows', 
   assert.deepEqual(idsOf('{"id":"5"}'), { ids: [5n] });
   assert.deepEqual(idsOf('{"ids":["5","-6"]}'), { ids: [5n, -6n] });
   const many = JSON.stringify({ ids: Array.from({ length: limits.keepalive_leases_max + 1 }, () => '1') });
-  assert.throws(() => idsOf(many), /quorate: keepalive: 4097 ids given; at most 4096 go in one request/);
+  assert.throws(() => idsOf(many), /quorate: keepalive: 4097 ids given; the limit is 4096 per request/);
 });

@@ -23,7 +23,7 @@ export function requestId(message: RequestMessage): RequestId | null {
   const id = message.header(headerNames.request);
   if (id === '') return null;
   const since = message.header(headerNames.since);
-  if (since === '') throw badRequest(`header ${headerNames.since} is missing beside ${headerNames.request}`);
+  if (since === '') throw badRequest(`header ${headerNames.since} is required with ${headerNames.request}`);
   return { ...parseRequestId(id), since: parseCount(headerNames.since, since) };
 }
 
@@ -32,7 +32,7 @@ export function principalIn(message: RequestMessage, token = ''): Principal {
   const given = token === '' ? message.header(headerNames.token) : token;
   if (message.sender === undefined) return principalOf(given);
   if (given === '') return message.sender;
-  throw badRequest("a token is given on a NATS user's subject; it must be one or the other");
+  throw badRequest("a token cannot be used on a NATS user's subject; use one or the other");
 }
 
 /** The client of the request at each position in `message`. A stream's sender is known from its `opening`. */

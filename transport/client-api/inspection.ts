@@ -34,7 +34,7 @@ export function openInspection(options: RequestHandlerOptions, sessions: Session
   };
   const listener = options.handlers.inspecting(stream, request, principalIn(message));
   session.begin({
-    receive: () => replyError(message, badRequest('inspect: an inspection takes no requests'), 'json'),
+    receive: () => replyError(message, badRequest('inspect: an inspection stream does not accept requests'), 'json'),
     gone: () => {
       session.end();
       listener.gone();

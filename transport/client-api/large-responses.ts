@@ -59,7 +59,7 @@ export const wholeBytes = (message: RequestMessage, max_payload: number): number
 
 export function answerTooLarge(message: RequestMessage, max_payload: number): QuorateError {
   if (takesPieces(message)) return errorOf('AnswerTooLarge');
-  const cause = `the NATS server's max_payload is ${max_payload}; with ${headerNames.pieces}: yes it comes in pieces`;
+  const cause = `the NATS server's max_payload is ${max_payload}; set ${headerNames.pieces}: yes to get it in pieces`;
   return new QuorateError(errors.AnswerTooLarge.code, errors.AnswerTooLarge.message, false, { cause });
 }
 

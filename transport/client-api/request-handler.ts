@@ -289,7 +289,7 @@ const isRead = ({ op, body }: Request): boolean =>
 /** `batch.read` takes only reads, so permission for that subject alone makes a client read-only. */
 function refusalOf(endpoint: Endpoint, request: Request, bytes_max: number): QuorateError | null {
   if (endpoint === 'batch.read' && !isRead(request)) {
-    return badRequest(`batch.read: ${request.op} given; it takes reads`);
+    return badRequest(`batch.read: ${request.op} given; only reads are allowed`);
   }
   return tooLarge(request, bytes_max);
 }

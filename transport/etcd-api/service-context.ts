@@ -164,7 +164,7 @@ type ResultOf<Op extends Result['op']> = Extract<Result, { readonly op: Op }>['b
 export function resultOf<Op extends Result['op']>(answered: Answered, op: Op): ResultOf<Op> {
   if ('truncated' in answered) throw truncatedError(answered.header.revision);
   if (answered.result.op === op) return answered.result.body as ResultOf<Op>;
-  throw new QuorateError('Internal', `quorate: ${answered.result.op} was answered where ${op} was asked`);
+  throw new QuorateError('Internal', `quorate: expected a response to ${op}, got ${answered.result.op}`);
 }
 
 /** For services whose errors clients compare by their whole text. */
@@ -178,4 +178,4 @@ export const withoutDetails = (context: ServiceContext): ServiceContext => ({
 
 /** A method that answers Unimplemented. */
 export const unbuilt = (what: string) => (): Promise<never> =>
-  Promise.reject(new QuorateError('Unimplemented', `quorate: ${what} is not built yet`));
+  Promise.reject(new QuorateError('Unimplemented', `quorate: ${what} is not implemented`));

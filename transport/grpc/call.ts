@@ -28,7 +28,7 @@ export interface CallContext {
 
 const NO_MEMORY: GrpcStatus = {
   code: Status.ResourceExhausted,
-  message: 'grpc: the server holds too many bytes of unfinished messages; try again later',
+  message: 'grpc: the server is buffering too many partly received messages; try again later',
 };
 
 const wrongCount = (what: string): StatusError =>

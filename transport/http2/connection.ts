@@ -156,7 +156,7 @@ export class Connection implements FrameSink, SenderEvents, StreamsOwner {
     if (!isWithinHeaders || this.isCongested) this.headers_began_ms = null;
     else this.headers_began_ms ??= swept_ms;
     if (this.headers_began_ms !== null && swept_ms - this.headers_began_ms >= limits.header_ms) {
-      return this.closeWith(Code.ENHANCE_YOUR_CALM, `a preface or header block may take ${limits.header_ms} ms`);
+      return this.closeWith(Code.ENHANCE_YOUR_CALM, `preface or header block timed out after ${limits.header_ms} ms`);
     }
     if (this.pinged_ms !== null && swept_ms - this.pinged_ms >= limits.ping_ms) return this.destroy();
     if (this.pinged_ms === null && swept_ms - this.received_ms >= limits.idle_ms) {
@@ -191,7 +191,7 @@ export class Connection implements FrameSink, SenderEvents, StreamsOwner {
 
   fail(error: unknown): void {
     if (error instanceof ConnectionError) return this.closeWith(error.code, error.message);
-    this.closeWith(Code.INTERNAL_ERROR, 'the server failed');
+    this.closeWith(Code.INTERNAL_ERROR, 'internal server error');
     this.context.report(error);
   }
 

@@ -85,5 +85,5 @@ export function checkSetting(setting: number, value: number): void {
 
 export function checkWindow(bytes: number): void {
   if (bytes <= UINT31_MAX) return;
-  throw new ConnectionError(Code.FLOW_CONTROL_ERROR, `a window has ${bytes} bytes; it may have ${UINT31_MAX}`);
+  throw new ConnectionError(Code.FLOW_CONTROL_ERROR, `a window has ${bytes} bytes; the limit is ${UINT31_MAX}`);
 }

@@ -113,7 +113,7 @@ export class FrameReader {
     if (from > bytes.length) return false;
     const length = bytes.readUIntBE(at, 3);
     if (length > FRAME_BYTES_MAX) {
-      throw new ConnectionError(Code.FRAME_SIZE_ERROR, `a frame has ${length} bytes; it may have ${FRAME_BYTES_MAX}`);
+      throw new ConnectionError(Code.FRAME_SIZE_ERROR, `a frame has ${length} bytes; the limit is ${FRAME_BYTES_MAX}`);
     }
     const to = from + length;
     if (to > bytes.length) return false;

@@ -60,11 +60,11 @@ export class HeaderBlocks {
     const { header_frames_max } = this.limits;
     block.frames++;
     if (block.frames > header_frames_max) {
-      throw new ConnectionError(Code.ENHANCE_YOUR_CALM, `a header block may have ${header_frames_max} frames`);
+      throw new ConnectionError(Code.ENHANCE_YOUR_CALM, `header block has more than ${header_frames_max} frames`);
     }
     block.gathered.append(bytes, from, to);
     const fits = this.unfinished.take(block.gathered.capacity - block.held_bytes);
-    if (!fits) throw new ConnectionError(Code.ENHANCE_YOUR_CALM, 'too many bytes of requests are unfinished');
+    if (!fits) throw new ConnectionError(Code.ENHANCE_YOUR_CALM, 'too many partly received requests are buffered');
     block.held_bytes = block.gathered.capacity;
   }
 }

@@ -25,7 +25,7 @@ export function reportRefusals(server: Server, report: (refusal: TlsRefusal) => 
   });
   server.on('tlsClientError', (error: Error & { readonly reason?: string }, socket) => {
     const untrusted = socket.authorizationError as unknown as string | null;
-    const reason = untrusted === null ? (error.reason ?? error.message) : `its certificate is refused: ${untrusted}`;
+    const reason = untrusted === null ? (error.reason ?? error.message) : `client certificate rejected: ${untrusted}`;
     report({ address: addressOf(socket), ...clients.get(socket), reason });
   });
 }

@@ -25,7 +25,7 @@ export function checkClients(server: Server, { checkClient }: ServerTls): RenewT
     if (refusal === null) return listeners.forEach((listener) => listener.call(server, socket));
     server.emit(
       'tlsClientError',
-      new Error(`its certificate is refused: ${refusal}`),
+      new Error(`client certificate rejected: ${refusal}`),
       socket.on('error', () => undefined),
     );
     socket.destroy();

@@ -29,7 +29,7 @@ export class MemoryLink extends BaseLink {
 
   protected send(token: string, { subject, body, headers }: LinkMessage): LinkError | undefined {
     if (body.length > this.max_payload)
-      return new LinkError('tooLarge', `a message of ${body.length} bytes; the network takes ${this.max_payload}`);
+      return new LinkError('tooLarge', `message too large: ${body.length} bytes (limit ${this.max_payload})`);
     const later = (from: string, bytes: Uint8Array, deliver: () => void): void =>
       this.network.schedule({ from, to: this.name, channel: 'answer', bytes }, deliver);
     const reply: MemoryRequest['reply'] = (from, answer, given, replyTo) =>
@@ -38,7 +38,7 @@ export class MemoryLink extends BaseLink {
         if (!this.receive(token, () => message)) replyTo?.gone();
       });
     if (!this.network.request(this.name, { subject, body, headers, reply }))
-      later('server', EMPTY, () => this.end(token)?.reject(new LinkError('noResponders', 'nobody serves this')));
+      later('server', EMPTY, () => this.end(token)?.reject(new LinkError('noResponders', 'no responders')));
     return undefined;
   }
 

@@ -42,5 +42,5 @@ export function whyUnreadable(file: unknown, error: unknown): string {
   const { code, message } = error as NodeJS.ErrnoException;
   return isPath
     ? `"${String(file)}" cannot be read: ${message}`
-    : `what is given cannot be read (${code}) and may be a secret: it takes the path of a file, not its content`;
+    : `cannot read the file (${code}); the value looks like a secret: give the path of the file, not its content`;
 }

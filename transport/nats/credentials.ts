@@ -52,7 +52,7 @@ function wrongAddresses(servers: readonly string[], name: string): readonly stri
   if (secrets.size <= 1) return wrong;
   return [
     ...wrong,
-    `${name}: the addresses carry different credentials; it takes the same ones, or those of one address`,
+    `${name}: the addresses contain different credentials; use the same in all, or put them in only one`,
   ];
 }
 
@@ -65,7 +65,7 @@ export function wrongAccess(options: ConnectionOptions, names: AccessNames): rea
   const wrongPrefix = prefix !== undefined && !isInboxPrefix(prefix);
   return [
     ...wrongAddresses(options.servers, names.servers),
-    ...(user === '' ? [`${names.user}: it takes a text that is not empty`] : []),
+    ...(user === '' ? [`${names.user}: must not be empty`] : []),
     ...halfPair(names.user, user, names.password, password),
     ...severalMethods(options, names),
     ...wrongSeed(options.nkey_seed, names.nkey_seed),
@@ -83,7 +83,7 @@ const isInboxPrefix = (prefix: string): boolean =>
 function halfPair(one: string, oneValue: unknown, other: string, otherValue: unknown): readonly string[] {
   if ((oneValue === undefined) === (otherValue === undefined)) return [];
   const [given, missing] = oneValue === undefined ? [other, one] : [one, other];
-  return [`${missing} is missing: ${given} is given, and they go together`];
+  return [`${missing} is missing: ${given} requires it`];
 }
 
 function severalMethods(options: ConnectionOptions, names: AccessNames): readonly string[] {
@@ -95,7 +95,7 @@ function severalMethods(options: ConnectionOptions, names: AccessNames): readonl
     [`credentials in ${names.servers}`, secretsIn(options.servers)],
   ];
   const given = methods.filter(([, value]) => value !== undefined).map(([name]) => name);
-  return given.length > 1 ? [`${given.join(' and ')} are given: one of them is the way in; leave out the others`] : [];
+  return given.length > 1 ? [`${given.join(' and ')} cannot be used together; choose one way to log in`] : [];
 }
 
 /** Whether the authenticator yields a user's nkey. It throws on input that it cannot parse. */
@@ -113,14 +113,14 @@ const seedAuthenticator = (seed: string): Authenticator => nkeyAuthenticator(see
 const wrongSeed = (seed: string | undefined, name: string): readonly string[] =>
   seed === undefined || namesUser(seedAuthenticator(seed))
     ? []
-    : [`${name}: what is given is no nkey seed of a user: it takes one as nk -gen user makes it, beginning with SU`];
+    : [`${name}: not a user nkey seed; it must begin with SU (create one with "nk -gen user")`];
 
 function wrongCredentialsFile(file: string | undefined, name: string): readonly string[] {
   if (file === undefined) return [];
   const content = contentOf(file, name);
   if ('wrong' in content) return [content.wrong];
   if (namesUser(credsAuthenticator(() => credentialsOf(content.bytes)))) return [];
-  return [`${name}: "${file}" is no NATS credentials file: it takes one with the JWT and the seed of a user`];
+  return [`${name}: "${file}" is not a NATS credentials file; it must contain a user's JWT and seed`];
 }
 
 function contentOf(file: string, name: string): { readonly bytes: Uint8Array } | { readonly wrong: string } {

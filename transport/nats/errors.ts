@@ -24,7 +24,9 @@ export class LoginEnded extends Error {
 
   constructor(refusal: string | undefined, options?: ErrorOptions) {
     const isCertificate = isCertificateError(options?.cause);
-    const otherwise = isCertificate ? 'it ends the TLS handshake' : 'it closed the connection during the login';
+    const otherwise = isCertificate
+      ? 'the server aborted the TLS handshake'
+      : 'the server closed the connection during login';
     super(refusal?.replace(/^'|'$/g, '') ?? otherwise, options);
     this.isRefusal = refusal !== undefined || isCertificate;
   }
@@ -39,10 +41,10 @@ export function classifyDialError(error: unknown, options: ConnectionOptions): D
   const codes = `${codeOf(error)} ${codeOf((Object(error) as Partial<NatsError>).chainedError)}`;
   if (codes.includes('AUTHORIZATION_VIOLATION')) return refused(`${text}: ${whatWasGiven(options)}`);
   if (/AUTHENTICATION_EXPIRED|ACCOUNT_EXPIRED/.test(codes)) return refused(text);
-  if (codes.includes('SERVER_OPT_NA')) return refused('TLS is wanted here, and the server has none');
+  if (codes.includes('SERVER_OPT_NA')) return refused('TLS is configured here, but the server has none');
   if (/ISSUER|SELF_SIGNED|LEAF_SIGNATURE|CERT_UNTRUSTED/.test(codes)) {
     return refused(
-      `its certificate is not signed by an authority that is trusted here (${text}): name that authority's`,
+      `its certificate is not signed by an authority that is trusted here (${text}); configure its CA certificate`,
     );
   }
   if (/CERT_(HAS_EXPIRED|NOT_YET_VALID|REVOKED)|ALTNAME/.test(codes)) return refused(`its certificate: ${text}`);
@@ -72,19 +74,21 @@ function codeOf(error: unknown): string {
 /** A server that wants a certificate and gets none may just end the connection. */
 function certificateHint({ cause, isRefusal }: LoginEnded, { tls }: ConnectionOptions): string {
   const mayLackOne = !isRefusal && tls !== undefined && tls.cert_file === undefined;
-  return mayLackOne || isCertificateError(cause) ? '; it may ask for a certificate of our own' : '';
+  return mayLackOne || isCertificateError(cause) ? '; it may require a client certificate' : '';
 }
 
 const ownCertificate = ({ tls }: ConnectionOptions): string =>
-  tls?.cert_file === undefined ? '; no certificate of our own was given' : '';
+  tls?.cert_file === undefined ? '; no client certificate was given' : '';
 
 function whatWasGiven(options: ConnectionOptions): string {
   const { user, token, nkey_seed, credentials_file, tls } = { ...options, ...secretsIn(options.servers) };
-  if (user !== undefined) return `it does not take user "${user}" with the password given`;
-  if (token !== undefined) return 'it does not take the token given';
-  if (nkey_seed !== undefined) return 'it does not take the nkey given';
-  if (credentials_file !== undefined) return `it does not take the credentials of "${credentials_file}"`;
-  return tls?.cert_file === undefined ? 'it asks for credentials, and none were given' : 'it asks for credentials too';
+  if (user !== undefined) return `the server rejected user "${user}" or its password`;
+  if (token !== undefined) return 'the server rejected the token';
+  if (nkey_seed !== undefined) return 'the server rejected the nkey';
+  if (credentials_file !== undefined) return `the server rejected the credentials in "${credentials_file}"`;
+  return tls?.cert_file === undefined
+    ? 'the server requires credentials, but none were given'
+    : 'the server requires credentials as well as a certificate';
 }
 
 /** An error that the server sent on an established connection. */
@@ -128,7 +132,7 @@ export function refusalIn(status: Status, connection: NatsConnectionLike): Refus
   const code = typeof status.data === 'string' ? status.data : 'an error';
   const text = status.error?.message ?? serverErrorText(connection, code);
   if (!/maximum subscriptions/i.test(text)) return { key: text, text };
-  const advice = `a node needs ${SUBSCRIPTIONS_MAX} on one connection: raise max_subscriptions, or subs in its JWT`;
+  const advice = `a node needs ${SUBSCRIPTIONS_MAX} on one connection: raise max_subscriptions (subs in a JWT)`;
   return { key: text, text: `${text}; ${advice}`, subscription: '' };
 }
 

@@ -19,7 +19,7 @@ export function headersOf(message: Msg): MsgHdrs | undefined {
   const whole = (message as Msg & Sized).size?.() ?? 0;
   const bytes = whole - message.subject.length - (message.reply?.length ?? 0) - message.data.length;
   if (bytes > HEADERS_BYTES_MAX) {
-    throw badRequest(`${bytes} bytes of headers given; at most ${HEADERS_BYTES_MAX} are read`);
+    throw badRequest(`${bytes} bytes of headers given; the limit is ${HEADERS_BYTES_MAX}`);
   }
   try {
     return message.headers;

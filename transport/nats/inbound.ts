@@ -113,7 +113,7 @@ function receiveFromUser(receiver: Receiver, service: Service, message: Msg, use
   }
   receiver.credentials.whenKnown((isGuarded) => {
     if (isGuarded === null)
-      return refuse(new QuorateError('Unavailable', 'quorate: cannot tell now whether NATS asks for credentials'));
+      return refuse(new QuorateError('Unavailable', 'quorate: cannot check whether NATS requires a login; retry'));
     serve(receiver, service, message, { subject, root, sender: isGuarded ? userBy('nats', user) : ANONYMOUS });
   });
 }
@@ -137,8 +137,8 @@ function serve(receiver: Responder, { plan, endpoints }: Served, message: Msg, t
   // A stream ends when NATS reports to its session that nobody listens, so its messages must name that session.
   const isStream = endpoint === 'watch.create' || endpoint === 'inspect.start';
   if (isStream && !line.fits(reply, sessionSubject(root, SESSION_NAME))) {
-    const text = `a reply subject of ${reply.length} characters is too long for a stream, whose protocol lines`;
-    const error = badRequest(`${text} also name its session and may have ${line.bytes_max} bytes (max_control_line)`);
+    const text = `a reply subject of ${reply.length} characters is too long for a stream: with the session subject,`;
+    const error = badRequest(`${text} a NATS protocol line would exceed ${line.bytes_max} bytes (max_control_line)`);
     return replyError(request, error, encodingOf(request.body));
   }
   handler.receive({ endpoint, term: plan.term, tally, sender, ...request });

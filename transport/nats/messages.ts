@@ -65,7 +65,7 @@ export function requestHeaders(
 
 export function unsent(subject: string, body: Uint8Array, max_payload: number, error: unknown): LinkError {
   if (body.length + HEADER_BYTES > max_payload) {
-    const text = `a message of ${body.length} bytes to ${subject}; the server takes ${max_payload} (max_payload)`;
+    const text = `message to ${subject} is too large: ${body.length} bytes (max_payload is ${max_payload})`;
     return new LinkError('tooLarge', text, { cause: error });
   }
   return new LinkError('disconnected', error instanceof Error ? error.message : String(error), { cause: error });

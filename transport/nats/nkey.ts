@@ -32,7 +32,7 @@ export const credsAuthenticator =
 function signNonce(seed: string, nonce = ''): { nkey: string; sig: string } {
   const typeAndKey = decode(seed).subarray(0, 2 + KEY_BYTES);
   if (!seed.startsWith('SU') || !withChecksum(typeAndKey).equals(decode(seed))) {
-    throw new Error('the nkey seed is damaged, or not that of a user');
+    throw new Error('the nkey seed is invalid, or is not a user seed');
   }
   const der = Buffer.concat([PKCS8_PREFIX, typeAndKey.subarray(2)]);
   const key = createPrivateKey({ key: der, format: 'der', type: 'pkcs8' });

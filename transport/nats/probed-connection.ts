@@ -244,7 +244,7 @@ export class ProbedConnection {
     if (this.closed || this.probes?.fellBehind() !== true) return;
     this.slow_consumers++;
     const { name, refused } = this.options;
-    refused(`${name}: slow`, `${name}: more came than this process read, and the connection broke`, 'slow');
+    refused(`${name}: slow`, `${name}: connection lost because this process read too slowly`, 'slow');
   }
 
   private handleRefusal(connection: NatsConnection, status: Status): void {

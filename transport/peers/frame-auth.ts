@@ -167,7 +167,7 @@ function verified(key: Uint8Array | null, frame: Uint8Array): Uint8Array | 'dama
 const KINDS: ReadonlySet<string> = new Set(FRAME_KINDS);
 
 function readHead(value: Value): Head {
-  if (!Array.isArray(value) || value.length !== 8) throw new MalformedError('a frame has another head');
+  if (!Array.isArray(value) || value.length !== 8) throw new MalformedError('invalid frame header');
   const [kind, cluster, clusterName, from, fromName, to, epoch, toEpoch] = value as Value[];
   const wellFormed =
     typeof kind === 'string' &&
@@ -176,7 +176,7 @@ function readHead(value: Value): Head {
     typeof fromName === 'string' &&
     Number.isSafeInteger(epoch) &&
     Number.isSafeInteger(toEpoch);
-  if (!wellFormed) throw new MalformedError('a frame has another head');
+  if (!wellFormed) throw new MalformedError('invalid frame header');
   return {
     kind: kind as FrameKind,
     cluster: readBig(cluster),

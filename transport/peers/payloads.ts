@@ -35,7 +35,7 @@ export function readBig(value: Value | undefined): bigint {
 
 function mapOf(value: Value | undefined): Readonly<Record<string, Value | undefined>> {
   const map = typeof value === 'object' && value !== null && !Array.isArray(value) && !(value instanceof Uint8Array);
-  if (!map) throw new MalformedError('a frame has another body');
+  if (!map) throw new MalformedError('frame body is not a map');
   return value as Readonly<Record<string, Value>>;
 }
 
@@ -55,7 +55,7 @@ function listOf<T>(
   longest: number = limits.members_max,
 ): readonly T[] {
   if (Array.isArray(value) && value.length <= longest) return (value as Value[]).map(read);
-  throw new MalformedError(`a list is not a list of at most ${longest}`);
+  throw new MalformedError(`expected a list of at most ${longest} items`);
 }
 
 export function readBootstrap(value: Value): BootstrapMessage {
@@ -78,7 +78,7 @@ export function readBootstrap(value: Value): BootstrapMessage {
       return { type: 'born', members };
     }
     default:
-      throw new MalformedError('a birth message of another type');
+      throw new MalformedError('unknown bootstrap message type');
   }
 }
 
@@ -136,7 +136,7 @@ export function readMembership(value: Value): MembershipMessage {
     case 'learner.progressed':
       return { type, cluster: cluster(), id: member('id'), progress: readCatchUp(body['progress']) };
     default:
-      throw new MalformedError('a membership message of another type');
+      throw new MalformedError('unknown membership message type');
   }
 }
 

@@ -85,7 +85,7 @@ export function decodeBatch(
   const since = readInteger('batch', fields, 'since');
   const requests = readList('batch', fields, 'requests');
   if (requests.length > limits.batch_requests_max) {
-    throw badRequest(`batch: ${requests.length} requests given; at most ${limits.batch_requests_max} go in one batch`);
+    throw badRequest(`batch: ${requests.length} requests given; the limit is ${limits.batch_requests_max} per batch`);
   }
   const items = requests.map((value) => readItem(value, since, client.length > 0, strict));
   if (new Set(items.map((item) => item.number)).size !== items.length) {
@@ -95,7 +95,7 @@ export function decodeBatch(
 }
 
 function readItem(value: Value, since: number, hasClient: boolean, strict: boolean): BatchItem {
-  if (!isMap(value)) throw badRequest(`batch: ${describe(value)} given where a request should be`);
+  if (!isMap(value)) throw badRequest(`batch: expected a request, got ${describe(value)}`);
   const number = readInteger('batch', value, 'number');
   try {
     readFields('batch', value, ITEM_FIELDS);

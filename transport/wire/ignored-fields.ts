@@ -68,7 +68,7 @@ function checkPassword(what: string, fields: Fields): void {
   const { options } = fields;
   const given = ['password', 'hashed_password'].filter((name) => isSet(fields, name));
   if (isMap(options) && isSet(options, 'no_password')) given.push('no_password');
-  if (given.length > 1) throw badRequest(`${what}: ${given.join(' and ')} are given; it must be one of them`);
+  if (given.length > 1) throw badRequest(`${what}: ${given.join(' and ')} cannot be used together`);
 }
 
 export function checkWatch({ initial_state, initial_after }: WatchCreate): void {

@@ -62,7 +62,7 @@ export function decodeDrill(drill: Drill, body: Uint8Array): { readonly for_ms: 
 function readWithin(what: string, fields: Fields, name: string, most: number): number {
   const given = readInteger(what, fields, name);
   if (given >= 0 && given <= most) return given;
-  throw badRequest(`${what}: ${name} is ${given}; it must be between 0 (the usual) and ${most}`);
+  throw badRequest(`${what}: ${name} is ${given}; it must be between 0 (the default) and ${most}`);
 }
 
 function readKind(value: Value): InspectionKind {

@@ -48,7 +48,7 @@ function isRepeated({ total, parts }: Assembly, piece: Piece): boolean {
 export function addPiece(before: Assembly | undefined, piece: Piece, bytes_max: number): Assembled {
   const { number, total, crc, bytes } = piece;
   if (total > PIECES_MAX || (bytes.length === 0 && total > 1)) {
-    return { state: 'broken', reason: `piece ${number} of ${total} with ${bytes.length} bytes` };
+    return { state: 'broken', reason: `piece ${number} of ${total} is invalid (${bytes.length} bytes)` };
   }
   if (before !== undefined && isRepeated(before, piece)) return { state: 'more', assembly: before };
   const so_far: Assembly | undefined = number === 1 ? { total, parts: [], bytes: 0 } : before;
@@ -57,7 +57,7 @@ export function addPiece(before: Assembly | undefined, piece: Piece, bytes_max: 
   }
   if (crc32(bytes) !== crc) return { state: 'broken', reason: `piece ${number} of ${total} damaged` };
   const sum = so_far.bytes + bytes.length;
-  if (sum > bytes_max) return { state: 'broken', reason: `more than ${bytes_max} bytes in pieces` };
+  if (sum > bytes_max) return { state: 'broken', reason: `the pieces exceed ${bytes_max} bytes` };
   const { parts } = so_far;
   parts.push(bytes);
   if (number === total) return { state: 'whole', bytes: concatBytes(parts) };

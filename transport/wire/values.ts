@@ -43,7 +43,7 @@ function parseWithin(what: string, bytes: Uint8Array, values_max: number): Value
 function syntaxErrorIn(bytes: Uint8Array, error: unknown): string {
   const text = error instanceof Error ? error.message : String(error);
   const isSecret = text.includes('"') && SECRET_FIELD.test(new TextDecoder().decode(bytes));
-  return isSecret ? 'it has an unexpected character, which is not shown because it may be of a secret' : text;
+  return isSecret ? 'unexpected character (not shown, because it may be part of a secret)' : text;
 }
 
 /** The characters `"`, `\`, `,`, `[` and `{` of JSON. */

@@ -128,7 +128,7 @@ export function decodeWatchMessage(body: Uint8Array): WatchMessage {
 const readNumbers = (fields: Fields, name: string): number[] =>
   readList('watch', fields, name).map((value) => {
     if (typeof value === 'number') return value;
-    throw badRequest(`watch: field "${name}" holds what is no number`);
+    throw badRequest(`watch: field "${name}" must contain only numbers`);
   });
 
 function readResponse(value: Value): WatchResponse {

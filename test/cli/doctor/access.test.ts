@@ -30,7 +30,7 @@ const atN1 = () => as('admin', '--data-dir', cluster.dataDirectory('n1'));
 const LIMITED = /some checks were skipped/;
 
 test('NATS refuses the caller, or denies it a subject', async () => {
-  await doctorOf(cluster).finds('nats-refuses', /asks for credentials.*--nats-user/);
+  await doctorOf(cluster).finds('nats-refuses', /requires credentials.*--nats-user/);
   await as('stranger').finds('missing-permission', /may not publish to test\.maintenance\.status/);
   await as('deaf').finds('missing-permission', /subscribe to "_INBOX.*--inbox-prefix/);
   await as('unbatched').finds('missing-permission', /may not publish to test\.batch\. /);

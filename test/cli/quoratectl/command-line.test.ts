@@ -128,7 +128,7 @@ test("NATS's ways in reach the client", async () => {
     },
   );
   await assert.rejects(connectCluster({ ...globals, cacert: '', cert: 'c' }), {
-    message: /^--key is missing: --cert is given, and they go together\n--cert: "c" cannot be read/,
+    message: /^--key is missing: --cert requires it\n--cert: "c" cannot be read/,
     exitCode: 128,
   });
 });

@@ -72,7 +72,7 @@ test('an intermediate authority admits its own clients, and a refusal is logged 
   for (let times = 0; times < 5; times++) assert.equal(await shownTo(clientOf(sibling)), 'refused');
   await assert.rejects(fetch(`http://127.0.0.1:${gatewayPort}`));
   await until(() => logged(/"address":"127\.0\.0\.1:[1-9]\d+","reason":"http request"/).length > 0);
-  const lines = logged(/certificate is refused/);
+  const lines = logged(/client certificate rejected/);
   assert.match(lines[0] ?? '', /"address":"127\.0\.0\.1:[1-9]\d+","subject":"CN=client","issuer":"CN=sibling"/);
   assert.ok(lines.length < 5);
 });

@@ -89,6 +89,6 @@ describe('a node that waits for its NATS server', () => {
     await cluster.logged('n2', waiting);
     await nats.restart({ config: 'authorization { token: "another" }' });
     assert.deepEqual(await cluster.ended('n2'), { code: 2, signal: null });
-    assert.match(cluster.output('n2'), /it asks for credentials, and none were given/);
+    assert.match(cluster.output('n2'), /the server requires credentials, but none were given/);
   });
 });

@@ -30,7 +30,7 @@ test('a nested message and its enumeration are read, and an absent one is null',
 });
 
 test('a number that the enumeration lacks is refused, and not read as its default', () => {
-  assert.throws(() => read({ perm: { permType: 7 } }), /permType has no valid value; it must be one of read, write/);
+  assert.throws(() => read({ perm: { permType: 7 } }), /permType is invalid; it must be one of read, write/);
 });
 
 test('a nested field that is not declared is found before any call', () => {

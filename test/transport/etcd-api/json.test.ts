@@ -42,13 +42,13 @@ test('what a field cannot be is refused with its name, its value and what it tak
   refused(range({ key: 5 }), /key is 5; it must be bytes in base64/);
   refused(range({ limit: 'many' }), /limit is "many"; it must be a whole number/);
   refused(range({ limit: 1.5 }), /limit is 1.5; it must be a whole number/);
-  refused(range({ limit: '9223372036854775808' }), /it must be a number of 64 bits/);
+  refused(range({ limit: '9223372036854775808' }), /it must be a signed 64-bit integer/);
   refused(range({ sort_order: 'UP' }), /sort_order is "UP"; it must be one of NONE, ASCEND, DESCEND/);
   refused(range({ serializable: 'yes' }), /serializable is "yes"; it must be true or false/);
   refused(range([]), /\[\] given; it must be an object/);
   const txn = { success: [{ request_put: { key: 'a', value: '*' } }] };
   refused(() => fromJson('etcdserverpb.TxnRequest', txn), /success\[0\]\.request_put\.key is "a"/);
-  refused(() => fromJson('etcdserverpb.MoveLeaderRequest', { targetID: '-1' }), /not below 0/);
+  refused(() => fromJson('etcdserverpb.MoveLeaderRequest', { targetID: '-1' }), /an unsigned 64-bit/);
 });
 
 test('numbers are taken as numbers and as text, as long as they are whole, and keep every digit', () => {
@@ -92,7 +92,7 @@ test('what is given twice, or is two operations in one, is refused', () => {
   );
   refused(
     () => fromJson('etcdserverpb.TxnRequest', { success: [{ request_put: {}, requestRange: {} }] }),
-    /success\[0\]\.request_range and success\[0\]\.request_put are given in one place; give one of them/,
+    /success\[0\]\.request_range and success\[0\]\.request_put cannot be used together/,
   );
   // `target` says which one counts.
   const compare = [{ target: 'VALUE', value: 'YQ==', version: '0' }];
@@ -135,12 +135,12 @@ test('64-bit numbers that are written as numbers keep every digit, and texts wit
 });
 
 test('text that is no object, ends early or is too long is refused', () => {
-  refused(() => createJsonCutter(100).add('nothing'), /"nothing" is no JSON object/);
-  refused(() => createJsonCutter(100).add('{bad}'), /this is no JSON/);
+  refused(() => createJsonCutter(100).add('nothing'), /"nothing" is not a JSON object/);
+  refused(() => createJsonCutter(100).add('{bad}'), /invalid JSON/);
   refused(() => createJsonCutter(100).add(`{"a":"${'x'.repeat(100)}`), /more than 100 characters/);
   const cutter = createJsonCutter(100);
   cutter.add('{"a":');
-  refused(() => cutter.end(), /ends early/);
+  refused(() => cutter.end(), /unexpected end of JSON/);
 });
 
 test('JSON that is endlessly nested, padded or quoted is refused as bad input, in linear time', () => {
@@ -153,5 +153,5 @@ test('JSON that is endlessly nested, padded or quoted is refused as bad input, i
   );
   // In quadratic time, each of these would take an hour.
   assert.throws(read(`{"compare":[{"key":"${'='.repeat(3_000_000)}A"}]}`), /it must be bytes in base64/);
-  assert.throws(read(`{"a":[1e1,"${'\\"'.repeat(1_000_000)}`), /this is no JSON/);
+  assert.throws(read(`{"a":[1e1,"${'\\"'.repeat(1_000_000)}`), /invalid JSON/);
 });

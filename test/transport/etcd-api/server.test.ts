@@ -179,7 +179,10 @@ describe('HTTP on the connection of gRPC', () => {
   test('refuses as over HTTP/1.1', async () => {
     assert.deepEqual(await send('/v3/none', {}), [404, 'Not Found']);
     assert.deepEqual(await send('/v3/kv/put', undefined, { ':method': 'HEAD' }), [405, '']);
-    assert.deepEqual(await send('/v3/kv/put', {}, { origin: 'http://localhost:1' }), [403, 'quorate: foreign origin']);
+    assert.deepEqual(await send('/v3/kv/put', {}, { origin: 'http://localhost:1' }), [
+      403,
+      'quorate: origin not allowed by --cors',
+    ]);
     assert.match((await send('/v3/kv/put', { value: 'a'.repeat(5_000_000) }))[1], /request is too large/);
   });
 

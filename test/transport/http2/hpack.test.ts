@@ -90,5 +90,5 @@ test('encoded blocks decode to their fields, up to 4 KiB', () => {
     ];
     assert.deepEqual(pairsOf(new HpackDecoder(Infinity), encodeHeaders(fields)), fields);
   }
-  assert.throws(() => encodeHeaders([['x', 'y'.repeat(4_064)]]), /4097 bytes; they may have 4096/);
+  assert.throws(() => encodeHeaders([['x', 'y'.repeat(4_064)]]), /4097 bytes; the limit is 4096/);
 });

@@ -113,7 +113,7 @@ describe('logins', { concurrency: true, timeout: 60_000 }, () => {
   const failures: readonly (readonly [what: string, login: Login, failure: string, text: RegExp])[] = [
     ['refused', (socket) => refuse(socket, 'Authorization Violation'), 'refused', /Authorization Violation/],
     ['over a limit', (socket) => refuse(socket, 'maximum connections exceeded'), 'refused', /connections exceeded$/],
-    ['cut short', (socket) => socket.destroy(), 'unreachable', /closed the connection during the login$/],
+    ['cut short', (socket) => socket.destroy(), 'unreachable', /closed the connection during login$/],
     [
       'timed out by the server',
       (socket) => pause(SLOW_LOGIN_MS + 500).then(() => refuse(socket, 'Authentication Timeout')),

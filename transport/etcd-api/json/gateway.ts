@@ -54,7 +54,7 @@ export function createGateway(gateway: Gateway): HttpRoutes {
     const route = byPath.get(path);
     if (route === undefined) return refuse(response, 404, 'Not Found');
     // A page of another site must not write here with the reader's browser.
-    if (isForeignOrigin(http, request)) return refuse(response, 403, 'quorate: foreign origin');
+    if (isForeignOrigin(http, request)) return refuse(response, 403, 'quorate: origin not allowed by --cors');
     if (request.method !== 'POST') return refuse(response, 405, 'Method Not Allowed');
     const service = gateway.services.find(({ name }) => name === route.service);
     const unary = service?.unary[route.method];
@@ -107,7 +107,7 @@ function readMessage({ request, method }: Route, text: string): unknown {
   } catch (error) {
     // The error may quote the body.
     if (!WITH_PASSWORD.has(method)) throw error;
-    throw badRequest(`the body is no ${request} in JSON; it must be like {"name": "NAME", "password": "PASSWORD"}`);
+    throw badRequest(`the body is not a valid JSON ${request}; expected {"name": "NAME", "password": "PASSWORD"}`);
   }
 }
 

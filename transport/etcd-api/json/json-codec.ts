@@ -62,7 +62,7 @@ function valueOf({ name }: Field, given: Readonly<Record<string, unknown>>, path
 function checkAlone({ partOf, resolvedType }: Field, at: string, chosen: Map<protobuf.OneOf, string>): void {
   if (partOf === null || !(resolvedType instanceof Type)) return;
   const other = chosen.get(partOf);
-  if (other !== undefined) throw badRequest(`${other} and ${at} are given in one place; give one of them`);
+  if (other !== undefined) throw badRequest(`${other} and ${at} cannot be used together`);
   chosen.set(partOf, at);
 }
 
@@ -109,7 +109,7 @@ function readInteger(field: Field, value: unknown, at: string): Int64 | number {
   if (number === undefined) throw wrong(at, value, 'a whole number');
   const isSigned = field.type === 'int64';
   const fits = isSigned ? BigInt.asIntN(64, number) === number : BigInt.asUintN(64, number) === number;
-  if (!fits) throw wrong(at, value, `a number of 64 bits${isSigned ? '' : ', not below 0'}`);
+  if (!fits) throw wrong(at, value, `${isSigned ? 'a signed' : 'an unsigned'} 64-bit integer`);
   return field.type === 'uint32' ? Number(number) : { ...fromId(number), unsigned: !isSigned };
 }
 

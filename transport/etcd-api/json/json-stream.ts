@@ -47,13 +47,13 @@ export function createJsonCutter(bytes_max: number): JsonCutter {
       const values: unknown[] = [];
       while (at < held.length) if (step()) values.push(cut());
       if (held !== '' && !held.startsWith('{'))
-        throw badRequest(`${JSON.stringify(held.slice(0, 32))} is no JSON object`);
-      if (held.length > bytes_max) throw badRequest(`a JSON object of more than ${bytes_max} characters is too long`);
+        throw badRequest(`${JSON.stringify(held.slice(0, 32))} is not a JSON object`);
+      if (held.length > bytes_max) throw badRequest(`JSON object is too long (limit ${bytes_max} characters)`);
       return values;
     },
     heldLength: () => held.length,
     end: () => {
-      if (held !== '') throw badRequest(`the JSON ends early: ${JSON.stringify(held.slice(-32))}`);
+      if (held !== '') throw badRequest(`unexpected end of JSON after ${JSON.stringify(held.slice(-32))}`);
     },
   };
 }
@@ -88,6 +88,6 @@ export function parse(text: string): unknown {
   try {
     return parseExactly(text);
   } catch (error) {
-    throw badRequest(`this is no JSON: ${(error as Error).message}`);
+    throw badRequest(`invalid JSON: ${(error as Error).message}`);
   }
 }

@@ -73,7 +73,7 @@ function valueReader(field: protobuf.Field, schema: JsonSchema, grpc: Naming): (
 /** `READWRITE` finds `read_write`. */
 function wordOf(field: string, theirs: string | undefined, words: readonly string[]): string {
   const word = words.find((each) => folded(each) === folded(theirs ?? ''));
-  if (word === undefined) throw badRequest(`${field} has no valid value; it must be one of ${words.join(', ')}`);
+  if (word === undefined) throw badRequest(`${field} is invalid; it must be one of ${words.join(', ')}`);
   return word;
 }
 

@@ -60,7 +60,7 @@ export const maintenanceService = (
     Alarm: async ({ action, memberID, alarm }: AlarmMessage, caller) => {
       await (action === ALARM_GET ? checks.requireUser(caller) : checks.requireRoot(caller));
       if (action === ALARM_ACTIVATE)
-        throw new QuorateError('Unimplemented', 'quorate: raising an alarm is not built yet');
+        throw new QuorateError('Unimplemented', 'quorate: raising an alarm is not implemented');
       if (action !== ALARM_GET && action !== ALARM_DEACTIVATE) {
         throw badRequest(`alarm: action is ${action}; it must be 0 (get), 1 (activate) or 2 (deactivate)`);
       }

@@ -98,4 +98,4 @@ function explainUnavailable(error: unknown): never {
 }
 
 const stalledError = (): QuorateError =>
-  new QuorateError('Aborted', `quorate: the snapshot was not read for ${limits.backup_idle_ms / 1_000} s`);
+  new QuorateError('Aborted', `quorate: snapshot timed out: nothing was read for ${limits.backup_idle_ms / 1_000} s`);

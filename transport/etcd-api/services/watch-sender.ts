@@ -19,7 +19,7 @@ export interface WatchServer {
 /** Fewer bytes of events are copied into each response. More are shared between the responses that carry them. */
 const SHARED_BYTES_MIN = 64 * 1024;
 
-const STALLED = 'quorate: this stream has stopped reading a large revision while other watchers wait for the memory';
+const STALLED = 'quorate: watch stream closed: the client stopped reading, and other watchers need the memory';
 
 export class WatchSender {
   /** The client has stopped reading, or has a large revision to read. */

@@ -83,7 +83,7 @@ function create(stream: Stream, message: CreateMessage): void {
   if (request.start_revision < 0) return refuse(stream, errors.Compacted.message);
   const count = watchers.size + leaving.size;
   if (count >= limits.etcd_api_watchers_per_stream_max) {
-    return refuse(stream, `quorate: ${count} watchers are on this stream; at most so many are: open another`);
+    return refuse(stream, `quorate: too many watchers on this stream (limit ${count}); open another stream`);
   }
   // A watcher that was refused takes no number.
   const id = assignId(stream, given);

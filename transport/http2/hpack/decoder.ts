@@ -78,7 +78,7 @@ export class HpackDecoder {
     const start = this.at;
     const length = this.readInteger(7);
     const { block, at, end } = this;
-    if (length > end - at) throw invalid(`a string has ${length} bytes, but its block only ${end - at} more`);
+    if (length > end - at) throw invalid(`a string has ${length} bytes, but only ${end - at} remain in its block`);
     this.at += length;
     return (block[start] ?? 0) & 0x80 ? decodeHuffman(block, at, this.at) : block.toString('latin1', at, this.at);
   }
@@ -121,7 +121,7 @@ export class HpackDecoder {
   }
 
   private resize(bytes: number): void {
-    if (bytes > DEFAULT_TABLE_BYTES) throw invalid(`the table size is ${bytes}; it may be ${DEFAULT_TABLE_BYTES}`);
+    if (bytes > DEFAULT_TABLE_BYTES) throw invalid(`the table size is ${bytes}; the limit is ${DEFAULT_TABLE_BYTES}`);
     this.table_bytes_max = bytes;
     this.evictTo(bytes);
   }

@@ -6,7 +6,7 @@ import { STATIC_TABLE } from './tables.js';
 export function encodeHeaders(fields: readonly (readonly [name: string, value: string])[]): Uint8Array {
   const bytes = fields.reduce((sum, [name, value]) => sum + name.length + value.length + 32, 0);
   const bytes_max = http2Limits.response_header_bytes_max;
-  if (bytes > bytes_max) throw new RangeError(`response headers have ${bytes} bytes; they may have ${bytes_max}`);
+  if (bytes > bytes_max) throw new RangeError(`response headers have ${bytes} bytes; the limit is ${bytes_max}`);
   return Buffer.from(fields.map(([name, value]) => encodeField(name, value)).join(''), 'latin1');
 }
 

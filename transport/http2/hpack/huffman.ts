@@ -77,6 +77,7 @@ export function decodeHuffman(bytes: Buffer, from: number, to: number): string {
       }
     }
   }
-  if (!mayEnd[state]) throw new ConnectionError(Code.COMPRESSION_ERROR, "a string's padding must be up to 7 ones");
+  if (!mayEnd[state])
+    throw new ConnectionError(Code.COMPRESSION_ERROR, "a string's padding must be at most 7 bits, all set to 1");
   return text.toString('latin1', 0, length);
 }

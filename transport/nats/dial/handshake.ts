@@ -101,7 +101,7 @@ async function afterGreeting({ socket, greeting }: Greeted, target: Target): Pro
   } catch (error) {
     socket.destroy();
     if ((error as NodeJS.ErrnoException).code !== 'ERR_SSL_WRONG_VERSION_NUMBER') throw error;
-    throw new Error('it refused in plain text before TLS began: it may have too many connections', { cause: error });
+    throw new Error('the server refused before the TLS handshake; it may have too many connections', { cause: error });
   }
 }
 

@@ -102,7 +102,7 @@ export class NatsLink extends BaseLink {
   private noteEnd(): void {
     if (this.isClosed) return;
     const how = this.nats.isDraining() ? 'drained' : 'closed';
-    this.reportEnd(new LinkError('closed', `quorate: the client's NATS connection was ${how}; connect anew`));
+    this.reportEnd(new LinkError('closed', `quorate: the client's NATS connection was ${how}; create a new client`));
   }
 
   get max_payload(): number {
@@ -156,7 +156,10 @@ export class NatsLink extends BaseLink {
   }
 
   visit(visited: Set<string>): Promise<ClientLink> {
-    return this.dialled?.visit(visited) ?? Promise.reject(new LinkError('denied', 'the program chooses the server'));
+    return (
+      this.dialled?.visit(visited) ??
+      Promise.reject(new LinkError('denied', 'cannot switch servers on a connection that the application owns'))
+    );
   }
 
   /** If acknowledging is not permitted, the member falls back to a fixed rate. */
@@ -194,13 +197,13 @@ export class NatsLink extends BaseLink {
     if (error !== null) {
       // nats.js has ended the subscription, which it does only for permissions.
       this.answers = null;
-      const reason = `${notAllowed('subscribe', `${this.inbox}.*`)}: choose an inbox prefix that it may have`;
+      const reason = `${notAllowed('subscribe', `${this.inbox}.*`)}: choose an inbox prefix that it may subscribe to`;
       return this.refuseInbox(new LinkError('denied', `quorate: ${reason}`, { cause: error }));
     }
     this.isInboxProven = true;
     const token = message.subject.slice(this.inbox.length + 1);
     try {
-      if (isNoResponders(message)) throw new LinkError('noResponders', 'nobody serves this');
+      if (isNoResponders(message)) throw new LinkError('noResponders', 'no responders');
       const isAwaited = this.receive(token, (subject) => toLinkMessage(message, subject));
       // The member keeps a closed stream going until it receives this empty message.
       if (!isAwaited && message.reply) this.publish(message.reply, EMPTY);
@@ -219,8 +222,8 @@ export class NatsLink extends BaseLink {
   private handleSubscriptionLimit(): void {
     if (this.isInboxProven) return;
     const reason =
-      'the NATS server refuses the subscription for answers (maximum subscriptions exceeded): ' +
-      'end a subscription of this connection, or raise max_subscriptions, or subs in its JWT';
+      'the NATS server refused the reply subscription (maximum subscriptions exceeded): ' +
+      'close another subscription on this connection, or raise max_subscriptions (subs in a JWT)';
     this.refuseInbox(new LinkError('denied', `quorate: ${reason}`));
   }
 
