@@ -14,7 +14,7 @@ export type WatchFilter = (typeof WATCH_FILTERS)[number];
 export interface WatchCreate {
   /** The watched ranges, whose events share one order. etcd's `key` and `range_end` are the first. */
   readonly ranges: readonly KeyRange[];
-  /** The first revision wanted; 0: what follows the state as it is now. */
+  /** The first revision to send. 0 starts after the current revision. */
   readonly start_revision: number;
   readonly prev_kv: boolean;
   readonly filters: readonly WatchFilter[];
@@ -36,11 +36,11 @@ export type WatchRequest =
   | { readonly type: 'create'; readonly create: WatchCreate }
   | { readonly type: 'cancel'; readonly watch_id: number }
   | { readonly type: 'progress' }
-  /** Every message up to this number has arrived and is done with. */
+  /** Every message up to this number has been received and processed. */
   | { readonly type: 'acknowledge'; readonly number: number }
   | { readonly type: 'end' };
 
-/** An event as watchers see it; one object for all that see the same, which is encoded once. */
+/** An event as watchers see it. Watchers that see the same event share one object, which is encoded once. */
 export interface WatchEvent {
   readonly event: StoreEvent;
   /** Null where it was not asked for, or there is none. */
@@ -66,15 +66,15 @@ export function assignId(stream: { readonly watchers: ReadonlyMap<number, unknow
 }
 
 export interface WatchResponse {
-  /** All watchers of the session that this is for. */
+  /** The session's watchers that this response is for. */
   readonly watch_ids: readonly number[];
-  /** Everything up to here was delivered to them, with this response. */
+  /** With this response, they have received everything up to this revision. */
   readonly revision: number;
   /** The store's revision, for watchers that are still catching up; 0: the same as `revision`. */
   readonly store_revision: number;
   readonly created: boolean;
   readonly canceled: boolean;
-  /** Not 0 where it was canceled because older revisions are gone: watch from here on. */
+  /** If not 0, a compaction canceled the watcher. A new watch can start at this revision. */
   readonly compact_revision: number;
   readonly cancel_reason: string;
   /** The id that was requested for a refused watcher, which has none of its own. 0: none. */

@@ -13,7 +13,7 @@ import { type BatchAnswer, encodeBatchAnswers, encodeHeld, lateBatchAnswer } fro
 import { type Encoding, shortened } from '../wire/codec.js';
 
 const NO_HEADERS: ReadonlyMap<string, string> = new Map();
-/** This many answers, or bytes of them, are sent without waiting for the rest, so the client decodes meanwhile. */
+/** At this many answers or bytes, a message is sent early, so that the client can start decoding. */
 const ANSWERS_PER_MESSAGE = 256;
 const BYTES_PER_MESSAGE = 96 * 1024;
 /**

@@ -76,7 +76,7 @@ class Reader {
     return this.silent ? SILENT_BYTES_PER_MS : BYTES_PER_MS;
   }
 
-  /** Resolves when something has changed, or after `delay_ms`: then with `late`. */
+  /** Resolves with `changed` on any change, or with `late` after `delay_ms`. */
   wait(delay_ms: number): Promise<'changed' | 'late'> {
     return new Promise((resolve) => {
       const end = (how: 'changed' | 'late'): void => {
@@ -104,7 +104,7 @@ class Reader {
     this.silent = false;
   }
 
-  /** How long until it has read everything, as far as is known. */
+  /** The estimated time until the client has read everything. */
   get rest_ms(): number {
     this.age();
     return this.acknowledges ? 0 : Math.ceil(this.unread / this.bytes_per_ms);
@@ -157,7 +157,7 @@ export class SendWindow {
     this.reader.reserve(bytes);
   }
 
-  /** The reader has read all up to here. */
+  /** The client has read the first `bytes` of the answer. */
   acknowledge(bytes: number): void {
     this.reader.markAcknowledged();
     this.note(bytes);

@@ -27,7 +27,7 @@ export function requestId(message: RequestMessage): RequestId | null {
   return { ...parseRequestId(id), since: parseCount(headerNames.since, since) };
 }
 
-/** Who calls: by `token`, which is a field of the body, or else by the message's header or subject. */
+/** Identifies the caller by `token`, a field of the body, or else by the message's header or subject. */
 export function principalIn(message: RequestMessage, token = ''): Principal {
   const given = token === '' ? message.header(headerNames.token) : token;
   if (message.sender === undefined) return principalOf(given);

@@ -17,7 +17,7 @@ export class LeaderWaiters {
 
   constructor(private readonly clock: Clock) {}
 
-  /** False: too many wait already. */
+  /** Returns false if too many requests are already waiting. */
   add(message: RequestMessage): boolean {
     const now_ms = this.clock.now_ms();
     for (const [each, since_ms] of this.waiting) {

@@ -92,7 +92,7 @@ export function replyError(message: SessionMessage, error: QuorateError, encodin
   message.reply(body, headers);
 }
 
-/** Whole or in pieces; `session` is the stream that it belongs to. False: not all of it was sent. */
+/** Sends `body` whole or in pieces, on the stream `session` if given. Returns false unless all of it was sent. */
 export function sendBody(
   message: RequestMessage,
   body: Uint8Array,

@@ -2,13 +2,13 @@
 import type { RequestHandlerOptions, RequestMessage, SessionMessage } from './types.js';
 
 export interface Session {
-  /** A message to its subject. */
+  /** Receives a message sent to the session's subject. */
   receive(body: Uint8Array, message?: SessionMessage): void;
   /** The client no longer listens, as the empty message `notice` says. */
   gone(notice?: SessionMessage): void;
 }
 
-/** By name. */
+/** The open sessions, by name. */
 export type Sessions = Map<string, Session>;
 
 export interface OpenSession {

@@ -8,9 +8,9 @@ import { headerNames } from '../wire/codec.js';
 import { mayBeOurClient } from './headers.js';
 import type { RequestMessage } from './types.js';
 
-/** It counts heartbeats and not time, so a pause of this member is held against no client. */
+/** Counts heartbeats rather than time, so a pause of this member does not make clients look dead. */
 export class Liveness {
-  /** Only a client that is known to answer each heartbeat is judged: others may be silent for ever. */
+  /** Only a client that is known to answer every heartbeat can time out. Others may stay silent indefinitely. */
   private answers: boolean;
   /** Earlier versions of our client answer without announcing it. They show it by acknowledging a number again. */
   private readonly mayBeOurs: boolean;

@@ -41,7 +41,7 @@ export interface WatchListener {
 }
 
 export interface WatchEnd {
-  /** Not 0: older revisions than this are gone. */
+  /** If not 0, the revisions before this one are compacted. */
   readonly compact_revision: number;
   readonly error: QuorateError;
 }

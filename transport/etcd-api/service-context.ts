@@ -24,13 +24,13 @@ export interface ServiceContext {
   /** Rejects with NoLeader if no leader is known, waiting only for a quick election. */
   checkLeader(timeout_ms: number): Promise<void>;
   /**
-   * Whether the member that answers knows a leader. Null: the cluster is away, starts or elects, as far as is known.
-   * Rejects where NATS does not answer either. `waits`: it sits out a quick election.
+   * Whether the member that answers knows a leader. Null if the cluster seems unreachable, starting or electing.
+   * Rejects if NATS does not respond either. With `waits`, it waits for a quick election to finish.
    */
   knowsLeader(timeout_ms: number, waits?: boolean): Promise<boolean | null>;
   /** The newest answer's header, for responses that need no request to the cluster. */
   readonly latest: { readonly header: Header };
-  /** The header of an answer; `revision` where it is another than the answer's. */
+  /** Converts an answer's header. `revision`, if given, replaces the answer's. */
   header(header: Header, revision?: number): Message;
 }
 
@@ -74,7 +74,7 @@ export function createServiceContext(options: ServiceContextOptions): ServiceCon
     if (caller !== undefined) noteSeen(caller.connection, answered.header);
     const { revision, cluster_id, age_ms } = answered.header;
     if (age_ms !== undefined) caller?.reportAge?.(age_ms);
-    // A cluster that was replaced by a new one counts anew.
+    // If the cluster was replaced by a new one, its revisions start again.
     if (revision >= latest.header.revision || cluster_id !== latest.header.cluster_id) latest.header = answered.header;
     return answered;
   };
@@ -160,7 +160,7 @@ function cachedFromId(): (id: bigint) => Int64 {
 
 type ResultOf<Op extends Result['op']> = Extract<Result, { readonly op: Op }>['body'];
 
-/** Throws where the answer is no longer kept: it was applied, and that is all that is known. */
+/** Throws if the result is no longer kept: all that is known then is that the request was applied. */
 export function resultOf<Op extends Result['op']>(answered: Answered, op: Op): ResultOf<Op> {
   if ('truncated' in answered) throw truncatedError(answered.header.revision);
   if (answered.result.op === op) return answered.result.body as ResultOf<Op>;

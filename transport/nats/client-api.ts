@@ -12,7 +12,7 @@
  *   round; for another member's state, address that member by name or use `batch.read`.
  * - `quorate-leaderless`, while no leader has been known for longer than an election takes.
  *
- * There is one service for each thing that comes and goes. Each also serves NATS users, below their `userRoot`.
+ * They are separate because each starts and stops at its own time. Each also serves NATS users, below their `userRoot`.
  */
 import { randomBytes } from 'node:crypto';
 import { nuid } from 'nats';
@@ -45,10 +45,10 @@ interface Opened extends OpenedApi {
   readonly feedLink: ProbedConnection | null;
 }
 
-/** NATS holds up the publisher of a frozen subscriber until it drops that, by default after 10 seconds. */
+/** NATS stalls a publisher until it drops the frozen subscriber, by default after 10 seconds. */
 const FEED_SILENCE_MS = 15_000;
 
-/** Among its own subjects: a node needs no permission for an inbox. */
+/** The inbox is below the node's own subjects, so it needs no extra permission. */
 const inboxOf = (self: Self): string => probeSubject(self.cluster_name, self.member.id, 'door', nuid.next());
 
 @scoped(Lifecycle.ContainerScoped)
@@ -121,7 +121,7 @@ export class NatsClientApi extends BaseClientApi<Opened> implements ClientApi {
     await Promise.all([line.measure(serverOf(link.nats)), feedLink?.openOrRetry()]);
   }
 
-  /** Answers must not wait behind events that NATS holds up. */
+  /** The event feed has its own connection, so that answers never wait behind events that NATS has stalled. */
   private feedConnection(self: Self, handlers: ClientApiHandlers): ProbedConnection {
     return new ProbedConnection({
       connection: this.settings.connection,
@@ -181,7 +181,7 @@ export class NatsClientApi extends BaseClientApi<Opened> implements ClientApi {
     if (this.missesLeader) this.checkRoutes();
     this.measured ??= 0;
     if (!link.connected || link.interruptions === this.measured) return;
-    // This may be another server, or one with other settings.
+    // After a reconnect, the server or its settings may be different.
     this.measured = link.interruptions;
     void line.measure(serverOf(link.nats));
   }

@@ -54,21 +54,21 @@ export interface Receiver extends Responder {
 
 type Served = Pick<Service, 'endpoints'> & { readonly plan: Pick<Service['plan'], 'term'> };
 
-/** As long as every session's name. */
+/** A placeholder with the length of a session name. */
 const SESSION_NAME = 'x'.repeat(24);
-/** The server keeps a record of each reply subject that passes an import, for minutes. So few messages have one. */
+/** The server remembers each reply subject that crosses an import for minutes, so we send one only this often. */
 const IMPORTED_REPLY_EVERY_MS = 1_000;
 
 /** What a message is for. */
 interface Target {
-  /** Below the cluster's name, also if it came below a user's root. */
+  /** The subject under the cluster's name, even if the message arrived under a user's root. */
   readonly subject: string;
-  /** What the subjects of its sessions begin with. */
+  /** The prefix of its session subjects. */
   readonly root: string;
   readonly sender?: Principal;
 }
 
-/** Handles a message that a subscription of `service` has received. With wildcards it may be for no endpoint of it. */
+/** Handles a message for `service`. One that arrives through a wildcard may match none of its endpoints. */
 export function receiveAtService(receiver: Receiver, service: Service, message: Msg): void {
   const { self } = receiver;
   const asUser = splitUserSubject(message.subject);
@@ -97,7 +97,7 @@ const endpointAt = (
 
 /**
  * [safety] The subject alone does not show who sent a message: another service can be made to send its answer to any
- * subject. Such an answer has no reply subject in the user's inbox. A session is safe by its secret name.
+ * subject. Such an answer has no reply subject in the user's inbox. A session is protected by its secret name.
  */
 function receiveFromUser(receiver: Receiver, service: Service, message: Msg, user: string, subject: string): void {
   const { cluster_name, member } = receiver.self;
@@ -144,7 +144,7 @@ function serve(receiver: Responder, { plan, endpoints }: Served, message: Msg, t
   handler.receive({ endpoint, term: plan.term, tally, sender, ...request });
 }
 
-/** Answers a request that only a wildcard has brought here. */
+/** Answers a request that matched a wildcard, but no endpoint. */
 function answerUnserved(receiver: Responder, message: Msg, { subject, root }: Target): void {
   const { reply = '' } = message;
   if (reply === '') return;

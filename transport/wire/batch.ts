@@ -30,7 +30,7 @@ export interface BatchRequest {
   /** The log index that the client had seen when it first sent this request. */
   readonly since: number;
   readonly request: Request;
-  /** The token of this request alone. It beats the message's header. */
+  /** A token for this request only. It overrides the message's header. */
   readonly token?: string;
 }
 

@@ -26,7 +26,7 @@ const writeError = (error: QuorateError): Fields => ({
   code: error.code,
   message: error.message,
   maybe_applied: error.maybe_applied,
-  // Beside the message, whose exact text programs match.
+  // A separate field, because programs match the exact text of the message.
   ...(typeof error.cause === 'string' && { detail: error.cause }),
 });
 

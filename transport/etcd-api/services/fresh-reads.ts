@@ -9,7 +9,7 @@ import type { Caller } from '../service-types.js';
 
 type Read = Extract<Request, { readonly op: 'kv.range' | 'kv.txn' }>;
 
-/** A limit means nothing for a single key. With it, a read of the key `\0` would get its header without any right. */
+/** Drops the useless limit of a single-key read. With it, a read of `\0` would get a header without permission. */
 const withoutIdleLimit = (request: Read): Read =>
   request.op === 'kv.range' && request.body.limit === 1 && request.body.range_end.length === 0
     ? { op: request.op, body: { ...request.body, limit: 0 } }

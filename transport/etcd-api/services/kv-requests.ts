@@ -128,7 +128,7 @@ export const readTxn = (message: TxnMessage): TxnRequest => ({
   failure: message.failure.map(readOperation),
 });
 
-/** A value of another kind than the target names counts as 0 or empty: that is what its field holds. */
+/** If the operand does not match the target, the target's field is unset, and counts as 0 or empty. */
 function readCompare(message: CompareMessage): Compare {
   const result = COMPARE_RESULTS[message.result];
   const target = COMPARE_TARGETS[message.target];
@@ -155,6 +155,6 @@ function readOperation(message: OperationMessage): TxnOperation {
   if (message.request_put !== null) return { put: readPut(message.request_put) };
   if (message.request_delete_range !== null) return { delete: readDelete(message.request_delete_range) };
   if (message.request_txn !== null) return { txn: readTxn(message.request_txn) };
-  // An operation without a request: etcd's own text for it.
+  // etcd returns this error for an operation without a request.
   throw errorOf('KeyNotFound');
 }

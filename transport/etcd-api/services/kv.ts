@@ -45,7 +45,7 @@ export const kvService = (context: ServiceContext, turn: TakeTurn, transactions:
     },
     Txn: async (message: TxnMessage, caller) => {
       const body = readTxn(message);
-      // Twice: etcd's message is kept beside ours.
+      // Counted twice, because both etcd's message and our request stay in memory.
       const size = { pairs: 2 * txnSize(body), bytes: 0 };
       if (!transactions.fits(size)) throw errorOf('RequestTooManyRequests');
       const answered = await transactions.holding(size, () => readFresh(context, { op: 'kv.txn', body }, caller));

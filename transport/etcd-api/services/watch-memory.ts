@@ -46,7 +46,7 @@ export class WatchMemory {
     revision.last = events;
   }
 
-  /** Whether other revisions leave this one no space. */
+  /** Whether other revisions use up the memory that this one needs. */
   isCrowded({ revision }: Hold): boolean {
     return this.bytes - revision.bytes > limits.etcd_api_revisions_held_bytes;
   }

@@ -27,8 +27,8 @@ async function sendRevision(stream: Stream): Promise<void> {
   const { context, streaming } = stream;
   stream.revisionsAwaited++;
   try {
-    // [safety] A read, because a member that rebuilds its state answers none, while its status has an old revision.
-    // This one needs no right.
+    // [safety] Uses a read: a member that is rebuilding its state serves no reads, but its status has an old revision.
+    // This read needs no permission.
     const body = { ...defaultRange(NUL), serializable: true, keys_only: true, limit: 1 };
     const answered = await context.request({ op: 'kv.range', body }, streaming);
     const { revision } = resultOf(answered, 'kv.range');

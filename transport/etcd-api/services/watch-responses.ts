@@ -6,7 +6,7 @@ import { encodeMessage } from '../protobuf-writer.js';
 import { type Message, messageType } from '../schema.js';
 
 const DELETE = 1;
-/** What is written to a stream in one turn of the event loop, of a large revision. */
+/** How much of a large revision is written to a stream in one turn of the event loop. */
 const CHUNK_BYTES = 256 * 1024;
 
 /** Each event encoded as a protobuf field. A response is its other fields followed by these. */

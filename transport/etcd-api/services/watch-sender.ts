@@ -16,7 +16,7 @@ export interface WatchServer {
   readonly memory: WatchMemory;
 }
 
-/** Fewer bytes of events are copied into each response. More are shared between the responses that carry them. */
+/** Below this size, events are copied into each response. From this size on, responses share the bytes. */
 const SHARED_BYTES_MIN = 64 * 1024;
 
 const STALLED = 'quorate: watch stream closed: the client stopped reading, and other watchers need the memory';
@@ -24,9 +24,9 @@ const STALLED = 'quorate: watch stream closed: the client stopped reading, and o
 export class WatchSender {
   /** The client has stopped reading, or has a large revision to read. */
   full = false;
-  /** Bytes queued since then. */
+  /** Bytes queued since `full` became true. */
   unsent_bytes = 0;
-  /** A large revision, and what has come since. Each step writes something, and yields whether to go on. */
+  /** A large revision and the responses behind it. Each step writes, and yields whether the stream accepts more. */
   private readonly queue: (() => Iterable<boolean>)[] = [];
   private wake: (() => void) | null = null;
   private isClosed = false;
@@ -91,7 +91,7 @@ export class WatchSender {
     if (this.full) this.unsent_bytes += bytes;
   }
 
-  /** Requests wait meanwhile, so that their responses cannot pile up. */
+  /** Pauses incoming requests while it sends, so that their responses cannot pile up. */
   private async sendQueue(): Promise<void> {
     this.streaming.pause();
     await this.server.turn();

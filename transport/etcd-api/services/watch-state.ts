@@ -11,12 +11,12 @@ export interface WatcherRecord {
   readonly id: number;
   readonly fragment: boolean;
   watch: ClusterWatch;
-  /** The turn of its `created` response. */
+  /** The place of its `created` response in the order of responses. */
   readonly turn: Turn;
   begun: boolean;
   /** The large revision whose fragments are arriving. */
   arriving: Hold | null;
-  /** The turn of its `canceled` response, if it was cancelled before the cluster accepted it. */
+  /** The place of its `canceled` response, if it was cancelled before the cluster accepted it. */
   cancelled: Turn | null;
 }
 

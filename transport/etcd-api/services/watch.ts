@@ -42,7 +42,7 @@ export function watchService(context: ServiceContext, clock: Clock, turn: TakeTu
 function listenTo(stream: Stream): StreamListener {
   const { streaming, sender } = stream;
   return {
-    // A message of a kind that is not known is passed over, as etcd does.
+    // Unknown kinds of message are ignored, as in etcd.
     received: (message: WatchMessage) => {
       try {
         if (message.create_request !== null) create(stream, message.create_request);
@@ -85,7 +85,7 @@ function create(stream: Stream, message: CreateMessage): void {
   if (count >= limits.etcd_api_watchers_per_stream_max) {
     return refuse(stream, `quorate: too many watchers on this stream (limit ${count}); open another stream`);
   }
-  // A watcher that was refused takes no number.
+  // Assigned after the checks, so that a rejected watcher does not use up an id.
   const id = assignId(stream, given);
   const turn = stream.turns.take();
   const watcher: WatcherRecord = {
@@ -174,7 +174,7 @@ function begin(stream: Stream, watcher: WatcherRecord, header: Header, revision:
   if (watcher.cancelled !== null) endCancelled(stream, watcher, watcher.cancelled);
 }
 
-/** Events that are too large or cannot be encoded end their watcher alone. */
+/** Events that are too large or cannot be encoded end only their own watcher. */
 function orCancel(stream: Stream, watcher: WatcherRecord, work: () => void): void {
   try {
     work();
