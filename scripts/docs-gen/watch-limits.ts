@@ -12,7 +12,7 @@ export const watchRows = {
   ],
   etcd_api_watchers_per_stream_max: [
     'watchers on one stream of an etcd client',
-    'canceled: `quorate: 50000 watchers are on this stream; at most so many are: open another`',
+    'canceled: `quorate: too many watchers on this stream (limit 50000); open another stream`',
   ],
   watch_ranges_max: ['ranges of one watcher', 'InvalidArgument'],
   watch_window_bytes_max: [

@@ -46,12 +46,12 @@ const accessOf = (flags: Flags, environment: Flags = {}) => {
 describe('flags that are not usable are refused with their names', () => {
   const cases: readonly (readonly [string, Flags, RegExp])[] = [
     ['a user alone', { 'nats-user': 'u' }, /^--nats-password is missing: --nats-user requires it$/],
-    ['a password alone', { 'nats-password': 'p' }, /^--nats-user is missing: --nats-password is given/],
+    ['a password alone', { 'nats-password': 'p' }, /^--nats-user is missing: --nats-password requires it/],
     ['two ways', { 'nats-token': 't', 'nats-creds': creds }, /^--nats-token and --nats-creds cannot be used together/],
     [
       'an address and a way',
       { 'nats-nkey': seed, servers: 'nats://u:p@a' },
-      /^--nats-nkey and credentials in --servers are given/,
+      /^--nats-nkey and credentials in --servers cannot be used together/,
     ],
     [
       'two addresses',
@@ -65,7 +65,7 @@ describe('flags that are not usable are refused with their names', () => {
     ['no authority', { cacert: nonsense }, /^--cacert: ".*nonsense" is not a certificate in PEM form$/],
     ['no file of an authority', { cacert: none }, /^--cacert: ".*none" cannot be read/],
     ['a certificate alone', { cert }, /^--key is missing: --cert requires it$/],
-    ['a key alone', { key }, /^--cert is missing: --key is given/],
+    ['a key alone', { key }, /^--cert is missing: --key requires it/],
     [
       'a key of another',
       { cert, key: otherKey },
@@ -166,11 +166,11 @@ describe('files are read as people save them', () => {
 
 test('the same in code, by the names of the fields', async () => {
   const cases: readonly (readonly [ConnectOptions, RegExp])[] = [
-    [{ user: 'u' }, /^quorate: password is missing: user is given/],
-    [{ token: 't', nkey: newUserKey().seed }, /^quorate: token and nkey are given/],
+    [{ user: 'u' }, /^quorate: password is missing: user requires it/],
+    [{ token: 't', nkey: newUserKey().seed }, /^quorate: token and nkey cannot be used together/],
     [{ nkey: 'SUPERSECRET' }, /^quorate: nkey: (?!.*SUPERSECRET)/],
     [{ creds: none }, /^quorate: creds: ".*none" cannot be read/],
-    [{ tls: { cert } }, /^quorate: tls.key is missing: tls.cert is given/],
+    [{ tls: { cert } }, /^quorate: tls.key is missing: tls.cert requires it/],
     [{ inboxPrefix: '_INBOX.*' }, /^quorate: inboxPrefix: "_INBOX.\*" is not a subject prefix/],
     [{ servers: 'http://u:SUPERSECRET@a' }, /^quorate: servers: "http:\/\/a" is not a NATS address/],
   ];

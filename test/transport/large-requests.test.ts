@@ -67,7 +67,7 @@ test('a lost piece, or more bytes than announced, fail the request at once', () 
   const { send } = announce(put.length);
   send(1, 3);
   assert.match(send(3, 3), /Unavailable.*piece 3 of 3 out of order/);
-  assert.match(announce(10).send(1, 1, put), /more than 10 bytes/);
+  assert.match(announce(10).send(1, 1, put), /exceed 10 bytes/);
   assert.match(announce(1024 * MiB).answer, /request is too large/);
   assert.equal(pending.length, 0);
 });

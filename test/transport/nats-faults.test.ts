@@ -248,7 +248,7 @@ test('headers that no library would send are refused with a reason, and the clie
       [`${start}кто: c\r\n\r\n`, /headers are malformed/],
       [`${start}${many}\r\n`, /bytes of headers given; the limit is 8192/],
       [`${start}a: ${'x'.repeat(100_000)}\r\n\r\n`, /bytes of headers given/],
-      [`${start}${id}\r\n`, /Quorate-Since is missing/],
+      [`${start}${id}\r\n`, /Quorate-Since is required/],
       [`${start}${id}${id}Quorate-Since: 1\r\n\r\n`, /Quorate-Request is given 2 times/],
     ];
     const taken = [

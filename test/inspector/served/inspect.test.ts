@@ -183,7 +183,7 @@ describe('quorate inspect', () => {
     while (!isOver) {
       const { ok, error } = await drill(url, { member: name, drill: 'stop' });
       if (ok === true) break;
-      assert.match(String(error), /nobody serves this|no answer from/);
+      assert.match(String(error), /no responders|no answer from/);
     }
     assert.equal((await ended).code, 0);
     await feed.until(() => received() === false);

@@ -137,7 +137,7 @@ test('64-bit numbers that are written as numbers keep every digit, and texts wit
 test('text that is no object, ends early or is too long is refused', () => {
   refused(() => createJsonCutter(100).add('nothing'), /"nothing" is not a JSON object/);
   refused(() => createJsonCutter(100).add('{bad}'), /invalid JSON/);
-  refused(() => createJsonCutter(100).add(`{"a":"${'x'.repeat(100)}`), /more than 100 characters/);
+  refused(() => createJsonCutter(100).add(`{"a":"${'x'.repeat(100)}`), /limit 100 characters/);
   const cutter = createJsonCutter(100);
   cutter.add('{"a":');
   refused(() => cutter.end(), /unexpected end of JSON/);
