@@ -85,7 +85,7 @@ export function lifecycleMachine<Recovered, Joined>(nodeActors: AnyStateMachine)
         on: { stop: 'closing' },
       },
       joining: {
-        description: 'Receives from its peers; waits until the cluster is bootstrapped or has taken it in.',
+        description: 'Receives peer messages, and waits until the cluster is created or the node has joined it.',
         invoke: {
           src: 'join',
           input: ({ context }) => ({ recovered: context.recovered }),
@@ -115,11 +115,11 @@ export function lifecycleMachine<Recovered, Joined>(nodeActors: AnyStateMachine)
         on: { retired: { target: 'closing', actions: 'keepRetired' } },
         states: {
           serving: {
-            description: 'Takes requests.',
+            description: 'Accepts requests.',
             on: { stop: 'draining', removed: { target: 'draining', actions: 'keepRetired' } },
           },
           draining: {
-            description: 'Hands leadership over, takes nothing new, answers what it has taken.',
+            description: 'Transfers leadership, refuses new requests, and answers those in progress.',
             entry: 'leave',
             on: { drained: '#life.closing' },
             after: { drainMax: '#life.closing' },
@@ -127,7 +127,7 @@ export function lifecycleMachine<Recovered, Joined>(nodeActors: AnyStateMachine)
         },
       },
       closing: {
-        description: 'Closes everything that was opened, in an order that lets no further promise out.',
+        description: 'Closes everything, in an order that lets no further vote or acknowledgement be sent.',
         on: { stop: { actions: 'noteStop' } },
         invoke: {
           src: 'close',
@@ -145,8 +145,8 @@ export function lifecycleMachine<Recovered, Joined>(nodeActors: AnyStateMachine)
           },
         },
       },
-      closed: { type: 'final', description: 'Stopped in good order.' },
-      failed: { type: 'final', description: 'Stopped because going on could lose or corrupt data.' },
+      closed: { type: 'final', description: 'Stopped cleanly.' },
+      failed: { type: 'final', description: 'Stopped because continuing could lose or corrupt data.' },
     },
     output: ({ context }): Ending =>
       context.failure === null ? { ok: true, retired: context.retired } : { ok: false, error: context.failure.error },

@@ -53,6 +53,10 @@ function meaning(reason: string, from: string | undefined, self: string): Record
       };
     case 'answer to an earlier life':
       return { meaning: `a reply addressed to a previous run of ${self}` };
+    case 'not for me':
+      return { meaning: `addressed to another member, or to an earlier member named ${self}` };
+    case 'damaged':
+      return { meaning: "not a valid peer message: another program may publish on this cluster's subjects" };
     default:
       return {};
   }

@@ -35,7 +35,7 @@ export const follower = raft.createStateConfig({
   },
   states: {
     leaderless: {
-      description: 'Knows no leader of its term; may give its vote.',
+      description: 'Knows no leader of its term; may grant its vote.',
       entry: 'forgetLeader',
       always: [...automaticTransitions, { guard: 'isBestPreCandidate', target: '#raft.preCandidate' }],
       on: {
@@ -97,7 +97,7 @@ export const follower = raft.createStateConfig({
     },
     installingSnapshot: {
       description:
-        'Fetches a snapshot or waits for one: acknowledges nothing, but votes. Leads without a state if no other can.',
+        'Fetches or awaits a snapshot. Votes, but acknowledges no entries. Campaigns only if no other member can lead.',
       on: {
         ...whileInstalling,
         ...onInstallSnapshot,

@@ -18,7 +18,7 @@ const staleProposal = { guard: 'proposedInOtherTerm', actions: 'rejectStalePropo
 const rejectDuringTransfer = [staleProposal, { actions: 'rejectDuringTransfer' }] as const;
 
 export const leader = raft.createStateConfig({
-  description: 'Orders the entries of its term: takes proposals, replicates them, commits what a quorum holds.',
+  description: 'Orders the entries of its term: accepts proposals, replicates them, and commits what a quorum holds.',
   initial: 'committingNoOp',
   entry: 'becomeLeader',
   exit: 'stepDown',
@@ -76,7 +76,7 @@ export const leader = raft.createStateConfig({
     },
     replicatingOnly: {
       description:
-        'Has lost its state: serves nothing, replicates its log, and yields to the first intact member that has it.',
+        'Has lost its store. Only replicates its log, then hands over to the first intact member that catches up.',
       always: [
         { guard: 'intactVoterCaughtUp', target: '#raft.follower', actions: 'transferToSuccessor' },
         { guard: 'voterNeedsTrimmedEntries', target: '#raft.follower' },

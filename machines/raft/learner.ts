@@ -14,7 +14,7 @@ import {
 import { raft } from './setup.js';
 
 export const learner = raft.createStateConfig({
-  description: 'Takes entries like a follower, but is not counted in any quorum and does not campaign.',
+  description: 'Accepts entries like a follower, but is not counted in any quorum and does not campaign.',
   initial: 'replicating',
   always: { guard: 'statusChanged', actions: 'reportLearner' },
   on: { ...notLeading, preVote: onPreVote },

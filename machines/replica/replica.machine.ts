@@ -57,7 +57,7 @@ export const replicaMachine = setup({
   on: { outdated: { actions: 'noteOutdated' }, copied: { actions: 'noteCopied' } },
   states: {
     cutOff: {
-      description: 'The replica cannot follow the cluster. It serves its copy, and passes no request on.',
+      description: 'The replica cannot follow the cluster. It serves its copy, and forwards no requests.',
       on: { reached: [{ guard: 'needsCopy', target: 'copying' }, { target: 'following' }], lost, replaced, ...halt },
     },
     copying: {
@@ -67,13 +67,13 @@ export const replicaMachine = setup({
       on: { copied: { target: 'following', actions: 'noteCopied' }, lost, replaced, ...halt },
     },
     following: {
-      description: 'One watcher brings each change of the prefixes.',
+      description: 'One watcher delivers every change under the prefixes.',
       entry: 'noteReason',
       invoke: { src: 'follow' },
       on: { outdated: { target: 'copying', actions: 'noteOutdated' }, lost, replaced, ...halt },
     },
     halted: {
-      description: 'A cluster was founded empty, or the history went back. The replica serves as if cut off.',
+      description: 'The cluster was recreated empty, or its history went back. The replica serves as if cut off.',
       // [safety] A revision that went back will pass the copy's again, with another history.
       on: { reached: { guard: 'sameHistory', target: 'cutOff' }, wentBack: halt.wentBack, replaced },
     },

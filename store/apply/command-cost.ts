@@ -111,11 +111,11 @@ class Estimate {
       return tooCostly(`take more than ${most} for the keys in its ranges; delete or read fewer at once`);
     }
     if (kept_bytes > memory_bytes_max) {
-      return tooCostly(`perhaps take more than ${most} for the values that it keeps; use fewer puts with ignore_value`);
+      return tooCostly(`risk taking more than ${most} to keep old values; use fewer puts with ignore_value`);
     }
     if (this.#fullLease === null) return null;
     const lease = this.#fullLease.toString(16);
-    return tooCostly(`attach a key to lease ${lease}, whose end would then take more than ${most}; use more leases`);
+    return tooCostly(`attach a key to lease ${lease}, which would then need over ${most} to revoke; use more leases`);
   }
 }
 

@@ -134,7 +134,7 @@ class CountedShare implements Share {
 const tooMuch = (bytes_max: number): QuorateError =>
   new QuorateError(
     'ResourceExhausted',
-    `quorate: more than ${bytes_max / MiB} MiB of keys and values would have to be read at once; ` +
+    `quorate: the request would read more than ${bytes_max / MiB} MiB of keys and values at once; ` +
       'use limit, a narrower range, keys_only or count_only',
   );
 

@@ -111,7 +111,7 @@ describe('users and keys', () => {
     const wrong = secret('wrong battery');
     const stranger = newUserKey();
     const turnedAway = (reason: string) =>
-      new RegExp(`no NATS server of nats://127.0.0.1:${port} lets .* in: 'Authorization Violation': ${reason}$`);
+      new RegExp(`cannot connect to NATS at nats://127.0.0.1:${port}: 'Authorization Violation': ${reason}$`);
     await assertTurnedAway(target(), turnedAway('the server requires credentials, but none were given'));
     const asUser = { ...target(), user: 'node', password: wrong };
     await assertTurnedAway(asUser, turnedAway('the server rejected user "node" or its password'));

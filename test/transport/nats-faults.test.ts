@@ -323,7 +323,7 @@ test('a failed dial reports which servers were tried, and no credential', async 
       await assert.rejects(connectLink(options, realClock), (error: Error) => {
         assert.match(
           error.message,
-          new RegExp(`no NATS server of ${locked.url} lets quorate client in: .*Authorization`, 'i'),
+          new RegExp(`quorate client cannot connect to NATS at ${locked.url}: .*Authorization`, 'i'),
         );
         assert.doesNotMatch(error.message, /secret/);
         return true;
@@ -337,6 +337,6 @@ test('a failed dial reports which servers were tried, and no credential', async 
   }
   await assert.rejects(
     connectLink({ servers: [locked.url] }, realClock),
-    new RegExp(`no NATS server of ${locked.url} lets`),
+    new RegExp(`cannot connect to NATS at ${locked.url}: `),
   );
 });

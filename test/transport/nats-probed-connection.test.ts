@@ -115,8 +115,12 @@ test('a refused connection reports the server’s reason, at the first dial and 
   const full = await start({ config: 'max_connections: 1' });
   const limited = await start({ config: account(1) });
   for (const [server, access, expected] of [
-    [full, {}, /lets second in: maximum connections exceeded$/],
-    [limited, { user: 'u', password: 'p' }, /lets second in: maximum account active connections exceeded$/],
+    [full, {}, /second cannot connect to NATS at \S+: maximum connections exceeded$/],
+    [
+      limited,
+      { user: 'u', password: 'p' },
+      /second cannot connect to NATS at \S+: maximum account active connections exceeded$/,
+    ],
   ] as const) {
     const options = { servers: [server.url], ...access, dial_timeout_ms: 500 };
     open.push(await connectLink({ ...options, dial_timeout_ms: 30_000 }, realClock, 'first'));

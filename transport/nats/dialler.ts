@@ -144,7 +144,7 @@ export class Dialler implements Dials {
     const isOverloaded = this.#slowLogin?.aborted === true && (isRefused || isTimeout(error));
     const otherwise = isRefused ? 'refused' : 'unreachable';
     const servers = this.options.servers.map(withoutSecrets).join(', ');
-    const text = `quorate: no NATS server of ${servers} lets ${this.name} in: ${why}`;
+    const text = `quorate: ${this.name} cannot connect to NATS at ${servers}: ${why}`;
     return new DialError(isOverloaded ? 'overloaded' : otherwise, reason, text, { cause: error });
   }
 }

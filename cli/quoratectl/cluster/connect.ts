@@ -142,7 +142,7 @@ const inContext = ({ context }: Globals): string =>
 /** Drops the list of servers, which the message has already. */
 export const reasonOf = (why: unknown): string =>
   (why instanceof Error ? why.message : String(why)).replace(
-    /^quorate: (no NATS server of .*? lets quoratectl in: )?/,
+    /^quorate: (quoratectl cannot connect to NATS at .*?: )?/,
     '',
   );
 

@@ -347,7 +347,7 @@ describe('a gateway', () => {
     [['--listen-client-urls', 'http://127.0.0.1:2379', '--name', 'n1'], /unknown option '--name'/, 2],
     [
       ['--listen-client-urls', 'http://127.0.0.1:2379', '--servers', 'nats://127.0.0.1:1'],
-      /no NATS server of nats:\/\/127.0.0.1:1 lets .* in/,
+      /cannot connect to NATS at nats:\/\/127.0.0.1:1: /,
       1,
     ],
   ];
