@@ -1,5 +1,5 @@
 /** What a key, a revision, a lease and a watcher take of a member's memory, beside what the member counts for them. */
-import { Etcd3 } from 'etcd3';
+import { Etcd3, type Watcher } from 'etcd3';
 import { connect as connectNats, type NatsConnection } from 'nats';
 import { connect } from '../../../client/index.js';
 import { watcherBytes } from '../../../common/api/memory.js';
@@ -84,9 +84,14 @@ async function measureCosts(node: Node, count: number): Promise<string> {
   await putMany((number) => keyAt('leased', number), DAY_SECONDS);
   const leases = row('key with a lease', count, await memoryAtRest(node));
   const etcd = new Etcd3({ hosts: node.url });
-  await inParallel(50, WATCHERS, (number) => etcd.watch().key(keyAt('watched', number)).create());
+  const open: Watcher[] = [];
+  await inParallel(50, WATCHERS, async (number) => {
+    open.push(await etcd.watch().key(keyAt('watched', number)).create());
+  });
   const watched = { key: new Uint8Array(KEY_BYTES), range_end: EMPTY };
   const watchers = row('watcher', WATCHERS, await memoryOf(node), watcherBytes({ ranges: [watched] }));
+  // A closed client still reconnects its watchers, and the process would never exit.
+  await Promise.all(open.map((watcher) => watcher.cancel()));
   etcd.close();
   return table([`bytes, keys of ${KEY_BYTES} B`, 'measured', 'counted'], 1, [keys, revisions, leases, watchers]);
 }
