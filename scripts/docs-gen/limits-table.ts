@@ -70,7 +70,7 @@ const nodeRows: Record<keyof typeof limits, LimitDescription> = {
   ],
   read_bytes_max: [
     'keys and values that one range or read-only transaction reads',
-    'ResourceExhausted: `quorate: more than 128 MiB … use limit, a narrower range, keys_only or count_only`',
+    'ResourceExhausted: `… more than 128 MiB … use limit, a narrower range, keys_only or count_only`',
   ],
   reads_bytes_max: TUNING,
   answer_bytes_max: [

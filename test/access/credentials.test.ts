@@ -129,7 +129,7 @@ describe('users and keys', () => {
       QUORATE_NATS_PASSWORD: wrong,
     });
     assert.equal(node.code, 2, node.stderr);
-    assert.match(node.stderr, new RegExp(`nats://127.0.0.1:${port} lets .*rejected user \\\\"node\\\\"`));
+    assert.match(node.stderr, new RegExp(`nats://127.0.0.1:${port}: .*rejected user \\\\"node\\\\"`));
   });
 
   test('credentials that the server no longer takes: nodes live on, say so, and are back with the server', async () => {
@@ -179,7 +179,7 @@ describe('TLS', () => {
   });
 
   test('an authority that is not known, another one, or a server for another host is refused', async () => {
-    const untrusted = /in: its certificate is not signed by an authority that is trusted here \(.*\); configure its CA/;
+    const untrusted = /\d: its certificate is not signed by an authority that is trusted here \(.*\); configure its CA/;
     await assertTurnedAway(target(), untrusted);
     await assertTurnedAway({ ...target(), tls: { ca: otherCa } }, untrusted);
     const result = await ctl(['get', 'x', ...at(deployment), `--nats-creds=${credentials}`]);

@@ -70,7 +70,10 @@ test('a read that alone would hold too much is refused, with what to do', async 
   const budget = makeReadBudget(eagerClock, { ...limits, read_bytes_max: MiB, request_memory_bytes_max: 2 * MiB });
   const [large, many] = [budget.enter(), budget.enter()];
   large.takeValues(MiB);
-  assert.throws(() => large.takeValues(1), /^QuorateError: quorate: more than 1 MiB of keys and values .* use limit, /);
+  assert.throws(
+    () => large.takeValues(1),
+    /^QuorateError: quorate: the request would read more than 1 MiB of keys and values .* use limit, /,
+  );
   many.takeKeys(4_000, 4_000);
   assert.throws(() => many.takeKeys(1_000, 1_000), /would take more than 2 MiB of memory; use limit, /);
 });

@@ -11,6 +11,9 @@ test('a dial that times out closes its socket', { timeout: 30_000 }, async (t) =
   await once(server, 'listening');
   const closed = once(server, 'connection').then(([socket]) => once((socket as Socket).resume(), 'close'));
   const servers = [`nats://127.0.0.1:${(server.address() as AddressInfo).port}`];
-  await assert.rejects(connectNats({ servers, dial_timeout_ms: 200 }, 'test'), /no NATS server/);
+  await assert.rejects(
+    connectNats({ servers, dial_timeout_ms: 200 }, 'test'),
+    /cannot connect to NATS at \S+: no answer in time$/,
+  );
   await closed;
 });
