@@ -36,7 +36,10 @@ export const commands: Readonly<Record<string, Subcommand>> = {
     description: 'Run one node',
     examples: [
       ['Start a cluster of one node, on the local NATS server', '--name n1'],
-      ['Start the first of three nodes', '--name n1 --initial-members n1,n2,n3 --peer-key-file peer.key'],
+      [
+        'Start the first of three nodes, after: openssl rand -hex 32 > peer.key',
+        '--name n1 --initial-members n1,n2,n3 --peer-key-file peer.key',
+      ],
       ['Add a node to a running cluster', '--name n4 --join --servers nats://a:4222 --peer-key-file peer.key'],
     ],
     essential: ['name', 'data-dir', 'servers', 'initial-members', 'join', 'peer-key-file', 'listen-client-urls'],

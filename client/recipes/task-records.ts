@@ -71,7 +71,8 @@ export const taskDecoder = (prefix: string): Decode<Task> =>
     const { name, state, attempt, attemptsMax, retryDelayMs = 0, worker = null, result = null } = fields;
     const failures = fields['failures'] ?? [];
     // A worker would claim a copy under its original's name, fail, and never get to the tasks behind it.
-    if (typeof name !== 'string' || recordKey(prefix, name) !== key) return '"name" must be the end of the key';
+    if (typeof name !== 'string' || recordKey(prefix, name) !== key)
+      return '"name" must match the last part of the key';
     if (!STATES.includes(state)) return `"state" must be one of ${STATES.join(', ')}`;
     if (![attempt, attemptsMax].every(Number.isInteger)) return '"attempt" and "attemptsMax" must be whole numbers';
     if (!isDelay(retryDelayMs)) return '"retryDelayMs" must be a whole number, 0 or more';

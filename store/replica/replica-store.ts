@@ -192,7 +192,9 @@ export class ReplicaStore {
       const writer = new CopyWriter(state.engine, revision, timeline);
       const step = (work: () => Promise<void>): Promise<void> =>
         this.#inTurn(() =>
-          this.#states.isUnfinished(state) ? work() : Promise.reject(new Error('the copy has ended')),
+          this.#states.isUnfinished(state)
+            ? work()
+            : Promise.reject(new Error('the copy was already finished or abandoned')),
         );
       const finish = async (): Promise<void> => {
         this.#requireSuccessor(cluster, revision, replaced);

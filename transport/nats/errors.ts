@@ -50,6 +50,7 @@ export function classifyDialError(error: unknown, options: ConnectionOptions): D
   if (/CERT_(HAS_EXPIRED|NOT_YET_VALID|REVOKED)|ALTNAME/.test(codes)) return refused(`its certificate: ${text}`);
   if (/CERTIFICATE|ALERT_|SSL_/.test(codes)) return refused(`TLS: ${text}${ownCertificate(options)}`);
   if (error instanceof LoginEnded) return { reason: 'disconnected', why: `${text}${certificateHint(error, options)}` };
+  if (codes.includes('CONNECTION_REFUSED')) return { reason: 'disconnected', why: 'connection refused' };
   return { reason: 'disconnected', why: codes.includes('TIMEOUT') ? 'no answer in time' : text };
 }
 

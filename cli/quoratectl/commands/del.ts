@@ -22,9 +22,14 @@ export interface DelFlags {
   readonly range: boolean;
 }
 
+const examples = `Examples:
+  quoratectl del /app/color
+  quoratectl del /app/ --prefix`;
+
 export const delCommand = (): Command =>
   defineCommand('del', 'Delete a key, a prefix, or the keys up to but excluding range-end', del, ['keys', 'keys'])
     .usage('<key> [range-end]')
+    .summary(examples)
     .addOption(boolFlag('--prefix', false, 'Delete all keys that start with <key>'))
     .addOption(boolFlag('--prev-kv', false, 'Print what was deleted'))
     .addOption(boolFlag('--from-key', false, 'Delete <key> and all keys after it in byte order'))

@@ -45,9 +45,15 @@ const targetNames = ['create', 'key', 'modify', 'value', 'version'];
 export const consistencyFlag = (): Option =>
   choiceFlag('--consistency', 'l', 'l is linearizable; s is serializable: local and possibly stale', ['l', 's']);
 
+const examples = `Examples:
+  quoratectl get /app/color
+  quoratectl get /app/ --prefix --keys-only
+  quoratectl get /app/color --rev 42`;
+
 export const getCommand = (): Command =>
   defineCommand('get', 'Read a key, a prefix, or the keys up to but excluding range-end', get, ['keys', 'keys'])
     .usage('<key> [range-end]')
+    .summary(examples)
     .addOption(consistencyFlag())
     .addOption(choiceFlag('--order', '', 'Sort direction (default: ascend)', orderNames))
     .addOption(choiceFlag('--sort-by', '', 'Field to sort by (default: key)', targetNames))

@@ -10,10 +10,14 @@ import type { WatchFlags } from './watch-arguments.js';
 import { optionsOf, showWatch } from './watch-run.js';
 import { startOf, type WithTime } from './history/revision-flag.js';
 
+const examples = `Examples:
+  quoratectl watch /app/ --prefix
+  quoratectl watch /app/settings -- ./reload.sh`;
+
 export const watchCommand = (): Command =>
-  watchFlags(
-    defineCommand('watch', 'Print changes as they happen, or run a command for each', watch, ['keys', 'keys']),
-  ).addOption(boolFlag('-i, --interactive', false, 'Read watch and progress requests from standard input'));
+  watchFlags(defineCommand('watch', 'Print changes as they happen, or run a command for each', watch, ['keys', 'keys']))
+    .summary(examples)
+    .addOption(boolFlag('-i, --interactive', false, 'Read watch and progress requests from standard input'));
 
 const watch: Run<WithTime<WatchFlags> & { readonly interactive: boolean }> = async (context, words, flags) => {
   const target = targetOf(context.environment);

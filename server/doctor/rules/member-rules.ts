@@ -87,7 +87,7 @@ const corrupt: Rule = ({ own }) => {
   if (members.length === 0) return [];
   return down('states-differ', "The members' data differs, and no majority agrees.", {
     members,
-    evidence: ['The alarm CORRUPT is raised.'],
+    evidence: ['The CORRUPT alarm is active.'],
     remedy: [
       'Compare the members with `quoratectl endpoint hashkv`.',
       `${DANGER} Restore a backup (docs/disaster-recovery.md). Writes made after it are lost.`,

@@ -58,7 +58,7 @@ function isLossSeen(view: ClusterView): boolean {
 
 const rolesOf = ({ own }: ClusterView): string[] =>
   own.map(({ status: { name, role, raft_term, errors } }) =>
-    [`${name} is a ${role} in term ${raft_term}`, ...errors].join('; '),
+    [`${name} has the role ${role} in term ${raft_term}`, ...errors].join('; '),
   );
 
 /** The first step of each cause that was seen. The causes are findings too, and have the rest. */

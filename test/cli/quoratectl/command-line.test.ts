@@ -152,7 +152,10 @@ test('commands of later versions are unknown, and keep their beginnings', async 
 test('help of a command, by flag and by name', async () => {
   const [byFlag, byName] = [await runCtl(['del', '--help']), await runCtl(['help', 'del'])];
   assert.deepEqual(byFlag, byName);
-  assert.match(byFlag.stdout, /^Delete a key.*\n\nUsage: quoratectl del \[flags\] <key> .*\n\nFlags:\n/);
+  assert.match(
+    byFlag.stdout,
+    /^Delete a key.*\n\nUsage: quoratectl del \[flags\] <key> .*\n\nExamples:\n( {2}quoratectl del .*\n)+\nFlags:\n/,
+  );
   assert.match(byFlag.stdout, /\n {2}--prev-kv +Print what was deleted\n/);
   const unknown = await runCtl(['help', 'nonsense']);
   assert.equal(unknown.stderr, 'Unknown help topic [`nonsense`]\n');
