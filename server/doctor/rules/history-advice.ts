@@ -9,7 +9,7 @@ export const DELETE_KEYS = `${DANGER} Delete keys you do not need (\`quoratectl 
 export function compactNow({ status, report }: Reported): string {
   // A second compaction at the same revision is refused.
   if (report.compact_revision >= status.revision) return 'Wait: the last compaction is still freeing space.';
-  return `Run \`quoratectl compaction ${status.revision}\`. It keeps the current values, and discards all history.`;
+  return `${DANGER} Run \`quoratectl compaction ${status.revision}\`. It discards all history; current values stay.`;
 }
 
 export const keepCompacting = ({ auto_compaction }: MemberReport): string =>

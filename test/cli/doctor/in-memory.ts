@@ -64,9 +64,9 @@ export async function doctorAt(cluster: MemoryCluster, usually = (link: ClientLi
     return first;
   };
 
-  /** Runs the first command of a remedy as it is printed, with `values` for its placeholders. */
+  /** Runs the first command of a remedy that changes anything, as it is printed, with `values` for its placeholders. */
   const follow = async ({ remedy }: Finding, values: Readonly<Record<string, string>> = {}): Promise<void> => {
-    const [, command = ''] = /`quoratectl ([^`]+)`/.exec(remedy.join('|')) ?? [];
+    const [, command = ''] = /`quoratectl (?!usage|top)([^`]+)`/.exec(remedy.join('|')) ?? [];
     const words = command.split(' ').map((word) => values[word] ?? word);
     const connection = only<Connection>({ ...(await open()), absence: undefined });
     const terminal = scriptedTerminal();

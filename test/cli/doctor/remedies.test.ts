@@ -96,7 +96,7 @@ test('quota: keys are deleted, and then compacted', async (t) => {
   const { cluster, client, run, finds, follow, isWell } = await patient(t, { settings: { quota_bytes: 512 * KiB } });
   await fill((count) => run(client.kv.put(`logs/${count}`, value)));
   await follow(await finds('quota', /Most of the data is under "logs\/".*\| DANGER: Delete keys/), { PREFIX: 'logs/' });
-  await follow(await finds('quota', /\| Run `quoratectl compaction/));
+  await follow(await finds('quota', /\| DANGER: Run `quoratectl compaction/));
   await cluster.advance(1_000);
   await isWell();
 });
@@ -154,7 +154,7 @@ test('limit-reached: a prefix that is full of keys is not compacted before they 
   await fill((count) => run(client.kv.put(`/teams/red/${count}`, value)));
   assert.doesNotMatch(textOf(await finds('limit-reached', /\| DANGER: Delete keys/)), /quoratectl compaction/);
   await run(client.kv.delete('/teams/red/', { prefix: true }));
-  await follow(await finds('limit-reached', /\| Run `quoratectl compaction/));
+  await follow(await finds('limit-reached', /\| DANGER: Run `quoratectl compaction/));
   await cluster.advance(MINUTE_MS);
   await isWell('/teams/red/status');
 });

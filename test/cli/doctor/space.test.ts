@@ -46,7 +46,7 @@ test(
     await fill((number) => `logs/${number}`);
     await finds('quota', /largest prefixes: "logs\/".*Delete keys/);
     await client.kv.delete('logs/', { prefix: true });
-    await follow(await finds('quota', /\| Run `quoratectl compaction/));
+    await follow(await finds('quota', /\| DANGER: Run `quoratectl compaction/));
     await clears('quota');
   },
 );
