@@ -67,7 +67,7 @@ test('a batch lost in the middle breaks the chain and is found', async () => {
   ]);
   await assert.rejects(
     open(disk),
-    (error) => error instanceof DamagedError && /lost.*follows 2.*at 1/.test(error.message),
+    (error) => error instanceof DamagedError && /missing.*follows entry 2.*at entry 1$/.test(error.message),
   );
   const store2 = new MvccStore(disk, eagerClock);
   assert.deepEqual(await store2.reset(DIRECTORY), { applied: 0 });
@@ -175,7 +175,10 @@ test('a page lost is damage, and so is a state that ends before its pages were m
     { type: 'put', key: last, value: page },
     { type: 'put', key: Buffer.from('mbase'), value: Buffer.from(JSON.stringify(ahead)) },
   ]);
-  await assert.rejects(open(disk), (error) => error instanceof DamagedError && /once at 1000/.test(error.message));
+  await assert.rejects(
+    open(disk),
+    (error) => error instanceof DamagedError && /reached entry 1000/.test(error.message),
+  );
 });
 
 test('a crash at any write of a checkpoint or a sweep leaves a state that opens and is the same', async () => {

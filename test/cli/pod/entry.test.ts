@@ -50,7 +50,7 @@ test('without its state in Kubernetes, a member starts and an empty pod does not
   await Promise.all([member, empty].map(start));
   for (api.status of [403, 404, 503]) {
     assert.equal(await founds(member), false);
-    await assert.rejects(founds(empty), new RegExp(`answers ${api.status}`));
+    await assert.rejects(founds(empty), new RegExp(`returned ${api.status}`));
   }
 });
 

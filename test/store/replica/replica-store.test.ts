@@ -77,7 +77,7 @@ test('the old state serves during a copy, and a copy that lacks keys never serve
   const { store, engines } = await withCopy();
   const first = await store.beginCopy(CLUSTER, 20);
   const second = await store.beginCopy(CLUSTER, 20);
-  await assert.rejects(first.finish(), /has ended/);
+  await assert.rejects(first.finish(), /already finished or abandoned/);
   await first.abort();
   await second.add([pair('c3', 20)]);
   await assert.rejects(second.add([pair('c2', 20)]), /in order/);
