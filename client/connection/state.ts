@@ -54,6 +54,8 @@ export interface SeenHistory {
   check: Promise<void> | null;
   /** When the last check failed, or -Infinity if it did not. */
   failed_ms: number;
+  /** The timelines that were seen since the last successful check. True once a check has failed for one. */
+  readonly doubted: Map<number, boolean>;
 }
 
 export const newSeenHistory = (): SeenHistory => ({
@@ -62,6 +64,7 @@ export const newSeenHistory = (): SeenHistory => ({
   unchecked: null,
   check: null,
   failed_ms: -Infinity,
+  doubted: new Map(),
 });
 
 export interface ConnectionState extends ServerOptions {

@@ -53,6 +53,7 @@ export function continuesHistory(state: ConnectionState, { timeline = 0, revisio
   }
   if (history.earlier.has(timeline) && (timeline === 0 || revision <= furthest.revision)) return true;
   if (revision > (history.unchecked?.revision ?? -1)) history.unchecked = { timeline, revision };
+  if (!history.doubted.has(timeline)) history.doubted.set(timeline, false);
   doubtHistory(state);
   return false;
 }
@@ -67,12 +68,16 @@ export function doubtHistory(state: ConnectionState): void {
   });
 }
 
-/** A replica that is cut off cannot answer a check, and its watchers must go on. A later check may end them. */
-export const goesOnUnchecked = ({ replica, history }: ConnectionState): boolean =>
-  replica !== undefined && history.failed_ms > -Infinity;
+/**
+ * A replica that is cut off cannot answer a check, and its watchers must go on. A later check may end them.
+ * [safety] A timeline that appears after the failure needs its own check: the replica may have a new copy.
+ */
+export const goesOnUnchecked = ({ replica, history }: ConnectionState, { timeline = 0 }: Header): boolean =>
+  replica !== undefined && history.doubted.get(timeline) === true;
 
 async function check(state: ConnectionState, history: SeenHistory): Promise<void> {
   const position = { ...history.furthest };
+  const timelines = [...history.doubted.keys()];
   let verdict: Verdict = 'valid';
   try {
     verdict = await judgePosition(state, position);
@@ -81,12 +86,14 @@ async function check(state: ConnectionState, history: SeenHistory): Promise<void
     // After a final refusal, as by NATS permissions, the client goes on unchecked.
     if (isTemporary(error) || isForeign(error)) {
       history.failed_ms = state.clock.now_ms();
+      for (const timeline of timelines) history.doubted.set(timeline, true);
       return;
     }
   }
   if (state.history !== history) return;
   if (verdict === 'lost') return forgetHistory(state, lossOf(position));
   if (verdict === 'compacted') state.expiries++;
+  history.doubted.clear();
   acceptUnchecked(history);
 }
 

@@ -120,7 +120,8 @@ export function receive(stream: StreamState, message: WatchMessage, bytes: numbe
 function deliverChecked(stream: StreamState): void {
   const { connection } = stream;
   for (let [next] = stream.unchecked; next !== undefined; [next] = stream.unchecked) {
-    if (!continuesHistory(connection, next.message.header) && !goesOnUnchecked(connection)) return awaitCheck(stream);
+    const { header } = next.message;
+    if (!continuesHistory(connection, header) && !goesOnUnchecked(connection, header)) return awaitCheck(stream);
     stream.unchecked.shift();
     deliver(stream, next.message, next.bytes);
   }

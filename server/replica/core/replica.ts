@@ -185,10 +185,11 @@ export class Replica {
 
   /** The header names the cluster that gets the replica's requests. While cut off, it names that of the copy. */
   header(): Header {
-    const { cluster, revision } = this.#tracker;
+    const { cluster, revision, probedHeader } = this.#tracker;
     if (!this.isConnected || cluster === null) return this.#headerOfCopy(this.options.store.revision);
     if (revision > 0) return this.#headerOfCopy(revision);
-    return { ...this.#headerOfCopy(1), cluster_id: cluster, timeline: undefined };
+    // [safety] Watchers are passed on during the first copy, so their clients must learn the cluster's timeline.
+    return { ...this.#headerOfCopy(1), cluster_id: cluster, timeline: probedHeader?.timeline };
   }
 
   /** Whether the copy has all keys of this range. */

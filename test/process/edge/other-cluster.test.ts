@@ -104,3 +104,23 @@ test('after a halted replica is reset, the views of its clients give up the aban
   await replica.start();
   await replica.until('the view has the older value', () => view.get('key') === 'saved');
 });
+
+test('[safety] a replica that is reset while it is cut off gives its watchers no event of the other history', async (t) => {
+  const { sites, replica, replace } = await startWithBackups(t);
+  const client = await sites.connect({ replica: 'shop' });
+  const first = client.watch('key');
+  const { revision } = await first.created;
+  await first.cancel();
+  await replace(olderDisk, 20);
+  await replica.logged(/halted/);
+  await replica.kill();
+  rmSync(replica.directory, { recursive: true });
+  sites.link.cut();
+  replica.launch();
+  // The status has no timeline, so the client begins a check of the history. That fails like the read after it.
+  await client.maintenance.status();
+  await assert.rejects(client.kv.get('key'), /no leader/);
+  const watcher = client.watch('key', { startRevision: revision + 1 });
+  sites.link.mend();
+  await assert.rejects(watcher[Symbol.asyncIterator]().next(), /cluster ID mismatch/);
+});
