@@ -105,7 +105,7 @@ test('after a halted replica is reset, the views of its clients give up the aban
   await replica.until('the view has the older value', () => view.get('key') === 'saved');
 });
 
-test('[safety] a replica that is reset while it is cut off gives its watchers no event of the other history', async (t) => {
+test('[safety] a replica that is reset while it is cut off delivers no event of the other history', async (t) => {
   const { sites, replica, replace } = await startWithBackups(t);
   const client = await sites.connect({ replica: 'shop' });
   const first = client.watch('key');
