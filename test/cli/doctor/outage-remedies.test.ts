@@ -41,7 +41,7 @@ test('states-differ: a backup is restored', async (t) => {
   await run(client.kv.put('key', 'saved'));
   const backup = await run(client.maintenance.snapshot().then(buffer));
   await cluster.advance(15_000);
-  await finds('states-differ', /alarm CORRUPT.*DANGER: Restore a backup/);
+  await finds('states-differ', /CORRUPT alarm.*DANGER: Restore a backup/);
 
   await directories.startAnew(cluster, backup);
   await cluster.advance(15_000);

@@ -103,7 +103,7 @@ test('bad arguments are refused, and change nothing', async () => {
     [() => cluster.restart(own as never), /it must be n1/],
     [() => cluster.resume('n1'), /a paused target/],
     [() => cluster.slowDisk('n1', 'very'), /'very'/],
-    [() => other.kill('follower'), /no follower/],
+    [() => other.kill('follower'), /no healthy follower/],
   ];
   const code = /^(InvalidArgument|FailedPrecondition)$/;
   for (const [call, message] of refused) await assert.rejects(async () => await call(), { message, code });
