@@ -166,7 +166,7 @@ export function withProgress(c: RaftContext, id: MemberId, progress: Progress): 
 export const advanceMatchIndex: Handler<EventOf<'appendEntriesResponse'>> = (c, event) => {
   const progress = c.progress.get(event.from);
   if (progress === undefined) return nothing;
-  invariant(event.matchIndex <= lastIndex(c), 'no member acknowledges entries that the leader lacks', {
+  invariant(event.matchIndex <= lastIndex(c), 'nobody acknowledges what its leader does not hold', {
     event,
     last: lastIndex(c),
   });

@@ -193,7 +193,7 @@ story('a heartbeat carries no more of the commit index than the follower acknowl
 story('an acknowledgement of what the leader does not hold is a broken invariant', ({ leaderOn }) => {
   const raft = leaderOn();
   raft.send(accepted(n2, 2, 99));
-  assert.match(String(raft.error), /no member acknowledges entries that the leader lacks/);
+  assert.match(String(raft.error), /nobody acknowledges what its leader does not hold/);
 });
 
 story('a state beyond what is committed is a broken invariant', ({ followerOn }) => {
