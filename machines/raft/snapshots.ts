@@ -69,7 +69,7 @@ export const skipSnapshot: Handler<EventOf<'installSnapshot'>> = (c, event) => (
 
 /** The state is lost and the snapshot ends before the log begins, leaving a gap. [safety] Nothing is acknowledged. */
 export const rejectSnapshot: Handler<EventOf<'installSnapshot'>> = (c, event) => {
-  const reason = `the snapshot is too old: this member's log begins after index ${c.log.start.index}`;
+  const reason = `the log here begins after index ${c.log.start.index}`;
   const own = { from: c.self, term: c.hardState.currentTerm };
   const rejection = send({
     to: event.from,
