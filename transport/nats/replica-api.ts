@@ -150,6 +150,7 @@ export class NatsReplicaApi {
       const rank = `${Math.floor(clock.wall_ms())} ${nuid.next()}`;
       this.serving = { rank, subscriptions: this.subscribe(nats) };
       await flushed(nats).catch(() => undefined);
+      if (this.isClosed || link.nats !== nats) return;
     }
     // A replica that lacks the permissions for its subjects claims again on the next connection.
     if (!link.isDenied) this.nameTimer = clock.setTimeout(() => void this.checkName(nats), NAME_CHECK_MS);

@@ -20,10 +20,7 @@ export class ServerCheck {
   constructor(
     private readonly nats: NatsConnection,
     private readonly clock: Clock,
-  ) {
-    // A ping fails when the connection breaks, but stays pending when that is closed.
-    void nats.closed().then(() => this.#end?.());
-  }
+  ) {}
 
   /** Does nothing while a check runs. */
   start(): void {

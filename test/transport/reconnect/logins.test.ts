@@ -11,6 +11,7 @@ import { pause, realClock } from '../../../server/process/clock.js';
 import { connectNats, diallerOf, serverOf, visitOther } from '../../../transport/nats/connection.js';
 import { connectLink } from '../../../transport/nats/link.js';
 import { ProbedConnection } from '../../../transport/nats/probed-connection.js';
+import { flushed } from '../../../transport/nats/waiting.js';
 import { LinkError } from '../../../transport/ports/link.js';
 import { type DialError, GREETING_TIMEOUT_MS, SLOW_LOGIN_MS } from '../../../transport/ports/reconnect-policy.js';
 
@@ -171,6 +172,24 @@ describe('logins', { concurrency: true, timeout: 60_000 }, () => {
     const visiting = visitOther(nats, new Set()).then((visit) => visit.close());
     await assert.rejects(visiting, LinkError);
     await assert.rejects(visitOther(nats, new Set()), { reason: 'closed' });
+  });
+
+  test('a visit fails if its server goes away right after the login', async (t) => {
+    const servers = [await scriptedServer(t), await scriptedServer(t)];
+    const link = await connectLink({ servers: servers.map(({ url }) => url) }, realClock);
+    t.after(() => link.close());
+    const other = servers.find(({ logins }) => logins === 0) ?? assert.fail('two logins');
+    other.login = (socket) => socket.on('data', (bytes) => bytes.includes('SUB') && socket.destroy()).write('PONG\r\n');
+    await assert.rejects(async () => link.visit?.(new Set()), { reason: 'disconnected' });
+  });
+
+  test('closing a connection fails the flush that its server has not answered', async (t) => {
+    const server = await scriptedServer(t);
+    server.login = (socket) => socket.write('PONG\r\n');
+    const nats = await open(t, server.url);
+    const failed = assert.rejects(flushed(nats), { reason: 'disconnected' });
+    await nats.close();
+    await failed;
   });
 
   test('a connection that is closed in a pause dials no more', async (t) => {

@@ -1,7 +1,8 @@
 /**
  * Has nats.js 2 leave the dialling of our connections to dialler.ts. Its options cannot say "TLS as the server is set
  * up", and it checks an IP address against `localhost`. It paces its dials by the wall clock, waits for its timeout
- * when a server closes the socket during the login, and leaves the socket of a dial that timed out open.
+ * when a server closes the socket during the login, and leaves the socket of a dial that timed out open. It never
+ * settles a flush that is pending when the connection closes.
  */
 import type { ConnectionOptions } from 'nats';
 import { ProtocolHandler } from 'nats/lib/nats-base-client/protocol.js';
@@ -83,7 +84,10 @@ function dialLoop(handler: ProtocolHandler, dials: Dials): Promise<void> {
     isClosed: () => handler.isClosed(),
     onClose: (listener) => void handler.closed.then(listener),
   };
-  return handler.connectedOnce ? dials.reconnect(protocol) : dials.connect(protocol);
+  if (handler.connectedOnce) return dials.reconnect(protocol);
+  // This rejects the pending flushes.
+  protocol.onClose(() => handler.resetOutbound());
+  return dials.connect(protocol);
 }
 
 async function dial(handler: ProtocolHandler): Promise<void> {
