@@ -154,8 +154,8 @@ class Run {
   async #play(round: Round, views: Views, hasFaults: boolean): Promise<void> {
     const { deployment, record, ledger } = round;
     const watchers = await startWatchers(withOwnChance(round), this.#stopped.signal);
-    const started = this.plan.callers.map((name) => callers[name](withOwnChance(round)));
-    const working = Promise.all([...started, views.sampleRegularly(round)]);
+    const started = new Map(this.plan.callers.map((name) => [name, callers[name](withOwnChance(round))]));
+    const working = Promise.all([...started.values(), views.sampleRegularly(round)]);
     // A caller that throws ends the round. Its error is thrown below, when no fault is under way.
     working.catch(() => this.#ending.abort());
     if (hasFaults) await this.#strikeInTurns(round);
@@ -163,7 +163,8 @@ class Run {
     await Promise.race([working, Promise.all([round.keyCallers.allWrite(), untilAllWork(round)])]);
     await pause(CALM_MS);
     this.#ending.abort();
-    await inTime('the callers end', working, STEP_MS_MAX);
+    const endings = [...started].map(([name, caller]) => inTime(`the caller "${name}" ends`, caller, STEP_MS_MAX));
+    await Promise.all([working, ...endings]);
 
     await round.witnesses.measureReconnect(record);
     round.witnesses.collect(record);
