@@ -27,10 +27,14 @@ export async function listenAt(server: Server, { host, port }: ListenAddress, wh
     // As in etcd, 0.0.0.0 stands for IPv6 too, where the machine has that and the port is free there.
     await (host === EVERY_ADDRESS ? bind('::').catch(() => bind(host)) : bind(host));
   } catch (error) {
-    const { code, message } = error as NodeJS.ErrnoException;
-    const why = code === 'EADDRINUSE' ? 'address already in use' : message;
-    throw new ConfigError(`${what} is unavailable: ${why}; choose another`);
+    throw unavailable(what, error);
   }
+}
+
+function unavailable(what: string, error: unknown): ConfigError {
+  const { code, message } = error as NodeJS.ErrnoException;
+  const why = code === 'EADDRINUSE' ? 'address already in use' : message;
+  return new ConfigError(`${what} is unavailable: ${why}; choose another`);
 }
 
 /** As in etcd, all that follows `unix://` or `unixs://` is the path, also `localhost:2379`. */
@@ -59,9 +63,7 @@ async function listenAtSocket(server: Server, given: string, what: string): Prom
     if (await isStaleSocket(path)) unlinkSync(path);
     await once(server.listen({ path, exclusive: true }), 'listening');
   } catch (error) {
-    const { code, message } = error as NodeJS.ErrnoException;
-    const why = code === 'EADDRINUSE' ? 'address already in use' : message;
-    throw new ConfigError(`${what} is unavailable: ${why}; choose another`);
+    throw unavailable(what, error);
   }
 }
 
