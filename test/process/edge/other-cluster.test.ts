@@ -124,3 +124,18 @@ test('[safety] a replica that is reset while it is cut off delivers no event of 
   sites.link.mend();
   await assert.rejects(watcher[Symbol.asyncIterator]().next(), /cluster ID mismatch/);
 });
+
+test('a replica that has never reached a member is not taken for another cluster', async (t) => {
+  const { sites, replica } = await startWithBackups(t);
+  const earlier = await sites.connect({ replica: 'shop' });
+  await earlier.kv.get('key');
+  await replica.kill();
+  rmSync(replica.directory, { recursive: true });
+  sites.link.cut();
+  replica.launch();
+  const later = await sites.connect({ replica: 'shop' });
+  for (const client of [later, earlier]) assert.match(String((await client.maintenance.status()).errors), /cut off/);
+  sites.link.mend();
+  await replica.follows('key', 'kept');
+  for (const client of [later, earlier]) assert.equal((await client.kv.get('key')).count, 1);
+});
