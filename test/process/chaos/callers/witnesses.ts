@@ -14,7 +14,9 @@ const WATCHERS = 10;
 /** Far more than a reconnect may cost, so that no value can be sent again unnoticed. */
 const VALUE_BYTES = 100_000;
 /** A read with its key. The client's probes of a connection are ranges too, but name none of these keys. */
-const READS = new RegExp(`kv\\.(range|txn|history).{0,200}?${WITNESSED}`, 'gs');
+const READ = new RegExp(`kv\\.(range|txn|history).*${WITNESSED}`, 's');
+/** One chunk may hold several NATS messages, such as a probe and then a watch of such a key. */
+const MESSAGE_START = /\r\nH?PUB /;
 
 interface Witness {
   readonly name: string;
@@ -36,7 +38,8 @@ export class Witnesses {
     const [port = 0] = await freePorts(1);
     await witnesses.link.listen(port, deployment.hub.port);
     witnesses.link.onSentToHub = (bytes) => {
-      witnesses.#reads += bytes.toString('latin1').match(READS)?.length ?? 0;
+      const messages = bytes.toString('latin1').split(MESSAGE_START);
+      witnesses.#reads += messages.filter((message) => READ.test(message)).length;
     };
     witnesses.#add('the center', await deployment.connect('app', `nats://127.0.0.1:${port}`), stopped);
     for (const site of deployment.sites) witnesses.#add(site.name, await deployment.connect('app', site), stopped);
