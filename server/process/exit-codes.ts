@@ -1,6 +1,6 @@
 /** The exit codes of `quorate serve`, and which error leads to which. */
 import { SupersededError } from '../../actors/peers/warnings.js';
-import { LostDataError } from '../../common/base/invariant.js';
+import { InvariantError, LostDataError } from '../../common/base/invariant.js';
 import { DamagedError, DirectoryError, DiskError, isDiskFull, RemovedError } from '../../store/errors.js';
 import { LinkError } from '../../transport/ports/link.js';
 import { NameInUseError } from '../../transport/ports/peers.js';
@@ -22,8 +22,9 @@ export function exitCodeOf(error: unknown): number {
 }
 
 /** The node's data are damaged, or older than what the other members know of it: a restart alone makes it worse. */
-const mustNotReturn = (error: unknown): boolean =>
-  error instanceof DamagedError || error instanceof LostDataError || error instanceof SupersededError;
+const mustNotReturn = (error: unknown): boolean => isDamage(error) || error instanceof SupersededError;
+
+const isDamage = (error: unknown): boolean => error instanceof DamagedError || error instanceof LostDataError;
 
 const isConfiguration = (error: unknown): boolean =>
   error instanceof ConfigError ||
@@ -39,6 +40,18 @@ function withCauses(error: unknown): readonly unknown[] {
   if (!(error instanceof Error)) return [error];
   const parts: readonly unknown[] = error instanceof AggregateError ? error.errors : [];
   return [error, ...[error.cause, ...parts].filter((each) => each !== undefined).flatMap(withCauses)];
+}
+
+/** The next step after a node's fatal error. Errors of other kinds name it in their message, if there is one. */
+export function adviceAfter(error: unknown): string | undefined {
+  const kinds = withCauses(error);
+  if (kinds.some((each) => isDamage(each)))
+    return 'if the right disk is mounted, replace this member; without a quorum, read docs/disaster-recovery.md';
+  if (exitCodeOf(error) === exitCodes.disk)
+    return 'free space or repair the disk, then restart the node on the same data directory';
+  if (kinds.some((each) => each instanceof InvariantError))
+    return 'restart the node, and report this line: it is probably a bug in Quorate';
+  return undefined;
 }
 
 /** What a program prints as it ends. Only an error that nobody expected has its stack. */

@@ -11,7 +11,7 @@ import { defaultDirectory, prepareDirectory, refuseEtcdDirectory } from '../opti
 import { openNodeEtcdApi } from '../etcd-api/node-server.js';
 import { etcdApiListeners, httpSettings, listenUrls, metricsTls } from '../options/listeners.js';
 import { errorText } from '../process/error-text.js';
-import { exitCodeOf, exitCodes } from '../process/exit-codes.js';
+import { adviceAfter, exitCodeOf, exitCodes } from '../process/exit-codes.js';
 import type { Checks } from '../metrics/health.js';
 import { listen } from '../metrics/listener.js';
 import { isOpenToOthers, natsAccess } from '../options/nats-options.js';
@@ -184,7 +184,7 @@ const REMOVED_IN_ETCDS_WORDS = 'the member has been permanently removed from the
 
 function endedBy(error: unknown, logger: Logger): number {
   if (error instanceof RemovedError) logger.warn(REMOVED_IN_ETCDS_WORDS);
-  logger.error('node stopped by a fatal error', { error });
+  logger.error('node stopped by a fatal error', { error, do: adviceAfter(error) });
   return recordEnd(exitCodeOf(error), errorText(error));
 }
 
@@ -193,7 +193,8 @@ const failure = (error: Error) => ({ ok: false, error }) as const;
 /** An uncaught error is a fault of unknown extent, so the node exits. */
 function endOnFault(logger: Logger): void {
   const end = (error: unknown) => {
-    logger.error('uncaught exception', { error: error instanceof Error ? (error.stack ?? error.message) : error });
+    const stack = error instanceof Error ? (error.stack ?? error.message) : error;
+    logger.error('uncaught exception', { error: stack, do: adviceAfter(error) });
     process.exit(recordEnd(exitCodeOf(error), errorText(error)));
   };
   process.on('uncaughtException', end);

@@ -1,7 +1,9 @@
 /** Which exit code and which last words an error leads to. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { exitCodeOf, exitCodes, failureText } from '../../server/process/exit-codes.js';
+import { InvariantError, LostDataError } from '../../common/base/invariant.js';
+import { DamagedError, DiskError } from '../../store/errors.js';
+import { adviceAfter, exitCodeOf, exitCodes, failureText } from '../../server/process/exit-codes.js';
 import { ConfigError } from '../../server/config/config.js';
 
 test('a full disk has its own exit code and no stack, whichever step meets it', () => {
@@ -12,4 +14,13 @@ test('a full disk has its own exit code and no stack, whichever step meets it', 
       assert.match(failureText(error), /^the disk is full: .*no space\)$/);
     }
   }
+});
+
+test('a fatal error gets the next step of its kind, and lost data never leads to a restart', () => {
+  const adviceFor = (cause: Error): string => adviceAfter(new Error('failed to start', { cause })) ?? '';
+  assert.match(adviceFor(new DamagedError('log')), /replace this member/);
+  assert.match(adviceFor(new LostDataError('log', {})), /replace this member/);
+  assert.match(adviceFor(new DiskError('sync')), /repair the disk/);
+  assert.match(adviceFor(new InvariantError('log', {})), /bug in Quorate/);
+  assert.equal(adviceFor(new ConfigError('--name')), '');
 });

@@ -54,6 +54,7 @@ test('a flipped bit before that ends the node with exit code 4, and the others g
   writeFileSync(path, bytes);
   cluster.launch('n3');
   assert.deepEqual(await cluster.ended('n3'), { code: 4, signal: null }, cluster.output('n3'));
+  assert.match(cluster.output('n3'), /"do":"[^"]*replace this member/);
   await client.kv.put('after the damage', 'x');
 });
 
