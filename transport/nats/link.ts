@@ -1,9 +1,10 @@
 /** Dials NATS for a client's link. Bundlers for browsers take link/no-dialler.ts instead. */
 import { createInbox, type NatsConnection } from 'nats';
-import type { Clock } from '../../common/base/clock.js';
-import type { ClientLink } from '../ports/link.js';
+import { type Clock, orTimeout } from '../../common/base/clock.js';
+import { type ClientLink, LinkError } from '../ports/link.js';
+import { LOGIN_TIMEOUT_MS } from '../ports/reconnect-policy.js';
 import { isServedBy, probeService } from '../wire/probe.js';
-import { connectNats, serverOf, visitOther } from './connection.js';
+import { connectNats, diallerOf, serverOf, visitOther } from './connection.js';
 import type { ConnectionOptions } from './credentials.js';
 import { DEFAULT_NAME, NatsLink } from './link/nats-link.js';
 import { RouteCheck } from './route-check.js';
@@ -36,8 +37,10 @@ async function linkOver(nats: NatsConnection, newInbox: () => string, clock: Clo
     close: () => nats.close(),
   });
   try {
-    await link.admitted();
-    return link;
+    const { dial_timeout_ms = LOGIN_TIMEOUT_MS } = diallerOf(nats).options;
+    const admitted = link.admitted().then(() => true);
+    if (await orTimeout(clock, dial_timeout_ms, admitted)) return link;
+    throw new LinkError('disconnected', 'the NATS server stopped responding after the login');
   } catch (error) {
     await link.close();
     throw error;

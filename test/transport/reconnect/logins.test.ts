@@ -183,6 +183,13 @@ describe('logins', { concurrency: true, timeout: 60_000 }, () => {
     await assert.rejects(async () => link.visit?.(new Set()), { reason: 'disconnected' });
   });
 
+  test('the dial timeout also ends the wait for a server that freezes right after the login', async (t) => {
+    const server = await scriptedServer(t);
+    server.login = (socket) => socket.write('PONG\r\n');
+    const connecting = connectLink({ servers: [server.url], dial_timeout_ms: 3_000 }, realClock);
+    await assert.rejects(connecting, /stopped responding after the login/);
+  });
+
   test('closing a connection fails the flush that its server has not answered', async (t) => {
     const server = await scriptedServer(t);
     server.login = (socket) => socket.write('PONG\r\n');
