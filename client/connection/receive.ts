@@ -124,7 +124,7 @@ function handleCutOff(state: ConnectionState, attempt: Attempt, call: Call, erro
 
 function accept(state: ConnectionState, attempt: Attempt, call: Call, answer: Succeeded): void {
   const { cluster_id } = answer.header;
-  // The status of a replica that has never reached a member names no cluster.
+  // A replica that has never reached a member names no cluster.
   if (cluster_id !== 0n && cluster_id !== pinCluster(state, cluster_id)) {
     // [safety] An answer from another cluster of the same name does not settle the call.
     call.lastError = errorOf('ClusterIDMismatch');
