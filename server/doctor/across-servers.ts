@@ -24,7 +24,8 @@ export async function examineAcrossServers(link: ClientLink, options: ExamineOpt
     const { served, cutOff } = await compare([link, ...others.links], subject);
     const [better] = served;
     const wasCutOff = !first.has_read && (cutOff.includes(link) || (await atFirst) === 'unserved');
-    const examination = wasCutOff && better !== undefined ? await examine(better, options) : first;
+    const isServerAtFault = wasCutOff || first.no_connection !== null;
+    const examination = isServerAtFault && better !== undefined ? await examine(better, options) : first;
     return { ...examination, cut_off_servers: [...new Set(cutOff.map(({ server = '' }) => server))].sort() };
   } finally {
     await others.close();

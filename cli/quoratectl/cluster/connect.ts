@@ -95,10 +95,20 @@ export async function listReplicas(globals: Globals, within_ms: number): Promise
     throw noConnection(globals, error);
   });
   try {
-    return await discoverReplicas(link, globals.clusterName, within_ms);
+    const replicas = await discoverReplicas(link, globals.clusterName, within_ms);
+    if (replicas.length > 0 || (await isResponding(link, globals.dialTimeout))) return replicas;
+    throw noConnection(globals, 'the NATS server stopped responding');
   } finally {
     await link.close();
   }
+}
+
+async function isResponding(link: ClientLink, timeout_ms: number): Promise<boolean> {
+  const checking = Promise.resolve(link.check?.()).then(
+    () => true,
+    () => false,
+  );
+  return (await within(timeout_ms, checking)) ?? false;
 }
 
 export function checkedOptions(globals: Globals): ConnectOptions {

@@ -1,0 +1,43 @@
+/** The link to a NATS server stalls in the middle of a command of `quoratectl`. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { replicasSubject } from '../../../transport/subjects.js';
+import { doctorOf } from '../../cli/doctor/doctor.js';
+import { SiteLink } from '../edge/link.js';
+import { freePorts } from '../support/ports.js';
+import { withCluster } from '../support/with-cluster.js';
+
+const cluster = await withCluster({ nodes: 1 });
+
+/** Gives the addresses of links to the cluster's server. The first link that carries `subject` stalls. */
+async function stallingAt(subject: string, count: number): Promise<string[]> {
+  const ports = await freePorts(count);
+  let hasStalled = false;
+  for (const port of ports) {
+    const link = new SiteLink();
+    await link.listen(port, Number(new URL(cluster.servers[0] ?? '').port));
+    link.onSentToHub = (bytes) => {
+      if (hasStalled || !bytes.includes(subject)) return;
+      hasStalled = true;
+      link.stall();
+    };
+  }
+  return ports.map((port) => `nats://127.0.0.1:${port}`);
+}
+
+test('replica list fails, and does not say that there is no replica', async () => {
+  const servers = await stallingAt(replicasSubject(cluster.clusterName), 1);
+  const { code, stderr } = await doctorOf({ ...cluster, servers }).ctl('replica', 'list');
+  assert.equal(code, 2);
+  assert.match(stderr, /stopped responding/);
+});
+
+test('doctor examines the cluster through another server', async () => {
+  // On a busy machine the other server may miss its probe too.
+  for (let attempt = 1; ; attempt++) {
+    const servers = await stallingAt('maintenance.status', 2);
+    const { health, verdict } = await doctorOf({ ...cluster, servers }, '--command-timeout=3s').diagnosis();
+    if (health !== 'down') return;
+    assert.ok(attempt < 5, verdict);
+  }
+});
