@@ -1,7 +1,7 @@
 /**
- * Checksums of the engine's data files, which are never written to once they are made. RocksDB reads them without
- * looking at its own, and may then end the whole process over what it cannot understand: so a damaged file is found
- * before RocksDB opens it. A file that was made just before a crash has no checksum yet, and gets it then.
+ * Checksums of the engine's data files, which are immutable. RocksDB does not verify its own checksums when it reads
+ * them, and may crash the process on a corrupt file. So the files are verified before RocksDB opens them. A file that
+ * was created just before a crash has no checksum yet, and gets one at the next start.
  *
  *     CHECKSUMS    crc32c of what follows, in hex | a line for each data file: its name, size and crc32c
  */
@@ -14,7 +14,7 @@ import { DamagedStateError } from '../errors.js';
 
 const LIST = 'CHECKSUMS';
 const CHUNK_BYTES = 1024 * 1024;
-/** With these bytes RocksDB ends a data file; one without them is still being written. */
+/** The magic number at the end of a data file. A file without it is still being written. */
 const LAST_BYTES = Buffer.from('f7cff485b741e288', 'hex');
 
 export interface FileChecksums {
@@ -29,7 +29,7 @@ interface DataFile {
   readonly made: string;
 }
 
-/** Throws DamagedStateError when a data file is not what it was. */
+/** Throws DamagedStateError if a data file does not match its checksum. */
 export async function openChecksums(directory: string): Promise<FileChecksums> {
   const listed = await readList(directory);
   const known = new Map<string, DataFile>();
@@ -67,7 +67,7 @@ async function takeIn(directory: string, known: Map<string, DataFile>): Promise<
     for (const name of known.keys()) if (!names.includes(name)) known.delete(name);
     await writeList(directory, known);
   } catch {
-    // A full disk, or one that does not answer: the next time will do.
+    // The disk is full or failing. The next update tries again.
   }
 }
 
@@ -76,7 +76,7 @@ const dataFiles = async (directory: string): Promise<string[]> =>
 
 const madeAt = ({ ino, mtimeMs }: Stats): string => `${ino} ${mtimeMs}`;
 
-/** Undefined where a compaction has taken it away, and where it is still being written. */
+/** Undefined if a compaction has removed the file, or if it is still being written. */
 async function readDataFile(path: string, isNew = false): Promise<DataFile | undefined> {
   const file = await open(path).catch(ignoreMissing);
   if (file === undefined) return undefined;
@@ -94,7 +94,7 @@ async function readDataFile(path: string, isNew = false): Promise<DataFile | und
       size += bytesRead;
     }
     if (isNew && !last.equals(LAST_BYTES)) return undefined;
-    // [safety] Else a crash could leave the checksum of bytes that never came to the disk.
+    // [safety] Otherwise a crash could leave the checksum of bytes that never reached the disk.
     if (isNew) await file.sync();
     return { sum: `${size} ${sum.toString(16)}`, made: madeAt(await file.stat()) };
   } finally {

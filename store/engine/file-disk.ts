@@ -85,11 +85,11 @@ export class FileDisk implements Disk {
   }
 }
 
-/** Linux alone: elsewhere O_DSYNC does not reach through the drive's own cache, and fdatasync does. */
+/** Only on Linux does O_DSYNC flush the drive's cache, as fdatasync does. */
 const WRITES_THROUGH = platform() === 'linux';
 
 class HandleFile implements DiskFile {
-  /** The file once more, opened so that a write returns when it is durable: one trip to the disk in place of two. */
+  /** A second handle, opened with O_DSYNC: a synced write then takes one disk operation instead of two. */
   #through: FileHandle | null = null;
 
   constructor(

@@ -1,4 +1,4 @@
-/** For files and directories that need not be there: `.catch(ignoreMissing)` makes undefined of them. */
+/** For optional files and directories: `.catch(ignoreMissing)` gives undefined if they are missing. */
 export function ignoreMissing(error: NodeJS.ErrnoException): undefined {
   if (error.code !== 'ENOENT') throw error;
 }

@@ -15,7 +15,7 @@ const openOptions = {
   // Keys and values are small and often compressed already; CPU time is scarcer than disk space.
   compression: 'none',
   writeBufferSize: rocksLimits.write_buffer_bytes,
-  // One that is written while the other fills; and none kept in memory once it is in a file.
+  // One memtable is flushed while the other fills. None stays in memory after its flush.
   maxWriteBufferNumber: 2,
   maxWriteBufferSizeToMaintain: 1,
   maxOpenFiles: rocksLimits.open_files,
@@ -144,7 +144,7 @@ class Database implements RocksDatabase {
   }
 
   flush(): Promise<void> {
-    // Else the package waits until no write would have to wait, if ever.
+    // Otherwise the package waits until the flush would stall no write, which may never happen.
     return this.db.flush({ allowWriteStall: true });
   }
 

@@ -21,7 +21,7 @@ const openOptions = {
 
 const FIRST_KEY = Buffer.from([0]);
 const PAST_LAST_KEY = Buffer.from([0xff]);
-/** Of keys that are never stored. */
+/** These two keys are never stored. */
 const DELETIONS_AT_BOTH_ENDS = ['\x00unused', '\xfeunused'].map((key): EngineWrite => ({
   type: 'delete',
   key: Buffer.from(key, 'latin1'),
@@ -66,10 +66,10 @@ export const rocksPackage: RocksPackage = {
   repair: (path) => call((callback) => repair(path, callback)),
 };
 
-/** The package brings RocksDB 6; one flipped bit makes no number of two digits. */
+/** The package has RocksDB 6. A single flipped bit cannot turn that into a two-digit version. */
 const FIRST_NEWER_MAJOR = 10;
 
-/** RocksDB writes down its own version beside its options at each opening. */
+/** RocksDB records its version in the OPTIONS file each time it opens a database. */
 async function refuseNewer(path: string): Promise<void> {
   const last = (await readdir(path))
     .filter((name) => /^OPTIONS-\d+$/.test(name))
@@ -116,7 +116,7 @@ class Database implements RocksDatabase {
         );
         if (first === null) return null;
         const page: EnginePair[] = [first];
-        // One `next` a pair would cost a turn of the event loop each.
+        // Calling `next` for each pair would cost a turn of the event loop per pair.
         const fetched = iterator.cache ?? [];
         for (let i = fetched.length - 1; i > 0; i -= 2) page.push([fetched[i] as Buffer, fetched[i - 1] as Buffer]);
         fetched.length = 0;

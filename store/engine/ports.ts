@@ -25,12 +25,12 @@ export interface DiskFile {
   readonly size: number;
   /** Writes all of `bytes` at `at`; not durable before sync. */
   write(bytes: Uint8Array, at: number): Promise<void>;
-  /** Writes all of `bytes` at `at`; these bytes, and they alone, are durable when this resolves. As sync: no retry. */
+  /** Writes all of `bytes` at `at`. Only these bytes are durable when this resolves. Never retry it after a failure. */
   writeSynced(bytes: Uint8Array, at: number): Promise<void>;
   /** Extends the file with zeros to `size`, so that later writes below it change no metadata. */
   allocate(size: number): Promise<void>;
   truncate(size: number): Promise<void>;
-  /** Everything written is durable when this resolves. [safety] A failed sync is never tried again: the node ends. */
+  /** Everything written is durable when this resolves. [safety] A failed sync is never retried: the node exits. */
   sync(): Promise<void>;
   close(): Promise<void>;
 }
@@ -47,9 +47,9 @@ export type EngineBatch = readonly EngineWrite[] | AsyncIterable<readonly Engine
 
 /** An ordered map from bytes to bytes. Keys compare as bytes. */
 export interface Engine {
-  /** In the order asked; undefined where there is none. */
+  /** The values in the order of `keys`; undefined for a missing key. */
   getMany(keys: readonly Uint8Array[]): Promise<readonly (Uint8Array | undefined)[]>;
-  /** All of it or none of it; durable when this resolves if `sync`, else after the next synced write. */
+  /** Atomic. With `sync` it is durable when this resolves, otherwise after the next synced write. */
   write(batch: EngineBatch, sync: boolean): Promise<void>;
   /** Pairs with from ≤ key < to, in order, as of the moment of the call, in pages of about `page_bytes`. */
   iterate(from: Uint8Array, to: Uint8Array, page_bytes?: number): AsyncIterable<readonly EnginePair[]>;
@@ -63,10 +63,10 @@ export interface Engine {
 }
 export type EnginePair = readonly [key: Uint8Array, value: Uint8Array];
 
-/** Opens the engine that lives in a directory below the data directory, making it when it is missing. */
+/** Opens the engine in a directory below the data directory, and creates it if it is missing. */
 export interface EngineFactory {
   open(directory: string): Promise<Engine>;
-  /** Removes a directory that open() made, closed before. */
+  /** Removes an engine's directory. The engine must be closed. */
   destroy(directory: string): Promise<void>;
   /** Names of the engines' directories below `parent`. */
   list(parent: string): Promise<readonly string[]>;

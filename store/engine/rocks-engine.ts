@@ -22,9 +22,9 @@ export const rocksLimits = { cache_bytes: 64 * MiB, write_buffer_bytes: 64 * MiB
 
 /** An npm binding of RocksDB. Its errors carry RocksDB's own text. */
 export interface RocksPackage {
-  /** Makes the database when it is missing. */
+  /** Creates the database if it is missing. */
   open(path: string): Promise<RocksDatabase>;
-  /** Makes a database of the files that are there; null where the package cannot. */
+  /** Rebuilds a database from the remaining files; null if the binding cannot do that. */
   readonly repair: ((path: string) => Promise<void>) | null;
 }
 export const ROCKS_PACKAGE = Symbol('RocksPackage');
@@ -95,7 +95,7 @@ export class RocksEngineFactory implements EngineFactory {
 
   async destroy(directory: string): Promise<void> {
     const path = join(this.root, directory);
-    // Renamed first: a crash in the middle of the removal leaves no half a database under the name.
+    // Renamed first, so that a crash during the removal leaves no partial database under this name.
     const leaving = `${path}.gone`;
     await rm(leaving, { recursive: true, force: true });
     await rename(path, leaving).catch(ignoreMissing);
@@ -129,7 +129,7 @@ export class RocksEngineFactory implements EngineFactory {
   }
 }
 
-/** Data files are never written to once they are made: a second name for one is as good as a copy. */
+/** Data files are immutable, so a hard link is as good as a copy. */
 async function copyFiles(from: string, to: string): Promise<void> {
   await rm(to, { recursive: true, force: true });
   await mkdir(to, { recursive: true, mode: 0o700 });
@@ -184,7 +184,7 @@ class RocksEngine implements Engine {
   async reclaim(kept_bytes = 0): Promise<void> {
     const { bavail, bsize } = await statfs(this.path);
     this.#mustBeOpen();
-    // A rewrite that fills the disk would end the node. It first writes the write buffer out, whole.
+    // A rewrite that fills the disk would stop the node. It begins by flushing the whole write buffer.
     const needed_bytes = kept_bytes + Math.min(this.db.size_bytes(), rocksLimits.write_buffer_bytes);
     if (bavail * bsize < needed_bytes) {
       const text = `quorate: rewriting the store needs ${needed_bytes} bytes of free disk space, but has only`;

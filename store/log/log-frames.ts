@@ -1,13 +1,12 @@
 /**
- * Frames: one batch of log records each, written and synced as one, and recognised as whole when read.
+ * A frame holds one batch of log records. It is written and synced as a unit, and verified when it is read.
  *
  *   0 magic | 4 segment | 8 sequence (8) | 16 length | 20 previous
  *   24 crc of the payload | 28 crc of the head | 32 payload
  *
- * The crcs are a chain: the payload's is seeded with `previous`, which is the head's crc of the frame before, and the
- * head's covers all of the head. A frame that was altered, is missing or stands in the wrong place breaks it. The head
- * can be checked without the chain, and the sequence number is never used twice in what a log holds: that is how a
- * later frame is found behind a broken one.
+ * The CRCs form a chain. The payload's CRC is seeded with `previous`, the head CRC of the preceding frame, and the head
+ * CRC covers the whole head. An altered, missing or misplaced frame breaks the chain. A head can be verified on its
+ * own, and sequence numbers are unique within a log, so recovery can find a later frame after a broken one.
  */
 import { crc32c } from '@node-rs/crc32';
 import { putUint64, takeUint64 } from '../../common/base/bytes.js';
@@ -32,7 +31,7 @@ export interface Frame {
   readonly chain: number;
 }
 
-/** Writes the head of a frame whose payload stands after it in `bytes`; gives the chain after it. */
+/** Writes the frame's head in front of its payload in `bytes`. Returns the next frame's `previous`. */
 export function sealFrame(bytes: Buffer, position: FramePosition): number {
   MAGIC.copy(bytes, 0);
   bytes.writeUInt32BE(position.segment, 4);
@@ -45,7 +44,7 @@ export function sealFrame(bytes: Buffer, position: FramePosition): number {
   return chain;
 }
 
-/** The frame whose head is whole at `at`, whatever its payload. */
+/** The frame at `at` if its head is intact. The payload is not verified. */
 export function frameAt(bytes: Buffer, at: number): Frame | undefined {
   if (at + FRAME_HEAD > bytes.length || MAGIC.compare(bytes, at, at + 4) !== 0) return undefined;
   const chain = bytes.readUInt32BE(at + 28);
@@ -60,13 +59,13 @@ export function frameAt(bytes: Buffer, at: number): Frame | undefined {
   };
 }
 
-/** The payload of a frame whose head was read at `at`, or undefined when it is not what was written. */
+/** The payload of the frame at `at`, or undefined if it does not match its checksum. */
 export function payloadOf(bytes: Buffer, at: number, frame: Frame): Buffer | undefined {
   const payload = bytes.subarray(at + FRAME_HEAD, at + FRAME_HEAD + frame.length);
   return payload.length === frame.length && crc32c(payload, frame.previous) === frame.payloadCrc ? payload : undefined;
 }
 
-/** Where, from `from` on, a frame of this segment with at least this sequence number begins. */
+/** The offset of the first frame at or after `from` with this segment and at least this sequence number. */
 export function findFrame(bytes: Buffer, from: number, segment: number, sequence_min: number): number | undefined {
   for (let at = bytes.indexOf(MAGIC, from); at !== -1; at = bytes.indexOf(MAGIC, at + 1)) {
     const frame = frameAt(bytes, at);

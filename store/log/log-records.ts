@@ -31,7 +31,7 @@ export type LogRecord =
     }
   | { readonly type: 'trim'; readonly mark: SnapshotMark };
 
-/** Numbers on disk: only ever added to. */
+/** These numbers are stored on disk: add new ones, and never change one. */
 const kinds = { hardState: 1, entry: 2, bootstrap: 3, install: 4, trim: 5 } as const satisfies Record<
   LogRecord['type'],
   number

@@ -16,18 +16,18 @@ export interface SegmentInfo {
 
 export interface LogReading {
   readonly content: LogContent;
-  /** Oldest first; the last one is written on. */
+  /** Oldest first. New batches go to the last one. */
   readonly segments: SegmentInfo[];
   /** Where the next frame goes. */
   readonly nextFrame: FramePosition;
   readonly position: number;
   /** The creation of the last segment was interrupted: create it again. */
   readonly unmade: boolean;
-  /** Something that is no whole frame follows `position`. */
+  /** A partial frame follows `position`. */
   readonly torn: boolean;
-  /** The last thing written: where it stands, and its bytes. */
+  /** The offset and the bytes of the last write. */
   readonly lastWrite: { readonly at: number; readonly bytes: Uint8Array };
-  /** Numbers of segments that were deleted once, and that a power loss brought back. */
+  /** Numbers of deleted segments that reappeared after a power loss. */
   readonly leftOver: readonly number[];
 }
 
@@ -104,8 +104,8 @@ function readSegment(
 }
 
 /**
- * [safety] A segment is synced with its head before the first batch goes into it, so a head that is not whole is a torn
- * one only in the last segment, and only while no batch stands behind it.
+ * [safety] A segment's head is synced before its first batch is written. So a broken head is a torn write only in the
+ * last segment, and only if no batch follows it.
  */
 function unmadeSegment(
   cursor: Cursor,
@@ -140,7 +140,7 @@ function readFrames(cursor: Cursor, bytes: Buffer, head: SegmentHead, isLast: bo
   }
 }
 
-/** The payload, or undefined when the frame is broken; a whole head that does not belong here is damage. */
+/** The payload, or undefined if the frame is broken. An intact head in the wrong place means corruption. */
 function wholePayload(cursor: Cursor, bytes: Buffer, position: number, frame: Frame): Buffer | undefined {
   const { segment, sequence, chain } = cursor.nextFrame;
   if (frame.segment === segment && frame.sequence === sequence && frame.previous === chain) {
@@ -182,7 +182,7 @@ function replay(cursor: Cursor, payload: Buffer, what: string): void {
   }
 }
 
-/** The entries that stay are copied out of the files' bytes, which could be hundreds of times as many. */
+/** Copies the remaining entries, so that they do not keep the much larger buffers of the files alive. */
 function releaseFiles(content: LogContent): void {
   content.entries = content.entries.map((entry) => decodeEntry(encodeEntry(entry).slice()));
 }

@@ -25,7 +25,7 @@ export const segmentNumber = (name: string): number | undefined => (/^\d{16}$/.t
 export interface SegmentHead {
   readonly nextFrame: FramePosition;
   readonly content: LogContent;
-  /** Where its first frame stands. */
+  /** The offset of its first frame. */
   readonly end: number;
 }
 
@@ -48,7 +48,7 @@ export function encodeSegmentHead(nextFrame: FramePosition, content: LogContent)
   return bytes;
 }
 
-/** The head, or undefined when it is not whole: torn while the file was made, or damaged. */
+/** The head, or undefined if it is broken: torn when the file was created, or corrupt. */
 export function decodeSegmentHead(bytes: Buffer, path: string): SegmentHead | undefined {
   if (bytes.length < HEAD || MAGIC.compare(bytes, 0, 8) !== 0) return undefined;
   const length = bytes.readUInt32BE(12);

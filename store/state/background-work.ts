@@ -9,11 +9,11 @@ import type { StoreState } from './store-state.js';
 import { bytesInUse, recountRecords } from './usage.js';
 import { countPrefixes } from './prefix-scan.js';
 
-/** The engine is asked for its size again after this much was written, or this time: it also compacts by itself. */
+/** The engine's size is measured again after this many bytes or this much time, since it also compacts by itself. */
 const BYTES_BETWEEN_SIZES = 1024 * 1024;
 const MS_BETWEEN_SIZES = 10_000;
 
-/** A rewrite costs what is in use, so it waits until a share of that is free, and no less than `bytes`. */
+/** A rewrite copies all live data, so it waits until the free space is at least this share of it, and `bytes`. */
 const WORTH_RECLAIMING = { share: 1 / 2, bytes: limits.free_bytes_before_reclaim };
 const WORTH_RECLAIMING_AT_QUOTA = { share: 1 / 16, bytes: 128 * 1024 };
 

@@ -48,7 +48,7 @@ export class Leaf {
     return this.#starts.length - 1;
   }
 
-  /** Deleted ones too. */
+  /** Includes deleted keys. */
   get keys(): number {
     return this.length;
   }

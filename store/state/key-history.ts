@@ -73,7 +73,7 @@ export function isNewer(history: KeyHistory | undefined, main: number, sub: numb
   return main > newest || (main === newest && sub > subOf(history));
 }
 
-/** Where the key's value at `revision` stands: the last change with main ≤ revision, unless that is a tombstone. */
+/** The location of the key's value at `revision`: the last change with main ≤ revision, unless that is a tombstone. */
 export function locationAt(history: KeyHistory, revision: number): RevisionLocation | undefined {
   if (typeof history === 'number') return history <= revision ? { main: history, sub: 0 } : undefined;
   const at = lastUpTo(history, revision);

@@ -13,7 +13,7 @@ import { toLatin1 } from '../rows/bytes.js';
 import type { Change } from './revision-record.js';
 
 export const FIRST_KEY = '';
-/** After every key of bytes. */
+/** Sorts after every key. */
 export const PAST_LAST_KEY = '\u{ffff}';
 
 /** Keys from ≤ key < to, as latin-1. */
@@ -51,7 +51,7 @@ interface Slice {
 }
 
 export class KeyIndex {
-  /** Of the last change that was added. */
+  /** The revision of the last change that was added. */
   revision = 0;
   /** The keys that were deleted at the revision of the last sweep, and not put again. Only a later one removes them. */
   lingering = { revision: 0, bytes: 0 };
@@ -76,12 +76,12 @@ export class KeyIndex {
     return this.#root.get(key, since);
   }
 
-  /** Whether it knows the key, be it deleted. */
+  /** Whether the index has the key, even a deleted one. */
   has(key: string): boolean {
     return this.get(key, Infinity) !== undefined;
   }
 
-  /** [safety] Counts at earlier revisions are remembered: of the past, `update` may alter only what is compacted. */
+  /** [safety] Counts at earlier revisions are cached, so `update` may alter only compacted past changes. */
   update(key: string, update: Update): void {
     const root = this.#root;
     root.update(key, update);

@@ -18,7 +18,7 @@ const SLOT_BYTES = 8;
 
 export class RangeCache {
   #leaves: Leaf[] = [];
-  /** Of all that was kept since the cache was last emptied, whether or not it is still current. */
+  /** The size of all records cached since the cache was last emptied, including outdated ones. */
   #bytes = 0;
   readonly #slab = new Slab();
 

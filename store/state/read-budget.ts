@@ -11,8 +11,8 @@ export interface ReadBudget {
 }
 
 /**
- * One read's share of the budget. A read waits while `isBlocked`, and then takes or reserves in the same tick: else all
- * that were woken together would go on together.
+ * One read's share of the budget. A read waits while `isBlocked`, and must then take or reserve in the same tick.
+ * Otherwise all reads that were woken together would pass the check.
  */
 export interface Share {
   readonly isBlocked: boolean;
@@ -21,7 +21,7 @@ export interface Share {
   /** Counts keys that were found, and their bytes. Throws when this read alone holds too much. */
   takeKeys(count: number, bytes: number): void;
   takeValues(bytes: number): void;
-  /** For what a fetch may bring, until the next call. */
+  /** Reserves space for the result of a fetch, until the next call. */
   reserve(bytes: number): void;
 }
 
@@ -62,7 +62,7 @@ export function makeReadBudget(clock: Clock, bounds: ReadLimits): ReadBudget {
 
 const oldestIn = ({ shares }: Pool): CountedShare | undefined => shares.values().next().value;
 
-/** Not all of them, which would take quadratic time: each that goes on wakes others later. */
+/** Waking all would take quadratic time. Each read that continues wakes others later. */
 function wakeSome(pool: Pool): void {
   const woken = [oldestIn(pool)];
   for (const share of pool.waiting.keys()) {

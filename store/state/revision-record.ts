@@ -1,6 +1,6 @@
 /**
- * One change of one key as it stands in the engine (B-02, B-04): its key is (main, sub), its value the key-value
- * record, or a tombstone with the key alone.
+ * One change of one key as it is stored in the engine (B-02, B-04). Its key is (main, sub). Its value is the key-value
+ * record, or a tombstone with only the key.
  *
  *     kind:1 | key length:4 | [create:8 | version:8 | lease:8] | key | [value]
  */
@@ -104,7 +104,7 @@ export function decodeRecord(record: Uint8Array, main: number): KeyValue {
   };
 }
 
-/** A record as the event that it was. */
+/** Decodes a record into its watch event. */
 export function eventOfRecord(record: Uint8Array, main: number): StoreEvent {
   const cause = causes.get(record[0] ?? 0);
   const kv = decodeRecord(record, main);
@@ -119,6 +119,6 @@ export function keyOfRecord(record: Uint8Array): { readonly key: string; readonl
   return { key: bytes.toString('latin1', head, head + bytes.readUInt32BE(1)), tombstone };
 }
 
-/** Not a Buffer: others compare, slice and print what they get. */
+/** Not a Buffer, which compares, slices and prints differently from a Uint8Array. */
 const plainView = (bytes: Buffer, from: number, to: number): Uint8Array =>
   from === to ? EMPTY : new Uint8Array(bytes.buffer, bytes.byteOffset + from, to - from);

@@ -72,7 +72,7 @@ export interface StoreState extends Tables {
   readonly index: KeyIndex;
   readonly overlay: StateOverlay;
   readonly sizes: PrefixSizes;
-  /** Of applying and flushing. Reads have their own, so that they cannot hold up writes. */
+  /** The pacer of applying and flushing. Reads have their own, so that they cannot hold up writes. */
   readonly pace: Pace;
   /** This member's `limits.request_memory_bytes_max`. */
   readonly memory_bytes_max: number;

@@ -1,4 +1,4 @@
-/** Counts what a state takes: of the disk, if the engine were rewritten now, and of the memory. */
+/** Counts a state's size in memory, and its size on disk if the engine were rewritten now. */
 import { memoryCosts } from '../../common/api/memory.js';
 import type { Engine, EngineWrite } from '../engine/ports.js';
 import type { Mark } from './index-journal.js';

@@ -10,7 +10,7 @@ const SHARE_MAX = 16;
 const OVERHEAD = 384;
 /** Reads of up to this many rows always fill the cache. */
 const FEW_ROWS = 16;
-/** Of reads up to this size, one in `ADMITTED_EVERY` does: a repeated range soon gets in, and a scan evicts little. */
+/** One in `ADMITTED_EVERY` reads up to this size fills the cache: a repeated range gets in, a scan evicts little. */
 const ROWS_MAX = 256;
 const ADMITTED_EVERY = 7;
 

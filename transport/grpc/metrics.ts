@@ -1,4 +1,4 @@
-/** The counters of a gRPC method. A call holds those of its own, so counting needs no look-up and no allocation. */
+/** The counters of a gRPC method. Each call refers to its method's, so counting needs no lookup and no allocation. */
 import { type Buckets, doubling } from '../../common/base/histogram.js';
 import { Status } from './status.js';
 import type { GrpcMethod } from './types.js';

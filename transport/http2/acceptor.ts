@@ -61,7 +61,7 @@ class BoundedAcceptor implements Acceptor {
   private isClosed = false;
   /** Sockets whose handshake has not begun, each with the timer that ends its wait. */
   private readonly waiting = new Map<Socket, unknown>();
-  /** Those of them that have sent their first bytes, each with what takes it over. */
+  /** The waiting sockets that have sent their first bytes, each with the function that takes it over. */
   private readonly ready = new Map<Socket, Accept>();
   private isTurnDue = false;
 

@@ -15,7 +15,7 @@ export interface ServerContext {
   swept_ms: number;
   /** Resets responses until `unsent` is within its bound, after the running code has returned. */
   shed(): void;
-  /** Runs a few of these in each turn: ending all calls of a full connection at once would take seconds. */
+  /** Queues an abort. A few run per turn: aborting all calls of a full connection at once would take seconds. */
   abortLater(abort: () => void): void;
   report(error: unknown): void;
 }

@@ -1,4 +1,4 @@
-/** Cuts a socket's bytes into frames, for a slice of each turn of the event loop: Raft's heartbeats need the rest. */
+/** Splits a socket's bytes into frames. It uses only a slice of each event loop turn, to leave time for heartbeats. */
 import type { Duplex } from 'node:stream';
 import type { ServerContext } from './context.js';
 import {

@@ -15,7 +15,7 @@ type Expected = 'msgpack' | 'session' | 'any';
 /** A request or stream that still expects answers. */
 interface PendingAnswer {
   readonly subject: string;
-  /** None: it waits for ever. */
+  /** Undefined for a stream, which has no timeout. */
   readonly timer: unknown;
   /** The request promised to acknowledge large answers. */
   readonly acknowledges: boolean;

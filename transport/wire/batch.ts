@@ -125,9 +125,9 @@ function checkRequestId(id: Pick<BatchRequest, 'number' | 'since'>): void {
 const isOperation = (op: Value | undefined): op is Operation => typeof op === 'string' && OPERATION_SET.has(op);
 
 /**
- * The answers as messages of at most `bytes_max`, in order; only the last says `done`. An answer that does not fit
- * alone is replaced by what `whenTooLarge` makes of it; without that it goes alone, larger, and travels in pieces.
- * `header` is the first answer's; another answer's has only the fields in which it differs.
+ * Encodes the answers as messages of at most `bytes_max`, in order; only the last says `done`. An answer that is too
+ * large by itself is replaced by the result of `whenTooLarge`, or without that gets its own message, which is sent in
+ * pieces. `header` is the first answer's header. The other answers carry only the header fields that differ from it.
  */
 export function encodeBatchAnswers(
   answers: readonly BatchAnswer[],

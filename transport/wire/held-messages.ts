@@ -2,9 +2,9 @@
 import { limits } from '../../common/limits.js';
 
 export interface MessageSize {
-  /** Or the operations of a transaction, each of which takes about as much memory. */
+  /** Key-value pairs, or the operations of a transaction, which take about as much memory each. */
   readonly pairs: number;
-  /** Of their keys and values. */
+  /** The size of their keys and values. */
   readonly bytes: number;
 }
 
@@ -16,7 +16,7 @@ export class HeldMessages {
   #bytes = 0;
   readonly #pairs_max: number;
 
-  /** The pairs may take half of what one request may. */
+  /** The pairs may take half of the memory limit of one request. */
   constructor(request_memory_bytes_max: number = limits.request_memory_bytes_max) {
     this.#pairs_max = request_memory_bytes_max / 2 / limits.key_memory_bytes;
   }

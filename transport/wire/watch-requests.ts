@@ -83,7 +83,7 @@ export function decodeWatchRequest(body: Uint8Array): WatchRequest & { readonly 
 const readNumberOf = (value: Value | undefined, what: string, name: string): number =>
   readInteger(`watch: ${what}`, readFields(`watch: ${what}`, value, new Set([name])), name);
 
-/** A watcher lives long, and a view would keep alive all that the socket delivered with its request. */
+/** A watcher is long-lived, and a view would keep the socket's whole read buffer alive. */
 const copyOf = (bytes: Uint8Array): Uint8Array => (bytes.length === 0 ? EMPTY : new Uint8Array(bytes));
 
 function readCreate(fields: Fields): WatchCreate {
