@@ -12,8 +12,7 @@ const ROUND_MS = 1_000;
  * stalled. So the server is also dialled anew, and is left only if another that was dialled 250 ms later greets first.
  */
 export class ServerCheck {
-  /** Ends the running check. */
-  #end: (() => void) | undefined;
+  #isRunning = false;
   /** The shortest seen. It spares a slow link a dial at each check. */
   #round_trip_ms: number | undefined;
 
@@ -24,19 +23,18 @@ export class ServerCheck {
 
   /** Does nothing while a check runs. */
   start(): void {
-    if (this.#end === undefined && this.nats.info !== undefined) void this.#run();
+    if (!this.#isRunning && this.nats.info !== undefined) void this.#run();
   }
 
   async #run(): Promise<void> {
     const { nats, clock } = this;
+    this.#isRunning = true;
     const sent_ms = clock.now_ms();
-    const ended = new Promise<void>((resolve) => (this.#end = resolve)).then(() => true);
-    const end = this.#end;
-    const measure = (): void => {
+    const measured = nats.flush().then(() => {
       this.#round_trip_ms = Math.min(this.#round_trip_ms ?? ROUND_MS, clock.now_ms() - sent_ms);
-      end?.();
-    };
-    void nats.flush().then(measure, end);
+    });
+    // A ping that fails ends the check too: the connection has broken, or was closed.
+    const ended = Promise.allSettled([measured]).then(() => true);
     const round_trip_ms = this.#round_trip_ms ?? 0;
     let isOver = await orTimeout(clock, STAGGER_MS + round_trip_ms, ended);
     while (!isOver) {
@@ -45,6 +43,6 @@ export class ServerCheck {
       isOver = await orTimeout(clock, ROUND_MS + 4 * round_trip_ms, ended);
       round.abort();
     }
-    this.#end = undefined;
+    this.#isRunning = false;
   }
 }
