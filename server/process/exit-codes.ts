@@ -46,7 +46,7 @@ function withCauses(error: unknown): readonly unknown[] {
 export function adviceAfter(error: unknown): string | undefined {
   const kinds = withCauses(error);
   if (kinds.some((each) => isDamage(each)))
-    return 'if the right disk is mounted, replace this member; without a quorum, read docs/disaster-recovery.md';
+    return 'unless the error gives other steps, replace this member; without a quorum, read docs/disaster-recovery.md';
   if (exitCodeOf(error) === exitCodes.disk)
     return 'free space or repair the disk, then restart the node on the same data directory';
   if (kinds.some((each) => each instanceof InvariantError))
