@@ -40,7 +40,7 @@ async function linkOver(nats: NatsConnection, newInbox: () => string, clock: Clo
     const { dial_timeout_ms = LOGIN_TIMEOUT_MS } = diallerOf(nats).options;
     const admitted = link.admitted().then(() => true);
     if (await orTimeout(clock, dial_timeout_ms, admitted)) return link;
-    throw new LinkError('disconnected', 'the NATS server stopped responding after the login');
+    throw new LinkError('disconnected', 'no answer from the NATS server after the login');
   } catch (error) {
     await link.close();
     throw error;

@@ -187,7 +187,7 @@ describe('logins', { concurrency: true, timeout: 60_000 }, () => {
     const server = await scriptedServer(t);
     server.login = (socket) => socket.write('PONG\r\n');
     const connecting = connectLink({ servers: [server.url], dial_timeout_ms: 3_000 }, realClock);
-    await assert.rejects(connecting, /stopped responding after the login/);
+    await assert.rejects(connecting, /no answer from the NATS server after the login/);
   });
 
   test('closing a connection fails the flush that its server has not answered', async (t) => {
