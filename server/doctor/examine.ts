@@ -61,7 +61,7 @@ async function examineOnce(link: ClientLink, options: ExamineOptions, clock: Clo
   survey.end();
   probing.end();
   await done;
-  const replicas = await asked;
+  const replicas = (await asked) ?? [];
   const found = survey.result();
   if (found.answers.length === 0 && !link.connected) {
     const reason = link.trouble?.message.replace(/^quorate: /, '') ?? 'the connection was lost';

@@ -9,12 +9,15 @@ const REPLICAS_MAX = 10_000;
 
 export const encodeReplicaStatus = (status: ReplicaStatus): Uint8Array => fromText(JSON.stringify(status));
 
-/** The replicas that answer in time, sorted by name. Rejects with a LinkError if the request cannot be sent. */
+/**
+ * The replicas that answer in time, sorted by name. Null if none does, and NATS has not reported "no responders"
+ * either. Rejects with a LinkError if the request cannot be sent.
+ */
 export async function discoverReplicas(
   link: Pick<ClientLink, 'requestMany'>,
   cluster: string,
   within_ms: number,
-): Promise<readonly ReplicaStatus[]> {
+): Promise<readonly ReplicaStatus[] | null> {
   const found: ReplicaStatus[] = [];
   try {
     await link.requestMany(replicasSubject(cluster), EMPTY, new Map(), within_ms, ({ body }) => {
@@ -24,6 +27,7 @@ export async function discoverReplicas(
     });
   } catch (error) {
     if (!(error instanceof LinkError && ['timeout', 'noResponders'].includes(error.reason))) throw error;
+    if (error.reason === 'timeout' && found.length === 0) return null;
   }
   return found.sort((a, b) => a.name.localeCompare(b.name, 'en', { numeric: true }));
 }

@@ -96,7 +96,8 @@ export async function listReplicas(globals: Globals, within_ms: number): Promise
   });
   try {
     const replicas = await discoverReplicas(link, globals.clusterName, within_ms);
-    if (replicas.length > 0 || (await isResponding(link, globals.dialTimeout))) return replicas;
+    if (replicas !== null) return replicas;
+    if (await isResponding(link, globals.dialTimeout)) return [];
     throw noConnection(globals, 'the NATS server stopped responding');
   } finally {
     await link.close();

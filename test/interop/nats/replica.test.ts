@@ -72,7 +72,7 @@ test('it is found as a replica, and not as a member', async (t) => {
   const link = await connectLink({ servers: cluster.servers }, realClock);
   t.after(() => link.close());
   assert.deepEqual(errorsOf('replicas.answer', await request('test.replicas')), []);
-  while ((await discoverReplicas(link, 'test', 200))[0]?.name !== 'shop.1');
+  while ((await discoverReplicas(link, 'test', 200))?.[0]?.name !== 'shop.1');
   assert.deepEqual(await discoverReplicas(link, 'other', 60_000), []);
   const members: unknown[] = [];
   await assert.rejects(discoverMembers(link, 200, ({ member }) => (members.push(member), 'more')));

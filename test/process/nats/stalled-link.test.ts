@@ -9,8 +9,8 @@ import { withCluster } from '../support/with-cluster.js';
 
 const cluster = await withCluster({ nodes: 1 });
 
-/** Gives the addresses of links to the cluster's server. The first link that carries `subject` stalls. */
-async function stallingAt(subject: string, count: number): Promise<string[]> {
+/** Gives the addresses of links to the cluster's server. The first link that carries `subject` gets the `trouble`. */
+async function stallingAt(subject: string, count: number, trouble = (link: SiteLink) => link.stall()) {
   const ports = await freePorts(count);
   let hasStalled = false;
   for (const port of ports) {
@@ -19,7 +19,7 @@ async function stallingAt(subject: string, count: number): Promise<string[]> {
     link.onSentToHub = (bytes) => {
       if (hasStalled || !bytes.includes(subject)) return;
       hasStalled = true;
-      link.stall();
+      trouble(link);
     };
   }
   return ports.map((port) => `nats://127.0.0.1:${port}`);
@@ -30,6 +30,12 @@ test('replica list fails, and does not say that there is no replica', async () =
   const { code, stderr } = await doctorOf({ ...cluster, servers }).ctl('replica', 'list');
   assert.equal(code, 2);
   assert.match(stderr, /stopped responding/);
+});
+
+test('replica list believes a server that says late that there is no replica', async () => {
+  const servers = await stallingAt(replicasSubject(cluster.clusterName), 2, (link) => void (link.delay_ms = 400));
+  const { code, stderr } = await doctorOf({ ...cluster, servers }).ctl('replica', 'list', '--command-timeout=30s');
+  assert.equal(code, 0, stderr);
 });
 
 test('doctor examines the cluster through another server', async () => {
