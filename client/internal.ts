@@ -10,7 +10,8 @@ export { requestLeaderlessStatus } from './connection/leaderless.js';
 export { isOutcome } from './connection/retry-policy.js';
 export { FORWARDING, type OwnMember, type WatchSession } from './connection/server-options.js';
 export { type ConnectionState, newRequestId, noteAnswer, pinCluster, undialled } from './connection/state.js';
-export { continuesHistory, historyNumber, judgePosition, lossOf } from './connection/timelines.js';
+export { judgePosition } from './connection/timeline-check.js';
+export { continuesHistory, historyNumber, lossOf } from './connection/timelines.js';
 export { subjectRootOf } from './convert/connect-options.js';
 export { kvOf } from './kv.js';
 export {

@@ -54,6 +54,8 @@ export interface SeenHistory {
   check: Promise<void> | null;
   /** When the last check failed, or -Infinity if it did not. */
   failed_ms: number;
+  /** A watch stream was opened, so the client may use the watch subjects. */
+  isWatched: boolean;
   /** The timelines that were seen since the last successful check. True once a check has failed for one. */
   readonly doubted: Map<number, boolean>;
 }
@@ -64,6 +66,7 @@ export const newSeenHistory = (): SeenHistory => ({
   unchecked: null,
   check: null,
   failed_ms: -Infinity,
+  isWatched: false,
   doubted: new Map(),
 });
 

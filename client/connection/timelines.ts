@@ -3,28 +3,16 @@
  * reconnect needs no check. At another timeline, the client asks once whether the furthest position that it has seen
  * is still part of the history.
  */
-import { defaultRange } from '../../common/api/default-requests.js';
-import { ANONYMOUS } from '../../common/api/principal.js';
 import type { Header } from '../../common/api/store-types.js';
-import { NUL } from '../../common/base/bytes.js';
 import type { Position, Verdict } from '../../common/operations/timeline.js';
-import type { Request, Result } from '../../transport/ports/client-api.js';
-import type { Succeeded } from './call.js';
-import { TO_LEADER, unbatchedDestination } from './destination.js';
 import { forgetHistory } from './lost-history.js';
-import { isForeign } from './retry-policy.js';
 import type { ConnectionState, SeenHistory } from './state.js';
-import { submit } from './submit.js';
-import { isTemporary } from './wait.js';
+import { isFinal, judgePosition } from './timeline-check.js';
 
-/** On a narrow link, the answer may wait behind a whole window of events. */
-const CHECK_MS = 40_000;
 /** The pause after a check that got no answer. */
 const RETRY_MS = 500;
 /** Members that lag show earlier timelines. One that is forgotten costs another check. */
 const EARLIER_MAX = 16;
-
-const HEADER_PROBE: Request = { op: 'kv.range', body: { ...defaultRange(NUL), keys_only: true, limit: 1 } };
 
 /** Changes whenever the revisions that the client has seen lose their meaning. */
 export const historyNumber = ({ replacements, expiries }: ConnectionState): number => replacements + expiries;
@@ -83,8 +71,8 @@ async function check(state: ConnectionState, history: SeenHistory): Promise<void
     verdict = await judgePosition(state, position);
     history.failed_ms = -Infinity;
   } catch (error) {
-    // After a final refusal, as by NATS permissions, the client goes on unchecked.
-    if (isTemporary(error) || isForeign(error)) {
+    // Where no member can be asked, the client goes on unchecked.
+    if (!isFinal(error)) {
       history.failed_ms = state.clock.now_ms();
       for (const timeline of timelines) history.doubted.set(timeline, true);
       return;
@@ -112,36 +100,3 @@ function acceptUnchecked(history: SeenHistory): void {
   if (furthest.timeline !== 0) earlier.add(furthest.timeline);
   Object.assign(furthest, unchecked);
 }
-
-/** Asks the cluster, linearizably. Without timelines, only a lower revision shows that the history went back. */
-export async function judgePosition(state: ConnectionState, position: Position): Promise<Verdict> {
-  const { highestIndex } = state;
-  const answer =
-    position.timeline === 0 ? null : await read(state, { op: 'kv.timeline', body: position }).catch(unlessFinal);
-  if (answer === null) {
-    const { header } = await read(state, HEADER_PROBE);
-    return header.revision < position.revision ? 'lost' : 'valid';
-  }
-  // The log may have lost only entries without a revision, such as grants. A replica's log indexes are not in order.
-  if (state.replica === undefined && answer.header.raft_index < highestIndex) return 'lost';
-  return (answer as { result: Result<'kv.timeline'> }).result.body.verdict;
-}
-
-/** A member or a replica of an earlier version refuses the operation. */
-function unlessFinal(error: unknown): null {
-  if (isTemporary(error) || isForeign(error)) throw error;
-  return null;
-}
-
-const read = (state: ConnectionState, request: Request): Promise<Succeeded> =>
-  new Promise((succeed, fail) => {
-    submit(state, {
-      request,
-      write: false,
-      isInternal: true,
-      destination: state.unbatchedReads ? unbatchedDestination(request.op, TO_LEADER) : TO_LEADER,
-      options: { principal: ANONYMOUS, timeoutMs: CHECK_MS },
-      succeed,
-      fail,
-    });
-  });

@@ -159,6 +159,7 @@ export function refused(stream: StreamState, error: unknown): void {
 }
 
 function opened(stream: StreamState, session: WatchSession, { timeline, revision }: WatchMessage['header']): void {
+  stream.connection.history.isWatched = true;
   if (timeline === undefined && revision < stream.connection.history.furthest.revision) doubtHistory(stream.connection);
   stream.session = session;
   stream.failures = 0;

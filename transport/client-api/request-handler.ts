@@ -3,7 +3,7 @@
  * adapters only carry the bytes.
  */
 import { errorOf, type QuorateError, badRequest } from '../../common/api/errors.js';
-import { EMPTY } from '../../common/base/bytes.js';
+import { EMPTY, fromText } from '../../common/base/bytes.js';
 import { invariant } from '../../common/base/invariant.js';
 import type { ClusterId } from '../../common/raft-types.js';
 import { BatchAnswers } from './batch-responses.js';
@@ -135,9 +135,14 @@ function receive(state: HandlerState, message: RequestMessage, joined: boolean):
   }
 }
 
-function answerProbe({ leaderWaiters }: HandlerState, message: RequestMessage): void {
+function answerProbe(state: HandlerState, message: RequestMessage): void {
+  const position = message.header(headerNames.timeline);
+  if (position !== '') {
+    checkCluster(message, state.cluster, state.requiresClusterId);
+    return receiveOne(state, { ...message, body: fromText(position) }, 'kv.timeline');
+  }
   if (message.header(headerNames.nextLeader) !== '') {
-    const isWaiting = leaderWaiters.add(message);
+    const isWaiting = state.leaderWaiters.add(message);
     if (isWaiting) return;
   }
   message.reply(EMPTY, new Map());

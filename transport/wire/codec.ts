@@ -43,6 +43,8 @@ export const headerNames = {
   probe: 'Quorate-Probe',
   /** `yes`, with a probe: the answer comes when the member has a new leader, and then has this header too. */
   nextLeader: 'Quorate-Next-Leader',
+  /** With a probe: a `kv.timeline` request as JSON, whose answer replaces the empty one. */
+  timeline: 'Quorate-Timeline',
   /** `yes`: the requests of the batch come from independent callers, so one may pass another that waits. */
   unordered: 'Quorate-Unordered',
   /** Announces a request of this size, which follows in pieces. */

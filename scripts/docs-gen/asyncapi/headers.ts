@@ -38,6 +38,7 @@ const ofRequests: Record<RequestHeader, object> = {
   connection: text("A name for the client's connection, for requests through an import."),
   unordered: yes('A request of this batch may pass earlier requests that wait for a rate limit.'),
   probe: yes('The member sends an empty answer and does not run the request.'),
+  timeline: text('With a probe: a kv.timeline request as JSON, which the member answers.'),
 };
 
 const headers = (schemas: Partial<Record<keyof typeof headerNames, object>>) => ({

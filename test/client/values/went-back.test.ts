@@ -10,6 +10,7 @@ import { mirror } from '../../../client/values/mirror.js';
 import { MemoryEngineFactory } from '../../../store/engine/memory-engine.js';
 import { MvccStore } from '../../../store/mvcc.js';
 import type { Answer, Request, Result } from '../../../transport/ports/client-api.js';
+import { LinkError } from '../../../transport/ports/link.js';
 import { beginTimeline, bytesOf, compact, Driver, eagerClock, put, remove, type Step } from '../../store/kv-steps.js';
 import { benchOf } from '../client-of.js';
 import { noAnswer, okAnswer, type Sent } from '../scripted-link.js';
@@ -168,6 +169,7 @@ test('while the check waits for a leader, a watcher that requires one ends', asy
   const { link, cluster, watch, resumeAfter, heartbeat, accept } = await clusterAfter(t, SEEN);
   const seen = await watch(true);
   cluster.refusal = 'NoLeader';
+  link.request = () => Promise.reject(new LinkError('noResponders', 'no member has a leader'));
   await resumeAfter(ELECTED);
   for (let beats = 0; beats < 10 && seen.length === 0; beats++) {
     const streams = link.opened.length;
@@ -185,6 +187,15 @@ test('where only reads reach the cluster, as through a leaf node, the check is s
   await resumeAfter(ELECTED);
   await resumeAfter([...SEEN, beginTimeline(3), put('z')]);
   assert.deepEqual(seen, ['later', MISMATCH]);
+});
+
+test('a watcher goes on if only its probes arrive, and the members answer them without a verdict', async (t) => {
+  const { link, watch, resumeAfter, heartbeat } = await clusterAfter(t, SEEN);
+  const seen = await watch();
+  link.onSent = undefined;
+  await resumeAfter(ELECTED);
+  for (let beats = 0; beats < 5; beats++) await heartbeat();
+  assert.deepEqual(seen, ['later']);
 });
 
 test('at a replica that is cut off, a watcher goes on, and ends when the check is answered', async (t) => {
