@@ -56,8 +56,6 @@ export interface SeenHistory {
   failed_ms: number;
   /** A watch stream was opened, so the client may use the watch subjects. */
   isWatched: boolean;
-  /** The timelines that were seen since the last successful check. True once a check has failed for one. */
-  readonly doubted: Map<number, boolean>;
 }
 
 export const newSeenHistory = (): SeenHistory => ({
@@ -67,7 +65,6 @@ export const newSeenHistory = (): SeenHistory => ({
   check: null,
   failed_ms: -Infinity,
   isWatched: false,
-  doubted: new Map(),
 });
 
 export interface ConnectionState extends ServerOptions {

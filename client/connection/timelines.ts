@@ -4,6 +4,7 @@
  * is still part of the history.
  */
 import type { Header } from '../../common/api/store-types.js';
+import type { WatchMessage } from '../../common/api/watch-types.js';
 import type { Position, Verdict } from '../../common/operations/timeline.js';
 import { forgetHistory } from './lost-history.js';
 import type { ConnectionState, SeenHistory } from './state.js';
@@ -41,7 +42,6 @@ export function continuesHistory(state: ConnectionState, { timeline = 0, revisio
   }
   if (history.earlier.has(timeline) && (timeline === 0 || revision <= furthest.revision)) return true;
   if (revision > (history.unchecked?.revision ?? -1)) history.unchecked = { timeline, revision };
-  if (!history.doubted.has(timeline)) history.doubted.set(timeline, false);
   doubtHistory(state);
   return false;
 }
@@ -58,14 +58,22 @@ export function doubtHistory(state: ConnectionState): void {
 
 /**
  * A replica that is cut off cannot answer a check, and its watchers must go on. A later check may end them.
- * [safety] A timeline that appears after the failure needs its own check: the replica may have a new copy.
+ * [safety] The replica may have been reset, and have copied another history. So events pass only if its last
+ * heartbeat, `beat`, vouches for what the client has seen. A replica of 0.4.0 or earlier cannot, and is trusted.
  */
-export const goesOnUnchecked = ({ replica, history }: ConnectionState, { timeline = 0 }: Header): boolean =>
-  replica !== undefined && history.doubted.get(timeline) === true;
+export function goesOnUnchecked(state: ConnectionState, message: WatchMessage, beat: WatchMessage | null): boolean {
+  if (state.replica === undefined || beat?.heartbeat?.leader !== false) return false;
+  if (message.responses.every(({ events }) => events.length === 0)) return true;
+  const { positions } = beat.heartbeat;
+  const isOfCopy = message.header.timeline === beat.header.timeline;
+  if (positions === undefined) return isOfCopy;
+  const has = ({ timeline, revision }: Position | Header): boolean =>
+    positions.some((each) => each.timeline === timeline && each.revision >= revision);
+  return has(state.history.furthest) && (isOfCopy || has(message.header));
+}
 
 async function check(state: ConnectionState, history: SeenHistory): Promise<void> {
   const position = { ...history.furthest };
-  const timelines = [...history.doubted.keys()];
   let verdict: Verdict = 'valid';
   try {
     verdict = await judgePosition(state, position);
@@ -74,14 +82,12 @@ async function check(state: ConnectionState, history: SeenHistory): Promise<void
     // Where no member can be asked, the client goes on unchecked.
     if (!isFinal(error)) {
       history.failed_ms = state.clock.now_ms();
-      for (const timeline of timelines) history.doubted.set(timeline, true);
       return;
     }
   }
   if (state.history !== history) return;
   if (verdict === 'lost') return forgetHistory(state, lossOf(position));
   if (verdict === 'compacted') state.expiries++;
-  history.doubted.clear();
   acceptUnchecked(history);
 }
 

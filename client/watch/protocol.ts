@@ -58,6 +58,7 @@ export function detach(stream: StreamState): void {
   stream.accepted.clear();
   stream.unacknowledged_bytes = 0;
   stream.unchecked = [];
+  stream.lastHeartbeat = null;
 }
 
 /* ---- messages from the member ----------------------------------------------------------------------------------- */
@@ -110,6 +111,7 @@ export function receive(stream: StreamState, message: WatchMessage, bytes: numbe
   const { link } = stream;
   if (stream.session === null && session !== null) opened(stream, session, message.header);
   if (stream.link !== link) return;
+  if (message.heartbeat !== null) stream.lastHeartbeat = message;
   stream.unchecked.push({ message, bytes });
   deliverChecked(stream);
   // This includes heartbeats that wait for the history check, because that check needs a leader.
@@ -120,8 +122,8 @@ export function receive(stream: StreamState, message: WatchMessage, bytes: numbe
 function deliverChecked(stream: StreamState): void {
   const { connection } = stream;
   for (let [next] = stream.unchecked; next !== undefined; [next] = stream.unchecked) {
-    const { header } = next.message;
-    if (!continuesHistory(connection, header) && !goesOnUnchecked(connection, header)) return awaitCheck(stream);
+    const isChecked = continuesHistory(connection, next.message.header);
+    if (!isChecked && !goesOnUnchecked(connection, next.message, stream.lastHeartbeat)) return awaitCheck(stream);
     stream.unchecked.shift();
     deliver(stream, next.message, next.bytes);
   }

@@ -23,6 +23,7 @@ export interface StreamState {
   unacknowledged_bytes: number;
   /** Messages that wait for a check of the history. They are not acknowledged, so the window limits them. */
   unchecked: { readonly message: WatchMessage; readonly bytes: number }[];
+  lastHeartbeat: WatchMessage | null;
   awaitedCheck: Promise<void> | null;
   /** How many heartbeats in a row have reported no leader. */
   leaderless: number;
@@ -59,6 +60,7 @@ export const newStream = (
   number: 0,
   unacknowledged_bytes: 0,
   unchecked: [],
+  lastHeartbeat: null,
   awaitedCheck: null,
   leaderless: 0,
   received_ms: 0,

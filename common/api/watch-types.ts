@@ -113,7 +113,12 @@ export interface WatchMessage {
   readonly number: number;
   readonly responses: readonly WatchResponse[];
   /** Sent each second: everything up to the header's revision was delivered, except to the watchers in `behind`. */
-  readonly heartbeat: { readonly leader: boolean; readonly behind: readonly number[] } | null;
+  readonly heartbeat: {
+    readonly leader: boolean;
+    readonly behind: readonly number[];
+    /** Only from a replica that is cut off: the furthest known revision of each timeline in its copy's history. */
+    readonly positions?: readonly { readonly timeline: number; readonly revision: number }[];
+  } | null;
   /** Why the stream ends with this message; empty if it continues. */
   readonly ended: string;
 }

@@ -7,6 +7,7 @@ import type { Header } from '../../common/api/store-types.js';
 import type { Clock } from '../../common/base/clock.js';
 import { limits } from '../../common/limits.js';
 import { routeOf } from '../../common/operations/registry.js';
+import type { Position } from '../../common/operations/timeline.js';
 import type { ClusterPort } from '../../transport/etcd-api/cluster-port.js';
 import { NatsReplicaApi, type ReplicaApiOptions } from '../../transport/nats/replica-api.js';
 import type { Answer, ClientApiHandlers, PendingRequest } from '../../transport/ports/client-api.js';
@@ -20,6 +21,7 @@ interface NatsApiParts extends Omit<ReplicaApiOptions, 'handlers' | 'cluster' | 
   readonly replica: {
     readonly isConnected: boolean;
     readonly age_ms: number | null;
+    readonly positions: readonly Position[];
     header(): Header;
     status(): ReplicaStatus;
   };
@@ -41,6 +43,7 @@ export async function serveOverNats(parts: NatsApiParts): Promise<{ isConnected(
     streams: new Set(),
     header: () => ({ ...replica.header(), age_ms: replica.age_ms ?? Infinity }),
     isConnected: () => replica.isConnected,
+    positions: () => replica.positions,
   };
   const handlers: ClientApiHandlers = {
     ...onlyForMembers,

@@ -28,6 +28,7 @@ import {
 } from '../../common/api/watch-types.js';
 import type { Clock } from '../../common/base/clock.js';
 import { limits } from '../../common/limits.js';
+import type { Position } from '../../common/operations/timeline.js';
 import type * as cluster from '../../transport/etcd-api/cluster-port.js';
 import type { WatchListener, WatchStream } from '../../transport/ports/client-api.js';
 
@@ -39,6 +40,7 @@ export interface WatchSource {
   /** The header has the revision and the age of the replica's copy. */
   header(): Header;
   isConnected(): boolean;
+  positions(): readonly Position[];
 }
 
 interface Watcher {
@@ -103,7 +105,7 @@ export class MergedStream implements WatchListener {
   private create(create: WatchCreate, principal: Principal): void {
     const { served, source } = this;
     const cancel_reason = refusalByStream(served, create);
-    if (cancel_reason !== null) return this.send(refusalOf(create, source.header().revision, { cancel_reason }));
+    if (cancel_reason !== null) return this.send([refusalOf(create, source.header().revision, { cancel_reason })]);
     const watcher: Watcher = { id: assignId(served, create.watch_id), create, isCreated: false, fragments: [] };
     served.watchers.set(watcher.id, watcher);
     watcher.watch = source.router.watch(create, principal, this.listenerOf(watcher));
@@ -116,25 +118,25 @@ export class MergedStream implements WatchListener {
     this.paused.delete(watcher);
     this.awaited?.delete(watcher);
     const { revision } = this.source.header();
-    if (watcher.isCreated) this.send(watchResponse([watcher.id], revision, { ...why, canceled: true }));
-    else this.send(refusalOf(watcher.create, revision, why));
+    if (watcher.isCreated) this.send([watchResponse([watcher.id], revision, { ...why, canceled: true })]);
+    else this.send([refusalOf(watcher.create, revision, why)]);
   }
 
   private listenerOf(watcher: Watcher): cluster.WatchListener {
     const ids = [watcher.id];
     return {
-      created: (_header, revision) => {
+      created: (header, revision) => {
         watcher.isCreated = true;
-        this.send(watchResponse(ids, revision, { created: true }));
+        this.send([watchResponse(ids, revision, { created: true })], this.headerFor(header, revision));
       },
       fragment: (_revision, events) => watcher.fragments.push(events),
       dropFragments: () => {
         watcher.fragments = [];
       },
-      events: (_header, revision, events) => this.deliver(watcher, watchResponse(ids, revision, { events })),
-      response: (_header, response) => this.deliver(watcher, { ...response, watch_ids: ids }),
-      progress: (_header, revision, requested) => {
-        if (!requested) return this.deliver(watcher, watchResponse(ids, revision));
+      events: (header, revision, events) => this.deliver(watcher, header, watchResponse(ids, revision, { events })),
+      response: (header, response) => this.deliver(watcher, header, { ...response, watch_ids: ids }),
+      progress: (header, revision, requested) => {
+        if (!requested) return this.deliver(watcher, header, watchResponse(ids, revision));
         if (!this.awaited?.has(watcher)) return;
         this.awaited.delete(watcher);
         // A passed-on watcher shows its new revision only after this call has returned.
@@ -145,10 +147,23 @@ export class MergedStream implements WatchListener {
     };
   }
 
-  private deliver(watcher: Watcher, last: WatchResponse): void {
+  /**
+   * [safety] A passed-on response may be ahead of the copy, as during the first copy. Its header must show how far
+   * the client has seen, and in which timeline, or the client would miss that the history went back.
+   */
+  private headerFor(given: Header, shown: number): Header {
+    const own = this.source.header();
+    const isLocal = given.age_ms !== undefined;
+    if (isLocal || (given.timeline === own.timeline && shown <= own.revision)) return own;
+    return { ...own, timeline: given.timeline, revision: Math.min(given.revision, Math.max(shown, own.revision)) };
+  }
+
+  private deliver(watcher: Watcher, given: Header, last: WatchResponse): void {
+    const header = this.headerFor(given, last.revision);
     const parts = watcher.fragments.splice(0);
-    if (watcher.create.fragment) this.send(...parts.map((events) => ({ ...last, events, fragment: true })), last);
-    else this.send({ ...last, events: [...parts, last.events].flat() });
+    if (watcher.create.fragment)
+      this.send([...parts.map((events) => ({ ...last, events, fragment: true })), last], header);
+    else this.send([{ ...last, events: [...parts, last.events].flat() }], header);
     if (hasCapacity(this.served)) return;
     this.paused.add(watcher);
     watcher.watch?.pause();
@@ -186,7 +201,7 @@ export class MergedStream implements WatchListener {
     const { revision, behind } = this.reached();
     if (behind.length > 0) return;
     this.awaited = null;
-    this.send(watchResponse([NO_WATCH_ID], revision));
+    this.send([watchResponse([NO_WATCH_ID], revision)]);
   }
 
   private sendHeartbeat(): void {
@@ -198,7 +213,8 @@ export class MergedStream implements WatchListener {
     this.awaited?.clear();
     this.answerProgress();
     const { revision, behind } = this.reached();
-    const heartbeat = { leader: source.isConnected(), behind };
+    const leader = source.isConnected();
+    const heartbeat = { leader, behind, ...(!leader && { positions: source.positions() }) };
     const isSent = sendControl(this.served, { ...source.header(), revision }, { heartbeat, ended: '' });
     if (!isSent) this.gone();
   }
@@ -206,12 +222,12 @@ export class MergedStream implements WatchListener {
   /* ---- sending -------------------------------------------------------------------------------------------------- */
 
   /** A message that cannot be sent ends the stream, and the client resumes on a new one. */
-  private send(...responses: readonly WatchResponse[]): void {
-    const { served, source } = this;
+  private send(responses: readonly WatchResponse[], header = this.source.header()): void {
+    const { served } = this;
     if (!served.stream.isOpen) return;
     for (const response of responses) enqueue(served, response);
     const cancel = (watcher: Watcher, cancel_reason: string) => this.remove(watcher, { cancel_reason });
-    const isSent = flush(served, source.header(), cancel);
+    const isSent = flush(served, header, cancel);
     if (!isSent) this.gone();
   }
 

@@ -8,11 +8,14 @@ import { makeQueue } from '../state/store-state.js';
 import { PATH as IDENTITY, REPLICA_PATH, RESTORING } from '../identity-format.js';
 import { normalize } from '../../common/api/ranges.js';
 import type { KeyRange } from '../../common/api/watch-types.js';
+import type { Position } from '../../common/operations/timeline.js';
 
 const FORMAT = 1;
 const ADVICE = 'remove the data directory, and the replica will copy its keys again';
 /** After a crash, the copy counts as older than it is by this much at most. */
 const CONTACT_SAVE_MS = 5_000;
+/** A client that has missed more elections than this gets no past events while the replica is cut off. */
+const POSITIONS_MAX = 32;
 
 export interface FileContent {
   readonly cluster_name: string;
@@ -28,6 +31,8 @@ export interface FileContent {
   readonly halted?: string;
   /** The revision of the replica's next compaction, and the bytes of the events after it. */
   readonly history: { readonly revision: number; readonly bytes: number };
+  /** The furthest known revision of each timeline in the copy's history, oldest first. */
+  readonly positions?: readonly Position[];
 }
 
 /** The content changes in memory first, and `save` writes it. Concurrent saves share a write. */
@@ -72,6 +77,29 @@ export class ReplicaFile {
   /** Why the replica has stopped following the cluster of its copy for good. Empty if it has not. */
   get halted(): string {
     return this.#current.halted ?? '';
+  }
+
+  get positions(): readonly Position[] {
+    return this.#current.positions ?? [];
+  }
+
+  /** Forgetting a position is safe, so only a new timeline is saved at once. */
+  notePosition({ timeline, revision }: Position): void {
+    const known = this.positions.find((each) => each.timeline === timeline);
+    if (timeline === 0 || revision <= (known?.revision ?? 0)) return;
+    const others = this.positions.filter((each) => each !== known);
+    this.change({ positions: [...others, { timeline, revision }].slice(-POSITIONS_MAX) });
+    if (known === undefined) this.save().catch(() => undefined);
+  }
+
+  /** Resolves when a restart, too, would find no position after this revision. */
+  forgetPositionsAfter(last: number): Promise<void> {
+    const positions = this.positions.map(({ timeline, revision }) => ({
+      timeline,
+      revision: Math.min(revision, last),
+    }));
+    this.change({ positions });
+    return this.save((saved) => saved.positions?.some(({ revision }) => revision > last) === true);
   }
 
   change(fields: Partial<FileContent>): void {

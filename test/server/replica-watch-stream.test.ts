@@ -45,6 +45,7 @@ function twoWatchers(window_bytes: number) {
     streams: new Set<MergedStream>(),
     header: () => header,
     isConnected: () => true,
+    positions: () => [],
   };
   const merged = new MergedStream(replica, stream as WatchStream, window_bytes);
   for (const watch_id of [1, 2]) merged.received({ type: 'create', create: { watch_id } as WatchCreate }, ANONYMOUS);
@@ -80,4 +81,10 @@ test('the parts of a response that begins again are sent once', () => {
   first.listener.fragment(20, [event]);
   first.listener.events(header, 20, [event]);
   assert.equal(sent[2]?.responses[0]?.events.length, 2);
+});
+
+test('[safety] the header of a passed-on event that the copy lacks has its timeline and its revision', () => {
+  const { sent, first } = twoWatchers(0);
+  first.listener.events({ ...header, timeline: 7, revision: 60 }, 50, [event]);
+  assert.deepEqual(sent[2]?.header, { timeline: 7, revision: 50 });
 });

@@ -6,6 +6,7 @@ import type { WatchEvent, WatchMessage, WatchResponse } from '../../common/api/w
 import { isMap, readFlag, readInteger, readList, readMap, readText } from '../../common/decoding/read-fields.js';
 import { withoutDefaults } from '../../common/fields/kv-request-codec.js';
 import { readEvent, writeEvent } from '../../common/fields/watch-fields.js';
+import type { Position } from '../../common/operations/timeline.js';
 import { pack, packListHead } from './msgpack-encode.js';
 import { readError } from './responses.js';
 import { readHeader, writeHeader } from './response-header.js';
@@ -118,11 +119,20 @@ export function decodeWatchMessage(body: Uint8Array): WatchMessage {
     header: readHeader(message['header'], null),
     number: readInteger('watch', message, 'number'),
     responses: readList('watch', message, 'responses').map(readResponse),
-    heartbeat: isMap(heartbeat)
-      ? { leader: readFlag('watch', heartbeat, 'leader'), behind: readNumbers(heartbeat, 'behind') }
-      : null,
+    heartbeat: isMap(heartbeat) ? readHeartbeat(heartbeat) : null,
     ended: readText('watch', message, 'ended'),
   };
+}
+
+const readHeartbeat = (fields: Fields): WatchMessage['heartbeat'] => ({
+  leader: readFlag('watch', fields, 'leader'),
+  behind: readNumbers(fields, 'behind'),
+  ...('positions' in fields && { positions: readList('watch', fields, 'positions').map(readPosition) }),
+});
+
+function readPosition(value: Value): Position {
+  const fields = readMap('watch', value);
+  return { timeline: readInteger('watch', fields, 'timeline'), revision: readInteger('watch', fields, 'revision') };
 }
 
 const readNumbers = (fields: Fields, name: string): number[] =>

@@ -90,7 +90,11 @@ const watches: readonly Exchange[] = [
       number: integer.schema,
       responses: { type: 'array', items: { properties: watchResponse } },
       ...presentIf('the message is a heartbeat', {
-        heartbeat: field.map('heartbeat', { leader: flag, behind: integers }),
+        heartbeat: field.map('heartbeat', {
+          leader: flag,
+          behind: integers,
+          positions: field.list(field.map('position', { timeline: integer, revision: integer })),
+        }),
       }),
       ...presentIf('the stream ends with this message', { ended: text }),
     }),

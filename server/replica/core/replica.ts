@@ -22,6 +22,7 @@ import type { Header } from '../../../common/api/store-types.js';
 import type { KeyRange, WatchCreate } from '../../../common/api/watch-types.js';
 import { hex16, toHex, toText } from '../../../common/base/bytes.js';
 import { limits } from '../../../common/limits.js';
+import type { Position } from '../../../common/operations/timeline.js';
 import type { ClusterId, MemberId } from '../../../common/raft-types.js';
 import type { Answered, ClusterWatch, WatchListener } from '../../../transport/etcd-api/cluster-port.js';
 import type { Request } from '../../../transport/ports/client-api.js';
@@ -144,6 +145,11 @@ export class Replica {
   /** While the replica is connected, no answer is older than this revision. */
   get floor(): number {
     return this.#tracker.floor;
+  }
+
+  /** The positions that are known to be in the copy's history. */
+  get positions(): readonly Position[] {
+    return this.options.store.file.positions;
   }
 
   /** Resolves when there is a copy of all prefixes, or a copy of some and no way to get the others. */

@@ -216,6 +216,7 @@ export class Tracker {
     if (header.cluster_id === this.#cluster && !this.#hasDiverged) await this.#checkCopy(header);
     if (header.cluster_id !== this.#cluster || this.#hasDiverged) throw errorOf('NoLeader');
     this.probedHeader = header;
+    this.options.store.file.notePosition({ timeline: header.timeline ?? 0, revision: header.revision });
     this.age.noteProbe(header.revision, began_ms);
     this.want(header.revision);
     return header.revision;
@@ -231,6 +232,9 @@ export class Tracker {
     // Without a timeline, the probe's revision is all that can be compared.
     const isKnown = position.revision > 0 && position.timeline !== 0;
     const verdict = isKnown ? await judgePosition(upstream.connection.state, position) : 'valid';
+    // [safety] The verdict says nothing about later revisions, which clients may have seen in passed-on answers.
+    const checked = isKnown && verdict === 'valid' ? position.revision : 0;
+    if (verdict !== 'lost') await this.options.store.file.forgetPositionsAfter(checked);
     if (upstream.history !== history) throw errorOf('NoLeader');
     // Probes overlap, so another one may have come first.
     if (this.#checkedHistory === history) return;
@@ -338,6 +342,7 @@ export class Tracker {
     for (;;) {
       const { revisions, upTo, timeline } = await feed.next(signal);
       const flushed = await store.apply(revisions, upTo, timeline);
+      store.file.notePosition({ timeline, revision: upTo });
       this.age.noteWrite();
       this.listener.written(flushed);
     }

@@ -198,11 +198,12 @@ test('a watcher goes on if only its probes arrive, and the members answer them w
   assert.deepEqual(seen, ['later']);
 });
 
-test('at a replica that is cut off, a watcher goes on, and ends when the check is answered', async (t) => {
+test('at a replica of 0.4.0 that is cut off, a watcher goes on, and ends when the check is answered', async (t) => {
   const { cluster, watch, resumeAfter, heartbeat } = await clusterAfter(t, SEEN, { replica: 'shop' });
   const seen = await watch();
   cluster.refusal = 'NoLeader';
   await resumeAfter(PUT_BACK);
+  await heartbeat(false);
   assert.deepEqual(seen, ['other']);
   cluster.refusal = null;
   await heartbeat();

@@ -125,6 +125,41 @@ test('[safety] a replica that is reset while it is cut off delivers no event of 
   await assert.rejects(watcher[Symbol.asyncIterator]().next(), /cluster ID mismatch/);
 });
 
+test('[safety] nor does a reset replica that has copied the other history, and is cut off again', async (t) => {
+  const { sites, replica, replace, write } = await startWithBackups(t);
+  const client = await sites.connect({ replica: 'shop' });
+  const { revision } = (await client.kv.get('key')).header;
+  await replica.kill();
+  rmSync(replica.directory, { recursive: true });
+  await replace(olderDisk);
+  await replica.start();
+  await write('foreign', 20);
+  await write('last', 1);
+  await replica.follows('key', 'last');
+  sites.link.cut();
+  await assert.rejects(replica.get('key'));
+  const watcher = client.watch('key', { startRevision: revision + 1 });
+  const ended = assert.rejects(watcher[Symbol.asyncIterator]().next(), /cluster ID mismatch/);
+  await watcher.created;
+  sites.link.mend();
+  await ended;
+});
+
+test('a replica that is cut off and restarted delivers the events after an election that a client missed', async (t) => {
+  const { sites, replica, write } = await startWithBackups(t);
+  const client = await sites.connect({ replica: 'shop' });
+  const { revision } = (await client.kv.get('key')).header;
+  await sites.cluster.kill('n1');
+  await sites.cluster.start('n1');
+  await write('later', 1);
+  await replica.follows('key', 'later');
+  sites.link.cut();
+  await replica.kill('SIGTERM');
+  await replica.start();
+  const watcher = client.watch('key', { startRevision: revision + 1 });
+  assert.equal((await watcher[Symbol.asyncIterator]().next()).done, false);
+});
+
 test('a replica that has never reached a member is not taken for another cluster', async (t) => {
   const { sites, replica } = await startWithBackups(t);
   const earlier = await sites.connect({ replica: 'shop' });
