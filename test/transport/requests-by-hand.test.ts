@@ -1,7 +1,7 @@
 /** Requests as people type them: `prefix`, and fields that must not be ignored. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { toText } from '../../common/base/bytes.js';
+import { fromText, toText } from '../../common/base/bytes.js';
 import type { Value } from '../../common/decoding/msgpack-decode.js';
 import { limits } from '../../common/limits.js';
 import type { KeyRange } from '../../common/api/watch-types.js';
@@ -9,6 +9,7 @@ import { realClock } from '../../server/process/clock.js';
 import { createRequestHandler } from '../../transport/client-api/request-handler.js';
 import type { PendingRequest, WatchOpening } from '../../transport/ports/client-api.js';
 import type { Endpoint } from '../../transport/subjects.js';
+import { decodeDrill } from '../../transport/wire/inspection.js';
 import { type Encoding, parse, print } from '../../transport/wire/values.js';
 import { collectingInto } from './collecting-handlers.js';
 
@@ -96,22 +97,11 @@ test('the target of a comparison follows from its operand, also from a zero, at 
 const compare = (fields: object) => ({ compare: [{ key: 'a', ...fields }] });
 const ignored: readonly (readonly [Endpoint, object, RegExp])[] = [
   ['kv.txn', compare({ target: 'version', mod_revision: 7 }), /compare\[0\].*"mod_revision" is given.*to "mod"/],
-  ['kv.txn', compare({ target: 'value', version: 0 }), /"version" is given, but the target "value"/],
-  ['kv.txn', compare({ target: 'mod', mod_revision: 7, lease: '5' }), /"lease" is given/],
+  ['kv.txn', compare({ target: 'create', version: 2 }), /"version" is given, but the target "create"/],
   ['kv.txn', compare({ version: 1, value: 'blue' }), /"version" and "value" are given/],
   ['kv.txn', compare({ version: 0, mod_revision: 7 }), /"version" and "mod_revision" are given/],
-  ['kv.txn', compare({ mod_revision: 0, value: '' }), /"mod_revision" and "value" are given/],
-  ['kv.txn', { success: [{ put: { key: 'a', ttl: -1 } }] }, /success\[0\].*"ttl": -1/],
   ['kv.txn', { success: [{ range: { key: 'a', count_only: true, max_mod_revision: 3 } }] }, /"max_mod_revision"/],
   ['kv.range', { key: 'a', count_only: true, min_create_revision: 3 }, /"min_create_revision".*"count_only"/],
-  ['kv.put', { key: 'a', ttl_ms: -5 }, /"ttl_ms": -5/],
-  ['lock.lock', { name: 'a', lease: '7', ttl: 5 }, /"lease" and "ttl"/],
-  ['lock.lock', { name: 'a', ttl: -5 }, /"ttl": -5/],
-  ['election.campaign', { name: 'a', lease: '7', ttl_ms: 5 }, /"lease" and "ttl_ms"/],
-  ['auth.useradd', { name: 'a', password: 'p', options: { no_password: true } }, /password and no_password/],
-  ['auth.userchangepassword', { name: 'a', password: 'p', hashed_password: 'h' }, /password and hashed_password/],
-  ['watch.create', { key: 'a', initial_after: 'a' }, /"initial_after" is given without/],
-  ['batch', { since: 3, requests: [{ number: 1, op: 'kv.put', body: { key: 'a' } }] }, /"since".*without "client"/],
 ];
 
 for (const [endpoint, fields, text] of ignored) {
@@ -127,6 +117,30 @@ test('a comparison from our client keeps the default target', () => {
   assert.equal(at(body, 'compare', 0, 'target'), 'version');
 });
 
-test('a drill without a duration refuses one', () => {
-  assert.match(send('drill.stop', { for_ms: 5_000 }).refusal, /only pause and isolate have a duration/);
+const redundant: readonly (readonly [Endpoint, object])[] = [
+  ['kv.txn', compare({ target: 'create', version: 0 })],
+  ['kv.txn', compare({ target: 'mod', mod_revision: 7, version: 2, lease: '5' })],
+  ['kv.txn', compare({ create_revision: 0, mod_revision: 0 })],
+  ['kv.txn', compare({ version: 2, create_revision: 3, mod_revision: 7, value: 'blue' })],
+  ['kv.txn', { success: [{ put: { key: 'a', ttl: -1 } }] }],
+  ['kv.range', { key: 'a', count_only: true, min_mod_revision: 1, max_mod_revision: -1 }],
+  ['kv.put', { key: 'a', ttl_ms: -5 }],
+  ['lock.lock', { name: 'a', lease: '7', ttl: 5 }],
+  ['lock.lock', { name: 'a', ttl: -1 }],
+  ['election.campaign', { name: 'a', lease: '7', ttl_ms: 5 }],
+  ['auth.useradd', { name: 'a', password: 'p', options: { no_password: true } }],
+  ['auth.userchangepassword', { name: 'a', password: 'p', hashed_password: 'h' }],
+  ['watch.create', { key: 'a', initial_after: 'a' }],
+  ['batch', { since: 3, requests: [{ number: 1, op: 'kv.put', body: { key: 'a' } }] }],
+];
+
+for (const [endpoint, fields] of redundant) {
+  test(`${endpoint} ${JSON.stringify(fields)} means the same, whoever sends it`, () => {
+    const { body } = send(endpoint, fields, 'msgpack', { 'Quorate-Pieces': 'yes' });
+    assert.deepEqual(send(endpoint, fields, 'msgpack'), { body, refusal: '' });
+  });
+}
+
+test('a drill without a duration ignores one', () => {
+  assert.doesNotThrow(() => decodeDrill('stop', fromText('{"for_ms":5000}')));
 });

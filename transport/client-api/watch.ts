@@ -2,7 +2,7 @@
 import { concatBytes } from '../../common/base/bytes.js';
 import { errorOf, QuorateError } from '../../common/api/errors.js';
 import { limits } from '../../common/limits.js';
-import { mayBeOurClient, originsIn, principalIn } from './headers.js';
+import { originsIn, principalIn } from './headers.js';
 import { pieceBytes, wholeBytes } from './large-responses.js';
 import { partsOf, pieceHeaders } from '../wire/piece-headers.js';
 import { replyError, sendBody } from './responses.js';
@@ -10,7 +10,6 @@ import type { RequestHandlerOptions, RequestMessage } from './types.js';
 import { type OpenSession, openSession, type Sessions } from './sessions.js';
 import { Liveness } from './watch-liveness.js';
 import type { WatchStream } from '../ports/client-api.js';
-import { checkWatch } from '../wire/ignored-fields.js';
 import { decodeOpening, decodeWatchRequest } from '../wire/watch-requests.js';
 import { encodeWatchMessage, LongMessage } from '../wire/watch-responses.js';
 import type { Encoding } from '../wire/codec.js';
@@ -20,8 +19,6 @@ const NO_HEADERS: ReadonlyMap<string, string> = new Map();
 /** Handles `watch.create`. Throws if the request is invalid. */
 export function openWatch(options: RequestHandlerOptions, sessions: Sessions, message: RequestMessage): void {
   const { opening, token, encoding } = decodeOpening(message.body);
-  const strict = !mayBeOurClient(message);
-  if (strict) checkWatch(opening.create);
   const principal = principalIn(message, token);
   const create = { ...opening.create, origin: originsIn(message)(0) };
   const session = openSession(options, sessions, message);
@@ -34,7 +31,6 @@ export function openWatch(options: RequestHandlerOptions, sessions: Sessions, me
         if (body.length > options.request_bytes_max) throw errorOf('RequestTooLarge');
         const { token: own, ...request } = decodeWatchRequest(body);
         liveness.received(request);
-        if (strict && request.type === 'create') checkWatch(request.create);
         if (request.type === 'create') request.create = { ...request.create, origin: originsIn(later, message)(0) };
         // [safety] The first watcher's token is its own: one stream carries the watchers of many users.
         listener.received(request, principalIn(message, own));

@@ -105,9 +105,6 @@ function readItem(value: Value, since: number, hasClient: boolean, strict: boole
     const own = value['since'] === undefined ? since : readInteger('batch', value, 'since');
     const request = readRequest(op, value['body'], strict);
     if (hasClient && isWrite(request)) checkRequestId({ number, since: own });
-    if (strict && !hasClient && own !== 0 && isWrite(request)) {
-      throw badRequest('batch: "since" is given without "client"; a write needs both to be safe to retry');
-    }
     const token = readText('batch', value, 'token');
     return token === '' ? { number, since: own, request } : { number, since: own, request, token };
   } catch (error) {

@@ -53,9 +53,6 @@ export function decodeDrill(drill: Drill, body: Uint8Array): { readonly for_ms: 
   const what = `drill.${drill}`;
   const fields = readFields(what, parse(what, body), new Set(Object.keys(drillProperties(drill))));
   const for_ms = readWithin(what, fields, 'for_ms', limits.drill_ms_max);
-  if (for_ms !== 0 && drill !== 'pause' && drill !== 'isolate') {
-    throw badRequest(`${what}: for_ms is ${for_ms}, but only pause and isolate have a duration; leave it out`);
-  }
   return { for_ms: for_ms || USUAL_DRILL_MS, member: readText(what, fields, 'member') };
 }
 
