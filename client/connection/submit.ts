@@ -63,6 +63,7 @@ export function submit(state: ConnectionState, submission: Submission): Call {
   if (signal?.aborted) throw abortError(call, signal.reason);
   if (!submission.isInternal) requireCapacity(state, call);
   admit(state, call);
+  if (call.request.op === 'lease.grant' || call.request.op === 'lease.keepalive') state.link.markUrgent?.();
   if (signal !== undefined) call.unhook = onAbort(signal, () => fail(state, call, abortError(call, signal.reason)));
   return call;
 }

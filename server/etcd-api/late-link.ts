@@ -6,6 +6,13 @@ import { realRandom } from '../process/clock.js';
 
 type Dial = () => Promise<ClientLink>;
 
+/** A server's link carries the leases of its clients. */
+async function dialUrgent(dial: Dial): Promise<ClientLink> {
+  const link = await dial();
+  link.markUrgent?.();
+  return link;
+}
+
 /** Dials now, and again later if no server is there. `refused` is called once if a later server rejects us. */
 export async function linkNowOrLater(
   dial: Dial,
@@ -13,7 +20,7 @@ export async function linkNowOrLater(
   refused: (reason: LinkError) => void,
 ): Promise<ClientLink> {
   try {
-    return await dial();
+    return await dialUrgent(dial);
   } catch (error) {
     if (mayPass(error)) return linkLater(dial, clock, refused);
     throw error;
@@ -34,7 +41,7 @@ export function linkLater(dial: Dial, clock: Clock, refused: (reason: LinkError)
     const backoff = new Backoff(realRandom);
     while (!closed && link === null) {
       try {
-        link = await dial();
+        link = await dialUrgent(dial);
         if (closed) await link.close();
       } catch (error) {
         if (!(error instanceof LinkError)) throw error;

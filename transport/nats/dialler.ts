@@ -8,6 +8,8 @@ import {
   DialError,
   type Failure,
   GREETING_TIMEOUT_MS,
+  LOGIN_REPEATS,
+  REPEAT_LOGIN_MS,
   SLOW_LOGIN_MS,
   STABLE_MS,
 } from '../ports/reconnect-policy.js';
@@ -32,6 +34,11 @@ export class Dialler implements Dials {
   /** Aborts when the connection has lasted. */
   #stable = AbortSignal.abort();
   #backoff = new Backoff(jitter);
+  #isUrgent = false;
+  /** The logins of this outage that were repeated early. */
+  #repeats = 0;
+  /** Called when the server of this attempt has greeted. */
+  #onGreeting = (): void => undefined;
   readonly #closed = new AbortController();
 
   constructor(
@@ -68,13 +75,21 @@ export class Dialler implements Dials {
     return this.#closed.signal;
   }
 
+  /** Leases depend on this connection, so it does not back off at once after a login that timed out. */
+  markUrgent(): void {
+    this.#isUrgent = true;
+  }
+
   /** Rejects only if the connection is closed meanwhile. */
   async reconnect(protocol: Protocol): Promise<void> {
     const { signal } = this.#closed;
-    if (this.#stable.aborted) this.#backoff = new Backoff(jitter, (this.options.refusal_retries ?? 0) + this.#others);
+    if (this.#stable.aborted) {
+      this.#backoff = new Backoff(jitter, (this.options.refusal_retries ?? 0) + this.#others);
+      this.#repeats = 0;
+    }
     let failure: Failure = 'unreachable';
     for (;;) {
-      const pause_ms = this.#backoff.next_ms(failure);
+      const pause_ms = this.#nextPause_ms(failure);
       if (pause_ms > 0) await delay(pause_ms, undefined, { signal });
       const error = await this.#attempt(protocol);
       if (error === undefined) return;
@@ -82,6 +97,16 @@ export class Dialler implements Dials {
       this.onFailure(error);
       failure = error.failure;
     }
+  }
+
+  #nextPause_ms(failure: Failure): number {
+    if (failure !== 'overloaded' || !this.#isUrgent || !this.#mayRepeat) return this.#backoff.next_ms(failure);
+    this.#repeats++;
+    return this.#backoff.next_ms('unreachable');
+  }
+
+  get #mayRepeat(): boolean {
+    return this.visit === undefined && this.#repeats < LOGIN_REPEATS[this.#isUrgent ? 'urgent' : 'otherwise'];
   }
 
   async openSocket(signal: AbortSignal): Promise<Reached> {
@@ -98,6 +123,7 @@ export class Dialler implements Dials {
     this.#certificateError = undefined;
     this.#slowLogin = AbortSignal.timeout(SLOW_LOGIN_MS);
     this.server = reached.server;
+    this.#onGreeting();
     return reached;
   }
 
@@ -114,6 +140,7 @@ export class Dialler implements Dials {
     const ended = new AbortController();
     this.#slowLogin = undefined;
     this.#watchLogin(ended.signal).catch(() => undefined); // It rejects when the attempt has ended.
+    this.#onGreeting = () => void this.#repeatLogin(protocol, ended.signal).catch(() => undefined);
     try {
       await protocol.dial();
       this.#stable = AbortSignal.timeout(STABLE_MS);
@@ -136,6 +163,28 @@ export class Dialler implements Dials {
       await delay(SLOW_LOGIN_MS, undefined, { signal });
       if (this.#slowLogin?.aborted) void this.leaveIfSilent(AbortSignal.timeout(SLOW_LOGIN_MS));
     }
+  }
+
+  /** The earlier logins stay open, because they may only be slow. Rejects when the attempt has ended. */
+  async #repeatLogin(protocol: Protocol, ended: AbortSignal): Promise<void> {
+    for (;;) {
+      await delay(REPEAT_LOGIN_MS, undefined, { signal: ended });
+      if (!this.#mayRepeat) return;
+      this.#repeats++;
+      // Only the first login reports a failure: a repeat may be the one connection too many.
+      this.#logInBeside(protocol, ended).catch(() => undefined);
+    }
+  }
+
+  async #logInBeside(protocol: Protocol, ended: AbortSignal): Promise<void> {
+    const unused = new AbortController();
+    const discard = (): void => unused.abort();
+    ended.addEventListener('abort', discard);
+    const spare = await this.pool.dial({ tls: this.tls, signal: unused.signal });
+    await protocol.overtake(spare, () => {
+      ended.removeEventListener('abort', discard);
+      this.server = spare.server;
+    });
   }
 
   #explain(error: unknown): DialError {

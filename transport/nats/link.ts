@@ -24,6 +24,7 @@ async function linkOver(nats: NatsConnection, newInbox: () => string, clock: Clo
   const link: NatsLink = new NatsLink(nats, newInbox(), clock, {
     server: () => serverOf(nats),
     suspect: () => serverCheck.start(),
+    markUrgent: () => diallerOf(nats).markUrgent(),
     unserved: (subject, cluster_id) =>
       routeCheck.report({
         isCutOff: async () => (await probeService(link, subject)) === 'unserved',

@@ -181,6 +181,7 @@ export class ProbedConnection {
     const before = this.connection;
     this.connection = connection;
     this.backoff = new Backoff(jitter);
+    diallerOf(connection).markUrgent();
     diallerOf(connection).onFailure = (error) => {
       // A short absence of the server is no outage.
       if (this.silent || error.failure !== 'unreachable') reportFailedDial(error, this.options.refused);

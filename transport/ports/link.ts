@@ -63,6 +63,8 @@ export interface ClientLink {
   publish(subject: string, body: Uint8Array, headers?: ReadonlyMap<string, string>): boolean;
   /** An expected answer is missing: checks the server, and dials another if it is silent for 500 ms. */
   suspect?(): void;
+  /** Leases depend on this link, so it repeats its login more often when it reconnects. */
+  markUrgent?(): void;
   /**
    * Nobody serves a subject that should be served. If that lasts, the link moves to a server where the cluster does.
    * `cluster_id` is as in the header; if it is empty, any cluster will do.

@@ -11,6 +11,13 @@ export const GREETING_TIMEOUT_MS = 2_000;
 export const LOGIN_TIMEOUT_MS = 20_000;
 /** A login that fails after this time has probably waited in a queue. */
 export const SLOW_LOGIN_MS = 1_000;
+/**
+ * NATS drops a login that comes before its auth callout is back, and says so only after its own timeout. So a login
+ * without an answer is repeated at this interval. It is just above the default of that timeout.
+ */
+export const REPEAT_LOGIN_MS = 2_100;
+/** How often in one outage. A login that only waits in a queue looks the same, and each repeat lengthens the queue. */
+export const LOGIN_REPEATS = { urgent: 4, otherwise: 1 };
 /** The loss of a connection that is younger than this counts as one more failure of the same outage. */
 export const STABLE_MS = 1_000;
 

@@ -6,6 +6,7 @@ import { syncBuiltinESMExports } from 'node:module';
 import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { describe, test, type TestContext } from 'node:test';
 import { Events, type NatsConnection } from 'nats';
+import { connect } from '../../../client/index.js';
 import { linkNowOrLater } from '../../../server/etcd-api/late-link.js';
 import { pause, realClock } from '../../../server/process/clock.js';
 import { connectNats, diallerOf, serverOf, visitOther } from '../../../transport/nats/connection.js';
@@ -13,7 +14,7 @@ import { connectLink } from '../../../transport/nats/link.js';
 import { ProbedConnection } from '../../../transport/nats/probed-connection.js';
 import { flushed } from '../../../transport/nats/waiting.js';
 import { LinkError } from '../../../transport/ports/link.js';
-import { type DialError, GREETING_TIMEOUT_MS, SLOW_LOGIN_MS } from '../../../transport/ports/reconnect-policy.js';
+import { Backoff, type DialError, SLOW_LOGIN_MS } from '../../../transport/ports/reconnect-policy.js';
 
 type Login = (socket: Socket) => unknown;
 
@@ -84,8 +85,24 @@ test('a name that hangs in DNS is looked up once, and hides no other server', { 
   assert.deepEqual(hung, ['down.test']);
 });
 
+test('a client with a lease does not back off after its first logins that time out', async (t) => {
+  const server = await scriptedServer(t);
+  const client = await connect({ servers: [server.url] });
+  t.after(() => client.close());
+  await assert.rejects(client.lease.grant(10_000, { timeoutMs: 1 }));
+  const pauses = t.mock.method(Backoff.prototype, 'next_ms');
+  const logins = new EventEmitter();
+  server.login = (socket) => logins.emit('login', socket);
+  server.drop();
+  const [socket] = (await once(logins, 'login')) as [Socket];
+  await once(logins, 'login');
+  refuse(socket, 'Authentication Timeout');
+  await once(logins, 'login');
+  assert.ok(pauses.mock.calls.every(({ arguments: [failure] }) => failure === 'unreachable'));
+});
+
 describe('logins', { concurrency: true, timeout: 60_000 }, () => {
-  test("a node's connection waits for a slow login, and does not repeat it", async (t) => {
+  test("a node's connection waits for a slow login, although it repeats it", async (t) => {
     const server = await scriptedServer(t);
     const connection = new ProbedConnection({
       connection: { servers: [server.url] },
@@ -104,11 +121,26 @@ describe('logins', { concurrency: true, timeout: 60_000 }, () => {
     server.drop();
     const [socket] = (await once(logins, 'login')) as [Socket];
     const probing = setInterval(() => connection.probe(), 20);
-    await pause(GREETING_TIMEOUT_MS + 500);
+    const [repeat] = (await once(logins, 'login')) as [Socket];
+    const discarded = once(repeat, 'close');
     clearInterval(probing);
     accept(socket);
     await reconnected(connection.nats ?? assert.fail('it was given up'));
-    assert.equal(server.logins, 2);
+    await discarded;
+  });
+
+  test('a login that the server has dropped is overtaken by a repeat, which gets the subscriptions', async (t) => {
+    const server = await scriptedServer(t);
+    const nats = await open(t, server.url);
+    const messages = nats.subscribe('news')[Symbol.asyncIterator]();
+    const failed = nextFailure(nats).then(assert.ifError);
+    server.login = () => {
+      server.login = (socket) =>
+        accept(socket.on('data', (bytes) => bytes.includes('SUB news') && socket.write('MSG news 1 0\r\n\r\n')));
+    };
+    server.drop();
+    await Promise.race([failed, messages.next()]);
+    await nats.flush();
   });
 
   const failures: readonly (readonly [what: string, login: Login, failure: string, text: RegExp])[] = [
@@ -133,7 +165,7 @@ describe('logins', { concurrency: true, timeout: 60_000 }, () => {
       assert.match(error.message, text);
       server.login = accept;
       await reconnected(nats);
-      assert.equal(server.logins, 3);
+      assert.ok(server.logins >= 3);
     });
   }
 

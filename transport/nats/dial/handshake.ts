@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import { connect, isIP, type Socket } from 'node:net';
 import { checkServerIdentity, connect as connectTls, type PeerCertificate, type SecureContextOptions } from 'node:tls';
-import { ErrorCode, NatsError } from 'nats';
+import { ErrorCode, NatsError, type ServerInfo } from 'nats';
 import { isCertificateError } from '../errors.js';
 
 /**
@@ -36,7 +36,7 @@ export async function handshake(
   guessFailed?: (error: unknown) => void,
 ): Promise<Greeted> {
   const plain = await open(target, signal);
-  const greeting = await readGreeting(plain, GREETING_MS[target.tls === undefined ? 'otherwise' : 'tlsDemanded']);
+  const greeting = await readUntil('\r\n', plain, GREETING_MS[target.tls === undefined ? 'otherwise' : 'tlsDemanded']);
   if (greeting !== null) return afterGreeting({ socket: plain, greeting }, target);
   try {
     return await greeted(await secure(plain, target));
@@ -57,7 +57,7 @@ async function open({ host, port }: Target, signal: AbortSignal): Promise<Socket
 }
 
 /** Null if nothing has come in `wait_ms`; 0 is no limit. */
-function readGreeting(socket: Socket, wait_ms: number): Promise<Buffer | null> {
+function readUntil(end: string, socket: Socket, wait_ms: number): Promise<Buffer | null> {
   let received = Buffer.alloc(0);
   return new Promise((resolve, reject) => {
     const closed = (): void => reject(NatsError.errorForCode(ErrorCode.ConnectionRefused));
@@ -70,7 +70,7 @@ function readGreeting(socket: Socket, wait_ms: number): Promise<Buffer | null> {
     };
     const read = (bytes: Buffer): void => {
       received = Buffer.concat([received, bytes]);
-      if (received.includes('\r\n') || received.length > BYTES_MAX) finish(received);
+      if (received.includes(end) || received.length > BYTES_MAX) finish(received);
     };
     socket.setTimeout(wait_ms).on('data', read).on('timeout', silent).on('error', reject).on('close', closed);
   });
@@ -78,10 +78,14 @@ function readGreeting(socket: Socket, wait_ms: number): Promise<Buffer | null> {
 
 const greeted = async (socket: Socket): Promise<Greeted> => ({
   socket,
-  greeting: (await readGreeting(socket, 0)) as Buffer,
+  greeting: (await readUntil('\r\n', socket, 0)) as Buffer,
 });
 
-function infoIn(greeting: Buffer): { tls_required?: boolean; tls_available?: boolean } {
+/** Resolves with what the server has sent when it accepts a login. Rejects if it closes the socket instead. */
+export const awaitLogin = async (socket: Socket): Promise<Buffer> =>
+  (await readUntil('PONG\r\n', socket.resume(), 0)) as Buffer;
+
+export function infoIn(greeting: Buffer): Partial<ServerInfo> {
   const [, json] = /^INFO\s+(\{.*)\r\n/i.exec(greeting.toString()) ?? [];
   if (json === undefined) throw new Error('unexpected response from server');
   return JSON.parse(json) as ReturnType<typeof infoIn>;

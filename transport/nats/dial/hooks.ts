@@ -5,15 +5,17 @@
  * settles a flush that is pending when the connection closes.
  */
 import type { ConnectionOptions } from 'nats';
-import { ProtocolHandler } from 'nats/lib/nats-base-client/protocol.js';
+import { Connect, ProtocolHandler } from 'nats/lib/nats-base-client/protocol.js';
 import { NodeTransport } from 'nats/lib/src/node_transport.js';
 import { LoginEnded } from '../errors.js';
-import type { Greeted } from './handshake.js';
+import { awaitLogin, type Greeted, infoIn } from './handshake.js';
 
 /** What a dialler needs of nats.js's side of a connection. */
 export interface Protocol {
   /** Calls `openSocket`, logs in and renews the subscriptions. */
   dial(): Promise<void>;
+  /** Logs in on a second socket while `dial` waits. If that login succeeds first, `dial` goes on with its socket. */
+  overtake(spare: Greeted, won: () => void): Promise<void>;
   close(): void;
   isClosed(): boolean;
   onClose(listener: () => void): void;
@@ -80,6 +82,7 @@ function dialLoop(handler: ProtocolHandler, dials: Dials): Promise<void> {
   handler.heartbeats.cancel();
   const protocol: Protocol = {
     dial: () => dial(handler),
+    overtake: (spare, won) => overtake(handler, spare, won),
     close: () => void handler.close(),
     isClosed: () => handler.isClosed(),
     onClose: (listener) => void handler.closed.then(listener),
@@ -110,7 +113,23 @@ async function openTransport(transport: NodeTransport, dials: Dials, options: Co
     if (!transport.connected) abandoned.abort();
     return close(error);
   };
-  const { socket, greeting } = await dials.openSocket(abandoned.signal);
+  useSocket(transport, await dials.openSocket(abandoned.signal));
+}
+
+async function overtake(handler: ProtocolHandler, { socket, greeting }: Greeted, won: () => void): Promise<void> {
+  const transport = handler.transport as NodeTransport;
+  const { nonce, headers } = infoIn(greeting);
+  const login = Object.assign(new Connect(transport, handler.options, nonce), { headers, no_responders: headers });
+  socket.write(`CONNECT ${JSON.stringify(login)}\r\nPING\r\n`);
+  const answer = await awaitLogin(socket);
+  if (handler.connected || transport.isClosed || socket.destroyed) return;
+  won();
+  transport.socket.removeAllListeners('close').destroy();
+  // nats.js takes the greeting for an update, and the pong for the end of its own login.
+  useSocket(transport, { socket, greeting: Buffer.concat([greeting, answer]) });
+}
+
+function useSocket(transport: NodeTransport, { socket, greeting }: Greeted): void {
   transport.socket = socket;
   transport.yields.push(greeting);
   transport.connected = true;

@@ -16,6 +16,7 @@ import { clientLabel } from '../../../common/api/origin.js';
 interface Dialled {
   server(): string;
   suspect(): void;
+  markUrgent(): void;
   unserved(subject: string, cluster_id: string): void;
   visit(visited: Set<string>): Promise<ClientLink>;
   close(): Promise<void>;
@@ -145,6 +146,10 @@ export class NatsLink extends BaseLink {
       // Closed since, or too large: lost, as any message may be.
       return false;
     }
+  }
+
+  markUrgent(): void {
+    this.dialled?.markUrgent();
   }
 
   suspect(): void {
