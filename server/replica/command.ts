@@ -1,5 +1,7 @@
 /** `quorate replica`: a gateway with a copy of some prefixes on its disk. */
 import type { Logger } from '../../actors/ports.js';
+import { unlessAborted } from '../../client/internal.js';
+import { isError } from '../../common/api/errors.js';
 import { fromText } from '../../common/base/bytes.js';
 import { SocketLock } from '../../store/engine/directory-lock.js';
 import { ReplicaStore } from '../../store/replica/replica-store.js';
@@ -63,17 +65,24 @@ export async function runReplica(given: Given): Promise<number> {
     parts.unshift(part);
     return part;
   };
+  const stop = new AbortController();
+  onStop((why) => {
+    logger.info('stopping', { why });
+    stop.abort();
+  });
   try {
-    await serveUntilStopped({ name, values, logger, keep });
-    return exitCodes.stopped;
+    await serveUntilStopped({ name, values, logger, keep }, stop.signal);
+  } catch (error) {
+    if (!stop.signal.aborted || !isError(error, 'Canceled')) throw error;
   } finally {
     for (const part of parts) await part.close();
   }
+  return exitCodes.stopped;
 }
 
-async function serveUntilStopped(setup: Setup): Promise<void> {
+/** Rejects as canceled at the stop. That waits for work on the disk, but not for NATS. */
+async function serveUntilStopped(setup: Setup, stopped: AbortSignal): Promise<void> {
   const { name, values, logger, keep } = setup;
-  const stopped = new Promise<string>(onStop);
   const cluster_name = values['cluster-name'];
   const clock = realClock;
   const access = { ...natsAccess(values, values.servers), inbox_prefix: values['inbox-prefix'] };
@@ -88,7 +97,7 @@ async function serveUntilStopped(setup: Setup): Promise<void> {
 
   const login = checkedLogin(values, directory);
   const dial = () => connectLink(access, clock, `${cluster_name} replica ${name}`);
-  const link = await openLink(dial, store.hasCopy, logger);
+  const link = await unlessAborted(openLink(dial, store.hasCopy, logger), stopped);
   const cluster = keep(await openClusterClient(link, cluster_name, null));
   const stale_reads_ms = values['stale-reads'] ?? 0;
   const afresh = `stop this replica, run mv ${quoted(directory)} ${quoted(`${directory}.old`)}, and start it again`;
@@ -102,15 +111,16 @@ async function serveUntilStopped(setup: Setup): Promise<void> {
   const request_bytes_max = values['max-request-bytes'];
   const warn: Logger['warn'] = (...line) => logger.warn(...line);
   const api = { cluster_name, name, connection: access, clock, request_bytes_max, router, replica, isNew, warn };
-  const natsApi = keep(await serveOverNats(api));
+  const natsApi = keep(await unlessAborted(serveOverNats(api), stopped));
   servesNats = () => natsApi.isConnected();
   void replica.ready().then(() => {
+    if (stopped.aborted) return undefined;
     process.stdout.write(`ready: replica ${name} of ${cluster_name}, revision ${store.revision}\n`);
     return notifyReady(logger);
   });
 
   const guards = values['allow-anonymous-reads'] ? [] : [refuseAuth(replica, cluster, directory)];
-  logger.info('stopping', { why: await Promise.race([stopped, ...guards]) });
+  await unlessAborted(Promise.race(guards), stopped);
 }
 
 /** A copy is served even if no NATS server answers, or none lets the replica in. */
