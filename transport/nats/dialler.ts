@@ -57,7 +57,9 @@ export class Dialler implements Dials {
     for (let left = this.options.servers.length; ; left--) {
       const error = await this.#attempt(protocol);
       if (error === undefined) return;
-      if (left <= 1) throw error;
+      // If none has greeted, all have had the time that the caller gave them.
+      const isOutOfTime = this.options.dial_timeout_ms !== undefined && !this.#isGreeted();
+      if (left <= 1 || isOutOfTime) throw error;
     }
   }
 

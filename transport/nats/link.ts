@@ -2,20 +2,36 @@
 import { createInbox, type NatsConnection } from 'nats';
 import { type Clock, orTimeout } from '../../common/base/clock.js';
 import { type ClientLink, LinkError } from '../ports/link.js';
-import { LOGIN_TIMEOUT_MS } from '../ports/reconnect-policy.js';
+import { LOGIN_TIMEOUT_MS, mayPass } from '../ports/reconnect-policy.js';
 import { isServedBy, probeService } from '../wire/probe.js';
 import { connectNats, diallerOf, serverOf, visitOther } from './connection.js';
 import type { ConnectionOptions } from './credentials.js';
 import { DEFAULT_NAME, NatsLink } from './link/nats-link.js';
 import { RouteCheck } from './route-check.js';
 import { ServerCheck } from './server-check.js';
+import { STAGGER_MS } from './waiting.js';
 
 /**
  * Connects, or rejects with a LinkError that names the servers, also if the inbox subscription is refused. Every wait
- * goes through `clock`.
+ * goes through `clock`. If a server fails right after the login, the next gets its turn.
  */
 export async function connectLink(options: ConnectionOptions, clock: Clock, name = DEFAULT_NAME): Promise<ClientLink> {
-  return linkOver(await connectNats(options, name), () => createInbox(options.inbox_prefix), clock);
+  for (let turn = 1; ; turn++) {
+    const nats = await connectNats(options, name);
+    const { pool, server } = diallerOf(nats);
+    const suspicion = clock.setTimeout(() => new ServerCheck(nats, clock).start(), STAGGER_MS);
+    try {
+      return await linkOver(nats, () => createInbox(options.inbox_prefix), clock);
+    } catch (error) {
+      if (!mayPass(error) || server === undefined) throw error;
+      pool.tryLast(server);
+      // A host name may have another address.
+      const turns = server.name === server.address ? pool.size : pool.size + 1;
+      if (turn >= turns) throw error;
+    } finally {
+      clock.clearTimeout(suspicion);
+    }
+  }
 }
 
 async function linkOver(nats: NatsConnection, newInbox: () => string, clock: Clock): Promise<ClientLink> {

@@ -91,14 +91,29 @@ export async function connectCluster(globals: Globals): Promise<Connection> {
 
 /** Without a login, which a site that is cut off could not make. */
 export async function listReplicas(globals: Globals, within_ms: number): Promise<readonly ReplicaStatus[]> {
-  const link = await dial(checkedOptions(globals), globals.dialTimeout, realClock).catch((error: unknown) => {
+  const options = checkedOptions(globals);
+  // The dials share one pool of servers, in which a frozen one goes last.
+  const { servers } = accessOf(options);
+  for (let left = servers.length; left > 0; left--) {
+    const replicas = await askForReplicas(globals, { ...options, servers }, within_ms);
+    if (replicas !== null) return replicas;
+  }
+  throw noConnection(globals, 'the NATS server stopped responding');
+}
+
+/** Null if the NATS server stops responding. */
+async function askForReplicas(
+  globals: Globals,
+  options: ConnectOptions,
+  within_ms: number,
+): Promise<readonly ReplicaStatus[] | null> {
+  const link = await dial(options, globals.dialTimeout, realClock).catch((error: unknown) => {
     throw noConnection(globals, error);
   });
   try {
     const replicas = await discoverReplicas(link, globals.clusterName, within_ms);
     if (replicas !== null) return replicas;
-    if (await isResponding(link, globals.dialTimeout)) return [];
-    throw noConnection(globals, 'the NATS server stopped responding');
+    return (await isResponding(link, globals.dialTimeout)) ? [] : null;
   } finally {
     await link.close();
   }
@@ -122,8 +137,9 @@ export function checkedOptions(globals: Globals): ConnectOptions {
 }
 
 export async function dial(options: ConnectOptions, timeout_ms: number, clock: Clock): Promise<ClientLink> {
-  const connecting = connectLink({ ...accessOf(options), dial_timeout_ms: timeout_ms }, clock, options.name);
-  const link = await within(timeout_ms + REASON_MS, connecting);
+  const access = accessOf(options);
+  const connecting = connectLink({ ...access, dial_timeout_ms: timeout_ms }, clock, options.name);
+  const link = await within(access.servers.length * timeout_ms + REASON_MS, connecting);
   if (link !== undefined) return link;
   connecting.then((late) => late.close()).catch(() => undefined); // it is too late for either outcome to matter
   throw new Error(`no answer within --dial-timeout ${timeout_ms} ms`);

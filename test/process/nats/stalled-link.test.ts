@@ -1,9 +1,11 @@
-/** The link to a NATS server stalls in the middle of a command of `quoratectl`. */
+/** The link to a NATS server stalls in the middle of a command of `quoratectl`, or of a replica's start. */
 import assert from 'node:assert/strict';
+import { EventEmitter, once } from 'node:events';
 import { test } from 'node:test';
 import { replicasSubject } from '../../../transport/subjects.js';
 import { doctorOf } from '../../cli/doctor/doctor.js';
 import { SiteLink } from '../edge/link.js';
+import { ReplicaProcess } from '../edge/replica-process.js';
 import { freePorts } from '../support/ports.js';
 import { withCluster } from '../support/with-cluster.js';
 
@@ -31,6 +33,37 @@ test('replica list fails, and does not say that there is no replica', async () =
   assert.equal(code, 2);
   assert.match(stderr, /stopped responding/);
 });
+
+test('replica list asks the next server', async () => {
+  const servers = await stallingAt(replicasSubject(cluster.clusterName), 2);
+  const { code, stderr } = await doctorOf({ ...cluster, servers }).ctl('replica', 'list', '--dial-timeout=30s');
+  assert.equal(code, 0, stderr);
+});
+
+test('a command goes to the next server if its own stalls right after the login', async () => {
+  const servers = await stallingAt('SUB ', 2);
+  const { code, stderr } = await doctorOf({ ...cluster, servers }).ctl('get', 'key', '--dial-timeout=10s');
+  assert.equal(code, 0, stderr);
+});
+
+for (const [step, sent] of Object.entries({ login: 'CONNECT', subscriptions: '.replica.shop.probe.' })) {
+  test(`a replica whose start stalls at its ${step} stops without waiting for NATS`, async (t) => {
+    const stalls = new EventEmitter();
+    const [server] = await stallingAt(sent, 1, (link) => {
+      link.stall();
+      stalls.emit('stalled');
+    });
+    const [port] = await freePorts(1);
+    const flags = ['--name=shop', `--cluster-name=${cluster.clusterName}`, `--servers=${server}`];
+    const replica = new ReplicaProcess(`http://127.0.0.1:${port}`, cluster.dataDirectory(step), flags, []);
+    t.after(() => replica.kill());
+    replica.launch();
+    await once(stalls, 'stalled');
+    await replica.kill('SIGTERM');
+    assert.equal(replica.child?.exitCode, 0, replica.output);
+    assert.doesNotMatch(replica.output, /ready: |cannot connect to NATS/);
+  });
+}
 
 test('replica list believes a server that says late that there is no replica', async () => {
   const servers = await stallingAt(replicasSubject(cluster.clusterName), 2, (link) => void (link.delay_ms = 400));
