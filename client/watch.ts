@@ -1,7 +1,6 @@
 /** The client's watch API, and the pool of streams that its watchers share. */
 import type { QuorateError } from '../common/api/errors.js';
 import { rangeBytes } from '../common/api/sizes.js';
-import type { WatchCreate } from '../common/api/watch-types.js';
 import type { Connection } from './connection/connection.js';
 import { wholeBytes } from './connection/large-request.js';
 import { toCreate } from './convert/requests.js';
@@ -9,7 +8,7 @@ import type { Namespace } from './namespace.js';
 import type { Bytes } from './types.js';
 import type { Watcher, WatchOptions } from './watch-types.js';
 import { openWatchStream } from './watch/stream.js';
-import type { WatchStream } from './watch/subscription.js';
+import type { StreamSource, WatchStream } from './watch/subscription.js';
 import { makeWatcher } from './watch/watcher.js';
 import type { Origin } from '../common/api/origin.js';
 
@@ -20,9 +19,7 @@ export interface WatchApi {
   close(): void;
 }
 
-export interface StreamPool {
-  /** A stream with capacity for one more watcher. Watchers of different users share streams. */
-  take(create: WatchCreate, requireLeader: boolean): WatchStream;
+export interface StreamPool extends StreamSource {
   endAll(error: QuorateError): void;
   close(): void;
 }
@@ -33,24 +30,30 @@ export function streamPool({ state }: Connection): StreamPool {
     for (const stream of streams) stream.endAll(error);
   };
   state.onCutOff.add(endAll);
-  return {
+  const pool: StreamPool = {
     endAll,
     /** Watchers that require a leader get their own streams, which end without one while the others wait. */
-    take: (create, requireLeader) => {
+    take: (create, requireLeader, fullMembers) => {
       // Only the request that opens a stream can go in pieces, and it has the stream's first watcher.
       const bytes = create.ranges.reduce((sum, range) => sum + rangeBytes(range), 0);
       const mustOpen = state.link.connected && bytes > wholeBytes(state.link) / 2;
       for (const stream of streams) {
+        if (stream.member !== undefined && fullMembers?.includes(stream.member)) continue;
         if (stream.requireLeader === requireLeader && (mustOpen ? stream.isEmpty : stream.hasCapacity)) return stream;
       }
-      const stream = openWatchStream(state, requireLeader);
+      const stream = openWatchStream(state, requireLeader, pool);
       streams.add(stream);
       return stream;
+    },
+    // Two for one: the retries double with each round trip, until the members are full again.
+    noteFreeMemory: () => {
+      for (const stream of [...streams]) stream.retryWaiting(2);
     },
     close: () => {
       for (const stream of streams) stream.close();
     },
   };
+  return pool;
 }
 
 export function watchesOf(

@@ -22,6 +22,8 @@ export type LogCode =
   | 'quota-full'
   | 'memory-low'
   | 'memory-full'
+  | 'memory-for-watchers-low'
+  | 'memory-for-watchers-full'
   | 'replica-cut-off'
   | 'replica-halted';
 

@@ -11,6 +11,8 @@ import { postIfOpen, type System } from '../dispatch.js';
 import { flushNow } from '../flush-now.js';
 import { awaitedLocks } from '../locks/list-locks.js';
 import { quotaUsed } from '../limits/quota.js';
+import type { WatchStats } from '../watch/hub-state.js';
+import { viewOf } from '../with-view.js';
 
 /** A member whose disk stands still must report too, so what needs the disk is left out after this long. */
 const DISK_WAIT_MS = 700;
@@ -42,6 +44,7 @@ export async function reportOf(node: {
   const observed = await new Promise<MemberObservations>((answer) =>
     postIfOpen(node.system, 'peers', { type: 'report', answer }),
   );
+  const watchers = viewOf<() => WatchStats>(node.system, 'watchHub')?.();
   const now_ms = clock.now_ms();
   const backup_age_ms = Math.min(memberState.backup?.age_ms ?? Infinity, now_ms - memberState.snapshot_saved_ms);
   return {
@@ -58,6 +61,8 @@ export async function reportOf(node: {
     ...(usage ?? { history_bytes: 0, prefixes: [] }),
     leases: kv.leases.size,
     lease_bytes: rulesOf(ports).limitsBytes ? 0 : kv.leases.bytes,
+    watcher_memory_in_use: watchers?.watcher_memory_in_use ?? 0,
+    watcher_memory_limit: watchers?.watcher_memory_limit ?? 0,
     limited_prefixes,
     awaited_locks,
     disk_free_bytes: space?.free_bytes ?? 0,

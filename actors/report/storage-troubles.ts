@@ -1,12 +1,10 @@
 /** Logs a slow disk, a full quota and full memory, each once when it begins and once when it ends. */
-import type { LogCode } from '../../common/log-codes.js';
 import { diskTrouble, fillsMemory, fillsQuota, MEMORY_WARNING_SHARE } from '../../common/operations/status.js';
-import type { Logger, NodePorts, NodeSettings } from '../ports.js';
+import { lastingWarning } from '../lasting-warning.js';
+import type { NodePorts, NodeSettings } from '../ports.js';
 import { quotaUsed } from '../limits/quota.js';
 
 const CHECK_EVERY_MS = 1_000;
-/** A trouble has ended once it was absent for so long, or a figure near its limit would fill the log. */
-const CALM_MS = 5_000;
 
 /** Returns the function to call at each tick. */
 export function logStorageTroubles(
@@ -14,15 +12,20 @@ export function logStorageTroubles(
   { quota_bytes, election_ticks, tick_ms }: NodeSettings,
 ): (now_ms: number) => void {
   const { logger } = ports;
-  const disk = lasting(logger, 'disk-slow', 'the disk is slow', 'the disk is fast again');
-  const quota = lasting(logger, 'quota-full', 'the quota is full: puts are rejected', 'the quota is no longer full');
-  const scarceMemory = lasting(
+  const disk = lastingWarning(logger, 'disk-slow', 'the disk is slow', 'the disk is fast again');
+  const quota = lastingWarning(
+    logger,
+    'quota-full',
+    'the quota is full: puts are rejected',
+    'the quota is no longer full',
+  );
+  const scarceMemory = lastingWarning(
     logger,
     'memory-low',
     'memory is nearly full: compact, delete keys or leases, or give the members more memory',
     'memory is no longer nearly full',
   );
-  const fullMemory = lasting(
+  const fullMemory = lastingWarning(
     logger,
     'memory-full',
     'memory is full: the leader rejects puts',
@@ -41,18 +44,5 @@ export function logStorageTroubles(
     const { memory } = ports.kv;
     scarceMemory(now_ms, memory.memory_in_use >= MEMORY_WARNING_SHARE * memory.memory_limit, memory);
     fullMemory(now_ms, fillsMemory(memory), memory);
-  };
-}
-
-function lasting(logger: Logger, code: LogCode, begins: string, ends: string) {
-  let span: { readonly first_ms: number; readonly last_ms: number } | null = null;
-  return (now_ms: number, isPresent: boolean, figures: Record<string, number>): void => {
-    if (isPresent) {
-      if (span === null) logger.warn(begins, { code, ...figures });
-      span = { first_ms: span?.first_ms ?? now_ms, last_ms: now_ms };
-    } else if (span !== null && now_ms - span.last_ms >= CALM_MS) {
-      logger.info(ends, { ...figures, lasted_ms: Math.round(span.last_ms - span.first_ms) });
-      span = null;
-    }
   };
 }

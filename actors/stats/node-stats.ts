@@ -40,6 +40,8 @@ const noWatchers: WatchStats = {
   watchers_behind: 0,
   events_pending: 0,
   events_sent: 0,
+  watcher_memory_in_use: 0,
+  watcher_memory_limit: 0,
 };
 
 export function nodeStatsOf(of: {

@@ -12,6 +12,7 @@ import type { Rates } from '../limits/rates.js';
 import type { Backlog } from './backlog.js';
 import type { Bundle, Group, WatcherRecord, Session, Transfer } from './session.js';
 import type { TrafficCounter } from '../traffic/traffic-counter.js';
+import type { WatcherMemory, WatcherMemoryUse } from './watcher-memory.js';
 
 /** Watchers that receive each revision together. One channel has those with `prev_kv`, the other has the rest. */
 export interface Channel {
@@ -38,7 +39,7 @@ export type WatchedStore = Pick<
 >;
 
 export interface Hub {
-  readonly ports: Pick<NodePorts, 'clock'> & { readonly kv: WatchedStore };
+  readonly ports: Pick<NodePorts, 'clock' | 'logger'> & { readonly kv: WatchedStore };
   readonly traffic: TrafficCounter;
   readonly settings: Pick<NodeSettings, 'watch_progress_ms'>;
   readonly system: System;
@@ -88,13 +89,13 @@ export interface Hub {
   generation: object | null;
   readonly pace: WatchPace;
   /** The estimated memory of all watchers, including those whose `create` request is still waiting. */
-  watcher_bytes: number;
+  readonly memory: WatcherMemory;
   /** The number of events sent since startup. */
   events: number;
 }
 
 /** This member's watch statistics. */
-export interface WatchStats {
+export interface WatchStats extends WatcherMemoryUse {
   readonly watch_streams: number;
   readonly watchers: number;
   /** Watchers that are not live. */
@@ -104,7 +105,7 @@ export interface WatchStats {
   readonly events_sent: number;
 }
 
-export function watchStats({ sessions, waiting, events }: Hub): WatchStats {
+export function watchStats({ sessions, waiting, events, memory }: Hub): WatchStats {
   let total = 0;
   let behind = 0;
   let pending = waiting.reduce((sum, write) => sum + write.events.length, 0);
@@ -119,6 +120,7 @@ export function watchStats({ sessions, waiting, events }: Hub): WatchStats {
     watchers_behind: behind,
     events_pending: pending,
     events_sent: events,
+    ...memory.use,
   };
 }
 

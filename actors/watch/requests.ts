@@ -1,6 +1,5 @@
 /** Handles the requests on a watch stream: create, cancel, progress, acknowledge and end. */
-import { watcherBytes } from '../../common/api/memory.js';
-import { errors } from '../../common/api/errors.js';
+import { errors, NO_MEMORY_FOR_WATCHER } from '../../common/api/errors.js';
 import { unreachable } from '../../common/base/invariant.js';
 import { limits } from '../../common/limits.js';
 import {
@@ -13,20 +12,16 @@ import {
 } from '../../common/api/watch-types.js';
 import { normalize, toName } from '../../common/api/ranges.js';
 import { newWatcher, hasBegun } from '../../machines/watchers.js';
-import { isEmptyRange } from '../../common/base/bytes.js';
+import { EMPTY, isEmptyRange } from '../../common/base/bytes.js';
 import { indexOf, type Principal } from '../../common/api/principal.js';
 import { denial } from '../../machines/guard.js';
 import { isFetchingState } from '../raft/raft.js';
 import { startReads, releaseLagging } from './catch-up.js';
-import { cancelWatcher, endSession, flushOrEnd, queueWatcher } from './sending.js';
+import { cancelWatcher, endSession, flushOrEnd, queueWatcher, releaseWaiting } from './sending.js';
 import { channelOf, type Hub } from './hub-state.js';
 import { acknowledge, refusalByStream, refusalOf, enqueue } from './served-stream.js';
 import type { Bundle, WaitingRequest, WatcherRecord, Session } from './session.js';
 import { countCreate } from './watch-traffic.js';
-
-/** The memory limit of watchers, as a fraction of the store's. */
-const WATCHERS_SHARE = 1 / 4;
-const NO_MEMORY = "quorate: this member's memory for watchers is full; cancel watchers, or give the member more memory";
 
 /** Requests are handled in order, except `acknowledge` and `end`, which need no store and never wait. */
 export function receiveRequest(hub: Hub, session: Session, request: WatchRequest, principal: Principal): void {
@@ -34,22 +29,19 @@ export function receiveRequest(hub: Hub, session: Session, request: WatchRequest
   const index = Math.max(indexNeeded(hub, request), indexOf(principal));
   if (session.waiting.length === 0 && index <= hub.applied.index) return answer(hub, session, request, principal);
   if (session.waiting.length >= limits.watchers_per_session_max) return endSession(hub, session);
-  const waiting = toWaiting(hub, request, principal, index);
-  hub.watcher_bytes += waiting.bytes;
-  session.waiting.push(waiting);
+  const queued = request.type === 'create' ? reserve(hub, request.create, principal) : request;
+  session.waiting.push({ request: queued, principal, index });
 }
 
 /** A refusal waits too, because a client that chooses no ids matches responses by their order. */
-function toWaiting(hub: Hub, request: WatchRequest, principal: Principal, index: number): WaitingRequest {
-  if (request.type !== 'create') return { request, principal, index, bytes: 0 };
-  const { create } = request;
-  if (hasMemoryFor(hub, create)) return { request, principal, index, bytes: watcherBytes(create) };
+function reserve(hub: Hub, create: WatchCreate, principal: Principal): WaitingRequest['request'] {
+  if (hub.memory.admits(create)) {
+    hub.memory.add(create, create.origin);
+    return { type: 'create', create };
+  }
   countCreate(hub, create, principal, true);
-  return { request: { type: 'noMemory', watch_id: create.watch_id }, principal, index, bytes: 0 };
+  return { type: 'noMemory', create: { ...create, ranges: [], filters: [], initial_after: EMPTY } };
 }
-
-const hasMemoryFor = (hub: Hub, create: WatchCreate): boolean =>
-  hub.watcher_bytes + watcherBytes(create) <= WATCHERS_SHARE * hub.ports.kv.memory.memory_limit;
 
 /**
  * [safety] No watcher starts on a state older than what the client has seen, or what this member served before it
@@ -69,7 +61,7 @@ export function answerWaiting(hub: Hub): void {
       const [first] = session.waiting;
       if (first === undefined || first.index > hub.applied.index) break;
       session.waiting.shift();
-      hub.watcher_bytes -= first.bytes;
+      releaseWaiting(hub, first);
       answer(hub, session, first.request, first.principal);
     }
   }
@@ -81,7 +73,10 @@ function answer(hub: Hub, session: Session, request: WaitingRequest['request'], 
       createWatcher(hub, session, request.create, principal);
       break;
     case 'noMemory':
-      enqueue(session, refusalOf(request, hub.ports.kv.applied.revision, { cancel_reason: NO_MEMORY }));
+      enqueue(
+        session,
+        refusalOf(request.create, hub.ports.kv.applied.revision, { cancel_reason: NO_MEMORY_FOR_WATCHER }),
+      );
       break;
     case 'cancel': {
       // As in etcd, an unknown id gets no response.
@@ -154,7 +149,7 @@ function addWatcher(
     responded_ms: hub.ports.clock.now_ms(),
   };
   hub.rates.addWatcher(watcher, beginsInPast(hub, create));
-  hub.watcher_bytes += watcherBytes(bundle.create);
+  hub.memory.add(bundle.create, watcher.origin);
   bundle.watchers.add(watcher);
   session.watchers.set(id, watcher);
   if (create.progress_notify) session.notified.add(watcher);
@@ -166,8 +161,7 @@ function reasonAgainst(hub: Hub, session: Session, create: WatchCreate): string 
   if (create.ranges.some(isEmptyRange)) return 'mvcc: watcher range is empty';
   if (create.start_revision < 0) return errors.Compacted.message;
   if (create.initial_state && create.start_revision > hub.ports.kv.applied.revision) return errors.FutureRev.message;
-  if (!hasMemoryFor(hub, create)) return NO_MEMORY;
-  return refusalByStream(session, create);
+  return refusalByStream(session, create) ?? (hub.memory.admits(create) ? null : NO_MEMORY_FOR_WATCHER);
 }
 
 function bundleFor(hub: Hub, session: Session, create: WatchCreate): Bundle {

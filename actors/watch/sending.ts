@@ -1,11 +1,10 @@
 /** Sends responses to a session's watchers, holds watchers back, and ends them. */
-import { watcherBytes } from '../../common/api/memory.js';
 import type { StoreEvent } from '../../common/api/store-types.js';
 import { type WatchResponse, watchResponse } from '../../common/api/watch-types.js';
 import { advance } from '../../machines/watchers.js';
 import { channelOf, headerNow, type Hub } from './hub-state.js';
 import { enqueue, flush } from './served-stream.js';
-import { type Bundle, fragmented, type Session, type WatcherRecord } from './session.js';
+import { type Bundle, fragmented, type Session, type WaitingRequest, type WatcherRecord } from './session.js';
 import { denialOfOpen } from '../../machines/guard.js';
 import { countEvents } from './watch-traffic.js';
 
@@ -79,15 +78,19 @@ export function endSession(hub: Hub, session: Session): void {
   session.ended = true;
   hub.sessions.delete(session.stream);
   for (const watcher of [...session.watchers.values()]) removeWatcher(hub, watcher);
-  for (const { bytes } of session.waiting.splice(0)) hub.watcher_bytes -= bytes;
+  for (const waiting of session.waiting.splice(0)) releaseWaiting(hub, waiting);
   session.stream.close();
+}
+
+export function releaseWaiting(hub: Hub, { request }: WaitingRequest): void {
+  if (request.type === 'create') hub.memory.remove(request.create, request.create.origin);
 }
 
 function removeWatcher(hub: Hub, watcher: WatcherRecord): void {
   const { bundle } = watcher;
   const { session } = bundle;
   if (watcher.state.phase !== 'closed') watcher.state = advance(watcher.state, { type: 'cancelled' });
-  if (session.watchers.get(watcher.id) === watcher) hub.watcher_bytes -= watcherBytes(bundle.create);
+  if (session.watchers.get(watcher.id) === watcher) hub.memory.remove(bundle.create, watcher.origin);
   session.watchers.delete(watcher.id);
   session.lagging.delete(watcher);
   session.notified.delete(watcher);

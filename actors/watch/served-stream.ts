@@ -1,5 +1,5 @@
 /** The server's end of a watch stream, at a node or a replica: watch ids, the outbox, numbering and flow control. */
-import { eventsNotEncoded } from '../../common/api/errors.js';
+import { eventsNotEncoded, NO_MEMORY_FOR_WATCHER } from '../../common/api/errors.js';
 import { eventsBytes, grouped } from '../../common/api/sizes.js';
 import type { Header } from '../../common/api/store-types.js';
 import {
@@ -56,12 +56,17 @@ export function refusalByStream({ watchers }: ServedStream, { watch_id }: WatchC
 }
 
 /** The response to a watcher that is not created. */
-export const refusalOf = (
-  { watch_id }: Pick<WatchCreate, 'watch_id'>,
-  revision: number,
-  why: Partial<WatchResponse>,
-): WatchResponse =>
-  watchResponse([NO_WATCH_ID], revision, { ...why, created: true, canceled: true, asked_id: watch_id });
+export function refusalOf(create: WatchCreate, revision: number, why: Partial<WatchResponse>): WatchResponse {
+  const refusal = { ...why, canceled: true, asked_id: create.watch_id };
+  // Clients up to 0.4.0 end a watcher whose refusal has `created`. Without it, they time out and try the next member.
+  if (why.cancel_reason === NO_MEMORY_FOR_WATCHER && isResumed(create))
+    return watchResponse([create.watch_id], revision, refusal);
+  return watchResponse([NO_WATCH_ID], revision, { ...refusal, created: true });
+}
+
+/** Every version of our client resumes a watcher with such a request. It sends `after_index` only for a new one. */
+const isResumed = ({ watch_id, fragment, start_revision, after_index }: WatchCreate): boolean =>
+  watch_id > 0 && fragment && start_revision > 0 && after_index === 0;
 
 /* ---- the window and the outbox --------------------------------------------------------------------------------- */
 

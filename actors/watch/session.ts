@@ -65,13 +65,11 @@ export interface Transfer extends Group {
   whole: LongResponse | null;
 }
 
-/** A request in a session's queue. If the memory for watchers is full, a `create` keeps only its watch id. */
+/** A request in a session's queue. If the memory for watchers is full, a `create` loses its keys. */
 export interface WaitingRequest {
-  readonly request: WatchRequest | { readonly type: 'noMemory'; readonly watch_id: number };
+  readonly request: WatchRequest | { readonly type: 'noMemory'; readonly create: WatchCreate };
   readonly principal: Principal;
   readonly index: number;
-  /** Its size, as counted against the memory limit of watchers. */
-  readonly bytes: number;
 }
 
 export interface Session extends ServedStream<WatcherRecord> {

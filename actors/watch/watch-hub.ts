@@ -24,6 +24,7 @@ import { channelOf, headerNow, type Hub, isWatched, newChannel, watchStats } fro
 import { isJoining } from '../../common/api/members.js';
 import type { Principal } from '../../common/api/principal.js';
 import { sampleWatchers } from './watch-traffic.js';
+import { WatcherMemory } from './watcher-memory.js';
 
 export interface WatchHubInput extends Pick<Hub, 'ports' | 'settings' | 'cluster'> {
   readonly self: { readonly member: { readonly id: MemberId } };
@@ -79,7 +80,7 @@ function newHub({ ports, settings, self, cluster, raft, services, header }: Watc
     draining: false,
     generation: null,
     pace: newPace(),
-    watcher_bytes: 0,
+    memory: new WatcherMemory(ports.kv, ports.logger),
     events: 0,
   };
 }
@@ -200,6 +201,7 @@ function tick(hub: Hub, now_ms: number): void {
     flushOrEnd(hub, session);
   }
   hub.ticked_ms = now_ms;
+  hub.memory.tick(now_ms);
   releaseOverRate(hub);
   startReads(hub);
 }

@@ -1,5 +1,13 @@
 /** The protocol of a watch stream: requests to the member, and dispatch of the member's messages. */
-import { errorOf, errors, isOverRate, needsLogin, QuorateError, refusalByText } from '../../common/api/errors.js';
+import {
+  errorOf,
+  errors,
+  isNoMemoryForWatcher,
+  isOverRate,
+  needsLogin,
+  QuorateError,
+  refusalByText,
+} from '../../common/api/errors.js';
 import { ANONYMOUS } from '../../common/api/principal.js';
 import { NO_WATCH_ID, type WatchMessage, type WatchRequest, type WatchResponse } from '../../common/api/watch-types.js';
 import type { LinkMessage } from '../../transport/ports/link.js';
@@ -12,6 +20,7 @@ import { isForeign } from '../connection/retry-policy.js';
 import type { WatchSession } from '../connection/server-options.js';
 import { errorFor, logIn, mayLogInAgain, noteRefusedToken, tokenToSend } from '../connection/login.js';
 import { continuesHistory, doubtHistory, goesOnUnchecked } from '../connection/timelines.js';
+import { handleFullMember, retryWaiting } from './full-member.js';
 import type { StreamState } from './stream-state.js';
 import { SharedResponse, type Subscription } from './subscription.js';
 import { writeOrigins } from '../../transport/wire/origins.js';
@@ -47,8 +56,14 @@ export function endAll(stream: StreamState, error: QuorateError | null): void {
   for (const subscription of [...stream.subscriptions.values()]) subscription.end(error);
 }
 
+export function endAbandoned(stream: StreamState): void {
+  const isSent = stream.abandoned?.send({ type: 'end' }, ANONYMOUS);
+  if (isSent) stream.abandoned = null;
+}
+
 export function detach(stream: StreamState): void {
-  sendRequest(stream, { type: 'end' });
+  stream.abandoned = stream.session ?? stream.abandoned;
+  endAbandoned(stream);
   stream.link?.close();
   stream.leaderWait.request?.close();
   stream.leaderWait.renew_ms = 0;
@@ -56,6 +71,7 @@ export function detach(stream: StreamState): void {
   stream.session = null;
   stream.creating.clear();
   stream.accepted.clear();
+  stream.waiting.clear();
   stream.unacknowledged_bytes = 0;
   stream.unchecked = [];
   stream.lastHeartbeat = null;
@@ -171,7 +187,7 @@ function opened(stream: StreamState, session: WatchSession, { timeline, revision
 }
 
 function receiveResponse(stream: StreamState, { header }: WatchMessage, response: WatchResponse): void {
-  if (response.created) return receiveCreated(stream, header, response);
+  if (response.created || response.asked_id !== 0) return receiveCreated(stream, header, response);
   const shared = new SharedResponse(header, response);
   for (const id of response.watch_ids) {
     if (id < 0) return markAll(stream, header, response.revision, [], true);
@@ -187,6 +203,8 @@ function receiveCreated(stream: StreamState, header: WatchMessage['header'], res
   const [given = NO_WATCH_ID] = response.watch_ids;
   const id = given === NO_WATCH_ID ? response.asked_id : given;
   const subscription = stream.creating.get(id)?.subscription;
+  const [oldest] = stream.creating.keys();
+  if (id === oldest) stream.answered_ms = stream.connection.clock.now_ms();
   stream.creating.delete(id);
   if (subscription === undefined) return;
   if (stream.subscriptions.get(id) !== subscription) {
@@ -196,8 +214,10 @@ function receiveCreated(stream: StreamState, header: WatchMessage['header'], res
   if (response.canceled) return cancelled(stream, subscription, response);
   if (subscription.isExpired) return subscription.end(new CompactedWatchError(response.revision));
   stream.accepted.set(id, subscription);
+  const wasRejected = subscription.fullMembers !== null;
   subscription.created(header, response.revision);
   subscription.connected(stream.member ?? '');
+  if (wasRejected) stream.pool.noteFreeMemory();
 }
 
 function markAll(
@@ -221,6 +241,7 @@ function receiveHeartbeat(
   // back for long. Until then the heartbeat answers for the others.
   markAll(stream, header, header.revision, heartbeat.behind, heartbeat.behind.length > 0);
   if (stream.unacknowledged_bytes > 0) acknowledge(stream);
+  retryWaiting(stream, 1);
 }
 
 function noteLeader(stream: StreamState, hasLeader: boolean): void {
@@ -246,11 +267,12 @@ function acknowledge(stream: StreamState): void {
 /** The pause after a login that no member has answered, and after a replica could not pass the watcher on. */
 const RETRY_MS = 200;
 
-/** The watcher ends, or is created again after a login or a pause. */
+/** The watcher ends, or is created again after a login, after a pause or at another member. */
 function cancelled(stream: StreamState, subscription: Subscription, response: WatchResponse): void {
   const { connection, session } = stream;
   const { id, principal } = subscription;
   stream.accepted.delete(id);
+  if (isNoMemoryForWatcher(response.cancel_reason)) return handleFullMember(stream, subscription);
   const createAgain = (): void => {
     // A stream that has moved to another member has created all its watchers there.
     if (stream.session === session && stream.subscriptions.get(id) === subscription) sendCreate(stream, subscription);

@@ -4,19 +4,26 @@ import type { WatchMessage } from '../../common/api/watch-types.js';
 import type { LinkStream } from '../../transport/ports/link.js';
 import type { WatchSession } from '../connection/server-options.js';
 import type { ConnectionState } from '../connection/state.js';
-import type { Subscription } from './subscription.js';
+import type { StreamSource, Subscription } from './subscription.js';
 
 export interface StreamState {
   readonly connection: ConnectionState;
   readonly requireLeader: boolean;
+  readonly pool: StreamSource;
   readonly subscriptions: Map<number, Subscription>;
   /** The subscriptions that the member has accepted. */
   readonly accepted: Map<number, Subscription>;
   /** Unanswered create requests, by id, oldest first. */
   readonly creating: Map<number, { readonly subscription: Subscription; readonly sent_ms: number }>;
+  /** When the member last answered the oldest of them. */
+  answered_ms: number;
+  /** The subscriptions for which no member had memory, oldest first. Each heartbeat retries one. */
+  readonly waiting: Set<Subscription>;
   link: LinkStream | null;
   /** Null before the member's first answer. */
   session: WatchSession | null;
+  /** The previous session, if its `end` could not be sent. The member still counts its watchers. */
+  abandoned: WatchSession | null;
   member: string | undefined;
   /** The number of the member's last message. */
   number: number;
@@ -47,15 +54,20 @@ export interface StreamState {
 export const newStream = (
   connection: ConnectionState,
   requireLeader: boolean,
+  pool: StreamSource,
   send: StreamState['send'],
 ): StreamState => ({
   connection,
   requireLeader,
+  pool,
   subscriptions: new Map(),
   accepted: new Map(),
   creating: new Map(),
+  answered_ms: -Infinity,
+  waiting: new Set(),
   link: null,
   session: null,
+  abandoned: null,
   member: undefined,
   number: 0,
   unacknowledged_bytes: 0,

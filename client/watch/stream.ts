@@ -16,16 +16,26 @@ import { encodeOpening } from '../../transport/wire/watch-requests.js';
 import { subjectPrefixOf } from '../connection/destination.js';
 import { openStream, refusalIn } from '../connection/large-request.js';
 import { refreshMembers } from '../connection/member-discovery.js';
-import { nextMember } from '../connection/members.js';
 import { backoffPause } from '../connection/send-queue.js';
 import type { OwnMember } from '../connection/server-options.js';
 import { type ConnectionState, setTimer } from '../connection/state.js';
 import { tokenToSend } from '../connection/login.js';
 import { doubtHistory } from '../connection/timelines.js';
+import { memberFor, retryWaiting } from './full-member.js';
 import { checkMember } from './member-check.js';
-import { receive, receiveEncoded, refused, sendCreate, endAll, detach, loseMember, sendRequest } from './protocol.js';
+import {
+  receive,
+  receiveEncoded,
+  refused,
+  sendCreate,
+  endAbandoned,
+  endAll,
+  detach,
+  loseMember,
+  sendRequest,
+} from './protocol.js';
 import { newStream, type StreamState } from './stream-state.js';
-import type { WatchStream } from './subscription.js';
+import type { StreamSource, WatchStream } from './subscription.js';
 import { writeOrigins } from '../../transport/wire/origins.js';
 
 const WINDOW_BYTES = 8 * 1024 * 1024;
@@ -40,8 +50,8 @@ const SILENCE_MS = 3 * limits.watch_heartbeat_ms;
 const CHECK_MS = 250;
 const WAIT_LAST_MS = 500;
 
-export function openWatchStream(connection: ConnectionState, requireLeader: boolean): WatchStream {
-  const stream = newStream(connection, requireLeader, (event) => {
+export function openWatchStream(connection: ConnectionState, requireLeader: boolean, pool: StreamSource): WatchStream {
+  const stream = newStream(connection, requireLeader, pool, (event) => {
     // XState's development build warns of each event to a chart that has ended.
     if (actor.getSnapshot().status === 'active') actor.send(event);
   });
@@ -64,6 +74,9 @@ export function openWatchStream(connection: ConnectionState, requireLeader: bool
     get isEmpty() {
       return stream.subscriptions.size === 0;
     },
+    get member() {
+      return stream.link === null ? undefined : stream.member;
+    },
     add: (subscription) => {
       if (stream.subscriptions.size === 0) stream.leader_seen_ms = connection.clock.now_ms();
       stream.lastId++;
@@ -73,10 +86,12 @@ export function openWatchStream(connection: ConnectionState, requireLeader: bool
       else stream.send({ type: 'wanted' });
     },
     remove: (subscription) => {
+      const isAtMember = stream.accepted.has(subscription.id) || stream.creating.has(subscription.id);
       stream.subscriptions.delete(subscription.id);
       // [safety] Later progress marks for the whole stream must not advance this watcher.
       stream.accepted.delete(subscription.id);
-      sendRequest(stream, { type: 'cancel', watch_id: subscription.id });
+      stream.waiting.delete(subscription);
+      if (isAtMember) sendRequest(stream, { type: 'cancel', watch_id: subscription.id });
       if (stream.subscriptions.size > 0) return;
       stream.send({ type: 'emptied' });
     },
@@ -89,6 +104,7 @@ export function openWatchStream(connection: ConnectionState, requireLeader: bool
         sendRequest(stream, { type: 'progress' });
       });
     },
+    retryWaiting: (count) => retryWaiting(stream, count),
     endAll: (error) => endAll(stream, error),
     close: () => {
       stream.send({ type: 'closed' });
@@ -104,10 +120,11 @@ function open(stream: StreamState): void {
   const [first] = stream.subscriptions.values();
   if (first === undefined) return;
   const now = connection.clock.now_ms();
-  const { own, members } = connection;
+  const { own } = connection;
   const { principal } = first;
   const opening = { create: first.request(), window_bytes: WINDOW_BYTES };
-  stream.member = nextMember(members, now);
+  endAbandoned(stream);
+  stream.member = memberFor(connection, first, now);
   stream.creating.clear();
   stream.creating.set(first.id, { subscription: first, sent_ms: now });
   stream.number = 0;
@@ -186,6 +203,7 @@ function discountStall(stream: StreamState, stalled_ms: number): void {
   const later = (at_ms: number): number => Math.min(stream.connection.clock.now_ms(), at_ms + stalled_ms);
   stream.received_ms = later(stream.received_ms);
   stream.leader_seen_ms = later(stream.leader_seen_ms);
+  stream.answered_ms = later(stream.answered_ms);
   for (const [id, each] of stream.creating) stream.creating.set(id, { ...each, sent_ms: later(each.sent_ms) });
 }
 
@@ -217,7 +235,8 @@ function timeoutReason(stream: StreamState): string | null {
   if (stream.unchecked.length > 0) return null;
   const [first] = stream.creating.values();
   const creating_ms = stream.connection.replica === undefined ? OPENING_MS : REPLICA_CREATING_MS;
-  return first !== undefined && now - first.sent_ms > creating_ms
+  // Thousands of watchers that resume together take longer than that, so the time counts from the previous answer.
+  return first !== undefined && now - Math.max(first.sent_ms, stream.answered_ms) > creating_ms
     ? 'timed out waiting for the member to create a watcher'
     : null;
 }

@@ -14,12 +14,23 @@ export interface WatchStream {
   readonly requireLeader: boolean;
   readonly hasCapacity: boolean;
   readonly isEmpty: boolean;
+  /** The member that it is connected or connecting to, if that is known. */
+  readonly member: string | undefined;
   add(subscription: Subscription): void;
   remove(subscription: Subscription): void;
   requestProgress(): void;
+  /** Retries up to `count` of the watchers for which no member had memory. */
+  retryWaiting(count: number): void;
   /** Ends its watchers with this error. The stream stays usable. */
   endAll(error: QuorateError): void;
   close(): void;
+}
+
+export interface StreamSource {
+  /** A stream with capacity for a watcher, at none of `fullMembers`. Watchers of different users share streams. */
+  take(create: WatchCreate, requireLeader: boolean, fullMembers?: readonly string[]): WatchStream;
+  /** A member has accepted a watcher that was rejected for lack of memory, so it may accept more. */
+  noteFreeMemory(): void;
 }
 
 /** A response for many watchers, converted to its public form only once. */
@@ -61,6 +72,8 @@ export class Subscription {
   id = 0;
   /** `Login.completed` when it was first refused for its token. -1: not since it was last accepted. */
   loginsBefore = -1;
+  /** While it looks for a member with free memory: the members that it has tried. */
+  fullMembers: readonly string[] | null = null;
   /** Null while detached. */
   private stream: WatchStream | null = null;
   private begun = false;
@@ -90,12 +103,12 @@ export class Subscription {
   /* ---- called by the subscriber --------------------------------------------------------------------------------- */
 
   /** Joins a stream, unless it is on one or has ended. */
-  attach(): void {
+  attach(takeStream = this.takeStream): void {
     if (this.stream !== null || this.over) return;
     // Work that was under way when the connection closed may still get here.
     if (this.connection.closed) return this.end(closedClient());
     if (this.connection.replacements !== this.replacements) return this.end(errorOf('ClusterIDMismatch'));
-    this.stream = this.takeStream(this.create);
+    this.stream = takeStream(this.create);
     this.stream.add(this);
   }
 
@@ -138,6 +151,10 @@ export class Subscription {
     return { ...resume(this.create, this.position, this.id, this.connection.highestIndex), fragment: true };
   }
 
+  get wasAccepted(): boolean {
+    return this.begun;
+  }
+
   /** Its position is too old to tell whether it is part of the cluster's history. */
   get isExpired(): boolean {
     return this.begun && this.expiries !== this.connection.expiries;
@@ -146,6 +163,7 @@ export class Subscription {
   created(header: Header, revision: number): void {
     this.dropFragments();
     this.loginsBefore = -1;
+    this.fullMembers = null;
     this.position = afterCreated(this.create, this.position, revision);
     if (this.begun) return;
     this.begun = true;

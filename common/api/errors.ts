@@ -183,6 +183,17 @@ export const isError = (error: unknown, name: ErrorName): boolean =>
 export const isOverRate = (error: unknown): boolean =>
   error instanceof QuorateError && error.message.startsWith(`${errors.RequestTooManyRequests.message}; `);
 
+const WATCHERS_FULL =
+  "quorate: this member's memory for watchers is full; cancel watchers, or give the member more memory";
+
+/** It begins like the refusal by a limit, after which the recipes of every released client poll instead of failing. */
+export const NO_MEMORY_FOR_WATCHER = `${errors.RequestTooManyRequests.message}; ${WATCHERS_FULL}`;
+
+export const noMemoryForWatcher = (): QuorateError => new QuorateError('ResourceExhausted', NO_MEMORY_FOR_WATCHER);
+
+/** Members of 0.4.0 send only the end of the text. */
+export const isNoMemoryForWatcher = (reason: string): boolean => reason.endsWith(WATCHERS_FULL);
+
 const REFUSALS = ['PermissionDenied', 'UserEmpty', 'InvalidAuthToken'] as const;
 
 /** Which of the errors that refuse a caller has this text. */

@@ -89,6 +89,9 @@ export const report = message('report', {
   /** The leases, and what they take of the quota. That is nothing where a limit of `bytes` is set. */
   leases: field.integer,
   lease_bytes: field.integer,
+  /** The memory that watchers take, and the limit for new ones. */
+  watcher_memory_in_use: field.integer,
+  watcher_memory_limit: field.integer,
   /** At the leader: the fullest prefixes with a limit of bytes, and an estimate of their old revisions. */
   limited_prefixes: field.list(field.map('limited prefix', { prefix: field.bytes, history_bytes: field.integer })),
   /** Of the file system with the data directory; both 0 if that is not known. */

@@ -82,6 +82,14 @@ groups:
           runbook: docs/troubleshooting.md#memory
           summary: 'the data of {{ $labels.instance }} fills {{ $value | humanizePercentage }} of the memory that it may take'
           description: Puts are refused when it is full. Compact, delete keys or leases, or give the members more memory.
+      - alert: QuorateWatcherMemoryNearlyFull
+        expr: quorate_watcher_memory_in_use_bytes{job="quorate"} / quorate_watcher_memory_limit_bytes{job="quorate"} > 0.8
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          runbook: docs/troubleshooting.md#watcher-memory
+          summary: 'the watchers of {{ $labels.instance }} fill {{ $value | humanizePercentage }} of the memory that they may take'
+          description: New watchers are refused when it is full. Cancel watchers, or give the members more memory.
       - alert: QuorateLimitNearlyReached
         expr: max by (job, kind, rule, limit) (quorate_limit_used_ratio{job="quorate"}) > 0.8
         for: 10m

@@ -38,6 +38,16 @@ export const storeMetrics: readonly Metric[] = [
     'The most that they may take before puts are refused.',
     fact(({ status }) => status.memory_limit),
   ),
+  gauge(
+    'quorate_watcher_memory_in_use_bytes',
+    'The memory that watchers take.',
+    fact(({ watcher_memory_in_use }) => watcher_memory_in_use),
+  ),
+  gauge(
+    'quorate_watcher_memory_limit_bytes',
+    'The most that they may take before new watchers are refused.',
+    fact(({ watcher_memory_limit }) => watcher_memory_limit),
+  ),
   counter('etcd_mvcc_put_total', 'Puts that were applied here.', ({ counts }) => counts.puts),
   counter('etcd_mvcc_delete_total', 'Deletions that were applied here.', ({ counts }) => counts.deletes),
   counter('etcd_mvcc_txn_total', 'Transactions of several operations.', ({ counts }) => counts.txns),

@@ -286,3 +286,61 @@ test('what is held stays when its first listener leaves', async () => {
   const rest = await next(watcher[Symbol.asyncIterator]());
   assert.deepEqual([...seen, rest?.header.revision], [2, 3]);
 });
+
+test('a stream stays at a member that takes long for many watchers, until one gets no answer', async () => {
+  const { client, link, clock } = await benchOf();
+  for (let n = 0; n < 8; n++) client.watch('k');
+  await turn();
+  let number = 0;
+  const answer = async (...ids: readonly number[]): Promise<void> => {
+    for (const id of ids) {
+      number++;
+      link.opened[0]?.send({ number, heartbeat: null, responses: [watchResponse([id], 9, { created: true })] });
+      await clock.pass(1_000);
+    }
+  };
+  await answer(1, 2, 3, 4);
+  assert.equal(link.opened.length, 1);
+  await answer(6, 7);
+  assert.ok(link.opened.length > 1);
+  await client.close();
+});
+
+test('a stream that was left without a connection is ended before the next one opens', async (t) => {
+  const { client, link, clock } = await benchOf();
+  client.watch('k');
+  await turn();
+  link.opened[0]?.send({ number: 1, heartbeat: null, responses: [watchResponse([1], 9, { created: true })] });
+  const publish = t.mock.method(link, 'publish', () => false);
+  link.opened[0]?.send({ number: 9, heartbeat: null, responses: [] });
+  publish.mock.restore();
+  await clock.pass(200);
+  assert.deepEqual(link.opened[1]?.asked(), [{ type: 'end' }]);
+  await client.close();
+});
+
+test('watchers that a full member of 0.4.0 rejects wait, and only one retries at each heartbeat', async () => {
+  const { client, link, clock } = await benchOf({ replica: 'edge' });
+  const ids = [1, 2, 3, 4, 5];
+  ids.forEach(() => client.watch('k').on('error', (error) => assert.fail(error)));
+  await turn();
+  const created = (id: number) => watchResponse([id], 9, { created: true });
+  const cancel_reason =
+    "quorate: this member's memory for watchers is full; cancel watchers, or give the member more memory";
+  const rejected = (asked_id: number) => ({ ...created(-1), canceled: true, cancel_reason, asked_id });
+  link.opened[0]?.send({ number: 1, heartbeat: null, responses: ids.map(created) });
+  link.opened[0]?.send({ number: 9, heartbeat: null, responses: [] });
+  await clock.pass(200);
+  const [, full] = link.opened;
+  assert.ok(full !== undefined);
+  const retried = () => full.asked().flatMap((each) => (each.type === 'create' ? each.create.start_revision : []));
+  full.send({ number: 1, heartbeat: null, responses: [created(1)] });
+  retried();
+  full.send({ number: 2, heartbeat: null, responses: ids.slice(1).map(rejected) });
+  assert.deepEqual(retried(), []);
+  full.send({ number: 2, heartbeat: { leader: true, behind: [] }, responses: [] }, 20);
+  assert.deepEqual(retried(), [10], 'the heartbeat does not advance a waiting watcher');
+  full.send({ number: 3, heartbeat: null, responses: [created(6)] });
+  assert.deepEqual(retried(), [10, 10]);
+  await client.close();
+});

@@ -16,10 +16,12 @@ import { natsRules } from './nats-rules.js';
 import { largestPrefixes } from './quota-rules.js';
 import { isAtSite, replicaFacts, replicaRules, siteFacts, siteVerdict } from './replica-rules.js';
 import { resourceRules } from './resource-rules.js';
+import { watcherMemory } from './watcher-rules.js';
 
 const rules = [
   ...memberRules,
   ...resourceRules,
+  watcherMemory,
   ...archiveRules,
   leaderChanges,
   longLockWaits,

@@ -1,6 +1,7 @@
 /** Serves watches from a replica's copy, with a node's watch hub. Revisions take the place of log indexes. */
 import { type Actor, createActor } from 'xstate';
 import { Rates } from '../../../actors/limits/rates.js';
+import type { Logger } from '../../../actors/ports.js';
 import { TrafficCounter } from '../../../actors/traffic/traffic-counter.js';
 import { memoryShareBytes } from '../../process/heap.js';
 import type { WatchedStore } from '../../../actors/watch/hub-state.js';
@@ -19,6 +20,7 @@ import type { WatchListener, WatchOpening, WatchStream } from '../../../transpor
 interface Parts {
   readonly store: ReplicaStore;
   readonly clock: Clock;
+  readonly logger: Logger;
   readonly watch_progress_ms?: number | undefined;
   readonly header: (revision: number) => Header;
   readonly failed: (error: unknown) => void;
@@ -100,11 +102,11 @@ export class LocalWatches {
   }
 
   #start(): Actor<typeof watchHubActor> {
-    const { store, clock, header, failed, watch_progress_ms = limits.watch_progress_ms } = this.parts;
+    const { store, clock, logger, header, failed, watch_progress_ms = limits.watch_progress_ms } = this.parts;
     const { cluster_id, member_id } = header(0);
     this.#revision = store.revision;
     const input = {
-      ports: { clock, kv: watchedStore(store) },
+      ports: { clock, logger, kv: watchedStore(store) },
       settings: { watch_progress_ms },
       cluster: cluster_id,
       self: { member: { id: member_id } },
@@ -126,6 +128,7 @@ export class LocalWatches {
 /** [safety] The copy's own revision counts as compacted, because its deletes are not known. */
 function watchedStore(store: ReplicaStore): WatchedStore {
   const { kv } = store;
+  const memory_limit = memoryShareBytes();
   return {
     get applied() {
       return { index: store.revision, revision: store.revision, compact_revision: store.eventsFrom };
@@ -133,7 +136,9 @@ function watchedStore(store: ReplicaStore): WatchedStore {
     history: (request) => kv.history(request),
     previous: (events) => kv.previous(events),
     page: (request) => kv.page(request),
-    memory: { memory_in_use: 0, memory_limit: memoryShareBytes() },
+    get memory() {
+      return { memory_in_use: kv.memory.memory_in_use, memory_limit };
+    },
     auth: kv.auth,
     leases: kv.leases,
     hasAdmitted: () => true,

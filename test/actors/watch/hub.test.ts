@@ -336,7 +336,7 @@ test('streams that outlast the hub throw nothing, which would hide why the node 
 
 test('a create that waits takes memory for watchers, until it is answered or its stream ends', async () => {
   const hub = await openHub();
-  const memory = { memory_in_use: 0, memory_limit: 4 * 2 * watcherBytes(create()) };
+  const memory = { memory_in_use: 0, memory_limit: 2 * watcherBytes(create()) };
   Object.defineProperty(hub.kv, 'memory', { value: memory });
   const reasons = ({ said }: ReturnType<typeof hub.open>): string[] =>
     said.flatMap(({ responses }) => responses.filter(({ created }) => created).map((each) => each.cancel_reason));

@@ -1,7 +1,7 @@
 /** A member with a small heap, which clients fill. It refuses what does not fit, and recovers. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { op, type Watcher } from '../../../client/index.js';
+import { op } from '../../../client/index.js';
 import { freePorts } from '../support/ports.js';
 import { withCluster } from '../support/with-cluster.js';
 
@@ -46,20 +46,6 @@ test('long keys are refused at the bound, and one deletion with its compaction m
   const { header } = await client.kv.delete('long/', { prefix: true });
   await client.kv.compact(header.revision, { physical: true });
   assert.ok((await shareUsed()) < 0.1);
-});
-
-test('a watcher is refused while the others fill their share', async () => {
-  const watchers: Watcher[] = [];
-  const watch = async (): Promise<void> => {
-    const watcher = client.watch(`watched/${watchers.length}`.padEnd(50_000, '.'));
-    await watcher.created;
-    watchers.push(watcher);
-  };
-  await assert.rejects(async () => {
-    while (watchers.length < 1_000) await watch();
-  }, /memory for watchers is full/);
-  await Promise.all(watchers.splice(0).map((watcher) => watcher.cancel()));
-  await watch();
 });
 
 test('keys with a TTL are refused at the bound, also after a restart, until leases end', async () => {

@@ -127,6 +127,11 @@ const troubles: readonly (readonly [kind: string, changes: Changes, text: RegExp
     { statuses: { n1: { memory_in_use: 400 * MiB, errors: ['memberID:1 alarm:NOSPACE'] } } },
     /^(?!.*quota).*accepts only reads.*memory of the leader n1 is full.*more memory/,
   ],
+  [
+    'watcher-memory',
+    { reports: { n2: { watcher_memory_in_use: 90 * MiB, watcher_memory_limit: 100 * MiB } } },
+    /n2 uses 90 % of its memory for watchers.*90 MiB of 100 MiB/,
+  ],
   ['unequal-memory', { statuses: { n3: { memory_limit: 64 * MiB } } }, /n3 has much less memory.*400 MiB.*64 MiB/],
   ['no-compaction', { statuses: { n1: { revision: 2_000_000 } } }, /--auto-compaction-retention/],
   ['little-disk', { reports: { n3: { disk_free_bytes: 50 * MiB } } }, /n3 has 50 MiB of disk space left/],

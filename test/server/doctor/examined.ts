@@ -40,6 +40,7 @@ export function examined(changes: Changes): Examination {
     etcd_api_trouble: '',
     ...{ uptime_ms: 3_600_000, members, departures: [], wrong_key_from: [], nats_refusals: [], open_listeners: [] },
     ...{ awaited_locks: [], limited_prefixes: [], leases: 0, lease_bytes: 0 },
+    ...{ watcher_memory_in_use: 0, watcher_memory_limit: 0 },
     ...{ auth_enabled: false, compact_revision: -1, auto_compaction: false, history_bytes: 0, prefixes: [] },
     ...{ disk_free_bytes: 50 * GiB, disk_total_bytes: 100 * GiB, backup_interval_ms: 0, backup_age_ms: -1 },
     ...{ certificates: [], settings: [{ flag: 'max-txn-ops', value: '128' }], election_timeout_ms: 1_000 },

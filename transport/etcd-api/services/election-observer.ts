@@ -2,12 +2,15 @@
 import { contenders, holder } from '../../../common/operations/lock-queue.js';
 import type { KeyValue } from '../../../common/api/store-types.js';
 import { hasLeaderChanged } from '../../../common/api/election-leader.js';
-import { errorOf, QuorateError } from '../../../common/api/errors.js';
+import { errorOf, isNoMemoryForWatcher, QuorateError } from '../../../common/api/errors.js';
 import { defaultWatch } from '../../../common/api/default-requests.js';
 import { type Caller, type Streaming, type StreamListener, noopListener } from '../service-types.js';
 import { type ServiceContext, resultOf } from '../service-context.js';
 import { writePair } from './kv-responses.js';
 import { type FieldBytes, toBytes } from '../int64.js';
+
+/** Without memory for a watcher, the leader is read at this interval. */
+const POLL_MS = 500;
 
 export interface NameMessage {
   readonly name: FieldBytes;
@@ -55,6 +58,10 @@ export function observe(context: ServiceContext, streaming: Streaming): StreamLi
       looking = false;
     }
   };
+  const followLater = (name: Uint8Array): void => {
+    const timer = context.clock.setTimeout(() => void follow(name).catch(end), POLL_MS);
+    cancel = () => context.clock.clearTimeout(timer);
+  };
   const follow = async (name: Uint8Array): Promise<void> => {
     const revision = await look(name);
     if (over) return;
@@ -72,6 +79,7 @@ export function observe(context: ServiceContext, streaming: Streaming): StreamLi
       ended: ({ compact_revision, error }) => {
         // After a compaction, read the state again and watch from there.
         if (compact_revision > 0) follow(name).catch(end);
+        else if (isNoMemoryForWatcher(error.message)) followLater(name);
         else end(error);
       },
     });

@@ -5,11 +5,14 @@ import type { ClusterWatch } from '../cluster-port.js';
 import type { ServiceContext } from '../service-context.js';
 import { createTurns, type Turn, type Turns } from './ordered-responses.js';
 import type { Hold, WatchMemory } from './watch-memory.js';
+import { Resumption } from '../watch-resumption.js';
 import { WatchSender, type WatchServer } from './watch-sender.js';
 
 export interface WatcherRecord {
   readonly id: number;
   readonly fragment: boolean;
+  /** The client may have had it on an earlier stream. */
+  readonly mayBeResumed: boolean;
   watch: ClusterWatch;
   /** The place of its `created` response in the order of responses. */
   readonly turn: Turn;
@@ -35,6 +38,7 @@ export interface Stream {
   /** Cancelled before the cluster accepted them. Their ids are free, and both responses are still to be sent. */
   readonly leaving: Set<WatcherRecord>;
   readonly turns: Turns;
+  readonly resumption: Resumption;
   nextId: number;
   /** The highest revision sent. Responses that this server makes itself must not show a lower one. */
   sent_revision: number;
@@ -63,6 +67,7 @@ export function newStream(context: ServiceContext, server: WatchServer, streamin
     watchers: new Map(),
     leaving: new Set(),
     turns: createTurns(),
+    resumption: new Resumption(server.clock, streaming),
     nextId: 0,
     sent_revision: 0,
     sender: new WatchSender(server, streaming, () => relieved(stream)),

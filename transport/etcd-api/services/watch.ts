@@ -2,7 +2,13 @@
 import type { Clock } from '../../../common/base/clock.js';
 import type { TakeTurn } from '../../../common/base/time-slices.js';
 import type { Header } from '../../../common/api/store-types.js';
-import { errors, eventsNotEncoded, needsLogin, QuorateError } from '../../../common/api/errors.js';
+import {
+  errors,
+  eventsNotEncoded,
+  isNoMemoryForWatcher,
+  needsLogin,
+  QuorateError,
+} from '../../../common/api/errors.js';
 import { limits } from '../../../common/limits.js';
 import { assignId, NO_WATCH_ID, type WatchEvent } from '../../../common/api/watch-types.js';
 import { isEmptyRange } from '../../../common/base/bytes.js';
@@ -59,6 +65,7 @@ function listenTo(stream: Stream): StreamListener {
     drained: () => sender.drained(),
     closed: () => {
       sender.close();
+      stream.resumption.close();
       for (const watcher of [...stream.watchers.values(), ...stream.leaving]) {
         stream.memory.waiting.delete(watcher);
         watcher.watch.cancel();
@@ -74,7 +81,8 @@ function listenTo(stream: Stream): StreamListener {
 /* ---- requests ---------------------------------------------------------------------------------------------------- */
 
 function create(stream: Stream, message: CreateMessage): void {
-  const { context, watchers, leaving } = stream;
+  const { context, watchers, leaving, resumption } = stream;
+  if (resumption.isEnding) return;
   const request = readCreate(message);
   const given = toNumber('watch_id', message.watch_id);
   const [range] = request.ranges;
@@ -88,9 +96,11 @@ function create(stream: Stream, message: CreateMessage): void {
   // Assigned after the checks, so that a rejected watcher does not use up an id.
   const id = assignId(stream, given);
   const turn = stream.turns.take();
+  const mayBeResumed = resumption.noteRequest(request.start_revision);
   const watcher: WatcherRecord = {
     id,
     fragment: message.fragment,
+    mayBeResumed,
     watch: NO_WATCH,
     turn,
     begun: false,
@@ -168,6 +178,7 @@ class Listener implements WatchListener {
 
 function begin(stream: Stream, watcher: WatcherRecord, header: Header, revision: number): void {
   watcher.begun = true;
+  stream.resumption.noteCreated();
   if (header.age_ms !== undefined) stream.streaming.reportAge?.(header.age_ms);
   watcher.turn.run(() => sendResponse(stream, header, revision, { watch_id: watcher.id, created: true }));
   watcher.turn.end();
@@ -192,6 +203,7 @@ function ended(stream: Stream, watcher: WatcherRecord, end: WatchEnd): void {
   // Only a new stream can bring a new token. Clients resume after a lost stream, but not after a cancelled watcher.
   if (watcher.begun && needsLogin(end.error))
     return stream.streaming.end(new QuorateError('Unavailable', `${end.error.message}; log in and watch again`));
+  if (watcher.mayBeResumed && isNoMemoryForWatcher(end.error.message)) return stream.resumption.endStream();
   drop(stream, watcher);
   stream.leaving.delete(watcher);
   // The cluster was replaced by a new one, whose revisions start again.

@@ -1,0 +1,52 @@
+/**
+ * Handles a member that has no memory for a watcher. Only that watcher moves on, in a stream to another member. If all
+ * members are full, a new watcher fails, and one that was accepted before waits.
+ */
+import { noMemoryForWatcher } from '../../common/api/errors.js';
+import { isSilent, nextMember } from '../connection/members.js';
+import type { ConnectionState } from '../connection/state.js';
+import type { StreamState } from './stream-state.js';
+import type { Subscription } from './subscription.js';
+
+/** While the members' names are unknown, NATS chooses a member this many times. */
+const BLIND_TRIES = 3;
+
+export function handleFullMember(stream: StreamState, subscription: Subscription): void {
+  const fullMembers = [...(subscription.fullMembers ?? []), stream.member ?? ''];
+  if (hasOtherMember(stream.connection, fullMembers)) move(stream, subscription, fullMembers);
+  else if (subscription.wasAccepted) stream.waiting.add(subscription);
+  else subscription.end(noMemoryForWatcher());
+}
+
+/** Lets the watchers that have waited longest try all members again. */
+export function retryWaiting(stream: StreamState, count: number): void {
+  for (let i = 0; i < count; i++) {
+    const [first] = stream.waiting;
+    if (first !== undefined) move(stream, first, []);
+  }
+}
+
+/** The member for a stream that opens with this watcher. */
+export function memberFor({ members }: ConnectionState, { fullMembers }: Subscription, now_ms: number) {
+  let member = nextMember(members, now_ms);
+  for (let i = 1; i < members.names.length && fullMembers?.includes(member ?? ''); i++) {
+    member = nextMember(members, now_ms);
+  }
+  return member;
+}
+
+function hasOtherMember({ members, own, replica, clock }: ConnectionState, full: readonly string[]): boolean {
+  // A watcher of a node's etcd API takes memory on that node, whichever member serves it.
+  if (own !== undefined || replica !== undefined) return false;
+  const { names } = members;
+  if (names.length === 0) return full.length < BLIND_TRIES;
+  // A shared stream may end up at a member that was tried already.
+  if (full.length >= 2 * names.length) return false;
+  return names.some((name) => !full.includes(name) && !isSilent(members, name, clock.now_ms()));
+}
+
+function move({ pool, requireLeader }: StreamState, subscription: Subscription, full: readonly string[]): void {
+  subscription.detach();
+  subscription.fullMembers = full;
+  subscription.attach((create) => pool.take(create, requireLeader, full));
+}
