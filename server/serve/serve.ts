@@ -138,7 +138,10 @@ async function runNode(
   const monitor = urls === undefined && apiListeners === null ? null : await import('../metrics/monitor.js');
   const http = httpSettings(values);
   const listener = await listen(urls ?? [], metricsTls(withoutNatsCertificate(values), apiListeners), http, logger);
-  const api = apiListeners === null ? null : await openNodeEtcdApi(apiListeners, http, access, settings, logger);
+  // It logs in at NATS, which may be stalled.
+  const opening = apiListeners === null ? null : openNodeEtcdApi(apiListeners, http, access, settings, logger);
+  const api = await Promise.race([opening, stopped]);
+  if (api === undefined) return recordEnd(exitCodes.stopped);
   const ports = { ...parts.ports, host: { ...host, etcdApiTrouble: api?.trouble } };
   const client_urls = values['advertise-client-urls'] ?? api?.urls ?? [];
   const node = startNode({ ...parts, ports, settings: { ...settings, client_urls } });

@@ -95,14 +95,14 @@ export async function listReplicas(globals: Globals, within_ms: number): Promise
   // The dials share one pool of servers, in which a frozen one goes last.
   const { servers } = accessOf(options);
   for (let left = servers.length; left > 0; left--) {
-    const replicas = await askForReplicas(globals, { ...options, servers }, within_ms);
+    const replicas = await requestReplicas(globals, { ...options, servers }, within_ms);
     if (replicas !== null) return replicas;
   }
   throw noConnection(globals, 'the NATS server stopped responding');
 }
 
 /** Null if the NATS server stops responding. */
-async function askForReplicas(
+async function requestReplicas(
   globals: Globals,
   options: ConnectOptions,
   within_ms: number,

@@ -145,7 +145,7 @@ test('[safety] nor does a reset replica that has copied the other history, and i
   await ended;
 });
 
-test('a replica that is cut off and restarted delivers the events after an election that a client missed', async (t) => {
+test('a cut-off replica that has restarted delivers the events after an election that a client missed', async (t) => {
   const { sites, replica, write } = await startWithBackups(t);
   const client = await sites.connect({ replica: 'shop' });
   const { revision } = (await client.kv.get('key')).header;

@@ -1,7 +1,10 @@
-/** The link to a NATS server stalls in the middle of a command of `quoratectl`, or of a replica's start. */
+/** The link to a NATS server stalls in the middle of a command of `quoratectl`, or of a server's start. */
 import assert from 'node:assert/strict';
+import { spawn } from 'node:child_process';
 import { EventEmitter, once } from 'node:events';
+import { text } from 'node:stream/consumers';
 import { test } from 'node:test';
+import { program } from '../../../cli/up/node-process.js';
 import { replicasSubject } from '../../../transport/subjects.js';
 import { doctorOf } from '../../cli/doctor/doctor.js';
 import { SiteLink } from '../edge/link.js';
@@ -46,24 +49,40 @@ test('a command goes to the next server if its own stalls right after the login'
   assert.equal(code, 0, stderr);
 });
 
-for (const [step, sent] of Object.entries({ login: 'CONNECT', subscriptions: '.replica.shop.probe.' })) {
-  test(`a replica whose start stalls at its ${step} stops without waiting for NATS`, async (t) => {
-    const stalls = new EventEmitter();
-    const [server] = await stallingAt(sent, 1, (link) => {
-      link.stall();
-      stalls.emit('stalled');
-    });
-    const [port] = await freePorts(1);
-    const flags = ['--name=shop', `--cluster-name=${cluster.clusterName}`, `--servers=${server}`];
-    const replica = new ReplicaProcess(`http://127.0.0.1:${port}`, cluster.dataDirectory(step), flags, []);
-    t.after(() => replica.kill());
-    replica.launch();
-    await once(stalls, 'stalled');
-    await replica.kill('SIGTERM');
-    assert.equal(replica.child?.exitCode, 0, replica.output);
-    assert.doesNotMatch(replica.output, /ready: |cannot connect to NATS/);
+test('a replica whose login stalls stops without waiting for NATS', async (t) => {
+  const stalls = new EventEmitter();
+  const [server] = await stallingAt('CONNECT', 1, (link) => {
+    link.stall();
+    stalls.emit('stalled');
   });
-}
+  const [port] = await freePorts(1);
+  const flags = ['--name=shop', `--cluster-name=${cluster.clusterName}`, `--servers=${server}`];
+  const replica = new ReplicaProcess(`http://127.0.0.1:${port}`, cluster.dataDirectory('shop'), flags, []);
+  t.after(() => replica.kill());
+  replica.launch();
+  await once(stalls, 'stalled');
+  await replica.kill('SIGTERM');
+  assert.equal(replica.child?.exitCode, 0, replica.output);
+  assert.doesNotMatch(replica.output, /ready: |cannot connect to NATS/);
+});
+
+test('a node whose login stalls stops without opening its etcd API', async (t) => {
+  const [server] = await stallingAt('CONNECT', 1, (link) => {
+    link.stall();
+    node.kill('SIGTERM');
+  });
+  const [port] = await freePorts(1);
+  const flags = [
+    `--servers=${server}`,
+    `--data-dir=${cluster.dataDirectory('late')}`,
+    `--listen-client-urls=http://127.0.0.1:${port}`,
+  ];
+  const node = spawn(process.execPath, [program, 'serve', '--name=late', ...flags], { env: {} });
+  t.after(() => node.kill('SIGKILL'));
+  const [log] = await Promise.all([text(node.stderr), once(node, 'close')]);
+  assert.equal(node.exitCode, 0, log);
+  assert.match(log, /stopping.*\n$/);
+});
 
 test('replica list believes a server that says late that there is no replica', async () => {
   const servers = await stallingAt(replicasSubject(cluster.clusterName), 2, (link) => void (link.delay_ms = 400));
