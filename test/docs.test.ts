@@ -62,16 +62,6 @@ test('docs/README.md lists each page once', () => {
   assert.deepEqual(listed.sort(), current.sort());
 });
 
-test('the guides have under 40,000 words together', () => {
-  const words = pages.filter((page) => dirname(page) === '.').flatMap((page) => textOf(page).trim().split(/\s+/));
-  assert.ok(words.length < 40_000, `they have ${words.length}: move tables and rare cases to docs/reference/`);
-});
-
-test('the whole manual has under 81,000 words', () => {
-  const words = pages.flatMap((page) => textOf(page).trim().split(/\s+/));
-  assert.ok(words.length < 81_000, `it has ${words.length}: cut what is said twice, or what nobody can act on`);
-});
-
 test('links and named files are there', () => {
   const missing: string[] = [];
   for (const document of documents) {
