@@ -40,10 +40,12 @@ interface Binding {
   getProperty(name: string): string;
   compactRange(from: Buffer, to: Buffer, callback: Callback<void>): void;
 }
+/** These are the batch's private methods. The public ones refuse a batch that has been written. */
 interface ChainedBatch {
-  put(key: Buffer, value: Buffer): unknown;
-  del(key: Buffer): unknown;
-  write(options: { sync: boolean }, callback: Callback<void>): void;
+  _put(key: Buffer, value: Buffer): void;
+  _del(key: Buffer): void;
+  _clear(): void;
+  _write(options: { sync: boolean }, callback: Callback<void>): void;
 }
 interface Iterator {
   next(callback: (error: Error | null | undefined, key?: Buffer, value?: Buffer) => void): void;
@@ -86,6 +88,8 @@ async function refuseNewer(path: string): Promise<void> {
 
 class Database implements RocksDatabase {
   #isClosing = false;
+  /** Only a full garbage collection frees a batch, and V8 does not know its size. So one batch is used again. */
+  #idleBatch: ChainedBatch | null = null;
 
   constructor(private readonly db: Binding) {}
 
@@ -94,15 +98,18 @@ class Database implements RocksDatabase {
   }
 
   async write(pages: BatchPages, sync: boolean): Promise<void> {
+    const chained = this.#idleBatch ?? this.db.batch();
+    this.#idleBatch = null;
     // [safety] Wrapped as Buffers over the same memory: the binding stores a plain Uint8Array as its text.
-    const chained = this.db.batch();
     for await (const page of pages) {
       for (const write of page) {
-        if (write.type === 'put') chained.put(asBuffer(write.key), asBuffer(write.value));
-        else chained.del(asBuffer(write.key));
+        if (write.type === 'put') chained._put(asBuffer(write.key), asBuffer(write.value));
+        else chained._del(asBuffer(write.key));
       }
     }
-    return call((callback) => chained.write({ sync }, callback));
+    await call<void>((callback) => chained._write({ sync }, callback));
+    chained._clear();
+    this.#idleBatch = chained;
   }
 
   iterate(from: Buffer, to: Buffer, page_bytes: number): RocksPages {
