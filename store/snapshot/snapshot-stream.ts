@@ -107,12 +107,11 @@ async function* contentsOf(pairs: AsyncIterable<readonly EnginePair[]>): AsyncGe
     const packed = packPairs(page);
     parts.push(packed);
     bytes += packed.length;
-    while (bytes >= full) {
-      const whole = Buffer.concat(parts);
-      yield whole.subarray(0, full);
-      parts = [whole.subarray(full)];
-      bytes = whole.length - full;
-    }
+    if (bytes < full) continue;
+    let rest = Buffer.concat(parts);
+    for (; rest.length >= full; rest = rest.subarray(full)) yield rest.subarray(0, full);
+    parts = [rest];
+    bytes = rest.length;
   }
   if (bytes > 0) yield Buffer.concat(parts);
 }
