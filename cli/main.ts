@@ -5,6 +5,7 @@ import { flagSections } from '../server/config/flag-help.js';
 import { examplesOf, helpPage, section } from '../server/config/help-page.js';
 import { errorText } from '../server/process/error-text.js';
 import { exitCodeOf, exitCodes, failureText } from '../server/process/exit-codes.js';
+import { growHeap } from '../server/process/heap.js';
 import { version } from '../server/process/version.js';
 import { commands, type Program, type Subcommand } from './commands.js';
 
@@ -77,6 +78,7 @@ function takeOptions(command: Command, { options, run }: Program): void {
 }
 
 async function main(): Promise<void> {
+  if (['serve', 'pod', 'replica'].includes(process.argv[2] ?? '')) await growHeap();
   try {
     await runProgram(process.argv.slice(2));
   } catch (error) {

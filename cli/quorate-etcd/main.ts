@@ -3,6 +3,7 @@ import { writeFileSync, writeSync } from 'node:fs';
 import { basename } from 'node:path';
 import { errorText } from '../../server/process/error-text.js';
 import { exitCodeOf, exitCodes, failureText } from '../../server/process/exit-codes.js';
+import { growHeap } from '../../server/process/heap.js';
 import { openLogger } from '../../server/process/logger.js';
 import { resolveOptions } from '../../server/config/config.js';
 import { nodeSettings, serveOptions } from '../../server/options/node-options.js';
@@ -21,6 +22,7 @@ async function run(words: readonly string[]): Promise<number> {
     writeSync(1, wantsHelp ? helpText() : versionText());
     return exitCodes.stopped;
   }
+  await growHeap();
   const { given, notes, ...rest } = translate(commandLine, process.env);
   sources = rest.sources;
   nameProcess(words);

@@ -3,6 +3,7 @@ import { statfsSync, statSync } from 'node:fs';
 import type { Logger, NodeSettings } from '../../actors/ports.js';
 import { readConfigFile } from '../config/config-file.js';
 import { ConfigError, environmentName } from '../config/config.js';
+import { missingHeapFlag } from '../process/heap.js';
 import { openToOthers } from './listeners.js';
 import type { EtcdApiListener } from './listeners.js';
 
@@ -17,6 +18,9 @@ export function warnOfSetting({ initial_members }: NodeSettings, directory: stri
   if (inMemory.has(statfsSync(directory).type)) {
     logger.warn('the data directory is in memory: its data will be lost when this machine restarts', { directory });
   }
+  const flag = missingHeapFlag();
+  if (flag !== null)
+    logger.info("the heap leaves some of the machine's memory unused", { do: `add ${flag} to NODE_OPTIONS` });
 }
 
 export function warnOfUnprotectedAccess(apiListeners: readonly EtcdApiListener[], logger: Logger): void {

@@ -1,25 +1,83 @@
-/** How this process divides the memory that it has. */
-import { totalmem } from 'node:os';
-import { getHeapStatistics } from 'node:v8';
-import { limits } from '../../common/limits.js';
+/** How this process sizes its heap, and divides it. */
+import { readdirSync } from 'node:fs';
+import { getHeapStatistics, setFlagsFromString } from 'node:v8';
+import { every } from './clock.js';
+import { loadLibc } from './libc.js';
+import { memorySizeBytes } from './memory-size.js';
 
 const MiB = 1024 * 1024;
 /** What the code, the caches and the remembered requests take of the heap. */
 const FIXED_BYTES = 128 * MiB;
+/** Node.js marks the descriptors below this one to be closed by exec, even those that it has inherited. */
+const MARKED_DESCRIPTORS = 16;
+const F_SETFD = 2;
+const PACE_EVERY_MS = 1_000;
 
-/** The heap for lasting objects. It counts for at most half of the memory, which is also Node.js's own choice. */
+const nodeFlags = (): string => `${process.env['NODE_OPTIONS'] ?? ''} ${process.execArgv.join(' ')}`;
+
+/** The other half of the memory is for buffers, the key index and RocksDB. */
+const heapBytesMax = (): number => memorySizeBytes() / 2;
+
+/** The heap for lasting objects. */
 function heapBytes(): number {
-  const flags = `${process.env['NODE_OPTIONS'] ?? ''} ${process.execArgv.join(' ')}`;
-  const [, given] = [...flags.matchAll(/--max[-_]old[-_]space[-_]size[= ](\d+)/g)].at(-1) ?? [];
+  const [, given] = [...nodeFlags().matchAll(/--max[-_]old[-_]space[-_]size[= ](\d+)/g)].at(-1) ?? [];
   // V8's own figure includes the young generation, which can be a large part of a small heap.
-  const old_bytes = Number(given) * MiB || getHeapStatistics().heap_size_limit;
-  return Math.min(old_bytes, totalmem() / 2, (process.constrainedMemory() || Infinity) / 2);
+  return Math.min(Number(given) * MiB || Infinity, getHeapStatistics().heap_size_limit, heapBytesMax());
 }
 
 /** Beside its fixed part, half of the heap is for the keys and leases that are stored, and half for one request. */
 export function memoryShareBytes(): number {
   const heap_bytes = heapBytes();
-  return Math.floor(
-    Math.min(limits.request_memory_bytes_max, Math.max(heap_bytes / 8, (heap_bytes - FIXED_BYTES) / 2)),
+  return Math.floor(Math.max(heap_bytes / 8, (heap_bytes - FIXED_BYTES) / 2));
+}
+
+/**
+ * Sets how much garbage may gather between full collections. With memory to spare, the heap may double, as in Go: V8's
+ * own choice causes two collections a second under large values. A heap that is half full has no room for that.
+ */
+export function paceCollections(): void {
+  const roomy_bytes = heapBytes() / 2;
+  const adjust = (): void => {
+    const { used_heap_size, external_memory } = getHeapStatistics();
+    setFlagsFromString(`--heap-growing-percent=${used_heap_size + external_memory < roomy_bytes ? 100 : 20}`);
+  };
+  adjust();
+  every(PACE_EVERY_MS, adjust);
+}
+
+/** The flag that would let the heap use the memory. Null if it does, or if the user has chosen its size. */
+export function missingHeapFlag(): string | null {
+  const isChosen = /--max[-_](old[-_]space|heap)[-_]size/.test(nodeFlags());
+  if (isChosen || heapBytes() >= heapBytesMax()) return null;
+  return `--max-old-space-size=${Math.floor(heapBytesMax() / MiB)}`;
+}
+
+/**
+ * Node.js's default heap stops growing at 2 or 4 GiB, and only a flag at the start changes it. So the process replaces
+ * itself with one that has the flag, and keeps its id, command line and descriptors. Call this before any other work.
+ * It returns only if the heap stays as it is; the limits then follow from that heap.
+ */
+export async function growHeap(): Promise<void> {
+  const flag = missingHeapFlag();
+  // A channel to the parent, or to a debugger, would not survive.
+  const isAttached = process.send !== undefined || nodeFlags().includes('--inspect');
+  if (flag === null || isAttached || process.platform !== 'linux') return;
+  await replaceProcess(flag).catch(() => undefined);
+}
+
+async function replaceProcess(flag: string): Promise<void> {
+  const call = await loadLibc();
+  const descriptors = readdirSync('/proc/self/fd').map(Number);
+  for (const descriptor of descriptors.filter((each) => each < MARKED_DESCRIPTORS)) {
+    call('int fcntl(int, int, int)', descriptor, F_SETFD, 0);
+  }
+  const words = [process.argv0, ...process.execArgv, ...process.argv.slice(1)];
+  const environment = { ...process.env, NODE_OPTIONS: `${process.env['NODE_OPTIONS'] ?? ''} ${flag}` };
+  const variables = Object.entries(environment).map(([name, value]) => `${name}=${value}`);
+  call(
+    'int execve(const char *, const char **, const char **)',
+    process.execPath,
+    [...words, null],
+    [...variables, null],
   );
 }

@@ -3,8 +3,9 @@
  * ignores a child process such as `systemd-notify`. So this process calls the C library.
  */
 import { closeSync, write } from 'node:fs';
-import { getSystemErrorName, promisify } from 'node:util';
+import { promisify } from 'node:util';
 import type { Logger } from '../../actors/ports.js';
+import { loadLibc } from './libc.js';
 
 const AF_UNIX = 1;
 const SOCK_DGRAM = 2;
@@ -21,13 +22,7 @@ export async function notifyReady(logger: Pick<Logger, 'warn'>, socket = process
 }
 
 async function sendDatagram(path: string, message: Buffer): Promise<void> {
-  const { default: koffi } = await import('koffi');
-  const libc = koffi.load(null);
-  const call = (signature: string, ...values: readonly unknown[]): number => {
-    const result = Number(libc.func(signature)(...values));
-    if (result < 0) throw new Error(getSystemErrorName(-koffi.errno()));
-    return result;
-  };
+  const call = await loadLibc();
   // A struct sockaddr_un. A name that begins with @ is in the abstract namespace.
   const address = Buffer.concat([Buffer.from(Uint16Array.of(AF_UNIX).buffer), Buffer.from(path.replace(/^@/, '\0'))]);
   const descriptor = call('int socket(int, int, int)', AF_UNIX, SOCK_DGRAM, 0);

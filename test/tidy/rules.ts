@@ -129,7 +129,7 @@ export const layers: readonly Layer[] = [
       yaml: all,
       pino: all,
       'pino-pretty': all,
-      koffi: /^server\/process\/systemd\.ts$/,
+      koffi: /^server\/process\/libc\.ts$/,
       'prom-client': /^server\/metrics\//,
     },
   },

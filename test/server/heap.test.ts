@@ -1,0 +1,76 @@
+/** How a process finds the size of its memory, and gets a heap that uses it. */
+import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { after, test } from 'node:test';
+import { memorySizeBytes } from '../../server/process/memory-size.js';
+
+const MiB = 1024 * 1024;
+const directory = mkdtempSync(join(tmpdir(), 'quorate-heap-'));
+after(() => rmSync(directory, { recursive: true }));
+
+function rootWith(files: Record<string, string | number>): string {
+  const root = mkdtempSync(join(directory, 'root-'));
+  for (const [path, content] of Object.entries(files)) {
+    mkdirSync(dirname(join(root, path)), { recursive: true });
+    writeFileSync(join(root, path), `${content}\n`);
+  }
+  return root;
+}
+
+test('the soft limit of cgroup v1 does not count, although Node.js reports it', () => {
+  const root = rootWith({
+    'proc/self/cgroup': '5:cpu:/docker/a\n4:memory:/docker/a\n0::/',
+    'sys/fs/cgroup/memory/memory.soft_limit_in_bytes': 128 * MiB,
+    'sys/fs/cgroup/memory/memory.limit_in_bytes': 512 * MiB,
+  });
+  assert.equal(memorySizeBytes(root, 128 * MiB), 512 * MiB);
+});
+
+test('the limit of a parent group counts', () => {
+  const root = rootWith({
+    'proc/self/cgroup': '0::/data.slice/quorate.service',
+    'sys/fs/cgroup/data.slice/memory.max': 512 * MiB,
+    'sys/fs/cgroup/data.slice/quorate.service/memory.max': 'max',
+  });
+  assert.equal(memorySizeBytes(root, 0), 512 * MiB);
+});
+
+test('without cgroup files, the limit is the one that Node.js reports', () => {
+  assert.equal(memorySizeBytes(rootWith({}), 512 * MiB), 512 * MiB);
+});
+
+/** A program on a machine of 64 GiB without cgroups. It reports on an inherited descriptor. */
+const PROGRAM = `
+  import fs from 'node:fs';
+  import os from 'node:os';
+  import { syncBuiltinESMExports } from 'node:module';
+  const { growHeap, memoryShareBytes } = await import('${new URL('../../server/process/heap.js', import.meta.url).href}');
+  const { readFileSync } = fs;
+  fs.readFileSync = (path, ...rest) => (path === '/proc/self/cgroup' ? '' : readFileSync(path, ...rest));
+  os.totalmem = () => 64 * 2 ** 30;
+  process.constrainedMemory = () => 0;
+  syncBuiltinESMExports();
+  await growHeap();
+  fs.writeSync(3, JSON.stringify([process.pid, process.argv.slice(2), memoryShareBytes() / 2 ** 20]));
+`;
+
+function assertShare(NODE_OPTIONS: string, share_mib: number): void {
+  const words = ['a b', '', 'ü'];
+  const program = join(rootWith({ 'main.mjs': PROGRAM }), 'main.mjs');
+  const { pid, output } = spawnSync(process.execPath, [program, ...words], {
+    env: { NODE_OPTIONS },
+    stdio: ['ignore', 'inherit', 'inherit', 'pipe'],
+  });
+  assert.deepEqual(JSON.parse(String(output[3])), [pid, words, share_mib]);
+}
+
+const skip = process.platform !== 'linux' && 'the heap grows only on Linux';
+
+test('the heap grows with the machine, and the process keeps its id, arguments and descriptors', { skip }, () => {
+  assertShare('--max-semi-space-size=8', (64 * 1024 - 256) / 4);
+});
+
+test('a heap that the user has chosen stays', () => assertShare('--max-old-space-size=512', 192));
