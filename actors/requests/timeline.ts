@@ -2,6 +2,7 @@
 import { MEMBER } from '../../common/api/principal.js';
 import { encodeCommand } from '../../common/formats/codec.js';
 import { limits } from '../../common/limits.js';
+import { fillsMemory } from '../../common/operations/status.js';
 import { TIMELINE_FORMAT } from '../../common/operations/timeline.js';
 import type { ProposalResult } from '../proposals.js';
 import { authorOf, membersLacking } from './log-format.js';
@@ -20,6 +21,8 @@ export function beginTimeline(state: RequestsState): void {
   const term = memberState.serving;
   if (term === null || state.timelineTerm === term) return;
   if (membersLacking(state, TIMELINE_FORMAT)?.length !== 0) return;
+  // The first timeline rules out a return to 0.3.0, which has no limit on memory.
+  if (ports.kv.timelineOf(0) === undefined && fillsMemory(ports.kv.memory)) return;
   state.timelineTerm = term;
   const operation = { type: 'timeline.begin', id: ports.random.below(1, IDS) } as const;
   const data = encodeCommand({ request: null, refused: null, operation, principal: authorOf(state, MEMBER) });

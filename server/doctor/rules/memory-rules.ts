@@ -13,6 +13,8 @@ const FOLLOWER_SHARE_MIN = 0.75;
 const MORE_MEMORY =
   'If you need the data, restart the members one at a time with more memory (docs/planning.md#memory).';
 
+const PAUSE_UPGRADE = 'Upgrade no other member until this is fixed. Version 0.3.0 and earlier have no such limit.';
+
 const shareUsed = ({ memory_in_use, memory_limit }: StatusResult): number => memory_in_use / memory_limit;
 
 const reporting = ({ own }: ClusterView): ClusterView['own'] => own.filter(({ status }) => status.memory_limit > 0);
@@ -20,11 +22,11 @@ const reporting = ({ own }: ClusterView): ClusterView['own'] => own.filter(({ st
 function waysToFreeMemory(member: Reported | undefined): readonly string[] {
   if (member === undefined) return ['Run doctor as root (--user) to see what uses the memory.'];
   const { status, report } = member;
-  const isNotable = (bytes: number): boolean => bytes >= NOTABLE_SHARE * status.memory_in_use;
   const revisions = status.revision - Math.max(0, report.compact_revision);
   const remedy: string[] = [];
-  if (isNotable(revisions * memoryCosts.change)) remedy.push(compactNow(member), keepCompacting(report));
-  if (isNotable(report.leases * memoryCosts.lease)) {
+  // One revision can have any number of changes.
+  if (revisions > 0) remedy.push(compactNow(member), keepCompacting(report));
+  if (report.leases * memoryCosts.lease >= NOTABLE_SHARE * status.memory_in_use) {
     remedy.push(`There are ${counted(report.leases, 'lease')}. Have your programs use fewer leases, or shorter TTLs.`);
   }
   return [...remedy, DELETE_KEYS];
@@ -43,6 +45,12 @@ const fullMemory: Rule = (view) => {
     remedy: [...waysToFreeMemory(view.reports.find(({ id }) => id === fullest.id)), MORE_MEMORY],
   };
   if (isRefusing) return down('memory', `The memory of the leader ${name} is full, so puts are rejected.`, details);
+  if (fillsMemory(fullest.status)) {
+    const isUpgrading = reporting(view).length < view.own.length;
+    const remedy = isUpgrading ? [PAUSE_UPGRADE, ...details.remedy] : details.remedy;
+    const problem = `The memory of ${name} is full, so puts will be rejected as soon as it becomes the leader.`;
+    return warning('memory', problem, { ...details, remedy });
+  }
   return warning('memory', `${name} uses ${percent(memory_in_use, memory_limit)} of its memory for data.`, details);
 };
 

@@ -132,6 +132,11 @@ const troubles: readonly (readonly [kind: string, changes: Changes, text: RegExp
     { reports: { n2: { watcher_memory_in_use: 90 * MiB, watcher_memory_limit: 100 * MiB } } },
     /n2 uses 90 % of its memory for watchers.*90 MiB of 100 MiB/,
   ],
+  [
+    'memory',
+    { statuses: { n1: { memory_limit: 0 }, n2: { memory_in_use: 410 * MiB, errors: ['memberID:2 alarm:NOSPACE'] } } },
+    /n2 is full, so puts will be rejected as soon as it becomes the leader.*Upgrade no other.*quoratectl compaction/,
+  ],
   ['unequal-memory', { statuses: { n3: { memory_limit: 64 * MiB } } }, /n3 has much less memory.*400 MiB.*64 MiB/],
   ['no-compaction', { statuses: { n1: { revision: 2_000_000 } } }, /--auto-compaction-retention/],
   ['little-disk', { reports: { n3: { disk_free_bytes: 50 * MiB } } }, /n3 has 50 MiB of disk space left/],
