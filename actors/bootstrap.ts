@@ -57,8 +57,8 @@ export async function join(input: JoinInput, signal: AbortSignal): Promise<Enter
 }
 
 export async function openTransports(input: JoinInput, signal: AbortSignal): Promise<void> {
-  const { ports, services, self, system, inbox } = input;
-  const fromPeers = peerHandlers(system, ports, services, (event) => inbox.receive?.(event));
+  const { ports, settings, services, self, system, inbox } = input;
+  const fromPeers = peerHandlers(system, ports, settings, services, (event) => inbox.receive?.(event));
   const fromClients = clientHandlers(system, ports, services);
   await retryUntilConnected(ports, signal, () => ports.peers.open(self, fromPeers));
   await retryUntilConnected(ports, signal, () => ports.clientApi.open(self, fromClients));

@@ -1,22 +1,23 @@
 /** Turns what the peer transport receives into messages for the actors. */
-import { limits } from '../common/limits.js';
+import { isLogFull } from '../machines/raft/extensions/log-trimming.js';
 import type { PeerMessage } from '../common/raft-types.js';
 import type { PeerHandlers } from '../transport/ports/peers.js';
 import { post, postIfOpen, type System } from './dispatch.js';
 import { reportsWatching } from './peers/commit-notices.js';
 import type { PeerEvent } from './peer-events.js';
-import type { NodePorts } from './ports.js';
+import type { NodePorts, NodeSettings } from './ports.js';
 import type { NodeServices } from './services.js';
 import { statusNow } from './shared-status.js';
 
 /** `whileJoining` gets the events for the peers actor until that actor runs. */
 export function peerHandlers(
   system: System,
-  ports: Pick<NodePorts, 'log' | 'logger'>,
+  ports: Pick<NodePorts, 'kv' | 'log' | 'logger'>,
+  settings: NodeSettings,
   { nats }: Pick<NodeServices, 'nats'>,
   whileJoining: (event: PeerEvent) => void,
 ): PeerHandlers {
-  const hasCapacity = spaceInLog(ports);
+  const hasCapacity = spaceInLog(ports, settings);
   const toPeers = (event: PeerEvent): void => {
     if (system.get('peers') === undefined) whileJoining(event);
     else post(system, 'peers', event);
@@ -67,12 +68,16 @@ export function linkChanged(
  * Returns a check that refuses entries while the log is full; the leader sends them again. The log fills up when the
  * state lags, because it cannot be trimmed then.
  */
-export function spaceInLog({ log, logger }: Pick<NodePorts, 'log' | 'logger'>): (message: PeerMessage) => boolean {
+export function spaceInLog(
+  { kv, log, logger }: Pick<NodePorts, 'kv' | 'log' | 'logger'>,
+  settings: NodeSettings,
+): (message: PeerMessage) => boolean {
   let full = false;
   return (message) => {
     if (message.type !== 'appendEntries' || message.entries.length === 0) return true;
     const before = full;
-    full = log.bytes > limits.log_bytes_max;
+    // Only a flush leads to a trim. With nothing to flush, the log would stay full for ever.
+    full = isLogFull(log, settings) && kv.unflushed_bytes > 0;
     if (full && !before) {
       const fields = { log_bytes: log.bytes };
       logger.warn('Raft log is full: accepting no more entries until the store has applied its backlog', fields);

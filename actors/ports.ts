@@ -176,6 +176,8 @@ export interface NodeSettings {
   /** 0 or less: no quota. */
   readonly quota_bytes: number;
   readonly log_entries_before_trim: number;
+  /** This member's `limits.log_bytes_max`. */
+  readonly log_bytes_max?: number;
   readonly log_entries_kept: number;
   readonly auto_compaction: AutoCompaction;
   /** A shorter TTL is raised to this. */

@@ -25,7 +25,7 @@ export const limits = {
   log_entries_kept: 5_000,
   log_entries_before_trim: 10_000,
   log_bytes_before_trim: 64 * MiB,
-  /** With this many unapplied bytes in its log, a member accepts no more entries. */
+  /** The memory that the log may take in a large heap. */
   log_bytes_max: 1024 * MiB,
   segment_bytes: 64 * MiB,
   /** How far a segment's file is filled with zeros ahead of what is written, at most. */
@@ -44,7 +44,7 @@ export const limits = {
   /** The size of all messages that hold unanswered requests. */
   requests_waiting_bytes_max: 256 * MiB,
   batch_requests_max: 4_096,
-  /** What one request may hold for the keys that it reads or deletes, and the store for its data, in a large heap. */
+  /** What one request may hold for the keys that it reads or deletes, in a large heap. */
   request_memory_bytes_max: 2048 * MiB,
   /** What each of these keys counts for, besides its own bytes. */
   key_memory_bytes: 448,
@@ -65,6 +65,8 @@ export const limits = {
 
   /* the store */
   unflushed_bytes_max: 64 * MiB,
+  /** A small write takes far more memory than its bytes. */
+  unflushed_entries_max: 50_000,
   /** Applied changes are flushed at the latest when they reach this size. */
   unflushed_bytes_before_flush: 4 * MiB,
   quota_bytes: 2 * 1024 * MiB,
@@ -96,6 +98,8 @@ export const limits = {
   timelines_kept: 100,
 
   /* leases */
+  /** Leases, and keys with a lease. V8 cannot keep changing a map of more than 2^23 entries. */
+  leases_max: 8_000_000,
   /** B-46. */
   lease_ttl_ms_max: 9_000_000_000_000,
   /** Expired leases that are revoked, and leases that are checkpointed, in one tick. */

@@ -80,7 +80,9 @@ async function applyGroup(state: ApplyState, jobs: readonly ApplyJob[]): Promise
   // A backlog waits for each flush. Otherwise it would hold the event loop, and heartbeats would go unanswered.
   const isBacklog = entries.length >= limits.apply_lag_entries_max;
   const unflushed_max = isBacklog ? limits.unflushed_bytes_before_flush : limits.unflushed_bytes_max;
-  while (kv.unflushed_bytes > unflushed_max) await flushes.nextFlush();
+  const isFlushBehind = (): boolean =>
+    kv.unflushed_bytes > unflushed_max || kv.applied.index - kv.flushed.index > limits.unflushed_entries_max;
+  while (isFlushBehind()) await flushes.nextFlush();
   const applied = await timed(vitals, 'apply', () => kv.apply(entries, statusNow(system)?.isAwaited));
   return { applied, switched: null, left: entries.slice(applied.length) };
 }

@@ -1,4 +1,4 @@
-/** The actor that flushes applied entries to the store, in one synced batch each time. */
+/** The actor that flushes applied entries to the store. */
 import { writeBehindMachine, writer } from '../../machines/write-behind.machine.js';
 import type { KvStore, StoreMark } from '../../store/ports.js';
 import { index } from '../../common/raft-types.js';

@@ -110,7 +110,6 @@ function propose(
     else answerWrite(state, pending, answer);
   };
   const done = (outcome: ProposalResult): void => {
-    release?.();
     if (!outcome.ok) return finish(outcome);
     const entry = logged.outcomeOf(outcome.entry);
     if (!(entry instanceof Promise)) return finish(answerOfEntry(state, pending, entry));
@@ -121,7 +120,7 @@ function propose(
   };
   const term = pending.term ?? memberState.serving ?? memberState.term;
   const gather = pending.id === null ? gatherWrite : gatherOnce(state.repeats);
-  group.last = gather(state.writes, { timeout_ms: pending.timeout_ms, done }, term, logged.data, now_ms);
+  group.last = gather(state.writes, { timeout_ms: pending.timeout_ms, done, release }, term, logged.data, now_ms);
 }
 
 function answerOfEntry(state: RequestsState, { request, tally }: PendingRequest, entry: AppliedEntry): Answer {

@@ -11,6 +11,8 @@ import { TransientMap } from '../../common/base/transient-map.js';
 export interface Writer {
   readonly timeout_ms: number;
   done(outcome: ProposalResult): void;
+  /** Frees what was reserved for the write. After a timeout, that is once its entry is applied or replaced. */
+  readonly release?: (() => void) | undefined;
 }
 
 export interface PendingWrite {
@@ -21,6 +23,12 @@ export interface PendingWrite {
   readonly deadline_ms: number;
   /** Its log index; null until Raft has appended it. */
   index: Index | null;
+}
+
+/** All that is kept of a write that has timed out. Its writer would keep the decoded request in memory. */
+interface OverdueWrite extends Pick<PendingWrite, 'term' | 'data'> {
+  readonly index: Index;
+  readonly writer: Pick<Writer, 'release'>;
 }
 
 /** The requests of one message. A read sees the earlier writes of its message. */
@@ -36,6 +44,8 @@ export interface Writes {
   bytes: number;
   /** Appended, and not yet applied. */
   readonly appended: TransientMap<Index, PendingWrite>;
+  /** Appended and timed out. They will still be applied, so they count as a backlog. */
+  readonly overdue: OverdueWrite[];
   /** The number of proposals without an outcome, in the latest term that had any. */
   inFlight: { readonly term: Term; count: number };
   readonly counts: Pick<Counts, 'proposals_failed'>;
@@ -47,6 +57,7 @@ export const openWrites = (counts: Writes['counts']): Writes => ({
   bytes: 0,
   proposed: new TransientMap(),
   appended: new TransientMap(),
+  overdue: [],
   inFlight: { term: 0 as Term, count: 0 },
   counts,
 });
@@ -90,6 +101,7 @@ export const gatherOnce =
     for (const { write, others } of repeats) {
       if (write.term !== term || write.data.length !== data.length || compareBytes(write.data, data) !== 0) continue;
       others.push(writer);
+      writer.release?.();
       return write;
     }
     const others: Writer[] = [];
@@ -148,6 +160,8 @@ export function refuseWrites(writes: Writes, ids: readonly ProposalId[], error: 
  * replaced ours. A write that was appended and replaced ends as "may have been applied".
  */
 export function answerWrites(writes: Writes, entries: readonly AppliedEntry[]): void {
+  const last = entries.at(-1);
+  if (last !== undefined && writes.overdue.length > 0) releaseOverdue(writes, last);
   if (writes.appended.size === 0) return;
   for (const entry of entries) {
     const write = writes.appended.get(entry.index);
@@ -156,7 +170,7 @@ export function answerWrites(writes: Writes, entries: readonly AppliedEntry[]): 
     if (write.term !== entry.term) end(writes, write, lost);
     else {
       release(writes, write);
-      write.writer.done({ ok: true, entry });
+      answer(writes, write, { ok: true, entry });
     }
   }
 }
@@ -170,19 +184,34 @@ function expireIn<K>(writes: Writes, pending: TransientMap<K, PendingWrite>, now
   for (const [key, write] of pending) {
     if (write.deadline_ms > now_ms) continue;
     pending.delete(key);
-    end(writes, write, timedOut(true));
+    if (write.index === null) release(writes, write);
+    else writes.overdue.push({ ...write, index: write.index, writer: { release: write.writer.release } });
+    answer(writes, write, { ok: false, error: timedOut(true) });
   }
 }
 
-function release(writes: Writes, write: PendingWrite): void {
+/** Terms only rise along the log, so no entry of an earlier term follows `applied`. */
+function releaseOverdue(writes: Writes, applied: AppliedEntry): void {
+  for (const write of writes.overdue.splice(0)) {
+    if (write.term < applied.term || write.index <= applied.index) release(writes, write);
+    else writes.overdue.push(write);
+  }
+}
+
+function release(writes: Writes, write: PendingWrite | OverdueWrite): void {
   writes.bytes -= write.data.length;
+  write.writer.release?.();
+}
+
+function answer(writes: Writes, write: PendingWrite, outcome: ProposalResult): void {
   if (write.term === writes.inFlight.term) writes.inFlight.count--;
+  if (!outcome.ok) writes.counts.proposals_failed++;
+  write.writer.done(outcome);
 }
 
 function end(writes: Writes, write: PendingWrite, error: QuorateError): void {
   release(writes, write);
-  writes.counts.proposals_failed++;
-  write.writer.done({ ok: false, error });
+  answer(writes, write, { ok: false, error });
 }
 
 const timedOut = (maybe_applied: boolean): QuorateError => errorOf('Timeout', maybe_applied);

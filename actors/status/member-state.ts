@@ -76,7 +76,11 @@ export const admissionStateOf = (
     readonly ports: NodePorts;
     readonly settings: NodeSettings;
     readonly memberState: MemberState;
-    readonly writes: { readonly appended: { readonly size: number }; readonly bytes: number };
+    readonly writes: {
+      readonly appended: { readonly size: number };
+      readonly overdue: readonly unknown[];
+      readonly bytes: number;
+    };
   },
   requestsWaiting: number,
 ): AdmissionState => ({
@@ -87,7 +91,7 @@ export const admissionStateOf = (
   draining: of.memberState.draining,
   corrupt: of.memberState.corrupt,
   requestsWaiting,
-  unapplied_entries: of.writes.appended.size,
+  unapplied_entries: of.writes.appended.size + of.writes.overdue.length,
   unapplied_bytes: of.writes.bytes,
   db_size_in_use: quotaUsed(of.ports),
   quota_bytes: of.settings.quota_bytes,

@@ -25,6 +25,8 @@ export interface RaftSettings {
   readonly election_ticks: number;
   readonly log_entries_before_trim: number;
   readonly log_entries_kept: number;
+  /** The memory that the log may take (default 1 GiB). */
+  readonly log_bytes_max?: number;
 }
 
 export interface RaftInput {

@@ -28,12 +28,12 @@ const nodeRows: Record<keyof typeof limits, LimitDescription> = {
   log_entries_kept: ['entries kept when the log is trimmed: at most half of the flag’s value', '', '--snapshot-count'],
   log_entries_before_trim: ['entries in the log', 'the log is trimmed', '--snapshot-count'],
   log_bytes_before_trim: [
-    'the size of the log. The limit is eight times higher while a reachable member still needs the entries',
+    'the size of the log. The limit is eight times higher while a reachable member still needs the entries, up to `log_bytes_max`',
     'the log is trimmed; a member that needed it gets a snapshot',
   ],
   log_bytes_max: [
-    'the log of a member that applies too slowly',
-    'it refuses entries until it has caught up; the leader sends them again',
+    'the log in memory: at most 64 MiB more than [the limit for data](../planning.md#memory)',
+    'a member that applies too slowly refuses entries until it has caught up; the leader sends them again',
   ],
   segment_bytes: TUNING,
   allocation_bytes: TUNING,
@@ -57,15 +57,15 @@ const nodeRows: Record<keyof typeof limits, LimitDescription> = {
   ],
   batch_requests_max: ['requests in one message', 'InvalidArgument; the TypeScript client sends several messages'],
   request_memory_bytes_max: [
-    'memory for the keys that one request reads or deletes, and as much for stored data; ' +
-      '[less in a small heap](../planning.md#memory)',
+    'memory for the keys that one request reads or deletes; [less in a small heap](../planning.md#memory)',
     'ResourceExhausted, and nothing is changed: see [below](#what-a-write-may-cost)',
     'node --max-old-space-size',
   ],
   key_memory_bytes: ['the memory counted for each key that a request reads or deletes, in addition to the key’s size'],
   write_keys_max: ['keys scanned by the ranges of one write', 'ResourceExhausted, and nothing is changed'],
   write_read_bytes_max: [
-    'keys and values that a write reads for its answer (ranges, `prev_kv`), plus 64 bytes for each pair',
+    'keys and values that a write reads for its answer (ranges, `prev_kv`), plus 64 bytes for each pair. ' +
+      'Above 128 MiB, the answer and the stored data must fit into 1.5 times the limit for data',
     'the write is applied, and answered with only its header',
   ],
   read_bytes_max: [
@@ -85,6 +85,7 @@ const nodeRows: Record<keyof typeof limits, LimitDescription> = {
     'commands that wait to be applied. Commands that wait to be flushed have a separate limit of the same size',
     '`etcdserver: too many requests`; applying waits for the flush',
   ],
+  unflushed_entries_max: ['entries that wait to be flushed', 'applying waits for the flush'],
   unflushed_bytes_before_flush: TUNING,
   quota_bytes: [
     'the bytes of the state that are in use',
@@ -110,6 +111,7 @@ const nodeRows: Record<keyof typeof limits, LimitDescription> = {
   ],
   timelines_max: ['the remembered timelines, one for each election', 'an older position counts as compacted'],
   timelines_kept: ['the timelines that a compaction leaves', 'the same'],
+  leases_max: ['leases; separately, keys with a lease', '`etcdserver: mvcc: database space exceeded`'],
   lease_ttl_ms_max: ['the TTL of a lease', '`etcdserver: too large lease TTL`'],
   leases_expired_per_tick_max: TUNING,
   leases_noted_per_tick_max: TUNING,

@@ -26,6 +26,7 @@ import { readDurationMs, readTruth, readWhole } from '../config/spellings.js';
 import { advertisedUrls } from './listeners.js';
 import { etcdApiOptions } from './etcd-api-options.js';
 import { ownNatsOptions } from './own-nats-options.js';
+import { memoryShareBytes } from '../process/heap.js';
 import { version } from '../process/version.js';
 import { backupOptions, backupSchedule } from './backup-options.js';
 import { defaultDirectory } from './data-directory.js';
@@ -175,6 +176,7 @@ export function nodeSettings(values: ServeValues): NodeSettings {
     txn_ops_max: values['max-txn-ops'],
     quota_bytes: quota === 0 ? limits.quota_bytes : quota,
     log_entries_before_trim: beforeTrim,
+    log_bytes_max: Math.min(limits.log_bytes_max, limits.log_bytes_before_trim + memoryShareBytes()),
     log_entries_kept: Math.min(limits.log_entries_kept, Math.floor(beforeTrim / 2)),
     min_lease_ttl_ms: values['min-lease-ttl'] ?? Math.ceil((1.5 * values['election-timeout']) / 1000) * 1000,
     token_ttl_ms: values['auth-token-ttl'] * 1_000,

@@ -94,14 +94,11 @@ test('a put that just fits is not too large because there is no space for it', a
 
 test('a log that its state does not keep up with takes no more entries, says so once, and goes on when it can', () => {
   const warned: string[] = [];
-  let bytes: number = limits.log_bytes_max;
-  const log = {
-    get bytes() {
-      return bytes;
-    },
-  };
+  const log_bytes_max = 1_000_000;
+  const log = { start: { index: 0 }, last: 10, bytes: log_bytes_max };
   const logger = { warn: (what: string) => void warned.push(what) };
-  const hasCapacity = spaceInLog(testPorts({ log, logger }));
+  const kv = { unflushed_bytes: 1 };
+  const hasCapacity = spaceInLog({ kv, log, logger } as never, { log_entries_before_trim: 10, log_bytes_max } as never);
   const previous: LogPosition = { index: index(1), term: 1 as Term };
   const append = (count: number): boolean => {
     const entry = (n: number) => ({ index: index(2 + n), term: 1 as Term, kind: 'empty' }) as const;
@@ -117,11 +114,15 @@ test('a log that its state does not keep up with takes no more entries, says so 
     });
   };
   assert.ok(append(1), 'at the bound it still takes them');
-  bytes = limits.log_bytes_max + 1;
+  log.bytes++;
   assert.ok(!append(1));
   assert.ok(!append(1));
   assert.equal(warned.length, 1);
   assert.ok(append(0), 'one without entries is accepted');
-  bytes = 0;
+  log.bytes = 0;
   assert.ok(append(1));
+  log.last = 10_000;
+  assert.ok(!append(1), 'small entries take memory too');
+  kv.unflushed_bytes = 0;
+  assert.ok(append(1), 'with nothing to flush, no trim would ever make room');
 });

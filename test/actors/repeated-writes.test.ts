@@ -8,6 +8,7 @@ import {
   type Repeats,
   gatherOnce,
   answerWrites,
+  expireWrites,
   markAppended,
   openWrites,
   takeWrites,
@@ -53,3 +54,23 @@ test('another request, another term and small ones are proposed on their own', (
   gather('small', new Uint8Array(10));
   assert.equal(proposed().length, 5);
 });
+
+for (const [how, last] of Object.entries({ applied: { index: 5, term }, replaced: { index: 4, term: 2 } })) {
+  test(`a write that has timed out keeps its reservation until its entry is ${how}, and its retry keeps none`, () => {
+    const { writes, repeats, proposed } = gathering();
+    const released: string[] = [];
+    const gather = (who: string) => {
+      const writer = { timeout_ms: 1_000, done: () => undefined, release: () => void released.push(who) };
+      return gatherOnce(repeats)(writes, writer, term, large(1), 0);
+    };
+    const { id } = gather('first');
+    gather('retry');
+    proposed();
+    markAppended(writes, [id], index(5));
+    expireWrites(writes, 1_000);
+    answerWrites(writes, [{ index: index(3), term } as AppliedEntry]);
+    assert.deepEqual([released, writes.bytes], [['retry'], 100_000]);
+    answerWrites(writes, [last as AppliedEntry]);
+    assert.deepEqual([released, writes.bytes], [['retry', 'first'], 0]);
+  });
+}

@@ -1,4 +1,4 @@
-/** The apply actor and the state writer while a snapshot replaces the state. */
+/** The apply actor and the state writer while a flush hangs, or a snapshot replaces the state. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createActor, fromCallback, setup } from 'xstate';
@@ -7,6 +7,7 @@ import { post, type System } from '../../actors/dispatch.js';
 import type { MessagesByActor } from '../../actors/addresses.js';
 import type { ApplyJob } from '../../actors/apply/messages.js';
 import { stateWriterActor } from '../../actors/apply/state-writer.js';
+import { limits } from '../../common/limits.js';
 import type { Index, SnapshotMark, Term } from '../../common/raft-types.js';
 import { MemoryEngineFactory } from '../../store/engine/memory-engine.js';
 import { MvccStore } from '../../store/mvcc.js';
@@ -95,5 +96,31 @@ test('writes ordered for the old state are over before an installed snapshot tak
   await switched;
   assert.deepEqual(reported, ['applied 2', 'installed 20']);
   assert.equal(kv.status.revision, 21);
+  await kv.close();
+});
+
+test('applying waits for the flush of many entries, however few bytes they have', async () => {
+  const kv = new MvccStore(new MemoryEngineFactory(), eagerClock);
+  await kv.open('store/0');
+  let applied = (): void => undefined;
+  const system = startActors(kv, (message) => {
+    if ('entries' in message) applied();
+  });
+  const apply = (from: number, length: number): Promise<void> => {
+    const entries = Array.from({ length }, (_, n) => ({
+      index: (from + n) as Index,
+      term: 1 as Term,
+      kind: 'empty' as const,
+    }));
+    post(system, 'apply', { type: 'add', items: [{ type: 'apply', entries }] });
+    return new Promise((resolve) => (applied = resolve));
+  };
+  const many = limits.unflushed_entries_max + 1;
+  await apply(1, many);
+  const next = apply(many + 1, 1);
+  for (let turn = 0; turn < 20; turn++) await new Promise(setImmediate);
+  assert.equal(kv.applied.index, many);
+  post(system, 'state', { type: 'flushRequested' });
+  await next;
   await kv.close();
 });

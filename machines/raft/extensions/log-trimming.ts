@@ -1,8 +1,8 @@
 /** When the log is trimmed, and how much of it is kept for followers that lag. Raft §7 leaves both open. */
 import { invariant } from '../../../common/base/invariant.js';
 import { limits } from '../../../common/limits.js';
-import { type EventOf, index, type MemberId } from '../../../common/raft-types.js';
-import { type Handler, nothing, type RaftContext } from '../context.js';
+import { type EventOf, index, type LogView, type MemberId } from '../../../common/raft-types.js';
+import { type Handler, nothing, type RaftContext, type RaftSettings } from '../context.js';
 import { configurationAt, isLearner } from '../membership.js';
 import type { Progress } from '../progress.js';
 import { termAt } from '../unstable-log.js';
@@ -42,12 +42,21 @@ function entriesToKeep(c: RaftContext, held: number): number | null {
   return held > log_entries_before_trim ? log_entries_kept : null;
 }
 
+/** What an entry takes in memory besides its bytes. */
+const entry_bytes = 256;
+
+/** The log is held in memory. Entries count only beyond the number at which it is trimmed, which the user chooses. */
+export function isLogFull(log: LogView, settings: RaftSettings): boolean {
+  const excess = Math.max(0, log.last - log.start.index - settings.log_entries_before_trim);
+  return log.bytes + excess * entry_bytes > (settings.log_bytes_max ?? limits.log_bytes_max);
+}
+
 /** The log may grow to this multiple of its limit for a lagging follower. Beyond that, the follower gets a snapshot. */
 const lagging_log_factor = 8;
 
 function stillNeeded(c: RaftContext, held: number): number {
   let needed = Number.MAX_SAFE_INTEGER;
-  if (c.log.bytes > lagging_log_factor * limits.log_bytes_before_trim) return needed;
+  if (c.log.bytes > lagging_log_factor * limits.log_bytes_before_trim || isLogFull(c.log, c.settings)) return needed;
   const mayWait = held <= lagging_log_factor * c.settings.log_entries_before_trim;
   for (const [id, progress] of c.progress) {
     if (progress.state === 'snapshot') needed = Math.min(needed, progress.pendingSnapshot?.index ?? c.trimmedIndex);
@@ -58,7 +67,7 @@ function stillNeeded(c: RaftContext, held: number): number {
 
 /**
  * After a snapshot, a member needs every entry that came meanwhile, or it would fetch one snapshot after another. Only
- * the log's bytes limit that. A learner may also answer late while it applies them.
+ * the log's size limits that. A learner may also answer late while it applies them.
  */
 function isAwaited(c: RaftContext, id: MemberId, progress: Progress, mayWait: boolean): boolean {
   const inactive_timeouts = (c.ticks - progress.active_tick) / c.settings.election_ticks;
