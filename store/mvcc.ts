@@ -23,7 +23,7 @@ import type { StoreState } from './state/store-state.js';
 import { streamOf } from './snapshot/snapshot-stream.js';
 import { initialBackgroundWork, isBackgroundWorkDue, runBackgroundWork, sizesOf } from './state/background-work.js';
 import { verifyState } from './state/verify.js';
-import { makeWaiters } from './state/compaction.js';
+import { forgetSwept, makeWaiters } from './state/compaction.js';
 import { SizesOfState } from './state/prefix-scan.js';
 import { EMPTY_MARK } from './state/index-journal.js';
 import { bytesInUse, memoryInUse } from './state/usage.js';
@@ -47,7 +47,7 @@ export class MvccStore implements KvStore {
   constructor(
     private readonly engines: EngineFactory,
     private readonly clock: Clock,
-    private readonly memory_bytes_max?: number,
+    private readonly memory_limit?: number,
   ) {}
 
   async open(stateDirectory: string): Promise<{ readonly applied: Index }> {
@@ -66,7 +66,9 @@ export class MvccStore implements KvStore {
   async #begin(stateDirectory: string): Promise<{ readonly applied: Index }> {
     const engine = await this.engines.open(stateDirectory);
     try {
-      const state = await recoverState(engine, this.clock, this.memory_bytes_max);
+      const state = await recoverState(engine, this.clock, this.memory_limit);
+      // Otherwise the member would seem full until its first sweep ends. With room to spare, a quick start matters more.
+      if (memoryInUse(state) > state.memory_limit / 2) await forgetSwept(state);
       this.#pending = emptyPending();
       this.#failure = null;
       this.#backgroundWork = initialBackgroundWork(await engine.size_bytes(), this.clock.now_ms());
@@ -111,7 +113,8 @@ export class MvccStore implements KvStore {
 
   readonly hasApplied: KvStore['hasApplied'] = (id) => this.#open().requests.has(id);
   readonly recordedResult: KvStore['recordedResult'] = (command) => recordedResult(this.#open(), command);
-  readonly errorInCost: KvStore['errorInCost'] = (operation) => errorInCost(this.#open(), operation);
+  readonly errorInCost: KvStore['errorInCost'] = (operation, unapplied_puts) =>
+    errorInCost(this.#open(), operation, unapplied_puts);
 
   async flush(): Promise<StoreMark> {
     const state = this.#open();
@@ -190,7 +193,7 @@ export class MvccStore implements KvStore {
 
   get memory(): KvStore['memory'] {
     const state = this.#open();
-    return { memory_in_use: memoryInUse(state), memory_limit: state.memory_bytes_max };
+    return { memory_in_use: memoryInUse(state), memory_limit: state.memory_limit };
   }
 
   get status(): KvStatus {

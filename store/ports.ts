@@ -248,6 +248,7 @@ export interface LeaseView {
   keyFrom(id: bigint, from: string): string | undefined;
   readonly locks: { below(prefix: string): Iterable<readonly [name: string, queue: SeenQueue]> };
   readonly size: number;
+  readonly attached_keys: number;
   /** What their rows take of the state. */
   readonly bytes: number;
 }
@@ -325,13 +326,13 @@ export interface KvStore {
   apply(entries: readonly Entry[], isAwaited?: (index: Index) => boolean): Promise<readonly AppliedEntry[]>;
   /** From now on, `observer` gets each command as it is applied. It replaces the one before. */
   observe(observer: CommandObserver | undefined): void;
-  /** The error for an operation that would cost too much to apply to the present state, or null. */
-  errorInCost(operation: CommandBody): QuorateError | null;
+  /** The error for an operation that would cost too much to apply after `unapplied_puts` more puts, or null. */
+  errorInCost(operation: CommandBody, unapplied_puts?: number): QuorateError | null;
   /** Whether the outcome of a write with this id is recorded. */
   hasApplied(id: RequestId): boolean;
   /** What a repetition of the command would get. Null if it would be carried out. */
   recordedResult(command: Command): Eventually<CommandResult> | null;
-  /** Writes everything applied so far in one synced batch with its applied index. One call at a time. */
+  /** Writes everything applied so far with its applied index, synced and atomically. One call at a time. */
   flush(): Promise<StoreMark>;
   /** Resolves once everything that is applied now has been flushed. It does not start a flush. */
   whenFlushed(): Promise<void>;

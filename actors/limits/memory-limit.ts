@@ -6,6 +6,7 @@ import { detailedError } from '../../common/api/errors.js';
 import { memoryCosts, newKeyBytes } from '../../common/api/memory.js';
 import type { PutRequest } from '../../common/api/store-types.js';
 import { forEachOperation } from '../../common/api/transactions.js';
+import { limits } from '../../common/limits.js';
 import type { CommandBody } from '../../common/operations/commands.js';
 import { sizeText } from '../../common/text/amounts.js';
 import type { NodePorts } from '../ports.js';
@@ -16,36 +17,53 @@ const ADVICE = 'delete keys or revoke leases and then compact, or give the membe
 export class MemoryLimit {
   /** What the admitted writes will take once they are applied. */
   #in_flight_bytes = 0;
+  #in_flight_puts = 0;
+
+  get in_flight_puts(): number {
+    return this.#in_flight_puts;
+  }
 
   /** Null if the command adds nothing. */
   check({ kv }: Pick<NodePorts, 'kv'>, operation: CommandBody): Verdict | null {
-    const bytes = addedBytes(operation);
+    const puts = putsOf(operation);
+    const bytes = puts.reduce((sum, put) => sum + putBytes(put), otherBytes(operation));
     if (bytes === 0) return null;
     const { memory_in_use, memory_limit } = kv.memory;
     if (memory_in_use + this.#in_flight_bytes + bytes > memory_limit) {
       const full = `the leader's memory for keys, history and leases is full (${sizeText(memory_limit)})`;
       return { error: detailedError('NoSpace', `${full}; ${ADVICE}`) };
     }
+    const usesLease = operation.type === 'lease.grant' || puts.some(({ lease }) => lease !== 0n);
+    if (usesLease && Math.max(kv.leases.size, kv.leases.attached_keys) + this.#in_flight_puts >= limits.leases_max) {
+      const full = `the cluster has ${limits.leases_max} leases or keys with a lease, which is the limit`;
+      return { error: detailedError('NoSpace', `${full}; revoke some leases`) };
+    }
+    return { error: null, release: this.#reserve(bytes, puts.length) };
+  }
+
+  #reserve(bytes: number, puts: number): () => void {
     this.#in_flight_bytes += bytes;
-    const release = (): void => {
+    this.#in_flight_puts += puts;
+    return () => {
       this.#in_flight_bytes -= bytes;
+      this.#in_flight_puts -= puts;
     };
-    return { error: null, release };
   }
 }
 
-/** Every put counts as a new key, and both branches of a transaction count. */
-function addedBytes(operation: CommandBody): number {
+/** Both branches of a transaction count. */
+function putsOf(operation: CommandBody): readonly PutRequest[] {
+  if (operation.type === 'put') return [operation.put];
+  if (operation.type !== 'txn') return [];
+  const puts: PutRequest[] = [];
+  forEachOperation(operation.txn, (each) => {
+    if ('put' in each) puts.push(each.put);
+  });
+  return puts;
+}
+
+function otherBytes(operation: CommandBody): number {
   switch (operation.type) {
-    case 'put':
-      return putBytes(operation.put);
-    case 'txn': {
-      let bytes = 0;
-      forEachOperation(operation.txn, (each) => {
-        if ('put' in each) bytes += putBytes(each.put);
-      });
-      return bytes;
-    }
     case 'lease.grant':
       return memoryCosts.lease;
     case 'auth.useradd':
@@ -59,6 +77,7 @@ function addedBytes(operation: CommandBody): number {
   }
 }
 
+/** Every put counts as a new key. */
 function putBytes({ key, lease, ttl_ms }: PutRequest): number {
   const indexed = newKeyBytes(key.length);
   if (lease === 0n) return indexed;

@@ -2,11 +2,12 @@
  * Decides whether the leader refuses a write for its size, and what it then logs. A refusal is logged if the write has
  * a request id: it may be a retry of an applied write, or another attempt may be in flight.
  */
-import type { ErrorName, QuorateError } from '../../common/api/errors.js';
+import { type ErrorName, isError, type QuorateError } from '../../common/api/errors.js';
 import { ANONYMOUS } from '../../common/api/principal.js';
 import { deny } from '../../common/auth/rights.js';
 import { after, type Eventually } from '../../common/base/eventually.js';
 import { encodeCommand } from '../../common/formats/codec.js';
+import { limits } from '../../common/limits.js';
 import { type Command, type CommandBody, commandOf } from '../../common/operations/commands.js';
 import type { AppliedEntry } from '../../store/ports.js';
 import type { PendingRequest } from '../../transport/ports/client-api.js';
@@ -24,14 +25,16 @@ export interface Decision {
   readonly refused: ErrorName | null;
   /** The same error with details, for the client. */
   readonly detailed?: QuorateError;
-  /** To be called when the write has an outcome. */
+  /** To be called once the write is applied, or cannot be any more. */
   readonly release?: () => void;
 }
 
 /** Checks what applying would cost, and the limits of memory, prefixes and leases. */
 export function checkLimits(state: RequestsState, pending: PendingRequest, operation: CommandBody): Decision {
   const { ports, settings, memberState } = state;
-  const tooCostly = ports.kv.errorInCost(operation);
+  const tooCostly = ports.kv.errorInCost(operation, unappliedPuts(state));
+  // This refusal is temporary, so it is not logged as the request's outcome.
+  if (tooCostly !== null && isError(tooCostly, 'RequestTooManyRequests')) throw tooCostly;
   if (tooCostly !== null) return { refused: 'RequestTooLarge', detailed: tooCostly };
   const memory = memberState.memoryLimit.check(ports, operation);
   if (memory?.error) return { refused: 'NoSpace', detailed: memory.error };
@@ -54,6 +57,12 @@ export function checkLimits(state: RequestsState, pending: PendingRequest, opera
     leases?.release();
   };
   return { refused: null, release };
+}
+
+/** A new leader has not seen the entries of earlier terms, and takes each for a full transaction. */
+function unappliedPuts({ memberState, reads, servingFrom }: RequestsState): number {
+  const inherited = Math.max(0, servingFrom - reads.applied);
+  return memberState.memoryLimit.in_flight_puts + inherited * limits.txn_ops_max;
 }
 
 export interface LoggedWrite {

@@ -11,17 +11,21 @@ import { UNCOUNTED } from '../state/read-budget.js';
 import { rangeAt } from '../read/reads.js';
 import { readRecords } from '../read/records.js';
 import type { StoreState } from '../state/store-state.js';
+import { memoryInUse } from '../state/usage.js';
 import { KV_WEIGHT, weightOfKvs } from '../../common/operations/kv-results.js';
 import { newTally } from '../../common/api/cost.js';
 
 /** What a pair counts for besides its key and value: about what its other fields take in an answer. */
 const ROW_BYTES = 64;
 
+/** What a large answer and the stored data may take together, as a multiple of the limit for data. */
+const ANSWER_AND_DATA_SHARE = 1.5;
+
 const GIVEN_UP = new Error('the response was abandoned');
 
 /**
  * [safety] Every member records the same result. What is counted does not depend on caches or flushes, and a member
- * where nobody waits stops early only once the result is too large to be recorded.
+ * that will not answer stops early only once the result is too large to be recorded.
  */
 export class AnswerReader {
   isGivenUp = false;
@@ -52,6 +56,13 @@ export class AnswerReader {
     return rows ?? [];
   }
 
+  /** An answer is in memory twice, as pairs and encoded. One that is larger than a read's needs memory to spare. */
+  #canAnswer(): boolean {
+    if (!this.isAwaited) return false;
+    if (this.#weight <= limits.read_bytes_max) return true;
+    return this.#weight + memoryInUse(this.state) <= ANSWER_AND_DATA_SHARE * this.state.memory_limit;
+  }
+
   /** `isReturned`: all that `work` reads is part of the result. Null once the response was abandoned. */
   async #read<T>(isReturned: boolean, work: (reading: Reading) => Promise<T>): Promise<T | null> {
     if (this.isGivenUp) return null;
@@ -59,7 +70,7 @@ export class AnswerReader {
       this.read_bytes += rows * ROW_BYTES + bytes;
       if (isReturned) this.#weight += rows * KV_WEIGHT + bytes;
       if (this.read_bytes > limits.write_read_bytes_max) throw GIVEN_UP;
-      if (!this.isAwaited && this.#weight > limits.outcome_bytes_max) throw GIVEN_UP;
+      if (this.#weight > limits.outcome_bytes_max && !this.#canAnswer()) throw GIVEN_UP;
     };
     const { state } = this;
     try {

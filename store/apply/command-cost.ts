@@ -11,7 +11,7 @@ import type {
   TxnRequest,
 } from '../../common/api/store-types.js';
 import type { CommandBody } from '../../common/operations/commands.js';
-import { QuorateError } from '../../common/api/errors.js';
+import { errorOf, QuorateError } from '../../common/api/errors.js';
 import { limits } from '../../common/limits.js';
 import { workOfBytes } from '../../common/base/time-slices.js';
 import { isKeyOperation, sortedPutKeys } from '../../common/api/transactions.js';
@@ -20,17 +20,22 @@ import { needsLastRows, rowsWanted } from '../read/range.js';
 import { keyRange } from '../state/key-index.js';
 import { toLatin1 } from '../rows/bytes.js';
 import type { StoreState } from '../state/store-state.js';
+import { requestMemory } from '../state/usage.js';
 
 const MiB = 1024 * 1024;
 /** Finding the ends of a range takes as long as looking at this many keys. */
 const RANGE_WORK = 50;
 
-/** The error for a command that would cost too much, or null. */
-export function errorInCost(state: StoreState, operation: CommandBody): QuorateError | null {
+/**
+ * The error for a command that would cost too much, or null. The key index lacks the puts that are not flushed yet. If
+ * those could make the difference, the error is one that clients retry.
+ */
+export function errorInCost(state: StoreState, operation: CommandBody, unapplied_puts = 0): QuorateError | null {
   if (!isKeyOperation(operation)) return null;
   const estimate = new Estimate(state, 'txn' in operation ? operation.txn : null);
   estimate.add(operation);
-  return estimate.error();
+  const mayGrowTooLarge = estimate.spare_keys < unapplied_puts + state.overlay.created_keys;
+  return estimate.error() ?? (mayGrowTooLarge ? errorOf('RequestTooManyRequests') : null);
 }
 
 class Estimate {
@@ -41,7 +46,9 @@ class Estimate {
   /** Keys that earlier operations delete: later ranges pass over them. */
   #deleted = 0;
   #kept_values = 0;
-  #fullLease: bigint | null = null;
+  #deletesRange = false;
+  /** Of the leases that it attaches keys to. */
+  #largestLease: { readonly id: bigint; readonly keys: number } | null = null;
   #puts: readonly Uint8Array[] | null = null;
 
   constructor(
@@ -61,15 +68,17 @@ class Estimate {
   #addDelete(request: DeleteRequest): void {
     const deleted = this.#addRange(request, Infinity, request.prev_kv ? 2 : 1);
     this.#deleted += deleted;
+    this.#deletesRange ||= request.range_end.length > 0;
   }
 
   /** A lease's end cannot be refused, so the put that would make it too costly is refused instead. */
   #addPut({ key, lease, ignore_value }: PutRequest): void {
     if (ignore_value) this.#kept_values++;
     if (lease === 0n) return;
-    const { leases, memory_bytes_max } = this.state;
-    const bytes = leases.countOf(lease) * limits.key_memory_bytes;
-    if (bytes >= memory_bytes_max && leases.leaseOf(toLatin1(key)) !== lease) this.#fullLease = lease;
+    const { leases } = this.state;
+    const keys = leases.countOf(lease);
+    if (keys < (this.#largestLease?.keys ?? 0) || leases.leaseOf(toLatin1(key)) === lease) return;
+    this.#largestLease = { id: lease, keys };
   }
 
   #addRead(range: RangeRequest): void {
@@ -99,11 +108,23 @@ class Estimate {
     return Math.max(0, (isNul(range_end) ? puts.length : countBelow(puts, range_end)) - countBelow(puts, key));
   }
 
+  /** How many more keys its deletes could find, and its leases could have. */
+  get spare_keys(): number {
+    const spare_bytes = this.#deletesRange ? requestMemory(this.state) - this.#memory_bytes : Infinity;
+    return Math.min(spare_bytes / limits.key_memory_bytes, this.#spareLeaseKeys());
+  }
+
+  #spareLeaseKeys(): number {
+    if (this.#largestLease === null) return Infinity;
+    return revocationMemory(this.state) / limits.key_memory_bytes - this.#largestLease.keys;
+  }
+
   error(): QuorateError | null {
-    const { memory_bytes_max, flushed } = this.state;
+    const { flushed } = this.state;
+    const memory_bytes_max = requestMemory(this.state);
     // The sizes of values are not known without reading them.
     const kept_bytes = Math.min(this.#kept_values * limits.request_bytes_max, flushed.record_bytes);
-    const most = `${Math.round(memory_bytes_max / MiB)} MiB of memory`;
+    const most = memoryText(memory_bytes_max);
     if (this.#work > limits.write_keys_max) {
       return tooCostly(`look at more than ${limits.write_keys_max} keys; use fewer or narrower ranges, or compact`);
     }
@@ -113,11 +134,17 @@ class Estimate {
     if (kept_bytes > memory_bytes_max) {
       return tooCostly(`risk taking more than ${most} to keep old values; use fewer puts with ignore_value`);
     }
-    if (this.#fullLease === null) return null;
-    const lease = this.#fullLease.toString(16);
-    return tooCostly(`attach a key to lease ${lease}, which would then need over ${most} to revoke; use more leases`);
+    if (this.#largestLease === null || this.#spareLeaseKeys() > 0) return null;
+    const lease = this.#largestLease.id.toString(16);
+    const need = memoryText(revocationMemory(this.state));
+    return tooCostly(`attach a key to lease ${lease}, which would then need over ${need} to revoke; use more leases`);
   }
 }
+
+/** A lease may end when the memory for data is full, so its revocation can borrow none of that. */
+const revocationMemory = (state: StoreState): number => Math.min(state.memory_limit, limits.request_memory_bytes_max);
+
+const memoryText = (bytes: number): string => `${Math.round(bytes / MiB)} MiB of memory`;
 
 const tooCostly = (what: string): QuorateError =>
   new QuorateError('ResourceExhausted', `quorate: nothing was changed, because the write would ${what}`);

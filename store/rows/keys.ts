@@ -4,6 +4,7 @@
  *
  *     a <lease:8> <key>         attachment of a key to a lease (lease-table.ts)
  *     j <to:8>                  journal: one batch, as a link of the chain, and the keys it changed (index-journal.ts)
+ *     j <to:8> <n:4>            the keys of one part of a large batch (write-batch.ts)
  *     k <generation:8> <n:4>    page: a piece of the key index, which replaces older journal rows (index-checkpoint.ts)
  *     l <lease:8>               lease: its TTL and what remained of it (lease-table.ts)
  *     m <name>                  single rows, such as the start of the chain and the membership (store-state.ts)

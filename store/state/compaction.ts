@@ -6,7 +6,7 @@ import { newKeyBytes } from '../../common/api/memory.js';
 import { limits } from '../../common/limits.js';
 import type { Clock } from '../../common/base/clock.js';
 import { compactHistory, countCompactable, isDeletedAt, type KeyHistory, locationAtNumber } from './key-history.js';
-import { FIRST_KEY, PAST_LAST_KEY } from './key-index.js';
+import { FIRST_KEY, type KeyIndex, PAST_LAST_KEY } from './key-index.js';
 import type { EngineWrite } from '../engine/ports.js';
 import { revisionKey } from './revision-record.js';
 import type { StoreState } from './store-state.js';
@@ -20,7 +20,7 @@ export async function sweep(state: StoreState, clock: Clock): Promise<void> {
   const lingering = { revision, bytes: 0 };
   let next: string | undefined = FIRST_KEY;
   while (next !== undefined && !state.closed) {
-    next = await sweepSome(state, revision, next, lingering);
+    next = await sweepSome(state, next, lingering);
     if (next !== undefined) await pause(clock, limits.compaction_pause_ms);
   }
   if (state.closed) return;
@@ -28,6 +28,21 @@ export async function sweep(state: StoreState, clock: Clock): Promise<void> {
   await state.inTurn(() => state.engine.write([compactionWrite(revision, state.flushed)], true));
   state.index.lingering = lingering;
   state.finished_compaction = revision;
+}
+
+/**
+ * The stored index still has what sweeps have removed since its last checkpoint. This removes it from a loaded index
+ * at once. It needs no engine: the records of `finished_compaction` are gone.
+ */
+export async function forgetSwept({ index, pace, finished_compaction: revision }: StoreState): Promise<void> {
+  const lingering = { revision, bytes: 0 };
+  for (let from: string | undefined = FIRST_KEY; from !== undefined;) {
+    const { found, next } = findCompactable(index, from, lingering);
+    compactKeys(index, found, revision);
+    await pace(limits.keys_per_turn_max);
+    from = next;
+  }
+  index.lingering = lingering;
 }
 
 /** Until the returned function is called, the key index loses nothing that the present compaction keeps. */
@@ -57,20 +72,20 @@ function* rowsOf(found: readonly Compactable[]): Iterable<readonly Uint8Array[]>
   if (rows.length > 0) yield rows;
 }
 
-/** One batch of keys. Returns where to go on. */
-async function sweepSome(
-  state: StoreState,
-  revision: number,
+/** Looks at one batch of keys for a compaction at `lingering.revision`, and counts those that will linger. */
+function findCompactable(
+  index: KeyIndex,
   from: string,
-  lingering: { bytes: number },
-): Promise<string | undefined> {
+  lingering: KeyIndex['lingering'],
+): { readonly found: readonly Compactable[]; readonly next: string | undefined } {
+  const { revision } = lingering;
   const found: Compactable[] = [];
   let next: string | undefined = from;
   let changes = 0;
   let visited = 0;
   while (next !== undefined && changes < limits.compaction_batch_keys && visited < limits.keys_per_turn_max) {
     const some = Math.min(limits.compaction_batch_keys, limits.keys_per_turn_max - visited);
-    next = state.index.visit(next, PAST_LAST_KEY, some, (key, history) => {
+    next = index.visit(next, PAST_LAST_KEY, some, (key, history) => {
       if (isDeletedAt(history, revision)) lingering.bytes += newKeyBytes(key.length);
       const count = countCompactable(history, revision);
       if (count > 0) found.push({ key, history, count });
@@ -78,6 +93,22 @@ async function sweepSome(
     });
     visited += some;
   }
+  return { found, next };
+}
+
+function compactKeys(index: KeyIndex, found: readonly Compactable[], revision: number): void {
+  for (const { key } of found) {
+    index.update(key, (history) => (history === undefined ? undefined : compactHistory(history, revision)));
+  }
+}
+
+/** One batch of keys. Returns where to go on. */
+async function sweepSome(
+  state: StoreState,
+  from: string,
+  lingering: KeyIndex['lingering'],
+): Promise<string | undefined> {
+  const { found, next } = findCompactable(state.index, from, lingering);
   if (found.length === 0) return next;
   for (const rows of rowsOf(found)) {
     if (state.closed) break;
@@ -87,10 +118,7 @@ async function sweepSome(
   }
   // The engine first: a later index checkpoint must not omit a record that still exists.
   await state.inTurn(async () => {
-    if (state.closed) return;
-    for (const { key } of found) {
-      state.index.update(key, (history) => (history === undefined ? undefined : compactHistory(history, revision)));
-    }
+    if (!state.closed) compactKeys(state.index, found, lingering.revision);
   });
   return next;
 }

@@ -8,7 +8,16 @@ import { makePace } from '../../common/base/time-slices.js';
 import { StateOverlay } from './state-overlay.js';
 import { JournalReplay, type Mark, readPage } from './index-journal.js';
 import { type KeyIndex, makeIndexLoader } from './key-index.js';
-import { journalPrefix, numberKey, numberPartKey, pagePrefix, prefixRange } from '../rows/keys.js';
+import {
+  journalPrefix,
+  keyLayout,
+  numberKey,
+  numberOfKey,
+  numberPartKey,
+  pagePrefix,
+  partOfKey,
+  prefixRange,
+} from '../rows/keys.js';
 import { PAGE_BYTES, type ReplicatedTable } from '../tables/replicated-table.js';
 import { DamagedStateError, DirectoryError } from '../errors.js';
 import type { Engine } from '../engine/ports.js';
@@ -32,19 +41,21 @@ import {
 import { makeReadBudget } from './read-budget.js';
 import { makeValueCache } from './value-cache.js';
 import { RangeCache } from './range-cache.js';
-import { readCompactionRow } from './usage.js';
+import { readCompactionRow, requestMemory } from './usage.js';
+import { rollBack } from './roll-back.js';
 import { PrefixSizes } from './prefix-sizes.js';
 
 export async function recoverState(
   engine: Engine,
   clock: Clock,
-  memory_bytes_max: number = limits.request_memory_bytes_max,
+  memory_limit: number = limits.request_memory_bytes_max,
 ): Promise<StoreState> {
   const singleKeys = [baseKey, configurationKey, compactionKey, positionKey];
   const [baseRow, configurationRow, compactionRow, positionRow] = await engine.getMany(singleKeys);
   const base = baseRow === undefined ? EMPTY_BASE : readBase(baseRow);
   const index = await loadPages(engine, base);
-  const { flushed, journal_bytes } = await replayJournal(engine, base, index);
+  const { flushed, journal_bytes, unlinked } = await replayJournal(engine, base, index);
+  if (unlinked.length > 0) await rollBack(engine, index, flushed.revision, unlinked);
   const named = newTables(() => clock.now_ms());
   const tables: readonly ReplicatedTable[] = Object.values(named);
   for (const table of tables) await table.load(engine, flushed.index);
@@ -52,17 +63,19 @@ export async function recoverState(
   const cache = makeValueCache(limits.value_cache_bytes);
   const budget = makeReadBudget(clock, {
     read_bytes_max: limits.read_bytes_max,
-    reads_bytes_max: Math.min(limits.reads_bytes_max, memory_bytes_max / 4),
-    request_memory_bytes_max: memory_bytes_max,
+    reads_bytes_max: Math.min(limits.reads_bytes_max, memory_limit / 4),
+    get request_memory_bytes_max() {
+      return requestMemory(state);
+    },
   });
-  return {
+  const state: StoreState = {
     ...named,
     tables,
     engine,
     index,
     overlay: new StateOverlay(named.leases, flushed),
     pace: makePace(clock),
-    memory_bytes_max,
+    memory_limit,
     applied: flushed,
     applied_configuration: configuration.configuration,
     cache,
@@ -80,6 +93,7 @@ export async function recoverState(
     inTurn: makeQueue(),
     closed: false,
   };
+  return state;
 }
 
 function readBase(row: Uint8Array): Base {
@@ -104,18 +118,33 @@ async function loadPages(engine: Engine, base: Base): Promise<KeyIndex> {
   );
 }
 
-async function replayJournal(
-  engine: Engine,
-  base: Base,
-  index: KeyIndex,
-): Promise<{ readonly flushed: Mark; readonly journal_bytes: number }> {
+interface Replayed {
+  readonly flushed: Mark;
+  readonly journal_bytes: number;
+  /** The keys of the parts of a flush that did not reach its link. */
+  readonly unlinked: readonly Uint8Array[];
+}
+
+async function replayJournal(engine: Engine, base: Base, index: KeyIndex): Promise<Replayed> {
   const replay = new JournalReplay(index);
+  const unlinked: Uint8Array[] = [];
   let flushed = base.mark;
   let journal_bytes = 0;
+  let next_part = 0;
   // Rows at and before the base may be left over; they are in the pages.
   const from = numberKey(journalPrefix, base.mark.index + 1);
   for await (const rows of engine.iterate(from, prefixRange(journalPrefix)[1], PAGE_BYTES)) {
-    for (const [, row] of rows) {
+    for (const [key, row] of rows) {
+      const isPart = key.length === keyLayout.bytesWithPart;
+      if (isPart && numberOfKey(key) > flushed.index) {
+        unlinked.push(key);
+        continue;
+      }
+      // [safety] The last part is written with the link, so a lost part leaves a gap in the numbers.
+      if (isPart && partOfKey(key) !== next_part) {
+        throw new DamagedStateError(`store: part ${next_part} of the batch up to entry ${flushed.index} is missing`);
+      }
+      next_part = isPart ? next_part + 1 : 0;
       const link = replay.add(row);
       if (link.from !== flushed.index) {
         throw new DamagedStateError(
@@ -128,7 +157,7 @@ async function replayJournal(
     }
   }
   replay.flush();
-  if (flushed.index >= base.pages_to) return { flushed, journal_bytes };
+  if (flushed.index >= base.pages_to) return { flushed, journal_bytes, unlinked };
   throw new DamagedStateError(
     `store: the state ends at entry ${flushed.index}, but had already reached entry ${base.pages_to}`,
   );

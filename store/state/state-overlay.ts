@@ -34,6 +34,8 @@ export class StateOverlay {
   unflushed: Change[] = [];
   /** The most memory that the key index will need for the unflushed changes. */
   index_bytes = 0;
+  /** How many of those changes create a key. */
+  created_keys = 0;
   /** Oldest first. Most keys have one change, which then needs no list. */
   #byKey = new Map<string, Change | Change[]>();
   /** The keys of the first `#sorted_count` unflushed changes. They are sorted only when a range needs them. */
@@ -101,6 +103,7 @@ export class StateOverlay {
     this.unflushed.push(change);
     this.#events.push(eventOf(change));
     this.index_bytes += indexBytes(change);
+    if (kv.version === 1) this.created_keys++;
     const known = this.#byKey.get(key);
     if (Array.isArray(known)) known.push(change);
     else this.#byKey.set(key, known === undefined ? change : [known, change]);
@@ -121,6 +124,7 @@ export class StateOverlay {
     const oldest = Array.isArray(known) ? known.shift() : known;
     invariant(oldest === change, 'changes are flushed oldest first', { main: change.main, sub: change.sub });
     this.index_bytes -= indexBytes(change);
+    if (change.kv.version === 1) this.created_keys--;
     if (!Array.isArray(known) || known.length === 0) this.#byKey.delete(change.key);
   }
 

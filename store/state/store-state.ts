@@ -74,8 +74,8 @@ export interface StoreState extends Tables {
   readonly sizes: PrefixSizes;
   /** The pacer of applying and flushing. Reads have their own, so that they cannot hold up writes. */
   readonly pace: Pace;
-  /** This member's `limits.request_memory_bytes_max`. */
-  readonly memory_bytes_max: number;
+  /** What the keys, their history and the leases may take. */
+  readonly memory_limit: number;
   /** What reads see: the state after the last entry that is completely applied. */
   applied: StoreMark;
   /** The membership at that entry. */

@@ -1,5 +1,6 @@
 /** Counts a state's size in memory, and its size on disk if the engine were rewritten now. */
 import { memoryCosts } from '../../common/api/memory.js';
+import { limits } from '../../common/limits.js';
 import type { Engine, EngineWrite } from '../engine/ports.js';
 import type { Mark } from './index-journal.js';
 import { prefixRange, revisionPrefix } from '../rows/keys.js';
@@ -20,15 +21,26 @@ export function bytesInUse({ flushed, base, journal_bytes, tables }: StoreState)
 }
 
 /**
- * The memory of all that grows with the state. Lingering keys do not count: a full member makes no later revision, so
- * they would keep it full for ever.
+ * The memory of all that grows with the state. A full member makes no later revision, so lingering keys would keep it
+ * full for ever. They count only beyond what the member has to spare, and only as new data arrives.
  */
-export function memoryInUse({ index, overlay, flushed, leases, auth, notes }: StoreState): number {
+export function memoryInUse({ index, overlay, flushed, leases, auth, notes, memory_limit }: StoreState): number {
   const { key, key_byte, change, grantor, account_byte } = memoryCosts;
   const { keys, bytes } = index.total;
   const indexed = Math.max(0, keys * key + bytes * key_byte + flushed.records * change - index.lingering.bytes);
   const accounts = auth.bytes * account_byte + notes.size * grantor + notes.bytes;
-  return Math.round(indexed + overlay.index_bytes + leases.memory_bytes + accounts);
+  const data = indexed + overlay.index_bytes + leases.memory_bytes + accounts;
+  const lingering = Math.max(0, index.lingering.bytes - memory_limit / 2);
+  return Math.round(data + Math.min(lingering, data));
+}
+
+/** What a request may borrow from the heap that is meant for data. The rest is left to watchers. */
+const BORROWED_BYTES_MAX = 80 * 1024 * 1024;
+
+/** The memory for the keys that one request reads or deletes. Of the data, only leases and history are on the heap. */
+export function requestMemory({ memory_limit, leases, flushed }: StoreState): number {
+  const unused = Math.max(0, memory_limit - leases.memory_bytes - flushed.records * memoryCosts.change);
+  return Math.min(limits.request_memory_bytes_max, memory_limit + Math.min(unused, BORROWED_BYTES_MAX));
 }
 
 /** Counts those of the records that exist: a sweep that is repeated after a restart names deleted ones too. */

@@ -1,9 +1,23 @@
-/** Applied changes that wait for the next flush, and the single engine batch that they become. */
+/**
+ * Applied changes that wait for the next flush, and how a flush writes them.
+ *
+ * Most flushes are one atomic batch of the engine. But the engine holds a batch in memory several times over, and one
+ * command may delete a million keys. So a large flush is written in parts, each a synced batch with some records and a
+ * journal row that lists them. Only the last batch has the link that advances the applied index:
+ *
+ *     first batch    records, attachments    j <to> 0
+ *     second batch   records, attachments    j <to> 1
+ *     last batch     records, attachments    j <to> 2    j <to>, the link    tables
+ *
+ * Until then nothing reads the parts, because their revisions are not flushed. If the node crashes between two batches,
+ * recovery finds parts without a link and rolls them back (roll-back.ts), and the log supplies the entries again.
+ * A part's row has the form of a link from `to` to `to`, so versions that write no parts can still read them.
+ */
 import type { StoredConfiguration } from '../../common/api/store-types.js';
 import { pairBytes } from '../../common/api/sizes.js';
 import { RECORD_WORK, workOfBytes } from '../../common/base/time-slices.js';
 import { encodeChanges, encodeLink, type Mark } from './index-journal.js';
-import { journalPrefix, numberKey } from '../rows/keys.js';
+import { journalPrefix, numberKey, numberPartKey } from '../rows/keys.js';
 import { moveWrites } from '../tables/lease-table.js';
 import type { EngineWrite } from '../engine/ports.js';
 import type { TableFlush } from '../tables/replicated-table.js';
@@ -34,6 +48,19 @@ export const emptyPending = (): Pending => ({
 
 /** Changes are encoded, and added to the key index, in slices of this much work. */
 const SLICE_WORK = 2_500;
+/** A part of a flush ends once it has this size. */
+const PART_BYTES = 8 * 1024 * 1024;
+/** About what a change takes in a batch, besides its record's key and value, and its key in the journal. */
+const CHANGE_BYTES = 64;
+
+function endOfPart(changes: readonly Change[], from: number): number {
+  let end = from;
+  for (let bytes = 0; end < changes.length && bytes < PART_BYTES; end++) {
+    const { key, kv } = changes[end] as Change;
+    bytes += CHANGE_BYTES + pairBytes(kv) + key.length;
+  }
+  return end;
+}
 
 async function* slicesOf({ pace }: StoreState, changes: readonly Change[]): AsyncGenerator<readonly Change[]> {
   let to = 0;
@@ -57,19 +84,25 @@ export interface WrittenBatch {
   readonly tables: readonly TableFlush[];
 }
 
-/** [safety] Writes data, link, tables and format in one atomic, synced batch. Call it within `state.inTurn`. */
+/** [safety] The link, the tables and the format are in one atomic batch, the last. Call it within `state.inTurn`. */
 export async function writeBatch(state: StoreState, pending: Pending): Promise<WrittenBatch> {
   const { index, term, revision, compact_revision, changes } = pending;
   const { records, record_bytes } = state.flushed;
   const mark = { index, term, revision, compact_revision, records: records + changes.length, record_bytes };
   const tables = state.tables.map((table) => table.flush(index));
   const format = formatOf(state);
-  const raisesFormat = format > state.base.format;
-  const base: Base = raisesFormat ? { ...state.base, format } : state.base;
+  const base: Base = format > state.base.format ? { ...state.base, format } : state.base;
   let journal_bytes = 0;
-  async function* pages(): AsyncGenerator<readonly EngineWrite[]> {
-    const journal: Buffer[] = [];
-    for await (const some of slicesOf(state, changes)) {
+
+  function journalWrite(key: Uint8Array, from: number, listed: readonly Buffer[]): EngineWrite {
+    const value = encodeLink(from, mark, listed);
+    journal_bytes += value.length;
+    return { type: 'put', key, value };
+  }
+
+  async function* pagesOf(part: readonly Change[], number: number, isLast: boolean) {
+    const listed: Buffer[] = [];
+    for await (const some of slicesOf(state, part)) {
       const writes: EngineWrite[] = [];
       for (const change of some) {
         const value = encodeRecord(change);
@@ -77,16 +110,23 @@ export async function writeBatch(state: StoreState, pending: Pending): Promise<W
         writes.push({ type: 'put', key: revisionKey(change.main, change.sub), value });
         if (change.moved !== undefined) for (const write of moveWrites(change.key, change.moved)) writes.push(write);
       }
-      journal.push(encodeChanges(some));
+      listed.push(encodeChanges(some));
       yield writes;
     }
-    const link = encodeLink(state.flushed.index, mark, journal);
-    journal_bytes = link.length;
-    if (raisesFormat) yield [{ type: 'put', key: baseKey, value: encodeJson(base) }];
-    if (state.base.copied_revision !== undefined) yield [positionWrite({ timeline: state.copied_timeline, revision })];
-    yield otherWrites(tables, pending, link);
+    const isWhole = part.length === changes.length;
+    if (!isWhole) yield [journalWrite(numberPartKey(journalPrefix, index, number), index, listed)];
+    if (!isLast) return;
+    const link = journalWrite(numberKey(journalPrefix, index), state.flushed.index, isWhole ? listed : []);
+    yield [link, ...tables.flatMap((table) => table.writes), ...singleWrites(state, pending, base)];
   }
-  await state.engine.write(pages(), true);
+
+  let from = 0;
+  for (let number = 0; number === 0 || from < changes.length; number++) {
+    const end = endOfPart(changes, from);
+    // [safety] Each part is synced: a power cut could otherwise keep the link, and lose a part.
+    await state.engine.write(pagesOf(changes.slice(from, end), number, end === changes.length), true);
+    from = end;
+  }
   return { mark, base, journal_bytes, tables };
 }
 
@@ -95,14 +135,12 @@ function formatOf({ timelines, auth }: StoreState): Base['format'] {
   return auth.hasRows ? FORMAT_WITH_AUTH : 1;
 }
 
-function otherWrites(tables: readonly TableFlush[], pending: Pending, link: Buffer): readonly EngineWrite[] {
-  const writes = tables.flatMap((table) => table.writes);
-  writes.push({ type: 'put', key: numberKey(journalPrefix, pending.index), value: link });
-  if (pending.configuration !== null) {
-    const value = encodeStoredConfiguration(pending.configuration);
-    writes.push({ type: 'put', key: configurationKey, value });
+function* singleWrites(state: StoreState, { revision, configuration }: Pending, base: Base): Iterable<EngineWrite> {
+  if (base !== state.base) yield { type: 'put', key: baseKey, value: encodeJson(base) };
+  if (base.copied_revision !== undefined) yield positionWrite({ timeline: state.copied_timeline, revision });
+  if (configuration !== null) {
+    yield { type: 'put', key: configurationKey, value: encodeStoredConfiguration(configuration) };
   }
-  return writes;
 }
 
 /**

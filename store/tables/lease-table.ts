@@ -86,6 +86,10 @@ export class LeaseTable implements ReplicatedTable {
     return this.#leases.size;
   }
 
+  get attached_keys(): number {
+    return this.#byKey.size;
+  }
+
   get bytes(): number {
     return this.size * (leaseLayout.bytes + ROW_BYTES) + this.#byKey.size * ROW_BYTES + this.#key_bytes;
   }

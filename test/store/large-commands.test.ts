@@ -169,7 +169,7 @@ test('a batch ends where its answers are large, so that they can leave', async (
 
 test('what a write would cost is estimated before it is logged', async () => {
   const count = 5_000;
-  const { store, driver } = await filled(count, 'v'.repeat(1_000), 4 * MiB);
+  const { store, driver } = await filled(count, 'v'.repeat(2_000), 4 * MiB);
   const textOf = (operation: CommandBody): string => store.errorInCost(operation)?.message ?? 'admitted';
   const ranges = (n: number, given: object = {}): CommandBody =>
     txn(
@@ -197,11 +197,11 @@ test('what a write would cost is estimated before it is logged', async () => {
     assert.equal(textOf(cheap), 'admitted');
   }
   assert.match(
-    textOf(ranges(2, { limit: 1, sort_target: 'mod' })),
-    /^quorate: nothing was changed, .* more than 4 MiB of memory/,
+    textOf(ranges(4, { limit: 1, sort_target: 'mod' })),
+    /^quorate: nothing was changed, .* more than 7 MiB of memory/,
   );
   assert.match(textOf(compares(limits.write_keys_max / count + 1)), /look at more than 10000000 keys/);
-  assert.match(textOf(kept(4)), /ignore_value/);
+  assert.match(textOf(kept(6)), /ignore_value/);
   const puts = times(4_000, (n) => ({ put: putRequest(`new/${n}`) }));
   const counts = times(4_000, () => ({ range: rangeRequest('new/', { range_end: 'new0', count_only: true }) }));
   assert.match(textOf(txn([], [...puts, ...counts])), /look at more than/, 'its own puts count');

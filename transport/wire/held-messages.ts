@@ -11,19 +11,25 @@ export interface MessageSize {
 /** A message with no more pairs than this is never refused for their number. */
 export const FEW_PAIRS = 16;
 
+/** The same for its size. A single pair is smaller. */
+const FEW_BYTES = limits.request_bytes_max;
+
 export class HeldMessages {
   #pairs = 0;
   #bytes = 0;
   readonly #pairs_max: number;
+  readonly #bytes_max: number;
 
-  /** The pairs may take half of the memory limit of one request. */
+  /** The pairs may take half of the memory limit of one request, and their keys and values as much as that limit. */
   constructor(request_memory_bytes_max: number = limits.request_memory_bytes_max) {
     this.#pairs_max = request_memory_bytes_max / 2 / limits.key_memory_bytes;
+    this.#bytes_max = Math.max(request_memory_bytes_max, limits.read_bytes_max);
   }
 
-  /** `unsent_bytes` are encoded already, and count too. One message's pairs always fit. */
+  /** `unsent_bytes` are encoded already, and count too. One message always fits beside small ones. */
   fits({ pairs, bytes }: MessageSize, unsent_bytes = 0): boolean {
     if (pairs > FEW_PAIRS && this.#pairs > FEW_PAIRS && this.#pairs + pairs > this.#pairs_max) return false;
+    if (bytes > FEW_BYTES && this.#bytes > FEW_BYTES && this.#bytes + bytes > this.#bytes_max) return false;
     return unsent_bytes + this.#bytes + bytes <= limits.answers_unsent_bytes_max;
   }
 

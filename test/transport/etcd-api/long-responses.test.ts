@@ -118,3 +118,12 @@ test('long responses wait for their readers as far as the heap allows; a write i
   );
   await pacer.holding(writeRange(header, long), sent);
 });
+
+test('a member with little memory holds one huge response at a time, and small ones beside it', () => {
+  const held = new HeldMessages(192 * 2 ** 20);
+  const huge = { pairs: 200, bytes: 200 * 2 ** 20 };
+  assert.ok(held.fits(huge));
+  held.hold(huge);
+  assert.ok(!held.fits(huge));
+  assert.ok(held.fits({ pairs: 200, bytes: 2 ** 20 }));
+});

@@ -1,14 +1,14 @@
 /** What a store keeps for long must not keep the buffers alive that it came in: no bound counts those. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { defaultWatch } from '../../common/api/default-requests.js';
-import { encodeCommand } from '../../common/formats/codec.js';
-import type { Revision } from '../../common/raft-types.js';
-import { recordResult } from '../../store/tables/recorded-result.js';
-import { makeValueCache } from '../../store/state/value-cache.js';
-import { decodeOpening, encodeOpening } from '../../transport/wire/watch-requests.js';
-import { kv } from '../compliance/kv-fixture.js';
-import { bytesOf, put } from './kv-steps.js';
+import { defaultWatch } from '../../../common/api/default-requests.js';
+import { encodeCommand } from '../../../common/formats/codec.js';
+import type { Revision } from '../../../common/raft-types.js';
+import { recordResult } from '../../../store/tables/recorded-result.js';
+import { makeValueCache } from '../../../store/state/value-cache.js';
+import { decodeOpening, encodeOpening } from '../../../transport/wire/watch-requests.js';
+import { kv } from '../../compliance/kv-fixture.js';
+import { bytesOf, put } from '../kv-steps.js';
 
 const pinnedBytes = (views: readonly Uint8Array[]): number =>
   [...new Set(views.map(({ buffer }) => buffer))].reduce((sum, { byteLength }) => sum + byteLength, 0);
