@@ -67,7 +67,7 @@ export class MvccStore implements KvStore {
     const engine = await this.engines.open(stateDirectory);
     try {
       const state = await recoverState(engine, this.clock, this.memory_limit);
-      // Otherwise the member would seem full until its first sweep ends. With room to spare, a quick start matters more.
+      // Otherwise the member would seem full until its first sweep ends. With less data, a quick start matters more.
       if (memoryInUse(state) > state.memory_limit / 2) await forgetSwept(state);
       this.#pending = emptyPending();
       this.#failure = null;

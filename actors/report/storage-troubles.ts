@@ -28,7 +28,8 @@ export function logStorageTroubles(
   const fullMemory = lastingWarning(
     logger,
     'memory-full',
-    'memory is full: the leader rejects puts',
+    'memory is full: this member rejects puts whenever it leads. Compact, delete data or add memory; ' +
+      'during an upgrade, do so before you restart the next member',
     'memory is no longer full',
   );
   let checked_ms = -Infinity;

@@ -28,7 +28,8 @@ const nodeRows: Record<keyof typeof limits, LimitDescription> = {
   log_entries_kept: ['entries kept when the log is trimmed: at most half of the flag’s value', '', '--snapshot-count'],
   log_entries_before_trim: ['entries in the log', 'the log is trimmed', '--snapshot-count'],
   log_bytes_before_trim: [
-    'the size of the log. The limit is eight times higher while a reachable member still needs the entries, up to `log_bytes_max`',
+    'the size of the log. The limit is eight times higher while a reachable member still needs the entries, ' +
+      'up to `log_bytes_max`',
     'the log is trimmed; a member that needed it gets a snapshot',
   ],
   log_bytes_max: [

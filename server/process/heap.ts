@@ -33,7 +33,7 @@ export function memoryShareBytes(): number {
 
 /**
  * Sets how much garbage may gather between full collections. With memory to spare, the heap may double, as in Go: V8's
- * own choice causes two collections a second under large values. A heap that is half full has no room for that.
+ * own choice causes two collections a second under large values. A heap that is half full cannot afford that.
  */
 export function paceCollections(): void {
   const roomy_bytes = heapBytes() / 2;

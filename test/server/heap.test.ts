@@ -42,12 +42,13 @@ test('without cgroup files, the limit is the one that Node.js reports', () => {
   assert.equal(memorySizeBytes(rootWith({}), 512 * MiB), 512 * MiB);
 });
 
+const HEAP_URL = new URL('../../server/process/heap.js', import.meta.url).href;
 /** A program on a machine of 64 GiB without cgroups. It reports on an inherited descriptor. */
 const PROGRAM = `
   import fs from 'node:fs';
   import os from 'node:os';
   import { syncBuiltinESMExports } from 'node:module';
-  const { growHeap, memoryShareBytes } = await import('${new URL('../../server/process/heap.js', import.meta.url).href}');
+  const { growHeap, memoryShareBytes } = await import('${HEAP_URL}');
   const { readFileSync } = fs;
   fs.readFileSync = (path, ...rest) => (path === '/proc/self/cgroup' ? '' : readFileSync(path, ...rest));
   os.totalmem = () => 64 * 2 ** 30;

@@ -213,11 +213,12 @@ test('what a write would cost is estimated before it is logged', async () => {
       times(count, (n) => ({ put: putRequest(keyOf(count + n), '', { lease: LEASE }) })),
     ),
   );
-  assert.match(textOf(remove('k/', prefix)), /more than 4 MiB of memory/);
+  const withPrevious = remove('k/', { ...prefix, prev_kv: true });
+  assert.match(textOf(withPrevious), /more than 7 MiB of memory/);
   assert.match(textOf(put('more', '', { lease: LEASE })), /attach a key to lease 7/);
   assert.equal(textOf(put(keyOf(0), '', { lease: LEASE })), 'admitted');
   await driver.run(remove('k/', { range_end: keyOf(count) }));
-  assert.equal(textOf(remove('k/', prefix)), 'admitted', 'deleted keys take no memory');
+  assert.equal(textOf(withPrevious), 'admitted', 'deleted keys take no memory');
 });
 
 test('each entry of a batch reports its own changes of leases, and no later one', async () => {

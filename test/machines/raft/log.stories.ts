@@ -211,6 +211,24 @@ story('a log of large entries is trimmed by its bytes, long before it has many o
   assert.ok(kept_bytes > 0, 'a follower close behind is still served');
 });
 
+story('a leader keeps entries for a slow follower only until the log fills its memory', ({ leaderOn }) => {
+  const raft = leaderOn();
+  const data = new Uint8Array(10 * 1024 * 1024);
+  const trimAfter = (count: number): number => {
+    for (let id = 0; id < count; id++) {
+      raft.send({ type: 'propose', term: term(2), batch: [{ id: id as ProposalId, data }] });
+      raft.write();
+      raft.send(accepted(n2, 2, raft.log.last));
+    }
+    const [trim] = effectsOf(raft.send({ type: 'state.flushed', index: raft.log.last }), 'trimLog');
+    assert.ok(trim);
+    raft.log.trim(trim.lastIncluded);
+    return trim.lastIncluded.index;
+  };
+  assert.equal(trimAfter(7), 2);
+  assert.ok(trimAfter(2) > 2);
+});
+
 story('the log is trimmed below what is applied, with the membership in force there, once', ({ followerOn }) => {
   const raft = followerOn({ terms: Array.from({ length: 1200 }, () => 1), commit: 1200 });
   const [trim] = effectsOf(raft.send({ type: 'state.flushed', index: index(1200) }), 'trimLog');

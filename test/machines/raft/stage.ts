@@ -44,6 +44,7 @@ const settings = {
   election_ticks: 10,
   log_entries_before_trim: 1000,
   log_entries_kept: 500,
+  log_bytes_max: 80 * 1024 * 1024,
 };
 
 export interface StageOptions {

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { connect as connectToNats } from 'nats';
+import { op } from '../../../client/index.js';
 import { pause } from '../../../server/process/clock.js';
 import { exitCodes } from '../../../server/process/exit-codes.js';
 import { buildReleased, hasCommit } from '../faults/released-build.js';
@@ -61,4 +62,38 @@ test('[safety] timelines wait for the last member, and then keep the released ve
   assert.match(cluster.output('n4'), /knows log format 3, and the cluster needs 4/);
   await assert.rejects(restart('n3', 'released'), /the store has format 4/);
   await restart('n3', 'current');
+});
+
+test('an upgraded member whose data exceeds its memory says so, and can still go back', { skip }, async (t) => {
+  const released = await buildReleased(RELEASE);
+  let program: string | undefined = released.program;
+  // This heap leaves 20 MiB for data.
+  const cluster = await withCluster(
+    { nodes: 1, program: () => program, runtimeFlags: ['--max-old-space-size=160'] },
+    t,
+  );
+  const { kv } = await cluster.connect({ timeoutMs: 60_000 });
+  const restart = async (next: string | undefined): Promise<void> => {
+    await cluster.kill('n1', 'SIGTERM');
+    program = next;
+    await cluster.start('n1');
+  };
+  for (let round = 0; round < 12; round++) {
+    const puts = Array.from({ length: 100 }, (_, n) => op.put(`old/${round}/${n}`.padEnd(10_000), ''));
+    await kv
+      .txn()
+      .then(...puts)
+      .commit();
+  }
+  await kv.delete('old/', { prefix: true });
+
+  await restart(undefined);
+  await cluster.logged('n1', /memory is full: this member rejects puts whenever it leads/);
+  await assert.rejects(kv.put('k', 'v'), /database space exceeded/);
+  await restart(released.program);
+  const { header } = await kv.put('k', 'v');
+  await restart(undefined);
+  await kv.compact(header.revision, { physical: true });
+  await kv.put('k', 'v');
+  await assert.rejects(restart(released.program), /the store has format 4/);
 });

@@ -64,7 +64,7 @@ async function writeRows(disk: MemoryEngineFactory, writes: readonly EngineWrite
 }
 
 for (const parts of [1, 2]) {
-  test(`[safety] a crash after part ${parts} leaves the earlier state, even if the next start crashes too`, async () => {
+  test(`[safety] a crash after part ${parts} leaves the earlier state, even if the next start crashes`, async () => {
     const { disk, driver, state } = await flushed(FIRST);
     await crashIn(disk, parts, () => driver.run(...LARGE));
     await crashIn(disk, 1, () => open(disk));
