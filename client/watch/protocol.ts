@@ -30,16 +30,30 @@ import { CompactedWatchError } from './watcher.js';
 
 /** How long a watcher that requires a leader waits for one. */
 const LEADERLESS_MS = 5_000;
+/** Watchers resume this many at a time. A flood would delay the member's heartbeats, so clients would start over. */
+const RESUMING_MAX = 128;
 
 /** Returns false if the request was not sent, as when the stream has no member. */
 export const sendRequest = (stream: StreamState, request: WatchRequest, principal = ANONYMOUS): boolean =>
   stream.session?.send(request, principal) ?? false;
 
 export function sendCreate(stream: StreamState, subscription: Subscription): void {
+  if (subscription.wasAccepted && stream.creating.size >= RESUMING_MAX) {
+    stream.unsent.add(subscription);
+    return;
+  }
   const sent = sendRequest(stream, { type: 'create', create: subscription.request() }, subscription.principal);
   if (sent) stream.creating.set(subscription.id, { subscription, sent_ms: stream.connection.clock.now_ms() });
   // A lost connection is reported separately. Any other failure means that the request is too large.
   else if (stream.connection.link.connected) subscription.end(errorOf('RequestTooLarge'));
+}
+
+function resumeUnsent(stream: StreamState): void {
+  for (const subscription of stream.unsent) {
+    if (stream.creating.size >= RESUMING_MAX) return;
+    stream.unsent.delete(subscription);
+    sendCreate(stream, subscription);
+  }
 }
 
 /** [safety] Each watcher resumes after its last whole revision or progress mark. Fragments of the next are dropped. */
@@ -71,6 +85,7 @@ export function detach(stream: StreamState): void {
   stream.session = null;
   stream.creating.clear();
   stream.accepted.clear();
+  stream.unsent.clear();
   stream.waiting.clear();
   stream.unacknowledged_bytes = 0;
   stream.unchecked = [];
@@ -159,6 +174,7 @@ function deliver(stream: StreamState, message: WatchMessage, bytes: number): voi
     receiveResponse(stream, message, response);
     if (stream.link !== link) return;
   }
+  resumeUnsent(stream);
   stream.unacknowledged_bytes += bytes;
   if (message.heartbeat !== null) receiveHeartbeat(stream, message, message.heartbeat);
   else if (stream.unacknowledged_bytes >= ACKNOWLEDGE_BYTES) acknowledge(stream);

@@ -17,6 +17,8 @@ export interface StreamState {
   readonly creating: Map<number, { readonly subscription: Subscription; readonly sent_ms: number }>;
   /** When the member last answered the oldest of them. */
   answered_ms: number;
+  /** The subscriptions that resume once fewer requests are unanswered. */
+  readonly unsent: Set<Subscription>;
   /** The subscriptions for which no member had memory, oldest first. Each heartbeat retries one. */
   readonly waiting: Set<Subscription>;
   link: LinkStream | null;
@@ -64,6 +66,7 @@ export const newStream = (
   accepted: new Map(),
   creating: new Map(),
   answered_ms: -Infinity,
+  unsent: new Set(),
   waiting: new Set(),
   link: null,
   session: null,

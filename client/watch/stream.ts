@@ -90,6 +90,7 @@ export function openWatchStream(connection: ConnectionState, requireLeader: bool
       stream.subscriptions.delete(subscription.id);
       // [safety] Later progress marks for the whole stream must not advance this watcher.
       stream.accepted.delete(subscription.id);
+      stream.unsent.delete(subscription);
       stream.waiting.delete(subscription);
       if (isAtMember) sendRequest(stream, { type: 'cancel', watch_id: subscription.id });
       if (stream.subscriptions.size > 0) return;
@@ -235,7 +236,7 @@ function timeoutReason(stream: StreamState): string | null {
   if (stream.unchecked.length > 0) return null;
   const [first] = stream.creating.values();
   const creating_ms = stream.connection.replica === undefined ? OPENING_MS : REPLICA_CREATING_MS;
-  // Thousands of watchers that resume together take longer than that, so the time counts from the previous answer.
+  // A busy member takes longer than that for many watchers, so the time counts from the previous answer.
   return first !== undefined && now - Math.max(first.sent_ms, stream.answered_ms) > creating_ms
     ? 'timed out waiting for the member to create a watcher'
     : null;

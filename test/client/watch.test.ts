@@ -344,3 +344,21 @@ test('watchers that a full member of 0.4.0 rejects wait, and only one retries at
   assert.deepEqual(retried(), [10, 10]);
   await client.close();
 });
+
+test('many watchers resume a window at a time', async () => {
+  const { client, link, clock } = await benchOf();
+  const responses = Array.from({ length: 200 }, (_, at) => watchResponse([at + 1], 9, { created: true }));
+  responses.forEach(() => client.watch('k'));
+  await turn();
+  link.opened[0]?.send({ number: 1, heartbeat: null, responses });
+  link.opened[0]?.send({ number: 9, heartbeat: null, responses: [] });
+  await clock.pass(200);
+  const [, second] = link.opened;
+  assert.ok(second !== undefined);
+  second.asked();
+  second.send({ number: 1, heartbeat: null, responses: responses.slice(0, 1) });
+  assert.equal(second.asked().length, 128);
+  second.send({ number: 2, heartbeat: null, responses: responses.slice(1, 129) });
+  assert.equal(second.asked().length, 71);
+  await client.close();
+});
