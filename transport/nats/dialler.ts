@@ -85,10 +85,7 @@ export class Dialler implements Dials {
   /** Rejects only if the connection is closed meanwhile. */
   async reconnect(protocol: Protocol): Promise<void> {
     const { signal } = this.#closed;
-    if (this.#stable.aborted) {
-      this.#backoff = new Backoff(jitter, (this.options.refusal_retries ?? 0) + this.#others);
-      this.#repeats = 0;
-    }
+    if (this.#stable.aborted) this.#backoff = new Backoff(jitter, (this.options.refusal_retries ?? 0) + this.#others);
     let failure: Failure = 'unreachable';
     for (;;) {
       const pause_ms = this.#nextPause_ms(failure);
@@ -146,6 +143,7 @@ export class Dialler implements Dials {
     try {
       await protocol.dial();
       this.#stable = AbortSignal.timeout(STABLE_MS);
+      this.#repeats = 0;
       return undefined;
     } catch (error) {
       if (this.#isGreeted() && this.server !== undefined) this.pool.tryLast(this.server);

@@ -134,13 +134,16 @@ describe('logins', { concurrency: true, timeout: 60_000 }, () => {
     const nats = await open(t, server.url);
     const messages = nats.subscribe('news')[Symbol.asyncIterator]();
     const failed = nextFailure(nats).then(assert.ifError);
-    server.login = () => {
+    const dropOne: Login = () => {
       server.login = (socket) =>
         accept(socket.on('data', (bytes) => bytes.includes('SUB news') && socket.write('MSG news 1 0\r\n\r\n')));
     };
-    server.drop();
-    await Promise.race([failed, messages.next()]);
-    await nats.flush();
+    for (let outage = 0; outage < 2; outage++) {
+      server.login = dropOne;
+      server.drop();
+      await Promise.race([failed, messages.next()]);
+      await nats.flush();
+    }
   });
 
   const failures: readonly (readonly [what: string, login: Login, failure: string, text: RegExp])[] = [
