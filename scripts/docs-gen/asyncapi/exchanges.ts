@@ -52,6 +52,13 @@ const exchangeOf = ({ name, servedBy, effect, request, response }: Declaration):
   mayBeTruncated: effect === 'write',
 });
 
+const positions = field.list(field.map('position', { timeline: integer, revision: integer }));
+const heartbeat = field.map('heartbeat', {
+  leader: flag,
+  behind: integers,
+  positions: { ...positions, properties: () => presentIf('a replica is cut off', { positions }) },
+});
+
 const watchResponse = {
   ...propertiesOf({
     watch_ids: integers,
@@ -89,13 +96,7 @@ const watches: readonly Exchange[] = [
       header,
       number: integer.schema,
       responses: { type: 'array', items: { properties: watchResponse } },
-      ...presentIf('the message is a heartbeat', {
-        heartbeat: field.map('heartbeat', {
-          leader: flag,
-          behind: integers,
-          positions: field.list(field.map('position', { timeline: integer, revision: integer })),
-        }),
-      }),
+      ...presentIf('the message is a heartbeat', { heartbeat }),
       ...presentIf('the stream ends with this message', { ended: text }),
     }),
   },
