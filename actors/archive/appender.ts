@@ -3,7 +3,7 @@ import { limits } from '../../common/limits.js';
 import type { ClusterId } from '../../common/raft-types.js';
 import { BlockEncoder } from '../../store/archive/blocks.js';
 import { archiveName } from '../../store/archive/names.js';
-import type { ArchivedRevision, AuthChange } from '../../store/archive/types.js';
+import type { UnwrittenRevision, AuthChange } from '../../store/archive/types.js';
 import type { ArchiveSettings, NodePorts } from '../ports.js';
 import type { ArchiveDisk, SerialDisk } from './serial-disk.js';
 
@@ -36,7 +36,7 @@ export class Appender {
   constructor(private readonly setup: ArchiveSetup) {}
 
   /** `first` is the revision that comes next. All is durable when this resolves. */
-  async append(first: number, revisions: readonly ArchivedRevision[], auth: readonly AuthChange[]): Promise<void> {
+  async append(first: number, revisions: readonly UnwrittenRevision[], auth: readonly AuthChange[]): Promise<void> {
     const { disk, directory } = this.setup;
     const file = this.#file !== null && !this.#hasEnded(this.#file) ? this.#file : await this.#begin(first);
     const isNew = file.size === 0;

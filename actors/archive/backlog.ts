@@ -1,7 +1,7 @@
 /** The changes that are applied and not yet archived. What memory lacks is read from the store. */
 import { pairBytes } from '../../common/api/sizes.js';
 import type { AppliedCommand, KeyChange } from '../../store/apply/applied-command.js';
-import type { ArchivedLease, ArchivedRevision, Stamp } from '../../store/archive/types.js';
+import type { ArchivedLease, UnwrittenRevision, Stamp } from '../../store/archive/types.js';
 import { encodeRecord } from '../../store/state/revision-record.js';
 import type { NodePorts } from '../ports.js';
 import { AuthBacklog } from './auth-backlog.js';
@@ -14,8 +14,6 @@ const CHANGE_BYTES = 256;
 const STAMPS_MAX = 200_000;
 /** A batch ends with the revision that reaches this size. */
 const BATCH_BYTES = 4 * 1024 * 1024;
-/** The event loop gets a turn each time this many records are encoded. */
-const SLICE_RECORDS = 2_000;
 const WHOLE_HISTORY = {
   ranges: [{ key: Uint8Array.of(0), range_end: Uint8Array.of(0) }],
   prev_kv: false,
@@ -32,12 +30,16 @@ interface Waiting {
   readonly bytes: number;
 }
 
+function toRevision({ stamp, leases }: Pick<Waiting, 'stamp' | 'leases'>, changes: readonly KeyChange[]) {
+  const records = { length: changes.length, at: (n: number) => encodeRecord(changes[n] as KeyChange) };
+  return { ...stamp, leases, records };
+}
+
 export class Backlog {
   /** By revision, in ascending order. */
   readonly #waiting = new Map<number, Waiting>();
   readonly auth: AuthBacklog;
   #bytes = 0;
-  #encodedRecords = 0;
 
   constructor(private readonly ports: Pick<NodePorts, 'kv' | 'clock'>) {
     this.auth = new AuthBacklog(ports);
@@ -76,15 +78,15 @@ export class Backlog {
   }
 
   /** A batch of whole revisions from `first` on. It is empty if a compaction has overtaken the read. */
-  async read(first: number, last: number): Promise<readonly ArchivedRevision[]> {
+  async read(first: number, last: number): Promise<readonly UnwrittenRevision[]> {
     const inMemory = this.#nextInMemory(first);
     if (inMemory > first) return this.#readStore(first, Math.min(last, inMemory - 1));
-    const batch: ArchivedRevision[] = [];
+    const batch: UnwrittenRevision[] = [];
     let bytes = 0;
     for (let revision = first; revision <= last && bytes < BATCH_BYTES; revision++) {
       const waiting = this.#waiting.get(revision);
       if (!waiting?.changes) break;
-      batch.push(await this.#encode(waiting, waiting.changes));
+      batch.push(toRevision(waiting, waiting.changes));
       bytes += waiting.bytes;
     }
     return batch;
@@ -95,17 +97,17 @@ export class Backlog {
     return Infinity;
   }
 
-  async #readStore(first: number, last: number): Promise<readonly ArchivedRevision[]> {
+  async #readStore(first: number, last: number): Promise<readonly UnwrittenRevision[]> {
     const found = await this.#readChanges(first, last);
     if (first <= this.ports.kv.status.compact_revision) return [];
     if (!found.has(first)) throw new Error(`the store has no changes for revision ${first}`);
     // A revision whose stamp was not kept is marked as late. It was made no later than the one that follows.
     const time_ms = this.stampOf(last + 1)?.time_ms ?? this.#wall_ms();
-    const batch: ArchivedRevision[] = [];
+    const batch: UnwrittenRevision[] = [];
     for (const [revision, changes] of found) {
       const stamp = { revision, time_ms, late: true };
       const known = this.#waiting.get(revision) ?? { stamp, leases: this.#leasesOf(changes) };
-      batch.push(await this.#encode(known, changes));
+      batch.push(toRevision(known, changes));
     }
     return batch;
   }
@@ -126,17 +128,6 @@ export class Backlog {
       sub = part.next_sub;
     } while (sub !== 0);
     return found;
-  }
-
-  async #encode({ stamp, leases }: Pick<Waiting, 'stamp' | 'leases'>, changes: readonly KeyChange[]) {
-    const records: Uint8Array[] = [];
-    for (const change of changes) {
-      records.push(encodeRecord(change));
-      this.#encodedRecords++;
-      const endsSlice = this.#encodedRecords % SLICE_RECORDS === 0;
-      if (endsSlice) await new Promise<void>((resolve) => this.ports.clock.soon(resolve));
-    }
-    return { revision: stamp.revision, time_ms: stamp.time_ms, late: stamp.late, user: stamp.user, leases, records };
   }
 
   #leasesOf(changes: readonly KeyChange[]): readonly ArchivedLease[] {

@@ -35,7 +35,16 @@ export interface WatchPace {
 
 export type WatchedStore = Pick<
   NodePorts['kv'],
-  'applied' | 'memory' | 'history' | 'previous' | 'page' | 'auth' | 'leases' | 'hasAdmitted' | 'timelineOf'
+  | 'applied'
+  | 'unflushed_bytes'
+  | 'memory'
+  | 'history'
+  | 'previous'
+  | 'page'
+  | 'auth'
+  | 'leases'
+  | 'hasAdmitted'
+  | 'timelineOf'
 >;
 
 export interface Hub {

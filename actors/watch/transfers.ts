@@ -62,6 +62,8 @@ export function continueTransfers(hub: Hub): void {
 function mayBegin(hub: Hub, transfer: Transfer): boolean {
   const { session, create } = transfer.bundle;
   if (session.transferring || (hub.joiningResponse && !create.fragment) || !isHalfFree(session)) return false;
+  // A mass delete is in memory until it is flushed, and its response may be as large again.
+  if (hub.ports.kv.unflushed_bytes > limits.unflushed_bytes_max) return false;
   // Wait for similar groups that are still reading: they will reach the same revision, and can share the transfer.
   return ![...hub.reading].some((group) => areAlike(group, transfer));
 }

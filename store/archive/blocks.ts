@@ -13,7 +13,7 @@ import { invariant } from '../../common/base/invariant.js';
 import type { ClusterId } from '../../common/raft-types.js';
 import { FRAME_HEAD, sealFrame } from '../log/log-frames.js';
 import { BytesReader, makeWriter } from '../rows/varint.js';
-import type { ArchivedRevision, AuthChange, Stamp } from './types.js';
+import type { ArchivedRevision, AuthChange, Stamp, UnwrittenRevision } from './types.js';
 
 export const ARCHIVE_FORMAT = 1;
 /** A block ends with the record that takes its body beyond this size. */
@@ -58,7 +58,7 @@ export class BlockEncoder {
 
   constructor(private readonly cluster: ClusterId) {}
 
-  *encode(revisions: Iterable<ArchivedRevision>, auth: readonly AuthChange[] = []): Generator<Buffer> {
+  *encode(revisions: Iterable<UnwrittenRevision>, auth: readonly AuthChange[] = []): Generator<Buffer> {
     let parts: Part[] = [];
     for (const { revision, time_ms, late, user, records, leases } of revisions) {
       invariant(revision > this.#lastRevision, 'the revisions of an archive file ascend', { revision });
@@ -79,7 +79,7 @@ export class BlockEncoder {
   }
 
   /** Adds one part to the body: the records from `from` on, until the body is full. Returns how many they are. */
-  #writeContent(leases: Content['leases'], records: Content['records'], from: number): number {
+  #writeContent(leases: Content['leases'], records: UnwrittenRevision['records'], from: number): number {
     const body = this.#writer;
     body.number(leases.length);
     for (const { id, ttl } of leases) {
@@ -88,7 +88,7 @@ export class BlockEncoder {
     }
     let next = from;
     while (next < records.length && (next === from || body.length < BODY_BYTES)) {
-      body.bytes(records[next] as Uint8Array);
+      body.bytes(records.at(next) as Uint8Array);
       next++;
     }
     return next - from;

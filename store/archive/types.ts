@@ -21,6 +21,11 @@ export interface ArchivedLease {
   readonly ttl: number;
 }
 
+/** A revision to be written. Its records may be encoded one at a time, so that a large one is not in memory twice. */
+export interface UnwrittenRevision extends Omit<ArchivedRevision, 'records'> {
+  readonly records: Pick<ArchivedRevision['records'], 'length' | 'at'>;
+}
+
 export interface ArchivedRevision extends Stamp {
   /** All changes of the revision in their order, as `encodeRecord` gives them. */
   readonly records: readonly Uint8Array[];

@@ -133,6 +133,7 @@ function watchedStore(store: ReplicaStore): WatchedStore {
     get applied() {
       return { index: store.revision, revision: store.revision, compact_revision: store.eventsFrom };
     },
+    unflushed_bytes: 0,
     history: (request) => kv.history(request),
     previous: (events) => kv.previous(events),
     page: (request) => kv.page(request),
