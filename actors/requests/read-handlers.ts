@@ -38,7 +38,7 @@ type ReadHandler<Op extends Operation> = (
   node: ReadContext,
   applied: Index,
   principal: Principal,
-  tally: Tally | undefined,
+  tally: Tally,
 ) => ResultBody<Op> | Promise<ResultBody<Op>>;
 
 /** These read no replicated state, so they never wait for it. */
@@ -106,9 +106,10 @@ const handlers: { readonly [Op in RoutedTo<'local' | 'readIndex' | 'leaderRead'>
 
 /** Returns a promise only if the handler has to wait. */
 export function handleRead(
-  { request: { op, body }, principal, tally }: PendingRequest,
+  { request: { op, body }, principal }: PendingRequest,
   node: ReadContext,
   applied: Index,
+  tally: Tally,
 ): Result | Promise<Result> {
   const handler = (handlers as Partial<Record<Operation, ReadHandler<Operation>>>)[op];
   invariant(handler !== undefined, 'a read has a handler', { op });

@@ -13,6 +13,8 @@ import { denial } from '../../machines/guard.js';
 import { postIfOpen } from '../dispatch.js';
 import { indexOf } from '../../common/api/principal.js';
 import { isHeaderProbe } from '../../common/api/default-requests.js';
+import { newTally, type Tally } from '../../common/api/cost.js';
+import { RunningReads } from './running-reads.js';
 
 interface PendingRead {
   readonly pending: PendingRequest;
@@ -33,8 +35,7 @@ export interface Reads {
   waiting: PendingRead[];
   /** The header of the last answer. */
   header: Header | null;
-  /** The number of reads whose handlers are running. */
-  serving: number;
+  readonly running: RunningReads;
 }
 
 export const openReads = (of: Reads['of']): Reads => ({
@@ -47,11 +48,11 @@ export const openReads = (of: Reads['of']): Reads => ({
   inFlight: new TransientMap(),
   waiting: [],
   header: null,
-  serving: 0,
+  running: new RunningReads(),
 });
 
-export function readsWaiting({ inFlight, gathered, waiting, serving }: Reads): number {
-  let count = gathered.length + waiting.length + serving;
+export function readsWaiting({ inFlight, gathered, waiting, running }: Reads): number {
+  let count = gathered.length + waiting.length + running.size;
   if (inFlight.size > 0) for (const batch of inFlight.values()) count += batch.length;
   return count;
 }
@@ -173,22 +174,20 @@ function serve(reads: Reads, pending: PendingRequest): void {
     countRead(ports.vitals.counts, result);
     failures.answer(pending, { ok: true, header: headerAt(reads, at, result), result });
   };
-  const result = resultOf(reads, pending, at);
+  const { tally = newTally() } = pending;
+  const result = resultOf(reads, pending, at, tally);
   if (!(result instanceof Promise)) return answer(result);
-  reads.serving++;
-  result
-    .finally(() => {
-      reads.serving--;
-    })
+  reads.running
+    .track(pending, tally, result)
     .then(answer)
     .catch((error: unknown) => failures.fail(pending, error));
 }
 
 /** A caller without rights may still probe for the current revision. */
-function resultOf({ of }: Reads, pending: PendingRequest, at: Index): Result | Promise<Result> {
+function resultOf({ of }: Reads, pending: PendingRequest, at: Index, tally: Tally): Result | Promise<Result> {
   const { request, principal } = pending;
   const denied = denial(of.ports.kv, principal, request);
-  if (denied === null) return handleRead(pending, of, at);
+  if (denied === null) return handleRead(pending, of, at, tally);
   if (request.op !== 'kv.range' || !isHeaderProbe(request.body)) throw denied;
   return { op: request.op, body: { revision: of.ports.kv.status.revision, kvs: [], more: false, count: 0 } };
 }

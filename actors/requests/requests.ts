@@ -201,6 +201,7 @@ function tick(state: RequestsState, now_ms: number): void {
   if (state.writes.gathered.length + state.reads.gathered.length > 0) flush(state, true, true);
   expireWrites(state.writes, now_ms);
   expireReads(state.reads, now_ms);
+  state.reads.running.reportProgress();
   expireTransfers(state.transfers, now_ms);
   state.services.logs.failed.tick();
   state.authLog.tick();

@@ -5,6 +5,7 @@ import { createActor } from 'xstate';
 import { spaceInLog } from '../../actors/peer-handlers.js';
 import type { NodePorts, NodeSettings } from '../../actors/ports.js';
 import { requestsActor } from '../../actors/requests/requests.js';
+import { RunningReads } from '../../actors/requests/running-reads.js';
 import { fromText } from '../../common/base/bytes.js';
 import { encodeCommand } from '../../common/formats/codec.js';
 import type { RangeRequest, RangeResult } from '../../common/api/store-types.js';
@@ -125,4 +126,17 @@ test('a log that its state does not keep up with takes no more entries, says so 
   assert.ok(!append(1), 'small entries take memory too');
   kv.unflushed_bytes = 0;
   assert.ok(append(1), 'with nothing to flush, no trim would ever make room');
+});
+
+test('the client of a large read is told to wait while the read advances, but not while it is stuck', () => {
+  const reads = new RunningReads();
+  const tally = { examined_bytes: 0 };
+  let notices = 0;
+  void reads.track({ batch: { progressed: () => notices++ } } as never, tally, new Promise(nothing));
+  const counts = [1_000, 2_000_000, 0, 2_000_000].map((bytes) => {
+    tally.examined_bytes += bytes;
+    reads.reportProgress();
+    return notices;
+  });
+  assert.deepEqual(counts, [0, 1, 1, 2]);
 });

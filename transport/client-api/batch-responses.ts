@@ -61,7 +61,7 @@ export class BatchAnswers {
     this.sendReady(this.isLast(), message);
   }
 
-  /** Announces that a request waits for a rate limit, so that the client neither waits for it nor sends it again. */
+  /** Announces that a request will take long, so that the client neither waits for it nor sends it again. */
   hold(number: number): void {
     this.held.push(number);
     if (this.held.length > 1) return;

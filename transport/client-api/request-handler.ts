@@ -205,9 +205,11 @@ function receiveBatch(state: HandlerState, message: RequestMessage): void {
   const decoded = items.map((item) => ('error' in item ? null : item.request));
   const release = state.memory.hold(message.body.length, decoded);
   const arrived_ms = clock.now_ms();
+  const held = (request: Request) => answers.hold(items[decoded.indexOf(request)]?.number ?? 0);
   const batch = {
     orderedBy: message.header(headerNames.unordered) === '' ? client : null,
-    held: (request: Request) => answers.hold(items[decoded.indexOf(request)]?.number ?? 0),
+    held,
+    progressed: mayBeOurClient(message) ? held : undefined,
   };
   for (const [at, item] of items.entries()) {
     const { number } = item;

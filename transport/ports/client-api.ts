@@ -45,6 +45,8 @@ export interface PendingRequest<Op extends Operation = Operation> {
     readonly orderedBy: Uint8Array | null;
     /** Tells the client that the request waits for a rate limit. */
     held(request: Request): void;
+    /** Tells the client that a large read goes on. Absent if the client may expect its answer in the first message. */
+    readonly progressed?: ((request: Request) => void) | undefined;
   };
   answer(answer: Answer): void;
 }

@@ -126,7 +126,7 @@ function batch(name: string, allowed: readonly Declaration[]): Exchange {
     answer: answerMap({
       header: orNull(header),
       answers: { type: 'array', items: { properties: result } },
-      held: { type: 'array', items: { type: 'integer' }, presentIf: 'requests wait for a rate limit' },
+      held: { type: 'array', items: { type: 'integer' }, presentIf: 'requests wait for a rate limit or a large read' },
       done: flag.schema,
     }),
   };
