@@ -1,7 +1,6 @@
 /** How this process sizes its heap, and divides it. */
-import { readdirSync } from 'node:fs';
-import { getHeapStatistics, setFlagsFromString } from 'node:v8';
-import { every } from './clock.js';
+import { readdirSync, readFileSync } from 'node:fs';
+import { getHeapStatistics } from 'node:v8';
 import { loadLibc } from './libc.js';
 import { memorySizeBytes } from './memory-size.js';
 
@@ -11,7 +10,6 @@ const FIXED_BYTES = 128 * MiB;
 /** Node.js marks the descriptors below this one to be closed by exec, even those that it has inherited. */
 const MARKED_DESCRIPTORS = 16;
 const F_SETFD = 2;
-const PACE_EVERY_MS = 1_000;
 
 const nodeFlags = (): string => `${process.env['NODE_OPTIONS'] ?? ''} ${process.execArgv.join(' ')}`;
 
@@ -19,7 +17,7 @@ const nodeFlags = (): string => `${process.env['NODE_OPTIONS'] ?? ''} ${process.
 const heapBytesMax = (): number => memorySizeBytes() / 2;
 
 /** The heap for lasting objects. */
-function heapBytes(): number {
+export function heapBytes(): number {
   const [, given] = [...nodeFlags().matchAll(/--max[-_]old[-_]space[-_]size[= ](\d+)/g)].at(-1) ?? [];
   // V8's own figure includes the young generation, which can be a large part of a small heap.
   return Math.min(Number(given) * MiB || Infinity, getHeapStatistics().heap_size_limit, heapBytesMax());
@@ -29,20 +27,6 @@ function heapBytes(): number {
 export function memoryShareBytes(): number {
   const heap_bytes = heapBytes();
   return Math.floor(Math.max(heap_bytes / 8, (heap_bytes - FIXED_BYTES) / 2));
-}
-
-/**
- * Sets how much garbage may gather between full collections. With memory to spare, the heap may double, as in Go: V8's
- * own choice causes two collections a second under large values. A heap that is half full cannot afford that.
- */
-export function paceCollections(): void {
-  const roomy_bytes = heapBytes() / 2;
-  const adjust = (): void => {
-    const { used_heap_size, external_memory } = getHeapStatistics();
-    setFlagsFromString(`--heap-growing-percent=${used_heap_size + external_memory < roomy_bytes ? 100 : 20}`);
-  };
-  adjust();
-  every(PACE_EVERY_MS, adjust);
 }
 
 /** The flag that would let the heap use the memory. Null if it does, or if the user has chosen its size. */
@@ -66,12 +50,15 @@ export async function growHeap(): Promise<void> {
 }
 
 async function replaceProcess(flag: string): Promise<void> {
+  const commandLine = readFileSync('/proc/self/cmdline', 'utf8');
+  // A wrapper that has changed the arguments would change them again.
+  if (!commandLine.endsWith([...process.argv.slice(2), ''].join('\0'))) return;
   const call = await loadLibc();
   const descriptors = readdirSync('/proc/self/fd').map(Number);
   for (const descriptor of descriptors.filter((each) => each < MARKED_DESCRIPTORS)) {
     call('int fcntl(int, int, int)', descriptor, F_SETFD, 0);
   }
-  const words = [process.argv0, ...process.execArgv, ...process.argv.slice(1)];
+  const words = commandLine.split('\0').slice(0, -1);
   const environment = { ...process.env, NODE_OPTIONS: `${process.env['NODE_OPTIONS'] ?? ''} ${flag}` };
   const variables = Object.entries(environment).map(([name, value]) => `${name}=${value}`);
   call(

@@ -32,6 +32,7 @@ import { CLIENT_API, type ClientApi } from '../../transport/ports/client-api.js'
 import { PEER_TRANSPORT, type PeerTransport } from '../../transport/ports/peers.js';
 import { realClock, realRandom } from '../process/clock.js';
 import { memoryShareBytes } from '../process/heap.js';
+import { isMemoryScarce } from '../process/memory-pressure.js';
 import { requestStart } from '../process/start-requests.js';
 import { openRuntimeStats } from '../metrics/runtime.js';
 import { openSecrets } from '../auth/secrets.js';
@@ -138,6 +139,7 @@ const natsSettings = (
   event_feed: settings.event_feed,
   request_bytes_max: settings.request_bytes_max,
   request_memory_bytes_max: memoryShareBytes(),
+  isMemoryScarce,
   version: settings.version,
 });
 

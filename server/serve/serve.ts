@@ -16,7 +16,7 @@ import type { Checks } from '../metrics/health.js';
 import { listen } from '../metrics/listener.js';
 import { isOpenToOthers, natsAccess } from '../options/nats-options.js';
 import { nodeSettings, serveOptions, type ServeValues } from '../options/node-options.js';
-import { paceCollections } from '../process/heap.js';
+import { limitGarbage } from '../process/memory-pressure.js';
 import { openLogger } from '../process/logger.js';
 import { readPeerKey } from '../options/peer-key.js';
 import { planOwnNats } from '../options/own-nats-options.js';
@@ -62,7 +62,7 @@ export async function serve(given: Given, compose = composeNode, companion?: Com
   surviveHangup();
   // Otherwise V8 discards the code of calls that were idle for a while, and compiles it again.
   setFlagsFromString('--no-flush-bytecode');
-  paceCollections();
+  limitGarbage();
   const values = withAutoTls(resolveOptions(serveOptions, given));
   const apiListeners = etcdApiListeners(withoutNatsCertificate(values));
   const flagged = nodeSettings(values);

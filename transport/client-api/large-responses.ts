@@ -68,7 +68,7 @@ export function createLargeAnswers(options: RequestHandlerOptions, sessions: Ses
   const readers: Readers = new Map();
   /** The tail of each send queue: one per request message, and one per connection for the largest answers. */
   const last = new Map<RequestMessage | string, Promise<void>>();
-  const held = new HeldMessages(options.request_memory_bytes_max);
+  const held = new HeldMessages(options.request_memory_bytes_max, options.isMemoryScarce);
 
   const encode = async ({ message, encoding, body }: LargeAnswer, yieldTurn: TakeTurn): Promise<Encoded | null> => {
     const capacity = wholeBytes(message, options.maxPayload());

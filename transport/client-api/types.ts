@@ -40,6 +40,7 @@ export interface RequestHandlerOptions {
   readonly request_bytes_max: number;
   /** Where the heap allows less than the limit of that name. */
   readonly request_memory_bytes_max?: number | undefined;
+  readonly isMemoryScarce?: (() => boolean) | undefined;
   /** Makes a session name. It must be unguessable, because knowing it is enough to end the session. */
   sessionName(): string;
   /** The server's `max_payload`; 0 while disconnected. */

@@ -57,6 +57,7 @@ export interface EtcdServerOptions extends Pick<AcceptorOptions, 'onRefusal'> {
   readonly request_bytes_max: number;
   /** Where the heap allows less than the limit of that name. */
   readonly request_memory_bytes_max?: number;
+  readonly isMemoryScarce?: () => boolean;
   readonly clock: Clock;
   /** Times tokens and how long there has been no leader, for a cluster whose time is not that of the sockets. */
   readonly clusterClock?: Clock;
@@ -96,7 +97,7 @@ export function openEtcdServer(options: EtcdServerOptions): EtcdServer {
   const waiters = createLockWaiters(options.cluster, clock);
   const cluster = { ...options.cluster, contend: waiters.contend };
   const logins = createLogins(options.clusterClock ?? clock, renewalsOver(options.cluster, member));
-  const pacer = new Pacer(clock, new HeldMessages(options.request_memory_bytes_max));
+  const pacer = new Pacer(clock, new HeldMessages(options.request_memory_bytes_max, options.isMemoryScarce));
   const context = createServiceContext({ cluster, member, version, message_bytes_max, started, clock });
   const guard = guardLeader(context, options.clusterClock ?? clock, started ?? Promise.resolve());
   const streams = createOpenStreams();

@@ -92,6 +92,7 @@ export class NatsClientApi extends BaseClientApi<Opened> implements ClientApi {
       clock: this.clock,
       request_bytes_max: this.settings.request_bytes_max,
       request_memory_bytes_max: this.settings.request_memory_bytes_max,
+      isMemoryScarce: this.settings.isMemoryScarce,
       // Cryptographically random: knowing the name is enough to control the session.
       sessionName: () => randomBytes(12).toString('hex'),
       maxPayload: () => link.max_payload,

@@ -33,6 +33,7 @@ export interface NatsSettings {
   readonly event_feed?: boolean;
   readonly request_bytes_max: number;
   readonly request_memory_bytes_max?: number;
+  readonly isMemoryScarce?: () => boolean;
   /** Quorate's version, as service discovery shows it. */
   readonly version: string;
 }

@@ -20,8 +20,11 @@ export class HeldMessages {
   readonly #pairs_max: number;
   readonly #bytes_max: number;
 
-  /** The pairs may take half of the memory limit of one request, and their keys and values as much as that limit. */
-  constructor(request_memory_bytes_max: number = limits.request_memory_bytes_max) {
+  /** The pairs may take half of the memory limit of one request. If memory is scarce, it bounds their bytes too. */
+  constructor(
+    request_memory_bytes_max: number = limits.request_memory_bytes_max,
+    private readonly isMemoryScarce = () => false,
+  ) {
     this.#pairs_max = request_memory_bytes_max / 2 / limits.key_memory_bytes;
     this.#bytes_max = Math.max(request_memory_bytes_max, limits.read_bytes_max);
   }
@@ -29,7 +32,8 @@ export class HeldMessages {
   /** `unsent_bytes` are encoded already, and count too. One message always fits beside small ones. */
   fits({ pairs, bytes }: MessageSize, unsent_bytes = 0): boolean {
     if (pairs > FEW_PAIRS && this.#pairs > FEW_PAIRS && this.#pairs + pairs > this.#pairs_max) return false;
-    if (bytes > FEW_BYTES && this.#bytes > FEW_BYTES && this.#bytes + bytes > this.#bytes_max) return false;
+    const isMuch = bytes > FEW_BYTES && this.#bytes > FEW_BYTES && this.#bytes + bytes > this.#bytes_max;
+    if (isMuch && this.isMemoryScarce()) return false;
     return unsent_bytes + this.#bytes + bytes <= limits.answers_unsent_bytes_max;
   }
 

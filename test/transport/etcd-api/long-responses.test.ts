@@ -119,11 +119,14 @@ test('long responses wait for their readers as far as the heap allows; a write i
   await pacer.holding(writeRange(header, long), sent);
 });
 
-test('a member with little memory holds one huge response at a time, and small ones beside it', () => {
-  const held = new HeldMessages(192 * 2 ** 20);
+test('only while memory is scarce does a member hold one huge response at a time, and small ones beside it', () => {
+  let isScarce = true;
+  const held = new HeldMessages(192 * 2 ** 20, () => isScarce);
   const huge = { pairs: 200, bytes: 200 * 2 ** 20 };
   assert.ok(held.fits(huge));
   held.hold(huge);
   assert.ok(!held.fits(huge));
   assert.ok(held.fits({ pairs: 200, bytes: 2 ** 20 }));
+  isScarce = false;
+  assert.ok(held.fits(huge));
 });

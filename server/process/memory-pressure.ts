@@ -1,0 +1,40 @@
+/** Watches the memory that this process really uses, and gives garbage back when it becomes scarce. */
+import { getHeapStatistics, setFlagsFromString } from 'node:v8';
+import { every } from './clock.js';
+import { heapBytes } from './heap.js';
+import { loadLibc } from './libc.js';
+
+const CHECK_EVERY_MS = 1_000;
+/** What the manual asks for, however small the heap is. */
+const MEMORY_BYTES_MIN = 1024 * 1024 * 1024;
+const SCARCE_SHARE = 0.75;
+
+const heap_bytes = heapBytes();
+
+export const isMemoryScarce = (): boolean =>
+  process.memoryUsage.rss() > SCARCE_SHARE * Math.max(2 * heap_bytes, MEMORY_BYTES_MIN);
+
+export function limitGarbage(): void {
+  paceCollections();
+  every(CHECK_EVERY_MS, () => {
+    paceCollections();
+    // The call fails without glibc, or without koffi.
+    if (isMemoryScarce()) releaseFreedMemory().catch(() => undefined);
+  });
+}
+
+/**
+ * With memory to spare, the heap may double between full collections, as in Go: V8's own choice causes two a second
+ * under large values. A heap that is half full cannot afford that.
+ */
+function paceCollections(): void {
+  const { used_heap_size, external_memory } = getHeapStatistics();
+  const isHalfFull = used_heap_size + external_memory > heap_bytes / 2;
+  setFlagsFromString(`--heap-growing-percent=${isHalfFull ? 20 : 100}`);
+}
+
+/** The C library keeps the buffers of a large request after they are freed, where the heap cannot use them. */
+async function releaseFreedMemory(): Promise<void> {
+  const call = await loadLibc();
+  call('int malloc_trim(size_t)', 0);
+}
