@@ -4,6 +4,7 @@
  */
 import { type ErrorName, isError, type QuorateError } from '../../common/api/errors.js';
 import { ANONYMOUS } from '../../common/api/principal.js';
+import { deletesRange, isKeyOperation } from '../../common/api/transactions.js';
 import { deny } from '../../common/auth/rights.js';
 import { after, type Eventually } from '../../common/base/eventually.js';
 import { encodeCommand } from '../../common/formats/codec.js';
@@ -32,7 +33,7 @@ export interface Decision {
 /** Checks what applying would cost, and the limits of memory, prefixes and leases. */
 export function checkLimits(state: RequestsState, pending: PendingRequest, operation: CommandBody): Decision {
   const { ports, settings, memberState } = state;
-  const tooCostly = ports.kv.errorInCost(operation, unappliedPuts(state));
+  const tooCostly = ports.kv.errorInCost(operation, unappliedPuts(state, operation));
   // This refusal is temporary, so it is not logged as the request's outcome.
   if (tooCostly !== null && isError(tooCostly, 'RequestTooManyRequests')) throw tooCostly;
   if (tooCostly !== null) return { refused: 'RequestTooLarge', detailed: tooCostly };
@@ -59,9 +60,10 @@ export function checkLimits(state: RequestsState, pending: PendingRequest, opera
   return { refused: null, release };
 }
 
-/** A new leader has not seen the entries of earlier terms, and takes each for a full transaction. */
-function unappliedPuts({ memberState, reads, servingFrom }: RequestsState): number {
-  const inherited = Math.max(0, servingFrom - reads.applied);
+/** A new leader has not seen the entries of earlier terms. For a delete, it takes each for a full transaction. */
+function unappliedPuts({ memberState, reads, servingFrom }: RequestsState, operation: CommandBody): number {
+  const mayDeleteMany = isKeyOperation(operation) && deletesRange(operation);
+  const inherited = mayDeleteMany ? Math.max(0, servingFrom - reads.applied) : 0;
   return memberState.memoryLimit.in_flight_puts + inherited * limits.txn_ops_max;
 }
 

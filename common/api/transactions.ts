@@ -31,6 +31,12 @@ export const makesLease = (txn: TxnRequest): boolean =>
     'txn' in operation ? makesLease(operation.txn) : 'put' in operation && operation.put.ttl_ms > 0,
   );
 
+/** It deletes a range of keys, on either branch and at any depth. */
+export function deletesRange(operation: TxnOperation): boolean {
+  if ('txn' in operation) return operation.txn.success.some(deletesRange) || operation.txn.failure.some(deletesRange);
+  return 'delete' in operation && operation.delete.range_end.length > 0;
+}
+
 /** Visits the puts, deletes and ranges of both branches, at any depth. */
 export function forEachOperation(
   txn: TxnRequest,

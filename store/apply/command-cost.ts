@@ -14,7 +14,7 @@ import type { CommandBody } from '../../common/operations/commands.js';
 import { errorOf, QuorateError } from '../../common/api/errors.js';
 import { limits } from '../../common/limits.js';
 import { workOfBytes } from '../../common/base/time-slices.js';
-import { isKeyOperation, sortedPutKeys } from '../../common/api/transactions.js';
+import { deletesRange, isKeyOperation, sortedPutKeys } from '../../common/api/transactions.js';
 import type { KeyRange } from '../../common/api/watch-types.js';
 import { needsLastRows, rowsWanted } from '../read/range.js';
 import { keyRange } from '../state/key-index.js';
@@ -68,7 +68,7 @@ class Estimate {
   #addDelete(request: DeleteRequest): void {
     const deleted = this.#addRange(request, Infinity, request.prev_kv ? 2 : 1);
     this.#deleted += deleted;
-    this.#deletesRange ||= request.range_end.length > 0;
+    this.#deletesRange ||= deletesRange({ delete: request });
   }
 
   /** A lease's end cannot be refused, so the put that would make it too costly is refused instead. */

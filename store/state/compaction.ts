@@ -26,7 +26,7 @@ export async function sweep(state: StoreState, clock: Clock): Promise<void> {
   if (state.closed) return;
   // Synced, because the caller of a physical compaction is promised that the data is gone.
   await state.inTurn(() => state.engine.write([compactionWrite(revision, state.flushed)], true));
-  state.index.lingering = lingering;
+  state.index.markSwept(lingering);
   state.finished_compaction = revision;
 }
 
@@ -42,7 +42,7 @@ export async function forgetSwept({ index, pace, finished_compaction: revision }
     await pace(limits.keys_per_turn_max);
     from = next;
   }
-  index.lingering = lingering;
+  index.markSwept(lingering);
 }
 
 /** Until the returned function is called, the key index loses nothing that the present compaction keeps. */

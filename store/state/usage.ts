@@ -22,7 +22,7 @@ export function bytesInUse({ flushed, base, journal_bytes, tables }: StoreState)
 
 /**
  * The memory of all that grows with the state. A full member makes no later revision, so lingering keys would keep it
- * full for ever. They count only beyond what the member has to spare, and only as new data arrives.
+ * full for ever. They count only beyond what the member has to spare, and only as new keys arrive.
  */
 export function memoryInUse({ index, overlay, flushed, leases, auth, notes, memory_limit }: StoreState): number {
   const { key, key_byte, change, grantor, account_byte } = memoryCosts;
@@ -31,7 +31,7 @@ export function memoryInUse({ index, overlay, flushed, leases, auth, notes, memo
   const accounts = auth.bytes * account_byte + notes.size * grantor + notes.bytes;
   const data = indexed + overlay.index_bytes + leases.memory_bytes + accounts;
   const lingering = Math.max(0, index.lingering.bytes - memory_limit / 2);
-  return Math.round(data + Math.min(lingering, data));
+  return Math.round(data + Math.min(lingering, index.created_bytes));
 }
 
 /** What a request may borrow from the heap that is meant for data. The rest is left to watchers. */

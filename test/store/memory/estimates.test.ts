@@ -74,6 +74,13 @@ test('many keys that a compaction has left in the index count beside new data, u
   assert.ok(store.memory.memory_in_use < 0.7 * MiB);
 });
 
+test('one delete and one compaction bring a store far above its limit back below it', async () => {
+  const { store, driver, compactAll } = await open();
+  await driver.run(puts(14_000), puts(8_000, 'kept/'), deleteAll);
+  await compactAll();
+  assert.ok(store.memory.memory_in_use < 0.7 * MiB);
+});
+
 test('a write gets an answer larger than any read only from a member with memory to spare', async () => {
   const read = { range: rangeRequest('k') };
   const reads = txn([], [...Array.from({ length: limits.read_bytes_max / MiB + 1 }, () => read), put('done')]);
