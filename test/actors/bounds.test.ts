@@ -6,6 +6,7 @@ import { spaceInLog } from '../../actors/peer-handlers.js';
 import type { NodePorts, NodeSettings } from '../../actors/ports.js';
 import { requestsActor } from '../../actors/requests/requests.js';
 import { RunningReads } from '../../actors/requests/running-reads.js';
+import { newTally } from '../../common/api/cost.js';
 import { fromText } from '../../common/base/bytes.js';
 import { encodeCommand } from '../../common/formats/codec.js';
 import type { RangeRequest, RangeResult } from '../../common/api/store-types.js';
@@ -130,7 +131,7 @@ test('a log that its state does not keep up with takes no more entries, says so 
 
 test('the client of a large read is told to wait while the read advances, but not while it is stuck', () => {
   const reads = new RunningReads();
-  const tally = { examined_bytes: 0 };
+  const tally = newTally();
   let notices = 0;
   void reads.track({ batch: { progressed: () => notices++ } } as never, tally, new Promise(nothing));
   const counts = [1_000, 2_000_000, 0, 2_000_000].map((bytes) => {
