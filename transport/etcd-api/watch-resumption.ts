@@ -1,46 +1,59 @@
 /**
  * Keeps the watchers of an etcd client alive when it reconnects to a member that has no memory for them. Such a client
- * gives up a rejected watcher, but resumes all watchers, at its next endpoint, when the stream ends as `Unavailable`.
+ * gives up a rejected watcher, so the create request is held and retried. Clients match responses by their order, and
+ * resume one watcher at a time, so only the stream's latest create request is held.
  */
-import { NO_MEMORY_FOR_WATCHER, QuorateError } from '../../common/api/errors.js';
 import type { Clock } from '../../common/base/clock.js';
-import type { Streaming } from './service-types.js';
 
 /** A client resumes its watchers one after another on a new stream. After a pause this long, it has finished. */
 const FINISHED_MS = 10_000;
-/** Clients reconnect at once, so the stream ends only after this time. Its accepted watchers are served meanwhile. */
-const END_DELAY_MS = 2_000;
+const RETRY_MS = 1_000;
+
+interface CreateRequest {
+  readonly id: number;
+  retry(): void;
+  reject(): void;
+}
 
 export class Resumption {
   #isFinished = false;
-  #created_ms = Infinity;
+  #active_ms = Infinity;
+  /** The latest create request, if it may resume a watcher of an earlier stream. */
+  #latest: CreateRequest | undefined;
   #timer: unknown;
 
-  constructor(
-    private readonly clock: Clock,
-    private readonly streaming: Streaming,
-  ) {}
+  constructor(private readonly clock: Clock) {}
 
-  get isEnding(): boolean {
-    return this.#timer !== undefined;
+  noteRequest(start_revision: number, request: CreateRequest): void {
+    if (this.clock.now_ms() - this.#active_ms > FINISHED_MS) this.#isFinished = true;
+    if (start_revision > 0 && !this.#isFinished) this.#latest = request;
   }
 
-  /** Notes a create request. Returns whether it may resume a watcher of an earlier stream. */
-  noteRequest(start_revision: number): boolean {
-    if (this.clock.now_ms() - this.#created_ms > FINISHED_MS) this.#isFinished = true;
-    return start_revision > 0 && !this.#isFinished;
+  noteActivity(): void {
+    this.#active_ms = this.clock.now_ms();
   }
 
-  noteCreated(): void {
-    this.#created_ms = this.clock.now_ms();
+  mayResume(id: number): boolean {
+    return this.#latest?.id === id;
   }
 
-  endStream(): void {
-    const end = (): void => this.streaming.end(new QuorateError('Unavailable', NO_MEMORY_FOR_WATCHER));
-    this.#timer ??= this.clock.setTimeout(end, END_DELAY_MS);
+  hold(): void {
+    this.#timer = this.clock.setTimeout(() => {
+      this.#timer = undefined;
+      this.noteActivity();
+      this.#latest?.retry();
+    }, RETRY_MS);
   }
 
-  close(): void {
-    if (this.isEnding) this.clock.clearTimeout(this.#timer);
+  /** Stops retrying the latest request, and rejects it if it is held. */
+  giveUp(): void {
+    if (this.#timer !== undefined) this.#latest?.reject();
+    this.clear();
+  }
+
+  clear(): void {
+    if (this.#timer !== undefined) this.clock.clearTimeout(this.#timer);
+    this.#timer = undefined;
+    this.#latest = undefined;
   }
 }

@@ -54,21 +54,44 @@ async function openServer(t: TestContext) {
       stream?.received(
         fromJson('etcdserverpb.WatchRequest', { create_request: { key: 'aw==', start_revision } }) as never,
       ),
+    cancel: (watch_id: string) =>
+      stream?.received(fromJson('etcdserverpb.WatchRequest', { cancel_request: { watch_id } }) as never),
     observe: () => observe(context, streaming).received({ name: Buffer.from('election') } as never),
     accept: () => watchers.at(-1)?.created(context.latest.header, 9),
     reject: () => watchers.at(-1)?.ended({ compact_revision: 0, error: noMemoryForWatcher() }),
   };
 }
 
-test('a watcher that resumes is not cancelled: its stream ends after a pause', async (t) => {
-  const { clock, sent, create, accept, reject } = await openServer(t);
+test('a watcher that resumes waits for memory, and its stream goes on', async (t) => {
+  const { clock, sent, create, cancel, accept, reject } = await openServer(t);
+  create('5');
+  accept();
+  create('5');
+  for (let i = 0; i < 15; i++) {
+    reject();
+    await clock.pass(1_000);
+  }
+  reject();
+  assert.deepEqual(sent, ['created']);
+  cancel('0');
+  assert.deepEqual(sent, ['created', 'canceled']);
+  await clock.pass(1_000);
+  accept();
+  assert.deepEqual(sent, ['created', 'canceled', 'created']);
+});
+
+test('a waiting watcher is rejected when the client creates another, or cancels it', async (t) => {
+  const { clock, sent, watchers, create, cancel, accept, reject } = await openServer(t);
+  create('5');
+  reject();
   create('5');
   accept();
   create('5');
   reject();
-  assert.deepEqual(sent, ['created']);
+  cancel('2');
   await clock.pass(2_000);
-  assert.deepEqual(sent, ['created', 'Unavailable']);
+  assert.deepEqual(sent, ['canceled', 'created', 'canceled']);
+  assert.equal(watchers.length, 3);
 });
 
 test('a new watcher is cancelled, and its stream stays', async (t) => {

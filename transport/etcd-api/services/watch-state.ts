@@ -11,8 +11,6 @@ import { WatchSender, type WatchServer } from './watch-sender.js';
 export interface WatcherRecord {
   readonly id: number;
   readonly fragment: boolean;
-  /** The client may have had it on an earlier stream. */
-  readonly mayBeResumed: boolean;
   watch: ClusterWatch;
   /** The place of its `created` response in the order of responses. */
   readonly turn: Turn;
@@ -67,7 +65,7 @@ export function newStream(context: ServiceContext, server: WatchServer, streamin
     watchers: new Map(),
     leaving: new Set(),
     turns: createTurns(),
-    resumption: new Resumption(server.clock, streaming),
+    resumption: new Resumption(server.clock),
     nextId: 0,
     sent_revision: 0,
     sender: new WatchSender(server, streaming, () => relieved(stream)),

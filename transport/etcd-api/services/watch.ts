@@ -7,6 +7,7 @@ import {
   eventsNotEncoded,
   isNoMemoryForWatcher,
   needsLogin,
+  NO_MEMORY_FOR_WATCHER,
   QuorateError,
 } from '../../../common/api/errors.js';
 import { limits } from '../../../common/limits.js';
@@ -59,13 +60,14 @@ function listenTo(stream: Stream): StreamListener {
       }
     },
     finished: () => {
+      stream.resumption.giveUp();
       stream.finished = true;
       endIfDone(stream);
     },
     drained: () => sender.drained(),
     closed: () => {
       sender.close();
-      stream.resumption.close();
+      stream.resumption.clear();
       for (const watcher of [...stream.watchers.values(), ...stream.leaving]) {
         stream.memory.waiting.delete(watcher);
         watcher.watch.cancel();
@@ -82,7 +84,7 @@ function listenTo(stream: Stream): StreamListener {
 
 function create(stream: Stream, message: CreateMessage): void {
   const { context, watchers, leaving, resumption } = stream;
-  if (resumption.isEnding) return;
+  resumption.giveUp();
   const request = readCreate(message);
   const given = toNumber('watch_id', message.watch_id);
   const [range] = request.ranges;
@@ -96,11 +98,14 @@ function create(stream: Stream, message: CreateMessage): void {
   // Assigned after the checks, so that a rejected watcher does not use up an id.
   const id = assignId(stream, given);
   const turn = stream.turns.take();
-  const mayBeResumed = resumption.noteRequest(request.start_revision);
+  resumption.noteRequest(request.start_revision, {
+    id,
+    retry: () => create(stream, message),
+    reject: () => refuse(stream, NO_MEMORY_FOR_WATCHER),
+  });
   const watcher: WatcherRecord = {
     id,
     fragment: message.fragment,
-    mayBeResumed,
     watch: NO_WATCH,
     turn,
     begun: false,
@@ -119,6 +124,7 @@ function create(stream: Stream, message: CreateMessage): void {
 }
 
 function cancel(stream: Stream, id: number): void {
+  if (stream.resumption.mayResume(id)) stream.resumption.giveUp();
   const watcher = stream.watchers.get(id);
   if (watcher === undefined) return;
   const turn = stream.turns.take();
@@ -178,7 +184,7 @@ class Listener implements WatchListener {
 
 function begin(stream: Stream, watcher: WatcherRecord, header: Header, revision: number): void {
   watcher.begun = true;
-  stream.resumption.noteCreated();
+  stream.resumption.noteActivity();
   if (header.age_ms !== undefined) stream.streaming.reportAge?.(header.age_ms);
   watcher.turn.run(() => sendResponse(stream, header, revision, { watch_id: watcher.id, created: true }));
   watcher.turn.end();
@@ -203,8 +209,13 @@ function ended(stream: Stream, watcher: WatcherRecord, end: WatchEnd): void {
   // Only a new stream can bring a new token. Clients resume after a lost stream, but not after a cancelled watcher.
   if (watcher.begun && needsLogin(end.error))
     return stream.streaming.end(new QuorateError('Unavailable', `${end.error.message}; log in and watch again`));
-  if (watcher.mayBeResumed && isNoMemoryForWatcher(end.error.message)) return stream.resumption.endStream();
   drop(stream, watcher);
+  const isAwaited = !watcher.begun && watcher.cancelled === null;
+  if (isAwaited && stream.resumption.mayResume(watcher.id) && isNoMemoryForWatcher(end.error.message)) {
+    // The retry takes a new turn, so that other responses do not wait for it.
+    watcher.turn.end();
+    return stream.resumption.hold();
+  }
   stream.leaving.delete(watcher);
   // The cluster was replaced by a new one, whose revisions start again.
   if (end.error.message === errors.ClusterIDMismatch.message) stream.sent_revision = 0;
