@@ -69,7 +69,7 @@ export function watchesOf(
       const within = namespace === undefined ? create : { ...create, ranges: create.ranges.map(namespace.range) };
       const takeStream = () => streams.take(within, options.requireLeader === true);
       const parts = { create: { ...within, origin }, takeStream, connection: connection.state, principal };
-      return makeWatcher({ ...parts, view: namespace?.response }, options.signal);
+      return makeWatcher({ ...parts, view: namespace?.response }, options);
     },
     close: () => streams.close(),
   };

@@ -2,7 +2,7 @@
 import type { Bytes, Client } from '../types.js';
 import type { WatchOptions } from '../watch-types.js';
 import { canceledError, isLimitedForNow, pause, POLL_MS } from '../connection/wait.js';
-import { isCompacted } from '../watch/watcher.js';
+import { isCompacted, orPolling } from '../watch/watcher.js';
 import { clockOf } from '../clock.js';
 
 /**
@@ -35,7 +35,7 @@ async function firstEvent(
   key: Bytes,
   options: WatchOptions & { readonly signal: AbortSignal },
 ): Promise<boolean> {
-  const watcher = client.watch(key, options);
+  const watcher = client.watch(key, orPolling(options));
   try {
     for await (const { events } of watcher) if (events.length > 0) return true;
   } catch (error) {

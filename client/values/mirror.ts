@@ -4,7 +4,7 @@ import { pairBytes } from '../../common/api/sizes.js';
 import { clockOf } from '../clock.js';
 import { isForeign } from '../connection/retry-policy.js';
 import { historyOf } from '../connection/timelines.js';
-import { isCompacted } from '../watch/watcher.js';
+import { isCompacted, orPolling } from '../watch/watcher.js';
 import { canceledError, isLimitedForNow, pause, POLL_MS, retryUntilDone, withinLimits } from '../connection/wait.js';
 import type { Bytes, Client, GetResponse, KeyValue } from '../types.js';
 import type { EventCause, Watcher, WatchResponse } from '../watch-types.js';
@@ -84,7 +84,7 @@ export async function* mirror<T>(client: Client, mirrored: Mirrored<T>): AsyncGe
       yield { revision, clusterId: copy.clusterId, isNewHistory, changes };
       // [safety] A watcher ends only with a history that is lost after its start.
       if (historyOf(client) !== copy.history) continue;
-      const watcher = client.watch(key, { prefix, startRevision: revision + 1, signal });
+      const watcher = client.watch(key, orPolling({ prefix, startRevision: revision + 1, signal }));
       onWatcher?.(watcher);
       try {
         // The cluster may have been replaced since the read. A failure comes from the iterator.
@@ -163,7 +163,7 @@ function changesOf<T>(
   after: number,
   signal: AbortSignal,
 ): Changes {
-  const watcher = client.watch(mirrored.key, { prefix: true, startRevision: after + 1, signal });
+  const watcher = client.watch(mirrored.key, orPolling({ prefix: true, startRevision: after + 1, signal }));
   const responses = watcher[Symbol.asyncIterator]();
   return {
     storeNext: async (wanted) => {

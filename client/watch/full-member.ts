@@ -1,6 +1,6 @@
 /**
  * Handles a member that has no memory for a watcher. Only that watcher moves on, in a stream to another member. If all
- * members are full, a new watcher fails, and one that was accepted before waits.
+ * members are full, a new watcher fails, and one that was accepted before waits, unless its owner can poll.
  */
 import { noMemoryForWatcher } from '../../common/api/errors.js';
 import { isSilent, nextMember } from '../connection/members.js';
@@ -14,7 +14,7 @@ const BLIND_TRIES = 3;
 export function handleFullMember(stream: StreamState, subscription: Subscription): void {
   const fullMembers = [...(subscription.fullMembers ?? []), stream.member ?? ''];
   if (hasOtherMember(stream.connection, fullMembers)) move(stream, subscription, fullMembers);
-  else if (subscription.wasAccepted) stream.waiting.add(subscription);
+  else if (subscription.wasAccepted && !subscription.canPoll) stream.waiting.add(subscription);
   else subscription.end(noMemoryForWatcher());
 }
 

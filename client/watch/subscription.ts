@@ -74,6 +74,8 @@ export class Subscription {
   loginsBefore = -1;
   /** While it looks for a member with free memory: the members that it has tried. */
   fullMembers: readonly string[] | null = null;
+  /** Its owner can poll instead, so it never waits for a member's memory. */
+  canPoll = false;
   /** Null while detached. */
   private stream: WatchStream | null = null;
   private begun = false;

@@ -10,7 +10,7 @@ import type { ConnectionState } from '../connection/state.js';
 import { toHeader } from '../convert/responses.js';
 import { type Closing, disposable } from '../disposable.js';
 import type { ResponseHeader } from '../types.js';
-import type { CompactedError, Watcher, WatcherEvents, WatchResponse } from '../watch-types.js';
+import type { CompactedError, Watcher, WatcherEvents, WatchOptions, WatchResponse } from '../watch-types.js';
 import { type BufferOwner, WatchBuffer } from './buffer.js';
 import { type WatchStream, type SharedResponse, type Subscriber, Subscription } from './subscription.js';
 
@@ -25,6 +25,15 @@ export class CompactedWatchError extends QuorateError implements CompactedError 
     super(code, message);
   }
 }
+
+/** Registered, because a recipe and its client may come from different copies of the package. */
+const CAN_POLL = Symbol.for('quorate.watch.canPoll');
+
+/** For a caller that polls after a refusal: the watcher fails when no member has memory for it, instead of waiting. */
+export const orPolling = (options: WatchOptions): WatchOptions & { readonly [CAN_POLL]: true } => ({
+  ...options,
+  [CAN_POLL]: true,
+});
 
 interface WatcherParts {
   readonly create: WatchCreate;
@@ -145,9 +154,11 @@ function emitResponse(emitter: Emitter<WatcherEvents>, response: WatchResponse):
   for (const event of response.events) emitter.emit(event.type, event);
 }
 
-export function makeWatcher(parts: WatcherParts, signal: AbortSignal | undefined): Watcher {
+export function makeWatcher(parts: WatcherParts, options: WatchOptions): Watcher {
+  const { signal } = options;
   const { connection } = parts;
   const state = new WatcherState(parts);
+  state.subscription.canPoll = Object.hasOwn(options, CAN_POLL);
   const abort = (): void => state.subscription.end(connection.closed ? (connection.closedBy ?? closedClient()) : null);
   if (connection.closed || signal?.aborted === true) connection.clock.soon(abort);
   else {

@@ -5,6 +5,8 @@ import { fromText } from '../../common/base/bytes.js';
 import { revision } from '../../common/raft-types.js';
 import { type WatchEvent, watchResponse } from '../../common/api/watch-types.js';
 import type { CompactedError, WatchOptions, WatchResponse } from '../../client/index.js';
+import { awaitDeletion } from '../../client/recipes/wait-for-event.js';
+import { NO_MEMORY_FOR_WATCHER } from '../../common/api/errors.js';
 import { benchOf } from './client-of.js';
 import { turn } from './manual-clock.js';
 
@@ -342,6 +344,21 @@ test('watchers that a full member of 0.4.0 rejects wait, and only one retries at
   assert.deepEqual(retried(), [10], 'the heartbeat does not advance a waiting watcher');
   full.send({ number: 3, heartbeat: null, responses: [created(6)] });
   assert.deepEqual(retried(), [10, 10]);
+  await client.close();
+});
+
+test('a recipe reads again when its watcher cannot resume for lack of memory', async () => {
+  const { client, link, clock } = await benchOf({ replica: 'edge' });
+  const deleted = awaitDeletion(client, 'k', 5, new AbortController().signal);
+  await turn();
+  link.opened[0]?.send({ number: 1, heartbeat: null, responses: [watchResponse([1], 9, { created: true })] });
+  link.opened[0]?.send({ number: 9, heartbeat: null, responses: [] });
+  await clock.pass(200);
+  const refusal = watchResponse([1], 9, { canceled: true, cancel_reason: NO_MEMORY_FOR_WATCHER, asked_id: 1 });
+  link.opened[1]?.send({ number: 1, heartbeat: null, responses: [refusal] });
+  await turn();
+  await clock.pass(1_000);
+  assert.equal(await Promise.race([deleted, turn()]), false);
   await client.close();
 });
 

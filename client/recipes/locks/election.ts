@@ -13,7 +13,7 @@ import { RECIPE_OPTIONS, type RecipeOptions } from './mutex.js';
 import { firstMatch, getWithRetry, textOf } from '../reads.js';
 import type { Session } from '../session.js';
 import { awaitPut } from '../wait-for-event.js';
-import { isCompacted } from '../../watch/watcher.js';
+import { isCompacted, orPolling } from '../../watch/watcher.js';
 import { isLimitedForNow, pause, POLL_MS, type WaitOptions, withinLimits } from '../../connection/wait.js';
 import { clockOf } from '../../clock.js';
 
@@ -177,7 +177,7 @@ async function* leaderValues(
   signal: AbortSignal,
 ): AsyncGenerator<KeyValue> {
   // The watch begins first: the cluster may be replaced while the consumer is busy.
-  const watcher = client.watch(leader.key, { startRevision, signal });
+  const watcher = client.watch(leader.key, orPolling({ startRevision, signal }));
   try {
     yield leader;
     for await (const { events } of watcher) {
