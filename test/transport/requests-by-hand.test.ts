@@ -117,11 +117,15 @@ test('a comparison from our client keeps the default target', () => {
   assert.equal(at(body, 'compare', 0, 'target'), 'version');
 });
 
+test('a whole key is compared by its last change', () => {
+  const { body } = send('kv.txn', compare({ version: 2, create_revision: 3, mod_revision: 7, value: 'blue' }));
+  assert.equal(at(body, 'compare', 0, 'target'), 'mod');
+});
+
 const redundant: readonly (readonly [Endpoint, object])[] = [
   ['kv.txn', compare({ target: 'create', version: 0 })],
   ['kv.txn', compare({ target: 'mod', mod_revision: 7, version: 2, lease: '5' })],
   ['kv.txn', compare({ create_revision: 0, mod_revision: 0 })],
-  ['kv.txn', compare({ version: 2, create_revision: 3, mod_revision: 7, value: 'blue' })],
   ['kv.txn', { success: [{ put: { key: 'a', ttl: -1 } }] }],
   ['kv.range', { key: 'a', count_only: true, min_mod_revision: 1, max_mod_revision: -1 }],
   ['kv.put', { key: 'a', ttl_ms: -5 }],

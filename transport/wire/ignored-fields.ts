@@ -72,7 +72,9 @@ function targetOf(compare: Fields): CompareTarget {
   const given = COMPARE_TARGETS.filter((target) => isPresent(compare, OPERANDS[target]));
   if (!isPresent(compare, 'target')) {
     if (given.length <= 1) return given[0] ?? 'version';
-    if (given.every((each) => each === 'version' || !isSet(compare, each)) || isWholeKey(compare)) return 'version';
+    if (given.every((each) => each === 'version' || !isSet(compare, each))) return 'version';
+    // [safety] Not the version, which starts again when the key is deleted and put.
+    if (isWholeKey(compare)) return 'mod';
     const operands = given.map((target) => `"${OPERANDS[target]}"`).join(' and ');
     throw badRequest(`compare: ${operands} are given; use one comparison for each`);
   }
