@@ -75,7 +75,7 @@ function answer(hub: Hub, session: Session, request: WaitingRequest['request'], 
     case 'noMemory':
       enqueue(
         session,
-        refusalOf(request.create, hub.ports.kv.applied.revision, { cancel_reason: NO_MEMORY_FOR_WATCHER }),
+        refusalOf(session, request.create, hub.ports.kv.applied.revision, { cancel_reason: NO_MEMORY_FOR_WATCHER }),
       );
       break;
     case 'cancel': {
@@ -109,7 +109,8 @@ function createWatcher(hub: Hub, session: Session, create: WatchCreate, principa
     hub.rates.refusalOfWatcher(principal, normalize(create.ranges), beginsInPast(hub, create))?.message ??
     null;
   countCreate(hub, create, principal, refused !== null);
-  if (refused !== null) return enqueue(session, refusalOf(create, applied.revision, { cancel_reason: refused }));
+  if (refused !== null)
+    return enqueue(session, refusalOf(session, create, applied.revision, { cancel_reason: refused }));
   const id = assignId(session, create.watch_id);
   enqueue(session, watchResponse([id], applied.revision, { created: true }));
   const start = create.start_revision === 0 ? applied.revision : create.start_revision;

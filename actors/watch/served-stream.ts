@@ -56,10 +56,15 @@ export function refusalByStream({ watchers }: ServedStream, { watch_id }: WatchC
 }
 
 /** The response to a watcher that is not created. */
-export function refusalOf(create: WatchCreate, revision: number, why: Partial<WatchResponse>): WatchResponse {
+export function refusalOf(
+  { stream }: ServedStream,
+  create: WatchCreate,
+  revision: number,
+  why: Partial<WatchResponse>,
+): WatchResponse {
   const refusal = { ...why, canceled: true, asked_id: create.watch_id };
   // Clients up to 0.4.0 end a watcher whose refusal has `created`. Without it, they time out and try the next member.
-  if (why.cancel_reason === NO_MEMORY_FOR_WATCHER && isResumed(create))
+  if (why.cancel_reason === NO_MEMORY_FOR_WATCHER && stream.mayBeOurClient === true && isResumed(create))
     return watchResponse([create.watch_id], revision, refusal);
   return watchResponse([NO_WATCH_ID], revision, { ...refusal, created: true });
 }

@@ -105,7 +105,8 @@ export class MergedStream implements WatchListener {
   private create(create: WatchCreate, principal: Principal): void {
     const { served, source } = this;
     const cancel_reason = refusalByStream(served, create);
-    if (cancel_reason !== null) return this.send([refusalOf(create, source.header().revision, { cancel_reason })]);
+    if (cancel_reason !== null)
+      return this.send([refusalOf(served, create, source.header().revision, { cancel_reason })]);
     const watcher: Watcher = { id: assignId(served, create.watch_id), create, isCreated: false, fragments: [] };
     served.watchers.set(watcher.id, watcher);
     watcher.watch = source.router.watch(create, principal, this.listenerOf(watcher));
@@ -119,7 +120,7 @@ export class MergedStream implements WatchListener {
     this.awaited?.delete(watcher);
     const { revision } = this.source.header();
     if (watcher.isCreated) this.send([watchResponse([watcher.id], revision, { ...why, canceled: true })]);
-    else this.send([refusalOf(watcher.create, revision, why)]);
+    else this.send([refusalOf(this.served, watcher.create, revision, why)]);
   }
 
   private listenerOf(watcher: Watcher): cluster.WatchListener {

@@ -2,7 +2,7 @@
 import { concatBytes } from '../../common/base/bytes.js';
 import { errorOf, QuorateError } from '../../common/api/errors.js';
 import { limits } from '../../common/limits.js';
-import { originsIn, principalIn } from './headers.js';
+import { mayBeOurClient, originsIn, principalIn } from './headers.js';
 import { pieceBytes, wholeBytes } from './large-responses.js';
 import { partsOf, pieceHeaders } from '../wire/piece-headers.js';
 import { replyError, sendBody } from './responses.js';
@@ -51,6 +51,7 @@ function streamTo(
   liveness: Liveness,
 ): WatchStream {
   return {
+    mayBeOurClient: mayBeOurClient(message),
     get isOpen() {
       return session.isOpen;
     },

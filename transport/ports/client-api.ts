@@ -53,6 +53,8 @@ export interface PendingRequest<Op extends Operation = Operation> {
 
 /** One client's stream of watches, as a node sees it. */
 export interface WatchStream {
+  /** It was opened over NATS in the way that every version of our client does. */
+  readonly mayBeOurClient?: boolean;
   readonly isOpen: boolean;
   /** So much waits for the NATS server that events should wait in the store. */
   readonly isCongested: boolean;

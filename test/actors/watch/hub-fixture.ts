@@ -58,11 +58,12 @@ export async function openHub(commit = 0) {
   };
   const run = async (...operations: CommandBody[]): Promise<void> => (await write(...operations)).told();
 
-  const open = (first: WatchCreate, window_bytes = 0, bytes = 10) => {
+  const open = (first: WatchCreate, window_bytes = 0, bytes = 10, mayBeOurClient = true) => {
     const received: WatchMessage[] = [];
     let closed = false;
     let refused: string | null = null;
     const stream: WatchStream = {
+      mayBeOurClient,
       isOpen: true,
       isCongested: false,
       send: (message) => {

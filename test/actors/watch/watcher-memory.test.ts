@@ -55,3 +55,10 @@ test('the refusals have the forms that released clients survive', async (t) => {
   const { refusal: ofResumed } = fill({ watch_id: 7, fragment: true, start_revision: 2 });
   assert.deepEqual([ofResumed?.created, ofResumed?.watch_ids], [false, [7]]);
 });
+
+test('a plain NATS program gets the usual refusal for a watcher that resumes', async (t) => {
+  const { hub } = await hubWithMemoryFor(0, t);
+  const { said } = hub.open(create({ watch_id: 7, fragment: true, start_revision: 2 }), 0, 10, false);
+  const refusal = said[0]?.responses[0];
+  assert.deepEqual([refusal?.created, refusal?.canceled, refusal?.watch_ids], [true, true, [-1]]);
+});
