@@ -31,7 +31,7 @@ import { CompactedWatchError } from './watcher.js';
 /** How long a watcher that requires a leader waits for one. */
 const LEADERLESS_MS = 5_000;
 /** Watchers resume this many at a time. A flood would delay the member's heartbeats, so clients would start over. */
-const RESUMING_MAX = 128;
+const RESUMING_MAX = 512;
 
 /** Returns false if the request was not sent, as when the stream has no member. */
 export const sendRequest = (stream: StreamState, request: WatchRequest, principal = ANONYMOUS): boolean =>

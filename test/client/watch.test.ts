@@ -364,7 +364,7 @@ test('a recipe reads again when its watcher cannot resume for lack of memory', a
 
 test('many watchers resume a window at a time', async () => {
   const { client, link, clock } = await benchOf();
-  const responses = Array.from({ length: 200 }, (_, at) => watchResponse([at + 1], 9, { created: true }));
+  const responses = Array.from({ length: 584 }, (_, at) => watchResponse([at + 1], 9, { created: true }));
   responses.forEach(() => client.watch('k'));
   await turn();
   link.opened[0]?.send({ number: 1, heartbeat: null, responses });
@@ -374,8 +374,8 @@ test('many watchers resume a window at a time', async () => {
   assert.ok(second !== undefined);
   second.asked();
   second.send({ number: 1, heartbeat: null, responses: responses.slice(0, 1) });
-  assert.equal(second.asked().length, 128);
-  second.send({ number: 2, heartbeat: null, responses: responses.slice(1, 129) });
+  assert.equal(second.asked().length, 512);
+  second.send({ number: 2, heartbeat: null, responses: responses.slice(1, 513) });
   assert.equal(second.asked().length, 71);
   await client.close();
 });
