@@ -3,6 +3,7 @@
  * gives up a rejected watcher, so the create request is held and retried. Clients match responses by their order, and
  * resume one watcher at a time, so only the stream's latest create request is held.
  */
+import { type Origin, readOrigin } from '../../common/api/origin.js';
 import type { Clock } from '../../common/base/clock.js';
 
 /** A client resumes its watchers one after another on a new stream. After a pause this long, it has finished. */
@@ -16,13 +17,19 @@ interface CreateRequest {
 }
 
 export class Resumption {
-  #isFinished = false;
+  #isFinished: boolean;
   #active_ms = Infinity;
   /** The latest create request, if it may resume a watcher of an earlier stream. */
   #latest: CreateRequest | undefined;
   #timer: unknown;
 
-  constructor(private readonly clock: Clock) {}
+  constructor(
+    private readonly clock: Clock,
+    origin: Origin = '',
+  ) {
+    // [safety] Python's etcd3 never resumes. After a timeout, it would take the late response for its next watcher's.
+    this.#isFinished = readOrigin(origin).name.startsWith('grpc-python');
+  }
 
   noteRequest(start_revision: number, request: CreateRequest): void {
     if (this.clock.now_ms() - this.#active_ms > FINISHED_MS) this.#isFinished = true;

@@ -16,7 +16,7 @@ import { watchService } from '../../../transport/etcd-api/services/watch.js';
 import { manualClock } from '../../client/manual-clock.js';
 import { scriptedLink } from '../../client/scripted-link.js';
 
-async function openServer(t: TestContext) {
+async function openServer(t: TestContext, agent = 'grpc-go/1.60.0') {
   const clock = manualClock();
   const link = scriptedLink();
   link.onSent = (sent) => sent.answerAll();
@@ -34,7 +34,7 @@ async function openServer(t: TestContext) {
     principal: ANONYMOUS,
     remaining_ms: Infinity,
     requireLeader: false,
-    connection: newConnection(),
+    connection: { ...newConnection(), origin: `|${agent}|` },
     signal: new AbortController().signal,
     send: (message) => {
       sent.push('canceled' in message ? 'canceled' : 'created');
@@ -92,6 +92,13 @@ test('a waiting watcher is rejected when the client creates another, or cancels 
   await clock.pass(2_000);
   assert.deepEqual(sent, ['canceled', 'created', 'canceled']);
   assert.equal(watchers.length, 3);
+});
+
+test('a watcher of a Python client never waits', async (t) => {
+  const { sent, create, reject } = await openServer(t, 'grpc-python/1.60.0');
+  create('5');
+  reject();
+  assert.deepEqual(sent, ['canceled']);
 });
 
 test('a new watcher is cancelled, and its stream stays', async (t) => {
