@@ -1,14 +1,18 @@
 /**
  * Keeps the watchers of an etcd client alive when it reconnects to a member that has no memory for them. Such a client
  * gives up a rejected watcher, so the create request is held and retried. Clients match responses by their order, and
- * resume one watcher at a time, so only the stream's latest create request is held.
+ * resume one watcher at a time, so only the stream's latest create request is held. Another member may have
+ * memory, so if the retries fail, a client that is known to resume at its next endpoint loses its stream.
  */
-import { type Origin, readOrigin } from '../../common/api/origin.js';
+import { NO_MEMORY_FOR_WATCHER, QuorateError } from '../../common/api/errors.js';
+import { readOrigin } from '../../common/api/origin.js';
 import type { Clock } from '../../common/base/clock.js';
+import type { Streaming } from './service-types.js';
 
 /** A client resumes its watchers one after another on a new stream. After a pause this long, it has finished. */
 const FINISHED_MS = 10_000;
 const RETRY_MS = 1_000;
+const RETRIES_BEFORE_MOVE = 5;
 
 interface CreateRequest {
   readonly id: number;
@@ -22,13 +26,16 @@ export class Resumption {
   /** The latest create request, if it may resume a watcher of an earlier stream. */
   #latest: CreateRequest | undefined;
   #timer: unknown;
+  #retriesLeft: number;
 
   constructor(
     private readonly clock: Clock,
-    origin: Origin = '',
+    private readonly streaming: Streaming,
   ) {
+    const agent = readOrigin(streaming.connection.origin ?? '').name;
+    this.#retriesLeft = /grpc-(go|node)/.test(agent) ? RETRIES_BEFORE_MOVE : Infinity;
     // [safety] Python's etcd3 never resumes. After a timeout, it would take the late response for its next watcher's.
-    this.#isFinished = readOrigin(origin).name.startsWith('grpc-python');
+    this.#isFinished = agent.startsWith('grpc-python');
   }
 
   noteRequest(start_revision: number, request: CreateRequest): void {
@@ -45,6 +52,8 @@ export class Resumption {
   }
 
   hold(): void {
+    if (this.#retriesLeft === 0) return this.streaming.end(new QuorateError('Unavailable', NO_MEMORY_FOR_WATCHER));
+    this.#retriesLeft--;
     this.#timer = this.clock.setTimeout(() => {
       this.#timer = undefined;
       this.noteActivity();

@@ -63,7 +63,7 @@ async function openServer(t: TestContext, agent = 'grpc-go/1.60.0') {
 }
 
 test('a watcher that resumes waits for memory, and its stream goes on', async (t) => {
-  const { clock, sent, create, cancel, accept, reject } = await openServer(t);
+  const { clock, sent, create, cancel, accept, reject } = await openServer(t, 'tonic/0.12.0');
   create('5');
   accept();
   create('5');
@@ -78,6 +78,18 @@ test('a watcher that resumes waits for memory, and its stream goes on', async (t
   await clock.pass(1_000);
   accept();
   assert.deepEqual(sent, ['created', 'canceled', 'created']);
+});
+
+test('a Go client whose watcher finds no memory is sent to its next endpoint', async (t) => {
+  const { clock, sent, create, reject } = await openServer(t);
+  create('5');
+  for (let i = 0; i < 5; i++) {
+    reject();
+    await clock.pass(1_000);
+  }
+  assert.equal(sent.length, 0);
+  reject();
+  assert.deepEqual(sent, ['Unavailable']);
 });
 
 test('a waiting watcher is rejected when the client creates another, or cancels it', async (t) => {

@@ -65,7 +65,7 @@ export function newStream(context: ServiceContext, server: WatchServer, streamin
     watchers: new Map(),
     leaving: new Set(),
     turns: createTurns(),
-    resumption: new Resumption(server.clock, streaming.connection.origin),
+    resumption: new Resumption(server.clock, streaming),
     nextId: 0,
     sent_revision: 0,
     sender: new WatchSender(server, streaming, () => relieved(stream)),
