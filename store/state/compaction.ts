@@ -17,7 +17,7 @@ export async function sweep(state: StoreState, clock: Clock): Promise<void> {
   const revision = state.flushed.compact_revision;
   const isHeld = (): boolean => [...state.sweepHolds].some((hold) => hold.revision < revision);
   while (!state.closed && isHeld()) await pause(clock, limits.compaction_pause_ms);
-  const lingering = { revision, bytes: 0 };
+  const lingering = { revision, bytes: 0, created_bytes: 0 };
   let next: string | undefined = FIRST_KEY;
   while (next !== undefined && !state.closed) {
     next = await sweepSome(state, next, lingering);
@@ -26,7 +26,7 @@ export async function sweep(state: StoreState, clock: Clock): Promise<void> {
   if (state.closed) return;
   // Synced, because the caller of a physical compaction is promised that the data is gone.
   await state.inTurn(() => state.engine.write([compactionWrite(revision, state.flushed)], true));
-  state.index.markSwept(lingering);
+  state.index.lingering = lingering;
   state.finished_compaction = revision;
 }
 
@@ -35,14 +35,14 @@ export async function sweep(state: StoreState, clock: Clock): Promise<void> {
  * at once. It needs no engine: the records of `finished_compaction` are gone.
  */
 export async function forgetSwept({ index, pace, finished_compaction: revision }: StoreState): Promise<void> {
-  const lingering = { revision, bytes: 0 };
+  const lingering = { revision, bytes: 0, created_bytes: 0 };
   for (let from: string | undefined = FIRST_KEY; from !== undefined;) {
     const { found, next } = findCompactable(index, from, lingering);
     compactKeys(index, found, revision);
     await pace(limits.keys_per_turn_max);
     from = next;
   }
-  index.markSwept(lingering);
+  index.lingering = lingering;
 }
 
 /** Until the returned function is called, the key index loses nothing that the present compaction keeps. */
@@ -87,6 +87,7 @@ function findCompactable(
     const some = Math.min(limits.compaction_batch_keys, limits.keys_per_turn_max - visited);
     next = index.visit(next, PAST_LAST_KEY, some, (key, history) => {
       if (isDeletedAt(history, revision)) lingering.bytes += newKeyBytes(key.length);
+      if (locationAtNumber(history, 0).main > revision) lingering.created_bytes += newKeyBytes(key.length);
       const count = countCompactable(history, revision);
       if (count > 0) found.push({ key, history, count });
       changes += count;

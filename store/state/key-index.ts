@@ -53,19 +53,15 @@ interface Slice {
 export class KeyIndex {
   /** The revision of the last change that was added. */
   revision = 0;
-  /** The keys that were deleted at the revision of the last sweep, and not put again. Only a later one removes them. */
-  lingering = { revision: 0, bytes: 0 };
-  /** What the keys take that were created since that sweep. */
-  created_bytes = 0;
+  /**
+   * The keys that were deleted at the revision of the last sweep, and not put again. Only a later one removes them.
+   * `created_bytes` counts the keys that were created after that revision.
+   */
+  lingering = { revision: 0, bytes: 0, created_bytes: 0 };
   #root: IndexNode;
 
   constructor(root: IndexNode) {
     this.#root = root;
-  }
-
-  markSwept(lingering: KeyIndex['lingering']): void {
-    this.lingering = lingering;
-    this.created_bytes = 0;
   }
 
   /** Keys that exist now. */
@@ -105,8 +101,8 @@ export class KeyIndex {
     this.revision = main;
     this.update(key, (history) => {
       if (!isNewer(history, main, sub)) return history;
-      if (history === undefined) this.created_bytes += newKeyBytes(key.length);
       const { lingering } = this;
+      if (history === undefined) lingering.created_bytes += newKeyBytes(key.length);
       if (lingering.bytes > 0 && isDeletedAt(history, lingering.revision)) lingering.bytes -= newKeyBytes(key.length);
       return append(history, { main, sub, tombstone, create, version });
     });

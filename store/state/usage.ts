@@ -31,7 +31,7 @@ export function memoryInUse({ index, overlay, flushed, leases, auth, notes, memo
   const accounts = auth.bytes * account_byte + notes.size * grantor + notes.bytes;
   const data = indexed + overlay.index_bytes + leases.memory_bytes + accounts;
   const lingering = Math.max(0, index.lingering.bytes - memory_limit / 2);
-  return Math.round(data + Math.min(lingering, index.created_bytes));
+  return Math.round(data + Math.min(lingering, index.lingering.created_bytes));
 }
 
 /** What a request may borrow from the heap that is meant for data. The rest is left to watchers. */
