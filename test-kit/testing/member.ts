@@ -52,6 +52,7 @@ export const defaultSettings = (name: string, initial_members: readonly string[]
   txn_ops_max: limits.txn_ops_max,
   quota_bytes: limits.quota_bytes,
   log_entries_before_trim: limits.log_entries_before_trim,
+  log_bytes_max: limits.log_bytes_max,
   log_entries_kept: limits.log_entries_kept,
   auto_compaction: { mode: 'off' },
   min_lease_ttl_ms: 2_000,

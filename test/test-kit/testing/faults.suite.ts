@@ -113,8 +113,7 @@ test('bad arguments are refused, and change nothing', async () => {
 
 test('members have the settings of quorate serve', () => {
   const flags = { name: 'n1' };
-  assert.deepEqual(
-    defaultSettings('n1', ['n1']),
-    nodeSettings(resolveOptions(serveOptions, { flags, environment: {} })),
-  );
+  const served = nodeSettings(resolveOptions(serveOptions, { flags, environment: {} }));
+  // A real member's log is smaller if it has little memory.
+  assert.deepEqual(defaultSettings('n1', ['n1']), { ...served, log_bytes_max: 2 ** 30 });
 });
