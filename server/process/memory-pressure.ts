@@ -11,8 +11,14 @@ const SCARCE_SHARE = 0.75;
 
 const heap_bytes = heapBytes();
 
-export const isMemoryScarce = (): boolean =>
-  process.memoryUsage.rss() > SCARCE_SHARE * Math.max(2 * heap_bytes, MEMORY_BYTES_MIN);
+export function isMemoryScarce(): boolean {
+  try {
+    return process.memoryUsage.rss() > SCARCE_SHARE * Math.max(2 * heap_bytes, MEMORY_BYTES_MIN);
+  } catch {
+    // Node.js reads a file for it, which fails while connections use all descriptors.
+    return false;
+  }
+}
 
 export function limitGarbage(): void {
   paceCollections();

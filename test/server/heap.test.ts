@@ -75,3 +75,18 @@ test('the heap grows with the machine, and the process keeps its id, arguments a
 });
 
 test('a heap that the user has chosen stays', () => assertShare('--max-old-space-size=512', 192));
+
+test('the check for scarce memory does not end a process that has run out of descriptors', () => {
+  const program = `
+    import { openSync } from 'node:fs';
+    import { isMemoryScarce } from '${new URL('memory-pressure.js', HEAP_URL).href}';
+    try {
+      for (;;) openSync('/dev/null');
+    } catch {
+      isMemoryScarce();
+    }
+  `;
+  const command = 'ulimit -n 128 && exec "$0" --input-type=module --eval "$1"';
+  const { status, stderr } = spawnSync('sh', ['-c', command, process.execPath, program]);
+  assert.equal(status, 0, String(stderr));
+});
