@@ -5,7 +5,7 @@
 import { detailedError } from '../../common/api/errors.js';
 import { memoryCosts, newKeyBytes } from '../../common/api/memory.js';
 import type { PutRequest } from '../../common/api/store-types.js';
-import { forEachOperation } from '../../common/api/transactions.js';
+import { isKeyOperation, putsOf } from '../../common/api/transactions.js';
 import { limits } from '../../common/limits.js';
 import type { CommandBody } from '../../common/operations/commands.js';
 import { sizeText } from '../../common/text/amounts.js';
@@ -25,7 +25,7 @@ export class MemoryLimit {
 
   /** Null if the command adds nothing. */
   check({ kv }: Pick<NodePorts, 'kv'>, operation: CommandBody): Verdict | null {
-    const puts = putsOf(operation);
+    const puts = isKeyOperation(operation) ? putsOf(operation) : [];
     const bytes = puts.reduce((sum, put) => sum + putBytes(put), otherBytes(operation));
     if (bytes === 0) return null;
     const { memory_in_use, memory_limit } = kv.memory;
@@ -49,17 +49,6 @@ export class MemoryLimit {
       this.#in_flight_puts -= puts;
     };
   }
-}
-
-/** Both branches of a transaction count. */
-function putsOf(operation: CommandBody): readonly PutRequest[] {
-  if (operation.type === 'put') return [operation.put];
-  if (operation.type !== 'txn') return [];
-  const puts: PutRequest[] = [];
-  forEachOperation(operation.txn, (each) => {
-    if ('put' in each) puts.push(each.put);
-  });
-  return puts;
 }
 
 function otherBytes(operation: CommandBody): number {

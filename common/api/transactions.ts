@@ -1,6 +1,6 @@
 /** Properties of a transaction that follow from its operations alone. */
 import { compareBytes } from '../base/bytes.js';
-import type { TxnOperation, TxnRequest } from './store-types.js';
+import type { PutRequest, TxnOperation, TxnRequest } from './store-types.js';
 
 const every = (txn: TxnRequest, holds: (operation: TxnOperation) => boolean): boolean =>
   txn.success.every(holds) && txn.failure.every(holds);
@@ -50,10 +50,17 @@ export function forEachOperation(
   }
 }
 
-export function sortedPutKeys(txn: TxnRequest): readonly Uint8Array[] {
-  const keys: Uint8Array[] = [];
-  forEachOperation(txn, (operation) => {
-    if ('put' in operation) keys.push(operation.put.key);
+/** The puts of both branches, at any depth. */
+export function putsOf(operation: TxnOperation): readonly PutRequest[] {
+  if (!('txn' in operation)) return 'put' in operation ? [operation.put] : [];
+  const puts: PutRequest[] = [];
+  forEachOperation(operation.txn, (each) => {
+    if ('put' in each) puts.push(each.put);
   });
+  return puts;
+}
+
+export function sortedPutKeys(txn: TxnRequest): readonly Uint8Array[] {
+  const keys = putsOf({ txn }).map(({ key }) => key);
   return keys.sort(compareBytes);
 }
