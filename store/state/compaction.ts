@@ -35,6 +35,7 @@ export async function sweep(state: StoreState, clock: Clock): Promise<void> {
  * at once. It needs no engine: the records of `finished_compaction` are gone.
  */
 export async function forgetSwept({ index, pace, finished_compaction: revision }: StoreState): Promise<void> {
+  if (revision < 0) return;
   const lingering = { revision, bytes: 0, created_bytes: 0 };
   for (let from: string | undefined = FIRST_KEY; from !== undefined;) {
     const { found, next } = findCompactable(index, from, lingering);
