@@ -196,6 +196,8 @@ export class MvccStore implements KvStore {
     return { memory_in_use: memoryInUse(state), memory_limit: state.memory_limit };
   }
 
+  readonly memoryAfter: KvStore['memoryAfter'] = (unapplied_bytes) => memoryInUse(this.#open(), unapplied_bytes);
+
   get status(): KvStatus {
     const state = this.#open();
     const { revision, compact_revision } = state.applied;

@@ -345,6 +345,8 @@ export interface KvStore {
   readonly stored_bytes: number;
   /** The bytes of memory that its keys, history and leases take, and that the leader lets them take. */
   readonly memory: { readonly memory_in_use: number; readonly memory_limit: number };
+  /** The most that `memory_in_use` will be once writes that take so many bytes are applied. */
+  memoryAfter(unapplied_bytes: number): number;
   readonly status: KvStatus;
   /** Throws QuorateError (Compacted, FutureRev). */
   range(request: RangeRequest, tally?: Tally): Eventually<RangeResult>;

@@ -28,8 +28,8 @@ export class MemoryLimit {
     const puts = isKeyOperation(operation) ? putsOf(operation) : [];
     const bytes = puts.reduce((sum, put) => sum + putBytes(put), otherBytes(operation));
     if (bytes === 0) return null;
-    const { memory_in_use, memory_limit } = kv.memory;
-    if (memory_in_use + this.#in_flight_bytes + bytes > memory_limit) {
+    const { memory_limit } = kv.memory;
+    if (kv.memoryAfter(this.#in_flight_bytes + bytes) > memory_limit) {
       const full = `the leader's memory for keys, history and leases is full (${sizeText(memory_limit)})`;
       return { error: detailedError('NoSpace', `${full}; ${ADVICE}`) };
     }

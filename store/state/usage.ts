@@ -24,14 +24,16 @@ export function bytesInUse({ flushed, base, journal_bytes, tables }: StoreState)
  * The memory of all that grows with the state. A full member makes no later revision, so lingering keys would keep it
  * full for ever. They count only beyond what the member has to spare, and only as new keys arrive.
  */
-export function memoryInUse({ index, overlay, flushed, leases, auth, notes, memory_limit }: StoreState): number {
+export function memoryInUse(state: StoreState, unapplied_bytes = 0): number {
+  const { index, overlay, flushed, leases, auth, notes, memory_limit } = state;
   const { key, key_byte, change, grantor, account_byte } = memoryCosts;
   const { keys, bytes } = index.total;
   const indexed = Math.max(0, keys * key + bytes * key_byte + flushed.records * change - index.lingering.bytes);
   const accounts = auth.bytes * account_byte + notes.size * grantor + notes.bytes;
-  const data = indexed + overlay.index_bytes + leases.memory_bytes + accounts;
+  const arriving = overlay.index_bytes + unapplied_bytes;
+  const data = indexed + arriving + leases.memory_bytes + accounts;
   const lingering = Math.max(0, index.lingering.bytes - memory_limit / 2);
-  return Math.round(data + Math.min(lingering, index.lingering.created_bytes));
+  return Math.round(data + Math.min(lingering, index.lingering.created_bytes + arriving));
 }
 
 /** What a request may borrow from the heap that is meant for data. The rest is left to watchers. */

@@ -68,7 +68,10 @@ test('many keys that a compaction has left in the index count beside new data, u
   const { store, driver, compactAll } = await open();
   await driver.run(puts(13_000), deleteAll);
   await compactAll();
-  await driver.run(puts(8_000, 'new/'));
+  assert.ok(store.memoryAfter(0.6 * MiB) > 0.9 * MiB, 'before the puts are applied');
+  await driver.apply(puts(8_000, 'new/'));
+  assert.ok(store.memory.memory_in_use > 0.9 * MiB, 'before they are flushed');
+  await store.flush();
   assert.ok(store.memory.memory_in_use > 0.9 * MiB);
   await compactAll();
   assert.ok(store.memory.memory_in_use < 0.7 * MiB);
