@@ -1,0 +1,102 @@
+/**
+ * Flow control for bulk data. All traffic between two NATS servers shares one queue, and NATS accepts far more than a
+ * slow link carries. So a sender of bulk data limits its unacknowledged bytes, and a heartbeat never waits long.
+ *
+ * The target is the time in which a chunk should be acknowledged: the round trip of the empty path, plus a short
+ * queue. Each acknowledgement shows that so many bytes took so long, and the window becomes what would take the target
+ * at that rate. It grows quickly on a free link, and shrinks when anybody's data queues up. The minimum is added on
+ * top, which evens out the shares of senders on one link.
+ */
+import type { Clock } from '../base/clock.js';
+import { PERIOD_MS, RoundTrip } from './round-trip.js';
+
+const KiB = 1024;
+export const CHUNK_BYTES_MIN = 16 * KiB;
+const CHUNKS_PER_WINDOW = 4;
+const WINDOW_BYTES_MIN = 2 * CHUNK_BYTES_MIN;
+/** NATS disconnects a receiver for which 64 MiB are pending, and several senders may have one receiver. */
+export const WINDOW_BYTES_MAX = 8 * 1024 * KiB;
+
+/** Within these bounds the queue may take one round trip, so that the window can double as fast as TCP's does. */
+const QUEUE_MS_MIN = 100;
+const QUEUE_MS_MAX = 250;
+/** An unused window shrinks, because TCP's does and because the link may have changed. */
+const HALF_LIFE_MS_MIN = 250;
+
+/** A chunk on its way. Pass it to `acknowledged` or to `release`, once. */
+export interface Flight {
+  readonly bytes: number;
+  /** Its own bytes, and those that were unacknowledged when it left. */
+  readonly queued_bytes: number;
+  readonly sent_ms: number;
+}
+
+export class FlowWindow {
+  #in_flight_bytes = 0;
+  #measured = { bytes: 0, at_ms: 0 };
+  #isQueueing = false;
+
+  constructor(
+    private readonly clock: Pick<Clock, 'now_ms' | 'wall_ms'>,
+    private readonly roundTrip = new RoundTrip(clock),
+  ) {}
+
+  /** Whether a chunk may leave now. If not, one is in flight: check again when that one ends. */
+  get isOpen(): boolean {
+    if (this.#in_flight_bytes < CHUNK_BYTES_MIN) return true;
+    return !this.#isDraining && this.#in_flight_bytes < this.size_bytes;
+  }
+
+  /** A message that is larger should be cut into chunks. */
+  get size_bytes(): number {
+    return Math.min(WINDOW_BYTES_MAX, WINDOW_BYTES_MIN + this.#carried_bytes);
+  }
+
+  /** How much to send for each acknowledgement. */
+  get chunk_bytes(): number {
+    return Math.max(CHUNK_BYTES_MIN, Math.floor(this.size_bytes / CHUNKS_PER_WINDOW));
+  }
+
+  sent(bytes: number): Flight {
+    this.#in_flight_bytes += bytes;
+    return { bytes, queued_bytes: this.#in_flight_bytes, sent_ms: this.clock.now_ms() };
+  }
+
+  /** The receiver has acknowledged the chunk as soon as it arrived. */
+  acknowledged(flight: Flight): void {
+    this.release(flight);
+    const now_ms = this.clock.now_ms();
+    const took_ms = now_ms - flight.sent_ms;
+    this.roundTrip.add(took_ms);
+    const target_ms = this.#target_ms;
+    const bytes = Math.min(WINDOW_BYTES_MAX, (flight.queued_bytes * target_ms) / Math.max(1, took_ms));
+    // A small chunk that was in time does not show that a larger one would be late.
+    if (took_ms > target_ms || bytes > this.#carried_bytes) this.#measured = { bytes, at_ms: now_ms };
+    this.#isQueueing = took_ms > (this.roundTrip.least_ms + target_ms) / 2;
+  }
+
+  /** The chunk is no longer on its way, and its time says nothing about the link. */
+  release(flight: Flight): void {
+    this.#in_flight_bytes -= flight.bytes;
+  }
+
+  get #target_ms(): number {
+    const { least_ms } = this.roundTrip;
+    return least_ms + Math.min(QUEUE_MS_MAX, Math.max(QUEUE_MS_MIN, least_ms));
+  }
+
+  /** What the link is known to carry within the target. */
+  get #carried_bytes(): number {
+    const { bytes, at_ms } = this.#measured;
+    const half_lives = (this.clock.now_ms() - at_ms) / Math.max(HALF_LIFE_MS_MIN, this.#target_ms);
+    return Math.floor(bytes / 2 ** half_lives);
+  }
+
+  /**
+   * A queue that never empties would be taken for a longer path, and the target would rise without end. So senders
+   * pause once in each period. They go by the wall clock, so that all who share a link pause together.
+   */
+  get #isDraining(): boolean {
+    return this.#isQueueing && this.clock.wall_ms() % PERIOD_MS < this.#target_ms;
+  }
+}

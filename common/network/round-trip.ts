@@ -1,0 +1,62 @@
+/** Estimates the round trip of one path. Every timer and window that depends on the network reads it from here. */
+import type { Clock } from '../base/clock.js';
+
+/** The shortest round trip is remembered for one to two periods, because a path can become longer. */
+export const PERIOD_MS = 5_000;
+
+/** The weights of a new sample, and the margin of a timeout, are those of TCP (RFC 6298). */
+const MEAN_WEIGHT = 1 / 8;
+const DEVIATION_WEIGHT = 1 / 4;
+const DEVIATIONS = 4;
+
+/** All estimates are 0 until the first sample. */
+export class RoundTrip {
+  #mean_ms: number | null = null;
+  #deviation_ms = 0;
+  #period = -Infinity;
+  #least_ms = 0;
+  #least_before_ms = Infinity;
+
+  constructor(private readonly clock: Pick<Clock, 'now_ms'>) {}
+
+  add(sample_ms: number): void {
+    this.#addToMean(sample_ms);
+    this.#addToLeast(sample_ms);
+  }
+
+  /** The usual round trip, with the time spent in queues. */
+  get mean_ms(): number {
+    return this.#mean_ms ?? 0;
+  }
+
+  /** The recent round trip with empty queues. */
+  get least_ms(): number {
+    return Math.min(this.#least_ms, this.#least_before_ms);
+  }
+
+  /** A response that takes longer is unusually late. */
+  get timeout_ms(): number {
+    return this.mean_ms + DEVIATIONS * this.#deviation_ms;
+  }
+
+  #addToMean(sample_ms: number): void {
+    if (this.#mean_ms === null) {
+      this.#mean_ms = sample_ms;
+      this.#deviation_ms = sample_ms / 2;
+      return;
+    }
+    const error_ms = sample_ms - this.#mean_ms;
+    this.#mean_ms += MEAN_WEIGHT * error_ms;
+    this.#deviation_ms += DEVIATION_WEIGHT * (Math.abs(error_ms) - this.#deviation_ms);
+  }
+
+  #addToLeast(sample_ms: number): void {
+    const period = Math.floor(this.clock.now_ms() / PERIOD_MS);
+    if (period !== this.#period) {
+      this.#least_before_ms = period === this.#period + 1 ? this.#least_ms : Infinity;
+      this.#least_ms = sample_ms;
+      this.#period = period;
+    }
+    this.#least_ms = Math.min(this.#least_ms, sample_ms);
+  }
+}
