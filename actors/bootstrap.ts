@@ -3,8 +3,8 @@ import {
   answerOf,
   founderOf,
   gathering,
-  withAnswer,
   isFirstMember,
+  roundsWithAnswer,
   verdictOf,
   type Gathering,
   type Verdict,
@@ -42,6 +42,8 @@ export const START_ALL = 'start all initial members: unlike in etcd, a majority 
 
 const ROUND_MS = 200;
 const ROUNDS_BETWEEN_LOGS = 25;
+/** How long a round stays open. Members whose round trip is longer could not elect a leader. */
+const OPEN_ELECTION_TIMEOUTS = 2;
 
 /** The log's state, and the identity under which the node is a member. */
 type Entered = LogState & { readonly self: Self };
@@ -109,7 +111,10 @@ async function retryUntilConnected(
 
 /** The progress of a member that is in no cluster yet. */
 interface BootstrapState extends JoinInput {
+  /** The latest round, as it began. */
   known: Gathering;
+  /** The open rounds. The oldest is first, and has the most answers. */
+  rounds: readonly Gathering[];
   timer: unknown;
   settled: boolean;
   /** A listed member has answered that it is in a cluster, so it is no use to wait for the first members. */
@@ -132,6 +137,7 @@ function awaitBootstrap(input: JoinInput, signal: AbortSignal): Promise<LogState
     const state: BootstrapState = {
       ...input,
       known,
+      rounds: [],
       timer: null,
       settled: false,
       hasMetCluster: false,
@@ -159,11 +165,11 @@ function awaitBootstrap(input: JoinInput, signal: AbortSignal): Promise<LogState
   });
 }
 
-/** A new round: all listed members are asked again, and only answers to this round will count. */
+/** A new round: all listed members are asked again. */
 function startRound(state: BootstrapState): void {
-  const { ports, self, known, services } = state;
+  const { ports, self, known, services, settings } = state;
   services.nats.tick();
-  const verdict = verdictOf(known);
+  const verdict = verdictOf(state.rounds[0] ?? known);
   const isLogDue = !state.hasMetCluster && known.round % ROUNDS_BETWEEN_LOGS === 1;
   if (isLogDue && verdict.type === 'waiting' && verdict.missing.length > 0) {
     ports.logger.info('waiting for all initial members to create the cluster', {
@@ -173,6 +179,8 @@ function startRound(state: BootstrapState): void {
     });
   }
   state.known = gathering(self.member, known.names, known.round + 1, known.restored);
+  const open_ms = OPEN_ELECTION_TIMEOUTS * settings.election_ticks * settings.tick_ms;
+  state.rounds = [...state.rounds, state.known].slice(-Math.ceil(open_ms / ROUND_MS));
   state.timer = ports.clock.setTimeout(() => startRound(state), ROUND_MS);
   state.queriedAgain.clear();
   for (const name of known.names) if (name !== self.member.name) queryMember(state, name);
@@ -185,8 +193,8 @@ const queryMember = ({ ports, known: { round, names } }: BootstrapState, name: s
 
 /** The sender of a query may have just started and missed this round's queries. */
 function queryAgain(state: BootstrapState, name: string): void {
-  const { known, queriedAgain } = state;
-  if (!known.names.includes(name) || known.answered.has(name) || queriedAgain.has(name)) return;
+  const { known, rounds, queriedAgain } = state;
+  if (!known.names.includes(name) || rounds.at(-1)?.answered.has(name) || queriedAgain.has(name)) return;
   queriedAgain.add(name);
   queryMember(state, name);
 }
@@ -200,8 +208,8 @@ function receive(state: BootstrapState, from: Member, message: BootstrapMessage)
       ports.peers.sendBootstrap(from.name, { type: 'birth.answered', ...answerOf(known, message.round) });
       return queryAgain(state, from.name);
     case 'birth.answered': {
-      const [next, verdict] = withAnswer(state.known, from, message);
-      state.known = next;
+      const [rounds, verdict] = roundsWithAnswer(state.rounds, from, message);
+      state.rounds = rounds;
       state.hasMetCluster ||= message.cluster !== null;
       return act(state, verdict);
     }
@@ -210,8 +218,8 @@ function receive(state: BootstrapState, from: Member, message: BootstrapMessage)
   }
 }
 
-function act(state: BootstrapState, verdict: Verdict): void {
-  if (state.settled || verdict.type === 'waiting') return;
+function act(state: BootstrapState, verdict: Verdict | null): void {
+  if (state.settled || verdict === null || verdict.type === 'waiting') return;
   if (verdict.type === 'found') return bootstrap(state, verdict.members);
   if (!state.warned.has(verdict.reason)) state.ports.logger.warn(verdict.reason, { code: verdict.code });
   state.warned.add(verdict.reason);

@@ -1,6 +1,8 @@
 /**
  * Bootstrapping a cluster, which happens once. The founder (the listed name that sorts first) must learn from *all*
  * listed members, in one round of requests, that their logs are empty. The first entry then records each name and id.
+ *
+ * Rounds overlap, because a round trip may be longer than the pause between them. Each collects its own answers.
  */
 import type { RestoredState } from '../common/lineage.js';
 import type { BootstrapConflict } from '../common/log-codes.js';
@@ -60,6 +62,24 @@ export function withAnswer(known: Gathering, from: Member, answer: BootstrapAnsw
   if (earlier !== undefined && earlier.id !== from.id) return [known, twoOfOneName(from)];
   const next = { ...known, answered: new Map(known.answered).set(from.name, from) };
   return [next, verdictOf(next)];
+}
+
+/**
+ * Adds an answer to its round, if that is open. [safety] It closes the earlier rounds that lack the same answer from the
+ * same identity, so a slow round cannot found a cluster on what is known to be outdated.
+ */
+export function roundsWithAnswer(
+  rounds: readonly Gathering[],
+  from: Member,
+  answer: BootstrapAnswer,
+): readonly [readonly Gathering[], Verdict | null] {
+  const asked = rounds.find(({ round }) => round === answer.round);
+  if (!asked?.names.includes(from.name)) return [rounds, null];
+  const [next, verdict] = withAnswer(asked, from, answer);
+  const agrees = ({ answered }: Gathering): boolean =>
+    verdict.type !== 'conflict' && answered.get(from.name)?.id === from.id;
+  const open = rounds.filter((each) => each.round >= asked.round || agrees(each));
+  return [open.map((each) => (each === asked ? next : each)), verdict];
 }
 
 export function verdictOf(known: Gathering): Verdict {

@@ -5,10 +5,12 @@ import { join, type JoinInput } from '../../actors/bootstrap.js';
 import type { ClusterId } from '../../common/raft-types.js';
 import type { LogState } from '../../store/ports.js';
 import type { BootstrapMessage } from '../../transport/ports/peers.js';
+import { manualClock } from '../client/manual-clock.js';
 import { memberOf } from '../store/kv-steps.js';
 import { startedAt, testInput, testPorts, testSettings } from './test-ports.js';
 
-test('an answer to a data directory that is gone is no answer to the one that took its name', async () => {
+test('a slow answer counts, but not a stale one, nor one to a data directory that is gone', async () => {
+  const clock = manualClock();
   const names = ['n1', 'n2', 'n3'];
   const asked: number[] = [];
   let bootstraps = 0;
@@ -18,9 +20,11 @@ test('an answer to a data directory that is gone is no answer to the one that to
     return Promise.resolve({ ...empty, cluster: 9n as ClusterId });
   };
   const ports = testPorts({
+    clock,
     random: { below: (_from, to) => to - 7 },
     log: { bootstrap },
     peers: {
+      sendMembership: () => undefined,
       sendBootstrap: (_to: string, message: BootstrapMessage) =>
         void (message.type === 'birth.asked' && asked.push(message.round)),
     },
@@ -40,8 +44,13 @@ test('an answer to a data directory that is gone is no answer to the one that to
   };
   // The directory that was wiped had asked in its first rounds too.
   for (let round = 0; round < 1_000; round++) receive(round);
-  assert.equal(bootstraps, 0);
+  await clock.pass(3_000);
   receive(asked[0] ?? 0);
+  assert.equal(bootstraps, 0);
+  const slow = asked.at(-1) ?? 0;
+  await clock.pass(900);
+  receive(slow);
+  assert.equal(bootstraps, 1);
   assert.equal((await joined).cluster, 9n);
   assert.equal(bootstraps, 1);
 });

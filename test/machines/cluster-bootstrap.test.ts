@@ -1,7 +1,14 @@
 /** A cluster is bootstrapped once, and never a second time. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { gathering, withAnswer, isFirstMember, verdictOf, type Gathering } from '../../machines/cluster-bootstrap.js';
+import {
+  gathering,
+  withAnswer,
+  isFirstMember,
+  roundsWithAnswer,
+  verdictOf,
+  type Gathering,
+} from '../../machines/cluster-bootstrap.js';
 import { memberId, type ClusterId, type Member } from '../../common/raft-types.js';
 
 const names = ['n1', 'n2', 'n3'];
@@ -56,4 +63,23 @@ test('a member takes the first entry only when it stands in it with its identity
   const members = [member('n1', 1n), member('n2', 2n)];
   assert.equal(isFirstMember(member('n2', 2n), members), true);
   assert.equal(isFirstMember(member('n2', 3n), members), false);
+});
+
+/** The last verdict of a founder that has rounds 1 to 3 open. */
+function receiveLate(...answers: (readonly [Member, Parameters<typeof withAnswer>[2]])[]) {
+  let rounds: readonly Gathering[] = [1, 2, 3].map((round) => gathering(member('n1', 1n), names, round));
+  let verdict;
+  for (const [from, answer] of answers) [rounds, verdict] = roundsWithAnswer(rounds, from, answer);
+  return verdict?.type;
+}
+
+test('a slow round founds the cluster, unless a later answer has outdated it', () => {
+  const near = member('n2', 2n);
+  const far = [member('n3', 3n), empty(1)] as const;
+  const inCluster = { ...empty(3), cluster: 9n as ClusterId };
+  assert.equal(receiveLate([near, empty(1)], [near, empty(3)], far), 'found');
+  assert.notEqual(receiveLate([near, empty(3)], far), 'found');
+  assert.notEqual(receiveLate([near, empty(1)], [near, inCluster], far), 'found');
+  assert.notEqual(receiveLate([near, empty(1)], [member('n2', 4n), empty(3)], far), 'found');
+  assert.notEqual(receiveLate([member('n2', 4n), empty(3)], [near, empty(1)], far), 'found');
 });

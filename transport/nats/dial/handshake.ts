@@ -10,6 +10,8 @@ import { isCertificateError } from '../errors.js';
  * guess costs a second connection and a line in the server's log, so it comes later where nothing suggests TLS.
  */
 const GREETING_MS = { tlsDemanded: 100, otherwise: 400 };
+/** Connecting takes one round trip, and the greeting another. A longer time comes from a lost packet or a stall. */
+const ROUND_TRIP_MS_MAX = 800;
 /** A server's greeting is a few hundred bytes. */
 const BYTES_MAX = 1024 * 1024;
 
@@ -35,8 +37,11 @@ export async function handshake(
   signal: AbortSignal,
   guessFailed?: (error: unknown) => void,
 ): Promise<Greeted> {
+  const dialled_ms = performance.now();
   const plain = await open(target, signal);
-  const greeting = await readUntil('\r\n', plain, GREETING_MS[target.tls === undefined ? 'otherwise' : 'tlsDemanded']);
+  const round_trip_ms = Math.min(ROUND_TRIP_MS_MAX, Math.round(performance.now() - dialled_ms));
+  const wait_ms = round_trip_ms + GREETING_MS[target.tls === undefined ? 'otherwise' : 'tlsDemanded'];
+  const greeting = await readUntil('\r\n', plain, wait_ms);
   if (greeting !== null) return afterGreeting({ socket: plain, greeting }, target);
   try {
     return await greeted(await secure(plain, target));
