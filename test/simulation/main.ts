@@ -1,12 +1,12 @@
 /**
- * `npm run simulate -- [--hours H | --minutes M | --seeds N] [--from S] [--level raft|cluster|members] [--seconds F]
+ * `npm run simulate -- [--hours H | --minutes M | --seeds N] [--from S] [--level L] [--seconds F]
  * [--processes P]`: fresh seeds on all cores until H simulated hours, M real minutes or N seeds are done. `--trace`
  * runs one seed and prints every event. `--variants [--write]` hunts the broken variants and writes
- * test/simulation/broken-variants.md.
+ * test/simulation/broken-variants.md. `engine/worker.ts` lists the levels.
  */
 import { parseArgs } from 'node:util';
 import { type Figures, runPool } from './engine/worker-pool.js';
-import { runJob, type Level, type SeedResult } from './engine/worker.js';
+import { levels, runJob, type Level, type SeedResult } from './engine/worker.js';
 import { huntAll } from './variants/variants-table.js';
 
 const { values } = parseArgs({
@@ -39,8 +39,8 @@ function numberOf(flag: 'hours' | 'minutes' | 'seeds' | 'from' | 'seconds' | 'pr
 }
 
 const level = values.level as Level;
-if (!['raft', 'cluster', 'members'].includes(level)) {
-  process.stderr.write(`--level is raft, cluster or members, not '${values.level}'\n`);
+if (!levels.includes(level)) {
+  process.stderr.write(`--level is one of ${levels.join(', ')}, not '${values.level}'\n`);
   process.exit(2);
 }
 const [hours, minutes, from] = [numberOf('hours'), numberOf('minutes'), numberOf('from') ?? 1];

@@ -17,6 +17,8 @@ export interface ClientSettings {
   /** Requests carry ids, so that a retry is safe. Without: one attempt. */
   readonly ids: boolean;
   readonly compactions: boolean;
+  /** Every fourth value is padded to this size. */
+  readonly large_value_bytes?: number;
 }
 
 export interface Load {
@@ -63,7 +65,8 @@ export function startClients(
 
   const next = (client: Client): void => {
     if (stopped) return;
-    const drawn = drawInput(chance, seen, settings, `${client.name}-${counts.called}`);
+    const value_bytes = counts.called % 4 === 0 ? (settings.large_value_bytes ?? 0) : 0;
+    const drawn = drawInput(chance, seen, settings, `${client.name}-${counts.called}`.padEnd(value_bytes));
     const input = client.expired >= EXPIRED_IN_A_ROW ? readOfNow : drawn;
     counts.called++;
     if (isRead(input) && input.serializable) return readLocally(client, input);

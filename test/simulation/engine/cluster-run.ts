@@ -2,7 +2,7 @@
  * Runs one seed of a whole cluster: client load with faults, then without, then checks of the history and the states.
  */
 // First: the rest reads these limits when it is loaded.
-import { request_window } from './small-limits.js';
+import { request_window, withRealSnapshotChunks } from './small-limits.js';
 import { oldestForgotten } from '../../../store/tables/request-dedup.js';
 import type { RaftEvent } from '../../../common/raft-types.js';
 import { checkHistory, type Recorded } from '../checks/checker.js';
@@ -15,6 +15,8 @@ import { postToRaft } from './cluster-script.js';
 import { raftNow } from '../../../actors/raft/raft.js';
 import { controlled, settled } from './globals.js';
 import { createHistory, type History } from '../checks/history.js';
+import { limits } from '../../../common/limits.js';
+import { SiteLinks } from '../links/site-links.js';
 import { converge } from '../members/convergence.js';
 import { currentMachines, isDismissed } from '../members/machines.js';
 import { startOperator } from '../members/operator.js';
@@ -40,6 +42,8 @@ export interface ClusterRunOptions {
   readonly sessions?: number;
   /** Members come and go while the faults last. */
   readonly membership?: boolean;
+  /** The links between the members are narrow, and some values are large. */
+  readonly narrow?: boolean;
   readonly trace?: (line: string) => void;
 }
 
@@ -57,6 +61,10 @@ const pauses_ms: Readonly<Record<Pace, readonly number[]>> = {
 };
 
 export function runCluster(seed: number, options: ClusterRunOptions = {}): Promise<Report> {
+  return options.narrow ? withRealSnapshotChunks(() => runSeed(seed, options)) : runSeed(seed, options);
+}
+
+function runSeed(seed: number, options: ClusterRunOptions): Promise<Report> {
   must(oldestForgotten(2 * request_window) === request_window, 'the small limits were there before the store', {});
   const pace = options.pace ?? 'busy';
   let trace = (_what: string): void => undefined;
@@ -70,10 +78,12 @@ export function runCluster(seed: number, options: ClusterRunOptions = {}): Promi
   const stage = stageOf(cluster);
   const kinds = options.kinds ?? drawKinds(stage);
   const history = createHistory();
+  const largeValues = options.narrow ? narrowLinks(cluster, trace) : {};
   return controlled(world, async () => {
     for (const member of cluster.members) cluster.start(member);
     const load = startClients(world, cluster.clientNetwork, history, {
       ...drawClients(cluster, pace),
+      ...largeValues,
       ...options.clients,
     });
     const sessions = startSessions(cluster, options.sessions ?? world.chance.pick(USUAL_SESSIONS));
@@ -119,6 +129,17 @@ export function runCluster(seed: number, options: ClusterRunOptions = {}): Promi
       },
     };
   });
+}
+
+/** Returns the settings of clients that fill these links at times. */
+function narrowLinks({ world, network, members }: Cluster, trace: (what: string) => void): Partial<ClientSettings> {
+  const shape = { mbit: world.chance.pick([2, 5, 20]), round_trip_ms: world.chance.pick([2, 40, 120]) };
+  const large_value_bytes = world.chance.pick([20_000, 50_000, 120_000]);
+  const hosts = members.map(({ host }) => host);
+  network.links = new SiteLinks(world, shape, hosts);
+  for (const member of members) member.settings = { election_ticks: limits.election_ticks };
+  trace(`links: ${JSON.stringify({ ...shape, large_value_bytes })}`);
+  return { large_value_bytes, timeout_ms: 3_000, deadline_ms: 6_000 };
 }
 
 /** By how much a node's clock may be fast (test/simulation/faults/faults.ts). */

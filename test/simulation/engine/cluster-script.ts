@@ -41,13 +41,20 @@ export interface Sent {
 const patience_ms = 20_000;
 
 /** Plays it with three members by default, and gives what a check found. */
-export async function playCluster(
+export function playCluster(
   seed: number,
   twist: ClusterTwist | undefined,
   script: (stage: Stage) => Promise<void>,
   voters = 3,
 ): Promise<SimulationFailure | null> {
-  const cluster = createCluster(seed, voters, twist === undefined ? {} : { twist });
+  return playOn(createCluster(seed, voters, twist === undefined ? {} : { twist }), script);
+}
+
+/** The same on a cluster that the caller has prepared, and not yet started. */
+export async function playOn(
+  cluster: Cluster,
+  script: (stage: Stage) => Promise<void>,
+): Promise<SimulationFailure | null> {
   try {
     await controlled(cluster.world, async () => {
       for (const member of cluster.members) cluster.start(member);

@@ -339,12 +339,9 @@ function isDiskTrouble(error: unknown): boolean {
 function createSwitchboard(world: World, network: Network, members: readonly ClusterMember[]): MemoryNetwork {
   // Where clients dial the members changes nothing that is judged: what is drawn for it disturbs no seed.
   const aside = createChance(world.seed ^ 0x5eed);
-  const schedule: MemoryPolicy['schedule'] = ({ from, to, channel }, deliver) => {
-    for (const delay_ms of network.deliveries(
-      from,
-      to,
-      channel === 'addresses' || channel === 'hashes' || channel.startsWith('join.') ? aside : world.chance,
-    )) {
+  const schedule: MemoryPolicy['schedule'] = ({ from, to, channel, bytes }, deliver) => {
+    const isAside = channel === 'addresses' || channel === 'hashes' || channel.startsWith('join.');
+    for (const delay_ms of network.deliveries(from, to, isAside ? aside : world.chance, bytes.length)) {
       world.after(delay_ms, () => {
         world.note(to);
         if (to === clients) return deliver();

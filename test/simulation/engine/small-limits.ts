@@ -7,4 +7,11 @@ export const request_window = 60;
 const small = limits as { request_window_entries: number; snapshot_chunk_bytes: number };
 small.request_window_entries = request_window;
 /** So that a snapshot is many pieces. */
-small.snapshot_chunk_bytes = 512;
+const chunk_bytes = { small: 512, real: limits.snapshot_chunk_bytes };
+small.snapshot_chunk_bytes = chunk_bytes.small;
+
+/** For runs with large values. No other run may go on meanwhile. */
+export function withRealSnapshotChunks<T>(run: () => Promise<T>): Promise<T> {
+  small.snapshot_chunk_bytes = chunk_bytes.real;
+  return run().finally(() => (small.snapshot_chunk_bytes = chunk_bytes.small));
+}

@@ -1,9 +1,11 @@
 /** A process of the worker pool: runs the seeds that it is sent. */
 import { type Pace, runCluster } from './cluster-run.js';
-import { runRaft } from './raft-run.js';
+import { type Report, runRaft } from './raft-run.js';
+import { runLoad } from '../links/load-run.js';
 
-/** `members` is `cluster` with membership changes. */
-export type Level = 'raft' | 'cluster' | 'members';
+/** `members` is `cluster` with membership changes, and `narrow` with narrow links. `load` has no faults. */
+export const levels = ['raft', 'cluster', 'members', 'narrow', 'load'] as const;
+export type Level = (typeof levels)[number];
 
 export interface Job {
   readonly seed: number;
@@ -27,10 +29,14 @@ const paceOf = (seed: number): Pace => (seed % 2 === 0 ? 'calm' : 'busy');
 
 export async function runJob({ seed, level, faulty_ms }: Job, trace?: (line: string) => void): Promise<SeedResult> {
   const options = { ...(faulty_ms === null ? {} : { faulty_ms }), ...(trace === undefined ? {} : { trace }) };
-  const membership = level === 'members';
-  const pace = membership ? 'moderate' : paceOf(seed);
-  const report = level === 'raft' ? runRaft(seed, options) : runCluster(seed, { ...options, pace, membership });
-  const { simulated_ms, steps, counts, faults, failure } = await report;
+  const runs: Record<Level, () => Report | Promise<Report>> = {
+    raft: () => runRaft(seed, options),
+    cluster: () => runCluster(seed, { ...options, pace: paceOf(seed) }),
+    members: () => runCluster(seed, { ...options, pace: 'moderate', membership: true }),
+    narrow: () => runCluster(seed, { ...options, pace: 'moderate', narrow: true }),
+    load: () => runLoad(seed, trace),
+  };
+  const { simulated_ms, steps, counts, faults, failure } = await runs[level]();
   return { seed, simulated_ms, steps, counts, faults, failure: failure === null ? null : failure.message };
 }
 

@@ -1,6 +1,7 @@
 /** The simulated network, which guarantees nothing about a message. Two nodes may be cut off in one direction only. */
 import type { Chance } from '../../../test-kit/testing/simulated/random.js';
 import type { World } from '../../../test-kit/testing/simulated/world.js';
+import type { SiteLinks } from '../links/site-links.js';
 
 export interface Weather {
   /** Usual delay, and what chance adds to it at most. */
@@ -15,8 +16,10 @@ export interface Weather {
 
 export interface Network {
   weather: Weather;
+  /** Without them, bandwidth has no limit and messages overtake each other. With them, only extra copies do. */
+  links: SiteLinks | null;
   /** After what delays a message arrives: no times, once, or several times. */
-  deliveries(from: string, to: string, chance?: Chance): readonly number[];
+  deliveries(from: string, to: string, chance?: Chance, bytes?: number): readonly number[];
   reaches(from: string, to: string): boolean;
   /** Nothing gets from `from` to `to` any more. */
   cut(from: string, to: string): void;
@@ -29,12 +32,14 @@ export function createNetwork(world: World): Network {
   const cuts = new Set<string>();
   const network: Network = {
     weather: fairWeather,
-    deliveries(from, to, chance = world.chance) {
-      const { weather } = network;
+    links: null,
+    deliveries(from, to, chance = world.chance, bytes = 0) {
+      const { weather, links } = network;
       const delay = ({ delay_ms, jitter_ms }: Weather): number => delay_ms + chance.fraction() * jitter_ms;
       if (cuts.has(`${from}>${to}`)) return [];
       const arrivals: number[] = [];
-      if (!chance.happens(weather.drop)) arrivals.push(delay(weather));
+      const queued = (delay_ms: number): number => links?.carry(from, to, bytes, delay_ms) ?? delay_ms;
+      if (!chance.happens(weather.drop)) arrivals.push(queued(delay(weather)));
       if (chance.happens(weather.repeat)) arrivals.push(delay(weather) + delay(weather));
       if (chance.happens(weather.late)) arrivals.push(chance.fraction() * weather.late_ms);
       return arrivals;
