@@ -74,7 +74,9 @@ export function spaceInLog(
 ): (message: PeerMessage) => boolean {
   let full = false;
   return (message) => {
-    if (message.type !== 'appendEntries' || message.entries.length === 0) return true;
+    if (message.type !== 'appendEntries') return true;
+    // An empty append beyond the log would be rejected, and the leader would send the entries again in vain.
+    if (message.entries.length === 0 && message.prevLog.index <= log.last) return true;
     const before = full;
     // Only a flush leads to a trim. With nothing to flush, the log would stay full for ever.
     full = isLogFull(log, settings) && kv.unflushed_bytes > 0;

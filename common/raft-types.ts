@@ -185,6 +185,8 @@ export interface Heartbeat extends FromPeer {
 export interface HeartbeatResponse extends FromPeer {
   readonly type: 'heartbeatResponse';
   readonly round: Round;
+  /** Added by the leader's own transport: entries after this index are still crossing the link to the member. */
+  readonly inTransitAfter?: Index;
 }
 /** InstallSnapshot (Raft §7): the follower pulls the stream, installs it, and answers `appendEntriesResponse`. */
 export interface InstallSnapshot extends FromPeer {

@@ -14,7 +14,7 @@ import type { MemberId, PeerMessage } from '../../common/raft-types.js';
 import { type EventBudget, createEventBudget } from './event-budget.js';
 import { createMailboxes, type Mailboxes } from './mailboxes.js';
 import { redact } from './redact.js';
-import type { Outgoing } from '../peers/commit-notices.js';
+import type { Outgoing } from '../../transport/ports/peers.js';
 
 /** The part of an XState actor that is reported. */
 export interface InspectedActor extends ActorRefLike {

@@ -6,6 +6,7 @@
 import { limits } from '../../common/limits.js';
 import type { Clock } from '../../common/base/clock.js';
 import type { EffectOf, MemberId, PeerMessage, ReadId } from '../../common/raft-types.js';
+import type { Outgoing } from '../../transport/ports/peers.js';
 
 /**
  * A reserved read id. A member with watchers or waiting serializable reads periodically requests a read index with it,
@@ -16,12 +17,6 @@ export const WATCHING_INTERVAL_MS = 1_000;
 
 export const reportsWatching = (message: PeerMessage): boolean =>
   message.type === 'readIndex' && message.id === WATCHING;
-
-/** A message to another member. */
-export interface Outgoing {
-  readonly to: MemberId;
-  readonly message: PeerMessage;
-}
 
 /** Tells the leader that watchers or reads are waiting here: once per interval, and again after a leader change. */
 export class WaitingReports {

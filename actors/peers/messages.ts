@@ -1,7 +1,7 @@
 /** The messages that the peers actor accepts. */
 import type { MemberObservations } from '../../common/operations/status.js';
 import type { EffectOf } from '../../common/raft-types.js';
-import type { Outgoing } from './commit-notices.js';
+import type { Outgoing } from '../../transport/ports/peers.js';
 import type { PeerEvent } from '../peer-events.js';
 import type { Tick } from '../tick.js';
 

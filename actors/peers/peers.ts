@@ -2,7 +2,7 @@
 import { fromCallback } from 'xstate';
 import { unreachable } from '../../common/base/invariant.js';
 import type { ClusterId, Configuration, EffectOf, Member, MemberId } from '../../common/raft-types.js';
-import type { Self } from '../../transport/ports/peers.js';
+import type { Outgoing, Self } from '../../transport/ports/peers.js';
 import { gossipClientUrls } from './client-urls.js';
 import { newerFormatError, supersededError, logDroppedFrames, logUnknownMembers } from './warnings.js';
 import type { NodeServices } from '../services.js';
@@ -12,7 +12,7 @@ import type { PeersMessage } from './messages.js';
 import { LeaderProbe } from './leader-probe.js';
 import { nameOf } from '../members/member-list.js';
 import { logRoleChanges, reasonOf } from './role-log.js';
-import { holdNotices, type Outgoing, reportsWatching, WaitingReports } from './commit-notices.js';
+import { holdNotices, reportsWatching, WaitingReports } from './commit-notices.js';
 import type { NodePorts, NodeSettings } from '../ports.js';
 import { Observer } from '../report/observer.js';
 import { findMember } from '../../common/api/members.js';
@@ -94,6 +94,7 @@ function statusChanged(state: PeersState, status: EffectOf<'reportStatus'>): voi
   state.leaderProbe.statusChanged(status);
   state.observer.statusChanged(status);
   if (configuration !== state.configuration) state.ports.peers.join(state.cluster, configuration);
+  state.ports.peers.lead(status.role === 'leader' ? status.term : null);
   state.configuration = configuration;
   state.hadLeader ||= leader !== null;
   state.clientUrls.statusChanged(configuration, leader);

@@ -1,6 +1,5 @@
 /** The actor that streams this member's state to followers, and fetches the leader's for the log writer to install. */
 import { fromCallback } from 'xstate';
-import { toHex } from '../../common/base/bytes.js';
 import { unreachable } from '../../common/base/invariant.js';
 import { limits } from '../../common/limits.js';
 import type { ClusterId, EffectOf, Index, MemberId } from '../../common/raft-types.js';
@@ -10,6 +9,7 @@ import { failIn, post, postIfOpen, type System } from '../dispatch.js';
 import type { SnapshotMessage } from './messages.js';
 import type { NodePorts } from '../ports.js';
 import { paced } from './snapshot-pace.js';
+import { OfferedPieces, offerId, pullAhead } from './snapshot-pieces.js';
 
 export interface SnapshotInput {
   readonly ports: Pick<NodePorts, 'kv' | 'snapshots' | 'log' | 'peers' | 'clock' | 'random' | 'logger'>;
@@ -26,12 +26,10 @@ interface SnapshotsState extends SnapshotInput {
   ended: Promise<void>;
 }
 
-/** A snapshot offered to one follower. Pieces are pulled in order, and the last is kept for a retry. */
+/** A snapshot offered to one follower. */
 interface Stream {
   readonly to: MemberId;
-  readonly source: SnapshotSource;
-  number: number;
-  piece: Promise<Uint8Array | null>;
+  readonly pieces: OfferedPieces;
   used_ms: number;
 }
 
@@ -67,7 +65,7 @@ function handle(state: SnapshotsState, message: SnapshotMessage): void {
     case 'dropSnapshot':
       return drop(state, (stream) => stream.to === message.to);
     case 'pieceRequested':
-      nextPiece(state.streams, message, state.ports.clock.now_ms()).then(
+      requestedPiece(state.streams, message, state.ports.clock.now_ms()).then(
         (piece) => message.answer(piece),
         failIn(state.system, 'snapshot'),
       );
@@ -98,9 +96,9 @@ function prepare(state: SnapshotsState, to: MemberId): void {
 }
 
 function offer({ ports, streams, system }: SnapshotsState, to: MemberId, source: SnapshotSource): void {
-  const id = toHex(ports.random.bytes(8));
+  const id = offerId(ports.random.bytes(8));
   const { mark, size_bytes } = source;
-  openStream(streams, id, to, paced(source, to, ports), ports.clock.now_ms());
+  streams.set(id, { to, pieces: new OfferedPieces(paced(source, to, ports)), used_ms: ports.clock.now_ms() });
   ports.logger.info('snapshot offered', { to, index: mark.index, size_bytes });
   post(system, 'raft', { type: 'snapshot.prepared', to, snapshot: { ...mark, id, size_bytes } });
 }
@@ -120,24 +118,15 @@ function dropIdle(state: SnapshotsState, now_ms: number): void {
   for (const { to } of forgotten) post(state.system, 'raft', { type: 'snapshot.dropped', to });
 }
 
-function openStream(streams: Streams, id: string, to: MemberId, source: SnapshotSource, now_ms: number): void {
-  streams.set(id, { to, source, number: -1, piece: Promise.resolve(null), used_ms: now_ms });
-}
-
-/** The piece asked for: the next one or the last one again; null for anything else. */
-function nextPiece(
+function requestedPiece(
   streams: Streams,
   request: { readonly from: MemberId; readonly id: string; readonly number: number },
   now_ms: number,
 ): Promise<Uint8Array | null> {
   const stream = streams.get(request.id);
   if (stream?.to !== request.from) return Promise.resolve(null);
-  if (request.number === stream.number + 1) {
-    stream.number = request.number;
-    stream.piece = stream.source.next();
-  } else if (request.number !== stream.number) return Promise.resolve(null);
   stream.used_ms = now_ms;
-  return stream.piece;
+  return stream.pieces.get(request.number);
 }
 
 /** Closes the streams that match. */
@@ -147,7 +136,7 @@ async function closeStreams(
 ): Promise<void> {
   const closing = [...streams].filter(([, stream]) => which(stream));
   for (const [id] of closing) streams.delete(id);
-  await Promise.all(closing.map(([, { source }]) => source.close()));
+  await Promise.all(closing.map(([, { pieces }]) => pieces.close()));
 }
 
 function install(state: SnapshotsState, effect: EffectOf<'fetchSnapshot'>): void {
@@ -183,9 +172,10 @@ function fail(state: SnapshotsState, { index }: Fetch, reason: string): void {
 async function fetch(state: SnapshotsState, effect: EffectOf<'fetchSnapshot'>, fetching: Fetch): Promise<void> {
   if (state.fetching !== fetching) return;
   const sink = await state.ports.snapshots.receive();
+  const nextPiece = pullAhead(effect.snapshot, (number) => pull(state, effect, number, fetching));
   try {
-    for (let number = 0; ; number++) {
-      const piece = await pullUnlessGivenUp(state, effect, number, fetching);
+    for (;;) {
+      const piece = await unlessGivenUp(state, fetching, nextPiece);
       if (piece === null) break;
       await sink.add(piece);
     }
@@ -202,10 +192,10 @@ async function fetch(state: SnapshotsState, effect: EffectOf<'fetchSnapshot'>, f
 }
 
 /** Not a race against one promise for the whole fetch: before Node.js 26, that promise would keep every piece. */
-const pullUnlessGivenUp: typeof pull = (state, effect, number, fetching) =>
+const unlessGivenUp = <T>(state: SnapshotsState, fetching: Fetch, start: () => Promise<T>): Promise<T> =>
   new Promise((resolve, reject) => {
     fetching.giveUp = () => reject(new Error('the snapshot download was abandoned'));
-    if (state.fetching === fetching) pull(state, effect, number, fetching).then(resolve, reject);
+    if (state.fetching === fetching) start().then(resolve, reject);
     else fetching.giveUp();
   });
 

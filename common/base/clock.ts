@@ -4,7 +4,7 @@
 export interface Clock {
   /** Monotonic milliseconds; only differences mean anything. */
   now_ms(): number;
-  /** Wall-clock milliseconds since 1970: for logs and people only, never for the protocol. */
+  /** Wall-clock milliseconds since 1970: no guarantee may depend on them. */
   wall_ms(): number;
   /** Runs `fn` once after the delay. Returns an id for `clearTimeout`. */
   setTimeout(fn: () => void, delay_ms: number): unknown;

@@ -24,7 +24,7 @@ export interface Progress {
   readonly bytes_in_flight: number;
   /** A probe is in flight. */
   readonly probeSent: boolean;
-  /** The tick of the last probe, the last ack that advanced `matchIndex`, or the first append in flight. */
+  /** The tick of the last probe, of the first append in flight, or of the last sign that entries get through. */
   readonly advanced_tick: number;
   /** The tick of the member's last response. */
   readonly active_tick: number;
@@ -125,7 +125,11 @@ export const becomeSnapshot = (progress: Progress, tick: number): Progress => ({
   pendingSnapshot: null,
 });
 
-/** Core NATS can lose messages, so an append is sent again after this many heartbeats without an acknowledgement. */
+/** Whether the entries that the member needs next are still crossing the link. If so, they are slow and not lost. */
+export const isInTransit = (progress: Progress, inTransitAfter: Index | undefined): boolean =>
+  inTransitAfter !== undefined && (progress.state === 'probe' || inTransitAfter <= progress.matchIndex);
+
+/** Core NATS can lose messages. Once an append has left the link, the member has so many heartbeats to store it. */
 const heartbeats_before_resend = 2;
 export const overdue = (progress: Progress, tick: number, heartbeat_ticks: number): boolean =>
   tick - progress.advanced_tick >= heartbeats_before_resend * heartbeat_ticks;

@@ -1,17 +1,29 @@
 /** The leader's side of log replication: appends proposals, sends entries and counts acknowledgements (Raft §5.3). */
 import { invariant } from '../../common/base/invariant.js';
-import type { Effect, Entry, EventOf, Index, Envelope, MemberId, Proposal } from '../../common/raft-types.js';
+import type {
+  Effect,
+  Entry,
+  EventOf,
+  Index,
+  Envelope,
+  LogPosition,
+  MemberId,
+  Proposal,
+  SnapshotOffer,
+} from '../../common/raft-types.js';
 import { index } from '../../common/raft-types.js';
 import type { Handler, Step, RaftContext } from './context.js';
 import { entryBytes, nothing } from './context.js';
 import { followedBy, updated } from './update.js';
 import { persist } from './commit.js';
+import { noteTransit } from './extensions/stall-check.js';
 import { applyChange, configurationsAfter, activeConfiguration } from './membership.js';
 import type { Progress } from './progress.js';
 import {
   acknowledged,
   initialProgress,
   hasCapacity,
+  isInTransit,
   markActive,
   overdue,
   becomeProbe,
@@ -131,23 +143,25 @@ function fillWindow(
     const entries = slices.get(progress.nextIndex) ?? sliceForAppend(c, progress.nextIndex);
     slices.set(progress.nextIndex, entries);
     if (entries.length === 0 && progress.state === 'replicate' && !needsCommitIndex(c, progress)) return progress;
-    messages.push({
-      to: id,
-      message: {
-        type: 'appendEntries',
-        from: c.self,
-        term: c.hardState.currentTerm,
-        prevLog: { index: prevLogIndex, term: prevLogTerm },
-        entries,
-        leaderCommit: c.hardState.commitIndex,
-      },
-    });
+    messages.push(appendTo(c, id, { index: prevLogIndex, term: prevLogTerm }, entries));
     let bytes = 0;
     for (const entry of entries) bytes += entryBytes(entry);
     progress = sent(progress, index(prevLogIndex + entries.length), bytes, c.hardState.commitIndex, c.ticks);
   }
   return progress;
 }
+
+const appendTo = (c: RaftContext, to: MemberId, prevLog: LogPosition, entries: readonly Entry[]): Envelope => ({
+  to,
+  message: {
+    type: 'appendEntries',
+    from: c.self,
+    term: c.hardState.currentTerm,
+    prevLog,
+    entries,
+    leaderCommit: c.hardState.commitIndex,
+  },
+});
 
 /**
  * A member that is caught up and has nothing in flight is sent an empty append with the new commit index. A node holds
@@ -208,6 +222,8 @@ export const decrementNextIndex: Handler<EventOf<'appendEntriesRejection'>> = (c
   );
 };
 
+/* ---- lost messages ----------------------------------------------------------------------------------------------- */
+
 /** Marks the member as active, and resends an append or snapshot offer that is overdue. */
 export const handleHeartbeatResponse: Handler<EventOf<'heartbeatResponse'>> = (c, event) => {
   const progress = c.progress.get(event.from);
@@ -216,26 +232,39 @@ export const handleHeartbeatResponse: Handler<EventOf<'heartbeatResponse'>> = (c
   const isOwn = event.round <= c.round;
   const round = isOwn && event.round > progress.round ? event.round : progress.round;
   const active = { ...progress, active_tick: c.ticks, round };
-  const late = overdue(progress, c.ticks, c.settings.heartbeat_ticks);
-  if (late && (progress.state === 'probe' || progress.inflights.length > 0)) {
-    const again = becomeProbe(
-      active,
-      index(progress.state === 'probe' ? progress.nextIndex : progress.matchIndex + 1),
-      c.ticks,
-    );
-    return followedBy(c, { next: withProgress(c, event.from, again), out: [] }, sendAppendEntries);
+  if (isInTransit(progress, event.inTransitAfter)) {
+    const next = withProgress(c, event.from, { ...active, advanced_tick: c.ticks });
+    return { next: { ...next, stallCheck: noteTransit(c, event.from, progress.matchIndex) }, out: [] };
   }
-  if (late && progress.state === 'snapshot' && progress.pendingSnapshot !== null) {
-    const message = {
-      type: 'installSnapshot',
-      from: c.self,
-      term: c.hardState.currentTerm,
-      snapshot: progress.pendingSnapshot,
-    } as const;
-    return {
-      next: withProgress(c, event.from, { ...active, advanced_tick: c.ticks }),
-      out: [{ type: 'send', messages: [{ to: event.from, message }] }],
-    };
+  if (overdue(progress, c.ticks, c.settings.heartbeat_ticks)) {
+    if (progress.state === 'probe' || progress.inflights.length > 0) return resendAppends(c, event.from, active);
+    if (progress.pendingSnapshot !== null) return resendOffer(c, event.from, active, progress.pendingSnapshot);
   }
   return { next: withProgress(c, event.from, active), out: [] };
 };
+
+/** Up to this size, sending the entries again costs less than a round trip to find out whether that is needed. */
+const RESEND_BYTES_MAX = 32 * 1024;
+
+/**
+ * The entries may be lost, or the member's disk may be slow. An empty append behind them settles it: the member rejects
+ * that if they are missing, and else acknowledges them all.
+ */
+function resendAppends(c: RaftContext, to: MemberId, progress: Progress): Step {
+  const lastSent = index(progress.nextIndex - 1);
+  const term = termAt(c, lastSent);
+  if (progress.bytes_in_flight > RESEND_BYTES_MAX && term !== undefined)
+    return sendAndWait(c, to, progress, appendTo(c, to, { index: lastSent, term }, []));
+  const from = progress.state === 'probe' ? progress.nextIndex : index(progress.matchIndex + 1);
+  return followedBy(c, { next: withProgress(c, to, becomeProbe(progress, from, c.ticks)), out: [] }, sendAppendEntries);
+}
+
+function resendOffer(c: RaftContext, to: MemberId, progress: Progress, snapshot: SnapshotOffer): Step {
+  const message = { type: 'installSnapshot', from: c.self, term: c.hardState.currentTerm, snapshot } as const;
+  return sendAndWait(c, to, progress, { to, message });
+}
+
+const sendAndWait = (c: RaftContext, to: MemberId, progress: Progress, envelope: Envelope): Step => ({
+  next: withProgress(c, to, { ...progress, advanced_tick: c.ticks }),
+  out: [{ type: 'send', messages: [envelope] }],
+});

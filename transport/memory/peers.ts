@@ -1,7 +1,7 @@
 /** The in-process peer transport: the same protocol, authentication and pieces as on NATS. */
 import type { Clock } from '../../common/base/clock.js';
 import { unpack } from '../../common/decoding/msgpack-decode.js';
-import { type Pack, PeerProtocol } from '../peers/protocol.js';
+import { PeerProtocol } from '../peers/protocol.js';
 import { controlSubjects, type Route } from '../peers/routes.js';
 import type { PeerHandlers, Self } from '../ports/peers.js';
 import { CHANNELS, JOIN_ROUTES, type JoinRoute, joinSubject, peerSubject, probeSubject } from '../subjects.js';
@@ -55,16 +55,18 @@ export class MemoryPeers extends PeerProtocol {
     this.selfProbes = [];
   }
 
-  protected publish(self: Self, subject: string, route: Route, pack: Pack, probe?: number): boolean {
+  protected messageBytesMax(): number {
+    return this.network.max_payload;
+  }
+
+  protected publish(self: Self, subject: string, route: Route, message: Uint8Array, probe?: number): boolean {
     if (this.stops.length === 0) return false;
     const { member } = self;
     const unheard =
       probe === undefined ? undefined : () => this.network.send('server', replyAddress(self), route, packValue(probe));
-    for (const message of pack(this.network.max_payload)) {
-      if (route !== 'join.request' && route !== 'join.answer')
-        this.network.send(member.name, subject, route, message, unheard);
-      else this.network.broadcast(member.name, subject, `${subject}.${member.id}`, route, message);
-    }
+    if (route !== 'join.request' && route !== 'join.answer')
+      this.network.send(member.name, subject, route, message, unheard);
+    else this.network.broadcast(member.name, subject, `${subject}.${member.id}`, route, message);
     return true;
   }
 }

@@ -1,11 +1,11 @@
 /**
- * Peers over NATS: a connection each for control, bulk and snapshots, so that a heartbeat never queues behind a
- * snapshot.
+ * Peers over NATS: a connection each for control, bulk and snapshots, so that a heartbeat waits behind no data on its
+ * way to the server. Between servers, all connections share one route.
  */
 import { type NatsConnection, nuid } from 'nats';
 import { inject, Lifecycle, scoped } from 'tsyringe';
 import { CLOCK, type Clock } from '../../common/base/clock.js';
-import { type Pack, PeerProtocol } from '../peers/protocol.js';
+import { PeerProtocol } from '../peers/protocol.js';
 import { channelOf, controlSubjects, type Route } from '../peers/routes.js';
 import type { PeerHandlers, PeerMeters, Self } from '../ports/peers.js';
 import {
@@ -130,11 +130,13 @@ export class NatsPeers extends PeerProtocol {
     });
   }
 
-  /** [safety] Cut to the max_payload of this moment, so that replicating an accepted entry never depends on it. */
-  protected publish(_self: Self, subject: string, route: Route, pack: Pack, probe?: number): boolean {
+  protected messageBytesMax(route: Route): number {
     const connection = this.connections?.[channelOf(route)];
-    if (connection === undefined || !connection.connected) return false;
+    return connection?.connected === true ? messageBytes(connection.max_payload) : 0;
+  }
+
+  protected publish(_self: Self, subject: string, route: Route, message: Uint8Array, probe?: number): boolean {
     const options = probe === undefined ? undefined : { reply: `${this.replyPrefix}${probe}` };
-    return pack(messageBytes(connection.max_payload)).every((message) => connection.publish(subject, message, options));
+    return this.connections?.[channelOf(route)].publish(subject, message, options) ?? false;
   }
 }

@@ -1,5 +1,5 @@
 /**
- * Frames between peers that are larger than a connection's max_payload: cut into pieces by the sender, put together by
+ * Frames between peers that are larger than max_payload or the window: cut into pieces by the sender, put together by
  * the receiver. [safety] With a cluster key each piece is signed and names its frame, in an order that only rises, so
  * that neither forged nor repeated ones disturb what is being put together.
  */

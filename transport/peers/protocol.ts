@@ -6,6 +6,7 @@ import { encodePeerMessages } from '../../common/formats/codec.js';
 import type { Value } from '../../common/decoding/msgpack-decode.js';
 import { limits } from '../../common/limits.js';
 import type {
+  AppendEntries,
   ClusterId,
   Configuration,
   Entry,
@@ -13,11 +14,13 @@ import type {
   MemberId,
   PeerMessage,
   SnapshotOffer,
+  Term,
 } from '../../common/raft-types.js';
 import { LinkError } from '../ports/link.js';
 import type {
   BootstrapMessage,
   ClientAddresses,
+  Outgoing,
   PeerHandlers,
   PeerMeters,
   PeerTransport,
@@ -37,13 +40,12 @@ import {
   seal,
   claimedSender,
 } from './frame-auth.js';
+import type { BulkFrame, BulkPath } from './bulk-sender.js';
+import { type BulkChannel, FollowerFlow, isSnapshotMarker, markerOf, withoutMarkerRound } from './follower-flow.js';
 import { createPeerCounter, type PeerCounter } from './metrics.js';
 import { addressesBody, type PullRequest } from './payloads.js';
 import { createPendingPulls } from './pulls.js';
-import { frameSubject, groupByReceiver, joinRouteOf, type Route } from './routes.js';
-
-/** Cuts a frame into messages of at most so many bytes. */
-export type Pack = (bytes_max: number) => readonly Uint8Array[];
+import { frameSubject, groupControlMessages, joinRouteOf, type Route } from './routes.js';
 
 interface Running {
   readonly self: Self;
@@ -60,6 +62,9 @@ export abstract class PeerProtocol implements PeerTransport {
   private isolated_until_ms = 0;
   /** The subjects of each member, filled as they are used. */
   private subjects = new Map<MemberId | string, Partial<Record<Route, string>>>();
+  /** The term that this member leads, and its flow control in that term. */
+  private leading: Term | null = null;
+  private readonly flows = new Map<MemberId, FollowerFlow>();
 
   /** `key`: null skips the signatures. */
   constructor(
@@ -69,8 +74,10 @@ export abstract class PeerProtocol implements PeerTransport {
 
   protected abstract connect(self: Self, handlers: PeerHandlers): Promise<void>;
   protected abstract disconnect(): Promise<void>;
-  /** False: the frame is lost already. `probe`: the number to report if nobody listens at the subject. */
-  protected abstract publish(self: Self, subject: string, route: Route, pack: Pack, probe?: number): boolean;
+  /** The largest message that the route takes now; 0 while it is disconnected. */
+  protected abstract messageBytesMax(route: Route): number;
+  /** False: the message is lost already. `probe`: the number to report if nobody listens at the subject. */
+  protected abstract publish(self: Self, subject: string, route: Route, message: Uint8Array, probe?: number): boolean;
   protected abstract readonly links: PeerMeters['links'];
   abstract probe(): void;
 
@@ -100,25 +107,31 @@ export abstract class PeerProtocol implements PeerTransport {
   join(cluster: ClusterId, configuration: Configuration): void {
     setMembership(this.opened.auth, cluster, configuration);
     this.subjects = new Map([...this.opened.auth.members].map((id) => [id, {}]));
+    for (const id of this.flows.keys()) if (!this.subjects.has(id)) this.flows.delete(id);
+  }
+
+  lead(term: Term | null): void {
+    if (term !== this.leading) this.flows.clear();
+    this.leading = term;
   }
 
   epochOf(member: MemberId): Epoch {
     return this.opened.auth.epochs.get(member) ?? UNKNOWN;
   }
 
-  send(envelopes: Parameters<PeerTransport['send']>[0]): void {
+  send(envelopes: readonly Outgoing[]): void {
     const encoded = new Map<Entry, Uint8Array>();
-    for (const { to, channel, messages } of groupByReceiver(envelopes))
-      this.sendFrame(
-        to,
-        channel,
-        seal(this.opened.auth, 'messages', to, encodePeerMessages(messages, encoded)),
-        messages,
-      );
+    for (const { to, message } of envelopes) {
+      if (message.type === 'appendEntries') this.sendAppend(to, message, encoded);
+    }
+    for (const { to, messages } of groupControlMessages(envelopes)) {
+      this.sendFrame(to, 'control', this.sealMessages(to, messages), messages);
+      for (const message of messages) if (message.type === 'heartbeat') this.flowTo(to)?.heartbeatSent(message.round);
+    }
   }
 
   probeMember(to: MemberId, number: number): void {
-    this.sendFrame(to, 'control', seal(this.opened.auth, 'messages', to, encodePeerMessages([])), [], number);
+    this.sendFrame(to, 'control', this.sealMessages(to, []), [], number);
   }
 
   /** Addressed by name: identities are not known before bootstrap. */
@@ -158,13 +171,24 @@ export abstract class PeerProtocol implements PeerTransport {
       const assembled = this.isIsolated ? undefined : assembler.add(bytes);
       if (assembled === undefined) return;
       if ('dropped' in assembled) return handlers.dropped(assembled.dropped);
-      const opened = openFrame(auth, assembled.frame);
+      const opened = this.trackFlow(openFrame(auth, assembled.frame));
       counter.received(opened, assembled.frame.length);
       if (opened.kind !== 'dropped' || opened.reason !== 'signature') return this.handle(opened);
       const from = claimedSender(assembled.frame);
       if (route === undefined) handlers.dropped('signature', from);
       else handlers.wrongKey?.(route === 'join.request' ? 'request' : 'answer', from);
     };
+  }
+
+  /** Shows the messages to flow control, and returns them as Raft should get them. */
+  private trackFlow(opened: Opened): Opened {
+    if (opened.kind !== 'messages') return opened;
+    const messages = opened.messages.map((message) => {
+      if (isSnapshotMarker(message)) this.opened.pulls.progressed(message.from);
+      const flow = message.term === this.leading ? this.flows.get(message.from) : undefined;
+      return withoutMarkerRound(flow?.received(message) ?? message);
+    });
+    return { kind: 'messages', messages, dropped: opened.dropped };
   }
 
   private handle(opened: Opened): void {
@@ -196,12 +220,54 @@ export abstract class PeerProtocol implements PeerTransport {
   }
 
   private async answerPull(from: MemberId, { question, id, number }: PullRequest): Promise<void> {
-    const { handlers } = this.opened;
+    const { handlers, auth } = this.opened;
     try {
-      this.sendValue([from], 'snapshot', 'piece', { question, bytes: await handlers.piece(from, id, number) });
+      const bytes = await handlers.piece(from, id, number);
+      this.sendBulk(from, 'snapshot', {
+        after: number,
+        last: bytes === null ? number : number + 1,
+        seal: () => seal(auth, 'piece', from, pack({ question, bytes })),
+      });
     } catch (error) {
       handlers.dropped(`snapshot piece: ${error instanceof Error ? error.message : String(error)}`);
     }
+  }
+
+  private sealMessages(to: MemberId, messages: readonly PeerMessage[], encoded?: Map<Entry, Uint8Array>): Uint8Array {
+    return seal(this.opened.auth, 'messages', to, encodePeerMessages(messages, encoded));
+  }
+
+  private sendAppend(to: MemberId, append: AppendEntries, encoded: Map<Entry, Uint8Array>): void {
+    const after = append.prevLog.index;
+    const last = after + append.entries.length;
+    this.sendBulk(to, 'bulk', { after, last, seal: () => this.sealMessages(to, [append], encoded) });
+  }
+
+  private sendBulk(to: MemberId, channel: BulkChannel, frame: BulkFrame): void {
+    const flow = this.flowTo(to);
+    if (flow === undefined) this.sendFrame(to, channel, frame.seal());
+    else flow.send(channel, frame);
+  }
+
+  private flowTo(to: MemberId): FollowerFlow | undefined {
+    const term = this.leading;
+    if (term !== null && !this.flows.has(to))
+      this.flows.set(to, new FollowerFlow(this.clock, (channel) => this.bulkPath(to, channel, term)));
+    return this.flows.get(to);
+  }
+
+  private bulkPath(to: MemberId, channel: BulkChannel, term: Term): BulkPath {
+    const { self, counter } = this.opened;
+    return {
+      cut: (whole, bytes_max) => {
+        const pieces = this.cut(channel, whole, bytes_max);
+        counter.sent(to, frameIn(whole).length, [], pieces.length > 0);
+        return pieces;
+      },
+      publish: (message) => void this.publishTo(to, channel, message),
+      sendMarker: (number) =>
+        this.sendFrame(to, channel, this.sealMessages(to, [markerOf(self.member.id, term, channel, number)])),
+    };
   }
 
   private sendValue(to: readonly (MemberId | string)[], route: Route, kind: FrameKind, body: unknown): void {
@@ -216,12 +282,23 @@ export abstract class PeerProtocol implements PeerTransport {
     probe?: number,
   ): void {
     if (this.isIsolated) return;
-    const { self, counter, pack } = this.opened;
+    const pieces = this.cut(route, whole, whole.length);
+    const left = pieces.length > 0 && pieces.every((piece) => this.publishTo(to, route, piece, probe));
+    if (typeof to !== 'string') this.opened.counter.sent(to, frameIn(whole).length, messages, left);
+  }
+
+  /** [safety] Cuts to the max_payload of this moment, so that replicating an accepted entry never depends on it. */
+  private cut(route: Route, whole: Uint8Array, bytes_max: number): readonly Uint8Array[] {
+    const allowed = this.messageBytesMax(route);
+    return allowed === 0 ? [] : this.opened.pack(whole, Math.min(allowed, bytes_max));
+  }
+
+  private publishTo(to: MemberId | string, route: Route, message: Uint8Array, probe?: number): boolean {
+    if (this.isIsolated) return false;
+    const { self } = this.opened;
     const known = this.subjects.get(to) ?? {};
     known[route] ??= frameSubject(self.cluster_name, to, route);
-    const subject = known[route];
-    const left = this.publish(self, subject, route, (most) => pack(whole, most), probe);
-    if (typeof to !== 'string') counter.sent(to, frameIn(whole).length, messages, left);
+    return this.publish(self, known[route], route, message, probe);
   }
 
   private get isIsolated(): boolean {

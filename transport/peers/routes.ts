@@ -1,7 +1,7 @@
 /** The connection and the subject by which each kind of peer frame travels. */
 import type { MembershipMessage } from '../../common/api/members.js';
 import type { MemberId, PeerMessage } from '../../common/raft-types.js';
-import type { PeerTransport, Self } from '../ports/peers.js';
+import type { Outgoing, Self } from '../ports/peers.js';
 import {
   addressesSubject,
   backupsSubject,
@@ -33,25 +33,21 @@ export const controlSubjects = ({ cluster_name, member }: Self): readonly string
   ...(['addresses', 'hashes', 'backups'] as const).map((route) => frameSubject(cluster_name, member.id, route)),
 ];
 
-/** Entries go by the bulk connection; everything else is small, and a heartbeat must not wait behind entries. */
-const channelFor = (message: PeerMessage): Channel => (message.type === 'appendEntries' ? 'bulk' : 'control');
-
 export const joinRouteOf = ({ type }: MembershipMessage): JoinRoute =>
   type === 'join.requested' || type === 'leave.requested' ? 'join.request' : 'join.answer';
 
 interface Batch {
   readonly to: MemberId;
-  readonly channel: Channel;
   readonly messages: PeerMessage[];
 }
 
-/** Messages to one receiver by one channel share a frame; their order stays. */
-export function groupByReceiver(envelopes: Parameters<PeerTransport['send']>[0]): readonly Batch[] {
+/** All messages but appends are small. Those to one receiver share a frame; their order stays. */
+export function groupControlMessages(envelopes: readonly Outgoing[]): readonly Batch[] {
   const batches: Batch[] = [];
   for (const { to, message } of envelopes) {
-    const channel = channelFor(message);
-    const batch = batches.find((each) => each.to === to && each.channel === channel);
-    if (batch === undefined) batches.push({ to, channel, messages: [message] });
+    if (message.type === 'appendEntries') continue;
+    const batch = batches.find((each) => each.to === to);
+    if (batch === undefined) batches.push({ to, messages: [message] });
     else batch.messages.push(message);
   }
   return batches;

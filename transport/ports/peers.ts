@@ -11,6 +11,7 @@ import type {
   MemberId,
   PeerMessage,
   SnapshotOffer,
+  Term,
 } from '../../common/raft-types.js';
 
 /** Another cluster serves under this one's name on these servers. */
@@ -41,6 +42,12 @@ export type BootstrapMessage =
   | { readonly type: 'born'; readonly members: readonly Member[] };
 
 export type { ClientAddresses };
+
+/** A message to another member. */
+export interface Outgoing {
+  readonly to: MemberId;
+  readonly message: PeerMessage;
+}
 
 export interface PeerHandlers {
   message(message: PeerMessage): void;
@@ -113,8 +120,13 @@ export interface PeerTransport {
   open(self: Self, handlers: PeerHandlers): Promise<void>;
   /** From now on frames carry this cluster's id, and gossip is accepted only from members of `configuration`. */
   join(cluster: ClusterId, configuration: Configuration): void;
+  /**
+   * Names the term that this member leads, or null. A leader's appends and snapshot pieces leave no faster than each
+   * link carries them. Those that still wait at the end of the term are dropped.
+   */
+  lead(term: Term | null): void;
   /** Groups the messages into frames by receiver. Control and bulk messages use separate connections. */
-  send(envelopes: readonly { readonly to: MemberId; readonly message: PeerMessage }[]): void;
+  send(envelopes: readonly Outgoing[]): void;
   /** Sends a frame without messages, which members of every version take in silence. See `noResponders`. */
   probeMember(to: MemberId, number: number): void;
   sendBootstrap(toName: string, message: BootstrapMessage): void;
@@ -130,7 +142,7 @@ export interface PeerTransport {
   sendBackupReport(to: readonly MemberId[], report: BackupReport): void;
   /**
    * Fetches one chunk of an offered snapshot. Resolves with null after the last, or if the sender does not know the
-   * stream. Rejects if no answer comes.
+   * stream. Rejects if nothing of the snapshot arrives for a while.
    */
   pull(from: MemberId, offer: SnapshotOffer, number: number): Promise<Uint8Array | null>;
   /** For a drill: no frame comes in or goes out for so long. */

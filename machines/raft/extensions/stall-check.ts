@@ -1,14 +1,14 @@
 /** Detects a leader whose heartbeats still arrive, but which cannot write, commit or reach its clients. */
-import type { EventOf } from '../../../common/raft-types.js';
+import type { EventOf, Index, MemberId } from '../../../common/raft-types.js';
 import type { Handler, RaftContext, StallCheck } from '../context.js';
-import { activeConfiguration, hasOtherVoters } from '../membership.js';
+import { activeConfiguration, hasOtherVoters, isVoter } from '../membership.js';
 import { isQuorum, isRecentlyActive } from '../quorum.js';
 import { lastIndex } from '../unstable-log.js';
 
 /**
  * [safety] A leader that can only send heartbeats must step down. That is the case if
  * - a write to its own log takes an election timeout,
- * - entries wait that long to be committed although a quorum is active, or
+ * - entries wait that long to be committed although a quorum is active and they have crossed the links, or
  * - its client or bulk connection is down.
  */
 export const isStalled = (c: RaftContext): boolean => {
@@ -43,12 +43,20 @@ export function nextStallCheck(c: RaftContext): StallCheck {
   };
 }
 
+/** Entries on their way to a voter count as progress, if the next commit still lacks that voter. */
+export function noteTransit(c: RaftContext, to: MemberId, matchIndex: Index): StallCheck {
+  const isNeeded = isVoter(c, to) && matchIndex < nextCommit(c);
+  return isNeeded ? { ...c.stallCheck, match_tick: c.ticks } : c.stallCheck;
+}
+
+const nextCommit = (c: RaftContext): number => Math.max(c.hardState.commitIndex + 1, c.noOpIndex);
+
 /**
  * A sum that grows as the next commit comes closer. Each voter's match index counts only up to the first entry that can
  * be committed, because a minority that stores later entries brings no commit.
  */
 function towardsCommit(c: RaftContext): number {
-  const next = Math.max(c.hardState.commitIndex + 1, c.noOpIndex);
+  const next = nextCommit(c);
   let matchSum = next;
   for (const { id } of activeConfiguration(c).voters) {
     const held = id === c.self ? c.persistedIndex : (c.progress.get(id)?.matchIndex ?? 0);

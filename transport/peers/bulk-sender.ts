@@ -1,0 +1,153 @@
+/**
+ * Sends bulk data to one member over one connection, no faster than the link carries it.
+ *
+ * Frames wait here until the window is open, and a frame larger than the window is cut into chunks. Every so often a
+ * marker follows the chunks, and the member answers it at once. A connection keeps its order, so the answer shows that
+ * all chunks before the marker have left the link. Whether they arrived or were lost is for Raft to find out.
+ */
+import type { Clock } from '../../common/base/clock.js';
+import { type Flight, FlowWindow } from '../../common/network/flow-window.js';
+import type { RoundTrip } from '../../common/network/round-trip.js';
+
+/** Reads can cause thousands of heartbeats a second, which must not cause as many markers. */
+const REPEAT_GAP_MS = 100;
+
+/** A frame with the log entries, or the snapshot pieces, from after `after` up to `last`. */
+export interface BulkFrame {
+  readonly after: number;
+  readonly last: number;
+  seal(): Uint8Array;
+}
+
+export interface BulkPath {
+  /** Returns messages of at most so many bytes; none while disconnected. */
+  cut(whole: Uint8Array, bytes_max: number): readonly Uint8Array[];
+  publish(message: Uint8Array): void;
+  sendMarker(number: number): void;
+}
+
+interface Chunk {
+  readonly number: number;
+  readonly frame: BulkFrame;
+  readonly flight: Flight;
+  /** The last heartbeat that left before it. */
+  readonly round: number;
+}
+
+const isEmpty = ({ after, last }: BulkFrame): boolean => after === last;
+
+/** Whoever sends a position again will also send those after it again. */
+const replaces = (frame: BulkFrame, waiting: BulkFrame | undefined): boolean =>
+  waiting !== undefined && waiting.after >= frame.after && (isEmpty(waiting) || !isEmpty(frame));
+
+export class BulkSender {
+  readonly #window: FlowWindow;
+  readonly #waiting: BulkFrame[] = [];
+  /** The rest of the frame that is being sent. */
+  #unsent: { readonly frame: BulkFrame; readonly message: Uint8Array }[] = [];
+  readonly #inFlight: Chunk[] = [];
+  #number = 0;
+  #round = 0;
+  #marker = { number: 0, round: 0, sent_ms: -Infinity };
+  #unmarked_bytes = 0;
+  #stored = 0;
+
+  constructor(
+    private readonly clock: Clock,
+    roundTrip: RoundTrip,
+    private readonly path: BulkPath,
+  ) {
+    this.#window = new FlowWindow(clock, roundTrip);
+  }
+
+  send(frame: BulkFrame): void {
+    while (replaces(frame, this.#waiting.at(-1))) this.#waiting.pop();
+    this.#waiting.push(frame);
+    this.#fillWindow();
+  }
+
+  heartbeatSent(round: number): void {
+    this.#round = round;
+  }
+
+  /** If data may still be on its way, returns the position after which it begins. */
+  heartbeatAnswered(round: number): number | undefined {
+    const [oldest] = this.#inFlight;
+    if (oldest === undefined || round <= oldest.round) return oldest?.frame.after;
+    const waited_ms = this.clock.now_ms() - Math.max(oldest.flight.sent_ms, this.#marker.sent_ms);
+    if (round > this.#marker.round && waited_ms >= REPEAT_GAP_MS) this.#repeatMarker();
+    return undefined;
+  }
+
+  /** If data has just arrived, returns the position after which it begins. */
+  markerAnswered(number: number): number | undefined {
+    if (number > this.#marker.number) return undefined;
+    const count = this.#inFlight.findLastIndex((chunk) => chunk.number <= number) + 1;
+    const passed = this.#inFlight.splice(0, count);
+    for (const chunk of passed) {
+      if (chunk.number === number) this.#window.acknowledged(chunk.flight);
+      else this.#window.release(chunk.flight);
+    }
+    this.#fillWindow();
+    return passed.at(-1)?.number === number ? passed[0]?.frame.after : undefined;
+  }
+
+  /** The member has stored everything up to `last`. Thanks to this, small frames need no markers. */
+  stored(last: number): void {
+    this.#stored = Math.max(this.#stored, last);
+    this.#fillWindow();
+  }
+
+  #fillWindow(): void {
+    this.#releaseStored();
+    while (this.#unsent.length > 0 || this.#waiting.length > 0) {
+      if (!this.#window.isOpen) return this.#markUnmarked();
+      const next = this.#unsent.shift();
+      if (next === undefined) this.#cutNextFrame();
+      else this.#sendChunk(next.frame, next.message);
+    }
+  }
+
+  /** A chunk before a marker waits for the marker's answer, which measures the link without the member's disk. */
+  #releaseStored(): void {
+    for (let oldest = this.#inFlight[0]; oldest !== undefined; oldest = this.#inFlight[0]) {
+      if (oldest.number <= this.#marker.number || oldest.frame.last > this.#stored) return;
+      this.#inFlight.shift();
+      this.#unmarked_bytes -= oldest.flight.bytes;
+      this.#window.release(oldest.flight);
+    }
+  }
+
+  #cutNextFrame(): void {
+    const frame = this.#waiting.shift() as BulkFrame;
+    const whole = frame.seal();
+    const bytes_max = whole.length <= this.#window.size_bytes ? whole.length : this.#window.chunk_bytes;
+    this.#unsent = this.path.cut(whole, bytes_max).map((message) => ({ frame, message }));
+  }
+
+  #sendChunk(frame: BulkFrame, message: Uint8Array): void {
+    this.path.publish(message);
+    if (isEmpty(frame)) return;
+    this.#number++;
+    const flight = this.#window.sent(message.length);
+    this.#inFlight.push({ number: this.#number, frame, flight, round: this.#round });
+    this.#unmarked_bytes += message.length;
+    if (this.#unmarked_bytes >= this.#window.chunk_bytes) this.#mark();
+  }
+
+  #markUnmarked(): void {
+    if (this.#unmarked_bytes > 0) this.#mark();
+  }
+
+  /** A later heartbeat was answered first, so something may be lost. No chunk has this number: nothing is timed. */
+  #repeatMarker(): void {
+    this.#number++;
+    this.#mark();
+  }
+
+  #mark(): void {
+    this.#marker = { number: this.#number, round: this.#round, sent_ms: this.clock.now_ms() };
+    this.#unmarked_bytes = 0;
+    this.path.sendMarker(this.#number);
+  }
+}
