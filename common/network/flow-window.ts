@@ -12,16 +12,18 @@ import { PERIOD_MS, RoundTrip } from './round-trip.js';
 
 const KiB = 1024;
 export const CHUNK_BYTES_MIN = 16 * KiB;
-const CHUNKS_PER_WINDOW = 4;
+const CHUNKS_PER_WINDOW = 6;
 const WINDOW_BYTES_MIN = 2 * CHUNK_BYTES_MIN;
 /** NATS disconnects a receiver for which 64 MiB are pending, and several senders may have one receiver. */
 export const WINDOW_BYTES_MAX = 8 * 1024 * KiB;
 
 /** Within these bounds the queue may take one round trip, so that the window can double as fast as TCP's does. */
 const QUEUE_MS_MIN = 100;
-const QUEUE_MS_MAX = 250;
+const QUEUE_MS_MAX = 200;
 /** An unused window shrinks, because TCP's does and because the link may have changed. */
 const HALF_LIFE_MS_MIN = 250;
+/** Enough for the queue to empty, and for one more chunk. */
+const PAUSE_TARGETS_MAX = 3;
 
 /** A chunk on its way. Pass it to `acknowledged` or to `release`, once. */
 export interface Flight {
@@ -34,7 +36,8 @@ export interface Flight {
 export class FlowWindow {
   #in_flight_bytes = 0;
   #measured = { bytes: 0, at_ms: 0 };
-  #isQueueing = false;
+  /** When the next pause begins, by the wall clock. Infinity while no queue was seen. */
+  #pause_ms = Infinity;
 
   constructor(
     private readonly clock: Pick<Clock, 'now_ms' | 'wall_ms'>,
@@ -43,12 +46,12 @@ export class FlowWindow {
 
   /** Whether a chunk may leave now. If not, one is in flight: check again when that one ends. */
   get isOpen(): boolean {
-    if (this.#in_flight_bytes < CHUNK_BYTES_MIN) return true;
-    return !this.#isDraining && this.#in_flight_bytes < this.size_bytes;
+    return this.#in_flight_bytes < CHUNK_BYTES_MIN || this.#in_flight_bytes < this.size_bytes;
   }
 
   /** A message that is larger should be cut into chunks. */
   get size_bytes(): number {
+    if (this.#isPaused) return CHUNK_BYTES_MIN;
     return Math.min(WINDOW_BYTES_MAX, WINDOW_BYTES_MIN + this.#carried_bytes);
   }
 
@@ -72,7 +75,7 @@ export class FlowWindow {
     const bytes = Math.min(WINDOW_BYTES_MAX, (flight.queued_bytes * target_ms) / Math.max(1, took_ms));
     // A small chunk that was in time does not show that a larger one would be late.
     if (took_ms > target_ms || bytes > this.#carried_bytes) this.#measured = { bytes, at_ms: now_ms };
-    this.#isQueueing = took_ms > (this.roundTrip.least_ms + target_ms) / 2;
+    this.#planPause(flight, took_ms > (this.roundTrip.least_ms + target_ms) / 2);
   }
 
   /** The chunk is no longer on its way, and its time says nothing about the link. */
@@ -94,9 +97,18 @@ export class FlowWindow {
 
   /**
    * A queue that never empties would be taken for a longer path, and the target would rise without end. So senders
-   * pause once in each period. They go by the wall clock, so that all who share a link pause together.
+   * pause once in each period, until a small chunk has crossed alone. They go by the wall clock, so that all who share
+   * a link pause together.
    */
-  get #isDraining(): boolean {
-    return this.#isQueueing && this.clock.wall_ms() % PERIOD_MS < this.#target_ms;
+  #planPause(flight: Flight, hasQueued: boolean): void {
+    const wasAlone = flight.queued_bytes - flight.bytes < CHUNK_BYTES_MIN;
+    if (this.#isPaused && !wasAlone) return;
+    const next_ms = (Math.floor(this.clock.wall_ms() / PERIOD_MS) + 1) * PERIOD_MS;
+    this.#pause_ms = hasQueued ? next_ms : Infinity;
+  }
+
+  get #isPaused(): boolean {
+    const paused_ms = this.clock.wall_ms() - this.#pause_ms;
+    return paused_ms >= 0 && paused_ms < PAUSE_TARGETS_MAX * this.#target_ms;
   }
 }
