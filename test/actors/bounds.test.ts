@@ -121,6 +121,9 @@ test('a log that its state does not keep up with takes no more entries, says so 
   assert.ok(!append(1));
   assert.equal(warned.length, 1);
   assert.ok(append(0), 'one without entries is accepted');
+  log.last = 0;
+  assert.ok(!append(0), 'unless its rejection would have the leader send them again');
+  log.last = 10;
   log.bytes = 0;
   assert.ok(append(1));
   log.last = 10_000;

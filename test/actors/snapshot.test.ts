@@ -1,9 +1,10 @@
-/** The snapshot actor: which failures of a fetch end the node. */
+/** The snapshot actor: which failures of a fetch end the node, and how pieces are requested ahead. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createActor, fromCallback, setup } from 'xstate';
 import { post, type System } from '../../actors/dispatch.js';
 import type { MessagesByActor } from '../../actors/addresses.js';
+import { OfferedPieces, offerId, pullAhead } from '../../actors/raft/snapshot-pieces.js';
 import { snapshotActor } from '../../actors/raft/snapshots.js';
 import type { ClusterId, Index, MemberId, Term } from '../../common/raft-types.js';
 import { DiskError } from '../../store/errors.js';
@@ -47,4 +48,54 @@ test('a snapshot that cannot be fetched is refused, and the node goes on', async
 test('a disk that cannot keep a snapshot ends the node', async () => {
   const full = new DiskError('no space left');
   assert.deepEqual(await installWith(full), { ended: full });
+});
+
+/** Its source fails if it is read twice at once, after its end, or after it was closed. */
+function offerOf(count: number): OfferedPieces {
+  let read = 0;
+  let isBusy = false;
+  let isClosed = false;
+  return new OfferedPieces({
+    mark: snapshot,
+    size_bytes: count,
+    next: async () => {
+      assert.ok(!isBusy && !isClosed && read <= count);
+      isBusy = true;
+      await new Promise(setImmediate);
+      isBusy = false;
+      read++;
+      return read > count ? null : Uint8Array.of(read - 1);
+    },
+    close: async () => void (isClosed = true),
+  });
+}
+
+test('pieces are requested ahead, and the oldest can still be requested again', async () => {
+  const offered = offerOf(100);
+  let highest = 0;
+  const next = pullAhead({ ...snapshot, id: offerId(Uint8Array.of(1)) }, (number) => {
+    highest = number;
+    return offered.get(number);
+  });
+  for (let number = 0; number < 100; number++) {
+    assert.deepEqual(await next(), Uint8Array.of(number));
+    assert.deepEqual(await offered.get(number), Uint8Array.of(number));
+    assert.equal(highest, number + 31);
+  }
+  assert.equal(await next(), null);
+  assert.equal(await offered.get(0), null, 'old pieces are not kept');
+});
+
+test('a leader of an earlier version gets one request at a time', async () => {
+  const requested: number[] = [];
+  await pullAhead(snapshot, async (number) => Uint8Array.of(requested.push(number)))();
+  assert.deepEqual(requested, [0]);
+});
+
+test('requests may arrive in any order, and a closed snapshot is not read', async () => {
+  const offered = offerOf(100);
+  assert.deepEqual(await Promise.all([offered.get(3), offered.get(1)]), [Uint8Array.of(3), Uint8Array.of(1)]);
+  const late = offered.get(20);
+  await offered.close();
+  assert.equal(await late, null);
 });

@@ -32,6 +32,7 @@ interface Chunk {
   readonly flight: Flight;
   /** The last heartbeat that left before it. */
   readonly round: number;
+  hasMarker: boolean;
 }
 
 const isEmpty = ({ after, last }: BulkFrame): boolean => after === last;
@@ -62,8 +63,15 @@ export class BulkSender {
 
   send(frame: BulkFrame): void {
     while (replaces(frame, this.#waiting.at(-1))) this.#waiting.pop();
+    if (frame.after < (this.#unsent[0]?.frame.after ?? 0) && !isEmpty(frame)) this.#unsent = [];
     this.#waiting.push(frame);
     this.#fillWindow();
+  }
+
+  /** Drops all that has not left yet. */
+  discard(): void {
+    this.#waiting.length = 0;
+    this.#unsent = [];
   }
 
   heartbeatSent(round: number): void {
@@ -88,8 +96,11 @@ export class BulkSender {
       if (chunk.number === number) this.#window.acknowledged(chunk.flight);
       else this.#window.release(chunk.flight);
     }
+    const isRepeat = passed.at(-1)?.number !== number;
+    // The first marker was lost, and so were its chunks, most likely. The member could not use what follows them.
+    if (isRepeat && passed.some((chunk) => chunk.hasMarker)) this.discard();
     this.#fillWindow();
-    return passed.at(-1)?.number === number ? passed[0]?.frame.after : undefined;
+    return isRepeat ? undefined : passed[0]?.frame.after;
   }
 
   /** The member has stored everything up to `last`. Thanks to this, small frames need no markers. */
@@ -101,7 +112,7 @@ export class BulkSender {
   #fillWindow(): void {
     this.#releaseStored();
     while (this.#unsent.length > 0 || this.#waiting.length > 0) {
-      if (!this.#window.isOpen) return this.#markUnmarked();
+      if (!this.#window.isOpen) return this.#markLastChunk();
       const next = this.#unsent.shift();
       if (next === undefined) this.#cutNextFrame();
       else this.#sendChunk(next.frame, next.message);
@@ -130,13 +141,16 @@ export class BulkSender {
     if (isEmpty(frame)) return;
     this.#number++;
     const flight = this.#window.sent(message.length);
-    this.#inFlight.push({ number: this.#number, frame, flight, round: this.#round });
+    this.#inFlight.push({ number: this.#number, frame, flight, round: this.#round, hasMarker: false });
     this.#unmarked_bytes += message.length;
-    if (this.#unmarked_bytes >= this.#window.chunk_bytes) this.#mark();
+    if (this.#unmarked_bytes >= this.#window.chunk_bytes) this.#markLastChunk();
   }
 
-  #markUnmarked(): void {
-    if (this.#unmarked_bytes > 0) this.#mark();
+  #markLastChunk(): void {
+    const chunk = this.#inFlight.at(-1);
+    if (chunk === undefined || this.#unmarked_bytes === 0) return;
+    chunk.hasMarker = true;
+    this.#mark();
   }
 
   /** A later heartbeat was answered first, so something may be lost. No chunk has this number: nothing is timed. */

@@ -45,9 +45,13 @@ export class FollowerFlow {
     this.#senders[channel].send(frame);
   }
 
-  heartbeatSent(round: Round): void {
-    this.#senders.bulk.heartbeatSent(round);
-    this.#senders.snapshot.heartbeatSent(round);
+  /** Takes in a message that has left on the control connection. */
+  sent(message: PeerMessage): void {
+    const { bulk, snapshot } = this.#senders;
+    if (message.type === 'installSnapshot') bulk.discard();
+    if (message.type !== 'heartbeat') return;
+    bulk.heartbeatSent(message.round);
+    snapshot.heartbeatSent(message.round);
   }
 
   /** Takes in a message of the leader's term. A heartbeat response comes back with what is known of the appends. */

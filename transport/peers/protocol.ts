@@ -126,7 +126,7 @@ export abstract class PeerProtocol implements PeerTransport {
     }
     for (const { to, messages } of groupControlMessages(envelopes)) {
       this.sendFrame(to, 'control', this.sealMessages(to, messages), messages);
-      for (const message of messages) if (message.type === 'heartbeat') this.flowTo(to)?.heartbeatSent(message.round);
+      for (const message of messages) this.flowTo(to)?.sent(message);
     }
   }
 

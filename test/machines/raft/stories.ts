@@ -8,6 +8,7 @@ import { lastResortStories } from './last-resort.stories.js';
 import { leaderStories } from './leader.stories.js';
 import { logStories } from './log.stories.js';
 import { rolesStories } from './roles.stories.js';
+import { slowLinkStories } from './slow-links.stories.js';
 import type { Stories } from './stage.js';
 
 export const allStories: Stories = new Map([
@@ -20,4 +21,5 @@ export const allStories: Stories = new Map([
   ...everywhereStories,
   ...rolesStories,
   ...cornersStories,
+  ...slowLinkStories,
 ]);
