@@ -96,6 +96,7 @@ async function openSnapshot(connection: Connection, options: SnapshotOptions = {
     return rejecting(() => send(connection, { op, body } as Request, how, read));
   };
   const { member, file, chunks, end } = await openDownload(request, {
+    clock: connection.state.clock,
     serializable,
     avoid,
     member: options.member ?? (serializable ? await mostAdvancedMember(connection, options) : undefined),

@@ -90,6 +90,7 @@ export function detach(stream: StreamState): void {
   stream.unacknowledged_bytes = 0;
   stream.unchecked = [];
   stream.lastHeartbeat = null;
+  stream.delayedHeartbeats = 0;
 }
 
 /* ---- messages from the member ----------------------------------------------------------------------------------- */
@@ -104,6 +105,7 @@ const LEADERLESS_MAX = 2;
 export function receiveEncoded(stream: StreamState, { reply, body, headers }: LinkMessage): void {
   const { session } = stream;
   // [safety] An opening request delivered twice creates two streams, each with its own numbering: use only one.
+  // The same answer acknowledges a mark of the member's flow control (transport/client-api/watch-outlet.ts).
   if (reply !== undefined && session !== null && reply !== session.subject) {
     sessionAt(stream, reply).send({ type: 'end' }, ANONYMOUS);
     return;
@@ -132,6 +134,8 @@ const sessionAt = ({ connection }: StreamState, subject: string): WatchSession =
 export function receive(stream: StreamState, message: WatchMessage, bytes: number, session: WatchSession | null): void {
   stream.received_ms = stream.connection.clock.now_ms();
   if (message.ended !== '') return loseMember(stream, message.ended);
+  if (message.heartbeat !== null) stream.delayedHeartbeats = Math.max(0, stream.delayedHeartbeats - 1);
+  else if (message.number === 0) stream.delayedHeartbeats++;
   const expected = stream.number + (message.heartbeat === null ? 1 : 0);
   // [safety] A message that is delivered again is not handled again.
   if (message.number < expected) return;

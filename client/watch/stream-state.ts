@@ -33,6 +33,8 @@ export interface StreamState {
   /** Messages that wait for a check of the history. They are not acknowledged, so the window limits them. */
   unchecked: { readonly message: WatchMessage; readonly bytes: number }[];
   lastHeartbeat: WatchMessage | null;
+  /** Heartbeats that wait at the member for a slow link. The answer to a request waits as long. */
+  delayedHeartbeats: number;
   awaitedCheck: Promise<void> | null;
   /** How many heartbeats in a row have reported no leader. */
   leaderless: number;
@@ -76,6 +78,7 @@ export const newStream = (
   unacknowledged_bytes: 0,
   unchecked: [],
   lastHeartbeat: null,
+  delayedHeartbeats: 0,
   awaitedCheck: null,
   leaderless: 0,
   received_ms: 0,

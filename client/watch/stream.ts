@@ -38,7 +38,6 @@ import { newStream, type StreamState } from './stream-state.js';
 import type { StreamSource, WatchStream } from './subscription.js';
 import { writeOrigins } from '../../transport/wire/origins.js';
 
-const WINDOW_BYTES = 8 * 1024 * 1024;
 const OPENING_MS = 1_500;
 /** A replica may have to pass a watcher on over a slow link. */
 const REPLICA_CREATING_MS = 15_000;
@@ -123,7 +122,7 @@ function open(stream: StreamState): void {
   const now = connection.clock.now_ms();
   const { own } = connection;
   const { principal } = first;
-  const opening = { create: first.request(), window_bytes: WINDOW_BYTES };
+  const opening = { create: first.request(), window_bytes: limits.watch_client_window_bytes };
   endAbandoned(stream);
   stream.member = memberFor(connection, first, now);
   stream.creating.clear();
@@ -236,8 +235,9 @@ function timeoutReason(stream: StreamState): string | null {
   if (stream.unchecked.length > 0) return null;
   const [first] = stream.creating.values();
   const creating_ms = stream.connection.replica === undefined ? OPENING_MS : REPLICA_CREATING_MS;
+  const backlog_ms = stream.delayedHeartbeats * limits.watch_heartbeat_ms;
   // A busy member takes longer than that for many watchers, so the time counts from the previous answer.
-  return first !== undefined && now - Math.max(first.sent_ms, stream.answered_ms) > creating_ms
+  return first !== undefined && now - Math.max(first.sent_ms, stream.answered_ms) > creating_ms + backlog_ms
     ? 'timed out waiting for the member to create a watcher'
     : null;
 }

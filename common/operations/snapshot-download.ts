@@ -1,6 +1,9 @@
 /** The reader's side of the snapshot operations, shared by the client and the etcd API. */
 import { detailedError, QuorateError } from '../api/errors.js';
+import type { Clock } from '../base/clock.js';
 import { limits } from '../limits.js';
+import { FlowWindow } from '../network/flow-window.js';
+import { RoundTrip } from '../network/round-trip.js';
 import type { Operation, RequestBody, ResultBody } from './registry.js';
 
 type Part = ResultBody<'snapshot.read'>;
@@ -14,6 +17,7 @@ export type SendRequest = <Op extends Operation>(
 ) => Promise<ResultBody<Op>>;
 
 export interface DownloadOptions {
+  readonly clock: Clock;
   readonly serializable: boolean;
   /** Undefined: any member, preferably a follower that is not in `avoid`. */
   readonly member: string | undefined;
@@ -31,9 +35,12 @@ export interface Download {
   readonly end: () => Promise<void>;
 }
 
-/** A multiple of etcd's blob size that fits a NATS message of the default size. */
-const CHUNK_BYTES = limits.backup_read_bytes_max;
-const CHUNKS_IN_FLIGHT = 4;
+/** etcd's size of a blob. Each chunk is a multiple of it. */
+export const BLOB_BYTES = 32 * 1024;
+/** Chunks that are requested and not yet consumed. A member limits its reads, so only a long path gets more. */
+const CHUNKS_AHEAD = { min: 4, max: 16 };
+/** At a member's highest rate, a full chunk leaves this often. */
+const CHUNK_MS = (1_000 * limits.backup_read_bytes_max) / limits.backup_bytes_per_second_max;
 /** NATS picks a member at random, so a follower of three members is missed once in 3^6 times. */
 const DRAWS_MAX = 6;
 
@@ -52,7 +59,8 @@ export async function openDownload(send: SendRequest, options: DownloadOptions):
     for (;;) {
       // The member holds back its answer for a while if the file is not ready.
       const { file, ...progress } = await read(0, 1);
-      if (file !== null) return { member, file, end, chunks: () => readChunks(read, file.size_bytes, end) };
+      if (file !== null)
+        return { member, file, end, chunks: () => readChunks(options.clock, read, file.size_bytes, end) };
       options.progress?.(member, progress);
     }
   } catch (error) {
@@ -100,13 +108,17 @@ async function endQuietly(send: SendRequest, { id, member }: Begun): Promise<voi
 }
 
 async function* readChunks(
+  clock: Clock,
   read: (offset: number, limit: number) => Promise<Part>,
   size_bytes: number,
   end: () => Promise<void>,
 ): AsyncGenerator<Uint8Array, void> {
-  const readExactly = async (offset: number): Promise<Uint8Array> => {
-    const length = Math.min(CHUNK_BYTES, size_bytes - offset);
+  const roundTrip = new RoundTrip(clock);
+  const window = new FlowWindow(clock, roundTrip);
+  const readExactly = async (offset: number, length: number): Promise<Uint8Array> => {
+    const flight = window.sent(length);
     const { data } = await read(offset, length);
+    window.acknowledged(flight);
     if (data.length === length) return data;
     throw new QuorateError(
       'DataLoss',
@@ -116,8 +128,12 @@ async function* readChunks(
   const inFlight: Promise<Uint8Array>[] = [];
   try {
     for (let offset = 0; ;) {
-      for (; offset < size_bytes && inFlight.length < CHUNKS_IN_FLIGHT; offset += CHUNK_BYTES) {
-        const chunk = readExactly(offset);
+      const ahead_max = Math.min(CHUNKS_AHEAD.max, CHUNKS_AHEAD.min + Math.floor(roundTrip.least_ms / CHUNK_MS));
+      while (offset < size_bytes && inFlight.length < ahead_max && window.isOpen) {
+        const blobs = Math.ceil(window.chunk_bytes / BLOB_BYTES);
+        const length = Math.min(blobs * BLOB_BYTES, limits.backup_read_bytes_max, size_bytes - offset);
+        const chunk = readExactly(offset, length);
+        offset += length;
         // Its error is thrown when its turn comes, if it does.
         chunk.catch(() => undefined);
         inFlight.push(chunk);

@@ -379,3 +379,23 @@ test('many watchers resume a window at a time', async () => {
   assert.equal(second.asked().length, 71);
   await client.close();
 });
+
+test('a new watcher waits for as long as the member has a backlog, and no longer', async () => {
+  const { client, link, clock } = await benchOf();
+  client.watch('k');
+  await turn();
+  const [stream = assert.fail()] = link.opened;
+  stream.send({ number: 1, heartbeat: null, responses: [watchResponse([1], 1, { created: true })] });
+  client.watch('other');
+  const hasLeft = (): boolean => stream.asked().some(({ type }) => type === 'end');
+  for (let second = 0; second < 6; second++) {
+    await clock.pass(1_000);
+    stream.send({ number: 0, heartbeat: null, responses: [] });
+  }
+  assert.ok(!hasLeft());
+  for (let second = 0; second < 6; second++)
+    stream.send({ number: 1, heartbeat: { leader: true, behind: [] }, responses: [] });
+  await clock.pass(500);
+  assert.ok(hasLeft());
+  await client.close();
+});

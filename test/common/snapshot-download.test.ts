@@ -3,8 +3,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { errorOf } from '../../common/api/errors.js';
 import { openDownload, type SendRequest } from '../../common/operations/snapshot-download.js';
+import { manualClock } from '../client/manual-clock.js';
 
-const anyMember = { serializable: false, member: undefined };
+const anyMember = { clock: manualClock(), serializable: false, member: undefined };
 
 /** Members that answer in the given order, of which n1 leads. Their reads are one byte short. */
 function members(...order: readonly string[]) {
@@ -45,4 +46,33 @@ test('only a member that serves its status and no snapshot operation counts as a
   await assert.rejects(openDownload(serving('maintenance.status'), anyMember), /n1 runs a version that cannot save/);
   await assert.rejects(openDownload(serving('maintenance.status', 'snapshot.end'), anyMember), /no leader/);
   await assert.rejects(openDownload(serving(), anyMember), /no leader/);
+});
+
+/** Downloads what the link carries in 4 s. Returns the time that this took, and the longest queue on the link. */
+async function overLink(bytes_per_ms: number, round_trip_ms: number) {
+  const clock = manualClock();
+  const file = { size_bytes: 4_000 * bytes_per_ms };
+  const began_ms = clock.now_ms();
+  const seen = { took_ms: Infinity, queue_ms: 0 };
+  let free_ms = 0;
+  const send = async (op: string, { limit }: { readonly limit: number }): Promise<unknown> => {
+    if (op !== 'snapshot.read') return { id: '1', member: 'n2', is_leader: false };
+    free_ms = Math.max(free_ms, clock.now_ms()) + limit / bytes_per_ms;
+    const queue_ms = free_ms - clock.now_ms();
+    seen.queue_ms = Math.max(seen.queue_ms, queue_ms);
+    await new Promise<void>((resolve) => clock.setTimeout(resolve, queue_ms + round_trip_ms));
+    return { file, data: new Uint8Array(limit) };
+  };
+  void openDownload(send as SendRequest, { ...anyMember, clock }).then(async ({ chunks }) => {
+    let bytes = 0;
+    for await (const chunk of chunks()) bytes += chunk.length;
+    if (bytes === file.size_bytes) seen.took_ms = clock.now_ms() - began_ms;
+  });
+  await clock.pass(20_000);
+  return seen;
+}
+
+test('a download fills a narrow link and a long one, and keeps their queues short', async () => {
+  for (const seen of [await overLink(250, 40), await overLink(60_000, 80)])
+    assert.ok(seen.took_ms < 5_500 && seen.queue_ms < 600, JSON.stringify(seen));
 });

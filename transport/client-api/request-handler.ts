@@ -23,6 +23,7 @@ import {
 } from '../ports/client-api.js';
 import { createLargeAnswers, type LargeAnswer } from './large-responses.js';
 import { openInspection, runDrill } from './inspection.js';
+import type { OutletMemory } from './watch-outlet.js';
 import type { Sessions } from './sessions.js';
 import { failure } from './failure.js';
 import { createLargeRequests, type LargeRequests } from './large-requests.js';
@@ -54,6 +55,7 @@ export interface RequestHandler {
 }
 
 interface HandlerState {
+  readonly outlets: OutletMemory;
   readonly options: RequestHandlerOptions;
   readonly totals: Map<Endpoint, EndpointTally>;
   readonly counter: ClientApiCounter;
@@ -95,6 +97,7 @@ export function createRequestHandler(options: RequestHandlerOptions): RequestHan
       large: { send: sendLarge },
     },
     sessions,
+    outlets: { bytes: 0 },
     largeRequests: createLargeRequests(options),
   };
   return {
@@ -169,8 +172,8 @@ function receiveAtSession(state: HandlerState, name: string, message: SessionMes
   }
 }
 
-function openStream({ options, sessions, counter }: HandlerState, message: RequestMessage): void {
-  openWatch(options, sessions, message);
+function openStream({ options, sessions, counter, outlets }: HandlerState, message: RequestMessage): void {
+  openWatch(options, sessions, outlets, message);
   counter.streamOpened();
 }
 

@@ -22,8 +22,12 @@ export class Liveness {
     this.mayBeOurs = mayBeOurClient(opening);
   }
 
-  received(request: WatchRequest): void {
+  noteAlive(): void {
     this.unanswered = 0;
+  }
+
+  received(request: WatchRequest): void {
+    this.noteAlive();
     if (request.type !== 'acknowledge') return;
     this.answers ||= this.mayBeOurs && request.number === this.acknowledged;
     this.acknowledged = request.number;

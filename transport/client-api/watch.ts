@@ -1,6 +1,7 @@
 /** Opens watch streams, and decodes the requests that clients send on them. */
 import { concatBytes } from '../../common/base/bytes.js';
 import { errorOf, QuorateError } from '../../common/api/errors.js';
+import type { WatchMessage } from '../../common/api/watch-types.js';
 import { limits } from '../../common/limits.js';
 import { mayBeOurClient, originsIn, principalIn } from './headers.js';
 import { pieceBytes, wholeBytes } from './large-responses.js';
@@ -9,21 +10,42 @@ import { replyError, sendBody } from './responses.js';
 import type { RequestHandlerOptions, RequestMessage } from './types.js';
 import { type OpenSession, openSession, type Sessions } from './sessions.js';
 import { Liveness } from './watch-liveness.js';
-import type { WatchStream } from '../ports/client-api.js';
+import { type OutletMemory, WatchOutlet } from './watch-outlet.js';
+import type { WatchOpening, WatchStream } from '../ports/client-api.js';
 import { decodeOpening, decodeWatchRequest } from '../wire/watch-requests.js';
 import { encodeWatchMessage, LongMessage } from '../wire/watch-responses.js';
-import type { Encoding } from '../wire/codec.js';
+import { type Encoding, headerNames } from '../wire/codec.js';
 
 const NO_HEADERS: ReadonlyMap<string, string> = new Map();
 
+/** Only our client is known to acknowledge marks. Others must not get any, so every trait of its opening is checked. */
+const takesMarks = (message: RequestMessage, { create, window_bytes }: WatchOpening): boolean =>
+  mayBeOurClient(message) &&
+  message.header(headerNames.answersHeartbeats) === 'yes' &&
+  create.fragment &&
+  window_bytes === limits.watch_client_window_bytes;
+
 /** Handles `watch.create`. Throws if the request is invalid. */
-export function openWatch(options: RequestHandlerOptions, sessions: Sessions, message: RequestMessage): void {
+export function openWatch(
+  options: RequestHandlerOptions,
+  sessions: Sessions,
+  memory: OutletMemory,
+  message: RequestMessage,
+): void {
   const { opening, token, encoding } = decodeOpening(message.body);
   const principal = principalIn(message, token);
   const create = { ...opening.create, origin: originsIn(message)(0) };
   const session = openSession(options, sessions, message);
   const liveness = new Liveness(message);
-  const stream = streamTo(options, message, session, encoding, liveness);
+  const progressed = (): void => {
+    liveness.noteAlive();
+    // This frees nothing of the stream's window, but resumes the watchers that a full outlet has paused.
+    listener.received({ type: 'acknowledge', number: 0 }, principal);
+  };
+  const outlet = takesMarks(message, opening)
+    ? new WatchOutlet({ options, sessions, memory, opening: message, session: session.name, progressed })
+    : undefined;
+  const stream = streamTo(options, message, { session, encoding, liveness, outlet });
   const listener = options.handlers.watching(stream, { ...opening, create }, principal);
   session.begin({
     receive: (body, later = message) => {
@@ -39,24 +61,35 @@ export function openWatch(options: RequestHandlerOptions, sessions: Sessions, me
         stream.complain(error);
       }
     },
-    gone: () => listener.gone(),
+    gone: () => {
+      outlet?.close();
+      listener.gone();
+    },
   });
 }
 
-function streamTo(
-  options: RequestHandlerOptions,
-  message: RequestMessage,
-  session: OpenSession,
-  encoding: Encoding,
-  liveness: Liveness,
-): WatchStream {
+interface StreamParts {
+  readonly session: OpenSession;
+  readonly encoding: Encoding;
+  readonly liveness: Liveness;
+  readonly outlet: WatchOutlet | undefined;
+}
+
+function streamTo(options: RequestHandlerOptions, message: RequestMessage, parts: StreamParts): WatchStream {
+  const { session, encoding, liveness, outlet } = parts;
+  const transmit = (body: Uint8Array, { number, heartbeat, ended }: WatchMessage): boolean => {
+    // The client knows its stream only after the first message. The last one need not wait for its turn.
+    const isDirect = outlet === undefined || number <= 1 || ended !== '';
+    if (isDirect) return sendBody(message, body, NO_HEADERS, options.maxPayload(), session.name);
+    return heartbeat === null ? outlet.send(body) : outlet.sendHeartbeat(body);
+  };
   return {
     mayBeOurClient: mayBeOurClient(message),
     get isOpen() {
       return session.isOpen;
     },
     get isCongested() {
-      return options.unsentBytes() > limits.watch_unsent_bytes_max;
+      return options.unsentBytes() > limits.watch_unsent_bytes_max || outlet?.isFull === true;
     },
     beginResponse: () => {
       const long = new LongMessage(encoding);
@@ -65,15 +98,19 @@ function streamTo(
           long.add(events);
           return long.bytes;
         },
-        send: (response) => sendPaced(options, message, session, long.finish(response)),
+        send: (response) => {
+          outlet?.flush();
+          return sendPaced(options, message, session, long.finish(response));
+        },
       };
     },
     send: (response) => {
       if (!session.isOpen) return 0;
       const ended = response.heartbeat === null ? null : liveness.heartbeat();
-      const body = encodeWatchMessage(ended === null ? response : { ...response, heartbeat: null, ended }, encoding);
+      const actual = ended === null ? response : { ...response, heartbeat: null, ended };
+      const body = encodeWatchMessage(actual, encoding);
       if (options.unsentBytes() + body.length > limits.answers_unsent_bytes_max) return 0;
-      const sent = sendBody(message, body, NO_HEADERS, options.maxPayload(), session.name);
+      const sent = transmit(body, actual);
       return sent && ended === null ? body.length : 0;
     },
     refuse: (error) => {
@@ -82,7 +119,10 @@ function streamTo(
       session.end();
     },
     complain: (error) => replyError(message, error, encoding),
-    close: () => session.end(),
+    close: () => {
+      outlet?.close();
+      session.end();
+    },
   };
 }
 

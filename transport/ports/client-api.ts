@@ -56,7 +56,7 @@ export interface WatchStream {
   /** It was opened over NATS in the way that every version of our client does. */
   readonly mayBeOurClient?: boolean;
   readonly isOpen: boolean;
-  /** So much waits for the NATS server that events should wait in the store. */
+  /** So much waits for the NATS server or the link that events should wait in the store. */
   readonly isCongested: boolean;
   /** Returns the bytes sent. 0: the stream now has a gap, or has ended. Throws if it cannot be encoded. */
   send(message: WatchMessage): number;

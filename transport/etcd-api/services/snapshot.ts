@@ -4,6 +4,7 @@ import { errorOf, QuorateError } from '../../../common/api/errors.js';
 import { limits } from '../../../common/limits.js';
 import type { ResultBody } from '../../../common/operations/registry.js';
 import {
+  BLOB_BYTES,
   type Download,
   isOptional,
   OPTIONAL_MS,
@@ -16,7 +17,6 @@ import { resultOf, type ServiceContext } from '../service-context.js';
 import type { Streaming, StreamMethod } from '../service-types.js';
 import { asQuorateError } from '../status-codes.js';
 
-const BLOB_BYTES = 32 * 1024;
 const HASH_BYTES = 32;
 
 export interface SnapshotOptions {
@@ -43,6 +43,7 @@ export const snapshotMethod =
       started = true;
       // As in etcd, a learner gives its own state. It serves no linearizable reads.
       openDownload(senderOf(context, streaming, closed.signal), {
+        clock,
         member: member ?? undefined,
         serializable: isLearner(),
       })
