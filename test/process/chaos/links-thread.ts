@@ -11,6 +11,7 @@ async function carryOut(order: Order): Promise<void> {
   if (order.type === 'listen') await link.listen(order.port, order.hubPort);
   else if (order.type === 'delay') link.delay_ms = order.delay_ms;
   else if (order.type === 'delay logins') link.login_delay_ms = order.delay_ms;
+  else if (order.type === 'narrow') link.narrow(order.mbit);
   else link[order.type]();
 }
 

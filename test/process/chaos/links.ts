@@ -4,7 +4,9 @@ import { Worker } from 'node:worker_threads';
 import { freePorts } from '../support/ports.js';
 
 type Change =
-  { readonly type: 'cut' | 'stall' | 'mend' } | { readonly type: 'delay' | 'delay logins'; readonly delay_ms: number };
+  | { readonly type: 'cut' | 'stall' | 'mend' }
+  | { readonly type: 'delay' | 'delay logins'; readonly delay_ms: number }
+  | { readonly type: 'narrow'; readonly mbit: number };
 
 /** Each proxy of a link is known by its port. */
 export type Order = { readonly port: number } & (Change | { readonly type: 'listen'; readonly hubPort: number });

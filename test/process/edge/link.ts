@@ -1,6 +1,32 @@
-/** The link between two sites, as a TCP proxy that delays, stalls and breaks its connections. */
+/** The link between two sites, as a TCP proxy that delays, narrows, stalls and breaks its connections. */
 import { EventEmitter, once } from 'node:events';
 import { connect, createServer, type Socket } from 'node:net';
+
+/** One direction of a link. All connections share its queue. */
+class Bottleneck {
+  mbit = Infinity;
+  readonly #queue: { readonly bytes: number; readonly onPassed: () => void }[] = [];
+  /** When the first in the queue began to pass. */
+  #began_ms = 0;
+
+  add(bytes: number, onPassed: () => void): void {
+    this.#queue.push({ bytes, onPassed });
+    if (this.#queue.length > 1) return;
+    this.#began_ms = performance.now();
+    this.#drain();
+  }
+
+  #drain(): void {
+    for (let first = this.#queue[0]; first !== undefined; first = this.#queue[0]) {
+      const passed_ms = this.#began_ms + first.bytes / (this.mbit * 125);
+      const wait_ms = passed_ms - performance.now();
+      if (wait_ms > 0) return void setTimeout(() => this.#drain(), wait_ms);
+      this.#began_ms = passed_ms;
+      this.#queue.shift();
+      first.onPassed();
+    }
+  }
+}
 
 export class SiteLink {
   /** In each direction. */
@@ -12,6 +38,8 @@ export class SiteLink {
   #state: 'up' | 'stalled' | 'cut' = 'up';
   readonly #events = new EventEmitter();
   readonly #sockets = new Set<Socket>();
+  readonly #toHub = new Bottleneck();
+  readonly #toEdge = new Bottleneck();
 
   async listen(port: number, hubPort: number): Promise<void> {
     const server = createServer({ noDelay: true }, (edge) => {
@@ -21,8 +49,8 @@ export class SiteLink {
         hub.cork();
         setTimeout(() => hub.uncork(), this.login_delay_ms);
       }
-      this.#forward(edge, hub);
-      this.#forward(hub, edge);
+      this.#forward(edge, hub, this.#toHub);
+      this.#forward(hub, edge, this.#toEdge);
       edge.on('data', (bytes: Buffer) => this.onSentToHub?.(bytes));
       hub.on('data', ({ length }: Buffer) => {
         this.bytesToEdge += length;
@@ -30,6 +58,12 @@ export class SiteLink {
       });
     });
     await once(server.listen(port, '127.0.0.1').unref(), 'listening');
+  }
+
+  /** Limits the bandwidth in each direction. `Infinity` lifts the limit. */
+  narrow(mbit: number): void {
+    this.#toHub.mbit = mbit;
+    this.#toEdge.mbit = mbit;
   }
 
   /** Both NATS servers notice it at once. */
@@ -57,15 +91,17 @@ export class SiteLink {
     for (const socket of this.#sockets) socket.resume();
   }
 
-  #forward(from: Socket, to: Socket): void {
+  #forward(from: Socket, to: Socket, bottleneck: Bottleneck): void {
     // The queue keeps the order when the delay changes.
     const queue: Buffer[] = [];
     const sendOne = (): void => void to.write(queue.shift() ?? '');
     this.#sockets.add(from);
     from.on('data', (bytes: Buffer) => {
       queue.push(bytes);
-      if (this.delay_ms > 0) setTimeout(sendOne, this.delay_ms);
-      else sendOne();
+      bottleneck.add(bytes.length, () => {
+        if (this.delay_ms > 0) setTimeout(sendOne, this.delay_ms);
+        else sendOne();
+      });
     });
     from.on('error', () => undefined);
     from.on('close', () => {

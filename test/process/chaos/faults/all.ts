@@ -3,7 +3,7 @@ import type { Round } from '../round.js';
 import { cutRoutes, setClockBack, slowLogins } from './connections.js';
 import { fillBackupDisk, fillMemberDisk, fillReplicaDisk } from './disks.js';
 import { compactEverything, undoDocuments } from './history.js';
-import { breakLink, memberLink, siteLink, slowLink } from './links.js';
+import { breakLink, memberLink, narrowLink, siteLink, slowLink } from './links.js';
 import { addMember, removeMember, replaceMember } from './members.js';
 import * as processes from './processes.js';
 
@@ -53,6 +53,10 @@ export const faults = {
     run: async (round) => breakLink(round, await memberLink(round), 'stall'),
   },
   "slow a member's link": { strikes: 'member links', run: async (round) => slowLink(round, await memberLink(round)) },
+  "narrow a member's link": {
+    strikes: 'member links',
+    run: async (round) => narrowLink(round, await memberLink(round)),
+  },
   "slow a member's logins": { strikes: 'member links', run: slowLogins },
 
   'kill a replica': { strikes: 'replicas', restarts: true, run: processes.killReplica },
@@ -63,6 +67,7 @@ export const faults = {
   "cut a site's link": { strikes: 'site links', run: (round) => breakLink(round, siteLink(round), 'cut') },
   "stall a site's link": { strikes: 'site links', run: (round) => breakLink(round, siteLink(round), 'stall') },
   "slow a site's link": { strikes: 'site links', run: (round) => slowLink(round, siteLink(round)) },
+  "narrow a site's link": { strikes: 'site links', run: (round) => narrowLink(round, siteLink(round)) },
 
   "fill the backups' disk": { strikes: 'backups', needs: 'small disks', run: fillBackupDisk },
 

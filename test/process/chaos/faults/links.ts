@@ -28,3 +28,15 @@ export async function slowLink({ chance }: Round, link: Link): Promise<void> {
   await pause(chance.below(2_000, 6_000));
   await link.change({ type: 'delay', delay_ms: 0 });
 }
+
+/** The callers' load fills the narrower of these links. */
+export async function narrowLink({ chance, log }: Round, link: Link): Promise<void> {
+  const mbit = chance.pick([2, 10, 50]);
+  const delay_ms = chance.below(10, 60);
+  log(`it carries ${mbit} Mbit/s, with ${delay_ms} ms each way`);
+  await link.change({ type: 'narrow', mbit });
+  await link.change({ type: 'delay', delay_ms });
+  await pause(chance.below(5_000, 12_000));
+  await link.change({ type: 'narrow', mbit: Infinity });
+  await link.change({ type: 'delay', delay_ms: 0 });
+}
