@@ -33,6 +33,8 @@ const stop_max_ms = 10_000;
 
 /** These only compute. In a whole run they get a low priority: they use the idle time and delay no heartbeat. */
 const computesOnly = /^(simulation|machines|scenarios)\//;
+/** These count elections under load, which other tests' load would cause. They run last, one at a time. */
+const runsAlone = /^process\/sites\//;
 /** Long files start first, so that the run does not end with one of them alone. */
 const longestFirst = [
   'simulation/',
@@ -202,8 +204,10 @@ for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, interrupt);
 process.stdout.on('error', interrupt);
 
 const background = wanted.length === 0 && suite !== '--quick' ? files.filter((path) => computesOnly.test(path)) : [];
-const foreground = files.filter((path) => !background.includes(path));
+const alone = files.filter((path) => runsAlone.test(path));
+const foreground = files.filter((path) => !background.includes(path) && !alone.includes(path));
 await Promise.all([runQueue(foreground, concurrency, false), runQueue(background, Math.min(cores, concurrency), true)]);
+await runQueue(alone, 1, false);
 
 if (givenFlags.includes('--times')) {
   printTimes('slowest files:', (path) => path, 10);

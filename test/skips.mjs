@@ -18,6 +18,10 @@ const listed = [
   // It takes Linux, iproute2 and the permission to make them.
   ['server/own-nats/hosts.test', 'no network namespaces'],
   ['cli/pod/recovery.test', 'no network namespaces'],
+  // It takes root, and a container that permits namespaces and TUN devices.
+  ['process/sites/', 'no sites'],
+  // Its processes need their CPU time when a packet is due.
+  ['process/sites/', 'the machine is overloaded'],
   // A download of the sources has no history.
   ['', 'not a clone'],
 ];

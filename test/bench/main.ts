@@ -4,13 +4,14 @@
  *   --only put,get,… --skip big    parts: put, get, get-serializable, mixed, txn, range, delay, idle, watch, stalled,
  *                                  leases, election, bulk, big, real; only if --only names them: kubernetes, crash,
  *                                  start, join, backup, rewind, memory, auth, hop, limits, archive, replica,
- *                                  soak; none measures nothing
+ *                                  sites, soak; none measures nothing
  *   --systems quorate,etcd-api,etcd,jetstream   --callers 1,10,100,1000   --rounds 1   --connections N
  *   --seconds 5 (of a case; warm-ups and the other timed parts go by it)
  *   --leases 100000 (with `--only leases`: so many, and what they cost the puts beside them)
  *   --keys 1000000 (of `big`, `start`, `join` and `backup`, which takes a list too; `bulk` puts a quarter of them,
  *     and `crash` a tenth)
  *   --elections 20 (kills in each row of `election`)   --rows one,fifty,etcd-client,idle,three-nats,five,frozen
+ *   --rows full,lossy,far,bootstrap,join   --layouts etcd,external,own   --members 3 (or 5; all three of `sites`)
  *   --node-programs a,b (`real` and `kubernetes` run Quorate on each of these Node.js; default: the running one)
  *   --age 600 (seconds of steady load on each cluster of `real`, before its cases)   --pods 1000 (of `kubernetes`)
  *   --minutes 60 (of `soak`)   --restarts 3 (of `big`, `start` and `crash`)   --sync-ms 0.1 (known; else timed)
@@ -57,6 +58,7 @@ import { roundsAsMarkdown } from './real-work/table.js';
 import { benchReplica } from './replica/replica.js';
 import { asMarkdown } from './report.js';
 import { benchSecondHop } from './second-hop.js';
+import { benchSites } from './sites/sites.js';
 import { measureAll } from './sitting.js';
 import type { Cluster, System } from './system.js';
 import { benchWatching, measureDelay, watchingMeanings } from './watching.js';
@@ -146,6 +148,7 @@ function save(...remarks: readonly string[]): string {
     (report.limits ?? '') +
     (report.replica ?? '') +
     (report.archive ?? '') +
+    (report.sites ?? '') +
     (report.soak ?? '');
   mkdirSync(directory, { recursive: true });
   writeFileSync(`${file}.json`, `${JSON.stringify(report, undefined, 2)}\n`);
@@ -239,6 +242,8 @@ if (options.archive) await part('archive', async () => ({ archive: await benchAr
 if (options.limits) await part('limits', async () => ({ limits: await benchLimits(options) }));
 if (options.replica_keys > 0) await part('replica', async () => ({ replica: await benchReplica(options) }));
 if (options.hop_cases.length > 0) await part('hop', async () => ({ hop: await benchSecondHop(options) }));
+if (options.sites.rows.length > 0)
+  await part('sites', async () => ({ sites: await benchSites(systems, options.sites) }));
 if (options.soak_minutes > 0) await part('soak', async () => ({ soak: await soak(options.soak_minutes) }));
 process.stdout.write(`${save()}\n${file}.json\n`);
 if (options.write) await attempt('--write', record);

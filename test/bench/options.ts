@@ -4,6 +4,9 @@ import { parseArgs } from 'node:util';
 import { operations, watchingParts } from './cases.js';
 import type { Case, Operation, Plan, WatchingPart } from './cases.js';
 import { type ElectionRow, electionRows } from './election/rows.js';
+import { layouts } from '../process/sites/cluster.js';
+import { type SiteRow, siteRows } from '../process/sites/rows.js';
+import type { SitesOptions } from './sites/sites.js';
 
 /** Beside the operations: the parts of a run that have their own kind of result. */
 const parts = [...watchingParts, 'delay', 'idle', 'election', 'bulk', 'big', 'real'] as const;
@@ -21,10 +24,11 @@ const namedParts = [
   'limits',
   'replica',
   'archive',
+  'sites',
   'soak',
 ];
 /** These flags leave out or change cases that the docs show. */
-const notWithWrite = ['rows', 'leases', 'age', 'quick'] as const;
+const notWithWrite = ['rows', 'layouts', 'members', 'leases', 'age', 'quick'] as const;
 
 const wholeRun = { seconds: '5', elections: '20', connections: undefined };
 const quickRun = { seconds: '2', elections: '5', connections: '1' };
@@ -63,6 +67,8 @@ export interface BenchOptions {
   readonly replica_keys: number;
   /** Empty unless `--only` names `hop`. */
   readonly hop_cases: readonly Case[];
+  /** Without rows unless `--only` names `sites`. */
+  readonly sites: SitesOptions;
   readonly real: boolean;
   /** Of steady load on each cluster of `real` before its cases; 0: none. */
   readonly age_seconds: number;
@@ -87,6 +93,8 @@ const flags = {
   callers: { type: 'string' },
   elections: { type: 'string' },
   rows: { type: 'string' },
+  layouts: { type: 'string' },
+  members: { type: 'string' },
   minutes: { type: 'string', default: '60' },
   keys: { type: 'string', default: '1000000' },
   restarts: { type: 'string', default: '3' },
@@ -110,7 +118,7 @@ export function readOptions(args: readonly string[] = process.argv.slice(2)): Be
   const seconds = whole('seconds', values.seconds);
   const names = [...operations, ...parts];
   const only = values.only === 'none' ? [] : listed('only', values.only, [...names, ...namedParts]);
-  const rowNames = electionRows.map(({ name }) => name);
+  const rowNames = [...electionRows.map(({ name }) => name), ...Object.keys(siteRows)];
   const rows = listed('rows', values.rows, rowNames) ?? rowNames;
   const skip = listed('skip', values.skip, names);
   const chosen = names.filter((name) => (only === undefined || only.includes(name)) && !skip?.includes(name));
@@ -145,6 +153,13 @@ export function readOptions(args: readonly string[] = process.argv.slice(2)): Be
     archive: only?.includes('archive') === true,
     limits: only?.includes('limits') === true,
     hop_cases: only?.includes('hop') ? [...casesOf('put'), ...casesOf('get')] : [],
+    sites: {
+      rows: only?.includes('sites') ? rows.filter((row): row is SiteRow => row in siteRows) : [],
+      layouts: layouts.filter((layout) => listed('layouts', values.layouts, layouts)?.includes(layout) ?? true),
+      members: Number(listed('members', values.members, ['3', '5'])?.[0] ?? 3),
+      rounds: whole('rounds', values.rounds),
+      isShort: values.quick,
+    },
     real: chosen.includes('real'),
     age_seconds: values.age === undefined ? 0 : whole('age', values.age),
     pods: only?.includes('kubernetes') ? whole('pods', values.pods) : 0,

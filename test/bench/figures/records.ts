@@ -19,6 +19,7 @@ export interface Run extends Report {
   readonly archive?: string;
   readonly rewind?: string;
   readonly memory?: string;
+  readonly sites?: string;
   readonly soak?: string;
 }
 
@@ -72,6 +73,7 @@ export const parts: Readonly<Record<string, Part>> = {
   archive: { title: 'Writing the archive', details: (run) => run.archive },
   limits: { title: 'Limits by prefix and user', details: (run) => run.limits },
   replica: { title: 'Replicas', details: (run) => run.replica },
+  sites: { title: 'Slow links between sites', details: (run) => run.sites },
 };
 
 /** A part that ran without a figure that the docs show gets no record, but a line in `incomplete`. */

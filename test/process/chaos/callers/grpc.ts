@@ -1,17 +1,11 @@
 /** A client of the etcd API that repeats nothing by itself, so that each recorded call was sent once. */
 import { Client, type ClientDuplexStream, credentials, Metadata, type ServiceError, status } from '@grpc/grpc-js';
 import { fromText, prefixEnd } from '../../../../common/base/bytes.js';
-import { type Message, messageType, methodTypes } from '../../../../transport/etcd-api/schema.js';
+import type { Message } from '../../../../transport/etcd-api/schema.js';
 import type { ModelKv } from '../../../simulation/checks/model.js';
+import { CHANNEL_OPTIONS, methodOf } from '../../support/grpc.js';
 import { type Deployment, PASSWORD } from '../deployment.js';
 import { modelKv } from '../ledger.js';
-
-const CHANNEL_OPTIONS = {
-  'grpc.enable_retries': 0,
-  'grpc.enable_http_proxy': 0,
-  'grpc.max_reconnect_backoff_ms': 1_000,
-  'grpc.use_local_subchannel_pool': 1,
-};
 
 export interface GrpcKv {
   readonly key: Uint8Array;
@@ -45,18 +39,6 @@ export const endpointsOf = (deployment: Deployment): readonly string[] => [
 ];
 
 export const isGrpcError = (error: unknown): boolean => (error as Partial<ServiceError>).metadata instanceof Metadata;
-
-/** The path and the codecs of a method, as gRPC's client takes them. */
-function methodOf<Response>(service: string, name: string) {
-  const fullName = `${service === 'Lock' ? 'v3lockpb' : 'etcdserverpb'}.${service}`;
-  const types = methodTypes(fullName, name);
-  const request = messageType(types.request);
-  const response = messageType(types.response);
-  const encode = (message: Message): Buffer => Buffer.from(request.encode(message).finish());
-  const decode = (bytes: Buffer) =>
-    response.toObject(response.decode(bytes), { longs: Number, defaults: true }) as Response;
-  return [`/${fullName}/${name}`, encode, decode] as const;
-}
 
 /** It calls as the user `app`, at whichever member or replica it is given. */
 export class GrpcClient {

@@ -1,0 +1,64 @@
+/** Real nodes and NATS servers stay stable on full, lossy and long links. No time is judged. */
+import assert from 'node:assert/strict';
+import { monitorEventLoopDelay } from 'node:perf_hooks';
+import { test, type TestContext } from 'node:test';
+import { whyNoSites } from './network.js';
+import { runRow, type Setting, type SiteRow } from './rows.js';
+
+const skip = whyNoSites();
+
+/**
+ * A machine that stalls for a second causes an election too, and so does a rare series of lost packets. Missing flow
+ * control fails every attempt. The simulation looks for rare failures.
+ */
+const ATTEMPTS = 3;
+/** A machine whose timers are often this late cannot carry the packets in time, so a failure on it says nothing. */
+const LATE_MS_MAX = 25;
+const TIMER_MS = 10;
+const BYTES_FACTOR_MAX = 1.4;
+/** For each member: its heartbeats and small puts, and setting up its connections. */
+const IDLE_BYTES_PER_MS = 30;
+const CONNECTION_BYTES = 100_000;
+
+const cases = [
+  ['full', 'external', 3],
+  ['full', 'own', 5],
+  ['lossy', 'external', 3],
+  ['far', 'own', 3],
+  ['bootstrap', 'external', 3],
+  ['join', 'external', 3],
+] as const;
+
+async function check(row: SiteRow, setting: Setting): Promise<void> {
+  for (const { work, newTerms, errors, bytes, payload_bytes, took_ms } of await runRow(row, setting)) {
+    assert.equal(newTerms, 0, `${work}: the term rose by ${newTerms}`);
+    assert.equal(errors.length, 0, `${work}: ${errors.length} calls failed, the first with ${errors[0]}`);
+    const other_bytes = setting.members * (CONNECTION_BYTES + IDLE_BYTES_PER_MS * took_ms);
+    const crossed = `${work}: ${bytes} bytes crossed for a payload of ${payload_bytes}`;
+    assert.ok(bytes >= payload_bytes, crossed);
+    assert.ok(bytes <= BYTES_FACTOR_MAX * payload_bytes + other_bytes, crossed);
+  }
+}
+
+async function checkInAttempts(t: TestContext, row: SiteRow, setting: Setting): Promise<void> {
+  for (let attempt = 1; ; attempt++) {
+    const delays = monitorEventLoopDelay({ resolution: TIMER_MS });
+    delays.enable();
+    try {
+      return await check(row, setting);
+    } catch (error) {
+      t.diagnostic(`attempt ${attempt} failed: ${String(error)}`);
+      const late_ms = Math.round(delays.percentile(99) / 1e6 - TIMER_MS);
+      if (late_ms > LATE_MS_MAX) return t.skip(`the machine is overloaded: timers were ${late_ms} ms late`);
+      if (attempt === ATTEMPTS) throw error;
+    } finally {
+      delays.disable();
+    }
+  }
+}
+
+for (const [row, layout, members] of cases) {
+  test(`${row}, ${members} members on ${layout} NATS servers: no election, failed call or waste`, { skip }, (t) =>
+    checkInAttempts(t, row, { layout, members, isShort: true }),
+  );
+}
