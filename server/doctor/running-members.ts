@@ -4,19 +4,26 @@ import type { ClientLink } from '../../transport/ports/link.js';
 import { leaderlessSubject, memberSubject } from '../../transport/subjects.js';
 import { pause, within } from '../process/clock.js';
 import { failedFor, Questions } from './questions.js';
+import { deferred } from './read-check.js';
 
+const FIRST_ANSWER_MS = 1_500;
+/** The wait for the other members, after the first answer. */
 const ANSWERS_WITHIN_MS = 300;
 
 /** Their names, sorted. Where service discovery is denied, it finds one at most. `root` is what subjects begin with. */
 export async function runningMembers(link: ClientLink, cluster: string, root: string): Promise<readonly string[]> {
   const questions = new Questions(link);
   const names = new Set<string>();
+  const answered = deferred();
   void questions.discover((info) => {
-    if (info.cluster === cluster) names.add(info.member ?? '');
+    if (info.cluster !== cluster) return;
+    names.add(info.member ?? '');
+    answered.resolve();
   });
-  void questions
+  const leaderless = questions
     .request('maintenance.status', {}, { subject: leaderlessSubject(root) })
     .then(({ body }) => names.add(body?.name ?? ''));
+  await within(FIRST_ANSWER_MS, Promise.race([answered.promise, leaderless]));
   await pause(ANSWERS_WITHIN_MS);
   questions.end();
   return [...names].filter(isMemberName).sort();

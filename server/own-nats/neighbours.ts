@@ -13,6 +13,8 @@ import type { Secrets } from './secrets.js';
 const POLL_MS = 50;
 /** NATS gives up a dial after one second and a TLS handshake after two. */
 const ROUTE_MS_MAX = 3_000;
+/** Added to that for a peer that listens: TCP, TLS, the login and a greeting, after one collision. */
+const ROUTE_ROUND_TRIPS = 12;
 const REMIND_EVERY_MS = 10_000;
 
 interface NeighboursOptions {
@@ -42,6 +44,10 @@ export class Neighbours {
     return callerLogin({ id: this.#callerId, name: settings.name, url: settings.peer_urls[0] ?? '' });
   }
 
+  isHeard(name: string): boolean {
+    return realClock.now_ms() - (this.#heard.get(name)?.at_ms ?? -Infinity) <= SILENT_MS;
+  }
+
   greet(more: Partial<Greeting> = {}): void {
     const { settings, secrets, routes, send } = this.options;
     const own = { name: settings.name, urls: settings.peer_urls, is_alone: true, callers: routes.callerIds };
@@ -54,10 +60,9 @@ export class Neighbours {
     // A replacement has this node's name, but other URLs.
     if (name === settings.name && urls.join() === settings.peer_urls.join()) return;
     if (this.#isStranger(greeting)) return this.#keepApart(greeting);
-    const before = this.#heard.get(name);
     const at_ms = realClock.now_ms();
     // A node that greets after a silence has a new route.
-    const isNew = at_ms - (before?.at_ms ?? -Infinity) > SILENT_MS;
+    const isNew = !this.isHeard(name);
     this.#heard.set(name, { ...greeting, at_ms });
     if (!greeting.wants_key) routes.heard(name, urls, at_ms);
     if (isNew) routeUp();
@@ -106,12 +111,14 @@ export class Neighbours {
    * only when each peer has greeted it, or cannot be dialled.
    */
   async untilRoutesSettle(urls: readonly string[], isOutdated = () => false): Promise<void> {
-    const until_ms = realClock.now_ms() + ROUTE_MS_MAX;
+    const began_ms = realClock.now_ms();
+    let until_ms = began_ms + ROUTE_MS_MAX;
     this.#heard.clear();
     const awaited = new Set(urls);
     for (const url of urls) {
       void isListening(url).then((listens) => {
-        if (!listens) awaited.delete(url);
+        if (listens) until_ms = began_ms + ROUTE_MS_MAX + ROUTE_ROUND_TRIPS * (realClock.now_ms() - began_ms);
+        else awaited.delete(url);
       });
     }
     for (let round = 0; awaited.size > 0 && !isOutdated() && realClock.now_ms() < until_ms; round++) {

@@ -72,7 +72,8 @@ export async function startOwnNats(setup: OwnNatsSetup): Promise<OwnNats> {
   // Routes need no login if their certificates are made from a given peer key: those prove as much as the password,
   // and earlier versions have them too.
   const needsLogin = setup.peerKey === null || setup.plan.routeTls !== null;
-  const write = (login: RouteLogin): boolean => writeConfig(needsLogin ? login : null);
+  const write = (login: RouteLogin, undialled?: readonly string[]): boolean =>
+    writeConfig(needsLogin ? login : null, undialled);
   const { protocol, routeTlsRead } = setup.plan;
   // The server reloads all of its files or none. So it also reloads when the certificate for clients is renewed: the
   // former one may have made it refuse a renewed peer certificate.
@@ -163,9 +164,9 @@ const localUrl = ({ host, port }: ListenAddress): string =>
 /** Returns a function that brings the server's files up to date, and tells whether its configuration has changed. */
 function configWriter(files: OwnNatsFiles, config: ServerConfig, secrets: Secrets, routes: Routes) {
   let written = '';
-  return (login: RouteLogin | null): boolean => {
+  return (login: RouteLogin | null, undialled?: readonly string[]): boolean => {
     routes.save();
-    const text = serverConfig(config, routes.urls(), login);
+    const text = serverConfig(config, routes.urls(undialled), login);
     if (text === written) return false;
     const { cluster_name } = config;
     const client: ClientAccess = {

@@ -114,10 +114,11 @@ export class Routes {
     this.#saved = text;
   }
 
-  /** The URLs to dial. */
-  urls(): readonly string[] {
+  /** The URLs to dial. A node in `except` is dialled only if it has called for the peer key. */
+  urls(except: readonly string[] = []): readonly string[] {
+    const listed = [...this.#byName()].flatMap(([name, urls]) => (except.includes(name) ? [] : urls));
     const callers = [...this.#callers.values()].filter(({ name, url }) => this.admits(name, [url]));
-    const urls = new Set([...this.#listed(), ...callers.map(({ url }) => url)]);
+    const urls = new Set([...listed, ...callers.map(({ url }) => url)]);
     return [...urls].filter((url) => !this.#avoided.has(addressIn(url)));
   }
 

@@ -7,6 +7,7 @@ import { membersOf } from '../../common/api/members.js';
 import { activeConfiguration } from '../../machines/raft/membership.js';
 import type { ConnectionOptions } from '../../transport/nats/credentials.js';
 import { every, pause, realClock } from '../process/clock.js';
+import { Collisions } from './collisions.js';
 import type { OwnNatsFiles } from './files.js';
 import { type Greeting, type Greetings, openGreetings } from './greetings.js';
 import { Neighbours } from './neighbours.js';
@@ -25,7 +26,7 @@ interface RoutingSetup {
   readonly routes: Routes;
   readonly secrets: Secrets;
   /** Brings the server's files up to date, and tells whether they have changed. */
-  readonly write: (login: RouteLogin) => boolean;
+  readonly write: (login: RouteLogin, undialled?: readonly string[]) => boolean;
 }
 
 export interface Routing {
@@ -57,7 +58,7 @@ export function startRouting(setup: RoutingSetup): Routing {
   };
   const dropRoutes = (): void => {
     try {
-      write(neighbours.login);
+      write(neighbours.login, collisions.yieldedTo);
       restart = server.restart();
     } catch (error) {
       fail(new Error(NOT_WRITTEN, { cause: error }));
@@ -65,7 +66,24 @@ export function startRouting(setup: RoutingSetup): Routing {
   };
   const neighbours = new Neighbours({ settings, logger, routes, secrets, send, routeUp, dropRoutes, fail });
   write(neighbours.login);
-  const log = serverLog(logger, realClock, { hasKey: () => secrets.key !== null, called: (by) => routes.called(by) });
+  const updateRoutes = (): void => {
+    try {
+      const hasChanged = write(neighbours.login, collisions.yieldedTo);
+      if (hasChanged) server.reload();
+    } catch (error) {
+      logger.error(NOT_WRITTEN, { error });
+    }
+  };
+  const collisions = new Collisions(settings.name, realClock, {
+    isHeard: (name) => neighbours.isHeard(name),
+    requestGreetings: () => neighbours.greet({ wants_reply: true }),
+    changed: updateRoutes,
+  });
+  const log = serverLog(logger, realClock, {
+    hasKey: () => secrets.key !== null,
+    called: (by) => routes.called(by),
+    duplicated: (name) => void collisions.noteDuplicate(name),
+  });
   const server = runServer(setup.program, setup.files, logger, log);
   process.on('SIGHUP', () => server.reload());
 
@@ -77,12 +95,7 @@ export function startRouting(setup: RoutingSetup): Routing {
     });
     const raft = node && raftNow(node.system)?.context;
     if (raft !== undefined) routes.membersChanged(membersOf(activeConfiguration(raft)), raft.self);
-    try {
-      const hasChanged = write(neighbours.login);
-      if (hasChanged) server.reload();
-    } catch (error) {
-      logger.error(NOT_WRITTEN, { error });
-    }
+    updateRoutes();
   });
 
   /** Begins again if the server is replaced meanwhile, because the new one has no routes yet. */

@@ -23,6 +23,8 @@ interface Logins {
   /** Until this node has the peer key, it is no trouble that members refuse it. */
   hasKey(): boolean;
   called(caller: Caller): void;
+  /** A second route to the server of this node was closed. */
+  duplicated?(name: string): void;
 }
 
 export function serverLog(logger: Logger, clock: Clock, logins: Logins): ServerLog {
@@ -46,6 +48,8 @@ export function serverLog(logger: Logger, clock: Clock, logins: Logins): ServerL
     add(raw) {
       const caller = callerIn(raw);
       if (caller !== undefined) return logins.called(caller);
+      const duplicate = DUPLICATE.exec(raw)?.[1];
+      if (duplicate !== undefined) logins.duplicated?.(duplicate);
       if (!logins.hasKey() && LOGIN_FAILED.test(raw)) return;
       // An error about the configuration file may quote a password.
       const line = raw.replace(/[\da-f]{64}/g, '…');
@@ -69,6 +73,8 @@ export function serverLog(logger: Logger, clock: Clock, logins: Logins): ServerL
 
 const REFUSED = 'a peer has a different peer key, or a certificate that was rejected';
 const FOREIGN = 'a peer belongs to another cluster: its peer key differs, so its route was rejected';
+/** A server is named after its node, with a random suffix. */
+const DUPLICATE = /Duplicate Route - Remote: (\S+)-[\da-f]{8}\b/;
 const LOGIN_FAILED = /(\S+) - rid:\d+ .*(?:Authorization Violation|authentication error)/;
 
 function complaintOf(said: string): Complaint | null {

@@ -15,6 +15,8 @@ import { serveOptions } from '../../server/options/node-options.js';
 import { routeCertificates } from '../../server/tls/certificate.js';
 import { Neighbours } from '../../server/own-nats/neighbours.js';
 import { planOwnNats } from '../../server/options/own-nats-options.js';
+import { manualClock } from '../client/manual-clock.js';
+import { Collisions } from '../../server/own-nats/collisions.js';
 import { Routes } from '../../server/own-nats/routes.js';
 import { Secrets } from '../../server/own-nats/secrets.js';
 import { serverLog } from '../../server/own-nats/server-log.js';
@@ -202,4 +204,24 @@ test('only a certificate that is refused again gets advice about keys, and no li
   log.add(`[7] [ERR] Failed to reload server configuration: near "${'ab'.repeat(32)}"`);
   assert.match(warnings.join(), /failed to reload/);
   assert.doesNotMatch(warnings.join() + log.last(), /abab/);
+});
+
+test('of two servers whose routes collide, the later one stops dialling for a while', async () => {
+  const clock = manualClock();
+  const routes = routesIn(file(''), { a: ['https://x:1'], b: ['https://y:1'], z: ['https://z:1'] });
+  const heard = new Set<string>();
+  let dialled = routes.urls();
+  const collisions: Collisions = new Collisions('n1', clock, {
+    isHeard: (name) => heard.has(name),
+    requestGreetings: () => void heard.add('b'),
+    changed: () => void (dialled = routes.urls(collisions.yieldedTo)),
+  });
+  const duplicated = (name: string): void => void collisions.noteDuplicate(name);
+  const log = serverLog(silentLogger, clock, { hasKey: () => true, called: () => undefined, duplicated });
+  for (const name of ['a', 'b', 'z'])
+    log.add(`[7] [INF] x:1 - rid:9 - Router connection closed: Duplicate Route - Remote: ${name}-0123abcd, Host: x:1`);
+  await clock.pass(1_000);
+  assert.deepEqual(dialled, ['https://y:1', 'https://z:1']);
+  await clock.pass(10_000);
+  assert.equal(dialled.length, 3);
 });

@@ -23,7 +23,7 @@ import type { ClusterId } from '../../common/raft-types.js';
 import { BaseClientApi, type OpenedApi } from '../client-api/base-client-api.js';
 import { createFeed } from '../client-api/event-feed.js';
 import { createRequestHandler } from '../client-api/request-handler.js';
-import { findForeignCluster, reachesOnlyOthers } from './discovery.js';
+import { ANSWERS_WITHIN_MS, FAR_ANSWERS_WITHIN_MS, findForeignCluster, reachesOnlyOthers } from './discovery.js';
 import { serverOf } from './connection.js';
 import { ControlLine } from './control-line.js';
 import { CredentialsCheck } from './credentials-check.js';
@@ -53,6 +53,8 @@ const inboxOf = (self: Self): string => probeSubject(self.cluster_name, self.mem
 
 @scoped(Lifecycle.ContainerScoped)
 export class NatsClientApi extends BaseClientApi<Opened> implements ClientApi {
+  /** Once a long search has found no other cluster, short ones are enough. */
+  private search_ms = FAR_ANSWERS_WITHIN_MS;
   private cluster: ClusterId | null = null;
   private silent = false;
   /** The link's count of interruptions when the control line was measured; null before the first probe. */
@@ -160,7 +162,10 @@ export class NatsClientApi extends BaseClientApi<Opened> implements ClientApi {
   private async findOutside(own: ClusterId | null): Promise<ServingMember | null> {
     const { self, link } = this.whenOpen().receiver;
     const { nats } = link;
-    return nats === null ? null : findForeignCluster(nats, inboxOf(self), self.cluster_name, own, this.clock);
+    if (nats === null) return null;
+    const found = await findForeignCluster(nats, inboxOf(self), self.cluster_name, own, this.clock, this.search_ms);
+    if (found === null) this.search_ms = ANSWERS_WITHIN_MS;
+    return found;
   }
 
   async serve(cluster: ClusterId): Promise<void> {

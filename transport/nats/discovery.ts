@@ -8,7 +8,10 @@ import type { ServingMember } from '../ports/client-api.js';
 import type { ClientLink } from '../ports/link.js';
 import type { Self } from '../ports/peers.js';
 
-const ANSWERS_WITHIN_MS = 300;
+/** Members that are further apart than this could not keep a leader with the default election timeout. */
+export const FAR_ANSWERS_WITHIN_MS = 1_000;
+/** The wait after the first answer, and in a search that is repeated. */
+export const ANSWERS_WITHIN_MS = 300;
 /** The wait after a member of this cluster has answered. It is short, since that member found the name free. */
 const OTHERS_WITHIN_MS = 50;
 
@@ -19,6 +22,7 @@ export function findForeignCluster(
   cluster_name: string,
   own: ClusterId | null,
   clock: Clock,
+  first_answer_ms: number,
 ): Promise<ServingMember | null> {
   return new Promise((resolve) => {
     const finish = (found: ServingMember | null) => {
@@ -28,20 +32,23 @@ export function findForeignCluster(
     };
     // After a stall the timer runs before the answers that have arrived are read.
     const giveUp = () => clock.soon(() => finish(null));
-    let timer = clock.setTimeout(giveUp, ANSWERS_WITHIN_MS);
-    let hasOwn = false;
+    let timer = clock.setTimeout(giveUp, first_answer_ms);
+    let wait_ms = first_answer_ms;
+    const shortenWait = (to_ms: number): void => {
+      if (to_ms >= wait_ms) return;
+      wait_ms = to_ms;
+      clock.clearTimeout(timer);
+      timer = clock.setTimeout(giveUp, wait_ms);
+    };
     const subscription = nats.subscribe(inbox, {
       callback: (error, message) => {
         if (error !== null) return finish(null);
         const found = memberIn(message.data, cluster_name);
         // 503: there is no such service at all.
         if (message.data.length === 0 && hasNoResponders(message)) return finish(null);
-        if (found === null) return;
+        if (found === null) return shortenWait(ANSWERS_WITHIN_MS);
         if (found.cluster !== own) return finish(found);
-        if (hasOwn) return;
-        hasOwn = true;
-        clock.clearTimeout(timer);
-        timer = clock.setTimeout(giveUp, OTHERS_WITHIN_MS);
+        shortenWait(OTHERS_WITHIN_MS);
       },
     });
     nats.publish(DISCOVERY_SUBJECT, new Uint8Array(0), { reply: inbox });

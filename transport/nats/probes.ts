@@ -5,6 +5,7 @@
 import type { Socket } from 'node:net';
 import type { NatsConnection } from 'nats';
 import { type Clock, stallMeter } from '../../common/base/clock.js';
+import { RoundTrip } from '../../common/network/round-trip.js';
 import { ServerCheck } from './server-check.js';
 
 /** An extra probe follows after this many published bytes. */
@@ -21,6 +22,11 @@ const REST_SHARE = 0.3;
 /** Probes are due at each heartbeat, a fifth of the silence allowed at most. A longer gap than this is a stall. */
 const GAP_SHARE_MAX = 0.25;
 
+/** Receiving this much shows that a late probe waits behind data. Pings and heartbeats alone stay below it. */
+const PROGRESS_BYTES = 32 * 1024;
+/** TCP needs about so many round trips to deliver a lost packet. */
+const RECOVERY_ROUND_TRIPS = 3;
+
 /** Still readable after the socket has closed. */
 type ReadSocket = Pick<Socket, 'bytesRead'>;
 
@@ -30,15 +36,18 @@ export class Probes {
   private probed = 0;
   private passed = 0;
   /** For each probe that is not back: how much had been received when it left, or when the stall before it ended. */
-  private in_flight: number[] = [];
+  private in_flight: { readonly sent_ms: number; readonly received: number }[] = [];
   /** How much had been received when this process went on after a stall, until the next probe leaves. */
   private resumed_at = Infinity;
   private socket: ReadSocket | undefined;
   private was_behind = false;
   private returned_ms: number;
-  /** Silence counts from here: the last return of a probe, or the end of the pause after it, plus any stalls. */
+  /** How much had been received at the last return of a probe, or the last progress. */
+  private progressed_at = 0;
+  /** Silence counts from here: the last progress or return of a probe, or the end of a pause, plus any stalls. */
   private awaited_ms: number;
   private readonly stalled_ms: () => number;
+  private readonly roundTrip: RoundTrip;
   private readonly check: ServerCheck;
 
   constructor(
@@ -48,7 +57,8 @@ export class Probes {
   ) {
     this.returned_ms = clock.now_ms();
     this.awaited_ms = this.returned_ms;
-    this.check = new ServerCheck(connection, clock);
+    this.roundTrip = new RoundTrip(clock);
+    this.check = new ServerCheck(connection, clock, this.roundTrip);
     this.stalled_ms = stallMeter(clock, GAP_SHARE_MAX * silence_ms);
   }
 
@@ -68,13 +78,21 @@ export class Probes {
     return true;
   }
 
-  /** Called when a probe is due. If the last one is not back, the server may be frozen. */
+  /** Called when a probe is due. If the last one is not back, the link is full or the server may be frozen. */
   checkIfLate(): void {
-    if (this.in_flight.length > 0) this.check.start();
+    if (this.in_flight.length === 0) return;
+    if (this.received() - this.progressed_at >= PROGRESS_BYTES) this.noteProgress();
+    else this.check.start();
+  }
+
+  private noteProgress(): void {
+    this.progressed_at = this.received();
+    this.awaited_ms = this.clock.now_ms();
   }
 
   isOverdue(): boolean {
-    return this.clock.now_ms() - this.awaited_ms > this.silence_ms;
+    const recovery_ms = Math.min(this.silence_ms, RECOVERY_ROUND_TRIPS * this.roundTrip.least_ms);
+    return this.clock.now_ms() - this.awaited_ms > this.silence_ms + recovery_ms;
   }
 
   get unsent_bytes(): number {
@@ -92,7 +110,8 @@ export class Probes {
     this.probed = this.published;
     const mark = new Uint8Array(8);
     new DataView(mark.buffer).setFloat64(0, this.published);
-    if (send(mark)) this.in_flight.push(Math.min(this.received(), this.resumed_at));
+    const received = Math.min(this.received(), this.resumed_at);
+    if (send(mark)) this.in_flight.push({ sent_ms: this.clock.now_ms(), received });
     this.resumed_at = Infinity;
   }
 
@@ -103,9 +122,10 @@ export class Probes {
 
   returned(mark: Uint8Array): void {
     if (mark.length === 8) this.passed = new DataView(mark.buffer, mark.byteOffset).getFloat64(0);
-    this.in_flight.shift();
+    const probe = this.in_flight.shift();
     this.returned_ms = this.clock.now_ms();
-    this.awaited_ms = this.returned_ms;
+    if (probe !== undefined) this.roundTrip.add(this.returned_ms - probe.sent_ms);
+    this.noteProgress();
   }
 
   /** Bytes received, partial messages included. nats.js's socket is private, and changes at each reconnect. */
@@ -117,7 +137,7 @@ export class Probes {
 
   /** Silence counts anew. */
   reconnected(): void {
-    this.awaited_ms = this.clock.now_ms();
+    this.noteProgress();
   }
 
   /** The connection broke: the probes in flight will not return. */
@@ -134,7 +154,7 @@ export class Probes {
    */
   fellBehind(): boolean {
     if (this.was_behind) return false;
-    const since = Math.min(this.resumed_at, ...this.in_flight.slice(0, 1));
+    const since = Math.min(this.resumed_at, this.in_flight[0]?.received ?? Infinity);
     this.was_behind = (this.socket?.bytesRead ?? 0) - since >= BEHIND_BYTES;
     return this.was_behind;
   }

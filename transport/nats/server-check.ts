@@ -1,6 +1,7 @@
 /** Finds out whether a connection's server is frozen, and then moves to another. */
 import type { NatsConnection } from 'nats';
 import { type Clock, orTimeout } from '../../common/base/clock.js';
+import { RoundTrip } from '../../common/network/round-trip.js';
 import { diallerOf } from './connection.js';
 import { STAGGER_MS } from './waiting.js';
 
@@ -13,12 +14,12 @@ const ROUND_MS = 1_000;
  */
 export class ServerCheck {
   #isRunning = false;
-  /** The shortest seen. It spares a slow link a dial at each check. */
-  #round_trip_ms: number | undefined;
 
+  /** `roundTrip` spares a slow link a dial at each check. */
   constructor(
     private readonly nats: NatsConnection,
     private readonly clock: Clock,
+    private readonly roundTrip = new RoundTrip(clock),
   ) {}
 
   /** Does nothing while a check runs. */
@@ -27,16 +28,16 @@ export class ServerCheck {
   }
 
   async #run(): Promise<void> {
-    const { nats, clock } = this;
+    const { nats, clock, roundTrip } = this;
     this.#isRunning = true;
     const sent_ms = clock.now_ms();
-    const measured = nats.flush().then(() => {
-      this.#round_trip_ms = Math.min(this.#round_trip_ms ?? ROUND_MS, clock.now_ms() - sent_ms);
-    });
+    const round_trip_ms = Math.min(ROUND_MS, roundTrip.least_ms);
+    const wait_ms = STAGGER_MS + round_trip_ms;
+    // Checks are rare, so one pong that waited behind an upload must not slow the next check down by much.
+    const measured = nats.flush().then(() => roundTrip.add(Math.min(wait_ms, clock.now_ms() - sent_ms)));
     // A ping that fails ends the check too: the connection has broken, or was closed.
     const ended = Promise.allSettled([measured]).then(() => true);
-    const round_trip_ms = this.#round_trip_ms ?? 0;
-    let isOver = await orTimeout(clock, STAGGER_MS + round_trip_ms, ended);
+    let isOver = await orTimeout(clock, wait_ms, ended);
     while (!isOver) {
       const round = new AbortController();
       void diallerOf(nats).leaveIfSilent(round.signal);

@@ -8,7 +8,8 @@ import { observeLeader } from '../../../client/index.js';
 import type { Client, Cluster, ConnectOptions, KeyValue } from '../../../client/types.js';
 import { principalOf } from '../../../common/api/principal.js';
 import type { Clock } from '../../../common/base/clock.js';
-import { wrongAccess } from '../../../transport/nats/credentials.js';
+import { type ConnectionOptions, wrongAccess } from '../../../transport/nats/credentials.js';
+import { poolOf } from '../../../transport/nats/dial/server-pool.js';
 import { connectLink } from '../../../transport/nats/link.js';
 import { type ClientLink, LinkError } from '../../../transport/ports/link.js';
 import { discoverReplicas } from '../../../transport/wire/replica-status.js';
@@ -27,6 +28,8 @@ import type { Top } from '../../../common/traffic/top.js';
 
 /** Extra time, so that the client's own error, which names the reason, wins over the plain timeout. */
 const REASON_MS = 500;
+/** TCP, the greeting, TLS, the login and the inbox. */
+const DIAL_ROUND_TRIPS = 6;
 /** The share of the command timeout in which a starting cluster must appear while other clusters answer. */
 const STARTING_PART = 0.4;
 
@@ -136,9 +139,28 @@ export function checkedOptions(globals: Globals): ConnectOptions {
   return options;
 }
 
-export async function dial(options: ConnectOptions, timeout_ms: number, clock: Clock): Promise<ClientLink> {
+export const dial = async (options: ConnectOptions, timeout_ms: number, clock: Clock): Promise<ClientLink> =>
+  dialWith(accessOf(options), options.name, timeout_ms, clock);
+
+/** Like `dial`, but tries again for longer if the server turns out to be too far away for `timeout_ms`. */
+export async function dialAtAnyDistance(options: ConnectOptions, timeout_ms: number, clock: Clock) {
   const access = accessOf(options);
-  const connecting = connectLink({ ...access, dial_timeout_ms: timeout_ms }, clock, options.name);
+  const { roundTrip } = poolOf(access.servers);
+  const link = await dialWith(access, options.name, timeout_ms, clock).catch((error: unknown) => {
+    const needed_ms = DIAL_ROUND_TRIPS * roundTrip.least_ms;
+    if (needed_ms < timeout_ms) throw error;
+    return dialWith(access, options.name, timeout_ms + needed_ms, clock);
+  });
+  return { link, round_trip_ms: roundTrip.least_ms };
+}
+
+async function dialWith(
+  access: ConnectionOptions,
+  name: string | undefined,
+  timeout_ms: number,
+  clock: Clock,
+): Promise<ClientLink> {
+  const connecting = connectLink({ ...access, dial_timeout_ms: timeout_ms }, clock, name);
   const link = await within(access.servers.length * timeout_ms + REASON_MS, connecting);
   if (link !== undefined) return link;
   connecting.then((late) => late.close()).catch(() => undefined); // it is too late for either outcome to matter

@@ -10,12 +10,14 @@ import { failedFor } from '../../../server/doctor/questions.js';
 import { readPath } from '../../../server/config/spellings.js';
 import { type Globals } from '../globals.js';
 import { loginOf, type Settings, shownServers } from '../../../server/config/client-settings.js';
-import { checkedOptions, dial, reasonOf } from './connect.js';
+import { checkedOptions, dial, dialAtAnyDistance, reasonOf } from './connect.js';
 
-/** With the start of the process, these stay below 3 s. */
+/** With the start of the process, these stay below 3 s where NATS is near. */
 const DIAL_MS = 1_200;
 const TOTAL_MS = 2_000;
 const EXAMINATION_MIN_MS = 800;
+/** Three requests in a row, each of which may have to go on to another site. */
+const EXAMINATION_ROUND_TRIPS = 6;
 /** For a second examination of a cluster that was too busy for the first. */
 const BUSY_MS = 8_000;
 
@@ -36,15 +38,18 @@ async function examineCluster(globals: Globals, settings: Settings): Promise<Exa
     login: name === '' ? undefined : { name, password },
   };
   let link: ClientLink;
+  let round_trip_ms = 0;
   try {
-    link = await dial(options, settings.has('dial-timeout') ? globals.dialTimeout : DIAL_MS, realClock);
+    if (settings.has('dial-timeout')) link = await dial(options, globals.dialTimeout, realClock);
+    else ({ link, round_trip_ms } = await dialAtAnyDistance(options, DIAL_MS, realClock));
   } catch (error) {
     const reason = reasonOf(error);
     if (!failedFor(error, 'denied')) return unconnected(target, { is_refused: failedFor(error, 'refused'), reason });
     // NATS has let it in, but refuses its inbox.
     return { ...unconnected(target, null), denied: [/subscribe to "[^"]*"/.exec(reason)?.[0] ?? reason] };
   }
-  const left_ms = Math.max(EXAMINATION_MIN_MS, began_ms + TOTAL_MS - realClock.now_ms());
+  const needed_ms = EXAMINATION_MIN_MS + EXAMINATION_ROUND_TRIPS * round_trip_ms;
+  const left_ms = Math.max(needed_ms, began_ms + TOTAL_MS - realClock.now_ms());
   const times = settings.has('command-timeout')
     ? { timeout_ms: globals.commandTimeout }
     : { timeout_ms: left_ms, busy_ms: BUSY_MS };

@@ -9,8 +9,8 @@ const description = `Prints a verdict, then each finding with its evidence and t
 or quorum, and changes nothing. With --data-dir, it also explains why that node exited or what it is
 waiting for. With authentication enabled, you need the root role to see all findings.
 
-It takes up to 3 s, or 11 s if the leader is very busy or paused. Over a slow link, raise
---dial-timeout and --command-timeout.
+It takes up to 3 s, or 11 s if the leader is very busy or paused. A distant NATS server gets more
+time. To choose the times, set --dial-timeout and --command-timeout.
 
 Exit codes: 0 healthy, 1 warnings, 2 down or unreachable.`;
 

@@ -1,5 +1,6 @@
 /** Linearizable probes of the cluster's revision. Reads share them, and their silence shows that the link is down. */
 import { type Clock, stallMeter } from '../../../common/base/clock.js';
+import { RoundTrip } from '../../../common/network/round-trip.js';
 
 /** Longer than an election takes. */
 const SILENCE_MS = 2_000;
@@ -8,8 +9,6 @@ const OPEN_MAX = 16;
 const GAP_MS_MAX = 20;
 /** A longer time between two ticks means that this process stood still. */
 const STALL_MS = 500;
-/** How much of a slow round trip is remembered at the next measurement. */
-const DECAY = 0.8;
 
 export class Probes {
   /** The probe that is not sent yet. All callers until then share it. */
@@ -18,19 +17,20 @@ export class Probes {
   /** Infinity while no answer is outstanding. */
   #silent_since_ms = Infinity;
   #last_round_trip_ms = Infinity;
-  #round_trip_ms = 0;
+  readonly #roundTrip: RoundTrip;
   readonly #stalled_ms: () => number;
 
   constructor(
     private readonly clock: Clock,
     private readonly request: () => Promise<number>,
   ) {
+    this.#roundTrip = new RoundTrip(clock);
     this.#stalled_ms = stallMeter(clock, STALL_MS);
   }
 
   /** What a slow link adds to each timeout. */
   get slack_ms(): number {
-    return 3 * this.#round_trip_ms;
+    return Math.max(3 * this.#roundTrip.mean_ms, this.#roundTrip.timeout_ms);
   }
 
   /** After so long a silence, the link counts as down. */
@@ -54,7 +54,7 @@ export class Probes {
     const began_ms = this.clock.now_ms();
     await this.revision();
     const took_ms = this.clock.now_ms() - began_ms;
-    this.#round_trip_ms = Math.max(Math.min(took_ms, this.#last_round_trip_ms), DECAY * this.#round_trip_ms);
+    this.#roundTrip.add(Math.min(took_ms, this.#last_round_trip_ms));
     this.#last_round_trip_ms = took_ms;
   }
 
@@ -75,7 +75,7 @@ export class Probes {
   async #send(): Promise<number> {
     const { clock } = this;
     // Probes overlap, or a read would wait for the one before its own too.
-    const gap_ms = this.#open.size === 0 ? 0 : Math.min(GAP_MS_MAX, this.#round_trip_ms / OPEN_MAX);
+    const gap_ms = this.#open.size === 0 ? 0 : Math.min(GAP_MS_MAX, this.#roundTrip.mean_ms / OPEN_MAX);
     await new Promise<void>((resolve) => {
       if (gap_ms < 1) clock.soon(resolve);
       else clock.setTimeout(resolve, gap_ms);

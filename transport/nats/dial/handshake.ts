@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { connect, isIP, type Socket } from 'node:net';
 import { checkServerIdentity, connect as connectTls, type PeerCertificate, type SecureContextOptions } from 'node:tls';
 import { ErrorCode, NatsError, type ServerInfo } from 'nats';
+import type { RoundTrip } from '../../../common/network/round-trip.js';
 import { isCertificateError } from '../errors.js';
 
 /**
@@ -22,6 +23,8 @@ export interface Target {
   readonly identities: readonly [string, ...string[]];
   /** If given, TLS is demanded. Otherwise it is used where the server requires it. */
   readonly tls: SecureContextOptions | undefined;
+  /** Gets the time that connecting took. */
+  readonly roundTrip?: RoundTrip;
 }
 
 export interface Greeted {
@@ -40,6 +43,7 @@ export async function handshake(
   const dialled_ms = performance.now();
   const plain = await open(target, signal);
   const round_trip_ms = Math.min(ROUND_TRIP_MS_MAX, Math.round(performance.now() - dialled_ms));
+  target.roundTrip?.add(round_trip_ms);
   const wait_ms = round_trip_ms + GREETING_MS[target.tls === undefined ? 'otherwise' : 'tlsDemanded'];
   const greeting = await readUntil('\r\n', plain, wait_ms);
   if (greeting !== null) return afterGreeting({ socket: plain, greeting }, target);

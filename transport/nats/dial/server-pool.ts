@@ -7,6 +7,7 @@ import type { LookupAddress } from 'node:dns';
 import { lookup } from 'node:dns/promises';
 import { isIP, type Socket } from 'node:net';
 import { type ConnectionOptions as NatsOptions, ErrorCode } from 'nats';
+import { RoundTrip } from '../../../common/network/round-trip.js';
 import { type Greeted, handshake, type Target } from './handshake.js';
 import { hostAndPort, readAddress } from '../server-urls.js';
 import { firstOf } from '../waiting.js';
@@ -61,6 +62,8 @@ export function poolOf(urls: readonly string[]): ServerPool {
 }
 
 export class ServerPool {
+  /** To the servers that were dialled, whether or not they greeted. */
+  readonly roundTrip = new RoundTrip({ now_ms: () => performance.now() });
   /** Servers that another has named. They may be unreachable from here, so they begin behind the configured ones. */
   #discovered: readonly string[] = [];
   /** Also those that were named earlier, the latest first: a server that loses its routes stops naming the others. */
@@ -165,7 +168,7 @@ export class ServerPool {
     // Servers name each other by address, and usually share a certificate for the name by which they were found.
     const isNameless = !this.#configured.includes(server.name) && isIP(named) !== 0 && this.#hostname !== '';
     const identities: Target['identities'] = isNameless ? [this.#hostname, named] : [named];
-    const target = { ...hostAndPort(server.address), identities, tls: tls ?? undefined };
+    const target = { ...hostAndPort(server.address), identities, tls: tls ?? undefined, roundTrip: this.roundTrip };
     const greeted = await handshake(target, signal, guessFailed);
     if (isIP(identities[0]) === 0) this.#hostname = identities[0];
     return { ...greeted, server };
