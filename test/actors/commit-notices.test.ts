@@ -1,13 +1,8 @@
 /** A commit notice is dropped when an append follows it, and sent otherwise. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import {
-  holdNotices,
-  type Outgoing,
-  REPEAT_MS,
-  WaitingReports,
-  WATCHING_INTERVAL_MS,
-} from '../../actors/peers/commit-notices.js';
+import { holdNotices, REPEAT_MS, WaitingReports, WATCHING_INTERVAL_MS } from '../../actors/peers/commit-notices.js';
+import type { Outgoing } from '../../transport/ports/peers.js';
 import { type AppendEntries, index, memberId, type ReadId, term } from '../../common/raft-types.js';
 import { manualClock } from '../client/manual-clock.js';
 import { statusReport } from './test-ports.js';
