@@ -79,7 +79,7 @@ const slowLink: Rule = ({ members, own, leader, absent }) => {
       warning('slow-link', `The network between ${name} and the leader ${leader?.status.name} is slow.`, {
         members: [name],
         evidence: [
-          `The round trip of a heartbeat, which waits for no disk, is at least ${durationText(round_trip_ms)}.`,
+          `The shortest recent round trip of a heartbeat, which waits for no disk, is ${durationText(round_trip_ms)}.`,
         ],
         remedy: [
           "Check the network between both members and their NATS servers. If all links are slow, suspect the leader's.",
