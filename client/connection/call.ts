@@ -6,6 +6,8 @@ import type { Answer, Request } from '../../transport/ports/client-api.js';
 import type { CallOptions } from '../base-types.js';
 import type { Destination } from './destination.js';
 import type { Origin } from '../../common/api/origin.js';
+import type { RoundTrip } from '../../common/network/round-trip.js';
+import type { Upload } from './uplink.js';
 
 /** A symbol, so that recipes of either package can pass it with the public options. */
 export const UNTIL_OUTCOME = Symbol.for('quorate.untilOutcome');
@@ -74,8 +76,12 @@ export interface Attempt {
   /** `Login.completed` when it was sent. */
   readonly logins: number;
   readonly sent_ms: number;
+  /** Undefined for a small message. */
+  readonly upload: Upload | undefined;
   /** When the first of its calls is overdue. */
   overdue_ms: number;
+  /** It has given its queue a sample of the round trip. */
+  isMeasured: boolean;
   /** At least one answer has arrived. */
   answered: boolean;
   over: boolean;
@@ -92,8 +98,10 @@ export interface SendQueue {
   unanswered: readonly Attempt[];
   /** The attempt whose last piece is not sent yet. */
   inPieces: Attempt | undefined;
-  /** Time to the first answer, for the last attempt that got one. */
-  answered_in_ms: number;
+  /** The time to a message's first answer. For a write, that includes its commit. */
+  readonly roundTrip: RoundTrip;
+  /** Calls were left waiting for the window, and not to fill a batch. */
+  isThrottled: boolean;
   not_before_ms: number;
   /** Consecutive failed attempts. */
   failures: number;

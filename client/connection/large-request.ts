@@ -1,6 +1,6 @@
-/** Sends a request that is too large for one message: an announcement, then pieces to the member that answers. */
+/** Sends a request that exceeds one message or the window: an announcement, then pieces to the member that answers. */
 import { fromText } from '../../common/base/bytes.js';
-import { detailedError, QuorateError } from '../../common/api/errors.js';
+import { detailedError, errors, QuorateError } from '../../common/api/errors.js';
 import {
   type ClientLink,
   LinkError,
@@ -10,18 +10,20 @@ import {
 } from '../../transport/ports/link.js';
 import { headerNames, messageBytes } from '../../transport/wire/codec.js';
 import { partsOf, pieceHeaders } from '../../transport/wire/piece-headers.js';
-import { bounds } from './state.js';
+import { PIECE_BYTES_MIN } from '../../transport/wire/pieces.js';
+import { bounds, type ConnectionState } from './state.js';
+import { Upload } from './uplink.js';
 
 /** [safety] A member of a version without pieces refuses the unknown field, and does nothing. */
 const UNKNOWN_FIELD = 'in_pieces';
 const ANNOUNCEMENT = fromText(`{"${UNKNOWN_FIELD}":true}`);
 
-/** NATS closes the connection of a member for which too much is pending, so pieces go no faster than it reads. */
-const UNCONFIRMED_BYTES_MAX = 2 * 1024 * 1024;
-
 export type Outgoing = Omit<LinkMessage, 'reply'>;
 
 export interface Sender {
+  readonly upload: Upload;
+  /** The member has answered the announcement or a piece. */
+  progressed?(): void;
   /** Sends the message to which the answers come. Settles when they have ended. */
   send(last: Outgoing): Promise<void>;
   /** Called before each piece. False: the request is no longer wanted. */
@@ -46,60 +48,95 @@ export async function sendLarge(
   const cluster = headers.get(headerNames.clusterId);
   if (cluster !== undefined) announced.set(headerNames.clusterId, cluster);
   const answer = await link.request(subject, ANNOUNCEMENT, announced, timeout_ms);
+  if (sender.upload.isEnded) return;
   const session = answer.reply;
   if (!session) {
-    if (answer.headers.get(headerNames.error)?.includes(UNKNOWN_FIELD) !== true) return sender.refused(answer);
-    if (fitsWhole()) return sender.send(request);
+    const refusal = answer.headers.get(headerNames.error) ?? '';
+    const isOldMember = refusal.includes(UNKNOWN_FIELD);
+    // Another cluster of the same name may always be the first to answer.
+    if ((isOldMember || refusal === errors.ClusterIDMismatch.message) && fitsWhole()) return sender.send(request);
+    if (!isOldMember) return sender.refused(answer);
     const cause = aboveMaxPayload(link, body.length);
     throw new LinkError('tooLarge', cause.message, { cause });
   }
+  sender.progressed?.();
   try {
     await sendPieces(link, { ...request, subject: session }, timeout_ms, sender);
   } catch (error) {
     // A NATS user may be allowed the request and no sessions.
     if (!(error instanceof LinkError && error.reason === 'denied' && fitsWhole())) throw error;
+    sender.upload.uplink.avoidSessions();
     await sender.send(request);
   }
 }
 
+/** [safety] Once the last piece has left, only its own failure counts: the request may have been applied. */
 async function sendPieces(link: ClientLink, request: Outgoing, timeout_ms: number, sender: Sender): Promise<void> {
   const { subject } = request;
+  const { upload } = sender;
+  const { uplink } = upload;
   if (!link.connected || wholeBytes(link) <= 0) throw new LinkError('disconnected', 'not connected to a NATS server');
-  const parts = partsOf(request.body, wholeBytes(link));
-  let unconfirmed_bytes = 0;
-  for (const [index, body] of parts.entries()) {
-    if (!sender.goesOn()) return;
-    const headers = pieceHeaders(index + 1, parts.length, body);
-    if (index === parts.length - 1)
-      return sender.send({ subject, body, headers: new Map([...request.headers, ...headers]) });
-    unconfirmed_bytes += body.length;
-    if (unconfirmed_bytes < UNCONFIRMED_BYTES_MAX) link.publish(subject, body, headers);
-    else {
-      const answer = await link.request(subject, body, headers, timeout_ms);
-      if (answer.headers.has(headerNames.error)) return sender.refused(answer);
-      unconfirmed_bytes = 0;
+  const parts = partsOf(request.body, Math.min(wholeBytes(link), Math.max(PIECE_BYTES_MIN, uplink.window.chunk_bytes)));
+  const failures: (LinkMessage | Error)[] = [];
+  const sendPiece = async (body: Uint8Array, headers: Outgoing['headers']): Promise<void> => {
+    const flight = upload.sent(body.length);
+    const answer = await link.request(subject, body, headers, timeout_ms).catch((error: Error) => error);
+    if (answer instanceof Error || answer.headers.has(headerNames.error)) {
+      failures.push(answer);
+      return uplink.notify();
     }
+    uplink.noteSessionReached();
+    upload.acknowledged(flight);
+    if (!upload.isEnded) sender.progressed?.();
+  };
+  const isStopped = (): boolean => failures.length > 0 || upload.isEnded;
+  for (const [index, body] of parts.entries()) {
+    // The last piece must not leave before any has arrived, or a silent session would pass for a slow request.
+    const isLast = index === parts.length - 1;
+    const awaitsSession = (): boolean => isLast && index > 0 && !uplink.hasReachedSession;
+    while (!isStopped() && (!uplink.window.isOpen || awaitsSession())) await uplink.changed();
+    if (!sender.goesOn()) return;
+    if (isStopped()) break;
+    const headers = pieceHeaders(index + 1, parts.length, body);
+    if (isLast) return sender.send({ subject, body, headers: new Map([...request.headers, ...headers]) });
+    void sendPiece(body, headers);
   }
+  // A leaf node or an import may not pass on the messages to sessions.
+  if (!uplink.hasReachedSession) uplink.avoidSessions();
+  const [failure] = failures;
+  if (failure instanceof Error) throw failure;
+  if (failure !== undefined) sender.refused(failure);
 }
 
 /** Like `link.stream`, for an opening request of any size. */
-export function openStream(link: ClientLink, request: Outgoing, timeout_ms: number, to: StreamHandlers): LinkStream {
+export function openStream(
+  { link, uplink }: ConnectionState,
+  request: Outgoing,
+  timeout_ms: number,
+  to: StreamHandlers,
+): LinkStream {
   if (request.body.length <= wholeBytes(link)) return link.stream(request.subject, request.body, request.headers, to);
   let stream: LinkStream | undefined;
   let isOpen = true;
+  const upload = new Upload(uplink);
   const message = (received: LinkMessage): void => {
+    upload.end();
     if (isOpen) to.message(received);
   };
   const send = ({ subject, body, headers }: Outgoing): Promise<void> =>
     new Promise((_, ended) => {
       if (isOpen) stream = link.stream(subject, body, headers, { message, ended });
     });
-  sendLarge(link, request, timeout_ms, { send, refused: message, goesOn: () => isOpen }).catch((error: unknown) => {
-    if (isOpen) to.ended(error as LinkError);
-  });
+  sendLarge(link, request, timeout_ms, { upload, send, refused: message, goesOn: () => isOpen }).catch(
+    (error: unknown) => {
+      upload.end();
+      if (isOpen) to.ended(error as LinkError);
+    },
+  );
   return {
     close: () => {
       isOpen = false;
+      upload.end();
       stream?.close();
     },
   };

@@ -10,17 +10,18 @@ import { decodeBatchAnswers, encodeBatch } from '../../transport/wire/batch.js';
 import { decodeAnswer, encodeRequest, headerNames } from '../../transport/wire/codec.js';
 import { rangeRequest } from '../convert/requests.js';
 import type { Attempt } from './call.js';
-import { probeSubjectOf, repeatAttempt, repeatSentTo } from './receive.js';
+import { postponeResend, probeSubjectOf, repeatAttempt, repeatSentTo } from './receive.js';
 import { type ConnectionState, noteTerm } from './state.js';
 
-/** An answer counts as late after this time. The check runs at the same interval. */
+/** An answer counts as late after this time, or after the shortest round trip. The check runs at the same interval. */
 const LATE_MS = 10;
 /** A node notices a dead leader itself. Its probes only have to find lost messages and a frozen NATS server. */
 const LATE_AT_NODE_MS = 50;
 /** The pause between two probes grows with the wait, up to this time. */
 const PAUSE_MAX_MS = 100;
-/** A probe without an answer for this long casts doubt on the NATS server. */
+/** A probe without an answer for this long, and for this many round trips, casts doubt on the NATS server. */
 export const PROBE_TIMEOUT_MS = 250;
+const ROUND_TRIPS = 2;
 /** A member answers probes in order. One that is overtaken by a probe sent this much later was lost. */
 const OVERTAKEN_MS = 50;
 
@@ -45,7 +46,9 @@ export function lateAnswerCheck(state: ConnectionState): (now_ms: number) => voi
   return (now_ms) => {
     for (const attempt of state.attempts.values()) {
       const waited_ms = now_ms - attempt.sent_ms - (state.slack_ms?.() ?? 0);
-      if (waited_ms < LATE_MS || isHeld(attempt)) continue;
+      const { roundTrip } = attempt.queue;
+      const late_ms = Math.max(LATE_MS, Math.min(PAUSE_MAX_MS, roundTrip.least_ms));
+      if (waited_ms < late_ms || isHeld(attempt)) continue;
       const leaderTerm = attempt.queue.destination.type === 'leader' ? state.own?.leaderTerm() : undefined;
       if (leaderTerm === attempt.term && waited_ms < LATE_AT_NODE_MS) continue;
       const subject = probeSubjectOf(state, attempt);
@@ -59,7 +62,14 @@ export function lateAnswerCheck(state: ConnectionState): (now_ms: number) => voi
       } else {
         const probes = bySubject.get(subject) ?? { open: [], last_ms: -Infinity };
         bySubject.set(subject, probes);
-        if (now_ms - probes.last_ms >= pauseAfter(waited_ms)) void probe(state, subject, probes, now_ms);
+        if (now_ms - probes.last_ms < pauseAfter(waited_ms)) continue;
+        void probe(
+          state,
+          subject,
+          probes,
+          now_ms,
+          Math.max(PROBE_TIMEOUT_MS, Math.ceil(ROUND_TRIPS * roundTrip.least_ms)),
+        );
       }
     }
   };
@@ -80,18 +90,24 @@ function repeatOfEarlierTerms(state: ConnectionState): void {
 /** A pause ends only at the next check, so the longest one is counted short by one interval. */
 const pauseAfter = (waited_ms: number): number => Math.min(PAUSE_MAX_MS - LATE_MS, waited_ms / 4);
 
-async function probe(state: ConnectionState, subject: string, probes: Probes, sent_ms: number): Promise<void> {
+async function probe(
+  state: ConnectionState,
+  subject: string,
+  probes: Probes,
+  sent_ms: number,
+  timeout_ms: number,
+): Promise<void> {
   const { link, clusterHeader } = state;
   const batched = !subject.endsWith('.kv.range');
   const body = batched
     ? encodeBatch({ client: state.client, requests: [{ number: 0, since: 0, request: HEADER_READ }] }, 'msgpack')
     : encodeRequest(HEADER_READ, 'msgpack');
-  const headers = new Map<string, string>([[headerNames.timeoutMs, String(PROBE_TIMEOUT_MS)]]);
+  const headers = new Map<string, string>([[headerNames.timeoutMs, String(timeout_ms)]]);
   if (clusterHeader !== '') headers.set(headerNames.clusterId, clusterHeader);
   probes.last_ms = sent_ms;
   probes.open = [...probes.open, sent_ms];
   try {
-    const answer = await link.request(subject, body, headers, PROBE_TIMEOUT_MS);
+    const answer = await link.request(subject, body, headers, timeout_ms);
     const header = headerIn(answer.body, batched);
     if (header === undefined || (state.clusterId !== null && header.cluster_id !== state.clusterId)) return;
     noteTerm(state, header);
@@ -105,9 +121,18 @@ async function probe(state: ConnectionState, subject: string, probes: Probes, se
     // A refusal, or an answer that cannot be decoded, says nothing about the late calls.
     if (!(error instanceof LinkError)) return;
     if (error.reason === 'noResponders') repeatSentTo(state, subject, sent_ms);
-    if (error.reason === 'timeout') link.suspect?.();
+    if (error.reason === 'timeout') handleSilence(state, subject);
   } finally {
     probes.open = probes.open.filter((each) => each !== sent_ms);
+  }
+}
+
+/** While not even a probe reaches the leader, a copy of a large request would only queue up behind the first. */
+function handleSilence(state: ConnectionState, subject: string): void {
+  state.link.suspect?.();
+  for (const attempt of state.attempts.values()) {
+    const isBulkToLeader = attempt.upload !== undefined && attempt.queue.destination.type === 'leader';
+    if (isBulkToLeader && attempt.subject === subject && !attempt.failureNoted) postponeResend(state, attempt);
   }
 }
 

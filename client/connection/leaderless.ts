@@ -8,7 +8,7 @@ import { leaderlessSubject } from '../../transport/subjects.js';
 import { decodeAnswer, encodeRequest, headerNames } from '../../transport/wire/codec.js';
 import type { Call, SendQueue } from './call.js';
 import { awaitsOutcome, outcomeError } from './retry-policy.js';
-import { type ConnectionState, fail } from './state.js';
+import { type ConnectionState, fail, roundTripTimeout } from './state.js';
 
 const REQUEST_TIMEOUT_MS = 500;
 /** Pause after an unanswered check, which means an ordinary election, or that no member is running. */
@@ -21,7 +21,8 @@ export async function requestLeaderlessStatus(state: ConnectionState): Promise<S
   const body = encodeRequest({ op: 'maintenance.status', body: {} }, 'msgpack');
   const headers = new Map<string, string>();
   if (state.clusterHeader !== '') headers.set(headerNames.clusterId, state.clusterHeader);
-  const answer = await state.link.request(leaderlessSubject(state.cluster), body, headers, REQUEST_TIMEOUT_MS);
+  const timeout_ms = REQUEST_TIMEOUT_MS + roundTripTimeout(state);
+  const answer = await state.link.request(leaderlessSubject(state.cluster), body, headers, timeout_ms);
   const status = decodeAnswer('maintenance.status', answer.body);
   if (!status.ok || 'truncated' in status || status.result.op !== 'maintenance.status') return null;
   return status.result.body;

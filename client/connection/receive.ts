@@ -25,7 +25,7 @@ import {
 } from './state.js';
 import { continuesHistory, doubtHistory } from './timelines.js';
 
-/** The longest pause allowed between the parts of a large answer or request. */
+/** The longest pause between two signs of progress, on top of the round trip. */
 const NEXT_PART_MS = 1_000;
 /** A member holds a request back for less than half of this time. */
 const HELD_MS = 2_000;
@@ -50,6 +50,7 @@ export function receive(state: ConnectionState, attempt: Attempt, message: LinkM
     const decoded = decodeBatchAnswers(message.body, (number) => calls.get(number)?.request.op);
     for (const { number, answer } of decoded.answers) handleAnswer(state, attempt, calls.get(number), answer);
     decoded.held?.forEach((number) => noteHeld(state, attempt, calls.get(number)));
+    decoded.open?.forEach((number) => noteOpen(state, attempt, calls.get(number)));
     return decoded.done || attempt.calls.every((call) => call.settled) ? 'done' : 'more';
   } catch (error) {
     // An undecodable answer may be another program's, and settles nothing. Calls that time out report this error.
@@ -62,6 +63,11 @@ export function receive(state: ConnectionState, attempt: Attempt, message: LinkM
 const callsByNumber = (state: ConnectionState, { calls }: Attempt): { get(number: number): Call | undefined } =>
   calls[0]?.passedId === undefined ? state.calls : new Map(calls.map((call) => [call.passedId?.number, call]));
 
+/** A deposed leader may report an earlier attempt as open, which says nothing about the newest. */
+function noteOpen(state: ConnectionState, attempt: Attempt, call: Call | undefined): void {
+  if (call?.attempt === attempt) postponeCall(state, attempt, call);
+}
+
 function noteHeld(state: ConnectionState, attempt: Attempt, call: Call | undefined): void {
   if (call?.attempt !== attempt) return;
   markHeld(state, call);
@@ -72,11 +78,18 @@ function noteHeld(state: ConnectionState, attempt: Attempt, call: Call | undefin
 export function receivePart(state: ConnectionState, attempt: Attempt): void {
   noteAnswered(attempt, state.clock.now_ms());
   postponeResend(state, attempt);
+  if (attempt.queue.destination.type !== 'single') return;
+  // Later answers may wait behind this one, and only a batch gets notices of that.
+  for (const other of state.attempts.values())
+    if (other.queue === attempt.queue && other.sent_ms >= attempt.sent_ms) postponeResend(state, other);
 }
 
 export function postponeResend(state: ConnectionState, attempt: Attempt): void {
-  const next_ms = state.clock.now_ms() + NEXT_PART_MS;
-  for (const call of attempt.calls) call.overdue_ms = Math.max(call.overdue_ms, next_ms);
+  for (const call of attempt.calls) postponeCall(state, attempt, call);
+}
+
+function postponeCall(state: ConnectionState, { queue }: Attempt, call: Call): void {
+  call.overdue_ms = Math.max(call.overdue_ms, state.clock.now_ms() + NEXT_PART_MS + queue.roundTrip.timeout_ms);
 }
 
 /** Another cluster of the same name received the request too. Ours may still answer, unless it was replaced. */
@@ -173,6 +186,7 @@ function retry(state: ConnectionState, attempt: Attempt, call: Call, error: Erro
 /** Called when an attempt will get no more answers: all have arrived, or `error` says why not. */
 export function endAttempt(state: ConnectionState, attempt: Attempt, error: unknown): void {
   attempt.over = true;
+  attempt.upload?.end();
   state.attempts.delete(attempt);
   if (attempt.queue.inPieces === attempt) attempt.queue.inPieces = undefined;
   const reason = error instanceof LinkError ? error.reason : undefined;
@@ -223,6 +237,7 @@ export function repeatSentTo(state: ConnectionState, subject: string, sent_ms: n
  */
 export function repeatAttempt(state: ConnectionState, attempt: Attempt): void {
   attempt.failureNoted = true;
+  attempt.upload?.end();
   stopAwaiting(attempt);
   for (const call of attempt.calls) if (call.attempt === attempt) sendAgain(state, call);
   state.wake();
@@ -265,6 +280,7 @@ export function resendOverdue(state: ConnectionState, attempt: Attempt, now_ms: 
     noteFailure(state, attempt);
     sendAgain(state, call);
   }
+  if (attempt.overdue_ms === Infinity) attempt.upload?.end();
   state.wake();
 }
 

@@ -1,5 +1,6 @@
 /** The queue of calls for one destination: when its next message may be sent, and how long it backs off. */
-import type { Random } from '../../common/base/clock.js';
+import type { Clock, Random } from '../../common/base/clock.js';
+import { RoundTrip } from '../../common/network/round-trip.js';
 import type { Attempt, Call, SendQueue } from './call.js';
 import type { Destination } from './destination.js';
 
@@ -12,7 +13,7 @@ const WAIT_LAST_MS = 200;
 const SMALL_CALLS = 16;
 const LARGE_CALLS = 128;
 /**
- * The queue does not wait for an answer that takes several times as long as the last: a compaction's, or a lost one.
+ * The queue does not wait for an answer that takes several times as long as usual: a compaction's, or a lost one.
  */
 const SLOW_FACTOR = 3;
 const SLOW_MIN_MS = 10;
@@ -23,13 +24,14 @@ const UNSERVED_WAIT_LAST_MS = 30;
 const QUICK_RETRIES = 30;
 const QUICK_WAIT_MS = 4;
 
-export const newSendQueue = (destination: Destination): SendQueue => ({
+export const newSendQueue = (destination: Destination, clock: Clock): SendQueue => ({
   destination,
   waiting: [],
   sorted: true,
   unanswered: [],
   inPieces: undefined,
-  answered_in_ms: 0,
+  roundTrip: new RoundTrip(clock),
+  isThrottled: false,
   not_before_ms: 0,
   failures: 0,
   unserved: false,
@@ -43,15 +45,12 @@ export function enqueue(queue: SendQueue, call: Call): void {
 }
 
 /** Later calls must not overtake a request in pieces, so they wait until its last piece is sent, or it has failed. */
-export const isSendingPieces = ({ inPieces }: SendQueue): boolean => inPieces !== undefined && !inPieces.failureNoted;
+export const isSendingPieces = ({ inPieces }: SendQueue): boolean => inPieces?.upload?.isEnded === false;
 
-export const isPaused = (queue: SendQueue, now_ms: number): boolean =>
-  queue.not_before_ms > now_ms || isSendingPieces(queue);
-
-/** The next message need not wait for attempts that have ended, or that take much longer than the last answer did. */
+/** The next message need not wait for attempts that have ended, or that take much longer than usual. */
 export function pruneUnanswered(queue: SendQueue, now_ms: number): void {
   if (queue.unanswered.length === 0) return;
-  const slow_ms = Math.min(SLOW_MAX_MS, Math.max(SLOW_MIN_MS, SLOW_FACTOR * queue.answered_in_ms));
+  const slow_ms = Math.min(SLOW_MAX_MS, Math.max(SLOW_MIN_MS, SLOW_FACTOR * queue.roundTrip.mean_ms));
   queue.unanswered = queue.unanswered.filter((each) => !each.answered && !each.over && now_ms - each.sent_ms < slow_ms);
 }
 
@@ -68,11 +67,16 @@ export function noteSent(attempt: Attempt): void {
   if (queue.destination.type !== 'single') queue.unanswered = [...queue.unanswered, attempt];
 }
 
-/** Records the first answer to an attempt, and its latency. */
 export function noteAnswered(attempt: Attempt, now_ms: number): void {
-  if (attempt.answered) return;
   attempt.answered = true;
-  attempt.queue.answered_in_ms = now_ms - attempt.sent_ms;
+  measure(attempt, now_ms);
+}
+
+/** Only the first message that comes back for an attempt shows the round trip. */
+export function measure(attempt: Attempt, now_ms: number): void {
+  if (attempt.isMeasured) return;
+  attempt.isMeasured = true;
+  attempt.queue.roundTrip.add(now_ms - attempt.sent_ms);
 }
 
 /** The next message need not wait for an answer to this attempt. */

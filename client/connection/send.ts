@@ -4,31 +4,25 @@ import { isError } from '../../common/api/errors.js';
 import { ANONYMOUS } from '../../common/api/principal.js';
 import { limits } from '../../common/limits.js';
 import { declarationOf } from '../../common/operations/registry.js';
-import { LinkError, type LinkMessage } from '../../transport/ports/link.js';
+import { LinkError } from '../../transport/ports/link.js';
 import { type BatchRequest, encodeBatch } from '../../transport/wire/batch.js';
-import { encodeRequest, headerNames, MESSAGE_BYTES_MAX } from '../../transport/wire/codec.js';
+import { encodeRequest, MESSAGE_BYTES_MAX } from '../../transport/wire/codec.js';
 import { rangeRequest } from '../convert/requests.js';
 import type { Attempt, Call, SendQueue } from './call.js';
 import { subjectPrefixOf, subjectOf } from './destination.js';
-import { type Outgoing, sendLarge, wholeBytes } from './large-request.js';
+import { wholeBytes } from './large-request.js';
 import { refreshMembers } from './member-discovery.js';
 import { nextMember } from './members.js';
-import { endAttempt, postponeResend, receive, receivePart } from './receive.js';
+import { endAttempt } from './receive.js';
 import { deniedError, isContested, refusedUnsent } from './retry-policy.js';
-import {
-  awaitProbe,
-  backOff,
-  enqueue,
-  isPaused,
-  isSendingPieces,
-  maySend,
-  noteSent,
-  pruneUnanswered,
-} from './send-queue.js';
+import { awaitProbe, backOff, enqueue, isSendingPieces, maySend, noteSent, pruneUnanswered } from './send-queue.js';
 import { bounds, type ConnectionState, fail, markInFlight, pinCluster } from './state.js';
 import { submit } from './submit.js';
 import { tokenToSend } from './login.js';
-import { writeOrigins } from '../../transport/wire/origins.js';
+import { transmit } from './transmit.js';
+import { Upload } from './uplink.js';
+import { CHUNK_BYTES_MIN } from '../../common/network/flow-window.js';
+import { BULK_BYTES_MIN } from '../../transport/wire/pieces.js';
 
 const ATTEMPT_MS = 1_000;
 /** Added for each full message of a large request, which is slow to replicate and expensive to resend. */
@@ -53,11 +47,15 @@ export function sendWaiting(state: ConnectionState): void {
   state.full = false;
   const now = state.clock.now_ms();
   for (const queue of state.queues.values()) {
-    if (queue.waiting.length === 0 || isPaused(queue, now)) continue;
+    if (queue.waiting.length === 0 || queue.not_before_ms > now) continue;
     pruneUnanswered(queue, now);
-    if (maySend(queue, state.sendsAtOnce)) flushQueue(state, queue, now);
+    const resumes = queue.isThrottled && !isBlocked(state, queue);
+    if (resumes || maySend(queue, state.sendsAtOnce)) flushQueue(state, queue, now);
   }
 }
+
+const isBlocked = ({ uplink }: ConnectionState, queue: SendQueue): boolean =>
+  isSendingPieces(queue) || !uplink.window.isOpen;
 
 function flushQueue(state: ConnectionState, queue: SendQueue, now_ms: number): void {
   if (queue.destination.type === 'anyMember') refreshMembers(state, now_ms, queue.waiting[0]?.principal);
@@ -65,12 +63,14 @@ function flushQueue(state: ConnectionState, queue: SendQueue, now_ms: number): v
   if (isIndexStale) useOwnCommit(state, queue);
   const unprimed = isIndexStale && queue.waiting.some(isNewWrite);
   if (unprimed) queue.primer ??= primer(state, queue);
-  const bytes_max = wholeBytes(state.link);
+  const bytes_max = Math.min(wholeBytes(state.link), state.uplink.batch_bytes);
   const most = queue.destination.type === 'single' ? 1 : limits.batch_requests_max;
   let batch: Call[] = [];
   let bytes = 0;
   let probed = false;
   const loggingIn = state.login?.pending ? state.login.principal : undefined;
+  let passes = isBlocked(state, queue) ? passingLane(state, queue) : undefined;
+  queue.isThrottled = false;
   for (const call of takeWaiting(queue)) {
     state.full ||= isFull(state, call, batch.length, bytes);
     // Once a call is held back, so are all later ones.
@@ -85,12 +85,38 @@ function flushQueue(state: ConnectionState, queue: SendQueue, now_ms: number): v
       sendBatch(state, queue, batch, now_ms);
       batch = [];
       bytes = 0;
+      if (isBlocked(state, queue)) passes ??= passingLane(state, queue);
+    }
+    if (passes?.(call) === false) {
+      queue.isThrottled = true;
+      enqueue(queue, call);
+      continue;
     }
     batch.push(call);
     bytes += call.bytes;
   }
   if (probed) awaitProbe(queue, now_ms);
   if (batch.length > 0) sendBatch(state, queue, batch, now_ms);
+}
+
+/**
+ * Chooses the few small calls that leave while bulk data waits. It is given the calls in the order issued. Those of one
+ * program keep that order, except that a renewal only stays behind other calls about leases.
+ */
+function passingLane(state: ConnectionState, queue: SendQueue): (call: Call) => boolean {
+  let left_bytes = CHUNK_BYTES_MIN;
+  let isBehindCall = isSendingPieces(queue);
+  let isBehindLease = false;
+  return (call) => {
+    const { op } = call.request;
+    if (call === queue.primer || (op === 'lease.keepalive' && !isBehindLease)) return true;
+    const keepsOrder = !isBehindCall || (state.unordered === true && call.passedId === undefined);
+    const passes = keepsOrder && call.bytes < Math.min(BULK_BYTES_MIN, left_bytes);
+    if (passes) left_bytes -= call.bytes;
+    isBehindCall ||= !passes;
+    isBehindLease ||= !passes && op.startsWith('lease.');
+    return passes;
+  };
 }
 
 /** A batch belongs to one client id, and holds each request number once. */
@@ -159,7 +185,6 @@ function primer(state: ConnectionState, queue: SendQueue): Call {
 /* ---- one message ----------------------------------------------------------------------------------------------- */
 
 function sendBatch(state: ConnectionState, queue: SendQueue, calls: readonly Call[], now_ms: number): void {
-  if (isSendingPieces(queue)) return calls.forEach((call) => enqueue(queue, call));
   for (const call of calls) if (call.since < 0) call.since = state.highestIndex;
   const token = sharedToken(queue, calls);
   const body = encode(state, queue, calls, token);
@@ -173,6 +198,8 @@ function sendBatch(state: ConnectionState, queue: SendQueue, calls: readonly Cal
     member,
     logins: state.login?.completed ?? 0,
     sent_ms: now_ms,
+    upload: body.length < Math.min(BULK_BYTES_MIN, wholeBytes(state.link)) ? undefined : new Upload(state.uplink),
+    isMeasured: false,
     overdue_ms: Infinity,
     answered: false,
     over: false,
@@ -184,7 +211,7 @@ function sendBatch(state: ConnectionState, queue: SendQueue, calls: readonly Cal
     call.attempts++;
     // [safety] From here on it may have been applied, unless no attempt turns out to have been delivered.
     call.possibleDeliveries++;
-    call.overdue_ms = now_ms + attemptTimeout(call);
+    call.overdue_ms = now_ms + attemptTimeout(call) + Math.min(queue.roundTrip.timeout_ms, call.budget_ms / 3);
     attempt.overdue_ms = Math.min(attempt.overdue_ms, call.overdue_ms);
     deadline_ms = Math.max(deadline_ms, call.deadline_ms);
     markInFlight(state, call, attempt);
@@ -194,37 +221,6 @@ function sendBatch(state: ConnectionState, queue: SendQueue, calls: readonly Cal
     () => endAttempt(state, attempt, undefined),
     (error: unknown) => endAttempt(state, attempt, error),
   );
-}
-
-/** Settles when the attempt will get no more answers. */
-function transmit(
-  state: ConnectionState,
-  attempt: Attempt,
-  body: Uint8Array,
-  token: string,
-  timeout_ms: number,
-): Promise<void> {
-  const { link } = state;
-  const { queue, subject } = attempt;
-  const onAnswer = (message: LinkMessage) => receive(state, attempt, message);
-  const send = (last: Outgoing): Promise<void> =>
-    link.requestMany(last.subject, last.body, last.headers, timeout_ms, onAnswer, () => receivePart(state, attempt));
-  const origins = writeOrigins(attempt.calls, wholeBytes(link) - body.length);
-  const request = { subject, body, headers: headers(state, token, origins, timeout_ms) };
-  if (body.length <= wholeBytes(link)) return send(request);
-  queue.inPieces = attempt;
-  return sendLarge(link, request, timeout_ms, {
-    refused: onAnswer,
-    goesOn: () => {
-      postponeResend(state, attempt);
-      return attempt.calls.some((call) => !call.settled);
-    },
-    send: (last) => {
-      if (queue.inPieces === attempt) queue.inPieces = undefined;
-      state.wake();
-      return send(last);
-    },
-  });
 }
 
 /** The token for the message's header. Null: each call carries its own. */
@@ -255,28 +251,11 @@ const withToken = ({ number, since, request, principal }: Call): BatchRequest =>
 function splitBatch(state: ConnectionState, queue: SendQueue, calls: readonly Call[], now_ms: number): void {
   const half = calls.length >> 1;
   sendBatch(state, queue, calls.slice(0, half), now_ms);
-  sendBatch(state, queue, calls.slice(half), now_ms);
+  if (isSendingPieces(queue)) for (const call of calls.slice(half)) enqueue(queue, call);
+  else sendBatch(state, queue, calls.slice(half), now_ms);
 }
 
-function headers(
-  state: ConnectionState,
-  token: string,
-  origins: string,
-  timeout_ms: number,
-): ReadonlyMap<string, string> {
-  const fields = new Map<string, string>([
-    [headerNames.timeoutMs, String(timeout_ms)],
-    [headerNames.pieces, 'yes'],
-    [headerNames.acknowledges, 'yes'],
-  ]);
-  if (state.clusterHeader !== '') fields.set(headerNames.clusterId, state.clusterHeader);
-  if (state.unordered) fields.set(headerNames.unordered, 'yes');
-  if (token !== '') fields.set(headerNames.token, token);
-  if (origins !== '') fields.set(headerNames.origins, origins);
-  return fields;
-}
-
-/** How long to wait for an answer before resending: well under the call's timeout, and longer each time. */
+/** The silence, beyond the round trip, before a resend: well under the call's timeout, and longer each time. */
 function attemptTimeout(call: Call): number {
   if (WAITING_OPERATIONS.has(call.request.op)) return call.budget_ms;
   const { attempt_ms } = declarationOf(call.request.op);

@@ -14,6 +14,7 @@ import { closedError } from './retry-policy.js';
 import { newSendQueue, enqueue } from './send-queue.js';
 import type { ServerOptions } from './server-options.js';
 import { TransientMap } from '../../common/base/transient-map.js';
+import { Uplink } from './uplink.js';
 
 const MiB = 1024 * 1024;
 
@@ -89,6 +90,7 @@ export interface ConnectionState extends ServerOptions {
   readonly queues: Map<string, SendQueue>;
   /** Attempts under way whose calls may become overdue. */
   readonly attempts: TransientMap<Attempt, Attempt>;
+  readonly uplink: Uplink;
   readonly members: KnownMembers;
   /** Set by `connect`: the cluster's name, and the clusters that service discovery has shown while it was silent. */
   search?: { readonly name: string; found: ReadonlySet<string> };
@@ -165,6 +167,7 @@ export const newConnectionState = ({ credentials, ...parts }: ConnectionParts): 
   calls: new TransientMap(),
   queues: new Map(),
   attempts: new TransientMap(),
+  uplink: new Uplink(parts.clock, parts.wake),
   members: newKnownMembers(parts.random.below(0, 1024), parts.own?.name),
   publishing: false,
   closed: false,
@@ -220,14 +223,19 @@ export function noteTerm(state: ConnectionState, { raft_term }: Header): void {
   if (raft_term <= state.term) return;
   // An attempt that left before any term was known counts as of the first. Otherwise a slow one would be repeated.
   for (const attempt of state.attempts.values()) if (attempt.term === 0) attempt.term = raft_term;
+  if (state.term > 0) state.uplink.forgetPath();
   state.term = raft_term;
 }
+
+/** What to add to a timeout for the distance to the cluster: an answer from the leader rarely takes longer. */
+export const roundTripTimeout = ({ queues }: ConnectionState): number =>
+  Math.ceil(queues.get('leader')?.roundTrip.timeout_ms ?? 0);
 
 export function sendQueueTo(state: ConnectionState, destination: Destination): SendQueue {
   const name = sendQueueName(destination);
   const known = state.queues.get(name);
   if (known !== undefined) return known;
-  const queue = newSendQueue(destination);
+  const queue = newSendQueue(destination, state.clock);
   state.queues.set(name, queue);
   return queue;
 }

@@ -3,6 +3,7 @@ import { badRequest, isRefusal, noArchive, QuorateError } from '../../common/api
 import { MomentError, parseMoment } from '../../common/text/moments.js';
 import { describe } from '../arguments/kinds.js';
 import type { Connection } from '../connection/connection.js';
+import { roundTripTimeout } from '../connection/state.js';
 import type { KeyChange, Moment, RevisionAtResponse } from '../history-types.js';
 import { call } from '../operation-call.js';
 import type { CallOptions, Kv } from '../types.js';
@@ -38,7 +39,8 @@ function timeOf(moment: Moment, now_ms: number): Date {
 /** The options for one call to each member. Empty if the caller chose a member, or the members cannot be listed. */
 async function atEachMember(connection: Connection, given: CallOptions, timeout_ms: number, except?: bigint) {
   if (given.member !== undefined) return [];
-  const options = { ...given, timeoutMs: Math.min(given.timeoutMs || Infinity, timeout_ms) };
+  const allowed_ms = timeout_ms + roundTripTimeout(connection.state);
+  const options = { ...given, timeoutMs: Math.min(given.timeoutMs || Infinity, allowed_ms) };
   const list = await call(connection, 'cluster.list', { linearizable: false }, options).catch(() => undefined);
   const members = list?.members.filter(({ id, name, isLearner }) => id !== except && name !== '' && !isLearner) ?? [];
   return members.map(({ name }) => ({ ...options, member: name }));

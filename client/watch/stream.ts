@@ -165,7 +165,7 @@ function openOverNats(stream: StreamState, opening: WatchOpening, principal: Pri
   if (connection.clusterHeader !== '') headers.set(headerNames.clusterId, connection.clusterHeader);
   if (opening.create.origin !== undefined) headers.set(headerNames.origins, writeOrigins([opening.create]));
   const body = encodeOpening(opening, 'msgpack', tokenToSend(principal));
-  const link: LinkStream = openStream(connection.link, { subject, body, headers }, OPENING_MS, {
+  const link: LinkStream = openStream(connection, { subject, body, headers }, OPENING_MS, {
     message: (message) => {
       if (stream.link === link) receiveEncoded(stream, message);
     },

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Request } from '../../transport/ports/client-api.js';
-import { benchOf, errorOfCall, follow } from './client-of.js';
+import { benchOf, errorOfCall, follow, widenWindow } from './client-of.js';
 import { turn } from './manual-clock.js';
 import { okAnswer, noAnswer } from './scripted-link.js';
 
@@ -114,7 +114,9 @@ test('a batch larger than a message is split, in order', async () => {
 });
 
 test('a batch holds at most limits.batch_requests_max requests', async () => {
-  const { client, sent } = await benchOf();
+  const bench = await benchOf();
+  const { client, sent } = bench;
+  await widenWindow(bench);
   const calls = Array.from({ length: 5000 }, (_, i) => client.kv.put(`k${i}`, 'v'));
   const messages = await sent();
   assert.deepEqual(

@@ -43,6 +43,13 @@ async function prime({ client, link }: Bench): Promise<void> {
   await asked;
 }
 
+/** Shows the client that its link is fast, so that it fills its messages. */
+export async function widenWindow({ client, sent }: Bench): Promise<void> {
+  const call = client.kv.put('wide', new Uint8Array(60_000));
+  for (const message of await sent()) message.answerAll();
+  await call;
+}
+
 /** The error that `call` ends with. */
 export async function errorOfCall(call: Promise<unknown>): Promise<QuorateError> {
   const error = await call.then(

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { getEventListeners } from 'node:events';
 import { test } from 'node:test';
 import type { ClusterId } from '../../common/raft-types.js';
-import { benchOf, errorOfCall, follow } from './client-of.js';
+import { benchOf, errorOfCall, follow, widenWindow } from './client-of.js';
 import { turn } from './manual-clock.js';
 import { noAnswer, okAnswer, type Sent } from './scripted-link.js';
 
@@ -158,7 +158,9 @@ test('[safety] sent once into silence and then without a leader for long: maybe 
 });
 
 test('where nobody serves, the first calls ask again; once they are answered all follow in order', async () => {
-  const { client, sent, clock } = await benchOf();
+  const bench = await benchOf();
+  const { client, sent, clock } = bench;
+  await widenWindow(bench);
   const value = 'v'.repeat(30_000);
   const calls = Array.from({ length: 9 }, (_, i) => client.kv.put(`k${i}`, value));
   const [all] = await sent();

@@ -11,11 +11,12 @@ import { acknowledgement, wholeOf } from '../../transport/wire/piece-headers.js'
 import type { Assembly } from '../../transport/wire/pieces.js';
 import type { LinkMessage } from '../../transport/ports/link.js';
 import type { Answer, PendingRequest, Request } from '../../transport/ports/client-api.js';
-import { SendWindow } from '../../transport/client-api/flow-control.js';
+import { Readers, SendWindow } from '../../transport/client-api/flow-control.js';
 import { encodeInSlices } from '../../transport/wire/sliced-encoding.js';
 import { writeAnswer } from '../../transport/wire/responses.js';
 import { decodeBatchAnswers, encodeBatch } from '../../transport/wire/batch.js';
 import { encodeAnswer, headerNames } from '../../transport/wire/codec.js';
+import { turn } from '../client/manual-clock.js';
 import { collectingInto } from './collecting-handlers.js';
 
 const MiB = 1024 * 1024;
@@ -90,19 +91,14 @@ describe('in slices', () => {
   });
 });
 
-/** A request handler with one client; `until` checks its condition after each reply or new timer. */
+/** A request handler with one client; `until` checks its condition after each reply. */
 function openHandler(max_payload = MiB) {
   const pending: PendingRequest[] = [];
   let receive: (() => void) | undefined;
-  // Timers are recorded and never fire, so only acknowledgements open the window.
-  const timers: number[] = [];
-  const setTimeout = (_run: () => void, delay_ms: number): void => {
-    timers.push(delay_ms);
-    receive?.();
-  };
+  // Time stands still, so only acknowledgements open the window.
   const handler = createRequestHandler({
     handlers: collectingInto(pending),
-    clock: { ...realClock, setTimeout },
+    clock: { ...realClock, now_ms: () => 0, setTimeout: () => undefined },
     sessionName: () => 'session',
     request_bytes_max: MiB,
     maxPayload: () => max_payload,
@@ -128,7 +124,7 @@ function openHandler(max_payload = MiB) {
   const until = async (condition: () => boolean): Promise<void> => {
     while (!condition()) await new Promise<void>((resolve) => (receive = resolve));
   };
-  return { handler, pending, send, until, timers };
+  return { handler, pending, send, until };
 }
 
 const get: Request = { op: 'kv.range', body: defaultRange(Uint8Array.of(1)) };
@@ -202,15 +198,14 @@ describe('on their way', () => {
   });
 
   test('a client that acknowledges is sent no more than 8 MiB that it has not read', async () => {
-    const { handler, pending, send, until, timers } = openHandler();
+    const { handler, pending, send, until } = openHandler();
     const messages = send([get], { ...pieces, [headerNames.acknowledges]: 'yes' });
     pending[0]?.answer(found(pairs(30, MiB)));
-    // The sender sets its first timer when it stops to wait.
-    await until(() => timers.length > 0);
-    assert.equal(messages.length, 8);
-    for (let read = 0; read < 31; read++) {
+    for (let read = 0; read === 0 || handler.sessions.size > 0; read++) {
       await until(() => messages.length > read);
-      assert.ok(messages.length <= read + 8, `${messages.length} sent, ${read} read`);
+      await turn();
+      const unread_bytes = messages.slice(read).reduce((sum, { body }) => sum + body.length, 0);
+      assert.ok(unread_bytes <= 8 * MiB, `${unread_bytes} bytes`);
       handler.sessions.get('session')?.receive(acknowledgement(messages[read] as LinkMessage));
     }
     await handler.settled();
@@ -229,12 +224,9 @@ describe('on their way', () => {
       },
       clearTimeout: () => undefined,
     };
-    const window = new SendWindow(new Map(), 'inbox', clock, true, 60_000);
+    const window = new SendWindow(new Readers(clock).get('inbox', true));
     let sent = 0;
-    while (now < 7_000 && (await window.waitForCapacity(MiB))) {
-      window.markSent(MiB);
-      sent += MiB;
-    }
+    while (now < 7_000 && (await window.reserve(MiB))) sent += MiB;
     assert.ok(sent > 16 * MiB && sent < 48 * MiB, `${sent / MiB} MiB`);
   });
 
@@ -242,10 +234,10 @@ describe('on their way', () => {
     const { handler, pending, send, until } = openHandler();
     const messages = send([get], { ...pieces, [headerNames.acknowledges]: 'yes' });
     pending[0]?.answer(found(pairs(30, MiB)));
-    await until(() => messages.length === 8);
+    await until(() => messages.length === 2);
     handler.sessions.get('session')?.gone();
     await handler.settled();
-    assert.equal(messages.length, 8);
+    assert.equal(messages.length, 2);
     assert.equal(handler.sessions.size, 0);
   });
 });

@@ -9,8 +9,10 @@ import type { RequestMessage } from './types.js';
 import { answerTooLarge, type LargeAnswer, wholeBytes } from './large-responses.js';
 import { takesPieces } from './headers.js';
 import type { Operation } from '../ports/client-api.js';
-import { type BatchAnswer, encodeBatchAnswers, encodeHeld, lateBatchAnswer } from '../wire/batch.js';
+import { type BatchAnswer, encodeBatchAnswers, encodeNotice, lateBatchAnswers } from '../wire/batch.js';
 import { type Encoding, shortened } from '../wire/codec.js';
+import type { MessageSize } from '../wire/held-messages.js';
+import { BULK_BYTES_MIN, PIECE_BYTES_MIN } from '../wire/pieces.js';
 
 const NO_HEADERS: ReadonlyMap<string, string> = new Map();
 /** At this many answers or bytes, a message is sent early, so that the client can start decoding. */
@@ -21,6 +23,15 @@ const BYTES_PER_MESSAGE = 96 * 1024;
  * large is encoded again in halves.
  */
 const FILLED = 0.6;
+/** An answer with fewer bytes of keys and values never waits for the link. */
+const LIGHT_BYTES = 512;
+
+const isLight = ({ answer }: BatchAnswer): boolean => weightOf(answer) < LIGHT_BYTES;
+
+const sizeOf = (answers: readonly BatchAnswer[]): MessageSize => ({
+  bytes: answers.reduce((sum, { answer }) => sum + weightOf(answer), 0),
+  pairs: answers.reduce((sum, { answer }) => sum + rowsOf(answer), 0),
+});
 
 export class BatchAnswers {
   private ready: BatchAnswer[] = [];
@@ -30,6 +41,8 @@ export class BatchAnswers {
   private in_flight = 0;
   private sentDone = false;
   private readonly held: number[] = [];
+  /** The requests whose answers have left. */
+  private readonly answered: number[] = [];
 
   constructor(
     private readonly message: RequestMessage,
@@ -43,7 +56,7 @@ export class BatchAnswers {
   add(answer: BatchAnswer): void {
     this.left -= 1;
     const bytes = weightOf(answer.answer);
-    if (isLarge(answer.answer, bytes) || 'truncated' in answer.answer) this.addLarge(answer, bytes);
+    if (isLarge(answer.answer, bytes) || 'truncated' in answer.answer) this.addLarge([answer]);
     else {
       const bytes_max = Math.min(BYTES_PER_MESSAGE, FILLED * this.outbound.maxPayload());
       if (this.ready.length > 0 && this.ready_bytes + bytes > bytes_max) this.sendReady(false);
@@ -66,8 +79,20 @@ export class BatchAnswers {
     this.held.push(number);
     if (this.held.length > 1) return;
     this.outbound.clock.soon(() => {
-      if (this.left > 0) this.message.reply(encodeHeld(this.held.splice(0), this.encoding), NO_HEADERS);
+      if (this.left > 0) this.message.reply(encodeNotice({ held: this.held.splice(0) }, this.encoding), NO_HEADERS);
     });
+  }
+
+  /** Only a request that is costly to resend, or that no other member could serve, is worth waiting for. */
+  reportProgress(isSlow: boolean): void {
+    const { term, body } = this.message;
+    const isWorthWaiting = term !== null || body.length >= PIECE_BYTES_MIN;
+    if (this.in_flight === 0 && !(isSlow && isWorthWaiting)) return;
+    const answered = new Set(this.answered);
+    const open = [...this.operations.keys()].filter((number) => !answered.has(number));
+    // Clients up to 0.4.0 know only `held`. It also stops their probes, so it is kept for answers that wait for the link.
+    const notice = isSlow && this.in_flight > 0 ? { open, held: open } : { open };
+    this.message.reply(encodeNotice(notice, this.encoding), NO_HEADERS);
   }
 
   /** There is nothing to answer. */
@@ -92,16 +117,30 @@ export class BatchAnswers {
     return this.left === 0 && this.in_flight === 0;
   }
 
-  private sendReady(done: boolean, message = this.message): void {
+  /** Queues the heavier of the ready answers if they have to wait for the link. */
+  private paceReady(): void {
+    const heavy = this.ready.filter((each) => !isLight(each));
+    const goAtOnce = this.outbound.large.admitUnpaced(this.message, sizeOf(heavy));
+    if (goAtOnce) return;
+    this.ready = this.ready.filter(isLight);
+    this.addLarge(heavy);
+  }
+
+  private sendReady(isLast: boolean, message = this.message): void {
+    if (this.ready_bytes >= BULK_BYTES_MIN) this.paceReady();
+    this.ready_bytes = 0;
+    const done = isLast && this.in_flight === 0;
+    if (this.ready.length === 0 && !done) return;
+    if (done) this.outbound.notices.delete(this);
+    else for (const { number } of this.ready) this.answered.push(number);
     const bodies = this.encodeSound(this.ready, done);
     this.ready = [];
-    this.ready_bytes = 0;
     this.sentDone ||= done;
     let inPieces = false;
     for (const body of bodies) {
       inPieces ||= body.length > wholeBytes(this.message, this.outbound.maxPayload());
       // The message marked `done` must not overtake the others.
-      if (inPieces) this.sendLarge({ body, weight: body.length, pairs: 0, refuse: () => undefined });
+      if (inPieces) this.sendLarge([], { body, weight: body.length, pairs: 0, refuse: () => undefined });
       else message.reply(body, NO_HEADERS);
     }
   }
@@ -151,31 +190,39 @@ export class BatchAnswers {
 
   /* ---- large answers, which do not delay the others ------------------------------------------------------------- */
 
-  private addLarge({ number, answer }: BatchAnswer, weight: number): void {
-    const without = { number, answer: withoutResult(answer) };
-    const isTruncated = 'truncated' in answer;
+  private addLarge(answers: readonly BatchAnswer[]): void {
+    const without = answers.map(({ number, answer }) => ({ number, answer: withoutResult(answer) }));
+    const isTruncated = answers.some(({ answer }) => 'truncated' in answer);
+    const { bytes, pairs } = sizeOf(answers);
     const done = (): boolean => {
       this.sentDone = this.left === 0 && this.in_flight === 1 && this.ready.length === 0;
       return this.sentDone;
     };
-    this.sendLarge({
-      body: lateBatchAnswer({ number, answer }, done),
-      weight,
-      pairs: rowsOf(answer),
+    this.sendLarge(without, {
+      body: lateBatchAnswers(answers, done),
+      weight: bytes,
+      pairs,
       isTruncated,
       refuse: (reason) => {
         this.sentDone = false;
-        const short = this.shorten(without, reason);
-        if (short.answer.ok && !isTruncated) this.addLarge(short, 0);
-        else this.ready.push(short);
+        for (const each of without) {
+          const short = this.shorten(each, reason);
+          if (short.answer.ok && !isTruncated) this.addLarge([short]);
+          else this.ready.push(short);
+        }
       },
     });
   }
 
-  private sendLarge(answer: Pick<LargeAnswer, 'body' | 'weight' | 'pairs' | 'isTruncated' | 'refuse'>): void {
+  private sendLarge(
+    carried: readonly BatchAnswer[],
+    answer: Pick<LargeAnswer, 'body' | 'weight' | 'pairs' | 'isTruncated' | 'refuse'>,
+  ): void {
     const { message, encoding } = this;
     const ended = () => {
       this.in_flight -= 1;
+      for (const { number } of carried) this.answered.push(number);
+      if (this.isLast()) this.outbound.notices.delete(this);
       if (this.isLast() && !this.sentDone) this.sendReady(true);
       else this.sendSoon();
     };

@@ -1,189 +1,221 @@
 /**
- * Flow control for large answers, per client connection. A NATS server disconnects a client that has more than 64 MiB
- * pending, however fast it reads, and need not slow the publisher down.
+ * Flow control for responses, per client connection. It has two limits. A window that follows the link keeps responses
+ * from filling a NATS route, and needs the client's acknowledgements. A bound on unread bytes protects the client
+ * itself: NATS disconnects one that has more than 64 MiB pending. Without acknowledgements, those bytes are estimated.
  */
 import type { Clock } from '../../common/base/clock.js';
+import { CHUNK_BYTES_MIN, type Flight, FlowWindow, WINDOW_BYTES_MAX } from '../../common/network/flow-window.js';
+import { RoundTrip } from '../../common/network/round-trip.js';
+import { partsOf } from '../wire/piece-headers.js';
+import { PIECE_BYTES_MIN } from '../wire/pieces.js';
 
 const MiB = 1024 * 1024;
-/** Unacknowledged bytes from one member to one client. */
-const UNREAD_BYTES_MAX = 8 * MiB;
-/** The same bound for a client that sends no acknowledgements, and its assumed reading speed. */
-const UNKNOWN_BYTES_MAX = 32 * MiB;
-const BYTES_PER_MS = (64 * MiB) / 1_000;
-/** A client whose first acknowledgement takes longer is stalled, or lacks the permission to send it. */
-const FIRST_ACK_MS = 1_000;
-/** The rate for such a client: it stays below NATS's limit until a usual request has timed out. */
-const SILENT_BYTES_PER_MS = (4 * MiB) / 1_000;
 
-/** Keyed by a name that all answers over one connection share. */
-export type Readers = Map<string, Reader>;
+/** The bound on unread bytes, and the reading speed that is assumed. */
+const MODES = {
+  acknowledging: { unread_bytes_max: WINDOW_BYTES_MAX, bytes_per_ms: 0 },
+  /** It has promised acknowledgements, but is stalled or lacks the permission. */
+  silent: { unread_bytes_max: WINDOW_BYTES_MAX, bytes_per_ms: (4 * MiB) / 1_000 },
+  plain: { unread_bytes_max: 32 * MiB, bytes_per_ms: (64 * MiB) / 1_000 },
+} as const;
+
+/** An acknowledgement that is this much later than usual may never come. */
+const OVERDUE_MS = 1_000;
+/** What is known of an idle connection is kept for this long, unless there are too many. */
+const REMEMBERED_MS = 600_000;
+const REMEMBERED_MAX = 4_096;
 
 /** One client's connection. */
 class Reader {
-  hasAcknowledged = false;
-  /** The number of answers in flight. */
-  answers = 0;
-  private unread = 0;
-  /** When `unread` was last estimated; null if the client acknowledges, so that it is exact. */
-  private since_ms: number | null;
-  /** The client promised acknowledgements, and the first one is overdue. */
-  private silent = false;
-  private readonly waiting = new Set<() => void>();
+  readonly #roundTrip: RoundTrip;
+  readonly #window: FlowWindow;
+  /** Oldest first. */
+  readonly #flights = new Set<Flight>();
+  #mode: keyof typeof MODES;
+  #hasAcknowledged = false;
+  #unread_bytes = 0;
+  #estimated_ms = 0;
+  /** Sent outside the window since the last acknowledgement. */
+  #unpaced_bytes = 0;
+  /** When a piece was last sent or acknowledged. */
+  #progress_ms = 0;
+  /** The pieces that wait for their turn, one for each response. */
+  readonly #waiting = new Map<(flight: Flight) => void, number>();
+  #timer: unknown;
 
   constructor(
     private readonly clock: Clock,
     acknowledges: boolean,
   ) {
-    this.since_ms = acknowledges ? null : clock.now_ms();
+    this.#mode = acknowledges ? 'acknowledging' : 'plain';
+    this.#roundTrip = new RoundTrip(clock);
+    this.#window = new FlowWindow(clock, this.#roundTrip);
   }
 
-  reserve(bytes: number): void {
-    this.age();
-    this.unread += bytes;
+  get isIdle(): boolean {
+    this.#estimate();
+    return this.#waiting.size === 0 && this.#unread_bytes === 0;
   }
 
-  wake(): void {
-    for (const each of [...this.waiting]) each();
+  /** Cuts a response to suit the window. A connection's first piece is small, so that it is acknowledged in time. */
+  cut(parts: readonly Uint8Array[]): readonly Uint8Array[] {
+    if (this.#mode !== 'acknowledging') return parts;
+    const piece_bytes = Math.max(PIECE_BYTES_MIN, this.#window.chunk_bytes);
+    const [first, ...rest] = parts.flatMap((part) => partsOf(part, piece_bytes));
+    if (first === undefined) return [];
+    return this.#hasAcknowledged ? [first, ...rest] : [...partsOf(first, CHUNK_BYTES_MIN), ...rest];
   }
 
-  release(bytes: number): void {
-    if (this.acknowledges) this.unread = Math.max(0, this.unread - bytes);
-    this.wake();
+  /** Acknowledgements cost CPU time. So while the link is free, half a window of responses goes without one. */
+  admitUnpaced(bytes: number): boolean {
+    if (this.#mode !== 'acknowledging') return true;
+    if (this.#waiting.size > 0 || !this.#window.isOpen) return false;
+    if (this.#unpaced_bytes + bytes > this.#window.size_bytes / 2) return false;
+    this.#unpaced_bytes += bytes;
+    return true;
   }
 
-  /** Whether `bytes` may be sent now. A piece larger than the bound is sent alone. */
-  hasCapacity(bytes: number): boolean {
-    this.age();
-    return this.unread === 0 || this.unread + bytes <= this.unread_max;
+  /** Calls back when a piece of this size may leave. */
+  enqueue(bytes: number, start: (flight: Flight) => void): void {
+    this.#waiting.set(start, bytes);
+    this.#startWaiting();
   }
 
-  /** How long to wait before checking again; `left_ms` is what remains of the request's timeout. */
-  waitTime(bytes: number, left_ms: number): number {
-    if (this.acknowledges) return this.hasAcknowledged ? left_ms : FIRST_ACK_MS;
-    return Math.ceil(Math.min(this.unread + bytes - this.unread_max, this.unread) / this.bytes_per_ms);
+  /** Pieces arrive in order, so no earlier one is still on its way. */
+  acknowledged(flight: Flight): void {
+    this.#hasAcknowledged = true;
+    if (this.#mode === 'silent') this.#mode = 'acknowledging';
+    this.#unpaced_bytes = 0;
+    this.#progress_ms = this.clock.now_ms();
+    if (!this.#flights.has(flight)) return;
+    for (const earlier of this.#flights) {
+      if (earlier === flight) break;
+      this.#release(earlier);
+    }
+    this.#remove(flight);
+    this.#window.acknowledged(flight);
+    this.#startWaiting();
   }
 
-  /** Whether `unread` follows acknowledgements rather than an estimate. */
-  get acknowledges(): boolean {
-    return this.since_ms === null;
+  /** Forgets the pieces of a response that has ended. */
+  withdraw(flights: readonly Flight[], start: (flight: Flight) => void): void {
+    this.#waiting.delete(start);
+    for (const flight of flights) if (this.#flights.has(flight)) this.#release(flight);
+    this.#startWaiting();
   }
 
-  private get unread_max(): number {
-    return this.acknowledges || this.silent ? UNREAD_BYTES_MAX : UNKNOWN_BYTES_MAX;
+  #release(flight: Flight): void {
+    this.#remove(flight);
+    this.#window.release(flight);
   }
 
-  private get bytes_per_ms(): number {
-    return this.silent ? SILENT_BYTES_PER_MS : BYTES_PER_MS;
+  #remove(flight: Flight): void {
+    this.#flights.delete(flight);
+    if (this.#mode !== 'acknowledging') return;
+    this.#unread_bytes = this.#flights.size === 0 ? 0 : Math.max(0, this.#unread_bytes - flight.bytes);
   }
 
-  /** Resolves with `changed` on any change, or with `late` after `delay_ms`. */
-  wait(delay_ms: number): Promise<'changed' | 'late'> {
-    return new Promise((resolve) => {
-      const end = (how: 'changed' | 'late'): void => {
-        this.clock.clearTimeout(timer);
-        this.waiting.delete(changed);
-        resolve(how);
-      };
-      const changed = (): void => end('changed');
-      const timer = this.clock.setTimeout(() => end('late'), delay_ms);
-      this.waiting.add(changed);
-    });
+  #startWaiting(): void {
+    this.clock.clearTimeout(this.#timer);
+    this.#estimate();
+    for (const [start, bytes] of this.#waiting) {
+      const wait_ms = this.#waitFor(bytes);
+      if (wait_ms > 0) {
+        if (wait_ms < Infinity) this.#timer = this.clock.setTimeout(() => this.#endWait(), Math.ceil(wait_ms));
+        return;
+      }
+      const flight = this.#window.sent(bytes);
+      this.#flights.add(flight);
+      this.#unread_bytes += bytes;
+      this.#progress_ms = flight.sent_ms;
+      this.#waiting.delete(start);
+      start(flight);
+    }
   }
 
-  /** The first acknowledgement did not arrive in time. */
-  markSilent(): void {
-    if (!this.acknowledges) return;
-    this.since_ms = this.clock.now_ms();
-    this.silent = true;
+  #endWait(): void {
+    this.#estimate();
+    if (this.#mode === 'acknowledging' && !this.#hasAcknowledged) this.#mode = 'silent';
+    this.#startWaiting();
   }
 
-  /** An acknowledgement has arrived. */
-  markAcknowledged(): void {
-    this.hasAcknowledged = true;
-    if (this.silent) this.since_ms = null;
-    this.silent = false;
+  /** If acknowledgements are overdue, one more piece leaves: its acknowledgement also frees those that were lost. */
+  #waitFor(bytes: number): number {
+    const { unread_bytes_max, bytes_per_ms } = MODES[this.#mode];
+    // A piece that is larger than the bound is sent alone.
+    const excess_bytes = Math.min(this.#unread_bytes, this.#unread_bytes + bytes - unread_bytes_max);
+    if (this.#mode !== 'acknowledging') return excess_bytes / bytes_per_ms;
+    if (excess_bytes > 0) return Infinity;
+    if (this.#window.isOpen) return 0;
+    return this.#progress_ms + this.#roundTrip.timeout_ms + OVERDUE_MS - this.clock.now_ms();
   }
 
-  /** The estimated time until the client has read everything. */
-  get rest_ms(): number {
-    this.age();
-    return this.acknowledges ? 0 : Math.ceil(this.unread / this.bytes_per_ms);
-  }
-
-  private age(): void {
-    if (this.since_ms === null) return;
-    const now = this.clock.now_ms();
-    this.unread = Math.max(0, this.unread - (now - this.since_ms) * this.bytes_per_ms);
-    this.since_ms = now;
+  #estimate(): void {
+    const now_ms = this.clock.now_ms();
+    const read_bytes = (now_ms - this.#estimated_ms) * MODES[this.#mode].bytes_per_ms;
+    this.#unread_bytes = Math.max(0, this.#unread_bytes - read_bytes);
+    this.#estimated_ms = now_ms;
   }
 }
 
-/** One large answer's share of its connection's window. */
-export class SendWindow {
-  private readonly reader: Reader;
-  private readonly deadline_ms: number;
-  private sent = 0;
-  private read = 0;
-  private over = false;
+export class Readers {
+  /** The least recently used comes first. */
+  readonly #byName = new Map<string, { readonly reader: Reader; readonly used_ms: number }>();
 
-  constructor(
-    private readonly readers: Readers,
-    private readonly name: string,
-    private readonly clock: Clock,
-    acknowledges: boolean,
-    timeout_ms: number,
-  ) {
-    this.reader = readers.get(name) ?? new Reader(clock, acknowledges);
-    readers.set(name, this.reader);
-    this.reader.answers++;
-    this.deadline_ms = clock.now_ms() + timeout_ms;
+  constructor(private readonly clock: Clock) {}
+
+  /** All responses over one connection share its `name`, if the adapter knows it. */
+  get(name: string | undefined, acknowledges: boolean): Reader {
+    if (name === undefined) return new Reader(this.clock, acknowledges);
+    const key = `${acknowledges} ${name}`;
+    const now_ms = this.clock.now_ms();
+    const reader = this.#byName.get(key)?.reader ?? new Reader(this.clock, acknowledges);
+    this.#byName.delete(key);
+    this.#prune(now_ms);
+    this.#byName.set(key, { reader, used_ms: now_ms });
+    return reader;
   }
 
-  /** Resolves when `bytes` may be sent; false if the client no longer waits for the answer. */
-  async waitForCapacity(bytes: number): Promise<boolean> {
-    const { reader } = this;
-    while (!this.over) {
-      if (reader.hasCapacity(bytes)) return true;
-      const left_ms = Math.max(0, this.deadline_ms - this.clock.now_ms());
-      if (left_ms === 0 && reader.acknowledges) return false;
-      const how = await reader.wait(reader.waitTime(bytes, left_ms));
-      if (how === 'late' && !reader.hasAcknowledged) reader.markSilent();
+  #prune(now_ms: number): void {
+    for (const [key, { reader, used_ms }] of this.#byName) {
+      if (this.#byName.size < REMEMBERED_MAX && now_ms - used_ms < REMEMBERED_MS) return;
+      if (reader.isIdle) this.#byName.delete(key);
     }
-    return false;
+  }
+}
+
+/** One response's share of its connection's window. */
+export class SendWindow {
+  readonly #flights: Flight[] = [];
+  #resolve: (maySend: boolean) => void = () => undefined;
+  #isEnded = false;
+
+  constructor(private readonly reader: Reader) {}
+
+  /** Resolves when the next piece may leave, and counts it as sent. False: the response has ended. */
+  reserve(bytes: number): Promise<boolean> {
+    if (this.#isEnded) return Promise.resolve(false);
+    return new Promise((resolve) => {
+      this.#resolve = resolve;
+      this.reader.enqueue(bytes, this.#start);
+    });
   }
 
-  markSent(bytes: number): void {
-    this.sent += bytes;
-    this.reader.reserve(bytes);
+  readonly #start = (flight: Flight): void => {
+    this.#flights.push(flight);
+    this.#resolve(true);
+  };
+
+  /** `number` counts the pieces from 1. */
+  acknowledge(number: number): void {
+    const flight = this.#flights[Math.min(number, this.#flights.length) - 1];
+    if (flight !== undefined) this.reader.acknowledged(flight);
   }
 
-  /** The client has read the first `bytes` of the answer. */
-  acknowledge(bytes: number): void {
-    this.reader.markAcknowledged();
-    this.note(bytes);
-  }
-
-  /** The answer was read completely, or the client is gone. */
+  /** The response was read completely, or the client no longer waits for it. */
   end(): void {
-    if (this.over) return;
-    this.note(this.sent);
-    this.over = true;
-    this.reader.answers--;
-    this.forget();
-    this.reader.wake();
-  }
-
-  private note(bytes: number): void {
-    const more = Math.min(bytes, this.sent) - this.read;
-    if (more <= 0 || this.over) return;
-    this.read += more;
-    this.reader.release(more);
-  }
-
-  private forget(): void {
-    const { readers, name, reader } = this;
-    if (reader.answers > 0 || readers.get(name) !== reader) return;
-    if (reader.rest_ms === 0) readers.delete(name);
-    else this.clock.setTimeout(() => this.forget(), reader.rest_ms);
+    this.#isEnded = true;
+    this.reader.withdraw(this.#flights, this.#start);
+    this.#resolve(false);
   }
 }

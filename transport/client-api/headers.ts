@@ -41,6 +41,8 @@ export const originsIn = (message: SessionMessage, opening = message): ((positio
 
 export const takesPieces = (message: RequestMessage): boolean => message.header(headerNames.pieces) === 'yes';
 
+export const acknowledges = (message: RequestMessage): boolean => message.header(headerNames.acknowledges) === 'yes';
+
 /** Every version of our client sends MessagePack and takes pieces. It also carries the requests of etcd's clients. */
 export const mayBeOurClient = (message: RequestMessage): boolean =>
   encodingOf(message.body) === 'msgpack' && takesPieces(message);

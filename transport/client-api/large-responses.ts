@@ -5,11 +5,12 @@ import { limits } from '../../common/limits.js';
 import { makeSlices, makeTurns, type TakeTurn } from '../../common/base/time-slices.js';
 import type { RequestHandlerOptions, RequestMessage } from './types.js';
 import { failure } from './failure.js';
-import { takesPieces, timeout } from './headers.js';
+import { acknowledges, takesPieces, timeout } from './headers.js';
 import { openSession, type Sessions } from './sessions.js';
 import { partsOf, pieceHeaders } from '../wire/piece-headers.js';
-import { HeldMessages } from '../wire/held-messages.js';
-import { type Readers, SendWindow } from './flow-control.js';
+import { BULK_BYTES_MIN, PIECE_BYTES_MIN } from '../wire/pieces.js';
+import { HeldMessages, type MessageSize } from '../wire/held-messages.js';
+import { Readers, SendWindow } from './flow-control.js';
 import { type Encoded, encodeInSlices, type LateFields } from '../wire/sliced-encoding.js';
 import { decodeWatchRequest } from '../wire/watch-requests.js';
 import { type Encoding, headerNames, MESSAGE_BYTES_MAX, messageBytes } from '../wire/codec.js';
@@ -45,6 +46,8 @@ export interface LargeAnswers {
    * sequence, because interleaved pieces would corrupt both. So are the largest answers over one connection.
    */
   send(answer: LargeAnswer): void;
+  /** Counts answers that are not large against the link. False: they must go through `send`, which will take them. */
+  readonly admitUnpaced: (message: RequestMessage, size: MessageSize) => boolean;
 }
 
 /** The largest piece for this client. */
@@ -65,47 +68,44 @@ export function answerTooLarge(message: RequestMessage, max_payload: number): Qu
 
 export function createLargeAnswers(options: RequestHandlerOptions, sessions: Sessions): LargeAnswers {
   const turn = makeTurns(options.clock);
-  const readers: Readers = new Map();
-  /** The tail of each send queue: one per request message, and one per connection for the largest answers. */
+  const readers = new Readers(options.clock);
+  /** The tail of each send queue: one per request message, and two per connection. */
   const last = new Map<RequestMessage | string, Promise<void>>();
   const held = new HeldMessages(options.request_memory_bytes_max, options.isMemoryScarce);
 
-  const encode = async ({ message, encoding, body }: LargeAnswer, yieldTurn: TakeTurn): Promise<Encoded | null> => {
-    const capacity = wholeBytes(message, options.maxPayload());
-    const part_bytes = pieceBytes(message, options.maxPayload());
-    if (body instanceof Uint8Array) return { parts: partsOf(body, part_bytes), bytes: body.length };
-    const steps = encodeInSlices(body, encoding, part_bytes, takesPieces(message) ? limits.answer_bytes_max : capacity);
-    for (;;) {
-      await yieldTurn();
-      const step = steps.next();
-      if (step.done === true) return step.value;
-    }
-  };
-
-  const send = async (answer: LargeAnswer): Promise<void> => {
+  const send = async (answer: LargeAnswer, deadline_ms: number): Promise<void> => {
     const { message } = answer;
     // Not connected: the client will retry.
     if (options.maxPayload() <= HEADER_BYTES) return;
+    // The client has given up while this waited for the link.
+    if (acknowledges(message) && options.clock.now_ms() > deadline_ms) return;
     const yieldTurn = makeSlices(options.clock, turn);
-    const encoded = await encode(answer, yieldTurn).catch((error: unknown) => {
+    const encoded = await encode(answer, options.maxPayload(), yieldTurn).catch((error: unknown) => {
       // The JSON would exceed the maximum string length.
       if (error instanceof RangeError) return null;
       throw error;
     });
     if (encoded === null) return answer.refuse(answerTooLarge(message, options.maxPayload()));
-    const parts = takesPieces(message) ? encoded.parts : [concatBytes(encoded.parts)];
-    const acks = trackAcknowledgements(options, sessions, message, parts, readers);
+    const reader = readers.get(message.inbox, acknowledges(message));
+    const parts = takesPieces(message) ? reader.cut(encoded.parts) : [concatBytes(encoded.parts)];
+    const window = new SendWindow(reader);
+    const acks = trackAcknowledgements(options, sessions, message, parts.length, window);
     for (const [index, bytes] of parts.entries()) {
-      if (!(await acks.window.waitForCapacity(bytes.length))) break;
       await yieldTurn();
+      const maySend = await window.reserve(bytes.length);
+      if (!maySend) return;
       const headers = parts.length === 1 ? NO_HEADERS : pieceHeaders(index + 1, parts.length, bytes);
-      acks.window.markSent(bytes.length);
       if (!message.reply(bytes, headers, acks.session)) return acks.end();
     }
     acks.sent();
   };
 
   return {
+    admitUnpaced: (message, size) => {
+      if (size.bytes < BULK_BYTES_MIN || message.inbox === undefined) return true;
+      if (!acknowledges(message) || !takesPieces(message) || !held.fits(size, options.unsentBytes())) return true;
+      return readers.get(message.inbox, true).admitUnpaced(size.bytes);
+    },
     send: (answer) => {
       const { weight, pairs, body } = answer;
       const size = { pairs, bytes: weight };
@@ -114,13 +114,11 @@ export function createLargeAnswers(options: RequestHandlerOptions, sessions: Ses
         return answer.ended();
       }
       const release = held.hold(size);
-      const { message } = answer;
-      // A client that waits too long retries; the second answer must neither slow down nor overtake the first.
-      const isQueued = answer.isTruncated === true || weight + pairs * PAIR_BYTES > MESSAGE_BYTES_MAX;
-      const queues = isQueued && message.inbox !== undefined ? [message, message.inbox] : [message];
+      const queues = queuesOf(answer);
       const before = Promise.all(queues.map((key) => last.get(key) ?? Promise.resolve()));
+      const deadline_ms = options.clock.now_ms() + timeout(answer.message);
       const sent = before
-        .then(() => send(answer))
+        .then(() => send(answer, deadline_ms))
         .catch((error: unknown) => answer.refuse(failure(options.handlers, error)))
         .finally(() => {
           release();
@@ -132,8 +130,34 @@ export function createLargeAnswers(options: RequestHandlerOptions, sessions: Ses
   };
 }
 
+/**
+ * A client that waits too long retries; the second answer must neither slow down nor overtake the first. Smaller answers
+ * have a queue of their own, so that they wait neither for the largest nor for later ones.
+ */
+function queuesOf({ message, isTruncated, weight, pairs }: LargeAnswer): readonly (RequestMessage | string)[] {
+  if (message.inbox === undefined) return [message];
+  const [largest, smaller] = [`largest ${message.inbox}`, `smaller ${message.inbox}`];
+  if (isTruncated === true) return [message, largest, smaller];
+  if (weight + pairs * PAIR_BYTES > MESSAGE_BYTES_MAX) return [message, largest];
+  return acknowledges(message) ? [message, smaller] : [message];
+}
+
+async function encode(answer: LargeAnswer, max_payload: number, yieldTurn: TakeTurn): Promise<Encoded | null> {
+  const { message, encoding, body, weight, pairs } = answer;
+  const piece_bytes = pieceBytes(message, max_payload);
+  if (body instanceof Uint8Array) return { parts: partsOf(body, piece_bytes), bytes: body.length };
+  // Each part is allocated whole, and many answers of medium size may be waiting for the link.
+  const ample_bytes = acknowledges(message) ? PIECE_BYTES_MIN + weight + 2 * pairs * PAIR_BYTES : Infinity;
+  const bytes_max = takesPieces(message) ? limits.answer_bytes_max : wholeBytes(message, max_payload);
+  const steps = encodeInSlices(body, encoding, Math.min(piece_bytes, ample_bytes), bytes_max);
+  for (;;) {
+    await yieldTurn();
+    const step = steps.next();
+    if (step.done === true) return step.value;
+  }
+}
+
 interface Acknowledgements {
-  readonly window: SendWindow;
   /** Where the reader acknowledges; undefined: it does not. */
   readonly session: string | undefined;
   /** All pieces were sent. */
@@ -141,38 +165,31 @@ interface Acknowledgements {
   end(): void;
 }
 
-/** Opens a send window for these parts, and feeds it the client's acknowledgements. */
+/** Feeds the client's acknowledgements to the window, until the request's timeout. */
 function trackAcknowledgements(
   options: RequestHandlerOptions,
   sessions: Sessions,
   message: RequestMessage,
-  parts: readonly Uint8Array[],
-  readers: Readers,
+  pieces: number,
+  window: SendWindow,
 ): Acknowledgements {
-  const acknowledges = message.header(headerNames.acknowledges) === 'yes';
-  const timeout_ms = timeout(message);
-  const session = acknowledges ? openSession(options, sessions, message) : undefined;
-  const name = message.inbox ?? session?.name ?? '';
-  const window = new SendWindow(readers, name, options.clock, acknowledges, timeout_ms);
-  let timer: unknown;
+  if (!acknowledges(message)) return { session: undefined, sent: () => window.end(), end: () => window.end() };
+  const session = openSession(options, sessions, message);
   const end = (): void => {
     options.clock.clearTimeout(timer);
-    session?.end();
+    session.end();
     window.end();
   };
-  session?.begin({
+  const timer = options.clock.setTimeout(end, timeout(message));
+  session.begin({
     receive: (body) => {
       const number = acknowledgedNumber(body);
-      window.acknowledge(parts.slice(0, number).reduce((sum, { length }) => sum + length, 0));
-      if (number >= parts.length) end();
+      window.acknowledge(number);
+      if (number >= pieces) end();
     },
     gone: end,
   });
-  const sent = (): void => {
-    if (session?.isOpen === true) timer = options.clock.setTimeout(end, timeout_ms);
-    else end();
-  };
-  return { window, session: session?.name, sent, end };
+  return { session: session.name, sent: () => undefined, end };
 }
 
 /** 0 if the message is not an acknowledgement: any client can publish to the subject. */

@@ -9,8 +9,9 @@ import type { ClusterId } from '../../common/raft-types.js';
 import { BatchAnswers } from './batch-responses.js';
 import { createRequestMemory, type RequestMemory } from './request-memory.js';
 import { type Outbound, replyError, replyOne } from './responses.js';
-import { checkCluster, mayBeOurClient, originsIn, principalIn, requestId, timeout } from './headers.js';
+import { acknowledges, checkCluster, mayBeOurClient, originsIn, principalIn, requestId, timeout } from './headers.js';
 import { createClientApiCounter, type EndpointTally, newTally } from './metrics.js';
+import { ProgressNotices } from './progress-notices.js';
 import { OpenRequests } from './open-requests.js';
 import {
   type Answer,
@@ -94,7 +95,8 @@ export function createRequestHandler(options: RequestHandlerOptions): RequestHan
       maxPayload: () => options.maxPayload(),
       unsentBytes: () => options.unsentBytes(),
       failure: (error) => failure(options.handlers, error),
-      large: { send: sendLarge },
+      large: { ...large, send: sendLarge },
+      notices: new ProgressNotices(options.clock),
     },
     sessions,
     outlets: { bytes: 0 },
@@ -208,6 +210,7 @@ function receiveBatch(state: HandlerState, message: RequestMessage): void {
   const decoded = items.map((item) => ('error' in item ? null : item.request));
   const release = state.memory.hold(message.body.length, decoded);
   const arrived_ms = clock.now_ms();
+  if (mayBeOurClient(message) && acknowledges(message)) state.outbound.notices.add(answers, arrived_ms, timeout_ms);
   const held = (request: Request) => answers.hold(items[decoded.indexOf(request)]?.number ?? 0);
   const batch = {
     orderedBy: message.header(headerNames.unordered) === '' ? client : null,

@@ -6,6 +6,7 @@ import type { RequestMessage, SessionMessage } from './types.js';
 import { isLarge, rowsOf, weightOf } from '../ports/message-size.js';
 import { answerTooLarge, type LargeAnswers, pieceBytes, wholeBytes } from './large-responses.js';
 import { takesPieces } from './headers.js';
+import type { ProgressNotices } from './progress-notices.js';
 import { writeLater } from '../wire/long-lists.js';
 import { partsOf, pieceHeaders } from '../wire/piece-headers.js';
 import type { Answer, Operation } from '../ports/client-api.js';
@@ -16,6 +17,7 @@ import { encodeAnswer, encodeError, type Encoding, shortened } from '../wire/cod
 export interface Outbound {
   readonly clock: Clock;
   readonly large: LargeAnswers;
+  readonly notices: ProgressNotices;
   maxPayload(): number;
   unsentBytes(): number;
   /** The error for a client whose answer could not be encoded. */
@@ -30,9 +32,11 @@ export function replyOne(
   encoding: Encoding,
   outbound: Outbound,
 ): void {
-  if (isLarge(answer, weightOf(answer))) return replyLarge(message, op, answer, encoding, outbound);
+  const bytes = weightOf(answer);
+  const goesAtOnce = !isLarge(answer, bytes) && outbound.large.admitUnpaced(message, { bytes, pairs: rowsOf(answer) });
+  if (!goesAtOnce) return replyLarge(message, op, answer, encoding, outbound);
   const max_payload = outbound.maxPayload();
-  const hopeless = !takesPieces(message) && weightOf(answer) > max_payload;
+  const hopeless = !takesPieces(message) && bytes > max_payload;
   const whole = hopeless ? null : encodeIfPossible(() => encodeAnswer(answer, encoding));
   const fits = takesPieces(message) || (whole !== null && whole.body.length <= wholeBytes(message, max_payload));
   const reason = whole === null || !fits ? answerTooLarge(message, max_payload) : whyHeldBack([whole.body], outbound);

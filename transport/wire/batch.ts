@@ -149,13 +149,21 @@ export function encodeBatchAnswers(
   ];
 }
 
-export const encodeHeld = (held: readonly number[], encoding: Encoding): Uint8Array =>
-  print({ header: null, answers: [], held, done: false }, encoding);
+/** The numbers of requests whose answers come later. */
+interface Notice {
+  /** They wait for a rate limit, or for a large read. */
+  readonly held?: readonly number[];
+  /** They have arrived, and need not be sent again. */
+  readonly open?: readonly number[];
+}
 
-/** A message with one large answer, to be encoded in slices. `done` is evaluated last. */
-export function lateBatchAnswer(answer: BatchAnswer, done: () => boolean): LateFields {
-  const header = firstHeader([answer]);
-  const answers = writeLater([answer], (each) => writeItem(each, header, writeLater), 'holds lists');
+export const encodeNotice = (notice: Notice, encoding: Encoding): Uint8Array =>
+  print({ header: null, answers: [], ...notice, done: false }, encoding);
+
+/** A message to be encoded in slices. `done` is evaluated last. */
+export function lateBatchAnswers(given: readonly BatchAnswer[], done: () => boolean): LateFields {
+  const header = firstHeader(given);
+  const answers = writeLater(given, (each) => writeItem(each, header, writeLater), 'holds lists');
   return { header: header === null ? null : writeHeader(header), answers, done };
 }
 
@@ -173,7 +181,7 @@ function writeItem({ number, answer }: BatchAnswer, header: Header | null, list?
 export function decodeBatchAnswers(
   body: Uint8Array,
   opOf: (number: number) => Operation | undefined,
-): { readonly answers: readonly BatchAnswer[]; readonly done: boolean; readonly held?: readonly number[] } {
+): { readonly answers: readonly BatchAnswer[]; readonly done: boolean } & Notice {
   const value = parseAnswer('batch: answer', body);
   if (!isMap(value)) throw badRequest('batch: the answer is not a map');
   // A node that refuses the whole batch answers with one error.
@@ -187,5 +195,6 @@ export function decodeBatchAnswers(
     if (op !== undefined) answers.push({ number, answer: readAnswer(op, item['ok'] ?? item, header) });
   }
   const done = readFlag('batch', value, 'done');
+  if ('open' in value) return { answers, done, open: readList('batch', value, 'open').map(Number) };
   return 'held' in value ? { answers, done, held: readList('batch', value, 'held').map(Number) } : { answers, done };
 }

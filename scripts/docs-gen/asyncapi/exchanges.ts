@@ -127,6 +127,7 @@ function batch(name: string, allowed: readonly Declaration[]): Exchange {
       header: orNull(header),
       answers: { type: 'array', items: { properties: result } },
       held: { type: 'array', items: { type: 'integer' }, presentIf: 'requests wait for a rate limit or a large read' },
+      open: { type: 'array', items: { type: 'integer' }, presentIf: 'requests are slow, and the client acknowledges' },
       done: flag.schema,
     }),
   };

@@ -1,0 +1,83 @@
+/** Puts an attempt on the link, whole or in pieces, and counts it against the connection's window. */
+import type { LinkMessage } from '../../transport/ports/link.js';
+import { headerNames } from '../../transport/wire/codec.js';
+import { writeOrigins } from '../../transport/wire/origins.js';
+import { PROBE_BODY, PROBE_HEADERS } from '../../transport/wire/probe.js';
+import type { Attempt } from './call.js';
+import { type Outgoing, sendLarge, wholeBytes } from './large-request.js';
+import { postponeResend, receive, receivePart } from './receive.js';
+import { measure } from './send-queue.js';
+import type { ConnectionState } from './state.js';
+
+/** Settles when the attempt will get no more answers. */
+export function transmit(
+  state: ConnectionState,
+  attempt: Attempt,
+  body: Uint8Array,
+  token: string,
+  timeout_ms: number,
+): Promise<void> {
+  const { link, uplink } = state;
+  const { queue, subject, upload, calls } = attempt;
+  const origins = writeOrigins(calls, wholeBytes(link) - body.length);
+  const request = { subject, body, headers: headers(state, token, origins, timeout_ms) };
+  const isInPieces = body.length > wholeBytes(link) || (calls.length === 1 && uplink.prefersPieces(body.length));
+  if (upload === undefined || !isInPieces) return sendLast(state, attempt, request, timeout_ms);
+  queue.inPieces = attempt;
+  return sendLarge(link, request, timeout_ms, {
+    upload,
+    refused: (message) => receive(state, attempt, message),
+    goesOn: () => calls.some((call) => !call.settled),
+    progressed: () => {
+      measure(attempt, state.clock.now_ms());
+      postponeResend(state, attempt);
+    },
+    send: (last) => {
+      if (queue.inPieces === attempt) queue.inPieces = undefined;
+      state.wake();
+      return sendLast(state, attempt, last, timeout_ms);
+    },
+  });
+}
+
+/** Sends the message to which the answers come. While most of the window is free, it is not worth a probe. */
+function sendLast(state: ConnectionState, attempt: Attempt, last: Outgoing, timeout_ms: number): Promise<void> {
+  const { link, uplink } = state;
+  const { upload } = attempt;
+  const flight = upload?.sent(last.body.length);
+  const isProbed = flight !== undefined && flight.queued_bytes >= uplink.window.chunk_bytes;
+  const arrived = (): void => {
+    if (isProbed) upload?.acknowledged(flight);
+    upload?.end();
+  };
+  const onAnswer = (message: LinkMessage) => {
+    arrived();
+    return receive(state, attempt, message);
+  };
+  const onPart = (): void => {
+    arrived();
+    receivePart(state, attempt);
+  };
+  const answers = link.requestMany(last.subject, last.body, last.headers, timeout_ms, onAnswer, onPart);
+  // If the probe fails, the attempt's own answer or failure frees the window.
+  if (isProbed) link.request(attempt.subject, PROBE_BODY, PROBE_HEADERS, timeout_ms).then(arrived, () => undefined);
+  return answers;
+}
+
+function headers(
+  state: ConnectionState,
+  token: string,
+  origins: string,
+  timeout_ms: number,
+): ReadonlyMap<string, string> {
+  const fields = new Map<string, string>([
+    [headerNames.timeoutMs, String(timeout_ms)],
+    [headerNames.pieces, 'yes'],
+    [headerNames.acknowledges, 'yes'],
+  ]);
+  if (state.clusterHeader !== '') fields.set(headerNames.clusterId, state.clusterHeader);
+  if (state.unordered) fields.set(headerNames.unordered, 'yes');
+  if (token !== '') fields.set(headerNames.token, token);
+  if (origins !== '') fields.set(headerNames.origins, origins);
+  return fields;
+}

@@ -1,0 +1,102 @@
+/**
+ * Flow control for requests. All calls of a connection share one window, so that they do not fill a NATS route on which
+ * the members' heartbeats travel. A member acknowledges each piece of a request. A whole message is acknowledged by a
+ * probe that follows it, because its own response also waits for the commit.
+ */
+import type { Clock } from '../../common/base/clock.js';
+import { type Flight, FlowWindow } from '../../common/network/flow-window.js';
+import { PIECE_BYTES_MIN } from '../../transport/wire/pieces.js';
+
+/** After pieces have failed to reach a session, requests go whole for this long. NATS logs each denied message. */
+const WITHOUT_SESSIONS_MS = 60_000;
+
+export class Uplink {
+  #window: FlowWindow;
+  #sessions_from_ms = -Infinity;
+  #hasReachedSession = false;
+  readonly #waiting: (() => void)[] = [];
+
+  constructor(
+    private readonly clock: Clock,
+    private readonly wake: () => void,
+  ) {
+    this.#window = new FlowWindow(clock);
+  }
+
+  get window(): FlowWindow {
+    return this.#window;
+  }
+
+  /** Calls share a message up to this size, so that a second one can leave before the first is acknowledged. */
+  get batch_bytes(): number {
+    return Math.max(PIECE_BYTES_MIN, this.#window.size_bytes / 2);
+  }
+
+  prefersPieces(bytes: number): boolean {
+    return bytes > PIECE_BYTES_MIN && bytes > this.#window.size_bytes && this.clock.now_ms() >= this.#sessions_from_ms;
+  }
+
+  /** A new leader may be at another distance. */
+  forgetPath(): void {
+    this.#window = new FlowWindow(this.clock);
+    this.notify();
+  }
+
+  noteSessionReached(): void {
+    this.#hasReachedSession = true;
+  }
+
+  get hasReachedSession(): boolean {
+    return this.#hasReachedSession;
+  }
+
+  avoidSessions(): void {
+    this.#sessions_from_ms = this.clock.now_ms() + WITHOUT_SESSIONS_MS;
+  }
+
+  /** Resolves at the next `notify`. */
+  changed(): Promise<void> {
+    return new Promise((resolve) => this.#waiting.push(resolve));
+  }
+
+  /** The window may have opened. */
+  notify(): void {
+    for (const resolve of this.#waiting.splice(0)) resolve();
+    this.wake();
+  }
+}
+
+/** One request's share of the window. */
+export class Upload {
+  readonly #flights = new Map<Flight, FlowWindow>();
+  #isEnded = false;
+
+  constructor(readonly uplink: Uplink) {}
+
+  get isEnded(): boolean {
+    return this.#isEnded;
+  }
+
+  sent(bytes: number): Flight {
+    const { window } = this.uplink;
+    const flight = window.sent(bytes);
+    if (this.#isEnded) window.release(flight);
+    else this.#flights.set(flight, window);
+    return flight;
+  }
+
+  acknowledged(flight: Flight): void {
+    this.#flights.get(flight)?.acknowledged(flight);
+    this.#flights.delete(flight);
+    this.uplink.notify();
+  }
+
+  /** Frees its share. Nothing more of the request is sent. */
+  end(): void {
+    if (this.#isEnded) return;
+    this.#isEnded = true;
+    for (const [flight, window] of this.#flights) window.release(flight);
+    this.#flights.clear();
+    this.uplink.notify();
+  }
+}

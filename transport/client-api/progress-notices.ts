@@ -1,0 +1,44 @@
+/** Tells clients at intervals which of their requests are still open, so that they resend only what was lost. */
+import type { Clock } from '../../common/base/clock.js';
+import { TransientMap } from '../../common/base/transient-map.js';
+
+/** Shorter than the time after which a client resends a request. */
+const INTERVAL_MS = 200;
+
+interface OpenBatch {
+  /** `isSlow`: it has been open for a whole interval. */
+  reportProgress(isSlow: boolean): void;
+}
+
+export class ProgressNotices {
+  readonly #batches = new TransientMap<OpenBatch, { readonly arrived_ms: number; readonly timeout_ms: number }>();
+  #isScheduled = false;
+
+  constructor(private readonly clock: Clock) {}
+
+  add(batch: OpenBatch, arrived_ms: number, timeout_ms: number): void {
+    this.#batches.set(batch, { arrived_ms, timeout_ms });
+    this.#schedule();
+  }
+
+  delete(batch: OpenBatch): void {
+    this.#batches.delete(batch);
+  }
+
+  #schedule(): void {
+    if (this.#isScheduled || this.#batches.size === 0) return;
+    this.#isScheduled = true;
+    this.clock.setTimeout(() => this.#report(), INTERVAL_MS);
+  }
+
+  #report(): void {
+    this.#isScheduled = false;
+    const now_ms = this.clock.now_ms();
+    for (const [batch, { arrived_ms, timeout_ms }] of this.#batches) {
+      const age_ms = now_ms - arrived_ms;
+      if (age_ms >= timeout_ms) this.#batches.delete(batch);
+      else batch.reportProgress(age_ms >= INTERVAL_MS);
+    }
+    this.#schedule();
+  }
+}
