@@ -3,6 +3,7 @@ import type { QuorateError } from '../../common/api/errors.js';
 import type { RequestId } from '../../common/api/store-types.js';
 import type { Principal } from '../../common/api/principal.js';
 import type { Answer, Request } from '../../transport/ports/client-api.js';
+import type { LinkMessage } from '../../transport/ports/link.js';
 import type { CallOptions } from '../base-types.js';
 import type { Destination } from './destination.js';
 import type { Origin } from '../../common/api/origin.js';
@@ -89,6 +90,15 @@ export interface Attempt {
   failureNoted: boolean;
 }
 
+interface Announcement {
+  /** That of its call. */
+  readonly number: number;
+  readonly answer: Promise<LinkMessage>;
+  readonly bytes: number;
+  readonly term: number;
+  readonly sent_ms: number;
+}
+
 export interface SendQueue {
   readonly destination: Destination;
   /** Calls that are not in an attempt; sorted by number when they leave. */
@@ -98,6 +108,8 @@ export interface SendQueue {
   unanswered: readonly Attempt[];
   /** The attempt whose last piece is not sent yet. */
   inPieces: Attempt | undefined;
+  /** The announcement for the next request in pieces. */
+  ahead: Announcement | undefined;
   /** The time to a message's first answer. For a write, that includes its commit. */
   readonly roundTrip: RoundTrip;
   /** Calls were left waiting for the window, and not to fill a batch. */

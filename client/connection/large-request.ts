@@ -22,6 +22,8 @@ export type Outgoing = Omit<LinkMessage, 'reply'>;
 
 export interface Sender {
   readonly upload: Upload;
+  /** The answer to an announcement that was sent ahead. */
+  readonly announced?: Promise<LinkMessage> | undefined;
   /** The member has answered the announcement or a piece. */
   progressed?(): void;
   /** Sends the message to which the answers come. Settles when they have ended. */
@@ -35,6 +37,19 @@ export interface Sender {
 /** The largest body that is sent whole. */
 export const wholeBytes = (link: ClientLink): number => messageBytes(link.max_payload) - bounds.headers_bytes;
 
+/** Asks for a session that takes a request of up to `bytes`. */
+export function announce(
+  link: ClientLink,
+  { subject, headers }: Outgoing,
+  bytes: number,
+  timeout_ms: number,
+): Promise<LinkMessage> {
+  const announced = new Map<string, string>([[headerNames.requestBytes, String(bytes)]]);
+  const cluster = headers.get(headerNames.clusterId);
+  if (cluster !== undefined) announced.set(headerNames.clusterId, cluster);
+  return link.request(subject, ANNOUNCEMENT, announced, timeout_ms);
+}
+
 /** Rejects with a LinkError, as `send` does. */
 export async function sendLarge(
   link: ClientLink,
@@ -42,12 +57,9 @@ export async function sendLarge(
   timeout_ms: number,
   sender: Sender,
 ): Promise<void> {
-  const { subject, body, headers } = request;
+  const { body } = request;
   const fitsWhole = (): boolean => body.length <= link.max_payload - bounds.headers_bytes;
-  const announced = new Map<string, string>([[headerNames.requestBytes, String(body.length)]]);
-  const cluster = headers.get(headerNames.clusterId);
-  if (cluster !== undefined) announced.set(headerNames.clusterId, cluster);
-  const answer = await link.request(subject, ANNOUNCEMENT, announced, timeout_ms);
+  const answer = await (sender.announced ?? announce(link, request, body.length, timeout_ms));
   if (sender.upload.isEnded) return;
   const session = answer.reply;
   if (!session) {

@@ -30,6 +30,7 @@ export const newSendQueue = (destination: Destination, clock: Clock): SendQueue 
   sorted: true,
   unanswered: [],
   inPieces: undefined,
+  ahead: undefined,
   roundTrip: new RoundTrip(clock),
   isThrottled: false,
   not_before_ms: 0,
@@ -94,6 +95,7 @@ export function backOff(queue: SendQueue, now_ms: number, random: Random): void 
   const unserved_ms = queue.failures < QUICK_RETRIES ? QUICK_WAIT_MS : UNSERVED_WAIT_LAST_MS;
   queue.not_before_ms = now_ms + backoffPause(queue.failures, queue.unserved ? unserved_ms : WAIT_LAST_MS, random);
   queue.failures++;
+  queue.ahead = undefined;
 }
 
 /** Holds the queue back while its first calls probe whether the destination is available again. */
