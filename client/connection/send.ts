@@ -59,10 +59,7 @@ const isBlocked = ({ uplink }: ConnectionState, queue: SendQueue): boolean =>
 
 function flushQueue(state: ConnectionState, queue: SendQueue, now_ms: number): void {
   if (queue.destination.type === 'anyMember') refreshMembers(state, now_ms, queue.waiting[0]?.principal);
-  const isIndexStale = now_ms - state.index_seen_ms > INDEX_FRESH_MS;
-  if (isIndexStale) useOwnCommit(state, queue);
-  const unprimed = isIndexStale && queue.waiting.some(isNewWrite);
-  if (unprimed) queue.primer ??= primer(state, queue);
+  const unprimed = refreshIndex(state, queue, now_ms) === 'awaited';
   const bytes_max = Math.min(wholeBytes(state.link), state.uplink.batch_bytes);
   const most = queue.destination.type === 'single' ? 1 : limits.batch_requests_max;
   let batch: Call[] = [];
@@ -140,6 +137,16 @@ function isFull(state: ConnectionState, call: Call, batched: number, batched_byt
   const inFlight = state.inFlight + batched;
   const over = state.in_flight_bytes + batched_bytes + call.bytes > bounds.in_flight_bytes_max;
   return inFlight > 0 && (over || inFlight >= bounds.in_flight_max);
+}
+
+/** Writes that wait for the window get their primer early, so that the link is not idle while they wait for that. */
+function refreshIndex(state: ConnectionState, queue: SendQueue, now_ms: number): 'awaited' | 'usable' {
+  const age_ms = now_ms - state.index_seen_ms;
+  if (age_ms <= (queue.isThrottled ? INDEX_FRESH_MS / 4 : INDEX_FRESH_MS)) return 'usable';
+  useOwnCommit(state, queue);
+  if (!queue.waiting.some(isNewWrite)) return 'usable';
+  queue.primer ??= primer(state, queue);
+  return age_ms > INDEX_FRESH_MS ? 'awaited' : 'usable';
 }
 
 /**

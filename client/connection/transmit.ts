@@ -77,7 +77,7 @@ function sendLast(state: ConnectionState, attempt: Attempt, last: Outgoing, time
   const flight = upload?.sent(last.body.length);
   const isProbed = flight !== undefined && flight.queued_bytes >= uplink.window.chunk_bytes;
   // A small message behind a large one that has almost arrived would make the link look too fast.
-  const showsRate = isProbed && flight.bytes >= uplink.window.chunk_bytes / 2;
+  const showsRate = isProbed && flight.bytes >= flight.queued_bytes / 4;
   const arrived = (): void => {
     if (showsRate) upload?.acknowledged(flight);
     upload?.end();

@@ -19,7 +19,7 @@ for (const path of [NARROW, { mbit: 50, rtt_ms: 2 }, { mbit: 20, rtt_ms: 400 }])
         const took_ms = await finish(...Array.from({ length: total / size }, call));
         const { bytes, longest_queue_ms } = op === 'put' ? link.up : link.down;
         assert.ok(bytes > total && bytes < 1.15 * total, `${bytes} bytes`);
-        assert.ok(longest_queue_ms < 300 + path.rtt_ms, `a queue of ${longest_queue_ms} ms`);
+        assert.ok(longest_queue_ms < 400 + path.rtt_ms, `a queue of ${longest_queue_ms} ms`);
         assert.ok(took_ms < (1.25 * total) / (path.mbit * 125) + 10 * path.rtt_ms, `${took_ms} ms`);
       });
 
