@@ -9,9 +9,8 @@ import type { RequestMessage } from './types.js';
 import { answerTooLarge, type LargeAnswer, wholeBytes } from './large-responses.js';
 import { takesPieces } from './headers.js';
 import type { Operation } from '../ports/client-api.js';
-import { type BatchAnswer, encodeBatchAnswers, encodeNotice, lateBatchAnswers } from '../wire/batch.js';
+import { type BatchAnswer, encodeBatchAnswers, encodeNotice, lateBatchAnswer } from '../wire/batch.js';
 import { type Encoding, shortened } from '../wire/codec.js';
-import type { MessageSize } from '../wire/held-messages.js';
 import { BULK_BYTES_MIN, PIECE_BYTES_MIN } from '../wire/pieces.js';
 
 const NO_HEADERS: ReadonlyMap<string, string> = new Map();
@@ -23,19 +22,21 @@ const BYTES_PER_MESSAGE = 96 * 1024;
  * large is encoded again in halves.
  */
 const FILLED = 0.6;
+/** Answers that wait for the link share a message up to this size, because each message needs a session. */
+const PACED_BYTES = 512 * 1024;
 /** An answer with fewer bytes of keys and values never waits for the link. */
 const LIGHT_BYTES = 512;
 
 const isLight = ({ answer }: BatchAnswer): boolean => weightOf(answer) < LIGHT_BYTES;
 
-const sizeOf = (answers: readonly BatchAnswer[]): MessageSize => ({
-  bytes: answers.reduce((sum, { answer }) => sum + weightOf(answer), 0),
-  pairs: answers.reduce((sum, { answer }) => sum + rowsOf(answer), 0),
-});
+const weightOfAll = (answers: readonly BatchAnswer[]): number =>
+  answers.reduce((sum, { answer }) => sum + weightOf(answer), 0);
 
 export class BatchAnswers {
   private ready: BatchAnswer[] = [];
   private ready_bytes = 0;
+  /** Answers of this turn that have to wait for the link. */
+  private readonly paced: BatchAnswer[] = [];
   private scheduled = false;
   /** Large answers that are not completely sent yet. */
   private in_flight = 0;
@@ -56,7 +57,7 @@ export class BatchAnswers {
   add(answer: BatchAnswer): void {
     this.left -= 1;
     const bytes = weightOf(answer.answer);
-    if (isLarge(answer.answer, bytes) || 'truncated' in answer.answer) this.addLarge([answer]);
+    if (isLarge(answer.answer, bytes) || 'truncated' in answer.answer) this.addLarge(answer, bytes);
     else {
       const bytes_max = Math.min(BYTES_PER_MESSAGE, FILLED * this.outbound.maxPayload());
       if (this.ready.length > 0 && this.ready_bytes + bytes > bytes_max) this.sendReady(false);
@@ -114,22 +115,36 @@ export class BatchAnswers {
 
   /** Nothing follows what is sent now. */
   private isLast(): boolean {
-    return this.left === 0 && this.in_flight === 0;
+    return this.left === 0 && this.in_flight === 0 && this.paced.length === 0;
   }
 
   /** Queues the heavier of the ready answers if they have to wait for the link. */
   private paceReady(): void {
     const heavy = this.ready.filter((each) => !isLight(each));
-    const goAtOnce = this.outbound.large.admitUnpaced(this.message, sizeOf(heavy));
+    const goAtOnce = this.outbound.large.admitUnpaced(this.message, { bytes: weightOfAll(heavy), pairs: 0 });
     if (goAtOnce) return;
     this.ready = this.ready.filter(isLight);
-    this.addLarge(heavy);
+    if (this.paced.length === 0) this.outbound.clock.soon(() => this.sendPaced());
+    this.paced.push(...heavy);
+    if (weightOfAll(this.paced) >= PACED_BYTES) this.sendPaced();
+  }
+
+  private sendPaced(): void {
+    if (this.paced.length === 0) return;
+    const answers = this.paced.splice(0);
+    const bodies = this.encodeSound(answers, false);
+    for (const body of bodies)
+      this.sendEncoded(body === bodies.at(-1) ? answers.map(({ number }) => number) : [], body);
+  }
+
+  private sendEncoded(numbers: readonly number[], body: Uint8Array): void {
+    this.sendLarge(numbers, { body, weight: body.length, pairs: 0, refuse: () => undefined });
   }
 
   private sendReady(isLast: boolean, message = this.message): void {
     if (this.ready_bytes >= BULK_BYTES_MIN) this.paceReady();
     this.ready_bytes = 0;
-    const done = isLast && this.in_flight === 0;
+    const done = isLast && this.isLast();
     if (this.ready.length === 0 && !done) return;
     if (done) this.outbound.notices.delete(this);
     else for (const { number } of this.ready) this.answered.push(number);
@@ -140,7 +155,7 @@ export class BatchAnswers {
     for (const body of bodies) {
       inPieces ||= body.length > wholeBytes(this.message, this.outbound.maxPayload());
       // The message marked `done` must not overtake the others.
-      if (inPieces) this.sendLarge([], { body, weight: body.length, pairs: 0, refuse: () => undefined });
+      if (inPieces) this.sendEncoded([], body);
       else message.reply(body, NO_HEADERS);
     }
   }
@@ -190,38 +205,35 @@ export class BatchAnswers {
 
   /* ---- large answers, which do not delay the others ------------------------------------------------------------- */
 
-  private addLarge(answers: readonly BatchAnswer[]): void {
-    const without = answers.map(({ number, answer }) => ({ number, answer: withoutResult(answer) }));
-    const isTruncated = answers.some(({ answer }) => 'truncated' in answer);
-    const { bytes, pairs } = sizeOf(answers);
+  private addLarge({ number, answer }: BatchAnswer, weight: number): void {
+    const without = { number, answer: withoutResult(answer) };
+    const isTruncated = 'truncated' in answer;
     const done = (): boolean => {
-      this.sentDone = this.left === 0 && this.in_flight === 1 && this.ready.length === 0;
+      this.sentDone = this.left === 0 && this.in_flight === 1 && this.ready.length + this.paced.length === 0;
       return this.sentDone;
     };
-    this.sendLarge(without, {
-      body: lateBatchAnswers(answers, done),
-      weight: bytes,
-      pairs,
+    this.sendLarge([number], {
+      body: lateBatchAnswer({ number, answer }, done),
+      weight,
+      pairs: rowsOf(answer),
       isTruncated,
       refuse: (reason) => {
         this.sentDone = false;
-        for (const each of without) {
-          const short = this.shorten(each, reason);
-          if (short.answer.ok && !isTruncated) this.addLarge([short]);
-          else this.ready.push(short);
-        }
+        const short = this.shorten(without, reason);
+        if (short.answer.ok && !isTruncated) this.addLarge(short, 0);
+        else this.ready.push(short);
       },
     });
   }
 
   private sendLarge(
-    carried: readonly BatchAnswer[],
+    numbers: readonly number[],
     answer: Pick<LargeAnswer, 'body' | 'weight' | 'pairs' | 'isTruncated' | 'refuse'>,
   ): void {
     const { message, encoding } = this;
     const ended = () => {
       this.in_flight -= 1;
-      for (const { number } of carried) this.answered.push(number);
+      this.answered.push(...numbers);
       if (this.isLast()) this.outbound.notices.delete(this);
       if (this.isLast() && !this.sentDone) this.sendReady(true);
       else this.sendSoon();

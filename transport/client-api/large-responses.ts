@@ -8,7 +8,7 @@ import { failure } from './failure.js';
 import { acknowledges, takesPieces, timeout } from './headers.js';
 import { openSession, type Sessions } from './sessions.js';
 import { partsOf, pieceHeaders } from '../wire/piece-headers.js';
-import { BULK_BYTES_MIN, PIECE_BYTES_MIN } from '../wire/pieces.js';
+import { BULK_BYTES_MIN } from '../wire/pieces.js';
 import { HeldMessages, type MessageSize } from '../wire/held-messages.js';
 import { Readers, SendWindow } from './flow-control.js';
 import { type Encoded, encodeInSlices, type LateFields } from '../wire/sliced-encoding.js';
@@ -136,20 +136,19 @@ export function createLargeAnswers(options: RequestHandlerOptions, sessions: Ses
  */
 function queuesOf({ message, isTruncated, weight, pairs }: LargeAnswer): readonly (RequestMessage | string)[] {
   if (message.inbox === undefined) return [message];
-  const [largest, smaller] = [`largest ${message.inbox}`, `smaller ${message.inbox}`];
+  const largest = `largest ${message.inbox}`;
+  const smaller = `smaller ${message.inbox}`;
   if (isTruncated === true) return [message, largest, smaller];
   if (weight + pairs * PAIR_BYTES > MESSAGE_BYTES_MAX) return [message, largest];
   return acknowledges(message) ? [message, smaller] : [message];
 }
 
 async function encode(answer: LargeAnswer, max_payload: number, yieldTurn: TakeTurn): Promise<Encoded | null> {
-  const { message, encoding, body, weight, pairs } = answer;
+  const { message, encoding, body } = answer;
   const piece_bytes = pieceBytes(message, max_payload);
   if (body instanceof Uint8Array) return { parts: partsOf(body, piece_bytes), bytes: body.length };
-  // Each part is allocated whole, and many answers of medium size may be waiting for the link.
-  const ample_bytes = acknowledges(message) ? PIECE_BYTES_MIN + weight + 2 * pairs * PAIR_BYTES : Infinity;
   const bytes_max = takesPieces(message) ? limits.answer_bytes_max : wholeBytes(message, max_payload);
-  const steps = encodeInSlices(body, encoding, Math.min(piece_bytes, ample_bytes), bytes_max);
+  const steps = encodeInSlices(body, encoding, piece_bytes, bytes_max);
   for (;;) {
     await yieldTurn();
     const step = steps.next();

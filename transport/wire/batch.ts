@@ -160,10 +160,10 @@ interface Notice {
 export const encodeNotice = (notice: Notice, encoding: Encoding): Uint8Array =>
   print({ header: null, answers: [], ...notice, done: false }, encoding);
 
-/** A message to be encoded in slices. `done` is evaluated last. */
-export function lateBatchAnswers(given: readonly BatchAnswer[], done: () => boolean): LateFields {
-  const header = firstHeader(given);
-  const answers = writeLater(given, (each) => writeItem(each, header, writeLater), 'holds lists');
+/** A message with one large answer, to be encoded in slices. `done` is evaluated last. */
+export function lateBatchAnswer(answer: BatchAnswer, done: () => boolean): LateFields {
+  const header = firstHeader([answer]);
+  const answers = writeLater([answer], (each) => writeItem(each, header, writeLater), 'holds lists');
   return { header: header === null ? null : writeHeader(header), answers, done };
 }
 
