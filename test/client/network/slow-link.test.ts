@@ -1,8 +1,8 @@
 /** Requests and responses on a slow link: little queues up, nothing crosses twice, and losses are still made good. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { FORWARDING } from '../../client/connection/server-options.js';
-import { follow } from './client-of.js';
+import { FORWARDING } from '../../../client/connection/server-options.js';
+import { follow } from '../client-of.js';
 import { overSlowLink } from './slow-link.js';
 
 const MB = 1_000_000;

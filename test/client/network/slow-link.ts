@@ -1,17 +1,17 @@
 /** A real client and a member's request handler, joined by a simulated link with one queue in each direction. */
 import assert from 'node:assert/strict';
-import { clientOn, connectionOver } from '../../client/client.js';
-import type { ServerOptions } from '../../client/connection/server-options.js';
-import { term } from '../../common/raft-types.js';
-import { createRequestHandler } from '../../transport/client-api/request-handler.js';
-import type { SessionMessage } from '../../transport/client-api/types.js';
-import type { Answer, PendingRequest, Request } from '../../transport/ports/client-api.js';
-import { LinkError, type LinkMessage } from '../../transport/ports/link.js';
-import { BaseLink } from '../../transport/wire/base-link.js';
-import { acknowledgement } from '../../transport/wire/piece-headers.js';
-import { collectingInto } from '../transport/collecting-handlers.js';
-import { type ManualClock, manualClock, sameChance } from './manual-clock.js';
-import { okAnswer, TERM } from './scripted-link.js';
+import { clientOn, connectionOver } from '../../../client/client.js';
+import type { ServerOptions } from '../../../client/connection/server-options.js';
+import { term } from '../../../common/raft-types.js';
+import { createRequestHandler } from '../../../transport/client-api/request-handler.js';
+import type { SessionMessage } from '../../../transport/client-api/types.js';
+import type { Answer, PendingRequest, Request } from '../../../transport/ports/client-api.js';
+import { LinkError, type LinkMessage } from '../../../transport/ports/link.js';
+import { BaseLink } from '../../../transport/wire/base-link.js';
+import { acknowledgement } from '../../../transport/wire/piece-headers.js';
+import { collectingInto } from '../../transport/collecting-handlers.js';
+import { type ManualClock, manualClock, sameChance } from '../manual-clock.js';
+import { okAnswer, TERM } from '../scripted-link.js';
 
 const MiB = 1024 * 1024;
 
