@@ -9,8 +9,7 @@ import {
   type StreamHandlers,
 } from '../../transport/ports/link.js';
 import { headerNames, messageBytes } from '../../transport/wire/codec.js';
-import { partsOf, pieceHeaders } from '../../transport/wire/piece-headers.js';
-import { PIECE_BYTES_MIN } from '../../transport/wire/pieces.js';
+import { PIECE_BYTES_MIN, partsOf, pieceHeaders } from '../../transport/wire/piece-headers.js';
 import { bounds, type ConnectionState } from './state.js';
 import { Upload } from './uplink.js';
 

@@ -22,7 +22,7 @@ import { tokenToSend } from './login.js';
 import { transmit } from './transmit.js';
 import { Upload } from './uplink.js';
 import { CHUNK_BYTES_MIN } from '../../common/network/flow-window.js';
-import { BULK_BYTES_MIN } from '../../transport/wire/pieces.js';
+import { BULK_BYTES_MIN } from '../../transport/wire/piece-headers.js';
 
 const ATTEMPT_MS = 1_000;
 /** Added for each full message of a large request, which is slow to replicate and expensive to resend. */

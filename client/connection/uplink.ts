@@ -5,7 +5,7 @@
  */
 import type { Clock } from '../../common/base/clock.js';
 import { type Flight, FlowWindow } from '../../common/network/flow-window.js';
-import { PIECE_BYTES_MIN } from '../../transport/wire/pieces.js';
+import { PIECE_BYTES_MIN } from '../../transport/wire/piece-headers.js';
 
 /** After pieces have failed to reach a session, requests go whole for this long. NATS logs each denied message. */
 const WITHOUT_SESSIONS_MS = 60_000;

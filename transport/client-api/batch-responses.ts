@@ -11,7 +11,7 @@ import { takesPieces } from './headers.js';
 import type { Operation } from '../ports/client-api.js';
 import { type BatchAnswer, encodeBatchAnswers, encodeNotice, lateBatchAnswer } from '../wire/batch.js';
 import { type Encoding, shortened } from '../wire/codec.js';
-import { BULK_BYTES_MIN, PIECE_BYTES_MIN } from '../wire/pieces.js';
+import { BULK_BYTES_MIN, PIECE_BYTES_MIN } from '../wire/piece-headers.js';
 
 const NO_HEADERS: ReadonlyMap<string, string> = new Map();
 /** At this many answers or bytes, a message is sent early, so that the client can start decoding. */
@@ -91,7 +91,7 @@ export class BatchAnswers {
     if (this.in_flight === 0 && !(isSlow && isWorthWaiting)) return;
     const answered = new Set(this.answered);
     const open = [...this.operations.keys()].filter((number) => !answered.has(number));
-    // Clients up to 0.4.0 know only `held`. It also stops their probes, so it is kept for answers that wait for the link.
+    // Clients up to 0.4.0 know only `held`. It stops their probes, so it is only for answers that wait for the link.
     const notice = isSlow && this.in_flight > 0 ? { open, held: open } : { open };
     this.message.reply(encodeNotice(notice, this.encoding), NO_HEADERS);
   }

@@ -6,8 +6,7 @@
 import type { Clock } from '../../common/base/clock.js';
 import { CHUNK_BYTES_MIN, type Flight, FlowWindow, WINDOW_BYTES_MAX } from '../../common/network/flow-window.js';
 import { RoundTrip } from '../../common/network/round-trip.js';
-import { partsOf } from '../wire/piece-headers.js';
-import { PIECE_BYTES_MIN } from '../wire/pieces.js';
+import { PIECE_BYTES_MIN, partsOf } from '../wire/piece-headers.js';
 
 const MiB = 1024 * 1024;
 

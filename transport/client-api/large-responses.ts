@@ -7,8 +7,7 @@ import type { RequestHandlerOptions, RequestMessage } from './types.js';
 import { failure } from './failure.js';
 import { acknowledges, takesPieces, timeout } from './headers.js';
 import { openSession, type Sessions } from './sessions.js';
-import { partsOf, pieceHeaders } from '../wire/piece-headers.js';
-import { BULK_BYTES_MIN } from '../wire/pieces.js';
+import { BULK_BYTES_MIN, partsOf, pieceHeaders } from '../wire/piece-headers.js';
 import { HeldMessages, type MessageSize } from '../wire/held-messages.js';
 import { Readers, SendWindow } from './flow-control.js';
 import { type Encoded, encodeInSlices, type LateFields } from '../wire/sliced-encoding.js';
@@ -131,8 +130,8 @@ export function createLargeAnswers(options: RequestHandlerOptions, sessions: Ses
 }
 
 /**
- * A client that waits too long retries; the second answer must neither slow down nor overtake the first. Smaller answers
- * have a queue of their own, so that they wait neither for the largest nor for later ones.
+ * A client that waits too long retries; the second answer must neither slow down nor overtake the first. Smaller
+ * answers have a queue of their own, so that they wait neither for the largest nor for later ones.
  */
 function queuesOf({ message, isTruncated, weight, pairs }: LargeAnswer): readonly (RequestMessage | string)[] {
   if (message.inbox === undefined) return [message];

@@ -6,6 +6,14 @@ import type { LinkMessage } from '../ports/link.js';
 import { encodeWatchRequest } from './watch-requests.js';
 import { headerNames } from './codec.js';
 
+/**
+ * Flow control does not ask for smaller pieces. Their number is fixed before the link is known, and more of them would
+ * slow a fast link down.
+ */
+export const PIECE_BYTES_MIN = 64 * 1024;
+/** A smaller request or response does not wait for flow control. */
+export const BULK_BYTES_MIN = 4 * 1024;
+
 export const partsOf = (body: Uint8Array, part_bytes: number): readonly Uint8Array[] =>
   Array.from({ length: Math.ceil(body.length / part_bytes) }, (_, index) =>
     body.subarray(index * part_bytes, (index + 1) * part_bytes),

@@ -5,14 +5,6 @@
 import { concatBytes } from '../../common/base/bytes.js';
 import { crc32 } from './crc32.js';
 
-/**
- * Flow control cuts requests and responses no finer. The number of pieces is fixed before the link is known, and smaller
- * ones would slow a fast link down.
- */
-export const PIECE_BYTES_MIN = 64 * 1024;
-/** A smaller request or response does not wait for flow control. */
-export const BULK_BYTES_MIN = 4 * 1024;
-
 /** `number` counts from 1. */
 export interface Piece {
   readonly number: number;
