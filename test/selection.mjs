@@ -67,6 +67,7 @@ const long = [
   'machines/raft/direct-steps.',
   'machines/released-raft.',
   'simulation/cluster.',
+  'simulation/links/',
   'simulation/variants/',
   'store/etcd-file/export.',
   'store/flipped-bits.',
