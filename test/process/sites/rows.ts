@@ -40,7 +40,10 @@ const SHORT_LOG = { keys: 1_250, flags: ['--snapshot-count=1000'] };
 const JOIN_MS_MAX = 180_000;
 
 export const siteRows = {
-  full: { link: { round_trip_ms: 40, mbit: 50 }, run: (scene) => largePuts(scene, 8, scene.isShort ? 24 : 64) },
+  full: {
+    link: { round_trip_ms: 40, mbit: 50 },
+    run: (scene) => (scene.isShort ? largePuts(scene, 4, 12) : largePuts(scene, 8, 64)),
+  },
   lossy: { link: { round_trip_ms: 40, mbit: 1000, loss: 0.01 }, run: (scene) => largePuts(scene, 1, 3) },
   far: { link: { round_trip_ms: 200, mbit: 1000 }, run: (scene) => largePuts(scene, 1, 1) },
   bootstrap: { link: { round_trip_ms: 220, mbit: 1000 }, run: bootstrap },

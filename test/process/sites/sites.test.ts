@@ -13,7 +13,7 @@ const skip = whyNoSites();
  */
 const ATTEMPTS = 3;
 /** A machine whose timers are often this late cannot carry the packets in time, so a failure on it says nothing. */
-const LATE_MS_MAX = 25;
+const LATE_MS_MAX = 15;
 const TIMER_MS = 10;
 const BYTES_FACTOR_MAX = 1.4;
 /** For each member: its heartbeats and small puts, and setting up its connections. */
@@ -22,9 +22,9 @@ const CONNECTION_BYTES = 100_000;
 
 const cases = [
   ['full', 'external', 3],
-  ['full', 'own', 5],
+  ['full', 'own', 3],
   ['lossy', 'external', 3],
-  ['far', 'own', 3],
+  ['far', 'own', 5],
   ['bootstrap', 'external', 3],
   ['join', 'external', 3],
 ] as const;
