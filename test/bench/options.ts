@@ -4,9 +4,8 @@ import { parseArgs } from 'node:util';
 import { operations, watchingParts } from './cases.js';
 import type { Case, Operation, Plan, WatchingPart } from './cases.js';
 import { type ElectionRow, electionRows } from './election/rows.js';
-import { layouts } from '../process/sites/cluster.js';
+import { type Layout, layouts } from '../process/sites/cluster.js';
 import { type SiteRow, siteRows } from '../process/sites/rows.js';
-import type { SitesOptions } from './sites/sites.js';
 
 /** Beside the operations: the parts of a run that have their own kind of result. */
 const parts = [...watchingParts, 'delay', 'idle', 'election', 'bulk', 'big', 'real'] as const;
@@ -32,6 +31,14 @@ const notWithWrite = ['rows', 'layouts', 'members', 'leases', 'age', 'quick'] as
 
 const wholeRun = { seconds: '5', elections: '20', connections: undefined };
 const quickRun = { seconds: '2', elections: '5', connections: '1' };
+
+export interface SitesOptions {
+  readonly rows: readonly SiteRow[];
+  readonly layouts: readonly Layout[];
+  readonly members: number;
+  readonly rounds: number;
+  readonly isShort: boolean;
+}
 
 export interface BenchOptions {
   readonly plan: Plan;

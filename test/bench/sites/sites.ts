@@ -3,16 +3,9 @@ import type { Layout } from '../../process/sites/cluster.js';
 import { type Link, whyNoSites } from '../../process/sites/network.js';
 import { type Outcome, runRow, type SiteRow, siteRows } from '../../process/sites/rows.js';
 import { attempt, log } from '../attempts.js';
+import type { SitesOptions } from '../options.js';
 import { table } from '../report.js';
 import type { System } from '../system.js';
-
-export interface SitesOptions {
-  readonly rows: readonly SiteRow[];
-  readonly layouts: readonly Layout[];
-  readonly members: number;
-  readonly rounds: number;
-  readonly isShort: boolean;
-}
 
 const names: Record<Layout, string> = { etcd: 'etcd', external: 'Quorate, external NATS', own: 'Quorate, own NATS' };
 const head = ['link', 'work', 'system', 'new terms', 'failed calls', 'MB crossed', '× etcd', 'time, s', '× etcd'];
@@ -27,7 +20,8 @@ export async function benchSites(systems: readonly System[], options: SitesOptio
   const lines: string[][] = [];
   for (const row of options.rows) lines.push(...(await benchRow(row, { ...options, layouts })));
   const rounds = options.rounds > 1 ? ` Terms and calls are sums of ${options.rounds} rounds, the rest are means.` : '';
-  return `\n${options.members} members, one at each site, called through the etcd API.${rounds}\n\n${table(head, 3, lines)}\n`;
+  const method = `${options.members} members, one at each site, called through the etcd API.${rounds}`;
+  return `\n${method}\n\n${table(head, 3, lines)}\n`;
 }
 
 async function benchRow(row: SiteRow, { layouts, rounds, members, isShort }: SitesOptions): Promise<string[][]> {
