@@ -18,7 +18,7 @@ import { openStream, refusalIn } from '../connection/large-request.js';
 import { refreshMembers } from '../connection/member-discovery.js';
 import { backoffPause } from '../connection/send-queue.js';
 import type { OwnMember } from '../connection/server-options.js';
-import { type ConnectionState, setTimer } from '../connection/state.js';
+import { type ConnectionState, roundTripTimeout, setTimer } from '../connection/state.js';
 import { tokenToSend } from '../connection/login.js';
 import { doubtHistory } from '../connection/timelines.js';
 import { memberFor, retryWaiting } from './full-member.js';
@@ -228,7 +228,10 @@ function openingTimeout({ connection, member, failures, received_ms, disconnecte
 
 function timeoutReason(stream: StreamState): string | null {
   if (stream.link === null) return null;
-  const now = stream.connection.clock.now_ms() - (stream.connection.slack_ms?.() ?? 0);
+  const { connection } = stream;
+  // The estimate includes slow commits, so only a part of it may delay the move to another member.
+  const slack_ms = connection.slack_ms?.() ?? Math.min(OPENING_MS, roundTripTimeout(connection));
+  const now = connection.clock.now_ms() - slack_ms;
   const silence_ms = stream.session === null ? openingTimeout(stream) : SILENCE_MS;
   if (now - stream.received_ms > silence_ms) return 'the member is not responding';
   // The member's answers may be among the messages that wait for a check of the history.

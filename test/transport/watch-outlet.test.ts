@@ -22,10 +22,11 @@ const header = { cluster_id: 1n, member_id: 1n, revision: 2, raft_term: 1, raft_
 const revisions = { create_revision: revision(2), mod_revision: revision(2), version: 1 };
 const kv = { key: NUL, value: new Uint8Array(1_000_000), ...revisions, lease: 0n };
 const MEGABYTE = watchResponse([1], 2, { events: [{ event: { type: 'put', kv, cause: 'user' }, prev_kv: null }] });
-const ROUND_TRIP_MS = 80;
+const USUAL = { held_bytes: 0, window_bytes: 8 * 2 ** 20, round_trip_ms: 80 };
 
 /** Sends `megabytes` events as a hub would, with heartbeats, to a client at the other end of a link. */
-function streamOver(bytes_per_ms: number, megabytes: number, { held_bytes = 0, window_bytes = 8 * 2 ** 20 } = {}) {
+function streamOver(bytes_per_ms: number, megabytes: number, changes: Partial<typeof USUAL> = {}) {
+  const { held_bytes, window_bytes, round_trip_ms } = { ...USUAL, ...changes };
   const clock = manualClock();
   const sessions: Sessions = new Map();
   const memory = { bytes: held_bytes };
@@ -57,7 +58,7 @@ function streamOver(bytes_per_ms: number, megabytes: number, { held_bytes = 0, w
     reply: (body, headers, session) => {
       free_ms = Math.max(free_ms, clock.now_ms()) + body.length / bytes_per_ms;
       client.queue_ms = Math.max(client.queue_ms, free_ms - clock.now_ms());
-      clock.setTimeout(() => receive(body, headers, session), free_ms - clock.now_ms() + ROUND_TRIP_MS);
+      clock.setTimeout(() => receive(body, headers, session), free_ms - clock.now_ms() + round_trip_ms);
       return true;
     },
   };
@@ -93,6 +94,12 @@ test('a narrow link is filled, its queue stays short, and the client keeps heari
   await clock.pass(40_000);
   assert.equal(client.events, 9);
   assert.ok(client.queue_ms < 500 && client.silence_ms < 1_500, JSON.stringify(client));
+});
+
+test('a narrow link that is short is not taken for a fast one', async () => {
+  const { clock, client } = streamOver(250, 3, { round_trip_ms: 2 });
+  await clock.pass(14_000);
+  assert.ok(client.events === 3 && client.queue_ms < 700, JSON.stringify(client));
 });
 
 test('a long, fast link is used', async () => {

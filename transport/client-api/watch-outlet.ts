@@ -9,6 +9,7 @@
  * session. To the client it is a duplicate, and a sign of life.
  */
 import { CHUNK_BYTES_MIN, type Flight, FlowWindow } from '../../common/network/flow-window.js';
+import { RoundTrip } from '../../common/network/round-trip.js';
 import { limits } from '../../common/limits.js';
 import { pack } from '../wire/msgpack-encode.js';
 import { partsOf, pieceHeaders } from '../wire/piece-headers.js';
@@ -20,6 +21,8 @@ const NO_HEADERS: ReadonlyMap<string, string> = new Map();
 const BLANK = pack({ header: {}, number: 0 });
 /** A client that has acknowledged no mark after so many heartbeats may lack the permission. It is not held back. */
 const FIRST_MARK_HEARTBEATS = 3;
+/** While marks return this quickly, nothing queues on the link, and rarer marks save CPU time. */
+const QUICK = { round_trip_ms: 20, chunk_bytes_min: 8 * CHUNK_BYTES_MIN };
 
 /** What waits in all outlets of a member. */
 export interface OutletMemory {
@@ -50,6 +53,7 @@ interface Mark {
 }
 
 export class WatchOutlet {
+  readonly #roundTrip: RoundTrip;
   readonly #window: FlowWindow;
   #queue: Queued[] = [];
   #queued_bytes = 0;
@@ -61,7 +65,8 @@ export class WatchOutlet {
   #hasGap = false;
 
   constructor(private readonly parts: OutletParts) {
-    this.#window = new FlowWindow(parts.options.clock);
+    this.#roundTrip = new RoundTrip(parts.options.clock);
+    this.#window = new FlowWindow(parts.options.clock, this.#roundTrip);
   }
 
   /** Further events should wait in the store. */
@@ -110,6 +115,11 @@ export class WatchOutlet {
     return this.parts.memory.bytes > limits.watch_unsent_bytes_max;
   }
 
+  get #isQuick(): boolean {
+    const { mean_ms } = this.#roundTrip;
+    return mean_ms > 0 && mean_ms < QUICK.round_trip_ms;
+  }
+
   #count(bytes: number): void {
     this.#queued_bytes += bytes;
     this.parts.memory.bytes += bytes;
@@ -131,7 +141,7 @@ export class WatchOutlet {
     // There is no size while NATS is not connected, and then the message is lost.
     if (headers === undefined && body.length > bytes_max && bytes_max > 0) return this.#cut(body, bytes_max);
     // A mark that waits behind nothing shows the round trip of the empty path.
-    if (fitsWindow && this.#marks.length === 0 && this.#queue.length > 0) this.#mark(0);
+    if (fitsWindow && !this.#isQuick && this.#marks.length === 0 && this.#queue.length > 0) this.#mark(0);
     this.#count(-body.length);
     this.#hasGap = !opening.reply(body, headers ?? NO_HEADERS, session);
     if (this.#patience > 0) this.#markIfDue(body.length);
@@ -145,8 +155,9 @@ export class WatchOutlet {
 
   #markIfDue(last_bytes: number): void {
     this.#unmarked_bytes += last_bytes;
+    const bytes_min = this.#isQuick ? QUICK.chunk_bytes_min : CHUNK_BYTES_MIN;
     // Pieces keep their size while the window grows, and each should still get its mark.
-    const isDue = this.#unmarked_bytes >= CHUNK_BYTES_MIN && this.#unmarked_bytes >= this.#window.chunk_bytes / 2;
+    const isDue = this.#unmarked_bytes >= bytes_min && this.#unmarked_bytes >= this.#window.chunk_bytes / 2;
     if (isDue) this.#mark(last_bytes);
   }
 
