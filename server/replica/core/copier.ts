@@ -30,6 +30,8 @@ interface RangePage extends Page {
 
 /** A long copy logs its progress at this interval. */
 const REPORT_MS = 30_000;
+/** A page may take long on a narrow link. One that stops arriving is requested again, and probes notice an outage. */
+const PAGE_TIMEOUT_MS = 300_000;
 
 /** Makes one copy. After an outage it goes on at the page where it stopped. */
 export class Copier implements CopyEnds<RangePage> {
@@ -98,7 +100,8 @@ export class Copier implements CopyEnds<RangePage> {
     const { key = NUL, range_end } = upstream.ranges[this.#rangeIndex] ?? {};
     // At the beginning of a range, `after` is the last key of the range before.
     const from = after !== undefined && compareBytes(after, key) >= 0 ? concatBytes([after, NUL]) : key;
-    const page = await upstream.range({ key: from, ...(range_end && { range_end }), revision, limit }, signal);
+    const fields = { key: from, ...(range_end && { range_end }), revision, limit };
+    const page = await upstream.range(fields, signal, PAGE_TIMEOUT_MS);
     await upstream.confirm(page.header);
     // [safety] Another cluster or history has answered. The next probe decides whether that one may be copied.
     if (page.header.cluster_id !== cluster || upstream.history !== history) throw errorOf('NoLeader');

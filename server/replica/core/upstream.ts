@@ -43,12 +43,16 @@ export class Upstream {
     this.clock = connection.state.clock;
   }
 
-  read(request: Request, signal?: AbortSignal): Promise<Answered> {
-    return this.connection.request(request, false, destinationOf(request), { signal }, (answer) => answer);
+  read(request: Request, signal?: AbortSignal, timeoutMs?: number): Promise<Answered> {
+    return this.connection.request(request, false, destinationOf(request), { signal, timeoutMs }, (answer) => answer);
   }
 
-  async range(fields: Partial<RangeRequest>, signal?: AbortSignal): Promise<RangeResult & { readonly header: Header }> {
-    const answered = await this.read({ op: 'kv.range', body: { ...defaultRange(NUL), ...fields } }, signal);
+  async range(
+    fields: Partial<RangeRequest>,
+    signal?: AbortSignal,
+    timeout_ms?: number,
+  ): Promise<RangeResult & { readonly header: Header }> {
+    const answered = await this.read({ op: 'kv.range', body: { ...defaultRange(NUL), ...fields } }, signal, timeout_ms);
     return { ...resultOf(answered, 'kv.range'), header: answered.header };
   }
 

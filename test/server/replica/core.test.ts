@@ -66,6 +66,14 @@ test('a read does not wait for earlier probes', async (t) => {
   for (const simulated_ms of await Promise.all(reads)) assert.ok(simulated_ms < 130, String(simulated_ms));
 });
 
+test('a page that takes long is no outage', async (t) => {
+  const { put, start, faults, log } = await edge(t);
+  await put('/a/k', 'v'.repeat(2_000));
+  faults.page_ms = 15_000;
+  await start();
+  assert.doesNotMatch(log.join(), /cut off/);
+});
+
 test('a slow link does not flap', async (t) => {
   const { put, start, faults, cluster, log } = await edge(t);
   const { get } = await start();

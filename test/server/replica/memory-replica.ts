@@ -41,7 +41,7 @@ export async function edge(t: TestContext, byPrefix: Record<string, LimitValues>
     clientOver({ clock, random, username: 'root', userPassword: 'pw' }, () => Promise.resolve(link)),
   );
   const directory = memoryDirectory();
-  const faults = { isDown: false, dropsEvents: false, delay_ms: 0, clock_ms: 0, requests: 0 };
+  const faults = { isDown: false, dropsEvents: false, delay_ms: 0, page_ms: 0, clock_ms: 0, requests: 0 };
   const log: string[] = [];
   const note = (line: string): void => void log.push(line);
   const settings = {
@@ -78,7 +78,14 @@ export async function edge(t: TestContext, byPrefix: Record<string, LimitValues>
 function faultyHost(
   cluster: MemoryCluster,
   name: string,
-  faults: { isDown: boolean; dropsEvents: boolean; delay_ms: number; clock_ms: number; requests: number },
+  faults: {
+    isDown: boolean;
+    dropsEvents: boolean;
+    delay_ms: number;
+    page_ms: number;
+    clock_ms: number;
+    requests: number;
+  },
 ) {
   const { host, link, clock } = cluster.connect(name);
   Object.defineProperty(host, 'isCutOff', { get: () => faults.isDown });
@@ -87,9 +94,14 @@ function faultyHost(
   const [stream, requestMany] = [link.stream.bind(link), link.requestMany.bind(link)];
   link.stream = (subject, body, headers, to) =>
     stream(subject, body, headers, { ...to, message: (message) => void (faults.dropsEvents || to.message(message)) });
-  link.requestMany = (...given) => {
+  link.requestMany = (subject, body, headers, timeout_ms, onAnswer, onPart) => {
     faults.requests++;
-    return requestMany(...given);
+    const receive: typeof onAnswer = (message) => {
+      if (faults.page_ms === 0 || message.body.length < 2_000) return onAnswer(message);
+      clock.setTimeout(() => onAnswer(message), faults.page_ms);
+      return 'more';
+    };
+    return requestMany(subject, body, headers, timeout_ms, receive, onPart);
   };
   return { link, clock: { ...clock, wall_ms: () => clock.wall_ms() + faults.clock_ms } };
 }
