@@ -65,7 +65,7 @@ export function withAnswer(known: Gathering, from: Member, answer: BootstrapAnsw
 }
 
 /**
- * Adds an answer to its round, if that is open. [safety] It closes the earlier rounds that lack the same answer from the
+ * Adds an answer to its round, if that is open. [safety] It closes earlier rounds that lack the same answer from the
  * same identity, so a slow round cannot found a cluster on what is known to be outdated.
  */
 export function roundsWithAnswer(

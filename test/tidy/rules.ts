@@ -152,7 +152,11 @@ export const layers: readonly Layer[] = [
 export const confined: readonly { readonly what: string; readonly allowedIn: RegExp }[] = [
   { what: 'Date.now', allowedIn: /^((server\/process|client)\/clock\.ts$|(test|examples|inspector\/page)\/)/ },
   { what: 'Math.random', allowedIn: /^test\// },
-  { what: 'performance.now', allowedIn: /^((server|cli|inspector|test-kit|scripts)\/|client\/clock\.ts$|test\/)/ },
+  // A dial times real sockets, with their own timers.
+  {
+    what: 'performance.now',
+    allowedIn: /^((server|cli|inspector|test-kit|scripts|transport\/nats\/dial)\/|client\/clock\.ts$|test\/)/,
+  },
   { what: 'setTimeout', allowedIn: /^((server\/process|client)\/clock\.ts$|test\/)/ },
   { what: 'setInterval', allowedIn: /^test\// },
   { what: 'setImmediate', allowedIn: /^((server\/process|client)\/clock\.ts$|test\/)/ },
