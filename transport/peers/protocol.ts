@@ -184,7 +184,7 @@ export abstract class PeerProtocol implements PeerTransport {
   private trackFlow(opened: Opened): Opened {
     if (opened.kind !== 'messages') return opened;
     const messages = opened.messages.map((message) => {
-      if (isSnapshotMarker(message)) this.opened.pulls.progressed(message.from);
+      if (isSnapshotMarker(message)) this.opened.pulls.progressed();
       const flow = message.term === this.leading ? this.flows.get(message.from) : undefined;
       return withoutMarkerRound(flow?.received(message) ?? message);
     });

@@ -9,8 +9,7 @@ const PULL_TIMEOUT_MS = 5_000;
 
 interface PendingPull {
   readonly to: MemberId;
-  timer: unknown;
-  progressed_ms: number;
+  readonly late: string;
   resolve(bytes: Uint8Array | null): void;
   reject(error: Error): void;
 }
@@ -18,41 +17,36 @@ interface PendingPull {
 export function createPendingPulls(clock: Clock) {
   const open = new Map<number, PendingPull>();
   let last_number = 0;
-  const take = (number: number): PendingPull | undefined => {
-    const question = open.get(number);
-    open.delete(number);
-    if (question !== undefined) clock.clearTimeout(question.timer);
-    return question;
+  let timer: unknown = null;
+  /** In order, because the leader takes a repeated request to replace those for later pieces. */
+  const rejectAll = (errorOf: (pull: PendingPull) => LinkError): void => {
+    clock.clearTimeout(timer);
+    for (const pull of open.values()) pull.reject(errorOf(pull));
+    open.clear();
   };
-  const failIfIdle = (question: number, late: string): void => {
-    const pull = open.get(question);
-    if (pull === undefined) return;
-    const left_ms = pull.progressed_ms + PULL_TIMEOUT_MS - clock.now_ms();
-    if (left_ms < 1) take(question)?.reject(new LinkError('timeout', late));
-    else pull.timer = clock.setTimeout(() => failIfIdle(question, late), left_ms);
-  };
-  /** Something of a snapshot has arrived from that member. */
-  const progressed = (from: MemberId): void => {
-    for (const pull of open.values()) if (pull.to === from) pull.progressed_ms = clock.now_ms();
+  const timeOut = (): void => rejectAll(({ late }) => new LinkError('timeout', late));
+  const restartTimer = (): void => {
+    clock.clearTimeout(timer);
+    timer = open.size === 0 ? null : clock.setTimeout(timeOut, PULL_TIMEOUT_MS);
   };
   return {
-    progressed,
     /** Rejects with `late` when no answer comes in time. */
     request: (to: MemberId, late: string, send: (question: number) => void) =>
       new Promise<Uint8Array | null>((resolve, reject) => {
         last_number++;
-        const question = last_number;
-        open.set(question, { to, timer: null, progressed_ms: clock.now_ms(), resolve, reject });
-        failIfIdle(question, late);
-        send(question);
+        open.set(last_number, { to, late, resolve, reject });
+        restartTimer();
+        send(last_number);
       }),
+    /** A part of a piece has arrived. */
+    progressed: restartTimer,
     answer: (from: MemberId, { question, bytes }: PullResponse): void => {
-      if (open.get(question)?.to !== from) return;
-      take(question)?.resolve(bytes);
-      progressed(from);
+      const pull = open.get(question);
+      if (pull?.to !== from) return;
+      open.delete(question);
+      restartTimer();
+      pull.resolve(bytes);
     },
-    close: (): void => {
-      for (const number of [...open.keys()]) take(number)?.reject(new LinkError('closed', 'the transport is closed'));
-    },
+    close: (): void => rejectAll(() => new LinkError('closed', 'the transport is closed')),
   };
 }
