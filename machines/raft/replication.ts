@@ -144,12 +144,13 @@ function fillWindow(
     slices.set(progress.nextIndex, entries);
     if (entries.length === 0 && progress.state === 'replicate' && !needsCommitIndex(c, progress)) return progress;
     messages.push(appendTo(c, id, { index: prevLogIndex, term: prevLogTerm }, entries));
-    let bytes = 0;
-    for (const entry of entries) bytes += entryBytes(entry);
+    const bytes = totalBytes(entries);
     progress = sent(progress, index(prevLogIndex + entries.length), bytes, c.hardState.commitIndex, c.ticks);
   }
   return progress;
 }
+
+const totalBytes = (entries: readonly Entry[]): number => entries.reduce((sum, entry) => sum + entryBytes(entry), 0);
 
 const appendTo = (c: RaftContext, to: MemberId, prevLog: LogPosition, entries: readonly Entry[]): Envelope => ({
   to,
@@ -248,16 +249,19 @@ const RESEND_BYTES_MAX = 32 * 1024;
 
 /**
  * The entries may be lost, or the member's disk may be slow. An empty append behind them settles it: the member rejects
- * that if they are missing, and else acknowledges them all.
+ * that if they are missing, and else acknowledges them all. A large probe is repeated without its entries.
  */
 function resendAppends(c: RaftContext, to: MemberId, progress: Progress): Step {
   const lastSent = index(progress.nextIndex - 1);
   const term = termAt(c, lastSent);
-  if (progress.bytes_in_flight > RESEND_BYTES_MAX && term !== undefined)
+  if (term !== undefined && unacknowledgedBytes(c, progress) > RESEND_BYTES_MAX)
     return sendAndWait(c, to, progress, appendTo(c, to, { index: lastSent, term }, []));
   const from = progress.state === 'probe' ? progress.nextIndex : index(progress.matchIndex + 1);
   return followedBy(c, { next: withProgress(c, to, becomeProbe(progress, from, c.ticks)), out: [] }, sendAppendEntries);
 }
+
+const unacknowledgedBytes = (c: RaftContext, progress: Progress): number =>
+  progress.state === 'probe' ? totalBytes(sliceForAppend(c, progress.nextIndex)) : progress.bytes_in_flight;
 
 function resendOffer(c: RaftContext, to: MemberId, progress: Progress, snapshot: SnapshotOffer): Step {
   const message = { type: 'installSnapshot', from: c.self, term: c.hardState.currentTerm, snapshot } as const;

@@ -107,6 +107,21 @@ test('an append that is sent again replaces those that wait', async () => {
   assert.deepEqual(deliverAll(), [5, 6]);
 });
 
+test('an append that is lost again and again no longer counts as in transit', async () => {
+  const { append, heartbeat, link, deliverAll, atLeader } = await leaderAndFollower();
+  for (let round = 1; round <= 5; round++) {
+    append(5, 1_000_000);
+    link.shift();
+    heartbeat(round);
+    atLeader.length = 0;
+    deliverAll();
+    assert.equal(
+      atLeader.some((message) => 'inTransitAfter' in message),
+      round < 5,
+    );
+  }
+});
+
 test('a leader that has stepped down sends no more markers, which would delay the election', async () => {
   const { leader, append, deliverAll, atFollower } = await leaderAndFollower();
   append(5, 1_000_000);

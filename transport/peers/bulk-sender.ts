@@ -11,6 +11,8 @@ import type { RoundTrip } from '../../common/network/round-trip.js';
 
 /** Reads can cause thousands of heartbeats a second, which must not cause as many markers. */
 const REPEAT_GAP_MS = 100;
+/** Data that had to be sent again more often is not slow: it does not get through. */
+const RESENDS_MAX = 3;
 
 /** A frame with the log entries, or the snapshot pieces, from after `after` up to `last`. */
 export interface BulkFrame {
@@ -52,6 +54,9 @@ export class BulkSender {
   #marker = { number: 0, round: 0, sent_ms: -Infinity };
   #unmarked_bytes = 0;
   #stored = 0;
+  #lastSent = 0;
+  /** Since the member last stored something. */
+  #resends = 0;
 
   constructor(
     private readonly clock: Clock,
@@ -66,6 +71,10 @@ export class BulkSender {
     if (frame.after < (this.#unsent[0]?.frame.after ?? 0) && !isEmpty(frame)) this.#unsent = [];
     this.#waiting.push(frame);
     this.#fillWindow();
+  }
+
+  get isGettingThrough(): boolean {
+    return this.#resends <= RESENDS_MAX;
   }
 
   /** Drops all that has not left yet. */
@@ -105,6 +114,7 @@ export class BulkSender {
 
   /** The member has stored everything up to `last`. Thanks to this, small frames need no markers. */
   stored(last: number): void {
+    if (last > this.#stored) this.#resends = 0;
     this.#stored = Math.max(this.#stored, last);
     this.#fillWindow();
   }
@@ -131,6 +141,10 @@ export class BulkSender {
 
   #cutNextFrame(): void {
     const frame = this.#waiting.shift() as BulkFrame;
+    if (!isEmpty(frame)) {
+      if (frame.after < this.#lastSent) this.#resends++;
+      this.#lastSent = frame.last;
+    }
     const whole = frame.seal();
     const bytes_max = whole.length <= this.#window.size_bytes ? whole.length : this.#window.chunk_bytes;
     this.#unsent = this.path.cut(whole, bytes_max).map((message) => ({ frame, message }));

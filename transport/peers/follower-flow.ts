@@ -59,7 +59,8 @@ export class FollowerFlow {
     if (message.type === 'appendEntriesResponse') this.#senders.bulk.stored(message.matchIndex);
     if (message.type !== 'heartbeatResponse') return message;
     const after = this.#answered(message);
-    return after === undefined ? message : { ...message, inTransitAfter: index(after) };
+    if (after === undefined || !this.#senders.bulk.isGettingThrough) return message;
+    return { ...message, inTransitAfter: index(after) };
   }
 
   #answered({ round }: HeartbeatResponse): number | undefined {

@@ -54,4 +54,6 @@ story('a large append is sent again only after the member has reported it missin
   const [again] = sent(raft.send({ type: 'appendEntriesRejection', from: n2, term: term(2), ...missing }));
   assert.ok(again?.type === 'appendEntries');
   assert.deepEqual([again.prevLog.index, again.entries.length], [2, 1]);
+  raft.tick(4);
+  assert.deepEqual(respond(raft, n2), [{ ...again, entries: [] }]);
 });
