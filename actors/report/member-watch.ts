@@ -1,7 +1,6 @@
 /** Watches the other members: who is silent, behind, slow to answer or restarting. It sends nothing of its own. */
 import { hasVoter, membersOf } from '../../common/api/members.js';
 import { hex16 } from '../../common/base/bytes.js';
-import { RoundTrip } from '../../common/network/round-trip.js';
 import type { MemberReport } from '../../common/operations/status.js';
 import type { EffectOf, Member, MemberId, PeerMessage, Round } from '../../common/raft-types.js';
 import type { RaftContext } from '../../machines/raft/context.js';
@@ -10,6 +9,7 @@ import type { NodePorts } from '../ports.js';
 
 /** A member is logged as silent after this many election timeouts. */
 const SILENT_TIMEOUTS = 3;
+const ROUND_TRIPS_KEPT = 9;
 const RESTARTS_WITHIN_MS = 600_000;
 const RESTARTS_KEPT = 1_000;
 
@@ -22,7 +22,7 @@ interface Watched {
   goal: { readonly index: number; readonly since_ms: number } | null;
   /** The heartbeat that is being timed; `due`: the next one will be. */
   timed: { readonly round: Round; readonly sent_ms: number } | 'due' | null;
-  roundTrip: RoundTrip | null;
+  round_trips_ms: number[];
   epoch: number;
   restarts_ms: number[];
 }
@@ -47,7 +47,7 @@ export class MemberWatch {
       others.map((member) => {
         const watched = this.#watched.get(member.id) ?? newWatched(member, this.#awake_ms);
         watched.member = member;
-        if (status.role !== 'leader') Object.assign(watched, { goal: null, timed: null, roundTrip: null });
+        if (status.role !== 'leader') Object.assign(watched, { goal: null, timed: null, round_trips_ms: [] });
         return [member.id, watched];
       }),
     );
@@ -74,8 +74,8 @@ export class MemberWatch {
       return;
     watched.timed = null;
     if (message.round > timed.round) return;
-    watched.roundTrip ??= new RoundTrip(this.ports.clock);
-    watched.roundTrip.add(this.ports.clock.now_ms() - timed.sent_ms);
+    watched.round_trips_ms.push(this.ports.clock.now_ms() - timed.sent_ms);
+    if (watched.round_trips_ms.length > ROUND_TRIPS_KEPT) watched.round_trips_ms.shift();
   }
 
   /** Called once a heartbeat, `passed_ms` after the last call. `leading` is Raft's state while this member leads. */
@@ -101,6 +101,7 @@ export class MemberWatch {
       const watched = this.#watched.get(member.id) ?? newWatched(member, this.#awake_ms);
       const match = leading?.progress.get(member.id)?.matchIndex ?? Infinity;
       const behind_entries = member.unstarted ? 0 : Math.max(0, (leading?.hardState.commitIndex ?? 0) - match);
+      const trips_ms = watched.round_trips_ms.toSorted((a, b) => a - b);
       return {
         id: member.id,
         name: member.name,
@@ -108,7 +109,7 @@ export class MemberWatch {
         silent_ms: this.#awake_ms - watched.heard_ms,
         behind_entries,
         behind_ms: behind_entries === 0 || watched.goal === null ? 0 : this.#awake_ms - watched.goal.since_ms,
-        round_trip_ms: watched.roundTrip?.least_ms ?? 0,
+        round_trip_ms: trips_ms[(trips_ms.length - 1) >> 1] ?? 0,
         restarts: watched.restarts_ms.filter((at_ms) => now_ms - at_ms < RESTARTS_WITHIN_MS).length,
       };
     });
@@ -161,7 +162,7 @@ const newWatched = (member: Member, heard_ms: number): Watched => ({
   isLoggedSilent: false,
   goal: null,
   timed: null,
-  roundTrip: null,
+  round_trips_ms: [],
   epoch: 0,
   restarts_ms: [],
 });

@@ -142,9 +142,9 @@ test('a follower that was cut off reports no departure of a leader that has stay
   assert.deepEqual(await departures(follower.name), []);
 });
 
-test('the round trip is the shortest recent time of the answers to heartbeats', async (t) => {
+test('the round trip is the median time of the answers to heartbeats', async (t) => {
   const { cluster, leader, follower, peer } = await start(t);
-  for (let round = 0; round < 26; round++) {
+  for (let round = 0; round < 12; round++) {
     follower.pause();
     await cluster.advance(400);
     follower.resume();

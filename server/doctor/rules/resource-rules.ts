@@ -78,9 +78,7 @@ const slowLink: Rule = ({ members, own, leader, absent }) => {
     .flatMap(({ name, round_trip_ms = 0 }) =>
       warning('slow-link', `The network between ${name} and the leader ${leader?.status.name} is slow.`, {
         members: [name],
-        evidence: [
-          `The shortest recent round trip of a heartbeat, which waits for no disk, is ${durationText(round_trip_ms)}.`,
-        ],
+        evidence: [`The median round trip of a heartbeat, which waits for no disk, is ${durationText(round_trip_ms)}.`],
         remedy: [
           "Check the network between both members and their NATS servers. If all links are slow, suspect the leader's.",
           'If this latency is expected, raise --election-timeout to ten round trips.',
