@@ -21,7 +21,7 @@ export const WINDOW_BYTES_MAX = 8 * 1024 * KiB;
 const QUEUE_MS_MIN = 100;
 const QUEUE_MS_MAX = 200;
 /** An unused window shrinks, because TCP's does and because the link may have changed. */
-const HALF_LIFE_MS_MIN = 250;
+const HALVING_MS_MIN = 250;
 /** Enough for the queue to empty, and for one more chunk. */
 const PAUSE_TARGETS_MAX = 3;
 
@@ -91,8 +91,8 @@ export class FlowWindow {
   /** What the link is known to carry within the target. */
   get #carried_bytes(): number {
     const { bytes, at_ms } = this.#measured;
-    const half_lives = (this.clock.now_ms() - at_ms) / Math.max(HALF_LIFE_MS_MIN, this.#target_ms);
-    return Math.floor(bytes / 2 ** half_lives);
+    const halvings = (this.clock.now_ms() - at_ms) / Math.max(HALVING_MS_MIN, this.#target_ms);
+    return Math.floor(bytes / 2 ** halvings);
   }
 
   /**

@@ -39,7 +39,7 @@ interface Chunk {
 
 const isEmpty = ({ after, last }: BulkFrame): boolean => after === last;
 
-/** Whoever sends a position again will also send those after it again. */
+/** If a position is sent again, so are those after it. */
 const replaces = (frame: BulkFrame, waiting: BulkFrame | undefined): boolean =>
   waiting !== undefined && waiting.after >= frame.after && (isEmpty(waiting) || !isEmpty(frame));
 
