@@ -25,7 +25,7 @@ const peer = field.map('peer', {
   /** From a leader only: the committed entries that it lacks, and for how long it has lacked entries. */
   behind_entries: field.integer,
   behind_ms: field.number,
-  /** From a leader only: the shortest recent time until it answers a heartbeat. 0: not known. */
+  /** From a leader only: the median time until it answers a heartbeat. 0: not known. */
   round_trip_ms: field.number,
   /** Its starts that this member has seen in the last ten minutes, the first one not counted. */
   restarts: field.integer,
