@@ -135,7 +135,9 @@ export class SiteCluster {
   }
 
   #startNats(site: number): void {
-    const routes = this.sites.map((each) => `"nats://${hostOf(each)}:6222"`);
+    // Servers that dial each other over a long link can drop each other's routes for a minute.
+    const earlier = this.sites.filter((each) => each < site);
+    const routes = earlier.map((each) => `"nats://${hostOf(each)}:6222"`);
     const config = [
       `listen: "${hostOf(site)}:4222"`,
       'ping_interval: "1s"',
