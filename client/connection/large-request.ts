@@ -106,8 +106,8 @@ async function sendPieces(link: ClientLink, request: Outgoing, timeout_ms: numbe
     const isLast = index === parts.length - 1;
     const awaitsSession = (): boolean => isLast && index > 0 && !uplink.hasReachedSession;
     while (!isStopped() && (!uplink.window.isOpen || awaitsSession())) await uplink.changed();
-    if (!sender.goesOn()) return;
     if (isStopped()) break;
+    if (!sender.goesOn()) return;
     const headers = pieceHeaders(index + 1, parts.length, body);
     if (isLast) return sender.send({ subject, body, headers: new Map([...request.headers, ...headers]) });
     void sendPiece(body, headers);

@@ -23,6 +23,8 @@ const UNSERVED_WAIT_LAST_MS = 30;
 /** These retries cover the election after a leader exits. Each is sent at the connection's next sweep. */
 const QUICK_RETRIES = 30;
 const QUICK_WAIT_MS = 4;
+/** One stalled answer must not delay later resends by much. So a sample counts up to twice the mean, plus this. */
+const SAMPLE_EXCESS_MS = { first: 250, later: 25 };
 
 export const newSendQueue = (destination: Destination, clock: Clock): SendQueue => ({
   destination,
@@ -77,7 +79,9 @@ export function noteAnswered(attempt: Attempt, now_ms: number): void {
 export function measure(attempt: Attempt, now_ms: number): void {
   if (attempt.isMeasured) return;
   attempt.isMeasured = true;
-  attempt.queue.roundTrip.add(now_ms - attempt.sent_ms);
+  const { roundTrip } = attempt.queue;
+  const excess_ms = SAMPLE_EXCESS_MS[roundTrip.mean_ms === 0 ? 'first' : 'later'];
+  roundTrip.add(Math.min(now_ms - attempt.sent_ms, 2 * roundTrip.mean_ms + excess_ms));
 }
 
 /** The next message need not wait for an answer to this attempt. */

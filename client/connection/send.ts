@@ -98,20 +98,20 @@ function flushQueue(state: ConnectionState, queue: SendQueue, now_ms: number): v
 
 /**
  * Chooses the few small calls that leave while bulk data waits. It is given the calls in the order issued. Those of one
- * program keep that order, except that a renewal only stays behind other calls about leases.
+ * program keep that order, except that a renewal only stays behind its lease's grant or revocation.
  */
 function passingLane(state: ConnectionState, queue: SendQueue): (call: Call) => boolean {
   let left_bytes = CHUNK_BYTES_MIN;
   let isBehindCall = isSendingPieces(queue);
-  let isBehindLease = false;
+  const heldLeases = new Set<bigint>();
   return (call) => {
-    const { op } = call.request;
-    if (call === queue.primer || (op === 'lease.keepalive' && !isBehindLease)) return true;
+    const { op, body } = call.request;
+    if (call === queue.primer || (op === 'lease.keepalive' && !body.ids.some((id) => heldLeases.has(id)))) return true;
     const keepsOrder = !isBehindCall || (state.unordered === true && call.passedId === undefined);
     const passes = keepsOrder && call.bytes < Math.min(BULK_BYTES_MIN, left_bytes);
     if (passes) left_bytes -= call.bytes;
     isBehindCall ||= !passes;
-    isBehindLease ||= !passes && op.startsWith('lease.');
+    if (!passes && (op === 'lease.grant' || op === 'lease.revoke')) heldLeases.add(body.id);
     return passes;
   };
 }
