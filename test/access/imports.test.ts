@@ -73,3 +73,14 @@ test('a plain client finds the members, gets the event feed, and is told the sub
   assert.match(headers?.get('Quorate-Session') ?? '', /^member\.n1\.watch\.\w+$/);
   assert.doesNotMatch(cluster.output('n1'), /nats-refused/);
 });
+
+test('an export that allows one response passes on any value that fits a message', async (t) => {
+  const config = accounts.replaceAll('response_type: stream', 'response_type: singleton');
+  assert.notEqual(config, accounts);
+  const server = await startNatsServer({ config });
+  const own = await withCluster({ nodes: 1, clusterName: 'quorate', servers: [server.url], flags }, t);
+  t.after(() => server.stop());
+  const app = await own.connect({ user: 'app', password: 'p', timeoutMs: 30_000 });
+  await app.kv.put('k', big.subarray(0, 900_000));
+  assert.equal((await app.kv.get('k')).kvs[0]?.value.length, 900_000);
+});

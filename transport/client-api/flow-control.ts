@@ -20,6 +20,8 @@ const MODES = {
 
 /** An acknowledgement that is this much later than usual may never come. */
 const OVERDUE_MS = 1_000;
+/** A client may lack the permission to acknowledge. Until that is known, so much trickles past the window. */
+const TRICKLE = { bytes_max: MiB, bytes_per_ms: (2 * MiB) / 1_000 };
 /** What is known of an idle connection is kept for this long, unless there are too many. */
 const REMEMBERED_MS = 600_000;
 const REMEMBERED_MAX = 4_096;
@@ -99,6 +101,8 @@ class Reader {
   /** Forgets the pieces of a response that has ended. */
   withdraw(flights: readonly Flight[], start: (flight: Flight) => void): void {
     this.#waiting.delete(start);
+    // The client may have lost its permission to acknowledge.
+    if (flights[0] !== undefined && this.#flights.has(flights[0])) this.#hasAcknowledged = false;
     for (const flight of flights) if (this.#flights.has(flight)) this.#release(flight);
     this.#startWaiting();
   }
@@ -134,7 +138,9 @@ class Reader {
 
   #endWait(): void {
     this.#estimate();
-    if (this.#mode === 'acknowledging' && !this.#hasAcknowledged) this.#mode = 'silent';
+    const [oldest] = this.#flights;
+    const isOverdue = oldest !== undefined && this.clock.now_ms() - oldest.sent_ms >= OVERDUE_MS;
+    if (this.#mode === 'acknowledging' && !this.#hasAcknowledged && isOverdue) this.#mode = 'silent';
     this.#startWaiting();
   }
 
@@ -146,7 +152,9 @@ class Reader {
     if (this.#mode !== 'acknowledging') return excess_bytes / bytes_per_ms;
     if (excess_bytes > 0) return Infinity;
     if (this.#window.isOpen) return 0;
-    return this.#progress_ms + this.#roundTrip.timeout_ms + OVERDUE_MS - this.clock.now_ms();
+    const trickles = !this.#hasAcknowledged && this.#unread_bytes < TRICKLE.bytes_max;
+    const gap_ms = trickles ? bytes / TRICKLE.bytes_per_ms : this.#roundTrip.timeout_ms + OVERDUE_MS;
+    return this.#progress_ms + gap_ms - this.clock.now_ms();
   }
 
   #estimate(): void {

@@ -210,7 +210,8 @@ function receiveBatch(state: HandlerState, message: RequestMessage): void {
   const decoded = items.map((item) => ('error' in item ? null : item.request));
   const release = state.memory.hold(message.body.length, decoded);
   const arrived_ms = clock.now_ms();
-  if (mayBeOurClient(message) && acknowledges(message)) state.outbound.notices.add(answers, arrived_ms, timeout_ms);
+  const takesNotices = mayBeOurClient(message) && acknowledges(message) && message.isImported !== true;
+  if (takesNotices) state.outbound.notices.add(answers, arrived_ms, timeout_ms);
   const held = (request: Request) => answers.hold(items[decoded.indexOf(request)]?.number ?? 0);
   const batch = {
     orderedBy: message.header(headerNames.unordered) === '' ? client : null,

@@ -50,6 +50,37 @@ for (const [name, options, expected] of [
     assert.deepEqual([...new Set(link.arrived.map(({ op }) => op))], expected);
   });
 
+test('a renewal does not wait for a call about another lease', async () => {
+  const { client, link, finish } = await overSlowLink(NARROW);
+  const put = client.kv.put('k', large);
+  follow(client.lease.revoke(2n));
+  follow(client.lease.keepAliveOnce(1n));
+  await finish(put);
+  assert.equal(link.arrived[0]?.op, 'lease.keepalive');
+});
+
+test('one stalled response does not delay later resends', async () => {
+  const { client, clock, link, finish } = await overSlowLink(NARROW);
+  for (let puts = 0; puts < 10; puts++) await finish(client.kv.put('k', 'v'));
+  link.down.free_ms = clock.now_ms() + 3_000;
+  await finish(client.kv.put('k', 'v'));
+  link.commit_ms = 100;
+  const call = client.kv.put('k', 'v');
+  await clock.pass(119);
+  link.down.isDown = true;
+  await clock.pass(2);
+  link.down.isDown = false;
+  assert.ok((await finish(call)) < 1_500);
+});
+
+test('where sessions are dropped, a request with a short timeout goes whole the next time', async () => {
+  const { client, clock, link, finish } = await overSlowLink({ mbit: 1_000, rtt_ms: 2 });
+  link.sessions = 'dropped';
+  follow(client.kv.put('k', large, { timeoutMs: 500 }));
+  await clock.pass(600);
+  await finish(client.kv.put('k', large, { timeoutMs: 500 }));
+});
+
 test('a write whose commit is slow is sent once', async () => {
   const { client, link, finish } = await overSlowLink(NARROW);
   link.commit_ms = 4_000;
@@ -105,7 +136,8 @@ for (const sessions of ['denied', 'noResponders', 'dropped'] as const)
     const { client, link, finish } = await overSlowLink({ mbit: 1_000, rtt_ms: 2 });
     link.sessions = sessions;
     assert.ok((await finish(client.kv.put('k', large))) < 1_500);
-    assert.ok((await finish(client.kv.get(`${MB}`))) < 1_500);
+    assert.ok((await finish(client.kv.get(`${MB}`))) < 600);
+    await finish(client.kv.get(`${MB}`));
     assert.ok((await finish(client.kv.put('k', large), client.kv.get(`${MB}`))) < 100);
     assert.equal(link.arrived.length, 2);
   });
