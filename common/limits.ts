@@ -145,12 +145,12 @@ export const limits = {
   watch_ranges_max: 128,
   /** Messages to a session that it has not acknowledged, where it acknowledges; one more is always sent. */
   watch_window_bytes_max: 16 * MiB,
-  /** The window that our client asks for. Members recognize the client by it, so it must not change. */
-  watch_client_window_bytes: 8 * MiB,
   /** How fast a client that sends no acknowledgements is taken to read, and any client a message in pieces. */
   watch_bytes_per_second: 64 * MiB,
-  /** Events are sent only while less than this, answers included, waits for the NATS server. Outlets hold as much. */
+  /** Events are sent only while less than this, answers included, waits for the NATS server. */
   watch_unsent_bytes_max: 64 * MiB,
+  /** Messages of all streams that wait for slow links. A stream that needs more ends, and its client resumes. */
+  watch_queued_bytes_max: 512 * MiB,
   /** Keys and values in one message to a session, unless one response has more. */
   watch_message_bytes: 1 * MiB,
   /** Parts of a revision for a watcher that takes fragments. */

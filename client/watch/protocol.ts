@@ -105,9 +105,15 @@ const LEADERLESS_MAX = 2;
 export function receiveEncoded(stream: StreamState, { reply, body, headers }: LinkMessage): void {
   const { session } = stream;
   // [safety] An opening request delivered twice creates two streams, each with its own numbering: use only one.
-  // The same answer acknowledges a mark of the member's flow control (transport/client-api/watch-outlet.ts).
   if (reply !== undefined && session !== null && reply !== session.subject) {
     sessionAt(stream, reply).send({ type: 'end' }, ANONYMOUS);
+    return;
+  }
+  const mark = headers.get(headerNames.mark);
+  if (mark !== undefined && reply !== undefined) {
+    stream.connection.link.publish(reply, body, new Map([[headerNames.mark, mark]]));
+    if (session !== null) stream.received_ms = stream.connection.clock.now_ms();
+    if (headers.has(headerNames.delayed)) stream.delayedHeartbeats++;
     return;
   }
   let message: WatchMessage;
@@ -135,7 +141,6 @@ export function receive(stream: StreamState, message: WatchMessage, bytes: numbe
   stream.received_ms = stream.connection.clock.now_ms();
   if (message.ended !== '') return loseMember(stream, message.ended);
   if (message.heartbeat !== null) stream.delayedHeartbeats = Math.max(0, stream.delayedHeartbeats - 1);
-  else if (message.number === 0) stream.delayedHeartbeats++;
   const expected = stream.number + (message.heartbeat === null ? 1 : 0);
   // [safety] A message that is delivered again is not handled again.
   if (message.number < expected) return;

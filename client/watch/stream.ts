@@ -38,6 +38,7 @@ import { newStream, type StreamState } from './stream-state.js';
 import type { StreamSource, WatchStream } from './subscription.js';
 import { writeOrigins } from '../../transport/wire/origins.js';
 
+const WINDOW_BYTES = 8 * 1024 * 1024;
 const OPENING_MS = 1_500;
 /** A replica may have to pass a watcher on over a slow link. */
 const REPLICA_CREATING_MS = 15_000;
@@ -122,7 +123,7 @@ function open(stream: StreamState): void {
   const now = connection.clock.now_ms();
   const { own } = connection;
   const { principal } = first;
-  const opening = { create: first.request(), window_bytes: limits.watch_client_window_bytes };
+  const opening = { create: first.request(), window_bytes: WINDOW_BYTES };
   endAbandoned(stream);
   stream.member = memberFor(connection, first, now);
   stream.creating.clear();
@@ -161,6 +162,7 @@ function openOverNats(stream: StreamState, opening: WatchOpening, principal: Pri
   const headers = new Map<string, string>([
     [headerNames.pieces, 'yes'],
     [headerNames.answersHeartbeats, 'yes'],
+    [headerNames.marks, 'yes'],
   ]);
   if (connection.clusterHeader !== '') headers.set(headerNames.clusterId, connection.clusterHeader);
   if (opening.create.origin !== undefined) headers.set(headerNames.origins, writeOrigins([opening.create]));

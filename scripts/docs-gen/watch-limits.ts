@@ -15,7 +15,6 @@ export const watchRows = {
     'canceled: `quorate: too many watchers on this stream (limit 50000); open another stream`',
   ],
   watch_ranges_max: ['ranges of one watcher', 'InvalidArgument'],
-  watch_client_window_bytes: 'tuning',
   watch_window_bytes_max: [
     'unacknowledged bytes on a stream; one message always fits',
     'its watchers fall behind, and later catch up from the store',
@@ -25,6 +24,7 @@ export const watchRows = {
     'its watchers fall behind; the next piece waits',
   ],
   watch_unsent_bytes_max: TUNING,
+  watch_queued_bytes_max: TUNING,
   watch_message_bytes: TUNING,
   watch_fragment_bytes: TUNING,
   watch_slice_events: TUNING,

@@ -14,6 +14,16 @@ import { decodeOpening, decodeWatchRequest } from '../../transport/wire/watch-re
 const CLUSTER = 0xc0ffeen as ClusterId;
 export const TERM = 2;
 
+const DELAYED_MARK = {
+  body: Uint8Array.of(0x80),
+  headers: new Map([
+    [headerNames.mark, '1'],
+    [headerNames.delayed, 'yes'],
+  ]),
+  subject: '_INBOX',
+  reply: 'quorate.member.n1.watch.1',
+};
+
 /** One message of the client. */
 export interface Sent {
   readonly subject: string;
@@ -38,6 +48,8 @@ export interface Opened extends WatchOpening {
   asked(): readonly WatchRequest[];
   /** Sends the client a message, as the member that serves the stream. */
   send(message: Omit<WatchMessage, 'header' | 'ended'>, revision?: number, session?: number, timeline?: number): void;
+  /** Sends the mark which says that a heartbeat waits at the member. */
+  delayHeartbeat(): void;
 }
 
 export interface ScriptedLink extends ClientLink {
@@ -166,6 +178,7 @@ export function scriptedLink(): ScriptedLink {
       link.opened.push({
         ...decodeOpening(body).opening,
         asked: () => published.splice(0),
+        delayHeartbeat: () => handlers.message(DELAYED_MARK),
         send: (message, revision = message.responses.at(-1)?.revision ?? 0, session = 1, timeline) => {
           const whole = { ...message, header: { ...headerNow(), revision, timeline }, ended: '' };
           handlers.message({
@@ -178,8 +191,8 @@ export function scriptedLink(): ScriptedLink {
       });
       return { close: () => undefined };
     },
-    publish: (_subject, body) => {
-      published.push(decodeWatchRequest(body));
+    publish: (_subject, body, headers) => {
+      if (!headers?.has(headerNames.mark)) published.push(decodeWatchRequest(body));
       return true;
     },
     close: () => {

@@ -390,7 +390,7 @@ test('a new watcher waits for as long as the member has a backlog, and no longer
   const hasLeft = (): boolean => stream.asked().some(({ type }) => type === 'end');
   for (let second = 0; second < 6; second++) {
     await clock.pass(1_000);
-    stream.send({ number: 0, heartbeat: null, responses: [] });
+    stream.delayHeartbeat();
   }
   assert.ok(!hasLeft());
   for (let second = 0; second < 6; second++)

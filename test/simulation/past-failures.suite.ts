@@ -7,6 +7,7 @@ import type { Client, Watcher, WatchResponse } from '../../client/index.js';
 import { createIncarnation } from '../../test-kit/testing/simulated/incarnation.js';
 import { MemoryLink } from '../../transport/memory/link.js';
 import type { ClientLink, LinkMessage } from '../../transport/ports/link.js';
+import { headerNames } from '../../transport/wire/codec.js';
 import { decodeWatchMessage } from '../../transport/wire/watch-responses.js';
 import { replace } from '../model/replace.js';
 import { createHistory } from './checks/history.js';
@@ -51,11 +52,14 @@ function follow(stage: Stage, watcher: Watcher, after: number): () => Promise<vo
 script('[safety] a watcher whose opening arrives twice gets no event twice', async (stage, link) => {
   // The messages of the stream, and those of the second one that the late copy of its opening makes.
   const [own, other]: [LinkMessage[], LinkMessage[]] = [[], []];
+  const keepIn = (kept: LinkMessage[]) => (message: LinkMessage) => {
+    if (!message.headers.has(headerNames.mark)) kept.push(message);
+  };
   let first: Parameters<ClientLink['stream']> | undefined;
   const stream: ClientLink['stream'] = (...opening) => {
     if (first !== undefined) return link.stream(...opening);
     const [subject, body, headers, handlers] = (first = opening);
-    return link.stream(subject, body, headers, { ...handlers, message: (message) => own.push(message) });
+    return link.stream(subject, body, headers, { ...handlers, message: keepIn(own) });
   };
   const client = await clientOn(stage, replace<ClientLink>(link, { stream }));
   const after = stage.cluster.truth.state.revision;
@@ -67,7 +71,7 @@ script('[safety] a watcher whose opening arrives twice gets no event twice', asy
   }
   assert.ok(first !== undefined);
   const [subject, body, headers, handlers] = first;
-  link.stream(subject, body, headers, { ...handlers, message: (message) => other.push(message) });
+  link.stream(subject, body, headers, { ...handlers, message: keepIn(other) });
   await stage.until('both streams have sent the events', () => own.length === 3 && other.length === 2);
 
   // The others are lost, so that the numbers have no gap.
@@ -96,6 +100,7 @@ script("[safety] the refusal of a watcher's repeated request ends no other watch
       link.stream(subject, body, headers, {
         ...handlers,
         message: (message) => {
+          if (message.headers.has(headerNames.mark)) return handlers.message(message);
           refusals += decodeWatchMessage(message.body).responses.filter(({ canceled }) => canceled).length;
           handlers.message(message);
         },

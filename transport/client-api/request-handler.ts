@@ -24,7 +24,7 @@ import {
 } from '../ports/client-api.js';
 import { createLargeAnswers, type LargeAnswer } from './large-responses.js';
 import { openInspection, runDrill } from './inspection.js';
-import type { OutletMemory } from './watch-outlet.js';
+import { Outlets } from './watch/lanes.js';
 import type { Sessions } from './sessions.js';
 import { failure } from './failure.js';
 import { createLargeRequests, type LargeRequests } from './large-requests.js';
@@ -56,7 +56,7 @@ export interface RequestHandler {
 }
 
 interface HandlerState {
-  readonly outlets: OutletMemory;
+  readonly outlets: Outlets;
   readonly options: RequestHandlerOptions;
   readonly totals: Map<Endpoint, EndpointTally>;
   readonly counter: ClientApiCounter;
@@ -99,7 +99,7 @@ export function createRequestHandler(options: RequestHandlerOptions): RequestHan
       notices: new ProgressNotices(options.clock),
     },
     sessions,
-    outlets: { bytes: 0 },
+    outlets: new Outlets(options.clock),
     largeRequests: createLargeRequests(options),
   };
   return {

@@ -9,27 +9,25 @@ import { partsOf, pieceHeaders } from '../wire/piece-headers.js';
 import { replyError, sendBody } from './responses.js';
 import type { RequestHandlerOptions, RequestMessage } from './types.js';
 import { type OpenSession, openSession, type Sessions } from './sessions.js';
-import { Liveness } from './watch-liveness.js';
-import { type OutletMemory, WatchOutlet } from './watch-outlet.js';
-import type { WatchOpening, WatchStream } from '../ports/client-api.js';
+import { Liveness } from './watch/liveness.js';
+import type { Outlets } from './watch/lanes.js';
+import { WatchOutlet } from './watch/outlet.js';
+import type { WatchStream } from '../ports/client-api.js';
 import { decodeOpening, decodeWatchRequest } from '../wire/watch-requests.js';
 import { encodeWatchMessage, LongMessage } from '../wire/watch-responses.js';
 import { type Encoding, headerNames } from '../wire/codec.js';
+import { print } from '../wire/values.js';
 
 const NO_HEADERS: ReadonlyMap<string, string> = new Map();
 
-/** Only our client is known to acknowledge marks. Others must not get any, so every trait of its opening is checked. */
-const takesMarks = (message: RequestMessage, { create, window_bytes }: WatchOpening): boolean =>
-  mayBeOurClient(message) &&
-  message.header(headerNames.answersHeartbeats) === 'yes' &&
-  create.fragment &&
-  window_bytes === limits.watch_client_window_bytes;
+const takesMarks = (message: RequestMessage): boolean =>
+  message.header(headerNames.marks) === 'yes' && message.header(headerNames.pieces) === 'yes';
 
 /** Handles `watch.create`. Throws if the request is invalid. */
 export function openWatch(
   options: RequestHandlerOptions,
   sessions: Sessions,
-  memory: OutletMemory,
+  outlets: Outlets,
   message: RequestMessage,
 ): void {
   const { opening, token, encoding } = decodeOpening(message.body);
@@ -37,13 +35,14 @@ export function openWatch(
   const create = { ...opening.create, origin: originsIn(message)(0) };
   const session = openSession(options, sessions, message);
   const liveness = new Liveness(message);
-  const progressed = (): void => {
+  const markReturned = (number: number): void => {
+    outlet?.markReturned(number);
     liveness.noteAlive();
     // This frees nothing of the stream's window, but resumes the watchers that a full outlet has paused.
     listener.received({ type: 'acknowledge', number: 0 }, principal);
   };
-  const outlet = takesMarks(message, opening)
-    ? new WatchOutlet({ options, sessions, memory, opening: message, session: session.name, progressed })
+  const outlet = takesMarks(message)
+    ? new WatchOutlet({ options, outlets, opening: message, session: session.name, markBody: print({}, encoding) })
     : undefined;
   const stream = streamTo(options, message, { session, encoding, liveness, outlet });
   const listener = options.handlers.watching(stream, { ...opening, create }, principal);
@@ -51,6 +50,8 @@ export function openWatch(
     receive: (body, later = message) => {
       try {
         if (body.length > options.request_bytes_max) throw errorOf('RequestTooLarge');
+        const mark = outlet === undefined ? '' : later.header(headerNames.mark);
+        if (mark !== '') return markReturned(Number(mark));
         const { token: own, ...request } = decodeWatchRequest(body);
         liveness.received(request);
         if (request.type === 'create') request.create = { ...request.create, origin: originsIn(later, message)(0) };
@@ -79,9 +80,12 @@ function streamTo(options: RequestHandlerOptions, message: RequestMessage, parts
   const { session, encoding, liveness, outlet } = parts;
   const transmit = (body: Uint8Array, { number, heartbeat, ended }: WatchMessage): boolean => {
     // The client knows its stream only after the first message. The last one need not wait for its turn.
-    const isDirect = outlet === undefined || number <= 1 || ended !== '';
-    if (isDirect) return sendBody(message, body, NO_HEADERS, options.maxPayload(), session.name);
-    return heartbeat === null ? outlet.send(body) : outlet.sendHeartbeat(body);
+    const isFirst = number === 1 && heartbeat === null && ended === '';
+    const isDirect = outlet === undefined || isFirst || ended !== '';
+    if (!isDirect) return heartbeat === null ? outlet.send(body) : outlet.sendHeartbeat(body);
+    const isSent = sendBody(message, body, NO_HEADERS, options.maxPayload(), session.name);
+    if (isFirst) outlet?.begin();
+    return isSent;
   };
   return {
     mayBeOurClient: mayBeOurClient(message),

@@ -29,6 +29,12 @@ export const headerNames = {
   acknowledges: 'Quorate-Acknowledges',
   /** `yes`: the client answers each heartbeat of its watch stream, which may be ended when it does not. */
   answersHeartbeats: 'Quorate-Answers-Heartbeats',
+  /** `yes`: the client returns the marks of its watch stream, which then adapts to the link. */
+  marks: 'Quorate-Marks',
+  /** The number of a mark. */
+  mark: 'Quorate-Mark',
+  /** `yes`, with a mark: a heartbeat waits at the member. */
+  delayed: 'Quorate-Delayed',
   /** The `max_payload` of the client's server, where that is below 1 MiB. */
   maxPayload: 'Quorate-Max-Payload',
   /** Names the client's connection, which the reply subject does not show through an import. */

@@ -9,12 +9,14 @@ const yes = (description: string) => ({ ...text(description), enum: ['yes'] });
 const both = {
   piece: text('N/TOTAL: the message is one piece of a large message. N starts at 1.', '^[0-9]+/[0-9]+$'),
   pieceCrc: text('The CRC-32 of the piece.', '^[0-9a-f]{8}$'),
+  mark: count('The message is a mark of a watch stream. The client sends it back to the reply subject.'),
   nextLeader: yes('With a probe: the member answers when it has a new leader, and repeats this header.'),
 };
 
 const ofAnswers = {
   error: text('The message of the error.'),
   errorCode: text("The HTTP status for the error's code.", '^[0-9]{3}$'),
+  delayed: yes('With a mark: a heartbeat waits at the member behind events.'),
   session: text("The subject that controls the stream, without the cluster's name."),
 };
 
@@ -35,6 +37,7 @@ const ofRequests: Record<RequestHeader, object> = {
   client: text('How `quoratectl top` shows the client: `NAME` or `NAME|ADDRESS`.'),
   origins: text('Set by gateways: the clients whose requests the message carries.'),
   answersHeartbeats: yes('The client acknowledges each heartbeat of its watch stream.'),
+  marks: yes('The client returns the marks of its watch stream.'),
   connection: text("A name for the client's connection, for requests through an import."),
   unordered: yes('A request of this batch may pass earlier requests that wait for a rate limit.'),
   probe: yes('The member sends an empty answer and does not run the request.'),

@@ -8,6 +8,7 @@ import type { WatchCreate, WatchResponse as WireResponse } from '../../../common
 import { MemoryLink } from '../../../transport/memory/link.js';
 import { type ClientLink, LinkError } from '../../../transport/ports/link.js';
 import { memberSubject } from '../../../transport/subjects.js';
+import { headerNames } from '../../../transport/wire/codec.js';
 import { decodeWatchMessage, encodeWatchMessage } from '../../../transport/wire/watch-responses.js';
 import { encodeOpening } from '../../../transport/wire/watch-requests.js';
 import type { ClusterMember, ClusterTwist } from '../engine/cluster.js';
@@ -112,6 +113,7 @@ function losingParts(link: ClientLink, cut: { readonly ready: boolean; done: boo
       link.stream(subject, body, headers, {
         ...handlers,
         message: (message) => {
+          if (message.headers.has(headerNames.mark)) return handlers.message(message);
           const whole = decodeWatchMessage(message.body);
           const [response] = whole.responses;
           if (!cut.ready || cut.done || response === undefined || response.events.length < 2) {

@@ -2,11 +2,11 @@
  * Finds the watch streams of dead clients by their silence. NATS reports that an inbox has no subscriber only while no
  * wildcard subscription covers it.
  */
-import { limits } from '../../common/limits.js';
-import type { WatchRequest } from '../../common/api/watch-types.js';
-import { headerNames } from '../wire/codec.js';
-import { mayBeOurClient } from './headers.js';
-import type { RequestMessage } from './types.js';
+import { limits } from '../../../common/limits.js';
+import type { WatchRequest } from '../../../common/api/watch-types.js';
+import { headerNames } from '../../wire/codec.js';
+import { mayBeOurClient } from '../headers.js';
+import type { RequestMessage } from '../types.js';
 
 /** Counts heartbeats rather than time, so a pause of this member does not make clients look dead. */
 export class Liveness {
