@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { after, test } from 'node:test';
-import { connect as connectNats } from 'nats';
+import { connect as connectNats, headers as newHeaders } from 'nats';
 import { op } from '../../../client/index.js';
 import { assertKept, assertSameState, startLoad } from '../support/load.js';
 import { startNatsServer } from '../support/nats-server.js';
@@ -38,6 +38,10 @@ test('where the server allows more, no message with its headers is above 1 MiB',
     break;
   }
   for (const member of cluster.names) assert.ok(isBig((await client.kv.get('tapped', { member })).kvs[0]?.value));
+  // Without acknowledgements, pieces are as large as they may be.
+  const headers = newHeaders();
+  headers.set('Quorate-Pieces', 'yes');
+  await tap.request(`${cluster.clusterName}.kv.range`, '{"key":"tapped"}', { headers, timeout: 30_000 });
   await tap.flush();
   assert.ok(largest > MiB / 2 && largest <= MiB, `${largest} bytes`);
 });
