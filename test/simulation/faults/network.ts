@@ -1,4 +1,5 @@
 /** The simulated network, which guarantees nothing about a message. Two nodes may be cut off in one direction only. */
+import { CHUNK_BYTES_MIN } from '../../../common/network/flow-window.js';
 import type { Chance } from '../../../test-kit/testing/simulated/random.js';
 import type { World } from '../../../test-kit/testing/simulated/world.js';
 import type { SiteLinks } from '../links/site-links.js';
@@ -28,8 +29,17 @@ export interface Network {
 
 export const fairWeather: Weather = { delay_ms: 0.2, jitter_ms: 0.6, drop: 0, repeat: 0, late: 0, late_ms: 0 };
 
+const PIECE_GAP_MS = 0.001;
+
 export function createNetwork(world: World): Network {
   const cuts = new Set<string>();
+  /** Pieces rely on the order that NATS keeps. So nothing overtakes a message that is large enough to be one. */
+  const pieceArrivals_ms = new Map<string, number>();
+  const behindPieces = (path: string, bytes: number, delay_ms: number): number => {
+    const ordered_ms = Math.max(delay_ms, (pieceArrivals_ms.get(path) ?? 0) - world.now_ms());
+    if (bytes >= CHUNK_BYTES_MIN) pieceArrivals_ms.set(path, world.now_ms() + ordered_ms + PIECE_GAP_MS);
+    return ordered_ms;
+  };
   const network: Network = {
     weather: fairWeather,
     links: null,
@@ -38,7 +48,8 @@ export function createNetwork(world: World): Network {
       const delay = ({ delay_ms, jitter_ms }: Weather): number => delay_ms + chance.fraction() * jitter_ms;
       if (cuts.has(`${from}>${to}`)) return [];
       const arrivals: number[] = [];
-      const queued = (delay_ms: number): number => links?.carry(from, to, bytes, delay_ms) ?? delay_ms;
+      const queued = (delay_ms: number): number =>
+        links?.carry(from, to, bytes, delay_ms) ?? behindPieces(`${from}>${to}`, bytes, delay_ms);
       if (!chance.happens(weather.drop)) arrivals.push(queued(delay(weather)));
       if (chance.happens(weather.repeat)) arrivals.push(delay(weather) + delay(weather));
       if (chance.happens(weather.late)) arrivals.push(chance.fraction() * weather.late_ms);
