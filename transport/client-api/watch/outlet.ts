@@ -24,7 +24,7 @@ const SILENT_HEARTBEATS_MAX = 3;
 const QUICK = { round_trip_ms: 20, chunk_bytes_min: 8 * CHUNK_BYTES_MIN };
 
 export interface OutletParts {
-  readonly options: Pick<RequestHandlerOptions, 'clock' | 'maxPayload'>;
+  readonly options: Pick<RequestHandlerOptions, 'clock' | 'maxPayload' | 'isMemoryScarce'>;
   readonly outlets: Outlets;
   readonly opening: RequestMessage;
   readonly session: string;
@@ -73,7 +73,7 @@ export class WatchOutlet implements LaneUser {
   /** Further events should wait in the store. */
   get isFull(): boolean {
     if (this.#phase === 'unpaced') return false;
-    if (this.#isMemoryScarce) return this.#queued_bytes > 0 || !this.#window.isOpen;
+    if (this.#isCrowded) return this.#queued_bytes > 0 || !this.#window.isOpen;
     return this.#queued_bytes > 0 && this.#queued_bytes > this.#window.size_bytes + limits.watch_message_bytes;
   }
 
@@ -89,13 +89,13 @@ export class WatchOutlet implements LaneUser {
   /** Returns false once a message was lost. The stream then ends, and its client resumes. */
   send(body: Uint8Array): boolean {
     const isNear = this.#phase === 'paced' && this.#lane === undefined;
-    const skipsQueue = isNear && this.#isMemoryScarce && !this.isFull;
+    const skipsQueue = isNear && this.#isCrowded && !this.isFull;
     this.#queue.push({ body });
     this.#count(body.length);
     if (skipsQueue) this.flush();
     else this.sendAllowed();
     const takesMemory = this.#queue.length > 0 && isBulk({ body });
-    if (takesMemory && this.parts.outlets.queued_bytes > limits.watch_queued_bytes_max) this.#hasGap = true;
+    if (takesMemory && this.parts.outlets.queued_bytes > this.#shared_bytes_max) this.#hasGap = true;
     return !this.#hasGap;
   }
 
@@ -148,8 +148,14 @@ export class WatchOutlet implements LaneUser {
     this.#moveTo(undefined);
   }
 
-  get #isMemoryScarce(): boolean {
+  get #isCrowded(): boolean {
     return this.parts.outlets.queued_bytes > limits.watch_unsent_bytes_max;
+  }
+
+  /** What may wait in all outlets together. */
+  get #shared_bytes_max(): number {
+    const isScarce = this.parts.options.isMemoryScarce?.() === true;
+    return isScarce ? limits.watch_unsent_bytes_max : limits.watch_queued_bytes_max;
   }
 
   get #isQuick(): boolean {
@@ -163,7 +169,7 @@ export class WatchOutlet implements LaneUser {
 
   /** Frozen clients must leave memory for the others. */
   #handleSilence(): void {
-    const isMemoryWanted = this.parts.outlets.queued_bytes > limits.watch_queued_bytes_max / 2;
+    const isMemoryWanted = this.parts.outlets.queued_bytes > this.#shared_bytes_max / 2;
     if (this.#phase === 'opening') this.#phase = 'unpaced';
     else if (isMemoryWanted && this.#queue.length > 0) this.#hasGap = true;
   }
