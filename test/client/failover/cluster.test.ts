@@ -13,8 +13,8 @@ async function clusterOf(t: TestContext, seed: number): Promise<TestCluster> {
 async function watcherAt(cluster: TestCluster, member: string | undefined) {
   for (let attempt = 0; attempt < 20; attempt++) {
     const client = await cluster.client();
-    // The network takes the members in turn, and an attempt may take a whole round of turns.
-    if (attempt % 2 === 1) await client.maintenance.status();
+    // The network takes the members in turn, and three attempts take whole rounds of turns.
+    if (attempt % 3 === 2) await client.maintenance.status();
     const seen = { member: '', events: 0 };
     const watcher = client.watch('k');
     watcher.on('connected', (name) => (seen.member = name)).on('put', () => seen.events++);
