@@ -24,7 +24,7 @@ const cases = [
   ['full', 'external', 3],
   ['full', 'own', 3],
   ['lossy', 'external', 3],
-  ['far', 'own', 5],
+  ['far', 'external', 5],
   ['bootstrap', 'external', 3],
   ['join', 'external', 3],
 ] as const;
