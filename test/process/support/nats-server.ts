@@ -127,7 +127,7 @@ export interface TestNatsCluster {
   /** For each connection whose name begins so, the index of its server. No server may be frozen. */
   placesOf(name: string): Promise<readonly number[]>;
   whileFrozen(server: number, work: () => Promise<void>): Promise<void>;
-  /** The server keeps its clients, and loses its routes: a new route password has reached only this one. */
+  /** The server keeps its clients, and loses its routes to a wrong password. After `work`, it is restarted. */
   whileCutOff(server: number, work: () => Promise<void>): Promise<void>;
   /** Resolves when each server has a route to all others. */
   meshed(): Promise<void>;
@@ -185,7 +185,8 @@ export async function startNatsCluster(count: number, options: NatsClusterOption
       const server = servers[index] as TestNatsServer;
       await server.reload(settings(index, 'second'));
       while ((await routeCounts())[index] !== 0) await pause(20);
-      await work().finally(() => server.reload(settings(index)));
+      // NATS 2.9 can lose the subscriptions of a route that it opens during a reload, and never recovers them.
+      await work().finally(() => server.restart(settings(index)));
       await meshed();
     },
     meshed,
