@@ -161,7 +161,7 @@ async function joinCluster(
       needsSnapshot: behind,
       // [safety] No campaign of an earlier boot has this number. An answer to one may still be in flight.
       campaign: bootCount(self.epoch) * 2 ** 20,
-      settings,
+      settings: { ...settings, pipelines: true },
     },
   };
 }

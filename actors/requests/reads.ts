@@ -82,12 +82,6 @@ export function addRead(
 }
 
 /**
- * A read index costs every member as much as dozens of the reads that share it, so only one is requested at a time.
- * Reads that arrive meanwhile share the next.
- */
-export const isReadIndexDue = ({ inFlight }: Reads): boolean => inFlight.size === 0;
-
-/**
  * Groups the gathered reads under one new id. If writes are being held back, so are the reads that followed them in the
  * same message.
  */

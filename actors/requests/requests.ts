@@ -11,7 +11,7 @@ import { failIn, post, postIfOpen, type System } from '../dispatch.js';
 import type { OwnProposal } from '../proposals.js';
 import type { RequestsMessage } from './messages.js';
 import type { RequestsInput } from './input.js';
-import { expireReads, isReadIndexDue, openReads, serveApplied, serveIndexed, takeReads, cancelReads } from './reads.js';
+import { expireReads, openReads, serveApplied, serveIndexed, takeReads, cancelReads } from './reads.js';
 import { countLeaderlessTick, initialState, updateLeader } from '../status/member-state.js';
 import { beginTransfers, expireTransfers, noteLeader, openTransfers } from './transfers.js';
 import {
@@ -25,6 +25,7 @@ import {
   writesWaiting,
 } from './writes.js';
 import { RoundDelay } from './round-delay.js';
+import { RoundOverlap } from './round-overlap.js';
 import { trackFailures } from './failures.js';
 import { RateGate } from '../limits/rate-gate.js';
 import { admitWithinRates } from './admit-rates.js';
@@ -56,6 +57,7 @@ function open(input: RequestsInput, system: System): RequestsState {
   const counters = { flushing: false, ticks: 0, drainTicks: 0, drained: false, servingFrom: 0, hasProposedAuth: false };
   const writes = openWrites(input.ports.vitals.counts);
   const transfers = openTransfers(system, reads);
+  const writeRounds = new RoundOverlap(input.ports.clock, () => flushSoon(state));
   const state: RequestsState = {
     ...input,
     ...counters,
@@ -64,7 +66,9 @@ function open(input: RequestsInput, system: System): RequestsState {
     authLog,
     leaderChoices: { min_lease_ttl_ms: input.settings.min_lease_ttl_ms, random: input.ports.random },
     writes,
-    roundDelay: new RoundDelay(input.ports.clock, () => flushSoon(state)),
+    writeRounds,
+    readRounds: new RoundOverlap(input.ports.clock, () => flushSoon(state)),
+    roundDelay: new RoundDelay(input.ports.clock, writeRounds, () => flushSoon(state)),
     rateGate: new RateGate(input.ports, input.services.rates, () =>
       postIfOpen(system, 'requests', { type: 'checkRates' }),
     ),
@@ -78,6 +82,8 @@ function open(input: RequestsInput, system: System): RequestsState {
 
 function close(state: RequestsState): void {
   state.roundDelay.cancel();
+  state.writeRounds.cancel();
+  state.readRounds.cancel();
   state.rateGate.clear();
   state.owner.steppedDown();
 }
@@ -97,18 +103,21 @@ function handle(state: RequestsState, message: RequestsMessage): void {
     case 'propose':
       return proposeOwn(state, message.proposals);
     case 'flush':
-      return flush(state, roundDelay.isDue(writes), isReadIndexDue(reads));
+      return flush(state, roundDelay.isDue(writes), isReadIndexDue(state));
     case 'confirmAppended':
+      state.writeRounds.started(message.first);
       return markAppended(writes, message.ids, message.first);
     case 'rejectProposals':
       refuseWrites(writes, message.ids, requestError(message.reason));
       return flushSoon(state);
     case 'applied':
+      state.writeRounds.ended(message.index);
       roundDelay.roundEnded(writesWaiting(writes));
       answerWrites(writes, message.entries);
       serveApplied(reads, message.index);
       return flushSoon(state);
     case 'answerRead':
+      state.readRounds.ended(message.id);
       serveIndexed(reads, message.id, message.index);
       return flushSoon(state);
     case 'cancelReads':
@@ -188,8 +197,14 @@ function flush(state: RequestsState, roundDue: boolean, readIndexDue: boolean): 
     post(state.system, 'raft', { type: 'propose', term, batch });
   }
   const id = readIndexDue ? takeReads(state.reads, now_ms, !roundDue) : null;
-  if (id !== null) post(state.system, 'raft', { type: 'clientRead', id });
+  if (id === null) return;
+  state.readRounds.started(id);
+  post(state.system, 'raft', { type: 'clientRead', id });
 }
+
+/** A read index costs every member as much as dozens of the reads that share it, so later reads wait for the next. */
+const isReadIndexDue = ({ reads, readRounds }: RequestsState): boolean =>
+  reads.inFlight.size === 0 || (reads.gathered.length > 0 && readRounds.isDue());
 
 function tick(state: RequestsState, now_ms: number): void {
   if (state.ticks % state.settings.heartbeat_ticks === 0) state.ports.clientApi.probe();

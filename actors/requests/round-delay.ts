@@ -3,6 +3,7 @@
  * of the writes in it, so concurrent writers should share rounds. A single writer never waits.
  */
 import type { Clock } from '../../common/base/clock.js';
+import type { RoundOverlap } from './round-overlap.js';
 import type { Writes } from './writes.js';
 
 const WAIT_MS_MAX = 3;
@@ -26,11 +27,13 @@ export class RoundDelay {
   /** `onTimeout` should call `isDue` again. */
   constructor(
     private readonly clock: Clock,
+    private readonly overlap: RoundOverlap,
     private readonly onTimeout: () => void,
   ) {}
 
-  /** Whether to propose now. A round is never smaller than the writes in flight, so rounds grow with the load. */
+  /** Whether to propose now. A round waits until it is as large as those in flight, so rounds grow with the load. */
   isDue({ gathered, inFlight }: Writes): boolean {
+    if (gathered.length > 0 && inFlight.count > 0 && this.overlap.isDue()) return true;
     if (gathered.length < inFlight.count && gathered[0]?.term === inFlight.term) return false;
     return !this.waitsForMore(gathered.length);
   }

@@ -5,6 +5,7 @@ import type { RequestsInput } from './input.js';
 import { readsWaiting, type Reads } from './reads.js';
 import type { MemberState } from '../status/member-state.js';
 import type { RoundDelay } from './round-delay.js';
+import type { RoundOverlap } from './round-overlap.js';
 import type { Transfers } from './transfers.js';
 import { type Repeats, writesWaiting, type Writes } from './writes.js';
 import type { LeaderChoices } from '../../common/operations/operation.js';
@@ -18,6 +19,8 @@ export interface RequestsState extends RequestsInput {
   readonly authLog: AuthLog;
   readonly writes: Writes;
   readonly roundDelay: RoundDelay;
+  readonly writeRounds: RoundOverlap;
+  readonly readRounds: RoundOverlap;
   readonly rateGate: RateGate;
   readonly repeats: Repeats;
   readonly reads: Reads;

@@ -9,6 +9,13 @@ const MEAN_WEIGHT = 1 / 8;
 const DEVIATION_WEIGHT = 1 / 4;
 const DEVIATIONS = 4;
 
+/** If even the quickest batch takes this long, the next does not wait for it, but leaves after a gap. */
+const FAR_MS = 8;
+/** Longer queues mean that the link is full. Small messages have no window, so they must then be merged. */
+const QUEUED_MS_MAX = 100;
+const GAP_MS_MIN = 3;
+const BATCHES_IN_FLIGHT_MAX = 32;
+
 /** All estimates are 0 until the first sample. */
 export class RoundTrip {
   #mean_ms: number | null = null;
@@ -37,6 +44,16 @@ export class RoundTrip {
   /** A response that takes longer is unusually late. */
   get timeout_ms(): number {
     return this.mean_ms + DEVIATIONS * this.#deviation_ms;
+  }
+
+  /**
+   * How long after one batch the next may leave, while the first is unanswered. Infinity: it waits for the answer.
+   * Waiting makes batches grow with the load, which saves CPU time. Over a distance it only adds a round trip.
+   */
+  get batch_gap_ms(): number {
+    const { least_ms, mean_ms } = this;
+    if (least_ms < FAR_MS || mean_ms - least_ms > QUEUED_MS_MAX) return Infinity;
+    return Math.max(GAP_MS_MIN, least_ms / BATCHES_IN_FLIGHT_MAX);
   }
 
   #addToMean(sample_ms: number): void {

@@ -27,6 +27,8 @@ export interface RaftSettings {
   readonly log_entries_kept: number;
   /** The memory that the log may take (default 1 GiB). */
   readonly log_bytes_max?: number;
+  /** A read's heartbeat round and a new commit index do not wait for earlier responses (default false). */
+  readonly pipelines?: boolean;
 }
 
 export interface RaftInput {
@@ -57,6 +59,8 @@ export interface Unstable {
 export interface PendingRead {
   readonly id: ReadId;
   readonly from: MemberId;
+  /** The round that was sent for it while an earlier one was in flight. */
+  readonly round?: Round;
 }
 /** Reads that share a quorum round: confirmed once a quorum has answered this round or a later one. */
 interface ReadRound {

@@ -25,11 +25,20 @@ export const queueForwardedRead: Handler<EventOf<'readIndex'>> = (c, event) => {
   return queueRead(c, { id, from });
 };
 
-/** One round is in flight at most; reads that come meanwhile are queued for the next. */
+/** Reads that come during a round are queued. They share the next, or each sends its own at once. */
 function queueRead(c: RaftContext, read: PendingRead): Step {
-  const queuedReads = [...c.queuedReads, read];
-  if (c.readRound !== null) return { next: { queuedReads }, out: [] };
-  return startRound(updated(c, { queuedReads }));
+  if (c.readRound === null) return startRound(updated(c, { queuedReads: [...c.queuedReads, read] }));
+  if (!c.settings.pipelines) return { next: { queuedReads: [...c.queuedReads, read] }, out: [] };
+  const queuedReads = [...c.queuedReads, { ...read, round: (c.round + 1) as Round }];
+  return followedBy(c, { next: { queuedReads }, out: [] }, sendRound);
+}
+
+/** The round of the next queued read may be in flight already. [safety] A later commit index is never stale. */
+function awaitNextRound(c: RaftContext): Step {
+  const [first, ...queuedReads] = c.queuedReads;
+  if (first?.round === undefined) return startRound(c);
+  const readRound = { round: first.round, index: c.hardState.commitIndex, reads: [first] };
+  return { next: { readRound, queuedReads }, out: [] };
 }
 
 /** [safety] A round confirms only reads that arrived before it was sent. They get the commit index of that moment. */
@@ -79,7 +88,7 @@ export const answerReads = (c: RaftContext): Step => {
   if (messages.length > 0) out.push({ type: 'send', messages });
   const answered: Step = { next: { readRound: null }, out };
   if (c.queuedReads.length === 0) return answered;
-  return followedBy(c, answered, startRound);
+  return followedBy(c, answered, awaitNextRound);
 };
 
 const readIndexResponse = (c: RaftContext, to: MemberId, id: ReadId, at: Index | null): Envelope => ({

@@ -165,11 +165,13 @@ const appendTo = (c: RaftContext, to: MemberId, prevLog: LogPosition, entries: r
 });
 
 /**
- * A member that is caught up and has nothing in flight is sent an empty append with the new commit index. A node holds
- * it back briefly, in case an append with entries follows (actors/peers/commit-notices.ts).
+ * A member that was sent all entries gets an empty append with the new commit index. A node holds that back briefly, in
+ * case an append with entries follows (actors/peers/commit-notices.ts).
  */
-const needsCommitIndex = (c: RaftContext, progress: Progress): boolean =>
-  progress.inflights.length === 0 && progress.sentCommit < Math.min(c.hardState.commitIndex, progress.matchIndex);
+function needsCommitIndex(c: RaftContext, progress: Progress): boolean {
+  if (progress.inflights.length > 0 && !c.settings.pipelines) return false;
+  return progress.sentCommit < Math.min(c.hardState.commitIndex, progress.nextIndex - 1);
+}
 
 /* ---- responses --------------------------------------------------------------------------------------------------- */
 

@@ -2,12 +2,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { RoundDelay } from '../../actors/requests/round-delay.js';
+import { RoundOverlap } from '../../actors/requests/round-overlap.js';
 import { manualClock } from '../client/manual-clock.js';
 
 async function afterRound(writes: number, took_ms: number) {
   const clock = manualClock();
   let wakes = 0;
-  const delay = new RoundDelay(clock, () => wakes++);
+  const delay = new RoundDelay(clock, new RoundOverlap(clock, () => undefined), () => wakes++);
   delay.roundStarted(writes);
   await clock.pass(took_ms);
   delay.roundEnded(writes);
@@ -50,4 +51,32 @@ test('a delay in which no write arrived is not repeated for 16 rounds', async ()
   let rounds = 0;
   for (; !delay.waitsForMore(1) && rounds < 100; rounds++) delay.roundStarted(1);
   assert.equal(rounds, 16);
+});
+
+async function afterTimedRound(took_ms: number) {
+  const clock = manualClock();
+  let wakes = 0;
+  const overlap = new RoundOverlap(clock, () => wakes++);
+  overlap.started(1);
+  await clock.pass(took_ms);
+  overlap.ended(1);
+  overlap.started(2);
+  return { clock, overlap, wakes: () => wakes };
+}
+
+test('over a distance, a round starts 3 ms after one that is still in flight', async () => {
+  const { clock, overlap, wakes } = await afterTimedRound(40);
+  assert.equal(overlap.isDue(), false);
+  await clock.pass(3);
+  assert.deepEqual([wakes(), overlap.isDue()], [1, true]);
+});
+
+test('where rounds can be quick, a slow one is waited for', async () => {
+  const { clock, overlap, wakes } = await afterTimedRound(2);
+  await clock.pass(100);
+  overlap.ended(2);
+  overlap.started(3);
+  assert.equal(overlap.isDue(), false);
+  await clock.pass(100);
+  assert.deepEqual([wakes(), overlap.isDue()], [0, false]);
 });

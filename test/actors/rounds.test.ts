@@ -18,8 +18,10 @@ import { stillVitals } from '../../test-kit/testing/simulated/still-vitals.js';
 import { eagerClock, rangeRequest } from '../store/kv-steps.js';
 import { testPorts, testReads } from './test-ports.js';
 import { RoundDelay } from '../../actors/requests/round-delay.js';
+import { RoundOverlap } from '../../actors/requests/round-overlap.js';
 
-const isRoundDue = (writes: Writes): boolean => new RoundDelay(eagerClock, () => undefined).isDue(writes);
+const overlap = new RoundOverlap(eagerClock, () => undefined);
+const isRoundDue = (writes: Writes): boolean => new RoundDelay(eagerClock, overlap, () => undefined).isDue(writes);
 const ignored = { timeout_ms: 1_000, done: () => undefined };
 const gather = (writes: Writes, count: number, inTerm: Term): void => {
   for (let n = 0; n < count; n++) gatherWrite(writes, ignored, inTerm, new Uint8Array(1), 0);

@@ -59,6 +59,32 @@ story('reads share a round, later ones wait for the next; an old answer confirms
   assert.deepEqual(answered(raft.send(answer(n3, beat.round + 1))), [[2, 2]]);
 });
 
+story('with pipelining each read has a round at once, and no earlier answer confirms it', ({ leaderOn }) => {
+  const raft = leaderOn({ pipelines: true });
+  const [first = 0, second = 0, third = 0] = [1, 2, 3].map((id) => {
+    const [beat] = sent(raft.send(read(id)));
+    assert.ok(beat?.type === 'heartbeat');
+    return beat.round;
+  });
+  assert.ok(first < second && second < third);
+  const effects = raft.send(answer(n2, first));
+  assert.deepEqual([answered(effects), sent(effects)], [[[1, 2]], []]);
+  assert.deepEqual(answered(raft.send(answer(n3, first))), []);
+  assert.deepEqual(answered(raft.send(answer(n3, third))), [
+    [2, 2],
+    [3, 2],
+  ]);
+});
+
+story('with pipelining a commit is announced although later entries are in flight', ({ leaderOn }) => {
+  const raft = leaderOn({ pipelines: true });
+  for (const id of [1, 2])
+    raft.send({ type: 'propose', term: term(2), batch: [{ id: id as ProposalId, data: Uint8Array.of(id) }] });
+  raft.write();
+  const messages = sent(raft.send({ type: 'appendEntriesResponse', from: n2, term: term(2), matchIndex: index(3) }));
+  assert.ok(messages.some((message) => message.type === 'appendEntries' && message.leaderCommit === 3));
+});
+
 story('who asks for a read index confirms the leader: of three nobody else is asked, of five one more', (stages) => {
   const question = { type: 'readIndex', from: n3, term: term(2), id: 4 as ReadId } as const;
   const given = { type: 'readIndexResponse', from: n1, term: 2, id: 4, index: 2 };

@@ -57,6 +57,7 @@ export interface StageOptions {
   readonly commit?: number;
   readonly applied?: number;
   readonly behind?: boolean;
+  readonly pipelines?: boolean;
   readonly vote?: MemberId | null;
   /** For its election timeouts. */
   readonly seed?: number;
@@ -108,7 +109,7 @@ function raftOn(machine: RaftMachine, options: StageOptions): Stage {
     flushedIndex: index(options.applied ?? 0),
     seed: options.seed ?? 7,
     needsSnapshot: options.behind ?? false,
-    settings,
+    settings: options.pipelines ? { ...settings, pipelines: true } : settings,
   };
   const actor = playRaft(machine, input, onEffect, (reason) => (error = reason));
   actor.start();

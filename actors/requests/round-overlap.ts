@@ -1,0 +1,51 @@
+/** Lets a round of writes or reads start before the previous one has ended, where rounds are slow through distance. */
+import type { Clock } from '../../common/base/clock.js';
+import { RoundTrip } from '../../common/network/round-trip.js';
+
+export class RoundOverlap {
+  readonly #roundTrip: RoundTrip;
+  #started_ms = -Infinity;
+  /** One round at a time is timed. */
+  #timed: { readonly number: number; readonly started_ms: number } | null = null;
+  #timer: unknown = null;
+
+  /** `onDue` should call `isDue` again. */
+  constructor(
+    private readonly clock: Clock,
+    private readonly onDue: () => void,
+  ) {
+    this.#roundTrip = new RoundTrip(clock);
+  }
+
+  /** Whether the next round may start although others are in flight. Starts the timer if it may do so later. */
+  isDue(): boolean {
+    const gap_ms = this.#roundTrip.batch_gap_ms;
+    if (gap_ms === Infinity) return false;
+    const left_ms = this.#started_ms + gap_ms - this.clock.now_ms();
+    if (left_ms <= 0) return true;
+    this.#timer ??= this.clock.setTimeout(() => {
+      this.#timer = null;
+      this.onDue();
+    }, Math.ceil(left_ms));
+    return false;
+  }
+
+  /** Rounds have rising numbers. */
+  started(number: number): void {
+    this.#started_ms = this.clock.now_ms();
+    this.#timed ??= { number, started_ms: this.#started_ms };
+    this.cancel();
+  }
+
+  /** All rounds up to this number have ended. */
+  ended(number: number): void {
+    if (this.#timed === null || number < this.#timed.number) return;
+    this.#roundTrip.add(this.clock.now_ms() - this.#timed.started_ms);
+    this.#timed = null;
+  }
+
+  cancel(): void {
+    if (this.#timer !== null) this.clock.clearTimeout(this.#timer);
+    this.#timer = null;
+  }
+}
