@@ -47,6 +47,8 @@ export interface Call {
   overdue_ms: number;
   /** [safety] The highest log index seen when this was first sent; the same in every attempt. -1: not sent yet. */
   since: number;
+  /** `since` came from a member other than the leader, which may lag. */
+  hasNearIndex: boolean;
   /** The newest attempt, while it is under way. */
   attempt: Attempt | null;
   /** The member holds that attempt back for a rate limit. It is not late, and does not count as in flight. */
@@ -114,6 +116,8 @@ export interface SendQueue {
   readonly roundTrip: RoundTrip;
   /** Calls were left waiting for the window, and not to fill a batch. */
   isThrottled: boolean;
+  /** A timer runs until the next message may overlap the unanswered ones. */
+  hasGapTimer: boolean;
   not_before_ms: number;
   /** Consecutive failed attempts. */
   failures: number;
@@ -121,4 +125,6 @@ export interface SendQueue {
   unserved: boolean;
   /** A read that fetches the cluster's id and log index before a write is sent. */
   primer: Call | undefined;
+  /** A near member is being asked for them instead. */
+  awaitsNearIndex: boolean;
 }

@@ -9,10 +9,11 @@ import { rejectAtCaller } from './caller-stack.js';
 import type { RequestOptions, Succeeded } from './call.js';
 import { resetIfReplaced } from './lost-history.js';
 import { clusterSearch, explainAbsence } from './cluster-search.js';
-import { type Destination, unbatchedDestination } from './destination.js';
+import { type Destination, permittedDestination } from './destination.js';
 import { lateAnswerCheck } from './late-answers.js';
 import { leaderLossCheck } from './leaderless.js';
 import { logIn } from './login.js';
+import { nearDestination } from './members/nearby.js';
 import { resendOverdue } from './receive.js';
 import { awaitsOutcome, closedError, deadlineError } from './retry-policy.js';
 import { sendWaiting } from './send.js';
@@ -128,7 +129,8 @@ const requestsOf =
     new Promise((resolve, forward) => {
       const reject = (error: QuorateError): void =>
         state.forwardsErrors ? forward(error) : resolve(rejectAtCaller(error));
-      const destination = state.unbatchedReads ? unbatchedDestination(request.op, requested) : requested;
+      const near = requested.type === 'leader' ? nearDestination(state, request) : undefined;
+      const destination = near ?? permittedDestination(state, request.op, requested);
       const succeed = (answer: Succeeded): void => {
         try {
           resolve(read(answer));

@@ -8,6 +8,8 @@ export type Destination =
   | { readonly type: 'leader' }
   /** Any member: serializable reads. */
   | { readonly type: 'anyMember' }
+  /** A member that is nearer than the leader: linearizable reads. They go to the leader if it fails. */
+  | { readonly type: 'near'; readonly member: string }
   /** One member by name. */
   | { readonly type: 'member'; readonly member: string; readonly serializable: boolean }
   /** An operation that is not batched, at one member or at any. */
@@ -50,12 +52,20 @@ export function unbatchedDestination(op: Operation, destination: Destination): D
   return { type: 'single', op, member: destination.type === 'leader' ? undefined : destination.member };
 }
 
+export const permittedDestination = (
+  { unbatchedReads }: { readonly unbatchedReads: boolean },
+  op: Operation,
+  destination: Destination,
+): Destination => (unbatchedReads ? unbatchedDestination(op, destination) : destination);
+
 /** The key of a destination's queue in `ConnectionState.queues`. */
 export function sendQueueName(destination: Destination): string {
   switch (destination.type) {
     case 'leader':
     case 'anyMember':
       return destination.type;
+    case 'near':
+      return `near ${destination.member}`;
     case 'member':
       return `${destination.serializable ? 'read' : 'ask'} ${destination.member}`;
     case 'single':
@@ -79,6 +89,8 @@ export function subjectOf(prefix: string, destination: Destination, chosen: stri
       return clusterSubject(prefix, 'batch');
     case 'anyMember':
       return chosen === undefined ? clusterSubject(prefix, 'batch.read') : memberSubject(prefix, chosen, 'batch.read');
+    case 'near':
+      return memberSubject(prefix, destination.member, 'batch.read');
     case 'member':
       return memberSubject(prefix, destination.member, destination.serializable ? 'batch.read' : 'batch');
     case 'single': {

@@ -2,18 +2,16 @@
  * Finds out why an answer is late. A request that reached a member just before its process ended gets no "no
  * responders", but a probe that is sent a little later does, or is answered by the next leader.
  */
-import { NUL } from '../../common/base/bytes.js';
-import type { Header } from '../../common/api/store-types.js';
-import type { Request } from '../../transport/ports/client-api.js';
 import { LinkError } from '../../transport/ports/link.js';
-import { decodeBatchAnswers, encodeBatch } from '../../transport/wire/batch.js';
-import { decodeAnswer, encodeRequest, headerNames } from '../../transport/wire/codec.js';
-import { rangeRequest } from '../convert/requests.js';
 import type { Attempt } from './call.js';
+import { fetchHeader } from './members/fetch-header.js';
 import { postponeResend, probeSubjectOf, repeatAttempt, repeatSentTo } from './receive.js';
 import { type ConnectionState, noteTerm } from './state.js';
 
-/** An answer counts as late after this time, or after the shortest round trip. The check runs at the same interval. */
+/** An answer counts as late after so many of the shortest round trips, within these bounds. */
+const LATE_ROUND_TRIPS = 1.5;
+const LATE_MAX_MS = 500;
+/** This is also the interval of the check. */
 const LATE_MS = 10;
 /** A node notices a dead leader itself. Its probes only have to find lost messages and a frozen NATS server. */
 const LATE_AT_NODE_MS = 50;
@@ -33,12 +31,6 @@ interface Probes {
   last_ms: number;
 }
 
-/** The probe for a late call. Every version answers this read from memory, and to any user. Only the header matters. */
-const HEADER_READ: Request = {
-  op: 'kv.range',
-  body: rangeRequest(NUL, { limit: 1, keysOnly: true, serializable: true }),
-};
-
 /** Returns a check to run periodically while calls are open. All late calls on a subject share its probes. */
 export function lateAnswerCheck(state: ConnectionState): (now_ms: number) => void {
   const bySubject = new Map<string, Probes>();
@@ -47,7 +39,7 @@ export function lateAnswerCheck(state: ConnectionState): (now_ms: number) => voi
     for (const attempt of state.attempts.values()) {
       const waited_ms = now_ms - attempt.sent_ms - (state.slack_ms?.() ?? 0);
       const { roundTrip } = attempt.queue;
-      const late_ms = Math.max(LATE_MS, Math.min(PAUSE_MAX_MS, roundTrip.least_ms));
+      const late_ms = Math.max(LATE_MS, Math.min(LATE_MAX_MS, LATE_ROUND_TRIPS * roundTrip.least_ms));
       if (waited_ms < late_ms || isHeld(attempt)) continue;
       const leaderTerm = attempt.queue.destination.type === 'leader' ? state.own?.leaderTerm() : undefined;
       if (leaderTerm === attempt.term && waited_ms < LATE_AT_NODE_MS) continue;
@@ -97,19 +89,11 @@ async function probe(
   sent_ms: number,
   timeout_ms: number,
 ): Promise<void> {
-  const { link, clusterHeader } = state;
-  const batched = !subject.endsWith('.kv.range');
-  const body = batched
-    ? encodeBatch({ client: state.client, requests: [{ number: 0, since: 0, request: HEADER_READ }] }, 'msgpack')
-    : encodeRequest(HEADER_READ, 'msgpack');
-  const headers = new Map<string, string>([[headerNames.timeoutMs, String(timeout_ms)]]);
-  if (clusterHeader !== '') headers.set(headerNames.clusterId, clusterHeader);
   probes.last_ms = sent_ms;
   probes.open = [...probes.open, sent_ms];
   try {
-    const answer = await link.request(subject, body, headers, timeout_ms);
-    const header = headerIn(answer.body, batched);
-    if (header === undefined || (state.clusterId !== null && header.cluster_id !== state.clusterId)) return;
+    const header = await fetchHeader(state, subject, timeout_ms);
+    if (header === undefined) return;
     noteTerm(state, header);
     repeatOfEarlierTerms(state);
     const [oldest_ms = sent_ms] = probes.open;
@@ -134,11 +118,4 @@ function handleSilence(state: ConnectionState, subject: string): void {
     const isBulkToLeader = attempt.upload !== undefined && attempt.queue.destination.type === 'leader';
     if (isBulkToLeader && attempt.subject === subject && !attempt.failureNoted) postponeResend(state, attempt);
   }
-}
-
-function headerIn(body: Uint8Array, batched: boolean): Header | undefined {
-  const answer = batched
-    ? decodeBatchAnswers(body, () => 'kv.range').answers[0]?.answer
-    : decodeAnswer('kv.range', body);
-  return answer?.ok ? answer.header : undefined;
 }

@@ -3,7 +3,7 @@
  * client's, or the client's own cluster went back to older data, which timelines.ts notices.
  */
 import { errors, QuorateError } from '../../common/api/errors.js';
-import { forgetMembers } from './members.js';
+import { forgetMembers } from './members/known.js';
 import { replacedError } from './retry-policy.js';
 import { type ConnectionState, fail, newSeenHistory } from './state.js';
 

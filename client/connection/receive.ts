@@ -1,5 +1,13 @@
 /** Handles answers: an outcome settles its call. After any other answer the call is resent until its deadline. */
-import { asQuorateError, errorOf, isError, needsLogin, type QuorateError } from '../../common/api/errors.js';
+import {
+  asQuorateError,
+  errorOf,
+  isError,
+  isOverRate,
+  needsLogin,
+  type QuorateError,
+} from '../../common/api/errors.js';
+import type { Header } from '../../common/api/store-types.js';
 import { LinkError, type LinkMessage } from '../../transport/ports/link.js';
 import type { Answer } from '../../transport/ports/client-api.js';
 import { clusterSubject } from '../../transport/subjects.js';
@@ -10,7 +18,7 @@ import { followReplacement } from './lost-history.js';
 import { subjectPrefixOf, unbatchedDestination } from './destination.js';
 import { refusalIn } from './large-request.js';
 import { errorFor, logIn, mayLogInAgain, noteRefusedToken } from './login.js';
-import { markSilent, nextMember } from './members.js';
+import { markSilent, nextMember, noteProgress } from './members/known.js';
 import { awaitsOutcome, deniedError, isForeign, isOutcome, outcomeError, refusedUnsent } from './retry-policy.js';
 import { backOff, noteAnswered, resetBackoff, stopAwaiting } from './send-queue.js';
 import {
@@ -103,22 +111,26 @@ function handleAnswer(state: ConnectionState, attempt: Attempt, call: Call | und
   if (call === undefined || call.settled) return;
   if (answer.ok) accept(state, attempt, call, answer);
   else if (needsLogin(answer.error)) handleRefusedToken(state, attempt, call, answer.error);
-  else if (hadStaleIndex(state, attempt, call, answer.error)) resendAsNew(state, call);
+  else if (hadStaleIndex(attempt, call, answer.error)) resendAsNew(state, call);
+  else if (isUnfit(attempt, answer.error)) retry(state, attempt, call, answer.error);
   else if (isOutcome(answer.error)) fail(state, call, outcomeError(call, answer.error));
   else if (isCutOff(state, attempt, answer.error)) handleCutOff(state, attempt, call, answer.error);
   else retry(state, attempt, call, answer.error);
 }
 
-/** The leader has refused the only copy of a write, whose `since` came from an own member that lags far behind. */
-const hadStaleIndex = (state: ConnectionState, attempt: Attempt, call: Call, error: QuorateError): boolean =>
-  isError(error, 'RequestExpired') &&
-  state.ownCommit !== undefined &&
-  call.attempt === attempt &&
-  call.possibleDeliveries === 1;
+/** The leader has refused the only copy of a write, whose `since` came from a member that lags far behind. */
+const hadStaleIndex = (attempt: Attempt, call: Call, error: QuorateError): boolean =>
+  isError(error, 'RequestExpired') && call.hasNearIndex && call.attempt === attempt && call.possibleDeliveries === 1;
+
+/** The near member is short of memory, or has become a learner. A rate limit is not evaded. */
+const isUnfit = ({ queue }: Attempt, error: QuorateError): boolean =>
+  queue.destination.type === 'near' &&
+  ((error.code === 'ResourceExhausted' && !isOverRate(error)) || isError(error, 'NotSupportedForLearner'));
 
 /** [safety] Only a write that was certainly not applied may get a later `since`. */
 function resendAsNew(state: ConnectionState, call: Call): void {
   call.since = -1;
+  call.hasNearIndex = false;
   call.possibleDeliveries = 0;
   sendAgain(state, call);
   state.wake();
@@ -144,14 +156,21 @@ function accept(state: ConnectionState, attempt: Attempt, call: Call, answer: Su
     followReplacement(state);
     return;
   }
-  const isFromLeader = call.queue.destination.type === 'leader';
+  const isFromLeader = attempt.queue.destination.type === 'leader';
   // A replica often has an older log index.
   if (isFromLeader && answer.header.raft_index < call.since && state.replica === undefined) doubtHistory(state);
   // The answer does not wait for a check: only watchers and leases depend on earlier history.
   continuesHistory(state, answer.header);
   noteAnswer(state, answer.header, isFromLeader || call === call.queue.primer);
+  noteSender(state, attempt, answer.header);
   resetBackoff(attempt.queue);
   succeed(state, call, answer);
+}
+
+function noteSender({ members, highestIndex, clock }: ConnectionState, attempt: Attempt, header: Header): void {
+  if (attempt.queue.destination.type === 'leader') members.leader = header.member_id;
+  if (attempt.member !== undefined)
+    noteProgress(members, attempt.member, header.raft_index, highestIndex, clock.now_ms());
 }
 
 /** [safety] The call keeps its request id, because an earlier attempt may have been applied. */
@@ -260,7 +279,9 @@ export function probeSubjectOf(state: ConnectionState, attempt: Attempt): string
 }
 
 /** A read-only NATS user may not send batches, since they can carry writes. Its reads are then sent one by one. */
-function deny(state: ConnectionState, { queue }: Attempt, call: Call, error: LinkError): void {
+function deny(state: ConnectionState, { queue, member }: Attempt, call: Call, error: LinkError): void {
+  // The client chose this member itself, and goes on without it.
+  if (member !== undefined) return state.members.distances.forget(member);
   const unbatched =
     queue.primer === call ? queue.destination : unbatchedDestination(call.request.op, queue.destination);
   if (unbatched === queue.destination) return fail(state, call, deniedError(call, error));

@@ -35,10 +35,12 @@ export const newSendQueue = (destination: Destination, clock: Clock): SendQueue 
   ahead: undefined,
   roundTrip: new RoundTrip(clock),
   isThrottled: false,
+  hasGapTimer: false,
   not_before_ms: 0,
   failures: 0,
   unserved: false,
   primer: undefined,
+  awaitsNearIndex: false,
 });
 
 export function enqueue(queue: SendQueue, call: Call): void {
@@ -64,6 +66,10 @@ export function maySend(queue: SendQueue, atOnce = false): boolean {
   if (second !== undefined) return false;
   return queue.waiting.length >= LARGE_CALLS || first.calls.length + queue.waiting.length <= SMALL_CALLS;
 }
+
+/** When a message may be sent in any case, because its destination is far. Infinity: it is near, or busy. */
+export const overlapTime = ({ unanswered, roundTrip }: SendQueue): number =>
+  (unanswered.at(-1)?.sent_ms ?? 0) + roundTrip.batch_gap_ms;
 
 export function noteSent(attempt: Attempt): void {
   const { queue } = attempt;

@@ -1,23 +1,18 @@
 /** Sends the calls of one turn of the event loop in as few messages as possible, in the order issued. */
-import { NUL } from '../../common/base/bytes.js';
-import { isError } from '../../common/api/errors.js';
 import { ANONYMOUS } from '../../common/api/principal.js';
 import { limits } from '../../common/limits.js';
 import { declarationOf } from '../../common/operations/registry.js';
-import { LinkError } from '../../transport/ports/link.js';
 import { type BatchRequest, encodeBatch } from '../../transport/wire/batch.js';
 import { encodeRequest, MESSAGE_BYTES_MAX } from '../../transport/wire/codec.js';
-import { rangeRequest } from '../convert/requests.js';
 import type { Attempt, Call, SendQueue } from './call.js';
-import { subjectPrefixOf, subjectOf } from './destination.js';
+import { type Destination, subjectPrefixOf, subjectOf } from './destination.js';
 import { wholeBytes } from './large-request.js';
-import { refreshMembers } from './member-discovery.js';
-import { nextMember } from './members.js';
+import { refreshMembers, seeksNearest } from './members/discovery.js';
+import { nextMember } from './members/known.js';
 import { endAttempt } from './receive.js';
-import { deniedError, isContested, refusedUnsent } from './retry-policy.js';
-import { awaitProbe, backOff, enqueue, isSendingPieces, maySend, noteSent, pruneUnanswered } from './send-queue.js';
-import { bounds, type ConnectionState, fail, markInFlight, pinCluster } from './state.js';
-import { submit } from './submit.js';
+import { awaitProbe, enqueue, isSendingPieces, maySend, noteSent, overlapTime, pruneUnanswered } from './send-queue.js';
+import { bounds, type ConnectionState, markInFlight, setTimer } from './state.js';
+import { refreshIndex } from './primer.js';
 import { tokenToSend } from './login.js';
 import { transmit } from './transmit.js';
 import { Upload } from './uplink.js';
@@ -39,8 +34,6 @@ const QUICK_ATTEMPTS = 10;
 const QUICK_ATTEMPT_MS = 200;
 /** After "no responders", only this many bytes of calls are sent, as a probe. The other calls wait. */
 const PROBE_BYTES = 64 * 1024;
-/** Nodes remember request ids for a limited number of log entries, so the `since` of a write must be recent. */
-const INDEX_FRESH_MS = 1_000;
 
 /** Sends the waiting calls of every queue that may send now. */
 export function sendWaiting(state: ConnectionState): void {
@@ -51,14 +44,33 @@ export function sendWaiting(state: ConnectionState): void {
     pruneUnanswered(queue, now);
     const resumes = queue.isThrottled && !isBlocked(state, queue);
     if (resumes || maySend(queue, state.sendsAtOnce)) flushQueue(state, queue, now);
+    else if (!queue.isThrottled) sendAfterGap(state, queue, now);
   }
+}
+
+function sendAfterGap(state: ConnectionState, queue: SendQueue, now_ms: number): void {
+  const left_ms = overlapTime(queue) - now_ms;
+  if (left_ms <= 0) return flushQueue(state, queue, now_ms);
+  if (left_ms === Infinity || queue.hasGapTimer) return;
+  queue.hasGapTimer = true;
+  const ended = (): void => {
+    queue.hasGapTimer = false;
+    state.wake();
+  };
+  setTimer(state, ended, Math.ceil(left_ms));
 }
 
 const isBlocked = ({ uplink }: ConnectionState, queue: SendQueue): boolean =>
   isSendingPieces(queue) || !uplink.window.isOpen;
 
+function needsMembers(state: ConnectionState, destination: Destination): boolean {
+  if (destination.type === 'anyMember') return true;
+  const mayGain = destination.type === 'single' ? destination.op === 'kv.range' : destination.type !== 'member';
+  return mayGain && seeksNearest(state);
+}
+
 function flushQueue(state: ConnectionState, queue: SendQueue, now_ms: number): void {
-  if (queue.destination.type === 'anyMember') refreshMembers(state, now_ms, queue.waiting[0]?.principal);
+  if (needsMembers(state, queue.destination)) refreshMembers(state, now_ms, queue.waiting[0]?.principal);
   const unprimed = refreshIndex(state, queue, now_ms) === 'awaited';
   const bytes_max = Math.min(wholeBytes(state.link), state.uplink.batch_bytes);
   const most = queue.destination.type === 'single' ? 1 : limits.batch_requests_max;
@@ -123,8 +135,6 @@ function mayFollow(last: Call | undefined, { passedId }: Call): boolean {
   return last.passedId.client === passedId.client && last.passedId.number < passedId.number;
 }
 
-const isNewWrite = (call: Call): boolean => call.write && call.since < 0 && !call.settled;
-
 function takeWaiting(queue: SendQueue): readonly Call[] {
   const calls = queue.waiting.filter((call) => !call.settled);
   if (!queue.sorted) calls.sort((a, b) => a.number - b.number);
@@ -139,56 +149,6 @@ function isFull(state: ConnectionState, call: Call, batched: number, batched_byt
   return inFlight > 0 && (over || inFlight >= bounds.in_flight_max);
 }
 
-/** Writes that wait for the window get their primer early, so that the link is not idle while they wait for that. */
-function refreshIndex(state: ConnectionState, queue: SendQueue, now_ms: number): 'awaited' | 'usable' {
-  const age_ms = now_ms - state.index_seen_ms;
-  if (age_ms <= (queue.isThrottled ? INDEX_FRESH_MS / 4 : INDEX_FRESH_MS)) return 'usable';
-  useOwnCommit(state, queue);
-  if (!queue.waiting.some(isNewWrite)) return 'usable';
-  queue.primer ??= primer(state, queue);
-  return age_ms > INDEX_FRESH_MS ? 'awaited' : 'usable';
-}
-
-/**
- * Gives new writes the own member's commit index as their `since`, so that they need no primer. [safety] They are
- * logged after any committed index. If the member lags so far that the leader refuses one, its retry gets a primer.
- */
-function useOwnCommit(state: ConnectionState, { waiting }: SendQueue): void {
-  const own = state.ownCommit?.();
-  if (!own || pinCluster(state, own.cluster) !== own.cluster) return;
-  const since = Math.max(own.commit, state.highestIndex);
-  for (const call of waiting) if (isNewWrite(call) && call.attempts === 0) call.since = since;
-}
-
-/** Submits a read to learn the log index and the cluster's id, both of which a write must name. */
-function primer(state: ConnectionState, queue: SendQueue): Call {
-  const done = (): void => {
-    queue.primer = undefined;
-    state.wake();
-  };
-  return submit(state, {
-    request: { op: 'kv.range', body: rangeRequest(NUL, { limit: 1, keysOnly: true }) },
-    write: false,
-    isInternal: true,
-    destination: queue.destination,
-    // Only the answer's header is needed, and every user may read that.
-    options: { principal: ANONYMOUS },
-    succeed: done,
-    fail: (error) => {
-      const denied = error.cause instanceof LinkError && error.cause.reason === 'denied' ? error.cause : undefined;
-      const isCutOff = state.replica !== undefined && !queue.unserved && isError(error, 'NoLeader');
-      for (const call of [...queue.waiting]) {
-        call.lastError = error;
-        if (denied !== undefined && !call.settled) fail(state, call, deniedError(call, denied));
-        else if (isContested(error) && !call.settled) fail(state, call, refusedUnsent(call, error));
-        else if (isCutOff && isNewWrite(call)) fail(state, call, refusedUnsent(call, error));
-      }
-      if (!isCutOff) backOff(queue, state.clock.now_ms(), state.random);
-      done();
-    },
-  });
-}
-
 /* ---- one message ----------------------------------------------------------------------------------------------- */
 
 function sendBatch(state: ConnectionState, queue: SendQueue, calls: readonly Call[], now_ms: number): void {
@@ -196,7 +156,7 @@ function sendBatch(state: ConnectionState, queue: SendQueue, calls: readonly Cal
   const token = sharedToken(queue, calls);
   const body = encode(state, queue, calls, token);
   if (body.length > wholeBytes(state.link) && calls.length > 1) return splitBatch(state, queue, calls, now_ms);
-  const member = queue.destination.type === 'anyMember' ? nextMember(state.members, now_ms) : undefined;
+  const member = chosenMember(state, queue.destination, now_ms);
   const attempt: Attempt = {
     queue,
     calls,
@@ -228,6 +188,12 @@ function sendBatch(state: ConnectionState, queue: SendQueue, calls: readonly Cal
     () => endAttempt(state, attempt, undefined),
     (error: unknown) => endAttempt(state, attempt, error),
   );
+}
+
+/** The member that the client itself chooses, and skips for a while if it fails. */
+function chosenMember({ members }: ConnectionState, destination: Destination, now_ms: number): string | undefined {
+  if (destination.type === 'near') return destination.member;
+  return destination.type === 'anyMember' ? nextMember(members, now_ms) : undefined;
 }
 
 /** The token for the message's header. Null: each call carries its own. */
@@ -271,7 +237,7 @@ function attemptTimeout(call: Call): number {
   if (destination.type === 'single' && destination.member === undefined && CHEAP_OPERATIONS.has(destination.op)) {
     return Math.min(QUICK_ATTEMPT_MS * 2 ** Math.max(0, call.attempts - QUICK_ATTEMPTS), call.budget_ms / 3);
   }
-  const first = destination.type === 'anyMember' ? ANY_MEMBER_ATTEMPT_MS : ATTEMPT_MS;
+  const first = destination.type === 'anyMember' || destination.type === 'near' ? ANY_MEMBER_ATTEMPT_MS : ATTEMPT_MS;
   const for_size_ms = Math.floor(call.bytes / MESSAGE_BYTES_MAX) * ATTEMPT_MS_PER_MESSAGE;
   return Math.min((first + for_size_ms) * 2 ** (call.attempts - 1), call.budget_ms / 3);
 }

@@ -8,8 +8,8 @@ import { ANONYMOUS, type Principal } from '../../common/api/principal.js';
 import { type ClientLink, LinkError } from '../../transport/ports/link.js';
 import { formatClusterId } from '../../transport/wire/codec.js';
 import type { Attempt, Call, Succeeded, SendQueue } from './call.js';
-import { type Destination, sendQueueName } from './destination.js';
-import { newKnownMembers, type KnownMembers } from './members.js';
+import { type Destination, permittedDestination, sendQueueName, TO_LEADER } from './destination.js';
+import { newKnownMembers, type KnownMembers } from './members/known.js';
 import { closedError } from './retry-policy.js';
 import { newSendQueue, enqueue } from './send-queue.js';
 import type { ServerOptions } from './server-options.js';
@@ -121,6 +121,8 @@ export interface ConnectionState extends ServerOptions {
   /** The highest term any answer showed. */
   term: number;
   held_bytes: number;
+  /** Writes without an outcome. */
+  openWrites: number;
   inFlight: number;
   in_flight_bytes: number;
   /** The in-flight limit is reached: calls wait for others to be answered. */
@@ -186,6 +188,7 @@ export const newConnectionState = ({ credentials, ...parts }: ConnectionParts): 
   index_seen_ms: -Infinity,
   term: 0,
   held_bytes: 0,
+  openWrites: 0,
   inFlight: 0,
   in_flight_bytes: 0,
   full: false,
@@ -253,6 +256,7 @@ export function admit(state: ConnectionState, call: Call): void {
   if (state.closed) throw closedError(call, state.closedBy);
   state.calls.set(call.number, call);
   state.held_bytes += call.bytes;
+  if (call.write) state.openWrites++;
   state.earliest_ms = Math.min(state.earliest_ms, call.deadline_ms);
   enqueue(call.queue, call);
   state.wake();
@@ -281,9 +285,11 @@ export function markHeld(state: ConnectionState, call: Call): void {
   state.in_flight_bytes -= call.bytes;
 }
 
-/** Puts a call back into its queue after a failed attempt. */
+/** Puts a call back into its queue after a failed attempt, or into the leader's after one at a near member. */
 export function sendAgain(state: ConnectionState, call: Call): void {
   clearInFlight(state, call);
+  if (call.queue.destination.type === 'near')
+    call.queue = sendQueueTo(state, permittedDestination(state, call.request.op, TO_LEADER));
   enqueue(call.queue, call);
 }
 
@@ -292,6 +298,7 @@ function release(state: ConnectionState, call: Call): void {
   clearInFlight(state, call);
   state.calls.delete(call.number);
   state.held_bytes -= call.bytes;
+  if (call.write) state.openWrites--;
   call.unhook?.();
   if (state.full) state.wake();
 }

@@ -50,6 +50,7 @@ export function submit(state: ConnectionState, submission: Submission): Call {
     untilOutcome: submission.options?.[UNTIL_OUTCOME] === true,
     overdue_ms: Infinity,
     since: (passedId ?? attempted)?.since ?? -1,
+    hasNearIndex: false,
     attempt: null,
     attempts: 0,
     possibleDeliveries: attempted === undefined ? 0 : 1,

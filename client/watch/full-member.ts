@@ -3,7 +3,7 @@
  * members are full, a new watcher fails, and one that was accepted before waits, unless its owner can poll.
  */
 import { noMemoryForWatcher } from '../../common/api/errors.js';
-import { isSilent, nextMember } from '../connection/members.js';
+import { isSilent, nextMember } from '../connection/members/known.js';
 import type { ConnectionState } from '../connection/state.js';
 import type { StreamState } from './stream-state.js';
 import type { Subscription } from './subscription.js';
@@ -27,13 +27,8 @@ export function retryWaiting(stream: StreamState, count: number): void {
 }
 
 /** The member for a stream that opens with this watcher. */
-export function memberFor({ members }: ConnectionState, { fullMembers }: Subscription, now_ms: number) {
-  let member = nextMember(members, now_ms);
-  for (let i = 1; i < members.names.length && fullMembers?.includes(member ?? ''); i++) {
-    member = nextMember(members, now_ms);
-  }
-  return member;
-}
+export const memberFor = ({ members }: ConnectionState, { fullMembers }: Subscription, now_ms: number) =>
+  nextMember(members, now_ms, fullMembers ?? []) ?? nextMember(members, now_ms);
 
 function hasOtherMember({ members, own, replica, clock }: ConnectionState, full: readonly string[]): boolean {
   // A watcher of a node's etcd API takes memory on that node, whichever member serves it.

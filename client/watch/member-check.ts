@@ -7,7 +7,7 @@ import { LinkError, type LinkStream } from '../../transport/ports/link.js';
 import { memberSubject } from '../../transport/subjects.js';
 import { headerNames } from '../../transport/wire/codec.js';
 import { PROBE_BODY, PROBE_HEADERS } from '../../transport/wire/probe.js';
-import { isSilent } from '../connection/members.js';
+import { isSilent } from '../connection/members/known.js';
 import { PROBE_TIMEOUT_MS } from '../connection/late-answers.js';
 import { loseMember } from './protocol.js';
 import type { StreamState } from './stream-state.js';

@@ -15,12 +15,14 @@ import { memberOfWatch } from '../../transport/subjects.js';
 import { encodeWatchRequest } from '../../transport/wire/watch-requests.js';
 import { decodeWatchMessage } from '../../transport/wire/watch-responses.js';
 import { followReplacement } from '../connection/lost-history.js';
-import { isSilent, markSilent } from '../connection/members.js';
+import { isSilent, markSilent } from '../connection/members/known.js';
 import { isForeign } from '../connection/retry-policy.js';
 import type { WatchSession } from '../connection/server-options.js';
 import { errorFor, logIn, mayLogInAgain, noteRefusedToken, tokenToSend } from '../connection/login.js';
 import { continuesHistory, doubtHistory, goesOnUnchecked } from '../connection/timelines.js';
+import { isLimitedForNow } from '../connection/wait.js';
 import { handleFullMember, retryWaiting } from './full-member.js';
+import { hasNearerMember, moveNearer } from './near-member.js';
 import type { StreamState } from './stream-state.js';
 import { SharedResponse, type Subscription } from './subscription.js';
 import { writeOrigins } from '../../transport/wire/origins.js';
@@ -61,7 +63,9 @@ export function loseMember(stream: StreamState, reason: string): void {
   const { connection, member } = stream;
   const now = connection.clock.now_ms();
   if (member !== undefined) markSilent(connection.members, member, now);
-  for (const subscription of [...stream.accepted.values()]) subscription.disconnected(reason);
+  const affected = stream.isMoving ? stream.subscriptions : stream.accepted;
+  stream.isMoving = false;
+  for (const subscription of [...affected.values()]) if (subscription.wasAccepted) subscription.disconnected(reason);
   stream.send({ type: 'lost' });
   if (stream.requireLeader && now - stream.leader_seen_ms > LEADERLESS_MS) endAll(stream, errorOf('NoLeader'));
 }
@@ -156,7 +160,11 @@ export function receive(stream: StreamState, message: WatchMessage, bytes: numbe
   deliverChecked(stream);
   // This includes heartbeats that wait for the history check, because that check needs a leader.
   if (stream.link === link && message.heartbeat !== null) noteLeader(stream, message.heartbeat.leader);
+  if (stream.link === link && isAtRest(stream, message) && hasNearerMember(stream, message.header)) moveNearer(stream);
 }
+
+const isAtRest = ({ unchecked }: StreamState, { heartbeat }: WatchMessage): boolean =>
+  heartbeat?.leader === true && heartbeat.behind.length === 0 && unchecked.length === 0;
 
 /** [safety] A message from another timeline waits until that timeline is known to continue the client's history. */
 function deliverChecked(stream: StreamState): void {
@@ -266,6 +274,7 @@ function receiveHeartbeat(
   // back for long. Until then the heartbeat answers for the others.
   markAll(stream, header, header.revision, heartbeat.behind, heartbeat.behind.length > 0);
   if (stream.unacknowledged_bytes > 0) acknowledge(stream);
+  if (stream.creating.size === 0) stream.isMoving = false;
   retryWaiting(stream, 1);
 }
 
@@ -297,7 +306,12 @@ function cancelled(stream: StreamState, subscription: Subscription, response: Wa
   const { connection, session } = stream;
   const { id, principal } = subscription;
   stream.accepted.delete(id);
-  if (isNoMemoryForWatcher(response.cancel_reason)) return handleFullMember(stream, subscription);
+  const isDisplaced = subscription.wasAccepted && (stream.isMoving || subscription.fullMembers !== null);
+  // The client's own choice of member must not cost a watcher its place under a limit.
+  if (isNoMemoryForWatcher(response.cancel_reason) || (isDisplaced && isLimitedForNow(errorIn(response)))) {
+    if (isDisplaced && stream.isMoving) subscription.disconnected(response.cancel_reason);
+    return handleFullMember(stream, subscription);
+  }
   const createAgain = (): void => {
     // A stream that has moved to another member has created all its watchers there.
     if (stream.session === session && stream.subscriptions.get(id) === subscription) sendCreate(stream, subscription);

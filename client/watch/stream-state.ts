@@ -46,6 +46,15 @@ export interface StreamState {
   /** The request that another member answers when it has a new leader. */
   readonly leaderWait: { request?: LinkStream; turn?: number; term: number; renew_ms: number };
   failures: number;
+  /** False for a stream that avoids a full member, or that may not name one. */
+  mayMove: boolean;
+  /** NATS permissions forbid opening the stream at a named member. */
+  isNameDenied: boolean;
+  /** How often, and when last, it has moved to a nearer member. */
+  moves: number;
+  moved_ms: number;
+  /** It has left a member that worked, and not all watchers are at the next. */
+  isMoving: boolean;
   /** When the stream last ended with the connection to NATS. */
   disconnected_ms: number;
   lastId: number;
@@ -86,6 +95,11 @@ export const newStream = (
   term: 0,
   leaderWait: { term: 0, renew_ms: 0 },
   failures: 0,
+  mayMove: true,
+  isNameDenied: false,
+  moves: 0,
+  moved_ms: -Infinity,
+  isMoving: false,
   disconnected_ms: -Infinity,
   lastId: 0,
   checkScheduled: false,

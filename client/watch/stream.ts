@@ -15,7 +15,7 @@ import { headerNames } from '../../transport/wire/codec.js';
 import { encodeOpening } from '../../transport/wire/watch-requests.js';
 import { subjectPrefixOf } from '../connection/destination.js';
 import { openStream, refusalIn } from '../connection/large-request.js';
-import { refreshMembers } from '../connection/member-discovery.js';
+import { refreshMembers } from '../connection/members/discovery.js';
 import { backoffPause } from '../connection/send-queue.js';
 import type { OwnMember } from '../connection/server-options.js';
 import { type ConnectionState, roundTripTimeout, setTimer } from '../connection/state.js';
@@ -125,7 +125,8 @@ function open(stream: StreamState): void {
   const { principal } = first;
   const opening = { create: first.request(), window_bytes: WINDOW_BYTES };
   endAbandoned(stream);
-  stream.member = memberFor(connection, first, now);
+  stream.member = stream.isNameDenied ? undefined : memberFor(connection, first, now);
+  stream.mayMove = !stream.isNameDenied && first.fullMembers === null;
   stream.creating.clear();
   stream.creating.set(first.id, { subscription: first, sent_ms: now });
   stream.number = 0;
@@ -256,10 +257,18 @@ function checkTimeout(stream: StreamState): void {
 }
 
 function handleLinkError(stream: StreamState, error: LinkError): void {
-  if (error.reason === 'denied') return endAll(stream, new QuorateError('PermissionDenied', error.message));
+  if (error.reason === 'denied') return handleDenial(stream, error);
   if (error.reason === 'tooLarge') return endAll(stream, refusalIn(error) ?? errorOf('RequestTooLarge'));
   if (error.reason === 'disconnected') stream.disconnected_ms = stream.connection.clock.now_ms();
   loseMember(stream, error.message);
+}
+
+/** Without permission for the member's own subject, NATS chooses the member from now on. */
+function handleDenial(stream: StreamState, error: LinkError): void {
+  if (stream.member === undefined || stream.session !== null || stream.connection.own !== undefined)
+    return endAll(stream, new QuorateError('PermissionDenied', error.message));
+  stream.isNameDenied = true;
+  stream.send({ type: 'lost' });
 }
 
 function wait(stream: StreamState): void {

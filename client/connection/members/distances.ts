@@ -1,0 +1,57 @@
+/** How far each member is from this client, and whether it keeps up with the others. */
+
+/** Members count as equally near within this share of the round trip, and at least this time. */
+const MARGIN_SHARE = 0.25;
+const MARGIN_MS = 0.6;
+/** A member lags if it lacks a log index that the client has known for so long. */
+const LAG_MS = 1_000;
+
+export class Distances {
+  /** The shortest round trip to each member that has answered its last probes. */
+  readonly #least_ms = new Map<string, number>();
+  /** Two log indexes that the client has seen. `#settled` is older than LAG_MS. */
+  #settled = 0;
+  #recent = { index: 0, seen_ms: -Infinity };
+
+  set(member: string, round_trip_ms: number): void {
+    this.#least_ms.set(member, round_trip_ms);
+  }
+
+  has(member: string): boolean {
+    return this.#least_ms.has(member);
+  }
+
+  forget(member: string): void {
+    this.#least_ms.delete(member);
+  }
+
+  clear(): void {
+    this.#least_ms.clear();
+    this.#settled = 0;
+    this.#recent = { index: 0, seen_ms: -Infinity };
+  }
+
+  /** The members that are as near as the nearest of them. All of them if none is measured. */
+  nearest(members: readonly string[]): readonly string[] {
+    if (this.#least_ms.size === 0) return members;
+    const distance_ms = (member: string): number => this.#least_ms.get(member) ?? Infinity;
+    const least_ms = Math.min(...members.map(distance_ms));
+    const bound_ms = least_ms + Math.max(MARGIN_MS, MARGIN_SHARE * least_ms);
+    return members.filter((member) => distance_ms(member) <= bound_ms);
+  }
+
+  /** Whether some members are clearly farther than others. */
+  get differ(): boolean {
+    return this.nearest([...this.#least_ms.keys()]).length < this.#least_ms.size;
+  }
+
+  /** Judges a member that has just shown `index`, and records `highest`, the highest index that any has shown. */
+  checkLag(index: number, highest: number, now_ms: number): 'lags' | 'current' {
+    if (now_ms - this.#recent.seen_ms >= LAG_MS) {
+      this.#settled = this.#recent.index;
+      this.#recent = { index: highest, seen_ms: now_ms };
+    }
+    // `highest` falls when the cluster's history goes back.
+    return index < Math.min(this.#settled, highest) ? 'lags' : 'current';
+  }
+}
