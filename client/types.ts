@@ -182,6 +182,17 @@ export interface StatusResponse {
   readonly revision: number;
   /** The member's health. Members of earlier versions do not report it. */
   readonly vitals?: Vitals;
+  /** The NATS server that the member uses. Absent while it has none, and from members of earlier versions. */
+  readonly natsServer?: {
+    /** `host:port`, as it was configured or discovered. */
+    readonly address: string;
+    /** Its `server_name`; empty if it has none. */
+    readonly name: string;
+    /** The shortest of the last seconds. 0 for the first seconds on this server. */
+    readonly roundTripMs: number;
+  };
+  /** From a leader only: the members that answer it, each with the shortest round trip of the last seconds. */
+  readonly peers?: readonly { readonly id: bigint; readonly name: string; readonly roundTripMs: number }[];
 }
 
 /** Over the last 30 to 60 seconds; `…UnderWayMs` is the age of a write that has not ended, 0 when there is none. */

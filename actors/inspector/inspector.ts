@@ -17,7 +17,7 @@ import type { NodePorts } from '../ports.js';
 import { memberName, memberSummaryOf } from './member-summary.js';
 
 export interface InspectorInput {
-  readonly ports: Pick<NodePorts, 'kv' | 'drill' | 'clock' | 'logger'>;
+  readonly ports: Pick<NodePorts, 'kv' | 'peers' | 'drill' | 'clock' | 'logger'>;
   readonly self: Self;
   readonly cluster: ClusterId;
 }

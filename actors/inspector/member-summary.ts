@@ -22,7 +22,7 @@ export function memberName(system: System, id: MemberId): string {
 
 export function memberSummaryOf(
   system: System,
-  { kv }: Pick<NodePorts, 'kv'>,
+  { kv, peers }: Pick<NodePorts, 'kv' | 'peers'>,
   cluster: ClusterId,
   requests: number,
 ): Omit<MemberSummaryReport, 'type' | 'createdAt'> | null {
@@ -51,8 +51,10 @@ export function memberSummaryOf(
       voter: isVoter(context, id),
       id: hex16(id),
       responsive: isResponsive(context, peer),
+      round_trip_ms: peers.meters.members.get(id)?.roundTrip.least_ms ?? 0,
     })),
     id: hex16(context.self),
+    nats_server: peers.natsServer,
     ...(membership !== undefined && { membership }),
   };
 }

@@ -93,10 +93,11 @@ function partnersOf({ role, raftStatus }: MemberState, self: MemberId): readonly
 export function serviceStatsOf(stats: NodeStats | null): Record<string, unknown> {
   if (stats === null) return {};
   const { status, commit, draining, watch_streams, watchers, leases } = stats;
-  const { leader, ...rest } = status;
+  const { leader, peers, ...rest } = status;
   return {
     ...rest,
     leader: leader.toString(),
+    peers: peers.map((peer) => ({ ...peer, id: peer.id.toString() })),
     raft_commit_index: commit,
     watch_streams,
     watchers,

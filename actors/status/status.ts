@@ -1,4 +1,5 @@
 /** A member's answer to `maintenance.status`, with its alarms and errors. */
+import { membersOf } from '../../common/api/members.js';
 import {
   fillsMemory,
   fillsQuota,
@@ -55,7 +56,22 @@ export function statusOf(of: {
     role: of.memberState.joining ? 'learner' : of.memberState.role,
     revision: kv.status.revision,
     vitals,
+    nats_server: of.ports.peers.natsServer,
+    peers: timedPeers(of.ports, of.settings, of.memberState),
   };
+}
+
+/** Only a leader sends heartbeats, so only a leader knows round trips to other members. */
+function timedPeers({ peers, clock }: NodePorts, settings: NodeSettings, state: MemberState): StatusResult['peers'] {
+  if (state.raftStatus?.role !== 'leader') return [];
+  const silent_since_ms = clock.now_ms() - settings.election_ticks * settings.tick_ms;
+  const { members } = peers.meters;
+  return membersOf(state.raftStatus.configuration).flatMap(({ id, name }) => {
+    const traffic = members.get(id);
+    if (traffic === undefined || (traffic.received_ms ?? -Infinity) < silent_since_ms) return [];
+    const round_trip_ms = traffic.roundTrip.least_ms;
+    return round_trip_ms > 0 ? [{ id, name, round_trip_ms }] : [];
+  });
 }
 
 /** Reports writes that have taken an election timeout: the disk is stalled, though the node still responds. */

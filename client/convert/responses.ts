@@ -135,6 +135,8 @@ export const toStatus = (header: ResponseHeader, result: StatusResult): StatusRe
   role: result.role,
   revision: result.revision,
   ...(result.vitals === null ? {} : { vitals: camelCased(result.vitals) }),
+  ...(result.nats_server !== null && { natsServer: camelCased(result.nats_server) }),
+  ...(result.peers.length > 0 && { peers: camelCased(result.peers) }),
 });
 
 export const toHashKv = (header: ResponseHeader, result: HashKvResult): HashKvResponse => ({

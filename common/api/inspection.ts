@@ -100,11 +100,15 @@ export interface MemberSummaryReport {
     readonly id?: string;
     /** It has answered within the last election timeout. */
     readonly responsive?: boolean;
+    /** The shortest of the last seconds. Absent in older versions, and 0 while it is not known. */
+    readonly round_trip_ms?: number;
   }[];
   /** This member's id. All ids in a summary are 16 hexadecimal digits. */
   readonly id?: string;
   /** Absent in older versions, and until a joining node has received a configuration. */
   readonly membership?: ReportedMembership;
+  /** As in the member's status. Absent in older versions, and null while it has none. */
+  readonly nats_server?: { readonly address: string; readonly name: string; readonly round_trip_ms: number } | null;
 }
 
 /** The latest configuration that a member knows to be committed. */

@@ -26,6 +26,22 @@ const vitals = field.optionalMap('vitals', {
   resident_memory_bytes: field.number,
 });
 
+const natsServer = field.optionalMap('NATS server', {
+  /** `host:port`, as it was configured or discovered. */
+  address: field.text,
+  /** Its `server_name`; empty if it has none. */
+  name: field.text,
+  /** The shortest of the last seconds. 0 for the first seconds on this server. */
+  round_trip_ms: field.number,
+});
+
+const peer = field.map('peer', {
+  id: field.memberId,
+  name: field.text,
+  /** Of a heartbeat, through the NATS servers of both members: the shortest of the last seconds. */
+  round_trip_ms: field.number,
+});
+
 const status = message('status', {
   name: field.text,
   version: field.text,
@@ -56,6 +72,10 @@ const status = message('status', {
   revision: field.integer,
   /** Not in etcd: the node's health over the last 30 to 60 seconds. Null from members of earlier versions. */
   vitals,
+  /** Not in etcd: the NATS server that it uses. Null while it has none, and from 0.4.0 and earlier. */
+  nats_server: natsServer,
+  /** Not in etcd, and from a leader only: the other members that answer it. Empty from 0.4.0 and earlier. */
+  peers: field.list(peer),
 });
 
 export const maintenanceOperations = [

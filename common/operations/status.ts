@@ -4,6 +4,7 @@ import type { ResultBody } from './registry.js';
 
 export type StatusResult = ResultBody<'maintenance.status'>;
 export type VitalSigns = NonNullable<StatusResult['vitals']>;
+export type NatsServerStatus = NonNullable<StatusResult['nats_server']>;
 export type MemberReport = ResultBody<'maintenance.report'>;
 export type LoggedWarning = MemberReport['warnings'][number];
 

@@ -41,3 +41,7 @@ export function durationText(ms: number): string {
   const [unit, size] = SHOWN_UNITS.find(([, each]) => ms >= 2 * each) ?? ['ms', 1];
   return `${Math.round(ms / size)} ${unit}`;
 }
+
+/** Like `durationText`, but with a decimal for the round trips within a region: `0.2 ms`, `40 ms`. */
+export const roundTripText = (ms: number): string =>
+  ms < 10 ? `${Math.max(0.1, ms).toFixed(1)} ms` : durationText(ms);

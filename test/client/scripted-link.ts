@@ -124,6 +124,8 @@ const leaderlessStatus: StatusResult = {
   leader: 0n,
   leader_lost: true,
   own_nats: false,
+  nats_server: null,
+  peers: [],
   memory_in_use: 7,
   memory_limit: 9,
   is_successor: false,

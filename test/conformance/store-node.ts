@@ -143,6 +143,8 @@ async function resultOf(store: MvccStore, request: Request): Promise<Result> {
           leader: SELF,
           leader_lost: false,
           own_nats: false,
+          nats_server: null,
+          peers: [],
           memory_in_use: 7,
           memory_limit: 9,
           is_successor: false,

@@ -306,6 +306,7 @@ describe('/metrics', () => {
       received_ms,
       unsent: 0,
       round_trip_s: doubling(1, 1),
+      roundTrip: { least_ms: 1 },
     });
     const name = 'etcd_network_active_peers{Local="0000000000000001",Remote="0000000000000002"}';
     view = { ...view, peers: { members: new Map([[memberId(2n), heard(9_000)]]), heartbeats_unsent: 0 } };

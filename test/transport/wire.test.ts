@@ -166,6 +166,8 @@ const answers: readonly (readonly [Operation, Answer])[] = [
           leader: 2n ** 63n,
           leader_lost: true,
           own_nats: true,
+          nats_server: { address: 'east.example:4222', name: 'east', round_trip_ms: 0.25 },
+          peers: [{ id: memberId(2n), name: 'n2', round_trip_ms: 40.5 }],
           memory_in_use: 7,
           memory_limit: 9,
           is_successor: true,

@@ -13,6 +13,7 @@ const replyAddress = ({ cluster_name, member, epoch }: Self): string =>
   probeSubject(cluster_name, member.id, 'leader', String(epoch));
 
 export class MemoryPeers extends PeerProtocol {
+  readonly natsServer = null;
   protected readonly links = [];
   private selfProbes: readonly SelfProbe[] = [];
   private stops: readonly (() => void)[] = [];

@@ -5,6 +5,7 @@
 import { type NatsConnection, nuid } from 'nats';
 import { inject, Lifecycle, scoped } from 'tsyringe';
 import { CLOCK, type Clock } from '../../common/base/clock.js';
+import type { NatsServerStatus } from '../../common/operations/status.js';
 import { PeerProtocol } from '../peers/protocol.js';
 import { channelOf, controlSubjects, type Route } from '../peers/routes.js';
 import type { PeerHandlers, PeerMeters, Self } from '../ports/peers.js';
@@ -18,6 +19,7 @@ import {
   probeSubject,
 } from '../subjects.js';
 import { messageBytes } from '../wire/codec.js';
+import { serverOf } from './connection.js';
 import type { ConnectionOptions } from './credentials.js';
 import { guarded, isNoResponders, plainBytes } from './messages.js';
 import { ProbedConnection } from './probed-connection.js';
@@ -80,6 +82,15 @@ export class NatsPeers extends PeerProtocol {
   private noteReconnect(): void {
     const reconnects = this.connections?.control.meters.reconnects ?? 0;
     if (reconnects !== this.control.reconnects) this.control = { reconnects, since_ms: this.clock.now_ms() };
+  }
+
+  get natsServer(): NatsServerStatus | null {
+    const control = this.connections?.control;
+    const info = control?.nats?.info;
+    if (control?.connected !== true || info === undefined) return null;
+    // A server without a name gives its random id as one.
+    const name = info.server_name === info.server_id ? '' : info.server_name;
+    return { address: serverOf(control.nats), name, round_trip_ms: control.round_trip_ms };
   }
 
   protected get links(): PeerMeters['links'] {

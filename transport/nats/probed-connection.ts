@@ -90,6 +90,11 @@ export class ProbedConnection {
     return this.probes?.unsent_bytes ?? 0;
   }
 
+  /** To its server; 0 while that is not known. */
+  get round_trip_ms(): number {
+    return this.probes?.round_trip_ms ?? 0;
+  }
+
   /** How often it broke: what was published just before may be lost. */
   get interruptions(): number {
     return this.breaks;

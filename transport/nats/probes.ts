@@ -27,6 +27,9 @@ const PROGRESS_BYTES = 32 * 1024;
 /** TCP needs about so many round trips to deliver a lost packet. */
 const RECOVERY_ROUND_TRIPS = 3;
 
+/** The shortest of several round trips shows the distance to the server. A few may all have met a busy process. */
+const SAMPLES = { min: 8, max: 24 };
+
 /** Still readable after the socket has closed. */
 type ReadSocket = Pick<Socket, 'bytesRead'>;
 
@@ -49,6 +52,8 @@ export class Probes {
   private readonly stalled_ms: () => number;
   private readonly roundTrip: RoundTrip;
   private readonly check: ServerCheck;
+  /** The latest round trips to the server in use. */
+  private samples_ms: number[] = [];
 
   constructor(
     private readonly connection: NatsConnection,
@@ -99,6 +104,11 @@ export class Probes {
     return this.published - this.passed;
   }
 
+  /** The shortest recent round trip to the server in use; 0 until enough probes have returned from it. */
+  get round_trip_ms(): number {
+    return this.samples_ms.length < SAMPLES.min ? 0 : Math.min(...this.samples_ms);
+  }
+
   /** True: a probe should follow. */
   sent(bytes: number): boolean {
     this.published += bytes;
@@ -124,8 +134,14 @@ export class Probes {
     if (mark.length === 8) this.passed = new DataView(mark.buffer, mark.byteOffset).getFloat64(0);
     const probe = this.in_flight.shift();
     this.returned_ms = this.clock.now_ms();
-    if (probe !== undefined) this.roundTrip.add(this.returned_ms - probe.sent_ms);
+    if (probe !== undefined) this.addSample(this.returned_ms - probe.sent_ms);
     this.noteProgress();
+  }
+
+  private addSample(sample_ms: number): void {
+    this.roundTrip.add(sample_ms);
+    this.samples_ms.push(sample_ms);
+    if (this.samples_ms.length > SAMPLES.max) this.samples_ms.shift();
   }
 
   /** Bytes received, partial messages included. nats.js's socket is private, and changes at each reconnect. */
@@ -143,6 +159,7 @@ export class Probes {
   /** The connection broke: the probes in flight will not return. */
   lost(): void {
     this.in_flight = [];
+    this.samples_ms = [];
     this.resumed_at = Infinity;
     this.was_behind = false;
   }

@@ -1,6 +1,7 @@
 /** Counts a member's traffic with each peer. */
 import type { Clock } from '../../common/base/clock.js';
 import { count, doubling } from '../../common/base/histogram.js';
+import { RoundTrip } from '../../common/network/round-trip.js';
 import type { Heartbeat, HeartbeatResponse, MemberId, PeerMessage } from '../../common/raft-types.js';
 import type { Opened } from './frame-auth.js';
 import type { PeerMeters, PeerTraffic } from '../ports/peers.js';
@@ -13,6 +14,7 @@ export interface PeerCounter {
 }
 
 interface Traffic extends PeerTraffic {
+  readonly roundTrip: RoundTrip;
   /** One heartbeat is timed at a time. */
   timed: { readonly heartbeat: Heartbeat; readonly sent_ms: number } | null;
 }
@@ -29,6 +31,7 @@ export function createPeerCounter(clock: Clock): PeerCounter {
       received_ms: null,
       unsent: 0,
       round_trip_s: doubling(0.0001, 16),
+      roundTrip: new RoundTrip(clock),
       timed: null,
     };
     members.set(member, traffic);
@@ -65,8 +68,10 @@ export function createPeerCounter(clock: Clock): PeerCounter {
 function endRoundTrip(traffic: Traffic, { term, round }: HeartbeatResponse, now_ms: number): void {
   const { timed } = traffic;
   if (timed === null || term !== timed.heartbeat.term || round < timed.heartbeat.round) return;
-  if (round === timed.heartbeat.round) count(traffic.round_trip_s, (now_ms - timed.sent_ms) / 1_000);
   traffic.timed = null;
+  if (round > timed.heartbeat.round) return;
+  count(traffic.round_trip_s, (now_ms - timed.sent_ms) / 1_000);
+  traffic.roundTrip.add(now_ms - timed.sent_ms);
 }
 
 /** Undefined for a dropped frame, whose sender is unverified, and for bootstrap, when there are no members yet. */

@@ -100,6 +100,8 @@ export abstract class PeerProtocol implements PeerTransport {
     this.isolated_until_ms = this.clock.now_ms() + for_ms;
   }
 
+  abstract readonly natsServer: PeerTransport['natsServer'];
+
   get meters(): PeerMeters {
     return { ...this.opened.counter.meters, links: this.links };
   }

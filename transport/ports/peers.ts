@@ -1,7 +1,8 @@
 /** The port between members. The NATS and in-memory adapters implement it and pass the same tests. */
 import type { Buckets } from '../../common/base/histogram.js';
 import type { ClientAddresses, MembershipMessage } from '../../common/api/members.js';
-import type { BackupReport, StateHash } from '../../common/operations/status.js';
+import type { RoundTrip } from '../../common/network/round-trip.js';
+import type { BackupReport, NatsServerStatus, StateHash } from '../../common/operations/status.js';
 import type { RestoredState } from '../../common/lineage.js';
 import type {
   ClusterId,
@@ -100,6 +101,8 @@ export interface PeerTraffic {
   unsent: number;
   /** From a heartbeat to its response. */
   readonly round_trip_s: Buckets;
+  /** The same, of the last seconds. */
+  readonly roundTrip: Pick<RoundTrip, 'least_ms'>;
   /** When the last frame from it arrived, by the node's clock; null: never. */
   received_ms: number | null;
 }
@@ -150,6 +153,8 @@ export interface PeerTransport {
   /** Tests each connection with a message to itself. Called every heartbeat. */
   probe(): void;
   readonly meters: PeerMeters;
+  /** The server that carries the heartbeats; null while there is none. */
+  readonly natsServer: NatsServerStatus | null;
   close(): Promise<void>;
 }
 export const PEER_TRANSPORT = Symbol('PeerTransport');

@@ -1,6 +1,8 @@
 /** A member's card: its role and the age of that report, its drills, its chart and its numbers. */
 import type { MemberSummaryReport } from '../../../common/api/inspection.js';
 import { grouped, sizeText } from '../../../common/text/amounts.js';
+import { roundTripText } from '../../../common/text/durations.js';
+import { natsServerText } from '../../../common/text/nats-server.js';
 import type { PageStore } from '../store.js';
 import { type Member, raftOf } from '../model/member.js';
 import { knownMatch, type MemberStatus, statusOf } from '../model/member-status.js';
@@ -43,6 +45,7 @@ export function MemberCard({ store, view, name }: Props) {
       <Controls store={store} view={view} name={name} />
       {raft !== undefined && <ChartView actor={raft} at_ms={view.at_ms} unfolded={status.role} />}
       {member?.summary && <Numbers summary={member.summary} />}
+      {member?.summary?.nats_server && <p className="nats-server">{natsServerText(member.summary.nats_server)}</p>}
       {member !== undefined &&
         (raft === undefined ? <p className="quiet">Raft has not started yet.</p> : <Trail member={member} />)}
       {member?.summary && <Progress summary={member.summary} />}
@@ -134,7 +137,7 @@ function Progress({ summary }: { readonly summary: MemberSummaryReport }) {
     <table className="progress">
       <caption>Replication progress</caption>
       <tbody>
-        {summary.peers.map(({ id, name, state, match, voter }) => {
+        {summary.peers.map(({ id, name, state, match, voter, responsive, round_trip_ms = 0 }) => {
           const confirmed = knownMatch(match);
           const hasNamesake = summary.peers.some((peer) => peer.name === name && peer.id !== id);
           return (
@@ -151,6 +154,9 @@ function Progress({ summary }: { readonly summary: MemberSummaryReport }) {
                 )}
               </td>
               <td>{lagText(confirmed, summary.last)}</td>
+              <td className="round-trip" title="Round trip of a heartbeat">
+                {responsive === true && round_trip_ms > 0 && roundTripText(round_trip_ms)}
+              </td>
               <td className="quiet">
                 {state}
                 {voter ? '' : ', learner'}

@@ -7,6 +7,7 @@ import { archiveFacts, archiveRules } from './archive-rules.js';
 import { type ClusterView, DANGER, hasOneServer, viewOf } from './cluster-view.js';
 import type { Diagnosis, Examination, Finding } from './examination.js';
 import { differenceRules } from './difference-rules.js';
+import { distanceFacts } from './distance-rules.js';
 import { leaderChanges } from './leader-changes.js';
 import { longLockWaits } from './lock-rules.js';
 import { busiestClient } from './load-rules.js';
@@ -107,6 +108,7 @@ function factsOf(view: ClusterView, findings: readonly Finding[]): readonly stri
     `version ${status.version}, term ${status.raft_term}, revision ${status.revision}, ` +
       `${sizeText(status.db_size_in_use)}${quota} used`,
     setUp.join(', '),
+    ...distanceFacts(view),
     ...archiveFacts(view),
     ...replicaFacts(view),
     ...(reports[0] && !findings.some(({ kind }) => kind === 'quota') ? largestPrefixes(reports[0].report) : []),

@@ -17,6 +17,8 @@ const LIGHT_LOAD = 5;
 /** So many watchers are a heavy load even if their events are small. */
 const MANY_WATCHERS = 1_000;
 const SLOW_READ_MS = 100;
+/** A read may go to a member at another site, on to the leader, and from there to a quorum. */
+const READ_ROUND_TRIPS = 3;
 const BUSY_LOOP_MS = 50;
 const CLIENTS_SHOWN = 3;
 const FULL_SOON_MS = 15 * 60_000;
@@ -44,9 +46,11 @@ function activityOf(row: TopRow): string {
 function delaysOf({ own, leader, has_read, read_ms = 0 }: ClusterView): readonly string[] {
   const loops = own.map(({ status }) => ({ name: status.name, ms: status.vitals?.event_loop_delay_p99_ms ?? 0 }));
   const { name, ms = 0 } = highest(loops, (loop) => loop.ms) ?? {};
+  const distance_ms = Math.max(0, ...(leader?.status.peers ?? []).map(({ round_trip_ms }) => round_trip_ms));
+  const isReadSlow = read_ms - READ_ROUND_TRIPS * distance_ms >= SLOW_READ_MS;
   return [
     ...(!has_read && leader !== undefined ? ['A test read timed out.'] : []),
-    ...(read_ms >= SLOW_READ_MS ? [`A test read took ${durationText(read_ms)}.`] : []),
+    ...(isReadSlow ? [`A test read took ${durationText(read_ms)}.`] : []),
     ...(ms >= BUSY_LOOP_MS ? [`The event loop delay of ${name} is ${durationText(ms)} (p99).`] : []),
   ];
 }

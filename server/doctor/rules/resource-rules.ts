@@ -4,6 +4,7 @@ import { listed, sizeText } from '../../../common/text/amounts.js';
 import { durationText } from '../../../common/text/durations.js';
 import { quorumSize } from '../../../machines/raft/quorum.js';
 import { absentVoters, type ClusterView, finding, type Rule, warning } from './cluster-view.js';
+import { farServer, slowLink } from './distance-rules.js';
 import { limitRules } from './limit-rules.js';
 import { busyClient, fillingUp } from './load-rules.js';
 import { memoryRules } from './memory-rules.js';
@@ -11,7 +12,6 @@ import { noCompaction, quota } from './quota-rules.js';
 
 /** Medians are judged, because a healthy member under load has slow moments too. */
 const LATE_LOOP_MS = 100;
-const SLOW_LINK_MS = 100;
 /** A put that waits this long for a disk fails with the usual timeout. */
 const STALLED_MS = 5_000;
 const DISK_LEFT_BYTES = 256 * 1024 * 1024;
@@ -65,27 +65,6 @@ const lateLoop: Rule = ({ own, election_timeout_ms }) =>
       remedy: [`Give ${name} more CPU or memory.`, 'Check that its process is not paused or swapping.'],
     });
   });
-
-/** The delay of both ends' event loops is part of a round trip, but says nothing about the link. */
-const slowLink: Rule = ({ members, own, leader, absent }) => {
-  const late = (id: bigint | undefined): number =>
-    own.find((answer) => answer.id === id)?.status.vitals?.event_loop_delay_p99_ms ?? 0;
-  return members
-    .filter(
-      (member) =>
-        !absent.includes(member) && (member.round_trip_ms ?? 0) - late(member.id) - late(leader?.id) >= SLOW_LINK_MS,
-    )
-    .flatMap(({ name, round_trip_ms = 0 }) =>
-      warning('slow-link', `The network between ${name} and the leader ${leader?.status.name} is slow.`, {
-        members: [name],
-        evidence: [`The median round trip of a heartbeat, which waits for no disk, is ${durationText(round_trip_ms)}.`],
-        remedy: [
-          "Check the network between both members and their NATS servers. If all links are slow, suspect the leader's.",
-          'If this latency is expected, raise --election-timeout to ten round trips.',
-        ],
-      }),
-    );
-};
 
 /** A large disk that is nearly full is no trouble while the state could still grow to its quota. */
 const diskSpace: Rule = ({ reports }) =>
@@ -145,6 +124,7 @@ export const resourceRules: readonly Rule[] = [
   busyClient(speedRules),
   fillingUp,
   ...limitRules,
+  farServer,
   ...speedRules,
   diskSpace,
   noCompaction,

@@ -10,7 +10,7 @@ import type { TestCluster } from '../../process/support/cluster.js';
 
 const ATTEMPTS_MAX = 150;
 /** A busy machine really causes these. */
-const OF_LOAD = ['busy-client', 'late-event-loop', 'slow-disk', 'slow-link', 'leader-changes'];
+const OF_LOAD = ['busy-client', 'late-event-loop', 'slow-disk', 'slow-link', 'far-nats-server', 'leader-changes'];
 
 export const kindsOf = ({ findings }: Diagnosis): string[] =>
   findings.map(({ kind }) => kind).filter((kind) => !OF_LOAD.includes(kind));

@@ -95,12 +95,15 @@ test('a member that was paused has a late event loop', async () => {
   await finds('late-event-loop', /^The event loop of n3 was delayed/);
 });
 
-test('a slow link', async () => {
-  await restart('n3', { servers: await slowLink() });
+test('a far NATS server is named, with the round trips that it causes', async () => {
+  const servers = await slowLink();
+  await restart('n3', { servers });
   await leadFromN1();
-  await finds('slow-link', /n3 .* is slow.*round trip .* is \d+ ms/);
+  const { members } = await finds('far-nats-server', RegExp(`${new URL(servers).host}\\)?, \\d+ m?s away`));
+  assert.deepEqual(members, ['n3']);
+  await until(({ facts }) => facts.some((fact) => /^n\d uses the NATS .* from the leader$/.test(fact)), 'a round trip');
   await restart('n3');
-  await clears('slow-link', 'silent-member');
+  await clears('far-nats-server', 'silent-member');
 });
 
 test(

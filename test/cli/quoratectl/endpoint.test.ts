@@ -176,6 +176,16 @@ test('status shows a member’s runtime figures after the fields of etcd, if it 
   assert.match(fields.stdout, /"DowngradeEnabled" : false\n"LogSyncP99Ms" : 0\.25\n"StoreWriteMaxMs" : 12\n\n$/);
 });
 
+test('status shows a member’s NATS server and round trips, if it reports them', async () => {
+  const natsServer = { address: 'east:4222', name: 'a"b', roundTripMs: 0.25 };
+  const cluster = { status: async () => ({ ...status, natsServer, peers: [{ id: 2n, name: 'n2', roundTripMs: 40 }] }) };
+  const json = await runCtl(['endpoint', 'status', '--members=n1', '-w', 'json'], { cluster });
+  const [{ Status }] = JSON.parse(json.stdout) as [{ Status: Record<string, unknown> }];
+  assert.deepEqual([Status.natsServer, Status.peers], [natsServer, [{ id: 2, name: 'n2', roundTripMs: 40 }]]);
+  const fields = await runCtl(['endpoint', 'status', '--members=n1', '-w', 'fields'], { cluster });
+  assert.match(fields.stdout, /"NatsServerName" : "a\\"b"\n.* : 0\.25\n"PeerName" : "n2"\n"PeerRoundTripMs" : 40\n\n$/);
+});
+
 test('a member list that cannot be had ends the command', async () => {
   const memberList = async (): Promise<never> => {
     throw errorOf('NoLeader');

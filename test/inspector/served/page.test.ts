@@ -60,6 +60,12 @@ describe('the inspector’s page', { skip }, () => {
     await takePicture(page, 'inspector-serving.png');
   });
 
+  test('names the NATS server of every member, and the round trips of the leader', async () => {
+    const { host } = new URL(cluster.servers.join(''));
+    for (const name of cluster.names) await card(name).locator('.nats-server', { hasText: host }).waitFor();
+    await page.locator('[data-role="leader"] .round-trip', { hasText: /\d ms/ }).first().waitFor();
+  });
+
   // Would be red if messages were not reported, or the way of a put were lost between the actors.
   test('follows one put through the actors', async () => {
     for (let n = 0; n < 5; n++) await client.kv.put(`greeting/${n}`, 'a value that nobody may see');

@@ -103,6 +103,11 @@ const troubles: readonly (readonly [kind: string, changes: Changes, text: RegExp
   ['slow-disk', { vitals: { n2: { log_sync_p50_ms: 400 } } }, /disk of n2 is slow: an fsync takes 400 ms/],
   ['slow-disk', { vitals: { n2: { log_sync_under_way_ms: 5_000 } } }, /stalled for 5 s/],
   ['late-event-loop', { vitals: { n3: { event_loop_delay_max_ms: 1_500 } } }, /n3 was delayed by up to 1500 ms/],
+  [
+    'far-nats-server',
+    { statuses: { n2: { nats_server: { address: 'west:4222', name: '', round_trip_ms: 40 } } } },
+    /n2 is far from its NATS server.*west:4222, 40 ms away/,
+  ],
   ['slow-link', { peers: { n2: { round_trip_ms: 300 } } }, /n2 and the leader n1.*300 ms/],
   [
     'quota',

@@ -34,6 +34,7 @@ export function examined(changes: Changes): Examination {
     ...{ memory_in_use: 1_000, memory_limit: 400 * 1024 * 1024 },
     ...{ leader: changes.top?.has_read === false ? 0n : 1n, is_learner: false },
     ...{ errors: [], backup_error: '', own_nats: false, vitals: { ...calm, ...changes.vitals?.[name] } },
+    ...{ nats_server: { address: `${name}.example:4222`, name: '', round_trip_ms: 0.2 }, peers: [] },
     ...changes.statuses?.[name],
   });
   const report = (name: string) => ({

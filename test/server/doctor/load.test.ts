@@ -40,6 +40,13 @@ test('a light load is not blamed, and a heavy one that delays nobody is only a f
   assert.match(facts.join(), /the busiest is client "importer"/);
 });
 
+test('a read that is slow by distance alone is not blamed on the load', () => {
+  const statuses = { n1: { peers: [{ id: 2n, name: 'n2', round_trip_ms: 70 }] } };
+  const top = topOf({ writes: 5_000 });
+  assert.deepEqual(kindsOf({ top: { top, read_ms: 210 }, statuses }), []);
+  assert.deepEqual(kindsOf({ top: { top, read_ms: 400 }, statuses }), ['busy-client']);
+});
+
 test('a writer is named while it fills the quota, and its prefix after it has stopped', () => {
   const writing = (refusals: number) => ({
     top: { top: topOf(shop, { writes: 10, bytes_in: MiB, refusals }) },

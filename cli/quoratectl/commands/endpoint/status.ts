@@ -94,6 +94,8 @@ const statusShape = (status: StatusResponse): Json => ({
   }),
   downgradeInfo: {},
   ...(status.vitals === undefined ? {} : { vitals: { ...status.vitals } }),
+  ...(status.natsServer && { natsServer: { ...status.natsServer } }),
+  ...(status.peers && { peers: status.peers.map((peer) => ({ ...peer })) }),
 });
 
 /** RaftTerm appears a second time, as in etcdctl up to 3.6.14; scripts read the last one. */
@@ -114,7 +116,21 @@ const statusFields = ({ endpoint, response: status }: MemberResponse<StatusRespo
   field('DowngradeTargetVersion', quoteText('')),
   field('DowngradeEnabled', false),
   ...Object.entries<number>({ ...status.vitals }).map(([name, value]) => field(name.replace(/^./, upperCase), value)),
+  ...networkFields(status),
   '',
 ];
+
+function networkFields({ natsServer, peers = [] }: StatusResponse): string[] {
+  if (natsServer === undefined) return [];
+  return [
+    field('NatsServerAddress', quoteText(natsServer.address)),
+    field('NatsServerName', quoteText(natsServer.name)),
+    field('NatsServerRoundTripMs', natsServer.roundTripMs),
+    ...peers.flatMap(({ name, roundTripMs }) => [
+      field('PeerName', quoteText(name)),
+      field('PeerRoundTripMs', roundTripMs),
+    ]),
+  ];
+}
 
 const upperCase = (character: string): string => character.toUpperCase();
