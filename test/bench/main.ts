@@ -4,7 +4,7 @@
  *   --only put,get,… --skip big    parts: put, get, get-serializable, mixed, txn, range, delay, idle, watch, stalled,
  *                                  leases, election, bulk, big, real; only if --only names them: kubernetes, crash,
  *                                  start, join, backup, rewind, memory, auth, hop, limits, archive, replica,
- *                                  sites, soak; none measures nothing
+ *                                  sites, three-sites, soak; none measures nothing
  *   --systems quorate,etcd-api,etcd,jetstream   --callers 1,10,100,1000   --rounds 1   --connections N
  *   --seconds 5 (of a case; warm-ups and the other timed parts go by it)
  *   --leases 100000 (with `--only leases`: so many, and what they cost the puts beside them)
@@ -59,6 +59,7 @@ import { benchReplica } from './replica/replica.js';
 import { asMarkdown } from './report.js';
 import { benchSecondHop } from './second-hop.js';
 import { benchSites } from './sites/sites.js';
+import { benchThreeSites } from './sites/three-sites.js';
 import { measureAll } from './sitting.js';
 import type { Cluster, System } from './system.js';
 import { benchWatching, measureDelay, watchingMeanings } from './watching.js';
@@ -149,6 +150,7 @@ function save(...remarks: readonly string[]): string {
     (report.replica ?? '') +
     (report.archive ?? '') +
     (report.sites ?? '') +
+    (report.threeSites ?? '') +
     (report.soak ?? '');
   mkdirSync(directory, { recursive: true });
   writeFileSync(`${file}.json`, `${JSON.stringify(report, undefined, 2)}\n`);
@@ -244,6 +246,7 @@ if (options.replica_keys > 0) await part('replica', async () => ({ replica: awai
 if (options.hop_cases.length > 0) await part('hop', async () => ({ hop: await benchSecondHop(options) }));
 if (options.sites.rows.length > 0)
   await part('sites', async () => ({ sites: await benchSites(systems, options.sites) }));
+if (options.threeSites) await part('three-sites', async () => ({ threeSites: await benchThreeSites(systems) }));
 if (options.soak_minutes > 0) await part('soak', async () => ({ soak: await soak(options.soak_minutes) }));
 process.stdout.write(`${save()}\n${file}.json\n`);
 if (options.write) await attempt('--write', record);

@@ -24,6 +24,7 @@ const namedParts = [
   'replica',
   'archive',
   'sites',
+  'three-sites',
   'soak',
 ];
 /** These flags leave out or change cases that the docs show. */
@@ -76,6 +77,7 @@ export interface BenchOptions {
   readonly hop_cases: readonly Case[];
   /** Without rows unless `--only` names `sites`. */
   readonly sites: SitesOptions;
+  readonly threeSites: boolean;
   readonly real: boolean;
   /** Of steady load on each cluster of `real` before its cases; 0: none. */
   readonly age_seconds: number;
@@ -167,6 +169,7 @@ export function readOptions(args: readonly string[] = process.argv.slice(2)): Be
       rounds: whole('rounds', values.rounds),
       isShort: values.quick,
     },
+    threeSites: only?.includes('three-sites') === true,
     real: chosen.includes('real'),
     age_seconds: values.age === undefined ? 0 : whole('age', values.age),
     pods: only?.includes('kubernetes') ? whole('pods', values.pods) : 0,

@@ -41,6 +41,7 @@ export const steps: readonly Step[] = [
   { parts: 'hop', flags: '--seconds 1 --rounds 3 --callers 1,100', minutes: 2 },
   { parts: 'auth', flags: '--seconds 1 --rounds 3 --callers 1,100', minutes: 4 },
   { parts: 'join', flags: '--seconds 5', minutes: 2 },
+  { parts: 'three-sites', flags: withoutJetStream, minutes: 5 },
   { parts: 'sites', flags: '--rounds 1', minutes: 8 },
   { parts: 'rewind', flags: '--keys 1000000', minutes: 2 },
   { parts: 'memory', flags: '--keys 200000', minutes: 2 },

@@ -92,6 +92,9 @@ func main() {
 		result = stalled(spec.Target.Servers, spec.Task)
 	case "leases":
 		result = leases(spec.Target.Servers, spec.Task)
+	case "site":
+		siteCaller(spec.Target.Servers)
+		return
 	default:
 		must(fmt.Errorf("no such mode: %q", spec.Task.Mode))
 	}

@@ -43,6 +43,13 @@ test('a run of one part changes its own figures on every page, and names their v
   );
 });
 
+test('a part with a table of its own is recorded, and shown under its title', () => {
+  const { records } = record({ threeSites: '\n| put | 1.0 / 2.0 |\n' });
+  assert.deepEqual(Object.keys(records), ['three-sites']);
+  const pages = figurePages({ ...readRecorded(), ...records });
+  assert.ok(pages.some(({ shouldBe }) => shouldBe.includes('## Three sites\n\n| put | 1.0 / 2.0 |')));
+});
+
 test('a system that skips a case has an empty cell, and its other figures stay in their rows', () => {
   const measured = {
     etcd: { get: 1, put: 2 },

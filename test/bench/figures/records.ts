@@ -20,6 +20,7 @@ export interface Run extends Report {
   readonly rewind?: string;
   readonly memory?: string;
   readonly sites?: string;
+  readonly threeSites?: string;
   readonly soak?: string;
 }
 
@@ -73,6 +74,7 @@ export const parts: Readonly<Record<string, Part>> = {
   archive: { title: 'Writing the archive', details: (run) => run.archive },
   limits: { title: 'Limits by prefix and user', details: (run) => run.limits },
   replica: { title: 'Replicas', details: (run) => run.replica },
+  'three-sites': { title: 'Three sites', details: (run) => run.threeSites },
   sites: { title: 'Slow links between sites', details: (run) => run.sites },
 };
 

@@ -27,7 +27,8 @@ const POLL_MS = 100;
 const quorate = fileURLToPath(new URL('../../../../deploy/bin/quorate', import.meta.url));
 const relay = fileURLToPath(new URL('relay.js', import.meta.url));
 const peerUrl = (site: number): string => `http://${hostOf(site)}:2380`;
-const natsUrl = (site: number): string => `nats://${hostOf(site)}:4222`;
+export const natsUrl = (site: number): string => `nats://${hostOf(site)}:4222`;
+export const clientAddress = (site: number): string => `${hostOf(site)}:${CLIENT_PORT}`;
 
 const peerFlags = (site: number, members: readonly number[]): string[] => [
   `--listen-peer-urls=${peerUrl(site)}`,
@@ -118,7 +119,7 @@ export class SiteCluster {
 
   #startSite(site: number): void {
     const { network } = this;
-    const url = `http://${hostOf(site)}:${CLIENT_PORT}`;
+    const url = `http://${clientAddress(site)}`;
     if (this.layout === 'external') this.#startNats(site);
     network.start(site, `n${site}`, [
       ...(this.layout === 'etcd' ? this.#etcdCommand(site) : this.#quorateCommand(site)),

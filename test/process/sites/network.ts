@@ -55,11 +55,14 @@ export function whyNoSites(): string | false {
 const STOP_SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 const exit = (): void => process.exit(1);
 
+/** Writes a line to a program, and resolves with the line that it prints for it. */
+type Request = (line: string) => Promise<string>;
+
 /** A process can have one at a time. */
 export class SiteNetwork {
   readonly directory = mkdtempSync(join(tmpdir(), 'quorate-sites-'));
   readonly #children: ChildProcess[] = [];
-  #wire: { readonly input: NodeJS.WritableStream; readonly lines: AsyncIterator<string> } | undefined;
+  #wire: Request | undefined;
 
   constructor(private readonly sites: readonly number[]) {
     process.once('exit', this.#remove);
@@ -69,23 +72,18 @@ export class SiteNetwork {
   async open(link: Link, mtu: number): Promise<void> {
     const program = await buildGoProgram('test/process/sites/wire', 'sites-wire');
     for (const site of this.sites) ip(`netns add ${namespaceOf(site)}`);
-    const wire = spawn(program, this.sites.map(namespaceOf), {
-      stdio: ['pipe', 'pipe', 'inherit'],
-      env: { GOMAXPROCS: '1' },
-    });
-    this.#children.push(wire);
-    this.#wire = { input: wire.stdin, lines: createInterface(wire.stdout)[Symbol.asyncIterator]() };
+    this.#wire = this.#serve(program, this.sites.map(namespaceOf), { GOMAXPROCS: '1' });
     await this.setLinks(link);
     for (const site of this.sites) configure(site, mtu);
   }
 
   async setLinks({ round_trip_ms, mbit, loss = 0 }: Link): Promise<void> {
-    await this.#request(`${round_trip_ms / 2} ${mbit} ${loss}`);
+    await this.#wire?.(`${round_trip_ms / 2} ${mbit} ${loss}`);
   }
 
   /** Of all IP packets that have crossed between sites. */
-  bytes(): Promise<number> {
-    return this.#request('');
+  async bytes(): Promise<number> {
+    return Number(await this.#wire?.(''));
   }
 
   start(site: number, name: string, command: readonly string[]): void {
@@ -93,6 +91,11 @@ export class SiteNetwork {
     const words = ['netns', 'exec', namespaceOf(site), ...command];
     this.#children.push(spawn('ip', words, { env, stdio: ['ignore', log, log] }));
     closeSync(log);
+  }
+
+  /** Starts a program that answers each line of its input with one line. */
+  serve(site: number, command: readonly string[]): Request {
+    return this.#serve('ip', ['netns', 'exec', namespaceOf(site), ...command], env);
   }
 
   logOf(name: string): string {
@@ -107,11 +110,18 @@ export class SiteNetwork {
     for (const signal of STOP_SIGNALS) process.off(signal, exit);
   }
 
-  async #request(line: string): Promise<number> {
-    this.#wire?.input.write(`${line}\n`);
-    const response = await this.#wire?.lines.next();
-    if (response?.done !== false) throw new Error('the program that links the sites is not running');
-    return Number(response.value);
+  #serve(program: string, words: readonly string[], environment: NodeJS.ProcessEnv): Request {
+    const child = spawn(program, words, { stdio: ['pipe', 'pipe', 'inherit'], env: environment });
+    const lines = createInterface(child.stdout)[Symbol.asyncIterator]();
+    this.#children.push(child);
+    // The end of its output reports that it has exited.
+    child.stdin.on('error', () => undefined);
+    return async (line) => {
+      child.stdin.write(`${line}\n`);
+      const response = await lines.next();
+      if (response.done === true) throw new Error(`${[program, ...words].join(' ')} is not running`);
+      return response.value;
+    };
   }
 
   readonly #remove = (): void => {
