@@ -14,15 +14,7 @@ export { judgePosition } from './connection/timeline-check.js';
 export { continuesHistory, historyNumber, lossOf } from './connection/timelines.js';
 export { subjectRootOf } from './convert/connect-options.js';
 export { kvOf } from './kv.js';
-export {
-  awaitTurn,
-  claim,
-  type Claimed,
-  confirmTurn,
-  type Contestant,
-  stillHolds,
-  takeBack,
-} from './recipes/locks/lock-queue.js';
+export { awaitTurn, claim, stillHolds, takeBack } from './recipes/locks/lock-queue.js';
 export type { Client, ResponseHeader } from './types.js';
 export { type Changes, type CopyEnds, type Page, PagedCopy, type PageRequest } from './values/paged-copy.js';
 export type { Watcher } from './watch-types.js';

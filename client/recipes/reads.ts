@@ -15,7 +15,7 @@ export const getWithRetry = (
 
 /** The first key of a sorted range that matches. The whole range is read only if its first key does not. */
 export async function firstMatch(
-  read: (range: GetOptions) => Promise<GetResponse>,
+  read: (range: GetOptions) => Promise<Pick<GetResponse, 'kvs' | 'header'>>,
   range: GetOptions,
   matches: (kv: KeyValue) => boolean = () => true,
 ): Promise<{ readonly kv: KeyValue | undefined; readonly revision: number }> {

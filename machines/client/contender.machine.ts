@@ -57,10 +57,8 @@ const base = setup({
   actors: {
     /** Creates or finds its key. Ends only when it is certain whether the key exists, or when the session ends. */
     claim: fromPromise<Claim>(() => notProvided('claim')),
-    /** Waits for the deletion of the key just before, one at a time, until there is none, or a found key is gone. */
-    awaitTurn: fromPromise<void, OwnKey>(() => notProvided('awaitTurn')),
-    /** Whether its key still exists. A key that was only found counts as won from now on. */
-    confirm: fromPromise<boolean, OwnKey>(() => notProvided('confirm')),
+    /** Waits until no key is ahead. False if its own key is gone. A key that was only found counts as won from now on. */
+    awaitTurn: fromPromise<boolean, OwnKey>(() => notProvided('awaitTurn')),
     /** Deletes the contender's key. */
     remove: fromPromise<void, QueuePosition>(() => notProvided('remove')),
     /**
@@ -172,27 +170,11 @@ export const contenderMachine = base.createMachine({
       always: [{ guard: 'isHolding', target: 'held' }, { target: 'withdrawing' }],
     },
     waiting: {
-      description: 'In the queue, behind the one key whose deletion is waited for.',
+      description:
+        'In the queue, behind the one key whose deletion is waited for. It wins only if its key still exists.',
       invoke: {
         src: 'awaitTurn',
         id: 'awaitTurn',
-        input: ({ context }) => keyOf(context),
-        onDone: 'confirming',
-        onError: {
-          target: 'withdrawing',
-          actions: { type: 'reportRefused', params: ({ event }) => errorFrom(event.error) },
-        },
-      },
-      always: { guard: 'sessionOver', target: 'withdrawing', actions: 'reportExpired' },
-      on: {
-        giveUp: { target: 'withdrawing', actions: { type: 'reportRefused', params: ({ event }) => event.error } },
-      },
-    },
-    confirming: {
-      description: 'No key is ahead; checks that its own key did not expire during the wait.',
-      invoke: {
-        src: 'confirm',
-        id: 'confirm',
         input: ({ context }) => keyOf(context),
         onDone: [
           {

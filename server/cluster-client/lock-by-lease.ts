@@ -9,11 +9,8 @@ import {
   awaitTurn,
   canceledError,
   claim,
-  type Claimed,
   type Client,
   clockOf,
-  confirmTurn,
-  type Contestant,
   type ResponseHeader,
   retryUntilDone,
   stillHolds,
@@ -42,28 +39,16 @@ export async function contend(
       if (signal.aborted) throw canceledError(signal.reason);
       const won = position.first
         ? await stillHolds(client, position, sent_ms, signal)
-        : await hasTurn(contestant, queue, position, value, signal);
+        : await awaitTurn(contestant, queue, position, value, signal);
       if (won) return { header: toWire(header), key, revision: position.revision };
+      // The key is gone. It is put again if the win came too late, or if another call created it and has withdrawn it.
+      if (!position.first && !position.found) throw errorOf('SessionExpired');
     } catch (error) {
       if (!position.found)
         await retryUntilDone(clockOf(client), new AbortController().signal, () => takeBack(client, position));
       throw error;
     }
   }
-}
-
-/** False if another call created the key and has withdrawn it: then it must be put again. */
-async function hasTurn(
-  contestant: Contestant,
-  queue: Uint8Array,
-  position: Claimed<Uint8Array>['position'],
-  value: Uint8Array | null,
-  signal: AbortSignal,
-): Promise<boolean> {
-  await awaitTurn(contestant.client, queue, position, signal);
-  const won = await confirmTurn(contestant, position, value, signal);
-  if (!won && !position.found) throw errorOf('SessionExpired');
-  return won;
 }
 
 const toWire = (header: ResponseHeader): QueuedKey['header'] => ({

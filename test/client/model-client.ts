@@ -9,7 +9,7 @@ import type { KeepAlive } from '../../client/lease-types.js';
 import type { Client, KeyValue, ResponseHeader } from '../../client/types.js';
 import type { EventCause, Watcher, WatchEvent, WatchOptions, WatchResponse } from '../../client/watch-types.js';
 import { fromText, prefixEnd, toHex, toText } from '../../common/base/bytes.js';
-import type { PutRequest, TxnOperation } from '../../common/api/store-types.js';
+import type { PutRequest, RangeResult, TxnOperation } from '../../common/api/store-types.js';
 import type { CommandBody } from '../../common/operations/commands.js';
 import { errorOf, QuorateError } from '../../common/api/errors.js';
 import { type ClusterId, index, memberId, term } from '../../common/raft-types.js';
@@ -72,10 +72,17 @@ export function modelCluster(): ModelCluster {
         throw new Error(`the model decides no ${decision.type}`);
     }
   };
+  const rangeWithLeases = (range: RangeResult): RangeResult => ({
+    ...range,
+    kvs: range.kvs.map((kv) => ({ ...kv, lease: leaseOfKey.get(toHex(kv.key)) ?? 0n })),
+  });
   const withLeases = (result: Result): Result => {
-    if (result.op !== 'kv.range') return result;
-    const kvs = result.body.kvs.map((kv) => ({ ...kv, lease: leaseOfKey.get(toHex(kv.key)) ?? 0n }));
-    return { op: result.op, body: { ...result.body, kvs } };
+    if (result.op === 'kv.range') return { op: result.op, body: rangeWithLeases(result.body) };
+    if (result.op !== 'kv.txn') return result;
+    const responses = result.body.responses.map((each) =>
+      'range' in each ? { range: rangeWithLeases(each.range) } : each,
+    );
+    return { op: result.op, body: { ...result.body, responses } };
   };
   const headerAt = (revision: number) => ({
     cluster_id: 1n as ClusterId,

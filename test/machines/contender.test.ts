@@ -46,30 +46,23 @@ test('a lock that is free is held at once', () => {
   assert.deepEqual(after(contend, first), { state: 'held', reports: ['reportFirst'], position, settled: true });
 });
 
-test('one that is taken is waited for, and the own key is looked at again before it is held', () => {
-  assert.equal(after(contend, queued).state, 'waiting');
-  assert.deepEqual(after(contend, queued, done('awaitTurn')), {
-    state: 'confirming',
-    reports: [],
-    position,
-    settled: false,
-  });
-  const confirmed = after(contend, queued, done('awaitTurn'), done('confirm', true));
+test('one that is taken is waited for, and held if the own key is still there', () => {
+  assert.deepEqual(after(contend, queued), { state: 'waiting', reports: [], position, settled: false });
+  const confirmed = after(contend, queued, done('awaitTurn', true));
   assert.deepEqual([confirmed.state, confirmed.reports], ['held', ['reportFirst']]);
 });
 
 test('a waiter whose key went with its lease is told that its session expired, and holds nothing', () => {
-  const gone = after(contend, queued, done('awaitTurn'), done('confirm', false));
+  const gone = after(contend, queued, done('awaitTurn', false));
   assert.deepEqual(gone, { state: 'out', reports: ['reportExpired'], position: null, settled: true });
 });
 
 test('the end of the session ends the wait at once, wherever it stands', () => {
   assert.deepEqual(after(contend, sessionEnded).state, claiming('unwanted'));
-  for (const before of [[contend], [contend, queued], [contend, queued, done('awaitTurn')]]) {
+  for (const before of [[contend], [contend, queued]]) {
     assert.deepEqual(after(...before, sessionEnded).reports, ['reportExpired']);
   }
   assert.equal(after(contend, queued, sessionEnded).state, 'withdrawing');
-  assert.equal(after(contend, queued, done('awaitTurn'), sessionEnded).state, 'withdrawing');
 });
 
 test('once its session is over it contends for nothing', () => {
@@ -94,7 +87,7 @@ test('to try means to leave at once when another was there before', () => {
 });
 
 test('giving up tells the caller at once, and no key stays behind', () => {
-  for (const before of [[contend], [contend, queued], [contend, queued, done('awaitTurn')]]) {
+  for (const before of [[contend], [contend, queued]]) {
     assert.deepEqual(after(...before, giveUp).reports, ['reportRefused']);
   }
   assert.equal(after(contend, giveUp, first).state, 'withdrawing', 'a claim that succeeds too late is taken back');
@@ -122,13 +115,8 @@ test('what fails on the way is reported, and leaves no key behind', () => {
     settled: true,
   });
   assert.deepEqual(after(contend, giveUp, failed('claim')).reports, [], 'it was told already');
-  for (const [child, before] of [
-    ['awaitTurn', [contend, queued]],
-    ['confirm', [contend, queued, done('awaitTurn')]],
-  ] as const) {
-    const result = after(...before, failed(child));
-    assert.deepEqual([result.state, result.reports], ['withdrawing', ['reportRefused']]);
-  }
+  const result = after(contend, queued, failed('awaitTurn'));
+  assert.deepEqual([result.state, result.reports], ['withdrawing', ['reportRefused']]);
 });
 
 test('leaving deletes the key; where that fails it is still held', () => {
@@ -191,6 +179,6 @@ test('who gives up says how it came by its key: one that was found is not its to
 
 test('a key that was found and is taken back by who put it there is put anew', () => {
   assert.equal(after(contend, found).state, 'waiting');
-  const gone = after(contend, found, done('awaitTurn'), done('confirm', false));
+  const gone = after(contend, found, done('awaitTurn', false));
   assert.deepEqual([gone.state, gone.reports], [claiming('wanted'), []]);
 });

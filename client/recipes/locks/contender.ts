@@ -19,7 +19,7 @@ import {
   type WaitOptions,
 } from '../../connection/wait.js';
 import { LockHeldError } from './lock-errors.js';
-import { awaitTurn, confirmTurn, type Counts, currentClaim, remove, type ClaimValue, takeBack } from './lock-queue.js';
+import { awaitTurn, type Counts, currentClaim, remove, type ClaimValue, takeBack } from './lock-queue.js';
 import { turnsAt, type TurnTaker } from './turns.js';
 import { actorOptions, type Inspect, type Session } from '../session.js';
 
@@ -77,15 +77,15 @@ const waiterOf = ({ key, revision, origin }: OwnKey) => ({ key, revision, found:
 
 function startChart(parts: ContenderParts, pending: PendingCalls) {
   const { session } = parts;
-  const { client } = session;
+  const { client, lease } = session;
+  const contestant = { client, lease, counts: parts.counts };
   const refuse = (error: Error): void => pending.contending?.reject(error);
   const provided = contenderMachine.provide({
     actors: {
       claim: fromPromise(() => currentClaim(session, parts.claim)),
       awaitTurn: fromPromise(({ input, signal }) =>
-        awaitTurn(client, parts.rivals(), waiterOf(input), signal, parts.counts),
+        awaitTurn(contestant, parts.rivals(), waiterOf(input), parts.value(), signal),
       ),
-      confirm: fromPromise(({ input, signal }) => confirmTurn(session, waiterOf(input), parts.value(), signal)),
       remove: fromPromise(({ input }) => remove(client, input)),
       withdraw: fromPromise(async ({ input }) => {
         if (input.origin === 'found') return;

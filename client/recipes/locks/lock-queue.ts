@@ -37,7 +37,7 @@ export type Counts = (kv: KeyValue) => boolean;
 export interface Contestant {
   readonly client: Client;
   readonly lease: bigint;
-  readonly counts?: Counts;
+  readonly counts?: Counts | undefined;
   /** The value of a new key, if the claim has none. */
   readonly record?: string;
 }
@@ -133,40 +133,31 @@ export async function takeBack(client: Client, { key, revision }: AnyPosition): 
 /** `found`: another call with the same lease created the key, and may withdraw it at any time. */
 type Waiter = AnyPosition & { readonly found: boolean };
 
-/** Waits until the waiter may be first. Only `confirmTurn` decides whether it has won. */
+/** Waits until no key under the prefix `queue` is older. True if the waiter has won, false if its key is gone. */
 export async function awaitTurn(
-  client: Client,
-  prefix: Bytes,
-  waiter: Waiter,
-  signal: AbortSignal,
-  counts?: Counts,
-): Promise<void> {
-  const oldest = (until: AbortSignal) => awaitOldest(client, prefix, waiter.revision, until, counts);
-  if (!waiter.found) return oldest(signal);
-  const over = new AbortController();
-  const until = AbortSignal.any([signal, over.signal]);
-  try {
-    await Promise.race([oldest(until), awaitGone(client, waiter, until)]);
-  } finally {
-    over.abort();
-  }
-}
-
-/** Follows `awaitTurn`. True if the waiter has won, false if its key is gone. */
-export async function confirmTurn(
   contestant: Contestant,
+  queue: Bytes,
   waiter: Waiter,
   value: ClaimValue,
   signal: AbortSignal,
 ): Promise<boolean> {
   const { client } = contestant;
+  if (!waiter.found) return awaitOldest(contestant, queue, waiter, signal);
+  const over = new AbortController();
+  const until = AbortSignal.any([signal, over.signal]);
+  const gone = awaitGone(client, waiter, until).then(() => false);
+  const isOldest = await Promise.race([awaitOldest(contestant, queue, waiter, until), gone]).finally(() =>
+    over.abort(),
+  );
   const sent_ms = clockOf(client).now_ms();
-  const won = await (waiter.found ? winFound(contestant, waiter, value, signal) : isThere(client, waiter, signal));
-  return won && stillHolds(client, waiter, sent_ms, signal);
+  return isOldest && (await winFound(contestant, waiter, value, signal)) && stillHolds(client, waiter, sent_ms, signal);
 }
 
-/** An answer that took longer is too old to grant a lock. By default, no lease is shorter than 2 s. */
-const LATE_MS = 250;
+/**
+ * An answer that took longer is too old to grant a lock. Two round trips between continents take less. [safety] So a
+ * winner's knowledge is no older than a holder's between two renewals: a third of the TTL, by default at least 2 s.
+ */
+const LATE_MS = 650;
 
 /**
  * [safety] Whether a win that was requested at `sent_ms` still stands. A late answer may be a remembered one from
@@ -199,14 +190,26 @@ export async function currentClaim(
 }
 
 /**
- * Waits until no key under `prefix` is older. Each waiter watches only the key before its own, so a release
- * wakes one waiter.
+ * True once the key is the oldest under `queue`, false if it is gone. Each waiter watches only the key before its own,
+ * so a release wakes one waiter.
+ *
+ * [safety] The key may have expired with its lease during the wait, as Jepsen showed. It needs no read of its own: one
+ * linearizable read shows that it exists and that none is older, both at the same revision. An event alone never grants
+ * the lock, because it may be of any age.
  */
-async function awaitOldest(client: Client, prefix: Bytes, revision: number, signal: AbortSignal, counts?: Counts) {
+async function awaitOldest(
+  contestant: Contestant,
+  queue: Bytes,
+  position: AnyPosition,
+  signal: AbortSignal,
+): Promise<boolean> {
+  const { client } = contestant;
   for (;;) {
-    const { kv, revision: asOf } = await lastBefore(client, prefix, revision, signal, counts);
-    if (kv === undefined) return;
-    await awaitDeletion(client, kv.key, asOf + 1, signal);
+    const sent_ms = clockOf(client).now_ms();
+    const { isQueued, before, revision } = await placeOf(contestant, queue, position, signal);
+    if (!isQueued) return false;
+    if (before === undefined) return stillHolds(client, position, sent_ms, signal);
+    await awaitDeletion(client, before.key, revision + 1, signal);
   }
 }
 
@@ -219,13 +222,27 @@ export async function awaitGone(client: Client, position: AnyPosition, signal: A
   }
 }
 
-/** The newest key under `prefix` that was created before `revision`, and the revision of the read. */
-export function lastBefore(client: Client, prefix: Bytes, revision: number, signal: AbortSignal, counts?: Counts) {
-  const newest: GetOptions = { ...firstCreated, sortOrder: 'descend', maxCreateRevision: revision - 1 };
-  return firstMatch((range) => getWithRetry(client, prefix, range, signal), newest, counts);
+/** Reads whether the key exists and, if so, the newest older key under `queue`. Both are as of `revision`. */
+export async function placeOf(
+  { client, counts }: Contestant,
+  queue: Bytes,
+  position: AnyPosition,
+  signal: AbortSignal,
+) {
+  let isQueued = false;
+  const read = async (range: GetOptions) => {
+    const { succeeded, responses, header } = await retryUntilDone(clockOf(client), signal, () =>
+      client.kv.txn().if(isStill(position)).then(op.get(queue, range)).commit({ signal }),
+    );
+    isQueued = succeeded;
+    return { kvs: succeeded ? kvsOf(responses[0]) : [], header };
+  };
+  const newest: GetOptions = { ...firstCreated, sortOrder: 'descend', maxCreateRevision: position.revision - 1 };
+  const { kv: before, revision } = await firstMatch(read, newest, counts);
+  return { isQueued, before, revision };
 }
 
-/** Must be checked after every wait, as Jepsen showed: the key may have expired with its lease meanwhile. */
+/** Whether the key that `position.revision` created still exists. */
 export async function isThere(client: Client, position: AnyPosition, signal: AbortSignal): Promise<boolean> {
   const { kvs } = await getWithRetry(client, position.key, {}, signal);
   return kvs[0]?.createRevision === position.revision;

@@ -3,7 +3,7 @@ import { errorOf } from '../../../common/api/errors.js';
 import { checkSession } from '../../arguments/kinds.js';
 import { optionsOf } from '../../arguments/options.js';
 import { createContender } from './contender.js';
-import { isThere, lastBefore } from './lock-queue.js';
+import { isThere, placeOf } from './lock-queue.js';
 import { type Lock, lockBy, RECIPE_OPTIONS, type RecipeOptions } from './mutex.js';
 import type { Session } from '../session.js';
 import { putUniqueOf, type UniqueKey } from '../unique-key.js';
@@ -40,8 +40,8 @@ function side(session: Session, prefix: string, mode: string, rivals: string, op
         // A key of an earlier claim keeps its place in the queue.
         const kept = own !== undefined && (await isThere(session.client, own, signal)) ? own : undefined;
         own = kept ?? (await putUniqueOf(session, `${prefix}/${mode}`, ownerRecord(false), signal));
-        const { kv: last } = await lastBefore(session.client, rivals, own.revision, signal);
-        return { ...own, first: last === undefined };
+        const { isQueued, before } = await placeOf(session, rivals, own, signal);
+        return { ...own, first: isQueued && before === undefined };
       },
       value: () => null,
       rivals: () => rivals,

@@ -1,9 +1,10 @@
-/** Locks and elections, those of etcd's API too, when a caller gives up in an outage or an answer comes late. */
+/** Locks and elections, those of etcd's API too, in an outage and when answers come late. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { testCluster } from 'quorate/testing';
 import { contend } from '../../../server/cluster-client/lock-by-lease.js';
 import { createElection, createMutex, createRwMutex, openSession, type Session } from '../../../client/index.js';
+import { routeOf } from '../../../common/operations/registry.js';
 import { bytesOf } from '../../store/kv-steps.js';
 import { follow } from '../client-of.js';
 import { turn } from '../manual-clock.js';
@@ -71,5 +72,34 @@ for (const [name, call] of Object.entries(calls)) {
   test(`${name}: is granted although every answer is late`, async () => {
     const session = await openSession(withLateAnswers(1_500, () => true).client);
     await call(session, session.signal);
+  });
+}
+
+for (const [name, call] of Object.entries(calls)) {
+  test(`${name}: takes one request when the lock is released, also between continents`, async () => {
+    const cluster = withLateAnswers(600, () => true);
+    const [rival, session] = [await openSession(cluster.client), await openSession(cluster.client)];
+    const routes: string[] = [];
+    cluster.before = (request) => void routes.push(routeOf(request));
+    await createMutex(rival, 'job').lock();
+    assert.deepEqual(routes, ['propose'], 'a free lock');
+    const outcome = follow(call(session, session.signal));
+    await turn();
+    routes.length = 0;
+    await rival.close();
+    await turn();
+    assert.deepEqual([outcome.state, routes], ['ok', ['readIndex']]);
+  });
+
+  test(`[safety] ${name}: fails if its key goes just after the holder's`, async () => {
+    const cluster = modelCluster();
+    const [rival, session] = [await openSession(cluster.client), await openSession(cluster.client)];
+    await createMutex(rival, 'job').lock();
+    const outcome = follow(call(session, session.signal));
+    await turn();
+    cluster.before = () => cluster.expireUnheard(session.lease);
+    await rival.close();
+    await turn();
+    assert.match(outcome.error?.message ?? '', /session is expired/);
   });
 }
