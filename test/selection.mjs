@@ -61,6 +61,7 @@ const long = [
   'client/locks/disposal.',
   'client/locks/exclusively.',
   'client/locks/listing.',
+  'client/locks/lock-service.',
   'client/locks/outages.',
   'client/values/view.',
   'machines/raft/chart-coverage.',

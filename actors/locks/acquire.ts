@@ -15,12 +15,20 @@ import {
   untake,
 } from '../../common/operations/lock-queue.js';
 import { toHex } from '../../common/base/bytes.js';
-import type { KeyValue } from '../../common/api/store-types.js';
+import type { KeyValue, RequestId } from '../../common/api/store-types.js';
 import type { CampaignRequest, CoordinationResult, LockResult } from '../../common/operations/lock-types.js';
 import { errorOf, isError, QuorateError } from '../../common/api/errors.js';
 import { limits } from '../../common/limits.js';
 import type { Answer, PendingRequest } from '../../transport/ports/client-api.js';
-import { type LockContext, type Freed, answerWith, transact, type Transacted, type Waiting } from './context.js';
+import {
+  type LockContext,
+  type Freed,
+  answerWith,
+  type Entry,
+  transact,
+  type Transacted,
+  type Waiting,
+} from './context.js';
 import { postIfOpen } from '../dispatch.js';
 import { drawLeaseId } from '../../common/operations/new-leases.js';
 
@@ -31,13 +39,14 @@ export async function acquire(
   request: CampaignRequest,
   result: (won: LockResult) => CoordinationResult,
 ): Promise<Answer> {
-  if (context.contending >= limits.contenders_max) throw errorOf('RequestTooManyRequests');
+  if (context.contending + context.abandoned.length >= limits.contenders_max) throw errorOf('RequestTooManyRequests');
   context.contending++;
   const contest: Contest = {
     contender: contenderFor(request, () => drawLeaseId(context.ports.random)),
     deadline_ms: context.ports.clock.now_ms() + caller.timeout_ms,
     rev: 0,
     found: false,
+    unanswered: null,
   };
   shareKey(context, contest.contender.waiting_lease);
   let isWaiting = false;
@@ -45,7 +54,8 @@ export async function acquire(
     const { makes_ttl_ms, lease, key } = contest.contender;
     let won: Transacted | null;
     do {
-      await enterContest(context, caller, contest);
+      won = await enterContest(context, caller, contest);
+      if (won !== null) break;
       // Fail now rather than when its turn comes.
       if (makes_ttl_ms === 0 && context.ports.kv.leases.get(lease) === undefined) throw errorOf('LeaseNotFound');
       isWaiting = true;
@@ -74,20 +84,41 @@ interface Contest {
   rev: number;
   /** The key already existed under the caller's lease: another call holds the lock or waits with it. */
   found: boolean;
+  /** The entry whose outcome is not known. */
+  unanswered: Entry | null;
 }
 
 const sessionExpired = (): QuorateError => errorOf('SessionExpired');
 
-async function enterContest(context: LockContext, caller: PendingRequest, contest: Contest): Promise<void> {
+const patiently = (caller: PendingRequest): PendingRequest => ({ ...caller, timeout_ms: limits.request_timeout_ms });
+
+const CLIENT_BYTES = 16;
+
+function nextId(context: LockContext): RequestId {
+  const { lastId, ports } = context;
+  const client = lastId?.client ?? ports.random.bytes(CLIENT_BYTES);
+  context.lastId = { client, number: (lastId?.number ?? 0) + 1, since: ports.kv.applied.index };
+  return context.lastId;
+}
+
+/** Resolves with the transaction if it has won a free lock, or with null once the key is in the queue. */
+async function enterContest(
+  context: LockContext,
+  caller: PendingRequest,
+  contest: Contest,
+): Promise<Transacted | null> {
   let found: KeyValue | null = null;
   for (;;) {
     const { contender } = contest;
-    const { result } = await transact(context, caller, enter(contender, found));
-    const outcome = entered(contender, result, found);
+    const entry = { caller, contender, body: enter(contender, found), id: nextId(context) };
+    contest.unanswered = entry;
+    const done = await transact(context, caller, entry.body, entry.id);
+    contest.unanswered = null;
+    const outcome = entered(contender, done.result, found);
     if (outcome.type !== 'found') {
       contest.rev = outcome.rev;
       contest.found = outcome.type === 'held';
-      return;
+      return outcome.type === 'won' ? done : null;
     }
     found = outcome.kv;
     // A key left by an earlier leader is taken over. Otherwise share it with the request that waits with it.
@@ -97,7 +128,7 @@ async function enterContest(context: LockContext, caller: PendingRequest, contes
     contest.contender = { ...contender, waiting_lease: found.lease };
     contest.rev = found.create_revision;
     contest.found = false;
-    return;
+    return null;
   }
 }
 
@@ -147,7 +178,7 @@ async function takeTurn(
 ): Promise<Transacted | null> {
   const { clock } = context.ports;
   const late_ms = clock.now_ms() + caller.timeout_ms;
-  const patient = { ...caller, timeout_ms: limits.request_timeout_ms };
+  const patient = patiently(caller);
   const done = await transact(context, patient, take(contender, rev));
   const outcome = taken(done.result);
   if (outcome === 'gone') return null;
@@ -178,19 +209,41 @@ function releaseKey({ queuedKeys }: LockContext, waiting_lease: bigint): boolean
 async function withdraw(
   context: LockContext,
   caller: PendingRequest,
-  { contender, rev }: Contest,
+  { contender, rev, unanswered }: Contest,
   reason: unknown,
 ): Promise<void> {
   // [safety] The key may exist, or be created later, although no answer has arrived.
-  const mayStand = rev !== 0 || (reason instanceof QuorateError && reason.maybe_applied);
-  if (!mayStand || context.term === null) return;
+  if (unanswered !== null && reason instanceof QuorateError && reason.maybe_applied)
+    return undoEntry(context, unanswered);
+  if (rev === 0 || context.term === null) return;
   // No other request knows a lease made for this one, so none shares the key.
-  const isAlone = contender.makes_ttl_ms > 0 && rev !== 0;
+  const isAlone = contender.makes_ttl_ms > 0;
   try {
     const left = isAlone ? leave(contender.key, rev) : stopWaiting(contender);
-    await transact(context, { ...caller, timeout_ms: limits.request_timeout_ms }, left);
+    await transact(context, patiently(caller), left);
   } catch (error) {
     if (!(error instanceof QuorateError)) throw error;
+  }
+}
+
+/**
+ * Deletes the key of an entry whose outcome is unknown, because it may hold the lock for a caller that got an error.
+ * Without a quorum, the entry is kept until this member serves again.
+ *
+ * [safety] Only the recorded result tells this key from one with which another call of the same lease holds the lock.
+ */
+export async function undoEntry(context: LockContext, entry: Entry): Promise<void> {
+  const { contender, body, id } = entry;
+  const caller = patiently(entry.caller);
+  try {
+    // This write follows the entry in the log. So afterwards the entry has been applied, or never will be.
+    await transact(context, caller, stopWaiting(contender));
+    if (!context.ports.kv.hasApplied(id)) return;
+    const { result } = await transact(context, caller, body, id);
+    if (result.succeeded) await transact(context, caller, untake(contender.key, result.revision));
+  } catch (error) {
+    if (!(error instanceof QuorateError)) throw error;
+    if (error.code === 'Unavailable') context.abandoned.push(entry);
   }
 }
 

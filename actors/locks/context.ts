@@ -1,5 +1,6 @@
 /** The lock service's state, and its access to the store as an in-process client of this member. */
-import type { RangeResult, TxnRequest, TxnResult } from '../../common/api/store-types.js';
+import type { RangeResult, RequestId, TxnRequest, TxnResult } from '../../common/api/store-types.js';
+import type { Contender } from '../../common/operations/lock-queue.js';
 import type { CoordinationResult } from '../../common/operations/lock-types.js';
 import { errorOf, QuorateError } from '../../common/api/errors.js';
 import { limits } from '../../common/limits.js';
@@ -40,6 +41,14 @@ export interface QueuedKey {
   requests: number;
 }
 
+/** A contender's `enter` transaction. The store records its result under `id`. */
+export interface Entry {
+  readonly caller: PendingRequest;
+  readonly contender: Contender;
+  readonly body: TxnRequest;
+  readonly id: RequestId;
+}
+
 export interface LockContext extends LockServiceInput {
   readonly system: System;
   /** The term that this member serves as leader, or null. */
@@ -49,6 +58,10 @@ export interface LockContext extends LockServiceInput {
   /** By the id of the short lease that the key is attached to. */
   readonly queuedKeys: Map<bigint, QueuedKey>;
   readonly waiting: Set<Waiting>;
+  /** Entries of failed requests that could not be undone yet. They count towards the limit of contenders. */
+  readonly abandoned: Entry[];
+  /** The id of the last entry. */
+  lastId: RequestId | null;
   readonly observers: Set<Observer>;
   /** How many contenders are reading their queue. `ended` collects the keys deleted meanwhile. */
   looking: number;
@@ -65,17 +78,24 @@ export function send(
   principal: Principal,
   request: Request,
   timeout_ms: number,
+  id: RequestId | null = null,
 ): Promise<Answer> {
   const { term } = context;
   if (term === null) return Promise.resolve({ ok: false, error: errorOf('LeaderChanged') });
   return new Promise((answer) => {
-    const pending = { request, principal, id: null, timeout_ms, term, answer };
+    const pending = { request, principal, id, timeout_ms, term, answer };
     post(context.system, 'requests', { type: 'received', requests: [pending] });
   });
 }
 
-export async function perform(context: LockContext, caller: PendingRequest, request: Request): Promise<Succeeded> {
-  const answer = await send(context, caller.principal, request, Math.min(caller.timeout_ms, limits.request_timeout_ms));
+export async function perform(
+  context: LockContext,
+  caller: PendingRequest,
+  request: Request,
+  id?: RequestId,
+): Promise<Succeeded> {
+  const timeout_ms = Math.min(caller.timeout_ms, limits.request_timeout_ms);
+  const answer = await send(context, caller.principal, request, timeout_ms, id);
   if (!answer.ok) throw answer.error;
   return answer;
 }
@@ -85,8 +105,13 @@ export interface Transacted {
   readonly result: TxnResult;
 }
 
-export async function transact(context: LockContext, caller: PendingRequest, body: TxnRequest): Promise<Transacted> {
-  const answer = await perform(context, caller, { op: 'kv.txn', body });
+export async function transact(
+  context: LockContext,
+  caller: PendingRequest,
+  body: TxnRequest,
+  id?: RequestId,
+): Promise<Transacted> {
+  const answer = await perform(context, caller, { op: 'kv.txn', body }, id);
   return { answer, result: resultOf(answer, 'kv.txn') };
 }
 

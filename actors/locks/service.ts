@@ -13,7 +13,7 @@ import { limits } from '../../common/limits.js';
 import { MEMBER } from '../../common/api/principal.js';
 import type { AppliedChanges } from '../../store/ports.js';
 import type { Answer, PendingRequest } from '../../transport/ports/client-api.js';
-import { acquire } from './acquire.js';
+import { acquire, undoEntry } from './acquire.js';
 import {
   type LockServiceInput,
   type LockContext,
@@ -36,6 +36,8 @@ export const lockServiceActor = fromCallback<LockServiceMessage, LockServiceInpu
     contending: 0,
     queuedKeys: new Map(),
     waiting: new Set(),
+    abandoned: [],
+    lastId: null,
     observers: new Set(),
     looking: 0,
     ended: new Set(),
@@ -153,6 +155,7 @@ function resumeWhere<P extends Pending>(all: readonly P[], which: (one: P) => bo
 
 function tick(context: LockContext, now_ms: number): void {
   resumeWhere(pending(context), ({ deadline_ms }) => deadline_ms <= now_ms, 'late');
+  if (context.term !== null) for (const entry of context.abandoned.splice(0)) void undoEntry(context, entry);
   if (context.waiting.size === 0) return;
   if (now_ms - context.renewed_ms < WAITING_TTL_MS / 3) return;
   context.renewed_ms = now_ms;

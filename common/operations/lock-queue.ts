@@ -5,8 +5,8 @@
  *
  * A waiting key is attached to a short lease that the leader renews, so it soon disappears if the leader or the caller
  * fails. Only the winner's key moves to the caller's lease, in a transaction that fails if that lease has ended: an
- * expired session never wins. The client's recipes do not share this code, because their keys wait on the session's
- * lease, as in etcd.
+ * expired session never wins. A key that finds no other starts on the caller's lease. The client's recipes do not share
+ * this code, because their keys wait on the session's lease, as in etcd.
  */
 import { compareBytes, concatBytes, EMPTY, fromText, prefixEnd } from '../base/bytes.js';
 import type { Compare, KeyValue, RangeRequest, TxnRequest, TxnResult } from '../api/store-types.js';
@@ -63,28 +63,49 @@ const createdAt = (key: Uint8Array, create_revision: number): Compare => ({
   create_revision,
 });
 
+const modifiedAt = (key: Uint8Array, mod_revision: number): Compare => ({
+  ...defaultCompare(key),
+  target: 'mod',
+  mod_revision,
+});
+
 /**
- * Puts the key on its waiting lease if it is still as `found`: absent, or left over from an earlier leader. Otherwise
- * reads it.
+ * Wins a free lock. Otherwise puts the key on its waiting lease if it is still as `found`: absent, or left over from an
+ * earlier leader. Otherwise reads it.
+ *
+ * [safety] A free lock needs neither `look` nor `take`. The comparison shows that no key is older, and the put fails if
+ * the caller's lease has ended, both in the revision that creates the key.
  */
 export function enter(contender: Contender, found: KeyValue | null): TxnRequest {
-  const { key, value, waiting_lease } = contender;
-  return {
-    compare: [{ ...defaultCompare(key), target: 'mod', mod_revision: found?.mod_revision ?? 0 }],
-    success: [{ put: { ...defaultPut(key), value, lease: waiting_lease, ttl_ms: WAITING_TTL_MS } }],
+  const { name, key, value, lease, makes_ttl_ms, waiting_lease } = contender;
+  const put = { ...defaultPut(key), value };
+  const queue: TxnRequest = {
+    compare: [modifiedAt(key, found?.mod_revision ?? 0)],
+    success: [{ put: { ...put, lease: waiting_lease, ttl_ms: WAITING_TTL_MS } }],
     failure: [{ range: defaultRange(key) }],
+  };
+  return {
+    compare: [{ ...modifiedAt(key, 0), ...contenders(name) }],
+    success: [{ put: { ...put, lease, ttl_ms: makes_ttl_ms } }],
+    failure: [{ txn: queue }],
   };
 }
 
-/** Reads the contender's key and the one just before it. */
+/**
+ * Reads the contender's key and the one just before it.
+ *
+ * [safety] The read needs no quorum. The member has applied `rev`, and no key that is older can appear later. So at
+ * worst it shows a key that has gone. Only `take` grants the lock, and it goes through the log.
+ */
 export const look = (contender: Contender, rev: number): TxnRequest => ({
   compare: [],
   success: [
-    { range: { ...defaultRange(contender.key), keys_only: true } },
+    { range: { ...defaultRange(contender.key), keys_only: true, serializable: true } },
     {
       range: {
         ...below(contender.name),
         keys_only: true,
+        serializable: true,
         limit: 1,
         sort_order: 'descend',
         sort_target: 'create',
@@ -132,9 +153,9 @@ export const leave = (key: Uint8Array, rev: number): TxnRequest => deleteWhere(k
  */
 export const stopWaiting = (contender: Contender): TxnRequest => deleteWhere(contender.key, waitsOn(contender));
 
-/** Undoes the `take` of that revision, unless another request has won with the key since. */
+/** Undoes the win of that revision, unless another request has won with the key since. */
 export const untake = (key: Uint8Array, mod_revision: number): TxnRequest =>
-  deleteWhere(key, { ...defaultCompare(key), target: 'mod', mod_revision });
+  deleteWhere(key, modifiedAt(key, mod_revision));
 
 /** A new value, for the leader of that revision alone. Without `lease`, the key keeps the one it has. */
 export const proclaim = (key: Uint8Array, rev: number, value: Uint8Array, lease?: bigint): TxnRequest => ({
@@ -159,15 +180,22 @@ export const holder = (name: Uint8Array, revision = 0): RangeRequest => ({
 /* ---- the store's responses --------------------------------------------------------------------------------------- */
 
 export type Entered =
+  /** The lock was free. */
+  | { readonly type: 'won'; readonly rev: number }
   | { readonly type: 'in'; readonly rev: number }
   /** The key is already attached to the caller's lease: the acquisition is a repeat. */
   | { readonly type: 'held'; readonly rev: number }
   /** The key is there, on another lease, or has gone this moment (null): to be entered anew. */
   | { readonly type: 'found'; readonly kv: KeyValue | null };
 
+const nestedIn = ({ responses: [response] }: TxnResult): TxnResult | undefined =>
+  response !== undefined && 'txn' in response ? response.txn : undefined;
+
 export function entered(contender: Contender, result: TxnResult, found: KeyValue | null): Entered {
-  if (result.succeeded) return { type: 'in', rev: found?.create_revision ?? result.revision };
-  const [response] = result.responses;
+  if (result.succeeded) return { type: 'won', rev: result.revision };
+  const queued = nestedIn(result);
+  if (queued?.succeeded) return { type: 'in', rev: found?.create_revision ?? result.revision };
+  const response = queued?.responses[0];
   const kv = response !== undefined && 'range' in response ? response.range.kvs[0] : undefined;
   if (kv?.lease === contender.lease) return { type: 'held', rev: kv.create_revision };
   return { type: 'found', kv: kv ?? null };
@@ -176,9 +204,9 @@ export function entered(contender: Contender, result: TxnResult, found: KeyValue
 /** `again`: it was won before, by another request of the same lease. */
 export type Taken = 'taken' | 'again' | 'gone';
 
-export function taken({ succeeded, responses: [response] }: TxnResult): Taken {
-  if (succeeded) return 'taken';
-  return response !== undefined && 'txn' in response && response.txn.succeeded ? 'again' : 'gone';
+export function taken(result: TxnResult): Taken {
+  if (result.succeeded) return 'taken';
+  return nestedIn(result)?.succeeded ? 'again' : 'gone';
 }
 
 export type Looked =
