@@ -57,7 +57,7 @@ const base = setup({
   actors: {
     /** Creates or finds its key. Ends only when it is certain whether the key exists, or when the session ends. */
     claim: fromPromise<Claim>(() => notProvided('claim')),
-    /** Waits until no key is ahead. False if its own key is gone. A key that was only found counts as won from now on. */
+    /** Waits until no key is ahead. False if its own key is gone. A key that was only found then counts as won. */
     awaitTurn: fromPromise<boolean, OwnKey>(() => notProvided('awaitTurn')),
     /** Deletes the contender's key. */
     remove: fromPromise<void, QueuePosition>(() => notProvided('remove')),

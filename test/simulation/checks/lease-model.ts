@@ -3,7 +3,7 @@
  * histories are judged by what it came to (`changes`), so that the checker knows of no lease.
  */
 import { toText } from '../../../common/base/bytes.js';
-import type { Compare, PutRequest, TxnOperation } from '../../../common/api/store-types.js';
+import type { Compare, PutRequest, TxnOperation, TxnRequest } from '../../../common/api/store-types.js';
 import type { CommandBody } from '../../../common/operations/commands.js';
 import type { ErrorName } from '../../../common/api/errors.js';
 import { changeKeys, type KeyChange, type State } from './model.js';
@@ -52,8 +52,8 @@ export function stepForeign(state: State, held: Held, operation: CommandBody): F
     case 'delete':
       return run(state, held, [operation], true);
     case 'txn': {
-      const succeeded = operation.txn.compare.every((compare) => holds(state, held, compare));
-      return run(state, held, succeeded ? operation.txn.success : operation.txn.failure, succeeded);
+      const { succeeded, operations } = branchOf(state, held, operation.txn);
+      return run(state, held, operations, succeeded);
     }
     case 'lease.grant': {
       const lease = String(operation.id);
@@ -84,8 +84,22 @@ export const nothing = (state: State, error: ForeignOutcome['error']): ForeignOu
   succeeded: false,
 });
 
+/** The operations of the chosen branch, with those of its nested transactions. */
+function branchOf(state: State, held: Held, txn: TxnRequest): { succeeded: boolean; operations: TxnOperation[] } {
+  const succeeded = txn.compare.every((compare) => holds(state, held, compare));
+  const branch = succeeded ? txn.success : txn.failure;
+  const operations = branch.flatMap((one) => ('txn' in one ? branchOf(state, held, one.txn).operations : [one]));
+  return { succeeded, operations };
+}
+
+/** A range without keys is compared like a missing key. */
 function holds(state: State, held: Held, compare: Compare): boolean {
-  const key = textOf(compare.key);
+  const [from, to] = [textOf(compare.key), textOf(compare.range_end)];
+  const inRange = [...state.keys.keys()].filter((key) => key >= from && key < to);
+  return (inRange.length > 0 ? inRange : [from]).every((key) => holdsFor(state, held, compare, key));
+}
+
+function holdsFor(state: State, held: Held, compare: Compare, key: string): boolean {
   const found = state.keys.get(key);
   switch (compare.target) {
     case 'mod':
