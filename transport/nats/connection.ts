@@ -2,7 +2,7 @@
 import { connect, type ConnectionOptions as NatsOptions, Events, type NatsConnection } from 'nats';
 import { Dialler } from './dialler.js';
 import { dialledBy } from './dial/hooks.js';
-import type { ServerPool, Visit } from './dial/server-pool.js';
+import type { Server, ServerPool, Visit } from './dial/server-pool.js';
 import { isAddress } from './server-urls.js';
 import { type AccessNames, accessOptions, type ConnectionOptions, wrongAccess } from './credentials.js';
 import { LinkError } from '../ports/link.js';
@@ -26,11 +26,11 @@ export async function connectNats(options: ConnectionOptions, name: string): Pro
 
 /**
  * Connects, as `nats` did, to a known server that is neither its own nor among the `visited` addresses, and adds the
- * address. Throws a LinkError if none is left. The connection does not reconnect.
+ * address. Throws a LinkError if none is left. The connection does not reconnect. `only` chooses the server.
  */
-export function visitOther(nats: NatsConnection, visited: Set<string>): Promise<NatsConnection> {
+export function visitOther(nats: NatsConnection, visited: Set<string>, only?: Server): Promise<NatsConnection> {
   const { options, name, server, closed } = diallerOf(nats);
-  return connectOnce(options, `route test of ${name}`, { own: server?.address ?? '', visited, signal: closed });
+  return connectOnce(options, `route test of ${name}`, { own: server?.address ?? '', visited, only, signal: closed });
 }
 
 async function connectOnce(options: ConnectionOptions, name: string, visit?: Visit): Promise<NatsConnection> {

@@ -9,6 +9,7 @@ import {
   type Failure,
   GREETING_TIMEOUT_MS,
   LOGIN_REPEATS,
+  LOGIN_TIMEOUT_MS,
   REPEAT_LOGIN_MS,
   SLOW_LOGIN_MS,
   STABLE_MS,
@@ -17,7 +18,7 @@ import type { ConnectionOptions } from './credentials.js';
 import { classifyDialError, isTimeout, LoginEnded } from './errors.js';
 import { withoutSecrets } from './server-urls.js';
 import type { Dials, Protocol } from './dial/hooks.js';
-import { poolOf, type Reached, type Server, type ServerPool, type Visit } from './dial/server-pool.js';
+import { poolOf, type Reached, type Server, type ServerPool, type Sighting, type Visit } from './dial/server-pool.js';
 
 export const jitter = { below: (from: number, to: number): number => randomInt(from, to) };
 
@@ -39,6 +40,7 @@ export class Dialler implements Dials {
   #repeats = 0;
   /** Called when the server of this attempt has greeted. */
   #onGreeting = (): void => undefined;
+  #protocol: Protocol | undefined;
   readonly #closed = new AbortController();
 
   constructor(
@@ -52,6 +54,7 @@ export class Dialler implements Dials {
 
   /** A server that fails the login goes last, so each configured server gets its turn. */
   async connect(protocol: Protocol): Promise<void> {
+    this.#protocol = protocol;
     protocol.onClose(() => this.#closed.abort());
     if (this.visit !== undefined) return this.#connectVisit(protocol, this.visit.signal);
     for (let left = this.options.servers.length; ; left--) {
@@ -128,6 +131,32 @@ export class Dialler implements Dials {
 
   async leaveIfSilent(signal: AbortSignal): Promise<void> {
     if (this.server !== undefined) await this.pool.leaveIfSilent(this.server, { tls: this.tls, signal });
+  }
+
+  sight(server: Server, signal: AbortSignal): Promise<Sighting | undefined> {
+    return this.pool.sight(server, { tls: this.tls, signal });
+  }
+
+  /** Moves the open connection without interrupting it. If `server` does not let it in, it stays. */
+  async moveTo(server: Server, overlap_ms: number, moved: () => void): Promise<void> {
+    if (this.closed.aborted) return;
+    const unused = new AbortController();
+    const discard = (): void => unused.abort();
+    const reasons = [AbortSignal.timeout(LOGIN_TIMEOUT_MS), this.closed];
+    const keep = (): void => reasons.forEach((reason) => reason.removeEventListener('abort', discard));
+    for (const reason of reasons) reason.addEventListener('abort', discard);
+    try {
+      const spare = await this.pool.reach(server, { tls: this.tls, signal: unused.signal });
+      await this.#protocol?.handOver(spare, overlap_ms, () => {
+        keep();
+        this.server = server;
+        this.pool.use(spare);
+        moved();
+      });
+    } catch {
+      keep();
+      discard();
+    }
   }
 
   get #others(): number {

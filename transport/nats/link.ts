@@ -4,9 +4,11 @@ import { type Clock, orTimeout } from '../../common/base/clock.js';
 import { type ClientLink, LinkError } from '../ports/link.js';
 import { LOGIN_TIMEOUT_MS, mayPass } from '../ports/reconnect-policy.js';
 import { isServedBy, probeService } from '../wire/probe.js';
-import { connectNats, diallerOf, serverOf, visitOther } from './connection.js';
+import { connectNats, diallerOf, visitOther } from './connection.js';
 import type { ConnectionOptions } from './credentials.js';
+import type { Server } from './dial/server-pool.js';
 import { DEFAULT_NAME, NatsLink } from './link/nats-link.js';
+import { keepNear } from './nearest.js';
 import { RouteCheck } from './route-check.js';
 import { ServerCheck } from './server-check.js';
 import { STAGGER_MS } from './waiting.js';
@@ -21,7 +23,9 @@ export async function connectLink(options: ConnectionOptions, clock: Clock, name
     const { pool, server } = diallerOf(nats);
     const suspicion = clock.setTimeout(() => new ServerCheck(nats, clock).start(), STAGGER_MS);
     try {
-      return await linkOver(nats, () => createInbox(options.inbox_prefix), clock);
+      const link = await linkOver(nats, () => createInbox(options.inbox_prefix), clock);
+      keepNear({ nats, clock, canEcho: () => link.canEcho, echo: (other) => link.echo(other) });
+      return link;
     } catch (error) {
       if (!mayPass(error) || server === undefined) throw error;
       pool.tryLast(server);
@@ -34,11 +38,12 @@ export async function connectLink(options: ConnectionOptions, clock: Clock, name
   }
 }
 
-async function linkOver(nats: NatsConnection, newInbox: () => string, clock: Clock): Promise<ClientLink> {
+async function linkOver(nats: NatsConnection, newInbox: () => string, clock: Clock): Promise<NatsLink> {
+  const first = diallerOf(nats).server;
   const serverCheck = new ServerCheck(nats, clock);
   const routeCheck = new RouteCheck(nats, newInbox, clock);
   const link: NatsLink = new NatsLink(nats, newInbox(), clock, {
-    server: () => serverOf(nats),
+    server: () => shownServer(first, diallerOf(nats).server),
     suspect: () => serverCheck.start(),
     markUrgent: () => diallerOf(nats).markUrgent(),
     unserved: (subject, cluster_id) =>
@@ -62,6 +67,12 @@ async function linkOver(nats: NatsConnection, newInbox: () => string, clock: Clo
     await link.close();
     throw error;
   }
+}
+
+/** A move to another address of the same name must show too. */
+function shownServer(first: Server | undefined, present: Server | undefined): string {
+  if (present === undefined) return '';
+  return present.address === first?.address ? present.name : present.address;
 }
 
 export type { ConnectionOptions } from './credentials.js';

@@ -4,6 +4,7 @@ import type { Clock } from '../../common/base/clock.js';
 import { connectNats, diallerOf } from './connection.js';
 import { jitter } from './dialler.js';
 import type { ConnectionOptions } from './credentials.js';
+import { keepNear } from './nearest.js';
 import { Probes } from './probes.js';
 import { refusalIn, reportFailedDial } from './errors.js';
 import { flushed } from './waiting.js';
@@ -50,6 +51,7 @@ export class ProbedConnection {
   private breaks = 0;
   private reconnects = 0;
   private slow_consumers = 0;
+  private onEcho = (): void => undefined;
 
   constructor(private readonly options: ProbedOptions) {}
 
@@ -95,7 +97,7 @@ export class ProbedConnection {
     return this.probes?.round_trip_ms ?? 0;
   }
 
-  /** How often it broke: what was published just before may be lost. */
+  /** How often it broke or moved: the server may be another, and what was published just before may be lost. */
   get interruptions(): number {
     return this.breaks;
   }
@@ -204,10 +206,28 @@ export class ProbedConnection {
     });
     this.options.attach(connection);
     void this.followStatus(connection);
+    keepNear({
+      nats: connection,
+      clock: this.options.clock,
+      canEcho: () => !this.silent,
+      echo: (other) => this.echo(other),
+      moved: () => {
+        this.breaks++;
+      },
+    });
     this.sendProbe();
   }
 
+  /** An empty probe, sent at another server. */
+  private echo(other: NatsConnection): Promise<void> {
+    return new Promise((resolve) => {
+      this.onEcho = resolve;
+      other.publish(this.options.probe_subject);
+    });
+  }
+
   private receive(mark: Uint8Array): void {
+    if (mark.length === 0) return this.onEcho();
     this.probes?.returned(mark);
     // Deferred, so that refusals that arrived before this probe are handled first.
     if (this.silent) this.options.clock.soon(() => this.endSilence());

@@ -118,8 +118,11 @@ export class Probes {
   /** Sends the next probe; `send` returns false if it could not. */
   send(send: (mark: Uint8Array) => boolean): void {
     this.probed = this.published;
-    const mark = new Uint8Array(8);
-    new DataView(mark.buffer).setFloat64(0, this.published);
+    // The time makes each probe unique: after a move, a message that equals an earlier one may be taken for its copy.
+    const mark = new Uint8Array(16);
+    const view = new DataView(mark.buffer);
+    view.setFloat64(0, this.published);
+    view.setFloat64(8, this.clock.now_ms());
     const received = Math.min(this.received(), this.resumed_at);
     if (send(mark)) this.in_flight.push({ sent_ms: this.clock.now_ms(), received });
     this.resumed_at = Infinity;
@@ -131,7 +134,7 @@ export class Probes {
   }
 
   returned(mark: Uint8Array): void {
-    if (mark.length === 8) this.passed = new DataView(mark.buffer, mark.byteOffset).getFloat64(0);
+    if (mark.length >= 8) this.passed = new DataView(mark.buffer, mark.byteOffset).getFloat64(0);
     const probe = this.in_flight.shift();
     this.returned_ms = this.clock.now_ms();
     if (probe !== undefined) this.addSample(this.returned_ms - probe.sent_ms);

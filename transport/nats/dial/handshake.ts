@@ -34,35 +34,58 @@ export interface Greeted {
   readonly greeting: Buffer;
 }
 
+export interface Opened {
+  readonly socket: Socket;
+  /** How long connecting took. */
+  readonly connect_ms: number;
+}
+
+export interface Measured extends Greeted {
+  /** Half the time until the greeting, which a proxy cannot answer by itself. With TLS first, that of connecting. */
+  readonly round_trip_ms: number;
+}
+
 /** `signal` destroys the socket. `guessFailed` gets the error of TLS before the greeting, if the dial goes on. */
 export async function handshake(
+  { socket: plain, connect_ms }: Opened,
+  target: Target,
+  signal: AbortSignal,
+  guessFailed?: (error: unknown) => void,
+): Promise<Measured> {
+  const connected_ms = performance.now();
+  const round_trip_ms = Math.min(ROUND_TRIP_MS_MAX, Math.round(connect_ms));
+  target.roundTrip?.add(round_trip_ms);
+  const wait_ms = round_trip_ms + GREETING_MS[target.tls === undefined ? 'otherwise' : 'tlsDemanded'];
+  const greeting = await readUntil('\r\n', plain, wait_ms);
+  if (greeting === null) return { ...(await tlsFirst(plain, target, signal, guessFailed)), round_trip_ms: connect_ms };
+  const greeting_ms = connect_ms + performance.now() - connected_ms;
+  return { ...(await afterGreeting({ socket: plain, greeting }, target)), round_trip_ms: greeting_ms / 2 };
+}
+
+async function tlsFirst(
+  plain: Socket,
   target: Target,
   signal: AbortSignal,
   guessFailed?: (error: unknown) => void,
 ): Promise<Greeted> {
-  const dialled_ms = performance.now();
-  const plain = await open(target, signal);
-  const round_trip_ms = Math.min(ROUND_TRIP_MS_MAX, Math.round(performance.now() - dialled_ms));
-  target.roundTrip?.add(round_trip_ms);
-  const wait_ms = round_trip_ms + GREETING_MS[target.tls === undefined ? 'otherwise' : 'tlsDemanded'];
-  const greeting = await readUntil('\r\n', plain, wait_ms);
-  if (greeting !== null) return afterGreeting({ socket: plain, greeting }, target);
   try {
     return await greeted(await secure(plain, target));
   } catch (error) {
     // A server that was only slow answers in plain text. One with a fallback may need no TLS once it has greeted.
     if (signal.aborted || (target.tls !== undefined && isCertificateError(error))) throw error;
     if (isCertificateError(error)) guessFailed?.(error);
-    return afterGreeting(await greeted(await open(target, signal)), target);
+    return afterGreeting(await greeted((await open(target, signal)).socket), target);
   }
 }
 
-async function open({ host, port }: Target, signal: AbortSignal): Promise<Socket> {
+/** `signal` destroys the socket. */
+export async function open({ host, port }: Pick<Target, 'host' | 'port'>, signal: AbortSignal): Promise<Opened> {
+  const dialled_ms = performance.now();
   const socket = connect({ host, port, signal, noDelay: true }).on('error', () => undefined);
   await once(socket, 'connect').catch((error: NodeJS.ErrnoException) => {
     throw error.code === 'ECONNREFUSED' ? NatsError.errorForCode(ErrorCode.ConnectionRefused, error) : error;
   });
-  return socket;
+  return { socket, connect_ms: performance.now() - dialled_ms };
 }
 
 /** Null if nothing has come in `wait_ms`; 0 is no limit. */
@@ -70,6 +93,7 @@ function readUntil(end: string, socket: Socket, wait_ms: number): Promise<Buffer
   let received = Buffer.alloc(0);
   return new Promise((resolve, reject) => {
     const closed = (): void => reject(NatsError.errorForCode(ErrorCode.ConnectionRefused));
+    if (socket.destroyed) return closed();
     const finish = (greeting: Buffer | null): void => {
       socket.pause().setTimeout(0).off('data', read).off('timeout', silent).off('error', reject).off('close', closed);
       resolve(greeting);

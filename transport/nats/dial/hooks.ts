@@ -4,10 +4,12 @@
  * when a server closes the socket during the login, and leaves the socket of a dial that timed out open. It never
  * settles a flush that is pending when the connection closes.
  */
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { ConnectionOptions } from 'nats';
 import { Connect, ProtocolHandler } from 'nats/lib/nats-base-client/protocol.js';
 import { NodeTransport } from 'nats/lib/src/node_transport.js';
 import { LoginEnded } from '../errors.js';
+import { Handover } from './handover.js';
 import { awaitLogin, type Greeted, infoIn } from './handshake.js';
 
 /** What a dialler needs of nats.js's side of a connection. */
@@ -16,6 +18,8 @@ export interface Protocol {
   dial(): Promise<void>;
   /** Logs in on a second socket while `dial` waits. If that login succeeds first, `dial` goes on with its socket. */
   overtake(spare: Greeted, won: () => void): Promise<void>;
+  /** Logs in on a second socket, and moves the open connection there. Rejects if either is lost first. */
+  handOver(spare: Greeted, overlap_ms: number, moved: () => void): Promise<void>;
   close(): void;
   isClosed(): boolean;
   onClose(listener: () => void): void;
@@ -83,6 +87,7 @@ function dialLoop(handler: ProtocolHandler, dials: Dials): Promise<void> {
   const protocol: Protocol = {
     dial: () => dial(handler),
     overtake: (spare, won) => overtake(handler, spare, won),
+    handOver: (spare, overlap_ms, moved) => handOver(handler, spare, overlap_ms, moved),
     close: () => void handler.close(),
     isClosed: () => handler.isClosed(),
     onClose: (listener) => void handler.closed.then(listener),
@@ -116,17 +121,44 @@ async function openTransport(transport: NodeTransport, dials: Dials, options: Co
   useSocket(transport, await dials.openSocket(abandoned.signal));
 }
 
-async function overtake(handler: ProtocolHandler, { socket, greeting }: Greeted, won: () => void): Promise<void> {
-  const transport = handler.transport as NodeTransport;
+/** The result's greeting includes the answer to the login. nats.js takes that greeting for an update. */
+async function logIn(handler: ProtocolHandler, { socket, greeting }: Greeted): Promise<Greeted> {
   const { nonce, headers } = infoIn(greeting);
-  const login = Object.assign(new Connect(transport, handler.options, nonce), { headers, no_responders: headers });
+  const login = Object.assign(new Connect(handler.transport, handler.options, nonce), {
+    headers,
+    no_responders: headers,
+  });
   socket.write(`CONNECT ${JSON.stringify(login)}\r\nPING\r\n`);
-  const answer = await awaitLogin(socket);
-  if (handler.connected || transport.isClosed || socket.destroyed) return;
+  return { socket, greeting: Buffer.concat([greeting, await awaitLogin(socket)]) };
+}
+
+async function overtake(handler: ProtocolHandler, spare: Greeted, won: () => void): Promise<void> {
+  const transport = handler.transport as NodeTransport;
+  const admitted = await logIn(handler, spare);
+  if (handler.connected || transport.isClosed || spare.socket.destroyed) return;
   won();
   transport.socket.removeAllListeners('close').destroy();
-  // nats.js takes the greeting for an update, and the pong for the end of its own login.
-  useSocket(transport, { socket, greeting: Buffer.concat([greeting, answer]) });
+  // nats.js takes the pong for the end of its own login.
+  useSocket(transport, admitted);
+}
+
+async function handOver(
+  handler: ProtocolHandler,
+  spare: Greeted,
+  overlap_ms: number,
+  moved: () => void,
+): Promise<void> {
+  const transport = handler.transport as NodeTransport;
+  const admitted = await logIn(handler, spare);
+  // By then, nats.js has parsed all that it has read.
+  await nextTurn();
+  const isOpen = handler.connected && !handler.isClosed() && !transport.isClosed && !transport.socket.destroyed;
+  if (!isOpen || spare.socket.destroyed) throw new Error('the connection was lost');
+  const handover = new Handover(handler);
+  useSocket(transport, admitted);
+  const done = handover.run(overlap_ms);
+  moved();
+  await done;
 }
 
 function useSocket(transport: NodeTransport, { socket, greeting }: Greeted): void {

@@ -6,20 +6,31 @@ import { randomInt } from 'node:crypto';
 import type { LookupAddress } from 'node:dns';
 import { lookup } from 'node:dns/promises';
 import { isIP, type Socket } from 'node:net';
-import { type ConnectionOptions as NatsOptions, ErrorCode } from 'nats';
+import { setTimeout as delay } from 'node:timers/promises';
+import { type ConnectionOptions as NatsOptions, ErrorCode, type ServerInfo } from 'nats';
 import { RoundTrip } from '../../../common/network/round-trip.js';
-import { type Greeted, handshake, type Target } from './handshake.js';
+import { GREETING_TIMEOUT_MS } from '../../ports/reconnect-policy.js';
+import { handshake, infoIn, type Measured, open, type Opened, type Target } from './handshake.js';
+import { type Entrant, race } from './race.js';
 import { hostAndPort, readAddress } from '../server-urls.js';
 import { firstOf } from '../waiting.js';
 
-/** Both are `host:port`. A name may have several addresses. */
 export interface Server {
+  /** Both are `host:port`. A name may have several addresses. */
   readonly name: string;
   readonly address: string;
+  /** Otherwise another server has named it. */
+  readonly isConfigured: boolean;
 }
 
-export interface Reached extends Greeted {
+export interface Reached extends Measured {
   readonly server: Server;
+}
+
+/** What a server's greeting shows. */
+export interface Sighting {
+  readonly info: Partial<ServerInfo>;
+  readonly round_trip_ms: number;
 }
 
 interface Dial {
@@ -34,6 +45,8 @@ export interface Visit {
   readonly own: string;
   /** The addresses that have had their turn. The one that greets is added. */
   readonly visited: Set<string>;
+  /** If given, no other is tried. */
+  readonly only?: Server | undefined;
   /** Ends its dial or login, which would keep the process from exiting. */
   readonly signal: AbortSignal;
 }
@@ -42,6 +55,11 @@ const RANDOM_RANKS = 2 ** 30;
 /** Discovered addresses come and go. The ranks of more than this many are forgotten, the oldest first. */
 const RANKS_MAX = 1024;
 const ANNOUNCED_MAX = 32;
+/** A name that takes longer to resolve is left out of the first dial's race; of a measurement. */
+const LOOKUP_MS = { race: 50, measurement: 2_000 };
+
+/** Stands for the winner of a race among all addresses. */
+const NEAREST = Symbol('nearest');
 
 const lookups = new Map<string, Promise<readonly LookupAddress[]>>();
 
@@ -75,6 +93,8 @@ export class ServerPool {
   readonly #sockets = new Map<Socket, Server>();
   /** The host name by which a server was last reached. */
   #hostname = '';
+  /** The other dials wait for the first, and follow it. */
+  #firstDial: Promise<unknown> | undefined;
 
   constructor(urls: readonly string[]) {
     this.#configured = urls.flatMap((url) => readAddress(url)?.bare ?? []).map((url) => join(hostAndPort(url)));
@@ -93,25 +113,73 @@ export class ServerPool {
 
   /** Resolves with the first server that greets. Those that were tried before it go last. */
   async dial(dial: Dial): Promise<Reached> {
+    while (this.#firstDial !== undefined) await this.#firstDial;
+    if (this.#sockets.size > 0) return this.#dialAmong(this.#names(), dial);
+    const dialling = this.#dialAmong([NEAREST, ...this.#names()], dial);
+    this.#firstDial = Promise.allSettled([dialling]).then(() => (this.#firstDial = undefined));
+    return dialling;
+  }
+
+  async #dialAmong(choices: readonly (string | typeof NEAREST)[], dial: Dial): Promise<Reached> {
     const tried: Server[] = [];
-    const greet: Greet = (server, signal) => {
+    const raced: string[] = [];
+    const greet: Greet = (server, signal, opened) => {
       tried.push(server);
-      return this.#greet(server, dial, signal);
+      if (opened !== undefined) raced.push(server.address);
+      return this.#greet(server, dial, signal, opened);
     };
     try {
-      const reached = await firstOf(this.#names(), dial.signal, (name, signal) => this.#dialName(name, signal, greet));
+      const reached = await firstOf(choices, dial.signal, (choice, signal) =>
+        choice === NEAREST ? this.#dialNearest(dial, signal, greet) : this.#dialName(choice, signal, greet, raced),
+      );
       for (const server of tried.slice(0, tried.indexOf(reached.server))) this.tryLast(server);
-      this.#tryFirst(reached.server);
-      for (const socket of this.#sockets.keys()) if (socket.destroyed) this.#sockets.delete(socket);
-      this.#sockets.set(reached.socket, reached.server);
+      this.use(reached);
       return reached;
     } catch (error) {
       throw mostTelling(error);
     }
   }
 
+  /** A connection uses this socket from now on. The next dials try its server first. */
+  use({ server, socket }: Reached): void {
+    this.#tryFirst(server);
+    for (const each of this.#sockets.keys()) if (each.destroyed) this.#sockets.delete(each);
+    this.#sockets.set(socket, server);
+  }
+
+  /** Dials one server. It does not change the order. */
+  reach(server: Server, dial: Dial): Promise<Reached> {
+    return this.#greet(server, dial, dial.signal);
+  }
+
+  /** Reads a server's greeting, and hangs up without a login. Undefined if it does not greet. */
+  async sight(server: Server, { tls, signal }: Dial): Promise<Sighting | undefined> {
+    if (signal.aborted) return undefined;
+    const end = new AbortController();
+    const abort = (): void => end.abort();
+    AbortSignal.timeout(GREETING_TIMEOUT_MS).addEventListener('abort', abort);
+    signal.addEventListener('abort', abort);
+    try {
+      const { socket, greeting, round_trip_ms } = await this.reach(server, { tls, signal: end.signal });
+      hangUp(socket);
+      return { info: infoIn(greeting), round_trip_ms };
+    } catch {
+      end.abort();
+      return undefined;
+    } finally {
+      signal.removeEventListener('abort', abort);
+    }
+  }
+
+  /** All known servers but `own`, in random order. */
+  async others(own: Server): Promise<readonly Server[]> {
+    const servers = await this.#resolveAll([...this.#configured, ...this.#discovered], LOOKUP_MS.measurement);
+    return shuffled(servers.filter(({ address }) => address !== own.address));
+  }
+
   /** Like `dial`, among the servers that are left to visit. It does not change their order. */
-  async visit({ own, visited }: Visit, dial: Dial): Promise<Reached> {
+  async visit({ own, visited, only }: Visit, dial: Dial): Promise<Reached> {
+    if (only !== undefined) return this.reach(only, dial);
     const greet: Greet = (server, signal) => this.#greet(server, dial, signal);
     const names = new Set([...this.#names(), ...this.#announced]);
     const reached = await firstOf([...names], dial.signal, (name, signal) =>
@@ -156,20 +224,50 @@ export class ServerPool {
     }
   }
 
-  async #dialName(name: string, signal: AbortSignal, greet: Greet, except: string[] = []): Promise<Reached> {
-    const { host, port } = hostAndPort(name);
-    const addresses = (await sharedLookup(host)).map(({ address }) => join({ host: address, port }));
-    const choices = this.#sorted(addresses.filter((address) => !except.includes(address)));
-    return firstOf(choices, signal, (address, own) => greet({ name, address }, own));
+  /** Without a winner it rejects with no reason, which the dials by name then find. */
+  async #dialNearest(dial: Dial, signal: AbortSignal, greet: Greet): Promise<Reached> {
+    const servers = await this.#resolveAll(this.#names(), LOOKUP_MS.race);
+    const winner = await race(servers, signal, (loser) => this.#dismiss(loser, dial));
+    if (winner === undefined) throw new AggregateError([]);
+    if (signal.aborted) winner.abort();
+    signal.addEventListener('abort', winner.abort);
+    return greet(winner.server, signal, winner);
   }
 
-  async #greet(server: Server, { tls, guessFailed }: Dial, signal: AbortSignal): Promise<Reached> {
+  /** NATS logs an error if a connection ends before its TLS handshake. */
+  #dismiss(loser: Entrant<Server>, { tls }: Dial): void {
+    const signal = AbortSignal.timeout(GREETING_TIMEOUT_MS);
+    signal.addEventListener('abort', loser.abort);
+    loser.socket.unref();
+    this.#greet(loser.server, { tls, signal }, signal, loser).then(({ socket }) => hangUp(socket), loser.abort);
+  }
+
+  async #dialName(name: string, signal: AbortSignal, greet: Greet, except: string[] = []): Promise<Reached> {
+    const choices = (await this.#resolve(name)).filter(({ address }) => !except.includes(address));
+    return firstOf(choices, signal, greet);
+  }
+
+  async #resolve(name: string): Promise<readonly Server[]> {
+    const { host, port } = hostAndPort(name);
+    const addresses = (await sharedLookup(host)).map(({ address }) => join({ host: address, port }));
+    return this.#sorted(addresses).map((address) => ({ name, address, isConfigured: this.#configured.includes(name) }));
+  }
+
+  /** Each address once, under the first of its names. */
+  async #resolveAll(names: readonly string[], wait_ms: number): Promise<readonly Server[]> {
+    const late = delay(wait_ms, [], { ref: false });
+    const lists = await Promise.all(names.map((name) => Promise.race([this.#resolve(name).catch(() => []), late])));
+    const servers = lists.flat();
+    return servers.filter((server) => server === servers.find(({ address }) => address === server.address));
+  }
+
+  async #greet(server: Server, { tls, guessFailed }: Dial, signal: AbortSignal, opened?: Opened): Promise<Reached> {
     const { host: named } = hostAndPort(server.name);
     // Servers name each other by address, and usually share a certificate for the name by which they were found.
-    const isNameless = !this.#configured.includes(server.name) && isIP(named) !== 0 && this.#hostname !== '';
+    const isNameless = !server.isConfigured && isIP(named) !== 0 && this.#hostname !== '';
     const identities: Target['identities'] = isNameless ? [this.#hostname, named] : [named];
     const target = { ...hostAndPort(server.address), identities, tls: tls ?? undefined, roundTrip: this.roundTrip };
-    const greeted = await handshake(target, signal, guessFailed);
+    const greeted = await handshake(opened ?? (await open(target, signal)), target, signal, guessFailed);
     if (isIP(identities[0]) === 0) this.#hostname = identities[0];
     return { ...greeted, server };
   }
@@ -195,15 +293,28 @@ export class ServerPool {
   }
 }
 
-type Greet = (server: Server, signal: AbortSignal) => Promise<Reached>;
+type Greet = (server: Server, signal: AbortSignal, opened?: Opened) => Promise<Reached>;
+
+/** Unlike `destroy`, this lets the end of a TLS handshake reach the server. The dial's signal still destroys it. */
+function hangUp(socket: Socket): void {
+  socket.unref().resume().end();
+}
+
+const shuffled = <Item>(items: readonly Item[]): Item[] =>
+  items
+    .map((item) => ({ item, rank: randomInt(RANDOM_RANKS) }))
+    .sort((a, b) => a.rank - b.rank)
+    .map(({ item }) => item);
 
 const join = ({ host, port }: { host: string; port: number }): string =>
   isIP(host) === 6 ? `[${host}]:${port}` : `${host}:${port}`;
 
+const reasonsIn = (error: unknown): unknown[] =>
+  error instanceof AggregateError ? (error.errors as unknown[]).flatMap(reasonsIn) : [error];
+
 /** The error of a server that was reached, if there is one: a wrong certificate says more than a closed port. */
 function mostTelling(error: unknown): unknown {
-  if (!(error instanceof AggregateError)) return error;
-  const errors = (error.errors as unknown[]).map(mostTelling) as NodeJS.ErrnoException[];
+  const errors = reasonsIn(error) as NodeJS.ErrnoException[];
   const isRefused = ({ code }: NodeJS.ErrnoException): boolean => code === (ErrorCode.ConnectionRefused as string);
   const wasReached = (each: NodeJS.ErrnoException): boolean =>
     !isRefused(each) && each.syscall !== 'connect' && each.syscall !== 'getaddrinfo';

@@ -6,6 +6,7 @@ import { BaseLink } from '../../wire/base-link.js';
 import { type ClientLink, LinkError, type LinkMessage } from '../../ports/link.js';
 import type { NatsConnectionLike } from '../../ports/nats-connection.js';
 import { acknowledgement } from '../../wire/piece-headers.js';
+import { PROBE_BODY, PROBE_HEADERS } from '../../wire/probe.js';
 import { notAllowed, type Refusal, refusalIn } from '../errors.js';
 import { toNatsHeaders } from '../headers.js';
 import { guarded, isNoResponders, requestHeaders, toLinkMessage, unsent } from '../messages.js';
@@ -30,6 +31,11 @@ export const uniqueToken = (): string => toHex(crypto.getRandomValues(new Uint8A
 /** A member limits what is under way to one connection, so the links that share one give the same name. */
 const names = new WeakMap<NatsConnectionLike, string>();
 
+/** Service discovery and sessions take no probes. */
+const TAKES_NO_PROBES = /^\$|\.watch\.[0-9a-f]{24}$/;
+/** No request has this token. */
+const ECHO_TOKEN = '-';
+
 export const DEFAULT_NAME = 'quorate client';
 
 /** The connection's name, or else the program's file, with the process id and the address that NATS sees. */
@@ -53,6 +59,10 @@ export class NatsLink extends BaseLink {
   private isInboxProven = false;
   /** Where a large answer was last acknowledged; null: the server refuses that. */
   private acknowledged: string | null = '';
+  /** The last subject on which a member answered, and the last on which none did, although one should. */
+  private served: string | undefined;
+  private missed: string | undefined;
+  private onEcho = (): void => undefined;
   private reportEnd: (error: LinkError) => void = () => undefined;
   readonly ended = new Promise<LinkError>((resolve) => (this.reportEnd = resolve));
   /** The server's latest refusal, until the next reconnect. */
@@ -157,7 +167,22 @@ export class NatsLink extends BaseLink {
   }
 
   unserved(subject: string, cluster_id: string): void {
+    this.missed = subject;
     this.dialled?.unserved(subject, cluster_id);
+  }
+
+  get canEcho(): boolean {
+    return this.served !== undefined;
+  }
+
+  /** Resolves if members answer, at this link, probes that are sent over `other`. That needs no further permission. */
+  async echo(other: NatsConnectionLike): Promise<void> {
+    const options = { reply: `${this.inbox}.${ECHO_TOKEN}`, headers: toNatsHeaders(PROBE_HEADERS) };
+    for (const subject of new Set([this.served, this.missed])) {
+      if (subject === undefined) continue;
+      other.publish(subject, PROBE_BODY, options);
+      await new Promise<void>((resolve) => (this.onEcho = resolve));
+    }
   }
 
   visit(visited: Set<string>): Promise<ClientLink> {
@@ -207,14 +232,20 @@ export class NatsLink extends BaseLink {
     }
     this.isInboxProven = true;
     const token = message.subject.slice(this.inbox.length + 1);
+    if (token === ECHO_TOKEN) return this.onEcho();
     try {
       if (isNoResponders(message)) throw new LinkError('noResponders', 'no responders');
-      const isAwaited = this.receive(token, (subject) => toLinkMessage(message, subject));
+      const isAwaited = this.receive(token, (subject) => this.read(message, subject));
       // The member keeps a closed stream going until it receives this empty message.
       if (!isAwaited && message.reply) this.publish(message.reply, EMPTY);
     } catch (error) {
       this.end(token)?.reject(error);
     }
+  }
+
+  private read(message: Msg, subject: string): LinkMessage {
+    if (subject !== this.served && !TAKES_NO_PROBES.test(subject)) this.served = subject;
+    return toLinkMessage(message, subject);
   }
 
   private refuseInbox(error: LinkError): void {

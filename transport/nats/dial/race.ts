@@ -1,0 +1,53 @@
+/** Finds a near server for the first dial: connects to all at once, and takes the first that accepts. */
+import { setImmediate as nextTurn, setTimeout as delay } from 'node:timers/promises';
+import { open, type Opened } from './handshake.js';
+import { hostAndPort } from '../server-urls.js';
+
+/** A server that is earlier in the order may take longer by this share, so that equally far servers share clients. */
+const GRACE_SHARE = 1 / 8;
+/** A close runner-up may have accepted already. Later ones are given up before they see a connection. */
+const RUNNER_UP_MS = 10;
+
+export const isLoopback = (address: string): boolean => /^(127\.|\[::1\])/.test(address);
+
+export interface Entrant<Server> extends Opened {
+  readonly server: Server;
+  /** Destroys the socket. */
+  readonly abort: () => void;
+}
+
+/** Undefined if all have failed, or if there is nothing to choose between. `dismiss` gets the others that accept. */
+export async function race<Server extends { readonly address: string }>(
+  servers: readonly Server[],
+  signal: AbortSignal,
+  dismiss: (loser: Entrant<Server>) => void,
+): Promise<Entrant<Server> | undefined> {
+  if (signal.aborted || servers.length < 2 || servers.every(({ address }) => isLoopback(address))) return undefined;
+  const accepted = new Map<Server, Entrant<Server>>();
+  const pending = new Set<AbortController>();
+  const abortPending = (): void => pending.forEach((end) => end.abort());
+  const enter = async (server: Server): Promise<Entrant<Server>> => {
+    const end = new AbortController();
+    pending.add(end);
+    const entrant = { ...(await open(hostAndPort(server.address), end.signal)), server, abort: () => end.abort() };
+    pending.delete(end);
+    accepted.set(server, entrant);
+    return entrant;
+  };
+  signal.addEventListener('abort', abortPending, { once: true });
+  const entries = servers.map(enter);
+  const first = await Promise.any(entries).catch(() => undefined);
+  if (first === undefined) return undefined;
+  const grace_ms = first.server === servers[0] ? 0 : Math.floor(GRACE_SHARE * first.connect_ms);
+  if (grace_ms > 0) await delay(grace_ms);
+  // Others may have accepted in the same turn of the event loop.
+  await nextTurn();
+  const [winner] = servers.flatMap((server) => accepted.get(server) ?? []);
+  const dismissIfLoser = (entrant: Entrant<Server>): void => {
+    if (entrant !== winner) dismiss(entrant);
+  };
+  for (const entry of entries) entry.then(dismissIfLoser, () => undefined);
+  // After a stall, the event loop must poll first.
+  AbortSignal.timeout(RUNNER_UP_MS).addEventListener('abort', () => void nextTurn().then(abortPending));
+  return winner;
+}
