@@ -23,6 +23,8 @@ const FIRST_PACE = { greetings: 6, between_looks_ms: 100 };
 const LATER_PACE = { greetings: 3, between_looks_ms: 2_000 };
 /** A loopback address is far only if it leads into a tunnel. So much of its round trip may be due to load. */
 const LOOPBACK_MS = 20;
+/** At this distance, noise matters less, and each greeting takes long. */
+const FAR = { round_trip_ms: 20, greetings: 2 };
 const PINGS = 5;
 const ECHO_MS = 2_000;
 /** With the longest round trip, the time in which a subscription reaches all servers. */
@@ -122,11 +124,12 @@ async function measure(scout: Resident, pace: typeof FIRST_PACE, signal: AbortSi
   const ping_ms = await shortestPing(scout);
   if (!isClearlyLess(0, ping_ms)) return undefined;
   const distances = new Distances(nats.info ?? {}, await pool.others(own));
+  const greetings = ping_ms > FAR.round_trip_ms ? FAR.greetings : pace.greetings;
   distances.addOwn(ping_ms);
   for (let look = 1; distances.candidates.length > 0 && !signal.aborted; look++) {
     if (look > LOOKS) return distances;
     if (look > 1) await rest(pace.between_looks_ms, signal);
-    for (let count = 0; count < pace.greetings; count++) {
+    for (let count = 0; count < greetings; count++) {
       // One at a time, or this process would delay one greeting while it reads another.
       for (const server of distances.candidates) distances.add(server, await dialler.sight(server, signal));
       if (distances.candidates.length === 0) return undefined;
