@@ -18,7 +18,8 @@ import { followReplacement } from './lost-history.js';
 import { subjectPrefixOf, unbatchedDestination } from './destination.js';
 import { refusalIn } from './large-request.js';
 import { errorFor, logIn, mayLogInAgain, noteRefusedToken } from './login.js';
-import { markSilent, nextMember, noteProgress } from './members/known.js';
+import { seeksNearest } from './members/discovery.js';
+import { markDenied, markSilent, nextMember, noteProgress } from './members/known.js';
 import { awaitsOutcome, deniedError, isForeign, isOutcome, outcomeError, refusedUnsent } from './retry-policy.js';
 import { backOff, noteAnswered, resetBackoff, stopAwaiting } from './send-queue.js';
 import {
@@ -211,6 +212,8 @@ export function endAttempt(state: ConnectionState, attempt: Attempt, error: unkn
   const reason = error instanceof LinkError ? error.reason : undefined;
   const undelivered = reason === 'noResponders' || reason === 'tooLarge';
   const refusal = refusalIn(error);
+  // Clients that only write list the members too, and an import may not pass that on.
+  const isOptional = seeksNearest(state) && attempt.calls[0] === state.members.refresh;
   // An attempt that the deadline ended before it was overdue does not show whether the subject is served.
   const isCutShort = reason === 'timeout' && !attempt.answered && !attempt.failureNoted;
   if (!isCutShort) attempt.queue.unserved = reason === 'noResponders';
@@ -222,7 +225,7 @@ export function endAttempt(state: ConnectionState, attempt: Attempt, error: unkn
     if (reason === 'denied') deny(state, attempt, call, error as LinkError);
     if (refusal !== undefined) fail(state, call, refusedUnsent(call, refusal));
     // Members of a version without users never answer a login, so calls must not wait for it.
-    if (reason === 'noResponders' && call === state.login?.call) fail(state, call, errorOf('NoLeader'));
+    if (reason === 'noResponders' && (isOptional || call === state.login?.call)) fail(state, call, errorOf('NoLeader'));
     if (call.settled || call.attempt !== attempt) continue;
     // The member may still be at the frozen server that this client has left, so the next attempt gets half the time.
     if (reason === 'disconnected') call.attempts = call.bytes < MESSAGE_BYTES_MAX ? -1 : 0;
@@ -233,7 +236,7 @@ export function endAttempt(state: ConnectionState, attempt: Attempt, error: unkn
     sendAgain(state, call);
   }
   if (reason === 'noResponders') repeatSentTo(state, attempt.subject, attempt.sent_ms);
-  if (reason === 'noResponders' && !isForOneMember(attempt))
+  if (reason === 'noResponders' && !isForOneMember(attempt) && !isOptional)
     state.link.unserved?.(attempt.subject, state.clusterHeader);
   if (state.calls.size > 0) state.wake();
 }
@@ -281,7 +284,7 @@ export function probeSubjectOf(state: ConnectionState, attempt: Attempt): string
 /** A read-only NATS user may not send batches, since they can carry writes. Its reads are then sent one by one. */
 function deny(state: ConnectionState, { queue, member }: Attempt, call: Call, error: LinkError): void {
   // The client chose this member itself, and goes on without it.
-  if (member !== undefined) return state.members.distances.forget(member);
+  if (member !== undefined) return markDenied(state.members, member, state.clock.now_ms());
   const unbatched =
     queue.primer === call ? queue.destination : unbatchedDestination(call.request.op, queue.destination);
   if (unbatched === queue.destination) return fail(state, call, deniedError(call, error));

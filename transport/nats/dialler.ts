@@ -57,12 +57,13 @@ export class Dialler implements Dials {
     this.#protocol = protocol;
     protocol.onClose(() => this.#closed.abort());
     if (this.visit !== undefined) return this.#connectVisit(protocol, this.visit.signal);
-    for (let left = this.options.servers.length; ; left--) {
+    for (let turn = 1; ; turn++) {
       const error = await this.#attempt(protocol);
       if (error === undefined) return;
       // If none has greeted, all have had the time that the caller gave them.
       const isOutOfTime = this.options.dial_timeout_ms !== undefined && !this.#isGreeted();
-      if (left <= 1 || isOutOfTime) throw error;
+      const turns = Math.max(this.options.servers.length, this.pool.racedCount);
+      if (turn >= turns || isOutOfTime) throw error;
     }
   }
 

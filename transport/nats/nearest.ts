@@ -15,7 +15,7 @@ import type { Server, ServerPool } from './dial/server-pool.js';
 import { jitter } from './dialler.js';
 
 /** A pause between rounds is random, between its base and twice that. A change of the servers resets the base. */
-const PAUSE = { first_ms: 500, growth: 1.5, last_ms: 300_000 };
+const PAUSE = { first_ms: 500, growth: 1.5, final_growth: 5, last_ms: 300_000 };
 const LOOKS = 3;
 /** The first rounds correct the first dial, which load can mislead. Later, a server that is back must prove stable. */
 const FIRST_ROUNDS = 3;
@@ -25,6 +25,8 @@ const LATER_PACE = { greetings: 3, between_looks_ms: 2_000 };
 const LOOPBACK_MS = 20;
 /** At this distance, noise matters less, and each greeting takes long. */
 const FAR = { round_trip_ms: 20, greetings: 2 };
+/** A server that is not nearer after so many greetings gets no more. With TLS, each costs it a handshake. */
+const TRIAL_GREETINGS = 2;
 const PINGS = 5;
 const ECHO_MS = 2_000;
 /** With the longest round trip, the time in which a subscription reaches all servers. */
@@ -81,25 +83,35 @@ class NearestSearch {
   }
 
   async #run(signal: AbortSignal): Promise<void> {
-    for (let base_ms = PAUSE.first_ms; !signal.aborted; base_ms = Math.min(PAUSE.last_ms, base_ms * PAUSE.growth)) {
+    let base_ms = PAUSE.first_ms;
+    while (!signal.aborted) {
       await rest(jitter.below(Math.round(base_ms), Math.round(2 * base_ms)), signal);
+      let growth = PAUSE.growth;
       // There is one address, unless a move or a reconnect has failed for some.
-      for (const address of new Set([...this.#residents].map(addressOf))) await this.#round(address, signal);
+      for (const address of new Set([...this.#residents].map(addressOf))) {
+        const distances = await this.#round(address, signal);
+        if (distances?.isFinal && this.#rounds >= FIRST_ROUNDS) growth = PAUSE.final_growth;
+      }
+      base_ms = Math.min(PAUSE.last_ms, base_ms * growth);
     }
   }
 
-  async #round(address: string | undefined, signal: AbortSignal): Promise<void> {
+  /** Resolves with what it has measured. */
+  async #round(address: string | undefined, signal: AbortSignal): Promise<Distances | undefined> {
     const here = (): Resident[] => [...this.#residents].filter((each) => addressOf(each) === address);
     const scout = here().find((each) => each.canEcho());
-    if (scout === undefined || signal.aborted) return;
+    if (scout === undefined || signal.aborted) return undefined;
     this.#rounds++;
     const distances = await measure(scout, this.#rounds <= FIRST_ROUNDS ? FIRST_PACE : LATER_PACE, signal);
-    if (distances === undefined) return;
+    if (distances === undefined) return undefined;
     for (const server of distances.ranked()) {
       const hasRoute = await echoesFrom(server, scout, signal);
-      if (signal.aborted) return;
-      if (hasRoute) return this.#move(here(), server, OVERLAP_MS + distances.furthest_ms);
+      if (signal.aborted) break;
+      if (!hasRoute) continue;
+      await this.#move(here(), server, OVERLAP_MS + distances.furthest_ms);
+      break;
     }
+    return distances;
   }
 
   async #move(residents: readonly Resident[], server: Server, overlap_ms: number): Promise<void> {
@@ -115,7 +127,7 @@ const addressOf = ({ nats }: Resident): string | undefined => diallerOf(nats).se
 const rest = (delay_ms: number, signal: AbortSignal): Promise<void> =>
   delay(delay_ms, undefined, { signal, ref: false }).catch(() => undefined);
 
-/** Undefined if no server is clearly nearer. */
+/** Only the servers that are clearly nearer remain candidates. Undefined if none can be. */
 async function measure(scout: Resident, pace: typeof FIRST_PACE, signal: AbortSignal): Promise<Distances | undefined> {
   const { nats } = scout;
   const dialler = diallerOf(nats);
@@ -126,20 +138,21 @@ async function measure(scout: Resident, pace: typeof FIRST_PACE, signal: AbortSi
   const distances = new Distances(nats.info ?? {}, await pool.others(own));
   const greetings = ping_ms > FAR.round_trip_ms ? FAR.greetings : pace.greetings;
   distances.addOwn(ping_ms);
-  for (let look = 1; distances.candidates.length > 0 && !signal.aborted; look++) {
-    if (look > LOOKS) return distances;
+  for (let look = 1; look <= LOOKS && distances.candidates.length > 0; look++) {
     if (look > 1) await rest(pace.between_looks_ms, signal);
-    for (let count = 0; count < greetings; count++) {
+    for (let count = 1; count <= greetings; count++) {
       // One at a time, or this process would delay one greeting while it reads another.
       for (const server of distances.candidates) distances.add(server, await dialler.sight(server, signal));
-      if (distances.candidates.length === 0) return undefined;
+      if (count < TRIAL_GREETINGS) continue;
+      distances.narrow();
+      if (distances.candidates.length === 0) break;
       // Through a proxy, a greeting can be quicker than a ping. Equal servers must not look nearer for that.
       distances.addOwn((await dialler.sight(own, signal))?.round_trip_ms ?? Infinity);
     }
     distances.addOwn(await shortestPing(scout));
     distances.narrow();
   }
-  return undefined;
+  return signal.aborted ? undefined : distances;
 }
 
 /** 0 if the connection is lost, so that nothing counts as nearer. */

@@ -5,6 +5,7 @@ import { newTally } from '../client-api/metrics.js';
 import { ALL_SERVICES, discoverySubjects, type Service } from '../client-api/service-discovery.js';
 import { type Plan, planKey, serviceId } from '../client-api/services.js';
 import { probeSubject, userRoot, watchSubject } from '../subjects.js';
+import { markSoleMember } from './dial/handover.js';
 import { guarded } from './messages.js';
 import { SUBSCRIPTIONS_MAX } from './errors.js';
 import { type Receiver, receiveAtService, receiveDiscovery } from './inbound.js';
@@ -104,8 +105,10 @@ export class RunningServices {
     const serve = (message: Msg): void => receiveAtService(receiver, service, message);
     const discover = (subject: string, services: () => Iterable<Service>) =>
       this.subscribe(subject, '', (message) => receiveDiscovery(receiver, services(), message));
+    const served = subscriptions.flatMap((subject) => this.subscribe(subject, queue, serve));
+    if (service.plan.term !== null) served.forEach(markSoleMember);
     this.subscriptions.set(key, [
-      ...subscriptions.flatMap((subject) => this.subscribe(subject, queue, serve)),
+      ...served,
       ...(key === MEMBER_KEY ? discover(ALL_SERVICES, () => this.running.values()) : []),
       ...discoverySubjects(service).flatMap((subject) => discover(subject, () => [service])),
     ]);

@@ -5,14 +5,13 @@ import { memberSubject } from '../../../transport/subjects.js';
 import { PROBE_BODY, PROBE_HEADERS } from '../../../transport/wire/probe.js';
 import type { ConnectionState } from '../state.js';
 import { submit } from '../submit.js';
+import { DENIED_MS } from './known.js';
 
 const REQUEST_TIMEOUT_MS = 2_000;
 const RETRY_MS = 1_000;
 const STALE_AFTER_MS = 30_000;
 /** The member that is missing may be the nearest. */
 const ABSENT_MS = 10_000;
-/** The NATS server logs every request that it forbids. */
-const DENIED_MS = 600_000;
 /** A busy machine delays some probes, so the quickest of these counts. */
 const PROBES = 5;
 
@@ -26,25 +25,25 @@ export const seeksNearest = ({ link, own, replica, sendsAtOnce }: ConnectionStat
  */
 export function refreshMembers(state: ConnectionState, now_ms: number, principal = state.principal): void {
   const { members, link } = state;
-  if (state.closed || state.replica !== undefined || members.refreshing) return;
+  if (state.closed || state.replica !== undefined || members.refresh !== undefined) return;
   if (members.server !== link.server) {
     members.server = link.server;
     members.distances.clear();
     members.stale_from_ms = 0;
   }
   if (members.stale_from_ms > now_ms) return;
-  members.refreshing = true;
   const refreshAfter = (next_ms: number): void => {
-    members.refreshing = false;
+    members.refresh = undefined;
     members.stale_from_ms = state.clock.now_ms() + next_ms;
   };
-  submit(state, {
+  members.refresh = submit(state, {
     request: { op: 'cluster.list', body: { linearizable: false } },
     write: false,
     isInternal: true,
     destination: { type: 'single', op: 'cluster.list', member: undefined },
     options: { timeoutMs: REQUEST_TIMEOUT_MS, principal },
     succeed: (answer) => {
+      members.failures = 0;
       refreshAfter(STALE_AFTER_MS);
       if ('truncated' in answer || answer.result.op !== 'cluster.list') return;
       const voters = answer.result.body.members.filter(({ name, is_learner }) => name !== '' && !is_learner);
@@ -55,7 +54,10 @@ export function refreshMembers(state: ConnectionState, now_ms: number, principal
       if (seeksNearest(state) && voters.length > 1) for (const name of members.names) void measure(state, name);
     },
     // No call waits for the names: without them NATS chooses.
-    fail: (error) => refreshAfter(isDenied(error) ? DENIED_MS : RETRY_MS),
+    fail: (error) => {
+      refreshAfter(isDenied(error) ? DENIED_MS : Math.min(STALE_AFTER_MS, RETRY_MS * 2 ** members.failures));
+      members.failures++;
+    },
   });
 }
 

@@ -1,7 +1,10 @@
 /** Chooses a member for requests that any can serve: the nearest in turn, skipping silent members for a while. */
+import type { Call } from '../call.js';
 import { Distances } from './distances.js';
 
 const SILENT_MS = 3_000;
+/** The NATS server logs every request that it forbids, so those are repeated only this often. */
+export const DENIED_MS = 600_000;
 
 export interface KnownMembers {
   /** Chosen before all others unless it is silent: the member that an etcd API server runs on. */
@@ -15,7 +18,9 @@ export interface KnownMembers {
   server: string | undefined;
   /** When to refresh `names` and `distances`. */
   stale_from_ms: number;
-  refreshing: boolean;
+  /** The call that fetches them, and how many in a row have failed. */
+  refresh: Call | undefined;
+  failures: number;
   readonly silent_until_ms: Map<string, number>;
   turn: number;
 }
@@ -28,7 +33,8 @@ export const newKnownMembers = (firstTurn: number, preferred?: string): KnownMem
   distances: new Distances(),
   server: undefined,
   stale_from_ms: 0,
-  refreshing: false,
+  refresh: undefined,
+  failures: 0,
   silent_until_ms: new Map(),
   turn: firstTurn,
 });
@@ -55,22 +61,31 @@ export function nextMember(members: KnownMembers, now_ms: number, avoided?: read
 export const isSilent = ({ silent_until_ms }: KnownMembers, name: string, now_ms: number): boolean =>
   (silent_until_ms.get(name) ?? -Infinity) > now_ms;
 
+/** Skips a member whose subject NATS forbids. */
+export function markDenied(members: KnownMembers, name: string, now_ms: number): void {
+  members.silent_until_ms.set(name, now_ms + DENIED_MS);
+  members.distances.forget(name);
+}
+
 /** Skips for a while a member that did not answer in time, has no subscriber, or lags. */
 export function markSilent(members: KnownMembers, name: string, now_ms: number): void {
+  if (isSilent(members, name, now_ms + SILENT_MS)) return;
   members.silent_until_ms.set(name, now_ms + SILENT_MS);
   members.stale_from_ms = Math.min(members.stale_from_ms, now_ms + SILENT_MS);
 }
 
-/** Skips a member that lags, so that being near does not keep a client at it. */
+/** Skips a member that lags, so that being near does not keep a client at it. Returns whether it lags. */
 export function noteProgress(
   members: KnownMembers,
   name: string,
   shown: number,
   highest: number,
   now_ms: number,
-): void {
+): boolean {
   const { distances } = members;
-  if (distances.differ && distances.checkLag(shown, highest, now_ms) === 'lags') markSilent(members, name, now_ms);
+  const lags = distances.differ && distances.checkLag(shown, highest, now_ms) === 'lags';
+  if (lags) markSilent(members, name, now_ms);
+  return lags;
 }
 
 /** Called when the cluster was replaced. */

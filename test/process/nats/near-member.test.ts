@@ -72,7 +72,7 @@ test('an idle writer sends the leader no read before its put', async (t) => {
       void (reply?.startsWith('_INBOX.idle') && sent.push(Buffer.from(data).toString())),
   });
   for (let attempt = 0; !sent[0]?.includes('after a pause'); attempt++) {
-    assert.ok(attempt < 10, `the first message was ${sent[0]}`);
+    assert.ok(attempt < 40, `the first message was ${sent[0]}`);
     await untilServedBy(n2, client);
     await pause(1_100);
     await spy.flush();

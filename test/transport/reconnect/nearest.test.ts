@@ -3,10 +3,12 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { after, test, type TestContext } from 'node:test';
+import type { Msg } from 'nats';
 import { EMPTY, fromText } from '../../../common/base/bytes.js';
 import { pause, realClock } from '../../../server/process/clock.js';
 import { connectNats, diallerOf, serverOf } from '../../../transport/nats/connection.js';
 import { Distances } from '../../../transport/nats/dial/distances.js';
+import { markSoleMember } from '../../../transport/nats/dial/handover.js';
 import type { Server } from '../../../transport/nats/dial/server-pool.js';
 import { connectLink } from '../../../transport/nats/link.js';
 import { keepNear } from '../../../transport/nats/nearest.js';
@@ -78,6 +80,35 @@ test('a move delivers each message once and in order, in both directions', async
     sent,
   );
   await until(async () => String(await nats.placesOf(t.name)) === '1,1');
+});
+
+test('the only member of a queue group gets its messages in order during a move', async (t) => {
+  const [mover, other] = await Promise.all([open(t, [await relay(t, first, 20)]), open(t, [second])]);
+  const received: number[] = [];
+  const callback = (_: unknown, message: Msg) => void received.push(Number(message.string()));
+  markSoleMember(mover.subscribe('writes', { queue: 'leader', callback }));
+  await until(() => {
+    other.publish('writes', '-1');
+    return received.length > 0;
+  });
+  const sent: number[] = [];
+  const send = (): void => {
+    other.publish('writes', String(sent.length));
+    sent.push(sent.length);
+  };
+  const timer = setInterval(send, 2);
+  await diallerOf(mover).moveTo(serverAt(bare(second)), 1_000, () => undefined);
+  clearInterval(timer);
+  send();
+  await until(() => received.includes(sent.length - 1));
+  assert.deepEqual(received.slice(received.lastIndexOf(-1) + 1), sent);
+});
+
+test('a server without TLS does not replace one with it', () => {
+  const distances = new Distances({ server_id: 'own', cluster: 'c', tls_required: true }, [serverAt('b')]);
+  distances.addOwn(40);
+  distances.add(distances.candidates[0] as Server, { round_trip_ms: 1, info: { server_id: 'b', cluster: 'c' } });
+  assert.deepEqual(distances.ranked(), []);
 });
 
 test('a connection stays where it is if the other server refuses its login', async (t) => {

@@ -17,6 +17,7 @@ interface Candidate extends Sighting {
 export class Distances {
   #own_ms = Infinity;
   #furthest_ms = 0;
+  #hasGaps = false;
   readonly #candidates: Map<Server, Sighting | undefined>;
 
   /** `others` are in the order of preference among equals. */
@@ -36,6 +37,11 @@ export class Distances {
     return Math.max(this.#own_ms, this.#furthest_ms);
   }
 
+  /** Every server was measured, and none is nearer. So only a change of the servers can give another result. */
+  get isFinal(): boolean {
+    return !this.#hasGaps && this.#candidates.size === 0;
+  }
+
   addOwn(round_trip_ms: number): void {
     this.#own_ms = Math.min(this.#own_ms, round_trip_ms);
   }
@@ -46,6 +52,7 @@ export class Distances {
     const isSame = sighting !== undefined && sighting.info.server_id === earlier?.info.server_id;
     if (!isSame || !this.#mayReplaceOwn(server, sighting.info)) {
       this.#candidates.delete(server);
+      this.#hasGaps ||= sighting?.info.server_id !== this.own.server_id;
       return;
     }
     const round_trip_ms = Math.min(sighting.round_trip_ms, earlier?.round_trip_ms ?? Infinity);
@@ -73,7 +80,10 @@ export class Distances {
   }
 
   /** A server names those that it has routes to. A discovered address may belong to another system here. */
-  #mayReplaceOwn({ isConfigured }: Server, { server_id, cluster, connect_urls = [] }: Partial<ServerInfo>): boolean {
+  #mayReplaceOwn({ isConfigured }: Server, info: Partial<ServerInfo>): boolean {
+    const { server_id, cluster, connect_urls = [], tls_required } = info;
+    // [safety] A move must not send the password and the data in plain text.
+    if (this.own.tls_required === true && tls_required !== true) return false;
     if (server_id === this.own.server_id) return false;
     if (cluster !== this.own.cluster) return isConfigured;
     return (this.own.connect_urls ?? []).every((url) => connect_urls.includes(url));

@@ -5,11 +5,12 @@
  * wait until the old server has handled the earlier ones. While both are subscribed, a queue group's message arrives on
  * one socket, and any other message on both. The old socket's copy is delivered, which keeps the order. The new
  * socket's copies are held until the old one is closed, and only those that it did not have are delivered.
+ * NATS would alternate between the sockets of one queue group, so a group's only member moves into a new group.
  */
-import { createHash } from 'node:crypto';
+import { createHash, randomBytes } from 'node:crypto';
 import type { Socket } from 'node:net';
 import { setTimeout as delay } from 'node:timers/promises';
-import { type Deferred, deferred } from 'nats';
+import { type Deferred, deferred, type Subscription } from 'nats';
 import { Kind, type MsgArg, Parser, type ParserEvent } from 'nats/lib/nats-base-client/parser.js';
 import type { ProtocolHandler } from 'nats/lib/nats-base-client/protocol.js';
 import type { NodeTransport } from 'nats/lib/src/node_transport.js';
@@ -18,12 +19,21 @@ import { EMPTY } from '../../../common/base/bytes.js';
 /** The move goes on without the old server's pong after this time. */
 const PONG_MS = 2_000;
 
+const soleMembers = new WeakSet<Subscription>();
+
+/** No other subscription is in its queue group, and its messages must keep their order during a move. */
+export function markSoleMember(subscription: Subscription): void {
+  soleMembers.add(subscription);
+}
+
+const MOVED = '.moved-';
+
 export class Handover {
   readonly #old: Socket;
   /** The flushes that wait for the old server. */
   readonly #pongs: Deferred<void>[];
   readonly #oldClosed = deferred<void>();
-  /** The ids of the old socket's subscriptions, and of those among them that are in no queue group. */
+  /** The ids of the old socket's subscriptions, and of those among them whose messages arrive on both. */
   readonly #sids: readonly number[];
   readonly #doubled: ReadonlySet<number>;
   readonly #delivered = new Delivered();
@@ -35,7 +45,10 @@ export class Handover {
     const { parser } = handler;
     const subscriptions = handler.subscriptions.all();
     this.#sids = subscriptions.map(({ sid }) => sid);
-    this.#doubled = new Set(subscriptions.filter(({ queue }) => !queue).map(({ sid }) => sid));
+    const doubled = subscriptions.filter((each) => !each.queue || soleMembers.has(each));
+    this.#doubled = new Set(doubled.map(({ sid }) => sid));
+    const suffix = MOVED + randomBytes(4).toString('hex');
+    for (const each of doubled) each.queue &&= `${each.queue.split(MOVED)[0]}${suffix}`;
     (handler as unknown as { flushPending(): void }).flushPending();
     this.#pongs = handler.pongs.splice(0);
     this.#old = (handler.transport as NodeTransport).socket;

@@ -93,6 +93,8 @@ export class ServerPool {
   readonly #sockets = new Map<Socket, Server>();
   /** The host name by which a server was last reached. */
   #hostname = '';
+  /** How many addresses took part in the first dial's race. */
+  #raced = 0;
   /** The other dials wait for the first, and follow it. */
   #firstDial: Promise<unknown> | undefined;
 
@@ -103,6 +105,11 @@ export class ServerPool {
   /** How many names of servers it knows. */
   get size(): number {
     return new Set([...this.#configured, ...this.#discovered]).size;
+  }
+
+  /** A race always finds the same server first. If that refuses the login, each other address needs its turn. */
+  get racedCount(): number {
+    return this.#raced;
   }
 
   /** Takes the servers that the one in use announces now. */
@@ -229,6 +236,7 @@ export class ServerPool {
     const servers = await this.#resolveAll(this.#names(), LOOKUP_MS.race);
     const winner = await race(servers, signal, (loser) => this.#dismiss(loser, dial));
     if (winner === undefined) throw new AggregateError([]);
+    this.#raced = servers.length;
     if (signal.aborted) winner.abort();
     signal.addEventListener('abort', winner.abort);
     return greet(winner.server, signal, winner);
