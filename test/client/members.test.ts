@@ -55,3 +55,11 @@ test('a near member is left if it lacks an index that was seen a second ago', ()
   assert.equal(chosenAfter(100, 300, 1_000), 'n2');
   assert.notEqual(chosenAfter(299, 400, 2_000), 'n2');
 });
+
+test('one measurement under load does not cost a member its place, but two do', () => {
+  const members = measured({ n1: 3, n2: 1, n3: 3 });
+  members.distances.renew('n2', 9);
+  assert.deepEqual(choose(members, 2), ['n2', 'n2']);
+  members.distances.renew('n2', 9);
+  assert.ok(!choose(members, 3).includes('n2'));
+});

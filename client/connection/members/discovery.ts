@@ -14,6 +14,8 @@ const STALE_AFTER_MS = 30_000;
 const ABSENT_MS = 10_000;
 /** A busy machine delays some probes, so the quickest of these counts. */
 const PROBES = 5;
+/** A program is busy while it starts, which can hide the distance between zones. So it measures again soon. */
+const EARLY_PAUSES_MS = [1_000, 4_000];
 
 /** With a single NATS server, the client has no site. A server's own connections choose their member otherwise. */
 export const seeksNearest = ({ link, own, replica, sendsAtOnce }: ConnectionState): boolean =>
@@ -51,7 +53,10 @@ export function refreshMembers(state: ConnectionState, now_ms: number, principal
         if (!voters.some((voter) => voter.name === name)) members.distances.forget(name);
       members.names = voters.map(({ name }) => name);
       members.namesById = new Map(voters.map(({ id, name }) => [id, name]));
-      if (seeksNearest(state) && voters.length > 1) for (const name of members.names) void measure(state, name);
+      if (!seeksNearest(state) || voters.length === 1) return;
+      refreshAfter(EARLY_PAUSES_MS[members.measurements] ?? STALE_AFTER_MS);
+      members.measurements++;
+      for (const name of members.names) void measure(state, name);
     },
     // No call waits for the names: without them NATS chooses.
     fail: (error) => {
@@ -75,8 +80,9 @@ async function measure({ link, clock, cluster, members }: ConnectionState, membe
       await link.request(subject, PROBE_BODY, PROBE_HEADERS, REQUEST_TIMEOUT_MS);
       if (members.server !== server) return;
       least_ms = Math.min(least_ms, clock.now_ms() - sent_ms);
-      if (isNew || count === PROBES) distances.set(member, least_ms);
+      if (isNew) distances.set(member, least_ms);
     }
+    distances.renew(member, least_ms);
   } catch (error) {
     distances.forget(member);
     const isForbidden = error instanceof LinkError && error.reason === 'denied';

@@ -9,12 +9,21 @@ const LAG_MS = 1_000;
 export class Distances {
   /** The shortest round trip to each member that has answered its last probes. */
   readonly #least_ms = new Map<string, number>();
+  /** The same of the last measurement alone. */
+  readonly #last_ms = new Map<string, number>();
   /** Two log indexes that the client has seen. `#settled` is older than LAG_MS. */
   #settled = 0;
   #recent = { index: 0, seen_ms: -Infinity };
 
   set(member: string, round_trip_ms: number): void {
     this.#least_ms.set(member, round_trip_ms);
+    this.#last_ms.set(member, round_trip_ms);
+  }
+
+  /** A member counts as farther than before only after two such measurements, because load can spoil one. */
+  renew(member: string, round_trip_ms: number): void {
+    this.#least_ms.set(member, Math.min(round_trip_ms, this.#last_ms.get(member) ?? Infinity));
+    this.#last_ms.set(member, round_trip_ms);
   }
 
   has(member: string): boolean {
@@ -23,10 +32,12 @@ export class Distances {
 
   forget(member: string): void {
     this.#least_ms.delete(member);
+    this.#last_ms.delete(member);
   }
 
   clear(): void {
     this.#least_ms.clear();
+    this.#last_ms.clear();
     this.#settled = 0;
     this.#recent = { index: 0, seen_ms: -Infinity };
   }

@@ -21,6 +21,8 @@ export interface KnownMembers {
   /** The call that fetches them, and how many in a row have failed. */
   refresh: Call | undefined;
   failures: number;
+  /** How often the distances were measured. */
+  measurements: number;
   readonly silent_until_ms: Map<string, number>;
   turn: number;
 }
@@ -35,6 +37,7 @@ export const newKnownMembers = (firstTurn: number, preferred?: string): KnownMem
   stale_from_ms: 0,
   refresh: undefined,
   failures: 0,
+  measurements: 0,
   silent_until_ms: new Map(),
   turn: firstTurn,
 });
