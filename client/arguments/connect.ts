@@ -1,4 +1,5 @@
 /** Reads the arguments of `connect`: options, addresses, or a NATS connection. */
+import { isUrl } from '../../common/base/realms.js';
 import { badRequest } from '../../common/api/errors.js';
 import type { ConnectOptions, TlsOptions } from '../types.js';
 import { describe, hasMethods, isClient } from './kinds.js';
@@ -67,7 +68,7 @@ function targetOf(target: unknown): ConnectOptions | undefined {
   );
 }
 
-const isAddress = (given: unknown): given is string | URL => typeof given === 'string' || given instanceof URL;
+const isAddress = (given: unknown): given is string | URL => typeof given === 'string' || isUrl(given);
 
 function addressesOf(given: unknown): string | readonly string[] {
   if (typeof given === 'string') return given;

@@ -1,4 +1,5 @@
 /** Tells clients, sessions and promises apart by their shape, so that those of another copy and test doubles pass. */
+import { isBytes } from '../../common/base/realms.js';
 import { badRequest, type QuorateError } from '../../common/api/errors.js';
 import { brandClass } from '../../common/base/copies.js';
 
@@ -70,6 +71,6 @@ export function objectOf<T extends object>(what: string, given: T): T {
 
 /** Keys would begin with `undefined` or `[object Object]`, and unrelated callers would share them. */
 function checkName(of: string, name: unknown): void {
-  const isUsable = ['string', 'number', 'bigint'].includes(typeof name) || name instanceof Uint8Array;
+  const isUsable = ['string', 'number', 'bigint'].includes(typeof name) || isBytes(name);
   if (!isUsable) throw badRequest(`client: the name given to ${of} is ${describe(name)}; it must be a string`);
 }

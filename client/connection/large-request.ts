@@ -1,4 +1,5 @@
 /** Sends a request that exceeds one message or the window: an announcement, then pieces to the member that answers. */
+import { isAnyError } from '../../common/base/realms.js';
 import { fromText } from '../../common/base/bytes.js';
 import { detailedError, errors, QuorateError } from '../../common/api/errors.js';
 import {
@@ -92,7 +93,7 @@ async function sendPieces(link: ClientLink, request: Outgoing, timeout_ms: numbe
   const sendPiece = async (body: Uint8Array, headers: Outgoing['headers']): Promise<void> => {
     const flight = upload.sent(body.length);
     const answer = await link.request(subject, body, headers, timeout_ms).catch((error: Error) => error);
-    if (answer instanceof Error || answer.headers.has(headerNames.error)) {
+    if (isAnyError(answer) || answer.headers.has(headerNames.error)) {
       failures.push(answer);
       return uplink.notify();
     }
@@ -115,7 +116,7 @@ async function sendPieces(link: ClientLink, request: Outgoing, timeout_ms: numbe
   // A leaf node or an import may not pass on the messages to sessions.
   if (!uplink.hasReachedSession) uplink.avoidSessions();
   const [failure] = failures;
-  if (failure instanceof Error) throw failure;
+  if (isAnyError(failure)) throw failure;
   if (failure !== undefined) sender.refused(failure);
 }
 

@@ -1,4 +1,5 @@
 /** Handles answers: an outcome settles its call. After any other answer the call is resent until its deadline. */
+import { isAnyError } from '../../common/base/realms.js';
 import {
   asQuorateError,
   errorOf,
@@ -221,7 +222,7 @@ export function endAttempt(state: ConnectionState, attempt: Attempt, error: unkn
     if (call.settled) continue;
     // [safety] Only here is a delivery ruled out: NATS itself reported that the message reached no subscriber.
     if (undelivered) call.possibleDeliveries--;
-    if (error instanceof Error && reason !== 'noResponders') call.lastError = error;
+    if (isAnyError(error) && reason !== 'noResponders') call.lastError = error;
     if (reason === 'denied') deny(state, attempt, call, error as LinkError);
     if (refusal !== undefined) fail(state, call, refusedUnsent(call, refusal));
     // Members of a version without users never answer a login, so calls must not wait for it.

@@ -1,4 +1,5 @@
 /** Converts the caller's arguments and options to requests with every default filled in. */
+import { isBytes } from '../../common/base/realms.js';
 import { EMPTY, fromText, NUL, prefixEnd } from '../../common/base/bytes.js';
 import type { DeleteRequest, PutRequest, RangeRequest } from '../../common/api/store-types.js';
 import { badRequest } from '../../common/api/errors.js';
@@ -8,16 +9,16 @@ import type { Bytes, DeleteOptions, GetOptions, PutOptions } from '../types.js';
 import { limits } from '../../common/limits.js';
 import { defaultWatch } from '../../common/api/default-requests.js';
 import { WATCH_FILTERS, type WatchCreate } from '../../common/api/watch-types.js';
-import { listOf, objectOf } from '../arguments/kinds.js';
+import { hasMethods, listOf, objectOf } from '../arguments/kinds.js';
 import { RANGE_OPTIONS, WATCH_OPTIONS } from '../arguments/option-names.js';
 import type { WatchOptions, WatchRange } from '../watch-types.js';
 
 export function toBytes(what: string, value: Bytes): Uint8Array {
   if (typeof value === 'string') return fromText(value);
-  if (value instanceof Uint8Array) return value;
+  if (isBytes(value)) return value;
   const given: unknown = value;
   const wrong = `client: ${what} is ${given === null ? 'null' : typeof given}; it must be a string or a Uint8Array`;
-  if (given instanceof Promise) throw badRequest(`${wrong}; await the promise first`);
+  if (hasMethods(given, 'then')) throw badRequest(`${wrong}; await the promise first`);
   const isJson = what === 'the value' && given !== undefined;
   throw badRequest(isJson ? `${wrong}; client.json().put(key, value) stores other values as JSON` : wrong);
 }

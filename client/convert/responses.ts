@@ -1,4 +1,5 @@
 /** Converts results to the client's public responses: camelCase, and `prevKv` only where there was one. */
+import { isBytes } from '../../common/base/realms.js';
 import type {
   DeleteResult,
   Header,
@@ -159,7 +160,7 @@ export type CamelCased<T> = T extends Uint8Array | string | number | bigint | bo
 export const camelCased = <T>(value: T): CamelCased<T> => renamed(value) as CamelCased<T>;
 
 function renamed(value: unknown): unknown {
-  if (typeof value !== 'object' || value === null || value instanceof Uint8Array) return value;
+  if (typeof value !== 'object' || value === null || isBytes(value)) return value;
   if (Array.isArray(value)) return value.map(renamed);
   return Object.fromEntries(Object.entries(value).map(([name, inner]) => [camelCase(name), renamed(inner)]));
 }

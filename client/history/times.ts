@@ -1,4 +1,5 @@
 /** Reads times and authors from the members' archives. If the leader does not know them, the others are asked. */
+import { isDate } from '../../common/base/realms.js';
 import { badRequest, isRefusal, noArchive, QuorateError } from '../../common/api/errors.js';
 import { MomentError, parseMoment } from '../../common/text/moments.js';
 import { describe } from '../arguments/kinds.js';
@@ -26,7 +27,7 @@ const lacksArchive = (error: unknown): boolean =>
   isUnknownOperation(error) || (error as Error).message === noArchive().message;
 
 function timeOf(moment: Moment, now_ms: number): Date {
-  const text = moment instanceof Date ? (moment.toJSON() ?? 'Invalid Date') : moment;
+  const text = isDate(moment) ? (moment.toJSON() ?? 'Invalid Date') : moment;
   if (typeof text !== 'string')
     throw badRequest(`client: the time is ${describe(text)}; it must be a Date or a string`);
   try {
@@ -73,7 +74,7 @@ export async function revisionAt(
 
 /** Whether `at` names a time. A string of digits does not: it is a mistyped revision, and is refused as one. */
 export const isMoment = (at: number | Moment | undefined): at is Moment =>
-  at instanceof Date || (typeof at === 'string' && /\D/.test(at));
+  isDate(at) || (typeof at === 'string' && /\D/.test(at));
 
 export const toRevision = async (kv: Kv, at: number | Moment, options: CallOptions): Promise<number> =>
   isMoment(at) ? (await kv.revisionAt(at, options)).revision : at;

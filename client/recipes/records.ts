@@ -1,4 +1,5 @@
 /** The JSON records of recipes. Other programs write below the same prefixes, so a value may be no record. */
+import { isAnyError } from '../../common/base/realms.js';
 import { ArgumentTypeError } from '../arguments/kinds.js';
 import { type OptionNames } from '../arguments/options.js';
 import { type Decode, type Decoded, decodeJson, isInvalid } from '../values/codec.js';
@@ -17,7 +18,7 @@ export function toJson(record: unknown): string {
   try {
     return JSON.stringify(record);
   } catch (cause) {
-    throw cause instanceof TypeError ? new ArgumentTypeError(cause.message, { cause }) : cause;
+    throw isAnyError(cause) && cause.name === 'TypeError' ? new ArgumentTypeError(cause.message, { cause }) : cause;
   }
 }
 

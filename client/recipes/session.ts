@@ -1,5 +1,6 @@
 /** A session: a lease that is kept alive while its process runs, and that signals when it ends. */
 import { createActor, fromCallback, fromPromise, type InspectionEvent, waitFor } from 'xstate';
+import { isAnyError } from '../../common/base/realms.js';
 import { type SessionEvent, type SessionLease, sessionMachine } from '../../machines/client/session.machine.js';
 import { errorOf, errors, QuorateError } from '../../common/api/errors.js';
 import { checkClient } from '../arguments/kinds.js';
@@ -150,7 +151,7 @@ async function revoke(client: Client, lease: bigint): Promise<void> {
   try {
     await client.lease.revoke(lease);
   } catch (error) {
-    if (!(error instanceof Error) || error.message !== errors.LeaseNotFound.message) throw error;
+    if (!isAnyError(error) || error.message !== errors.LeaseNotFound.message) throw error;
   }
 }
 

@@ -2,6 +2,7 @@
  * Software transactional memory: a function that reads and writes keys is run until its writes commit, with what it
  * read unchanged. etcd's four isolation levels.
  */
+import { isAnyError } from '../../common/base/realms.js';
 import { toHex } from '../../common/base/bytes.js';
 import { errors } from '../../common/api/errors.js';
 import { checkClient, checkFunction } from '../arguments/kinds.js';
@@ -72,7 +73,7 @@ export async function transact<T>(
         known = attempt.readAnew(response);
       } catch (error) {
         // The revision that it reads was compacted meanwhile.
-        if (!(error instanceof Error) || error.message !== errors.Compacted.message) throw error;
+        if (!isAnyError(error) || error.message !== errors.Compacted.message) throw error;
         known = new Map();
       }
     }

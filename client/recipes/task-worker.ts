@@ -10,7 +10,7 @@ import { PLAUSIBLE_TTL_MS } from '../convert/requests.js';
 import { compare, op } from '../txn.js';
 import type { Op } from '../types.js';
 import type { Decode } from '../values/codec.js';
-import { messageOf } from '../values/json.js';
+import { messageOf } from '../../common/base/realms.js';
 import { mirror } from '../values/mirror.js';
 import type { Entry } from '../values/types.js';
 import { remove } from './locks/lock-queue.js';

@@ -1,9 +1,10 @@
 /** Converts between stored bytes and typed values. Nothing here throws or rejects: a failure is a `Problem`. */
+import { messageOf } from '../../common/base/realms.js';
 import { after, type Eventually } from '../../common/base/eventually.js';
 import { toText } from '../../common/base/bytes.js';
 import type { KeyValue } from '../base-types.js';
 import { InvalidValueError, type Problem } from './errors.js';
-import { messageOf, parseJson, stringifyJson } from './json.js';
+import { parseJson, stringifyJson } from './json.js';
 import { checkSchema, describeIssues, type Schema, type SchemaResult } from './schema.js';
 import type { Entry } from './types.js';
 

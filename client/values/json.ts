@@ -1,4 +1,5 @@
 /** JSON, read leniently where editors differ, and written only if it reads back as what was given. */
+import { isDate, messageOf } from '../../common/base/realms.js';
 import type { Problem } from './errors.js';
 
 export function parseJson(text: string): { readonly value: unknown } | Problem {
@@ -36,7 +37,7 @@ export function stringifyJson(value: unknown): { readonly value: string } | Prob
 /** Names a value that JSON would drop or change. `converted` is `given` after its `toJSON`. */
 function unfitKind(given: unknown, converted: unknown): string | undefined {
   if (ArrayBuffer.isView(given)) return 'binary data';
-  if (given instanceof Date && converted === null) return 'an invalid Date';
+  if (isDate(given) && converted === null) return 'an invalid Date';
   if (converted === undefined) return 'undefined';
   if (typeof converted === 'number') return Number.isFinite(converted) ? undefined : String(converted);
   if (typeof converted === 'string' || typeof converted === 'boolean' || converted === null) return undefined;
@@ -44,5 +45,3 @@ function unfitKind(given: unknown, converted: unknown): string | undefined {
   const tag = Object.prototype.toString.call(converted).slice('[object '.length, -1);
   return tag === 'Object' || tag === 'Array' || tag === 'Module' ? undefined : `of type ${tag}`;
 }
-
-export const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));

@@ -1,4 +1,5 @@
 /** The protocol of a watch stream: requests to the member, and dispatch of the member's messages. */
+import { messageOf } from '../../common/base/realms.js';
 import {
   errorOf,
   errors,
@@ -206,7 +207,7 @@ export function refused(stream: StreamState, error: unknown): void {
   const final = error instanceof QuorateError && FINAL.has(error.code);
   const [first] = stream.creating.values();
   if (final) first?.subscription.end(error);
-  loseMember(stream, error instanceof Error ? error.message : String(error));
+  loseMember(stream, messageOf(error));
 }
 
 function opened(stream: StreamState, session: WatchSession, { timeline, revision }: WatchMessage['header']): void {

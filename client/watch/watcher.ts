@@ -1,4 +1,5 @@
 /** The public `Watcher`: an async iterator and an event emitter over a subscription. */
+import { isAnyError } from '../../common/base/realms.js';
 import type { Header } from '../../common/api/store-types.js';
 import { errorOf, QuorateError } from '../../common/api/errors.js';
 import type { WatchCreate } from '../../common/api/watch-types.js';
@@ -230,4 +231,4 @@ function makeEmitter<Events>(): Emitter<Events> {
 }
 
 /** The watcher's revision was compacted, so the state must be read again. */
-export const isCompacted = (error: unknown): boolean => error instanceof Error && 'compactRevision' in error;
+export const isCompacted = (error: unknown): boolean => isAnyError(error) && 'compactRevision' in error;

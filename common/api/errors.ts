@@ -2,6 +2,7 @@
  * Every error that a client can get, with its gRPC code and its exact text, on which clients match. Texts that etcd
  * does not have begin with `quorate: `.
  */
+import { messageOf } from '../base/realms.js';
 import { brandClass } from '../base/copies.js';
 
 /** gRPC's codes that are in use, each with the HTTP number grpc-gateway gives it. */
@@ -163,9 +164,7 @@ export function stacklessError(code: ErrorCode, message: string, maybe_applied: 
 
 /** What was caught, as a QuorateError. Any other error becomes the cause of one with the same message. */
 export const asQuorateError = (error: unknown, code: ErrorCode): QuorateError =>
-  error instanceof QuorateError
-    ? error
-    : new QuorateError(code, error instanceof Error ? error.message : String(error), false, { cause: error });
+  error instanceof QuorateError ? error : new QuorateError(code, messageOf(error), false, { cause: error });
 
 /** The table's error of that name. */
 export function errorOf(name: ErrorName, maybe_applied = false): QuorateError {

@@ -1,4 +1,5 @@
 /** Type checks for untrusted decoded values. Each returns the value, or throws a DecodeError that names the fault. */
+import { isBytes } from '../base/realms.js';
 
 /** Bytes that are not what this build writes. */
 export class DecodeError extends Error {
@@ -33,7 +34,7 @@ export function list(value: unknown, what: string): Tuple {
 
 /** Strings are refused. */
 export function bytes(value: unknown, what: string): Uint8Array {
-  if (value instanceof Uint8Array) return value;
+  if (isBytes(value)) return value;
   return refuse(what, 'bytes', value);
 }
 
@@ -89,7 +90,7 @@ export function refuse(what: string, expected: string, value: unknown): never {
 
 function describe(value: unknown): string {
   if (value === null) return 'nil';
-  if (value instanceof Uint8Array) return `${value.length} bytes`;
+  if (isBytes(value)) return `${value.length} bytes`;
   if (Array.isArray(value)) return `an array of ${value.length}`;
   if (typeof value === 'string') return `the text ${JSON.stringify(value.slice(0, 40))}`;
   if (typeof value === 'number' || typeof value === 'bigint' || typeof value === 'boolean') return String(value);

@@ -1,4 +1,5 @@
 /** Reads typed fields from a decoded JSON or MessagePack map. Errors name the field, its value and the right type. */
+import { isBytes } from '../base/realms.js';
 import { EMPTY, fromText } from '../base/bytes.js';
 import { badRequest, type QuorateError } from '../api/errors.js';
 import { isText } from './decode-checks.js';
@@ -7,7 +8,7 @@ import type { Fields, Value } from './msgpack-decode.js';
 const EMPTY_MAP: Fields = {};
 
 export const isMap = (value: Value | undefined): value is Fields =>
-  typeof value === 'object' && value !== null && !Array.isArray(value) && !(value instanceof Uint8Array);
+  typeof value === 'object' && value !== null && !Array.isArray(value) && !isBytes(value);
 
 /** A response's map, in which unknown fields are allowed. */
 export function readMap(what: string, value: Value | undefined): Fields {
@@ -28,7 +29,7 @@ export function readFields(what: string, value: Value | undefined, known: Readon
 
 export function readBytes(what: string, fields: Fields, name: string): Uint8Array {
   const value = fields[name];
-  if (value instanceof Uint8Array) return value;
+  if (isBytes(value)) return value;
   if (value === undefined || value === null) return EMPTY;
   if (isText(value)) return fromText(value);
   const base64 = isMap(value) && Object.keys(value).length === 1 ? value['base64'] : undefined;
@@ -120,7 +121,7 @@ const quote = (text: string): string => JSON.stringify(text.length > 40 ? `${tex
 /** A value in few words, for errors. */
 export function describe(value: Value): string {
   if (typeof value === 'string') return quote(value);
-  if (value instanceof Uint8Array) return `${value.length} bytes`;
+  if (isBytes(value)) return `${value.length} bytes`;
   if (typeof value !== 'object' || value === null) return String(value);
   return isMap(value) ? 'a map' : 'a list';
 }

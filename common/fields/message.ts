@@ -1,4 +1,5 @@
 /** Turns a set of named fields into the reader, the writer and the JSON Schema properties of a message. */
+import { isBytes } from '../base/realms.js';
 import type { Fields, Value } from '../decoding/msgpack-decode.js';
 import { readFields, readMap } from '../decoding/read-fields.js';
 
@@ -79,7 +80,7 @@ export const presentIf = (condition: string, shape: Shape): Properties =>
 export const listOf = (title: string): JsonSchema => ({ type: 'array', items: { type: 'object', title } });
 
 export const isZero = (value: unknown): boolean =>
-  value instanceof Uint8Array || Array.isArray(value) ? value.length === 0 : !value;
+  isBytes(value) || Array.isArray(value) ? value.length === 0 : !value;
 
 /** Error texts about the message begin with `what`. `properties` can list the fields in another order. */
 export function message<S extends Shape>(

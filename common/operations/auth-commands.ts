@@ -1,4 +1,5 @@
 /** The commands that change users and roles. */
+import { isBytes } from '../base/realms.js';
 import { AUTH_FORMAT, PERMISSION_TYPES, type Permission } from '../auth/accounts.js';
 import { bytes, flag, refuse, text } from '../decoding/decode-checks.js';
 import { command, tupleOf } from './command.js';
@@ -23,7 +24,7 @@ function change<Type extends string, Fields extends object>(type: Type, kind: nu
       digested
         .map((name): unknown => fields[name])
         .reduce<typeof digest>(
-          (sum, value) => (value instanceof Uint8Array ? sum.bytes(value) : sum.text(String(value))),
+          (sum, value) => (isBytes(value) ? sum.bytes(value) : sum.text(String(value))),
           digest.number(AUTH_DIGEST).number(kind),
         ),
   });

@@ -3,6 +3,7 @@
  * with the smallest create revision is the holder.
  */
 import { and, assign, fromPromise, setup, stateIn } from 'xstate';
+import { errorFrom } from '../../common/base/realms.js';
 import { InvariantError, notProvided } from '../../common/base/invariant.js';
 
 /** The contender's key in the queue. */
@@ -49,8 +50,6 @@ export type ContenderEvent =
   /** The key no longer exists. */
   | { readonly type: 'deposed' }
   | { readonly type: 'sessionEnded' };
-
-const errorFrom = (error: unknown): Error => (error instanceof Error ? error : new Error(String(error)));
 
 const base = setup({
   types: { context: {} as ContenderContext, events: {} as ContenderEvent },

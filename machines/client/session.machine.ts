@@ -1,5 +1,6 @@
 /** The chart of a client's session: a lease that is kept alive until it is closed, orphaned or lost. */
 import { assign, fromCallback, fromPromise, setup, stateIn } from 'xstate';
+import { errorFrom } from '../../common/base/realms.js';
 import { InvariantError, notProvided } from '../../common/base/invariant.js';
 
 /** The lease of a session, as it was granted or found. */
@@ -21,8 +22,6 @@ export type SessionEvent =
   | { readonly type: 'close' }
   /** The caller stops the renewals, and leaves the lease to expire. */
   | { readonly type: 'orphan' };
-
-const errorFrom = (error: unknown): Error => (error instanceof Error ? error : new Error(String(error)));
 
 export const sessionMachine = setup({
   types: { context: {} as SessionContext, events: {} as SessionEvent },

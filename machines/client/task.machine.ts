@@ -3,6 +3,7 @@
  * Scheduled, the last one to Failed. The result of a worker that has lost its claim is discarded.
  */
 import { assign, fromPromise, setup } from 'xstate';
+import { errorFrom, isAnyError } from '../../common/base/realms.js';
 import { InvariantError, notProvided } from '../../common/base/invariant.js';
 
 /** A task's state as it is stored, for all clients to read. */
@@ -31,7 +32,7 @@ export interface TaskEvent {
 
 function messageOf(error: unknown): string {
   try {
-    return String(error instanceof Error ? error.message : error);
+    return String(isAnyError(error) ? error.message : error);
   } catch {
     return 'the task threw a value that has no text';
   }
@@ -54,7 +55,7 @@ export const taskMachine = setup({
   actions: {
     keepClaim: assign((_, claim: TaskClaim | null) => ({ claim })),
     keepRefusal: assign((_, { error }: { readonly error: unknown }) => ({
-      refusal: error instanceof Error ? error : new Error(String(error)),
+      refusal: errorFrom(error),
     })),
     keepResult: assign((_, { result }: { readonly result: unknown }) => ({ outcome: { ok: true as const, result } })),
     keepError: assign((_, { error }: { readonly error: unknown }) => ({

@@ -1,5 +1,6 @@
 /** Converts certificate, key and credentials files to the forms that Node.js and nats.js accept. */
 import { X509Certificate } from 'node:crypto';
+import { isUrl } from '../../common/base/realms.js';
 import { textOfFile } from '../../common/base/file-text.js';
 
 const trimmedLines = (bytes: Uint8Array): readonly string[] =>
@@ -38,7 +39,7 @@ const CONTENT = /\n.|-----|^\s*eyJ|^\s*(?=.*[^/]{16})[A-Za-z\d+/=]{32,}\s*$/;
 
 /** Says why a file with a secret cannot be read. The secret itself may have been given in place of the path. */
 export function whyUnreadable(file: unknown, error: unknown): string {
-  const isPath = file instanceof URL || (typeof file === 'string' && !CONTENT.test(file));
+  const isPath = isUrl(file) || (typeof file === 'string' && !CONTENT.test(file));
   const { code, message } = error as NodeJS.ErrnoException;
   return isPath
     ? `"${String(file)}" cannot be read: ${message}`

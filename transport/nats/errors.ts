@@ -1,5 +1,6 @@
 /** Turns NATS connection and permission errors into readable messages. */
 import type { NatsError } from 'nats';
+import { messageOf } from '../../common/base/realms.js';
 import { LinkError } from '../ports/link.js';
 import type { NatsConnectionLike } from '../ports/nats-connection.js';
 import type { Refused } from '../ports/peers.js';
@@ -36,7 +37,7 @@ export const isCertificateError = (error: unknown): boolean => /CERT|ALERT|ISSUE
 
 /** Explains why dialling failed. */
 export function classifyDialError(error: unknown, options: ConnectionOptions): DialFailure {
-  const text = error instanceof Error ? error.message : String(error);
+  const text = messageOf(error);
   // Node.js puts the code on the error itself; nats.js wraps that error.
   const codes = `${codeOf(error)} ${codeOf((Object(error) as Partial<NatsError>).chainedError)}`;
   if (codes.includes('AUTHORIZATION_VIOLATION')) return refused(`${text}: ${whatWasGiven(options)}`);
@@ -56,7 +57,7 @@ export function classifyDialError(error: unknown, options: ConnectionOptions): D
 
 /** A server at its limit of connections refuses too, although a later dial may succeed. */
 export function reportFailedDial(error: unknown, report: Refused): void {
-  const text = error instanceof Error ? error.message : String(error);
+  const text = messageOf(error);
   if (
     (error instanceof LinkError && error.reason === 'refused') ||
     /maximum .*exceeded|too many connections/i.test(text)

@@ -3,6 +3,7 @@
  * takes quadratic time over many.
  */
 import type { Msg, MsgHdrs } from 'nats';
+import { messageOf } from '../../common/base/realms.js';
 import { badRequest } from '../../common/api/errors.js';
 import { Slab } from '../../common/base/slab.js';
 
@@ -24,7 +25,7 @@ export function headersOf(message: Msg): MsgHdrs | undefined {
   try {
     return message.headers;
   } catch (error) {
-    throw badRequest(`the headers are malformed: ${error instanceof Error ? error.message : String(error)}`);
+    throw badRequest(`the headers are malformed: ${messageOf(error)}`);
   }
 }
 

@@ -1,5 +1,6 @@
 /** Converts NATS messages and publish errors to the types of the ports, and guards subscription callbacks. */
 import type { Msg, MsgHdrs } from 'nats';
+import { messageOf } from '../../common/base/realms.js';
 import { headersOf, toNatsHeaders } from './headers.js';
 import { LinkError, type LinkMessage } from '../ports/link.js';
 import { headerNames, MESSAGE_BYTES_MAX } from '../wire/codec.js';
@@ -68,5 +69,5 @@ export function unsent(subject: string, body: Uint8Array, max_payload: number, e
     const text = `message to ${subject} is too large: ${body.length} bytes (max_payload is ${max_payload})`;
     return new LinkError('tooLarge', text, { cause: error });
   }
-  return new LinkError('disconnected', error instanceof Error ? error.message : String(error), { cause: error });
+  return new LinkError('disconnected', messageOf(error), { cause: error });
 }

@@ -1,4 +1,5 @@
 /** A MessagePack encoder that writes into one growing buffer: the counterpart of msgpack-decode.ts. */
+import { isBytes } from '../../common/base/realms.js';
 import type { Fields, Value } from '../../common/decoding/msgpack-decode.js';
 import { Slab } from '../../common/base/slab.js';
 
@@ -76,7 +77,7 @@ function writeValue(value: Value): void {
   else if (typeof value === 'boolean') writeByte(value ? 0xc3 : 0xc2);
   else if (typeof value === 'bigint') writeBig(value);
   else if (value === null) writeByte(0xc0);
-  else if (value instanceof Uint8Array) writeBytes(value);
+  else if (isBytes(value)) writeBytes(value);
   else if (isList(value)) writeList(value);
   else writeMap(value);
 }

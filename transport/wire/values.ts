@@ -1,4 +1,5 @@
 /** Converts between the bytes of a message, in JSON or MessagePack, and plain values. */
+import { isBytes, messageOf } from '../../common/base/realms.js';
 import { badRequest, tooManyValues } from '../../common/api/errors.js';
 import { limits } from '../../common/limits.js';
 import { SECRET_FIELD } from '../../common/decoding/read-fields.js';
@@ -41,7 +42,7 @@ function parseWithin(what: string, bytes: Uint8Array, values_max: number): Value
 
 /** [safety] `JSON.parse` quotes the text around an error, which may be a part of a secret. */
 function syntaxErrorIn(bytes: Uint8Array, error: unknown): string {
-  const text = error instanceof Error ? error.message : String(error);
+  const text = messageOf(error);
   const isSecret = text.includes('"') && SECRET_FIELD.test(new TextDecoder().decode(bytes));
   return isSecret ? 'unexpected character (not shown, because it may be part of a secret)' : text;
 }
@@ -98,7 +99,7 @@ function toJson(this: Readonly<Record<string, unknown>>, name: string, written: 
   if (typeof written !== 'object' || written === null) return written;
   // The store may return a Buffer, which JSON.stringify has already converted with toJSON. Use the original.
   const value = this[name];
-  if (!(value instanceof Uint8Array)) return written;
+  if (!isBytes(value)) return written;
   try {
     return utf8.decode(value);
   } catch {

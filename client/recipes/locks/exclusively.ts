@@ -1,4 +1,5 @@
 /** Runs a function in one process at a time, and tells it to stop before its lock can pass to another. */
+import { isAnyError } from '../../../common/base/realms.js';
 import { badRequest, isError, QuorateError } from '../../../common/api/errors.js';
 import { checkClient } from '../../arguments/kinds.js';
 import { type OptionNames, optionsOf } from '../../arguments/options.js';
@@ -96,7 +97,7 @@ export async function exclusively<T>(client: Client, name: string, work: Work<T>
 
 /** The client's calls and Node's give the signal's reason as their cause; `fetch` throws it. */
 const isAbortOf = (signal: AbortSignal | undefined, error: unknown): boolean =>
-  signal?.aborted === true && (error === signal.reason || (error instanceof Error && error.cause === signal.reason));
+  signal?.aborted === true && (error === signal.reason || (isAnyError(error) && error.cause === signal.reason));
 
 /** How long the work may go on without a further renewal. */
 const safe_for_ms = ({ session, remaining_ms }: TimedSession): number => remaining_ms() - session.ttlMs * MARGIN;

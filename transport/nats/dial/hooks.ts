@@ -4,6 +4,7 @@
  * when a server closes the socket during the login, and leaves the socket of a dial that timed out open. It never
  * settles a flush that is pending when the connection closes.
  */
+import { randomUUID } from 'node:crypto';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { ConnectionOptions } from 'nats';
 import { Connect, ProtocolHandler } from 'nats/lib/nats-base-client/protocol.js';
@@ -32,8 +33,11 @@ export interface Dials {
   openSocket(signal: AbortSignal): Promise<Greeted>;
 }
 
-/** The option that marks our connections. The program's others share the classes, and are left as they are. */
-const DIALS = 'quorateDials';
+/**
+ * The option that marks our connections. The program's others share the classes, and are left as they are. So are those
+ * of another copy of this package, which has its own name for it. nats.js would drop an option that a symbol names.
+ */
+const DIALS = `quorateDials-${randomUUID()}`;
 let isInstalled = false;
 
 /** The options with which nats.js uses `dials`. */

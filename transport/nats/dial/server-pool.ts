@@ -8,6 +8,7 @@ import { lookup } from 'node:dns/promises';
 import { isIP, type Socket } from 'node:net';
 import { setTimeout as delay } from 'node:timers/promises';
 import { type ConnectionOptions as NatsOptions, ErrorCode, type ServerInfo } from 'nats';
+import { isAnyError } from '../../../common/base/realms.js';
 import { RoundTrip } from '../../../common/network/round-trip.js';
 import { GREETING_TIMEOUT_MS } from '../../ports/reconnect-policy.js';
 import { handshake, infoIn, type Measured, open, type Opened, type Target } from './handshake.js';
@@ -318,7 +319,7 @@ const join = ({ host, port }: { host: string; port: number }): string =>
   isIP(host) === 6 ? `[${host}]:${port}` : `${host}:${port}`;
 
 const reasonsIn = (error: unknown): unknown[] =>
-  error instanceof AggregateError ? (error.errors as unknown[]).flatMap(reasonsIn) : [error];
+  isAnyError(error) && 'errors' in error ? (error.errors as unknown[]).flatMap(reasonsIn) : [error];
 
 /** The error of a server that was reached, if there is one: a wrong certificate says more than a closed port. */
 function mostTelling(error: unknown): unknown {
