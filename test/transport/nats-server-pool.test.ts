@@ -3,9 +3,11 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { after, test, type TestContext } from 'node:test';
+import { connect as connectRaw } from 'nats';
 import { pause, realClock } from '../../server/process/clock.js';
 import { EMPTY } from '../../common/base/bytes.js';
 import { connectLink } from '../../transport/nats/link.js';
+import { ProbedConnection } from '../../transport/nats/probed-connection.js';
 import type { ClientLink } from '../../transport/ports/link.js';
 import { startNatsCluster, startNatsServer } from '../process/support/nats-server.js';
 
@@ -23,14 +25,16 @@ async function open(t: TestContext, servers: readonly string[], name = t.name): 
 const ask = (link: ClientLink): Promise<unknown> =>
   link.request('nobody', EMPTY, new Map(), 600_000).catch(({ reason }: { reason: string }) => reason);
 
-/** A way to the first server, on which `pass` decides when a chunk of a socket's data goes on. */
-async function relay(t: TestContext, pass: (write: () => void, connection: number) => void): Promise<string> {
+type Pass = (write: () => void, connection: number, isUpload: boolean) => void;
+
+/** A way to a server, on which `pass` decides when a chunk of a socket's data goes on. */
+async function relay(t: TestContext, pass: Pass, url = nats.urls[0] as string): Promise<string> {
   let count = 0;
   const server = createServer((near) => {
     const number = count++;
-    const far = connect(Number(new URL(nats.urls[0] as string).port), '127.0.0.1');
+    const far = connect(Number(new URL(url).port), '127.0.0.1');
     const forward = (from: Socket, to: Socket): void => {
-      from.on('data', (bytes) => pass(() => to.write(bytes), number));
+      from.on('data', (bytes) => pass(() => to.write(bytes), number, from === near));
       from.on('error', () => undefined).on('close', () => to.destroy());
     };
     forward(near, far);
@@ -70,23 +74,75 @@ test('a server that greets but refuses the login does not hide the others', asyn
   await Promise.all(Array.from({ length: 20 }, () => open(t, [strict.url, nats.urls[0] as string])));
 });
 
-test('a ping that waits behind an upload does not move the link', async (t) => {
+/** A link whose first socket passes nothing on while `isHeld` says so, until the relay has seen `dials` further ones. */
+async function heldLink(t: TestContext, isHeld: (isUpload: boolean) => boolean, dials: number, server?: string) {
   let held: (() => void)[] | undefined;
-  const dialled = new EventTarget();
-  const url = await relay(t, (write, connection) => {
-    if (connection === 0 && held !== undefined) held.push(write);
+  const pass: Pass = (write, connection, isUpload) => {
+    if (connection === 0 && held !== undefined && isHeld(isUpload)) held.push(write);
     else write();
-    // The second check: the first has ended without a move.
-    if (connection === 2) dialled.dispatchEvent(new Event('again'));
-  });
-  const link = await open(t, [url]);
-  const writes = (held = [] as (() => void)[]);
+    if (connection < dials) return;
+    for (const each of held ?? []) each();
+    held = undefined;
+  };
+  const link = await open(t, [await relay(t, pass, server)]);
+  return { link, hold: () => (held = []) };
+}
+
+test('a socket that the network has dropped is replaced, although its server greets', async (t) => {
+  // The last dial comes long before nats.js's own pings would fail.
+  const { link, hold } = await heldLink(t, () => true, 8);
+  hold();
   const answer = ask(link);
   link.suspect?.();
-  await Promise.race([once(dialled, 'again'), answer]);
-  held = undefined;
-  for (const write of writes) write();
+  assert.equal(await answer, 'disconnected');
+  while ((await ask(link)) !== 'noResponders') await pause(10);
+});
+
+test('a ping that waits behind an upload does not cost the link its socket', async (t) => {
+  const member = await connectRaw({ servers: nats.urls[0] as string });
+  t.after(() => member.close());
+  member.subscribe('served', { callback: (_, message) => void message.respond() });
+  await member.flush();
+  const { link, hold } = await heldLink(t, (isUpload) => isUpload, 5);
+  await link.request('served', EMPTY, new Map(), 600_000);
+  hold();
+  const answer = ask(link);
+  link.suspect?.();
   assert.equal(await answer, 'noResponders');
+});
+
+test('a silent socket is kept while a full server would refuse its replacement', async (t) => {
+  const full = await startNatsServer({ config: 'max_connections: 1' });
+  t.after(() => full.stop());
+  const { link, hold } = await heldLink(t, () => true, 5, full.url);
+  hold();
+  const answer = ask(link);
+  link.suspect?.();
+  assert.equal(await answer, 'noResponders');
+});
+
+test("a node's dropped socket is replaced, however long the connection may be silent", async (t) => {
+  let isDropped = false;
+  const url = await relay(t, (write, connection) => (isDropped && connection === 0 ? undefined : write()));
+  const states: string[] = [];
+  const link = new ProbedConnection({
+    connection: { servers: [url] },
+    name: t.name,
+    probe_subject: 'probe',
+    silence_ms: 10_000,
+    clock: realClock,
+    attach: () => undefined,
+    state: (state) => states.push(state),
+    refused: () => undefined,
+  });
+  t.after(() => link.close());
+  await link.open();
+  isDropped = true;
+  while (link.meters.reconnects === 0) {
+    link.probe();
+    await pause(100);
+  }
+  assert.deepEqual(states, []);
 });
 
 test('a round trip of 300 ms, or a stall of the process, does not move the link', async (t) => {

@@ -1,5 +1,6 @@
 /** The dials of one connection: the first, and those of its reconnects. The pool chooses the server, not nats.js. */
 import { randomInt } from 'node:crypto';
+import type { Socket } from 'node:net';
 import { setTimeout as delay } from 'node:timers/promises';
 import { type ConnectionOptions as NatsOptions, ErrorCode, NatsError } from 'nats';
 import { LinkError } from '../ports/link.js';
@@ -130,8 +131,14 @@ export class Dialler implements Dials {
     return reached;
   }
 
-  async leaveIfSilent(signal: AbortSignal): Promise<void> {
-    if (this.server !== undefined) await this.pool.leaveIfSilent(this.server, { tls: this.tls, signal });
+  /** Resolves with whether its own server greeted first. */
+  async leaveIfSilent(signal: AbortSignal): Promise<boolean> {
+    return this.server !== undefined && this.pool.leaveIfSilent(this.server, { tls: this.tls, signal });
+  }
+
+  /** Of an open connection. */
+  get socket(): Socket {
+    return (this.#protocol as Protocol).socket();
   }
 
   sight(server: Server, signal: AbortSignal): Promise<Sighting | undefined> {

@@ -193,7 +193,7 @@ export class ProbedConnection {
       // A short absence of the server is no outage.
       if (this.silent || error.failure !== 'unreachable') reportFailedDial(error, this.options.refused);
     };
-    this.probes = new Probes(connection, this.options.clock, this.options.silence_ms);
+    this.probes = new Probes(connection, this.options.clock, this.options.silence_ms, (other) => this.echo(other));
     this.online = true;
     this.denied = false;
     if (before !== null) this.breaks++;
@@ -218,7 +218,7 @@ export class ProbedConnection {
     this.sendProbe();
   }
 
-  /** An empty probe, sent at another server. */
+  /** An empty probe, sent over another connection. */
   private echo(other: NatsConnection): Promise<void> {
     return new Promise((resolve) => {
       this.onEcho = resolve;

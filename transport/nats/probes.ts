@@ -6,6 +6,7 @@ import type { Socket } from 'node:net';
 import type { NatsConnection } from 'nats';
 import { type Clock, stallMeter } from '../../common/base/clock.js';
 import { RoundTrip } from '../../common/network/round-trip.js';
+import type { Resident } from './nearest.js';
 import { ServerCheck } from './server-check.js';
 
 /** An extra probe follows after this many published bytes. */
@@ -59,11 +60,12 @@ export class Probes {
     private readonly connection: NatsConnection,
     private readonly clock: Clock,
     private readonly silence_ms: number,
+    echo?: Resident['echo'],
   ) {
     this.returned_ms = clock.now_ms();
     this.awaited_ms = this.returned_ms;
     this.roundTrip = new RoundTrip(clock);
-    this.check = new ServerCheck(connection, clock, this.roundTrip);
+    this.check = new ServerCheck(connection, clock, echo, this.roundTrip);
     this.stalled_ms = stallMeter(clock, GAP_SHARE_MAX * silence_ms);
   }
 

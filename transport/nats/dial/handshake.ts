@@ -157,6 +157,12 @@ async function secure(plain: Socket, { identities, tls }: Target): Promise<Socke
     allowPartialTrustChain: tls?.ca !== undefined,
     checkServerIdentity: checkIdentity,
   }).on('error', () => undefined);
+  plainSockets.set(socket, plain);
   await once(socket, 'secureConnect');
   return socket;
 }
+
+const plainSockets = new WeakMap<Socket, Socket>();
+
+/** Includes an incomplete TLS record, which takes seconds on a very slow link. */
+export const bytesReceivedBy = (socket: Socket): number => (plainSockets.get(socket) ?? socket).bytesRead;

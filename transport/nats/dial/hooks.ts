@@ -5,6 +5,7 @@
  * settles a flush that is pending when the connection closes.
  */
 import { randomUUID } from 'node:crypto';
+import type { Socket } from 'node:net';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { ConnectionOptions } from 'nats';
 import { Connect, ProtocolHandler } from 'nats/lib/nats-base-client/protocol.js';
@@ -21,6 +22,7 @@ export interface Protocol {
   overtake(spare: Greeted, won: () => void): Promise<void>;
   /** Logs in on a second socket, and moves the open connection there. Rejects if either is lost first. */
   handOver(spare: Greeted, overlap_ms: number, moved: () => void): Promise<void>;
+  socket(): Socket;
   close(): void;
   isClosed(): boolean;
   onClose(listener: () => void): void;
@@ -92,6 +94,7 @@ function dialLoop(handler: ProtocolHandler, dials: Dials): Promise<void> {
     dial: () => dial(handler),
     overtake: (spare, won) => overtake(handler, spare, won),
     handOver: (spare, overlap_ms, moved) => handOver(handler, spare, overlap_ms, moved),
+    socket: () => (handler.transport as NodeTransport).socket,
     close: () => void handler.close(),
     isClosed: () => handler.isClosed(),
     onClose: (listener) => void handler.closed.then(listener),

@@ -197,16 +197,20 @@ export class ServerPool {
     return reached;
   }
 
-  /** Dials `own`, and the others after it. If one of those greets first, every connection to `own` moves there. */
-  async leaveIfSilent(own: Server, dial: Dial): Promise<void> {
+  /**
+   * Dials `own`, and the others after it. If one of those greets first, every connection to `own` moves there. Resolves
+   * with whether `own` greeted first.
+   */
+  async leaveIfSilent(own: Server, dial: Dial): Promise<boolean> {
     const greet: Greet = (server, signal) => this.#greet(server, dial, signal);
     const others = this.#names().filter((name) => name !== own.address);
     const reached = await firstOf([own, ...others], dial.signal, (choice, signal) =>
       typeof choice === 'string' ? this.#dialName(choice, signal, greet, [own.address]) : greet(own, signal),
     ).catch(() => undefined);
     reached?.socket.destroy();
-    if (reached === undefined || reached.server === own || dial.signal.aborted) return;
-    this.move(own, reached.server);
+    if (reached === undefined || dial.signal.aborted) return false;
+    if (reached.server !== own) this.move(own, reached.server);
+    return reached.server === own;
   }
 
   /** Has every connection to `own` reconnect, to `other` first. */
