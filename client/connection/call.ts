@@ -87,6 +87,13 @@ export interface Attempt {
   isMeasured: boolean;
   /** At least one answer has arrived. */
   answered: boolean;
+  /** The messages that have arrived for it, pieces included. */
+  responses: number;
+  isAnsweredInPieces: boolean;
+  /** It has one call, and asks the member for a single response. */
+  readonly asksOneResponse: boolean;
+  /** A test has shown that it will get no further response. */
+  isTested: boolean;
   over: boolean;
   /** One of its calls has failed. The queue backs off once for all of them. */
   failureNoted: boolean;

@@ -14,6 +14,7 @@ import { lateAnswerCheck } from './late-answers.js';
 import { leaderLossCheck } from './leaderless.js';
 import { logIn } from './login.js';
 import { nearDestination } from './members/nearby.js';
+import { oneResponseCheck } from './one-response.js';
 import { resendOverdue } from './receive.js';
 import { awaitsOutcome, closedError, deadlineError } from './retry-policy.js';
 import { sendWaiting } from './send.js';
@@ -90,8 +91,9 @@ export async function dialled(parts: ConnectionParts): Promise<Connection> {
   };
   const state = newConnectionState({ ...parts, wake, scheduleSweep });
   // A replica makes these checks for its clients.
-  const checks =
+  const clusterChecks =
     state.replica === undefined ? [lateAnswerCheck(state), leaderLossCheck(state), clusterSearch(state)] : [];
+  const checks = [...clusterChecks, oneResponseCheck(state)];
   const actor = createActor(
     connectionMachine.provide({
       actions: {

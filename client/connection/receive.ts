@@ -43,6 +43,7 @@ const HELD_MS = 2_000;
 /** Handles one message of answers. An attempt may get several, and late ones still count. */
 export function receive(state: ConnectionState, attempt: Attempt, message: LinkMessage): 'more' | 'done' {
   noteAnswered(attempt, state.clock.now_ms());
+  attempt.responses++;
   if (attempt.queue.waiting.length > 0) state.wake();
   try {
     if (message.headers.has(headerNames.error)) {
@@ -87,6 +88,8 @@ function noteHeld(state: ConnectionState, attempt: Attempt, call: Call | undefin
 /** Postpones resending while the parts of a large answer arrive: a second request would only delay them. */
 export function receivePart(state: ConnectionState, attempt: Attempt): void {
   noteAnswered(attempt, state.clock.now_ms());
+  attempt.responses++;
+  attempt.isAnsweredInPieces = true;
   postponeResend(state, attempt);
   if (attempt.queue.destination.type !== 'single') return;
   // Later answers may wait behind this one, and only a batch gets notices of that.

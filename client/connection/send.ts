@@ -63,6 +63,8 @@ function sendAfterGap(state: ConnectionState, queue: SendQueue, now_ms: number):
 const isBlocked = ({ uplink }: ConnectionState, queue: SendQueue): boolean =>
   isSendingPieces(queue) || !uplink.window.isOpen;
 
+const getsOneResponse = (state: ConnectionState, now_ms: number): boolean => now_ms < state.oneResponseUntil.calls_ms;
+
 function needsMembers(state: ConnectionState, destination: Destination): boolean {
   if (destination.type === 'anyMember') return true;
   const mayGain = destination.type === 'single' ? destination.op === 'kv.range' : destination.type !== 'member';
@@ -73,7 +75,7 @@ function flushQueue(state: ConnectionState, queue: SendQueue, now_ms: number): v
   if (needsMembers(state, queue.destination)) refreshMembers(state, now_ms, queue.waiting[0]?.principal);
   const unprimed = refreshIndex(state, queue, now_ms) === 'awaited';
   const bytes_max = Math.min(wholeBytes(state.link), state.uplink.batch_bytes);
-  const most = queue.destination.type === 'single' ? 1 : limits.batch_requests_max;
+  const most = queue.destination.type === 'single' || getsOneResponse(state, now_ms) ? 1 : limits.batch_requests_max;
   let batch: Call[] = [];
   let bytes = 0;
   let probed = false;
@@ -169,6 +171,10 @@ function sendBatch(state: ConnectionState, queue: SendQueue, calls: readonly Cal
     isMeasured: false,
     overdue_ms: Infinity,
     answered: false,
+    responses: 0,
+    isAnsweredInPieces: false,
+    asksOneResponse: getsOneResponse(state, now_ms),
+    isTested: false,
     over: false,
     failureNoted: false,
   };

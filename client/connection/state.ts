@@ -101,6 +101,8 @@ export interface ConnectionState extends ServerOptions {
   readonly timers: Set<unknown>;
   /** NATS permissions forbid batches, so reads are sent one by one. */
   unbatchedReads: boolean;
+  /** Until when NATS is taken to pass on only one response for each request. */
+  readonly oneResponseUntil: { calls_ms: number; watches_ms: number };
   lastNumber: number;
   /** [safety] The cluster of the first answer, sent with every request from then on, until it is replaced. */
   clusterId: bigint | null;
@@ -176,6 +178,7 @@ export const newConnectionState = ({ credentials, ...parts }: ConnectionParts): 
   closedBy: undefined,
   timers: new Set(),
   unbatchedReads: false,
+  oneResponseUntil: { calls_ms: -Infinity, watches_ms: -Infinity },
   lastNumber: 0,
   clusterId: null,
   clusterHeader: '',

@@ -23,7 +23,7 @@ export function transmit(
   const { link, uplink } = state;
   const { queue, subject, upload, calls } = attempt;
   const origins = writeOrigins(calls, wholeBytes(link) - body.length);
-  const request = { subject, body, headers: headers(state, token, origins, timeout_ms) };
+  const request = { subject, body, headers: headers(state, attempt, token, origins, timeout_ms) };
   const isInPieces = body.length > wholeBytes(link) || (calls.length === 1 && uplink.prefersPieces(body.length));
   if (upload === undefined || !isInPieces) return sendLast(state, attempt, request, timeout_ms);
   queue.inPieces = attempt;
@@ -98,6 +98,7 @@ function sendLast(state: ConnectionState, attempt: Attempt, last: Outgoing, time
 
 function headers(
   state: ConnectionState,
+  { asksOneResponse }: Attempt,
   token: string,
   origins: string,
   timeout_ms: number,
@@ -105,7 +106,8 @@ function headers(
   const fields = new Map<string, string>([
     [headerNames.timeoutMs, String(timeout_ms)],
     [headerNames.pieces, 'yes'],
-    [headerNames.acknowledges, 'yes'],
+    // A member cuts the responses that are acknowledged into small pieces.
+    [asksOneResponse ? headerNames.oneResponse : headerNames.acknowledges, 'yes'],
   ]);
   if (state.clusterHeader !== '') fields.set(headerNames.clusterId, state.clusterHeader);
   if (state.unordered) fields.set(headerNames.unordered, 'yes');

@@ -1,6 +1,7 @@
 /** Aborts, timeouts and retries, on the client's clock. */
 import type { Clock } from '../../common/base/clock.js';
 import { errorOf, isOverRate, QuorateError } from '../../common/api/errors.js';
+import { isOneResponseError } from '../../common/api/one-response.js';
 import type { OptionNames } from '../arguments/options.js';
 import { rejectAtCaller } from './caller-stack.js';
 import { clockOf, setAwaitedTimeout } from '../clock.js';
@@ -125,7 +126,10 @@ export async function withinLimits<T>(client: object, request: () => Promise<T>,
   }
 }
 
-/** A recipe that a limit refuses a watcher reads again at this interval instead. */
+/** Whether a watcher has failed for a limit of the cluster, or because NATS passes on only one response. */
+export const needsPolling = (error: unknown): boolean => isLimitedForNow(error) || isOneResponseError(error);
+
+/** A recipe that gets no watcher reads again at this interval instead. */
 export const POLL_MS = 500;
 
 /** Codes that say nothing about the request itself: an idempotent request may be retried. */

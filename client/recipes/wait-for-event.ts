@@ -1,7 +1,7 @@
 /** Waits for a single put or delete. */
 import type { Bytes, Client } from '../types.js';
 import type { WatchOptions } from '../watch-types.js';
-import { canceledError, isLimitedForNow, pause, POLL_MS } from '../connection/wait.js';
+import { canceledError, needsPolling, pause, POLL_MS } from '../connection/wait.js';
 import { isCompacted, orPolling } from '../watch/watcher.js';
 import { clockOf } from '../clock.js';
 
@@ -39,7 +39,7 @@ async function firstEvent(
   try {
     for await (const { events } of watcher) if (events.length > 0) return true;
   } catch (error) {
-    if (isLimitedForNow(error)) await pause(clockOf(client), POLL_MS, options.signal);
+    if (needsPolling(error)) await pause(clockOf(client), POLL_MS, options.signal);
     else if (!isCompacted(error)) throw error;
   } finally {
     void watcher.cancel();

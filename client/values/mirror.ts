@@ -5,7 +5,7 @@ import { clockOf } from '../clock.js';
 import { isForeign } from '../connection/retry-policy.js';
 import { historyOf } from '../connection/timelines.js';
 import { isCompacted, orPolling } from '../watch/watcher.js';
-import { canceledError, isLimitedForNow, pause, POLL_MS, retryUntilDone, withinLimits } from '../connection/wait.js';
+import { canceledError, needsPolling, pause, POLL_MS, retryUntilDone, withinLimits } from '../connection/wait.js';
 import type { Bytes, Client, GetResponse, KeyValue } from '../types.js';
 import type { EventCause, Watcher, WatchResponse } from '../watch-types.js';
 import { all, type Decode, type Decoded, decodeEntry, isInvalid, keyText } from './codec.js';
@@ -93,7 +93,7 @@ export async function* mirror<T>(client: Client, mirrored: Mirrored<T>): AsyncGe
         for await (const response of watcher) yield await follow(copy, response, mirrored);
       } catch (error) {
         if (isForeign(error)) copy.clusterId = 0n;
-        else if (isLimitedForNow(error)) await pause(clockOf(client), POLL_MS, signal);
+        else if (needsPolling(error)) await pause(clockOf(client), POLL_MS, signal);
         else if (!isCompacted(error)) throw error;
       } finally {
         onWatcher?.(undefined);

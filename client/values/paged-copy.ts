@@ -3,6 +3,7 @@
  * revisions, so it keeps its pages when the cluster compacts. Between two steps, the pages so far are of one revision.
  */
 import { errorOf, isError, isOverRate } from '../../common/api/errors.js';
+import { isOneResponseError } from '../../common/api/one-response.js';
 import { pairBytes } from '../../common/api/sizes.js';
 import type { Clock } from '../../common/base/clock.js';
 import { isForeign } from '../connection/retry-policy.js';
@@ -128,7 +129,7 @@ export class PagedCopy<P extends Page> {
       this.#fitLimit(page, this.clock.now_ms() - began_ms);
       return page;
     } catch (error) {
-      const isTooLarge = isError(error, 'AnswerTooLarge') && limit > 1;
+      const isTooLarge = (isError(error, 'AnswerTooLarge') || isOneResponseError(error)) && limit > 1;
       const isSlow = !isOverRate(error) && this.clock.now_ms() - began_ms > PAGE_MS;
       if (isTooLarge || isSlow) this.#next = { ...this.#next, limit: Math.ceil(limit / 8) };
       // After a compaction, the next step first moves the copy on to a newer revision.

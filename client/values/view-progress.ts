@@ -2,7 +2,7 @@
 import { errorOf, type QuorateError } from '../../common/api/errors.js';
 import type { Clock } from '../../common/base/clock.js';
 import { setAwaitedTimeout } from '../clock.js';
-import { isLimitedForNow, onTimeoutOrAbort, type WaitOptions } from '../connection/wait.js';
+import { needsPolling, onTimeoutOrAbort, type WaitOptions } from '../connection/wait.js';
 import { REPLICA_CUT_OFF } from '../watch/subscription.js';
 import type { Watcher } from '../watch-types.js';
 
@@ -47,7 +47,7 @@ export class ViewProgress {
     });
     // At the limit of watchers the view opens as a stale one too, and is read again and again instead of watched.
     watcher?.created.catch((error: unknown) => {
-      if (isLimitedForNow(error)) this.open();
+      if (needsPolling(error)) this.open();
     });
   }
 

@@ -88,6 +88,7 @@ export function detach(stream: StreamState): void {
   stream.leaderWait.renew_ms = 0;
   stream.link = null;
   stream.session = null;
+  stream.unprovenSubject = null;
   stream.creating.clear();
   stream.accepted.clear();
   stream.unsent.clear();
@@ -109,6 +110,7 @@ const LEADERLESS_MAX = 2;
 /** Handles a message that came over NATS. */
 export function receiveEncoded(stream: StreamState, { reply, body, headers }: LinkMessage): void {
   const { session } = stream;
+  if (session !== null) stream.unprovenSubject = null;
   // [safety] An opening request delivered twice creates two streams, each with its own numbering: use only one.
   if (reply !== undefined && session !== null && reply !== session.subject) {
     sessionAt(stream, reply).send({ type: 'end' }, ANONYMOUS);

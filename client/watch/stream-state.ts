@@ -27,6 +27,8 @@ export interface StreamState {
   /** The previous session, if its `end` could not be sent. The member still counts its watchers. */
   abandoned: WatchSession | null;
   member: string | undefined;
+  /** The subject of the opening request, until a second message or a test shows what NATS passes on. */
+  unprovenSubject: string | null;
   /** The number of the member's last message. */
   number: number;
   unacknowledged_bytes: number;
@@ -83,6 +85,7 @@ export const newStream = (
   session: null,
   abandoned: null,
   member: undefined,
+  unprovenSubject: null,
   number: 0,
   unacknowledged_bytes: 0,
   unchecked: [],

@@ -23,6 +23,7 @@ import { tokenToSend } from '../connection/login.js';
 import { doubtHistory } from '../connection/timelines.js';
 import { memberFor, retryWaiting } from './full-member.js';
 import { checkMember } from './member-check.js';
+import { checkSequel, rejectWatchers } from './one-response.js';
 import {
   receive,
   receiveEncoded,
@@ -155,11 +156,14 @@ function openAtOwn(stream: StreamState, own: OwnMember, opening: WatchOpening, p
 
 function openOverNats(stream: StreamState, opening: WatchOpening, principal: Principal): LinkStream {
   const { connection, member } = stream;
-  refreshMembers(connection, connection.clock.now_ms(), principal);
+  const now_ms = connection.clock.now_ms();
+  if (now_ms < connection.oneResponseUntil.watches_ms) return rejectSoon(stream);
+  refreshMembers(connection, now_ms, principal);
   const subject =
     member === undefined
       ? clusterSubject(subjectPrefixOf(connection, { type: 'anyMember' }), 'watch.create')
       : memberSubject(connection.cluster, member, 'watch.create');
+  stream.unprovenSubject = subject;
   const headers = new Map<string, string>([
     [headerNames.pieces, 'yes'],
     [headerNames.answersHeartbeats, 'yes'],
@@ -181,6 +185,14 @@ function openOverNats(stream: StreamState, opening: WatchOpening, principal: Pri
   return link;
 }
 
+function rejectSoon(stream: StreamState): LinkStream {
+  const link: LinkStream = { close: () => undefined };
+  stream.connection.clock.soon(() => {
+    if (stream.link === link) rejectWatchers(stream);
+  });
+  return link;
+}
+
 /** One timer runs while the stream is open, because most losses show only as silence. */
 function scheduleCheck(stream: StreamState): void {
   if (stream.checkScheduled) return;
@@ -192,6 +204,7 @@ function scheduleCheck(stream: StreamState): void {
     if (stream.link === null) return;
     discountStall(stream, stalled_ms());
     if (untilLate(stream) <= 0) stream.connection.link.suspect?.();
+    void checkSequel(stream, clock.now_ms());
     // Messages may be waiting: read them before giving up on the member.
     if (timeoutReason(stream) !== null) clock.soon(() => checkTimeout(stream));
     else checkMember(stream, clock.now_ms(), untilLate(stream) <= 0);

@@ -4,6 +4,7 @@ import type { Examination } from './rules/examination.js';
 import { readAddress } from '../../transport/nats/server-urls.js';
 import type { ClientLink } from '../../transport/ports/link.js';
 import { clusterSubject } from '../../transport/subjects.js';
+import { passesOneResponse } from '../../transport/wire/probe.js';
 import { discoverReplicas } from '../../transport/wire/replica-status.js';
 import { realClock, within } from '../process/clock.js';
 import { localNode } from './local-node.js';
@@ -73,14 +74,28 @@ async function examineOnce(link: ClientLink, options: ExamineOptions, clock: Clo
     link.suspect?.();
     return unconnected(options, { is_refused: false, reason: 'connected, but no answer from the server' });
   }
+  const probes = probed.map((probe) => ({ ...probe, is_denied: probing.denied.has(probe.subject) }));
+  const one_response_subjects = found.has_read
+    ? await within(timeout_ms, oneResponseSubjects(link, probes), clock)
+    : [];
   const nats = {
     is_clustered: link.isClustered === true,
     is_local: servers.split(',').every((server) => readAddress(server.trim())?.isLocal === true),
     is_open: link.isOpenToAll === true,
   };
   const server_without_routes = link.hasNoRoutes ? link.server : undefined;
-  const probes = probed.map((probe) => ({ ...probe, is_denied: probing.denied.has(probe.subject) }));
-  return { ...unconnected(options, null), nats, server_without_routes, streams, probes, replicas, ...found };
+  const ofNats = { nats, server_without_routes, streams, probes, one_response_subjects };
+  return { ...unconnected(options, null), ...ofNats, replicas, ...found };
+}
+
+/** Those of the needed subjects on which NATS passes on only the first response. */
+async function oneResponseSubjects(
+  link: ClientLink,
+  probes: NonNullable<Examination['probes']>,
+): Promise<readonly string[]> {
+  const subjects = probes.filter((each) => each.is_needed && !each.is_denied).map(({ subject }) => subject);
+  const isLimited = await Promise.all(subjects.map((subject) => passesOneResponse(link, subject)));
+  return subjects.filter((_, at) => isLimited[at]);
 }
 
 /** Adds what a data directory shows of its node, if one is given. */

@@ -10,7 +10,7 @@ import { answerTooLarge, type LargeAnswer, wholeBytes } from './large-responses.
 import { takesPieces } from './headers.js';
 import type { Operation } from '../ports/client-api.js';
 import { type BatchAnswer, encodeBatchAnswers, encodeNotice, lateBatchAnswer } from '../wire/batch.js';
-import { type Encoding, shortened } from '../wire/codec.js';
+import { type Encoding, headerNames, shortened } from '../wire/codec.js';
 import { BULK_BYTES_MIN, PIECE_BYTES_MIN } from '../wire/piece-headers.js';
 
 const NO_HEADERS: ReadonlyMap<string, string> = new Map();
@@ -77,6 +77,7 @@ export class BatchAnswers {
 
   /** Announces that a request will take long, so that the client neither waits for it nor sends it again. */
   hold(number: number): void {
+    if (this.message.header(headerNames.oneResponse) === 'yes') return;
     this.held.push(number);
     if (this.held.length > 1) return;
     this.outbound.clock.soon(() => {

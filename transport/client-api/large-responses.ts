@@ -87,7 +87,7 @@ export function createLargeAnswers(options: RequestHandlerOptions, sessions: Ses
     if (encoded === null) return answer.refuse(answerTooLarge(message, options.maxPayload()));
     const reader = readers.get(message.inbox, acknowledges(message));
     const uncut = takesPieces(message) ? encoded.parts : [concatBytes(encoded.parts)];
-    const parts = takesPieces(message) && message.isImported !== true ? reader.cut(uncut) : uncut;
+    const parts = takesPieces(message) && message.mayGetOneResponse !== true ? reader.cut(uncut) : uncut;
     const window = new SendWindow(reader);
     const acks = trackAcknowledgements(options, sessions, message, parts.length, window);
     for (const [index, bytes] of parts.entries()) {
@@ -102,7 +102,7 @@ export function createLargeAnswers(options: RequestHandlerOptions, sessions: Ses
 
   return {
     admitUnpaced: (message, size) => {
-      if (size.bytes < BULK_BYTES_MIN || message.inbox === undefined || message.isImported === true) return true;
+      if (size.bytes < BULK_BYTES_MIN || message.inbox === undefined || message.mayGetOneResponse) return true;
       if (!acknowledges(message) || !takesPieces(message) || !held.fits(size, options.unsentBytes())) return true;
       return readers.get(message.inbox, true).admitUnpaced(size.bytes);
     },

@@ -36,6 +36,7 @@ import { drillOf, type Endpoint, isDrillEndpoint } from '../subjects.js';
 import { decodeBatch } from '../wire/batch.js';
 import { acknowledgingStream } from '../wire/jetstream-ack.js';
 import { decodeRequest, encodingOf, headerNames } from '../wire/codec.js';
+import { PROBE_REPEATS } from '../wire/probe.js';
 import { tooLarge } from '../ports/message-size.js';
 import { declarationOf } from '../../common/operations/registry.js';
 import { changesNothing } from '../../common/api/transactions.js';
@@ -150,7 +151,9 @@ function answerProbe(state: HandlerState, message: RequestMessage): void {
     const isWaiting = state.leaderWaiters.add(message);
     if (isWaiting) return;
   }
-  message.reply(EMPTY, new Map());
+  if (message.header(headerNames.repeat) === '') return void message.reply(EMPTY, new Map());
+  for (let number = 1; number <= PROBE_REPEATS; number++)
+    message.reply(EMPTY, new Map([[headerNames.repeat, String(number)]]));
 }
 
 function refuse(state: HandlerState, message: RequestMessage, thrown: unknown): void {
@@ -210,7 +213,7 @@ function receiveBatch(state: HandlerState, message: RequestMessage): void {
   const decoded = items.map((item) => ('error' in item ? null : item.request));
   const release = state.memory.hold(message.body.length, decoded);
   const arrived_ms = clock.now_ms();
-  const takesNotices = mayBeOurClient(message) && acknowledges(message) && message.isImported !== true;
+  const takesNotices = mayBeOurClient(message) && acknowledges(message) && message.mayGetOneResponse !== true;
   if (takesNotices) state.outbound.notices.add(answers, arrived_ms, timeout_ms);
   const held = (request: Request) => answers.hold(items[decoded.indexOf(request)]?.number ?? 0);
   const batch = {

@@ -8,8 +8,8 @@ import type { EndpointTally } from './metrics.js';
 
 /** A message from a client, and the means to reply to it. */
 export interface RequestMessage {
-  /** It came from another account, whose import may pass on only one response. */
-  readonly isImported?: boolean;
+  /** It came through an import, or NATS has recently denied a response to such an inbox. */
+  readonly mayGetOneResponse?: boolean;
   readonly endpoint: Endpoint;
   /** The leadership term of the subscription that received it; null for endpoints that any member serves. */
   readonly term: Term | null;

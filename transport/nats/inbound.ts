@@ -208,7 +208,7 @@ function toSessionMessage(
   return {
     // A client has one inbox per connection, and appends a token per request.
     inbox: (imported && connectionOf(header)) || reply.slice(0, reply.lastIndexOf('.')),
-    isImported: imported,
+    mayGetOneResponse: imported || link.wasDeniedLike(reply),
     body: plainBytes(message.data),
     header,
     isNoResponders: () => isNoResponders(message),

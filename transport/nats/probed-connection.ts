@@ -4,6 +4,7 @@ import type { Clock } from '../../common/base/clock.js';
 import { connectNats, diallerOf } from './connection.js';
 import { jitter } from './dialler.js';
 import type { ConnectionOptions } from './credentials.js';
+import { DeniedSubjects } from './link/denied-subjects.js';
 import { keepNear } from './nearest.js';
 import { Probes } from './probes.js';
 import { refusalIn, reportFailedDial } from './errors.js';
@@ -51,9 +52,12 @@ export class ProbedConnection {
   private breaks = 0;
   private reconnects = 0;
   private slow_consumers = 0;
+  private readonly deniedSubjects: DeniedSubjects;
   private onEcho = (): void => undefined;
 
-  constructor(private readonly options: ProbedOptions) {}
+  constructor(private readonly options: ProbedOptions) {
+    this.deniedSubjects = new DeniedSubjects(options.clock);
+  }
 
   /** Resolves when the server has the subscriptions; rejects if no server accepts the connection. */
   async open(): Promise<void> {
@@ -75,6 +79,11 @@ export class ProbedConnection {
 
   get isDenied(): boolean {
     return this.denied;
+  }
+
+  /** Whether NATS has recently denied a message to a subject with the same first token. */
+  wasDeniedLike(subject: string): boolean {
+    return this.deniedSubjects.hasLike(subject);
   }
 
   get connected(): boolean {
@@ -278,6 +287,7 @@ export class ProbedConnection {
     if (refusal === undefined || this.closed) return;
     this.options.refused(`${this.options.name}: ${refusal.key}`, `${this.options.name}: ${refusal.text}`);
     if (refusal.subscription !== undefined) this.markDenied();
+    if (refusal.publish !== undefined) this.deniedSubjects.add(refusal.publish);
   }
 
   private dialAfter(delay_ms: number): void {

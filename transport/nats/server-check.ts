@@ -62,7 +62,12 @@ export class ServerCheck {
     this.#isRunning = false;
   }
 
-  async #dialAgain(socket: Socket, isSilent: () => boolean, ended: Promise<unknown>, round: AbortSignal): Promise<void> {
+  async #dialAgain(
+    socket: Socket,
+    isSilent: () => boolean,
+    ended: Promise<unknown>,
+    round: AbortSignal,
+  ): Promise<void> {
     const hasGreeted = await diallerOf(this.nats).leaveIfSilent(round);
     if (!hasGreeted || !isSilent() || this.#awaitsEcho) return;
     this.#awaitsEcho = true;

@@ -49,6 +49,10 @@ export const headerNames = {
   probe: 'Quorate-Probe',
   /** `yes`, with a probe: the answer comes when the member has a new leader, and then has this header too. */
   nextLeader: 'Quorate-Next-Leader',
+  /** `yes`, with a probe: the member answers several times, and each answer has its number in this header. */
+  repeat: 'Quorate-Repeat',
+  /** `yes`: NATS passes on only one response to this client, so a batch gets no notices. */
+  oneResponse: 'Quorate-One-Response',
   /** With a probe: a `kv.timeline` request as JSON, whose answer replaces the empty one. */
   timeline: 'Quorate-Timeline',
   /** `yes`: the requests of the batch come from independent callers, so one may pass another that waits. */

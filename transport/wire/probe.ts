@@ -1,7 +1,7 @@
 /** Probes: requests that ask nothing, and show only whether a member serves a subject. */
 import { errors } from '../../common/api/errors.js';
 import { fromText } from '../../common/base/bytes.js';
-import { type ClientLink, LinkError } from '../ports/link.js';
+import { type ClientLink, LinkError, type LinkMessage } from '../ports/link.js';
 import { headerNames } from './codec.js';
 
 /** [safety] A member that does not know the header refuses the field, and does nothing. */
@@ -29,3 +29,30 @@ export const isServedBy = (link: Pick<ClientLink, 'request'>, subject: string, c
     ({ headers }) => headers.get(headerNames.error) !== errors.ClusterIDMismatch.message,
     () => false,
   );
+
+/** How often a member answers a probe that asks for repeats. */
+export const PROBE_REPEATS = 4;
+const REPEAT_HEADERS: ReadonlyMap<string, string> = new Map([...PROBE_HEADERS, [headerNames.repeat, 'yes']]);
+/** Each gives the repeats of the earlier ones time to arrive. A lossy link does not lose all of them. */
+const REPEATED_PROBES = 3;
+const REPEATS_WITHIN_MS = 5_000;
+
+/** Whether NATS passes on only the first response to a request on the subject. False if that is not certain. */
+export async function passesOneResponse(link: Pick<ClientLink, 'requestMany'>, subject: string): Promise<boolean> {
+  let isRefuted = false;
+  for (let count = 0; count < REPEATED_PROBES && !isRefuted; count++) {
+    await new Promise<void>((resolve) => {
+      const onAnswer = ({ headers }: LinkMessage): 'more' | 'done' => {
+        // A member of an earlier version answers without a number.
+        isRefuted ||= headers.get(headerNames.repeat) !== '1';
+        resolve();
+        return isRefuted ? 'done' : 'more';
+      };
+      link.requestMany(subject, PROBE_BODY, REPEAT_HEADERS, REPEATS_WITHIN_MS, onAnswer).catch(() => {
+        isRefuted = true;
+        resolve();
+      });
+    });
+  }
+  return !isRefuted;
+}

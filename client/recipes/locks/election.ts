@@ -14,7 +14,7 @@ import { firstMatch, getWithRetry, textOf } from '../reads.js';
 import type { Session } from '../session.js';
 import { awaitPut } from '../wait-for-event.js';
 import { isCompacted, orPolling } from '../../watch/watcher.js';
-import { isLimitedForNow, pause, POLL_MS, type WaitOptions, withinLimits } from '../../connection/wait.js';
+import { needsPolling, pause, POLL_MS, type WaitOptions, withinLimits } from '../../connection/wait.js';
 import { clockOf } from '../../clock.js';
 
 /** `await using` resigns, or ends a campaign. */
@@ -187,7 +187,7 @@ async function* leaderValues(
       }
     }
   } catch (error) {
-    if (isLimitedForNow(error)) await pause(clockOf(client), POLL_MS, signal);
+    if (needsPolling(error)) await pause(clockOf(client), POLL_MS, signal);
     else if (!isCompacted(error)) throw error;
   } finally {
     void watcher.cancel();

@@ -99,6 +99,17 @@ const callerDenied: Rule = (view) => {
     : warning('missing-permission', "NATS denies some of this client's requests.", permissionFor(denied));
 };
 
+const oneResponse: Rule = ({ one_response_subjects = [] }) =>
+  one_response_subjects.length === 0
+    ? []
+    : warning('one-response', 'NATS passes on only one response per request, so watches and large reads fail.', {
+        evidence: [`This client got only the first of several responses on ${listed(one_response_subjects)}.`],
+        remedy: [
+          'If this account imports the cluster, set `response_type: stream` on the service export, and reload NATS.',
+          "If the nodes' NATS user has `allow_responses`, let it publish to the clients' inboxes instead.",
+        ],
+      });
+
 const loginFailed: Rule = ({ login_failure }) => {
   if (login_failure === '') return [];
   const remedy = [
@@ -189,6 +200,7 @@ const certificates: Rule = ({ reports }) =>
 
 export const accessRules: readonly Rule[] = [
   callerDenied,
+  oneResponse,
   loginFailed,
   muteNodes,
   strangers,

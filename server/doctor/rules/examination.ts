@@ -94,6 +94,8 @@ export interface Examination {
     readonly is_needed: boolean;
     readonly is_denied: boolean;
   }[];
+  /** Those of them on which NATS passes on only the first response. */
+  readonly one_response_subjects?: readonly string[] | undefined;
   /** The replicas that have answered. */
   readonly replicas?: readonly ReplicaStatus[] | undefined;
   readonly local?: LocalNode | undefined;
