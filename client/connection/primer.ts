@@ -7,11 +7,10 @@ import { ANONYMOUS } from '../../common/api/principal.js';
 import type { Header } from '../../common/api/store-types.js';
 import { NUL } from '../../common/base/bytes.js';
 import type { ClusterId } from '../../common/raft-types.js';
-import { LinkError } from '../../transport/ports/link.js';
 import { rangeRequest } from '../convert/requests.js';
 import type { Call, SendQueue } from './call.js';
 import { fetchAnyHeaders, fetchNearHeader } from './members/nearby.js';
-import { deniedError, isContested, refusedUnsent } from './retry-policy.js';
+import { denialIn, deniedError, isContested, refusedUnsent } from './retry-policy.js';
 import { backOff } from './send-queue.js';
 import { type ConnectionState, fail, pinCluster } from './state.js';
 import { submit } from './submit.js';
@@ -81,7 +80,7 @@ function primer(state: ConnectionState, queue: SendQueue): Call {
     options: { principal: ANONYMOUS },
     succeed: done,
     fail: (error) => {
-      const denied = error.cause instanceof LinkError && error.cause.reason === 'denied' ? error.cause : undefined;
+      const denied = denialIn(error);
       const isCutOff = state.replica !== undefined && !queue.unserved && isError(error, 'NoLeader');
       for (const call of [...queue.waiting]) {
         call.lastError = error;

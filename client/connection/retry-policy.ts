@@ -9,7 +9,7 @@ import {
   stacklessError,
   silentMember,
 } from '../../common/api/errors.js';
-import type { LinkError } from '../../transport/ports/link.js';
+import { LinkError } from '../../transport/ports/link.js';
 import type { Call } from './call.js';
 
 /** Errors that are not about the request itself: another member, or the same one later, may serve it. */
@@ -86,6 +86,10 @@ function withDoubt(call: Call, error: QuorateError, doubt: boolean, cause: unkno
 /** NATS permissions forbid this message. An earlier attempt may have been let through. */
 export const deniedError = (call: Call, error: LinkError): QuorateError =>
   new QuorateError('PermissionDenied', error.message, call.write && call.possibleDeliveries > 0, { cause: error });
+
+/** The denial by NATS that has caused the error, if any. */
+export const denialIn = ({ cause }: QuorateError): LinkError | undefined =>
+  cause instanceof LinkError && cause.reason === 'denied' ? cause : undefined;
 
 /** Neither its deadline nor the lack of a leader ends this call. */
 export const awaitsOutcome = (call: Call): boolean =>

@@ -1,8 +1,8 @@
 /** Fetches the names of the cluster's voters in the background, and measures how far they are. */
-import type { QuorateError } from '../../../common/api/errors.js';
 import { LinkError } from '../../../transport/ports/link.js';
 import { memberSubject } from '../../../transport/subjects.js';
 import { PROBE_BODY, PROBE_HEADERS } from '../../../transport/wire/probe.js';
+import { denialIn } from '../retry-policy.js';
 import type { ConnectionState } from '../state.js';
 import { submit } from '../submit.js';
 import { DENIED_MS } from './known.js';
@@ -60,13 +60,11 @@ export function refreshMembers(state: ConnectionState, now_ms: number, principal
     },
     // No call waits for the names: without them NATS chooses.
     fail: (error) => {
-      refreshAfter(isDenied(error) ? DENIED_MS : Math.min(STALE_AFTER_MS, RETRY_MS * 2 ** members.failures));
+      refreshAfter(denialIn(error) ? DENIED_MS : Math.min(STALE_AFTER_MS, RETRY_MS * 2 ** members.failures));
       members.failures++;
     },
   });
 }
-
-const isDenied = ({ cause }: QuorateError): boolean => cause instanceof LinkError && cause.reason === 'denied';
 
 /** Probes the subject for the member's reads, so one that this client may not use gets no distance. */
 async function measure({ link, clock, cluster, members }: ConnectionState, member: string): Promise<void> {

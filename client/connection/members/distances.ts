@@ -6,6 +6,8 @@ const MARGIN_MS = 0.6;
 /** A member lags if it lacks a log index that the client has known for so long. */
 const LAG_MS = 1_000;
 
+const asNearAs = (least_ms: number): number => least_ms + Math.max(MARGIN_MS, MARGIN_SHARE * least_ms);
+
 export class Distances {
   /** The shortest round trip to each member that has answered its last probes. */
   readonly #least_ms = new Map<string, number>();
@@ -47,13 +49,19 @@ export class Distances {
     if (this.#least_ms.size === 0) return members;
     const distance_ms = (member: string): number => this.#least_ms.get(member) ?? Infinity;
     const least_ms = Math.min(...members.map(distance_ms));
-    const bound_ms = least_ms + Math.max(MARGIN_MS, MARGIN_SHARE * least_ms);
+    const bound_ms = asNearAs(least_ms);
     return members.filter((member) => distance_ms(member) <= bound_ms);
   }
 
   /** Whether some members are clearly farther than others. */
   get differ(): boolean {
-    return this.nearest([...this.#least_ms.keys()]).length < this.#least_ms.size;
+    let least_ms = Infinity;
+    let most_ms = 0;
+    for (const distance_ms of this.#least_ms.values()) {
+      least_ms = Math.min(least_ms, distance_ms);
+      most_ms = Math.max(most_ms, distance_ms);
+    }
+    return most_ms > asNearAs(least_ms);
   }
 
   /** Judges a member that has just shown `index`, and records `highest`, the highest index that any has shown. */

@@ -50,9 +50,14 @@ export function nearestMembers(members: KnownMembers, now_ms: number, avoided?: 
 
 /** Undefined when no member is known, or none is usable. */
 export function nextMember(members: KnownMembers, now_ms: number, avoided?: readonly string[]): string | undefined {
-  const { preferred, names } = members;
+  const { preferred } = members;
   if (preferred !== undefined && !isSilent(members, preferred, now_ms)) return preferred;
-  const nearest = nearestMembers(members, now_ms, avoided);
+  return nextAmong(members, nearestMembers(members, now_ms, avoided));
+}
+
+/** Takes the members in turn. */
+export function nextAmong(members: KnownMembers, nearest: readonly string[]): string | undefined {
+  const { names } = members;
   for (let i = 0; i < names.length; i++) {
     const name = names[members.turn % names.length];
     members.turn++;

@@ -7,7 +7,7 @@ import type { Destination } from '../destination.js';
 import type { ConnectionState } from '../state.js';
 import { seeksNearest } from './discovery.js';
 import { fetchHeader } from './fetch-header.js';
-import { markSilent, nearestMembers, nextMember } from './known.js';
+import { markSilent, nearestMembers, nextAmong, nextMember } from './known.js';
 
 const TIMEOUT_MS = 250;
 /** NATS gives each copy to a random member. With this many, a given one of three gets one 24 times in 25. */
@@ -25,7 +25,7 @@ export function nearDestination(state: ConnectionState, request: Request): Desti
   const now_ms = state.clock.now_ms();
   const leader = members.namesById.get(members.leader ?? 0n);
   const nearest = nearestMembers(members, now_ms);
-  const member = nextMember(members, now_ms);
+  const member = nextAmong(members, nearest);
   if (member === undefined || !members.distances.has(member) || nearest.includes(leader ?? '')) return undefined;
   return { type: 'near', member };
 }
