@@ -91,7 +91,7 @@ export interface Attempt {
   responses: number;
   isAnsweredInPieces: boolean;
   /** It has one call, and asks the member for a single response. */
-  readonly asksOneResponse: boolean;
+  readonly requestsOneResponse: boolean;
   /** A test has shown that it will get no further response. */
   isTested: boolean;
   over: boolean;

@@ -39,7 +39,7 @@ const lacksSequel = (attempt: Attempt): boolean =>
 
 function giveUp(state: ConnectionState, attempt: Attempt): void {
   attempt.isTested = true;
-  if (!attempt.asksOneResponse) return repeatAttempt(state, attempt);
+  if (!attempt.requestsOneResponse) return repeatAttempt(state, attempt);
   const [call] = attempt.calls;
   if (call === undefined || !attempt.isAnsweredInPieces) return;
   const error = oneResponseError('a response above the maximum message size');

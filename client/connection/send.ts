@@ -173,7 +173,7 @@ function sendBatch(state: ConnectionState, queue: SendQueue, calls: readonly Cal
     answered: false,
     responses: 0,
     isAnsweredInPieces: false,
-    asksOneResponse: getsOneResponse(state, now_ms),
+    requestsOneResponse: getsOneResponse(state, now_ms),
     isTested: false,
     over: false,
     failureNoted: false,

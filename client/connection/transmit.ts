@@ -98,7 +98,7 @@ function sendLast(state: ConnectionState, attempt: Attempt, last: Outgoing, time
 
 function headers(
   state: ConnectionState,
-  { asksOneResponse }: Attempt,
+  { requestsOneResponse }: Attempt,
   token: string,
   origins: string,
   timeout_ms: number,
@@ -107,7 +107,7 @@ function headers(
     [headerNames.timeoutMs, String(timeout_ms)],
     [headerNames.pieces, 'yes'],
     // A member cuts the responses that are acknowledged into small pieces.
-    [asksOneResponse ? headerNames.oneResponse : headerNames.acknowledges, 'yes'],
+    [requestsOneResponse ? headerNames.oneResponse : headerNames.acknowledges, 'yes'],
   ]);
   if (state.clusterHeader !== '') fields.set(headerNames.clusterId, state.clusterHeader);
   if (state.unordered) fields.set(headerNames.unordered, 'yes');

@@ -57,7 +57,7 @@ describe('where NATS passes on only one response', { concurrency: true }, () => 
   test('a member that was denied a piece sends later responses whole, for clients that cannot adapt', async (t) => {
     const { connect, url } = await start(t, permitted);
     await (await connect()).kv.put('key', Buffer.alloc(200_000, 'x'));
-    const raw = await connectRaw({ servers: url, user: 'app', pass: 'p' });
+    const raw = await connectRaw({ servers: url, user: 'app', pass: 'p', inboxPrefix: 'plain' });
     t.after(() => raw.close());
     const headers = toNatsHeaders(
       new Map([

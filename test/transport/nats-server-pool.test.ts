@@ -74,7 +74,7 @@ test('a server that greets but refuses the login does not hide the others', asyn
   await Promise.all(Array.from({ length: 20 }, () => open(t, [strict.url, nats.urls[0] as string])));
 });
 
-/** A link whose first socket passes nothing on while `isHeld` says so, until the relay has seen `dials` further ones. */
+/** A link whose first socket holds back what `isHeld` says, until the relay has seen `dials` further ones. */
 async function heldLink(t: TestContext, isHeld: (isUpload: boolean) => boolean, dials: number, server?: string) {
   let held: (() => void)[] | undefined;
   const pass: Pass = (write, connection, isUpload) => {

@@ -10,6 +10,7 @@ const both = {
   piece: text('N/TOTAL: the message is one piece of a large message. N starts at 1.', '^[0-9]+/[0-9]+$'),
   pieceCrc: text('The CRC-32 of the piece.', '^[0-9a-f]{8}$'),
   mark: count('The message is a mark of a watch stream. The client sends it back to the reply subject.'),
+  repeat: text('With a probe, `yes`: the member answers four times, and numbers the answers in this header.'),
   nextLeader: yes('With a probe: the member answers when it has a new leader, and repeats this header.'),
 };
 
@@ -40,6 +41,7 @@ const ofRequests: Record<RequestHeader, object> = {
   marks: yes('The client returns the marks of its watch stream.'),
   connection: text("A name for the client's connection, for requests through an import."),
   unordered: yes('A request of this batch may pass earlier requests that wait for a rate limit.'),
+  oneResponse: yes('NATS passes on only one response to this client, so its batch gets no notices.'),
   probe: yes('The member sends an empty answer and does not run the request.'),
   timeline: text('With a probe: a kv.timeline request as JSON, which the member answers.'),
 };
