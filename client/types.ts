@@ -53,9 +53,9 @@ export interface ConnectOptions {
   readonly token?: string | undefined;
   /** An nkey seed. */
   readonly nkey?: string | undefined;
-  /** The path of a NATS credentials file. */
+  /** The path of a NATS credentials file, or its content. */
   readonly creds?: string | undefined;
-  /** Paths of PEM files. */
+  /** PEM files, each as its path or its content. */
   readonly tls?: TlsOptions | undefined;
   /** Answers come to subjects below it; default `_INBOX.<natsUser>`, or that of `nats`, or `_INBOX`. */
   readonly inboxPrefix?: string | undefined;
@@ -67,7 +67,7 @@ export interface ConnectOptions {
   readonly random?: Random | undefined;
 }
 
-/** Paths of PEM files: the authority to trust, and the client's certificate and key. */
+/** The authority to trust, and the client's certificate and key. Each is the path of a PEM file, or its content. */
 export interface TlsOptions {
   readonly ca?: string | undefined;
   readonly cert?: string | undefined;

@@ -4,6 +4,7 @@ import { fileURLToPath } from 'node:url';
 import { clientOn, connectionOver } from '../client/client.js';
 import { isError } from '../common/api/errors.js';
 import { connectLink } from '../transport/nats/link.js';
+import { isContent } from '../transport/nats/given-content.js';
 import { secretsIn } from '../transport/nats/server-urls.js';
 import { shownServers, loginOf } from '../server/config/client-settings.js';
 import { realClock } from '../server/process/clock.js';
@@ -122,7 +123,9 @@ function identityOf(values: Values<typeof inspectOptions>, isOwnServer: boolean)
     servers: isOwnServer ? resolve(values['data-dir'] ?? '') : values.servers,
     login: credentialsIn(values),
     nats: [values['nats-user'], values['nats-token'], secretsIn(values.servers)],
-    files: [values['nats-nkey'], values['nats-creds'], values.cert].map((file) => file && resolve(file)),
+    files: [values['nats-nkey'], values['nats-creds'], values.cert].map((file) =>
+      !file || isContent(file) ? file : resolve(file),
+    ),
   };
 }
 

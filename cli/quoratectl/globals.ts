@@ -1,5 +1,6 @@
 /** The flags that every command takes, the variables that set them, and etcdctl's flags that have no meaning here. */
 import type { Option } from 'commander';
+import { mayBeSecret } from '../../transport/nats/given-content.js';
 import { boolFlag, choiceFlag, durationFlag, fileFlag, nameFlag, secretFlag } from './command-line/flags.js';
 import { shownServers } from '../../server/config/client-settings.js';
 
@@ -87,10 +88,13 @@ export const contextFlags = (): readonly string[] =>
 
 const secretFlags: ReadonlySet<string> = new Set(['password', 'auth-jwt-token', 'nats-password', 'nats-token']);
 
+const pathOrContentFlags: ReadonlySet<string> = new Set(['nats-nkey', 'nats-creds', 'cacert', 'cert', 'key']);
+
 /** A setting's value without its secrets. */
 export function shownSetting(flag: string, text: string): string {
   if (flag === 'servers') return shownServers(text);
   if (flag === 'user') return text.replace(/:.*/s, ':***');
+  if (pathOrContentFlags.has(flag) && mayBeSecret(text)) return '***';
   return secretFlags.has(flag) && text !== '' ? '***' : text;
 }
 

@@ -1,5 +1,6 @@
 /** The types of flag values: how each is parsed, and how errors describe it. */
 
+import { mayBeSecret } from '../../transport/nats/given-content.js';
 import { isIP, isIPv6 } from 'node:net';
 import { limits } from '../../common/limits.js';
 import { isMemberName, MEMBER_NAME_RULE } from '../../common/api/members.js';
@@ -35,6 +36,9 @@ export const secretText: Kind<string> = {
 };
 
 export const path: Kind<string> = { placeholder: 'path', takes: 'a path', read: readPath };
+
+/** Many platforms hand out secrets as variables. */
+export const pathOrContent: Kind<string> = { ...path, secret: mayBeSecret };
 
 /** One token of a NATS subject. */
 export const token = (longest: number): Kind<string> => ({

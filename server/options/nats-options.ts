@@ -1,7 +1,6 @@
 /** Turns the NATS flags into the transport's connection settings. */
-import { readFileSync } from 'node:fs';
 import { textOfFile } from '../../common/base/file-text.js';
-import { whyUnreadable } from '../../transport/nats/access-files.js';
+import { PATH_OR_CONTENT, readPathOrContent, whyUnreadable } from '../../transport/nats/access-files.js';
 import { readAddress, secretsIn } from '../../transport/nats/server-urls.js';
 import { type AccessNames, type ConnectionOptions, wrongAccess } from '../../transport/nats/credentials.js';
 import { ConfigError } from '../config/config.js';
@@ -60,8 +59,8 @@ export const hasCredentials = ({
 export function readSeed(file: string | undefined, refusal: (text: string) => Error): string | undefined {
   if (file === undefined) return undefined;
   try {
-    return textOfFile(readFileSync(file)).trim();
+    return textOfFile(readPathOrContent(file)).trim();
   } catch (error) {
-    throw refusal(`--nats-nkey: ${whyUnreadable(file, error)}`);
+    throw refusal(`--nats-nkey: ${whyUnreadable(file, error, PATH_OR_CONTENT)}`);
   }
 }

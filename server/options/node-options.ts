@@ -13,6 +13,7 @@ import {
   nodeUrl,
   oneOf,
   path,
+  pathOrContent,
   secretText,
   shownAs,
   serverUrl,
@@ -40,11 +41,11 @@ export const natsOptions = {
   'nats-user': { help: 'NATS user name', kind: anyText },
   'nats-password': { help: 'NATS password', kind: secretText },
   'nats-token': { help: 'NATS token', kind: shownAs('token', secretText) },
-  'nats-nkey': { help: 'NATS nkey seed file', kind: path },
-  'nats-creds': { help: 'NATS credentials file', kind: path },
-  cacert: { help: 'CA file for verifying NATS servers', kind: path },
-  cert: { help: 'Client certificate for NATS', kind: path },
-  key: { help: 'Private key for --cert', kind: path },
+  'nats-nkey': { help: 'NATS nkey seed file', kind: pathOrContent },
+  'nats-creds': { help: 'NATS credentials file', kind: pathOrContent },
+  cacert: { help: 'CA file for verifying NATS servers', kind: pathOrContent },
+  cert: { help: 'Client certificate for NATS', kind: pathOrContent },
+  key: { help: 'Private key for --cert', kind: pathOrContent },
 } satisfies Options;
 
 /** For commands that connect to NATS as clients, not as members. */

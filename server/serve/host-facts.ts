@@ -2,7 +2,8 @@
 import { X509Certificate } from 'node:crypto';
 import { readFile, stat, statfs } from 'node:fs/promises';
 import type { HostFacts } from '../../actors/ports.js';
-import { pemOf } from '../../transport/nats/access-files.js';
+import { pemOf, readPathOrContent } from '../../transport/nats/access-files.js';
+import { isContent } from '../../transport/nats/given-content.js';
 import { realClock } from '../process/clock.js';
 import { type EtcdApiListener, openToOthers } from '../options/listeners.js';
 import { CERTIFICATE } from '../tls/tls-files.js';
@@ -39,12 +40,14 @@ async function certificateOf(flag: string, file: string | undefined, choose: typ
   if (file === undefined) return [];
   // The file may be in the middle of being replaced.
   const ends = await endsIn(file).catch(() => []);
-  return ends.length === 0 ? [] : [{ flag, file, left_ms: choose(...ends) - realClock.wall_ms() }];
+  return ends.length === 0
+    ? []
+    : [{ flag, file: isContent(file) ? '(given as content)' : file, left_ms: choose(...ends) - realClock.wall_ms() }];
 }
 
 async function endsIn(file: string): Promise<readonly number[]> {
   // A pipe can be read only once.
-  if (!(await stat(file)).isFile()) return [];
-  const blocks = pemOf(await readFile(file)).match(CERTIFICATE) ?? [];
+  if (!isContent(file) && !(await stat(file)).isFile()) return [];
+  const blocks = pemOf(isContent(file) ? readPathOrContent(file) : await readFile(file)).match(CERTIFICATE) ?? [];
   return blocks.map((block) => Date.parse(new X509Certificate(block).validTo));
 }

@@ -1,6 +1,6 @@
 /** Each kind of NATS credentials, for nodes, quoratectl and the client, and the errors when they are wrong. */
 import assert from 'node:assert/strict';
-import { writeFileSync, rmSync } from 'node:fs';
+import { readFileSync, writeFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { connect } from '../../client/index.js';
@@ -169,6 +169,14 @@ describe('TLS', () => {
   test('a credentials file and the authority of the server', async () => {
     const flags = [...at(deployment), `--nats-creds=${credentials}`, `--cacert=${ca}`];
     await assertWelcome('creds', flags, { ...target(), tls: { ca } });
+  });
+
+  test('credentials and the authority as content, in options and in variables', async () => {
+    const [creds, pem] = [readFileSync(credentials, 'utf8'), authority.certificate];
+    const variables = { QUORATECTL_NATS_CREDS: creds, QUORATECTL_CACERT: pem };
+    await assertWelcome('content', at(deployment), { ...target(), creds, tls: { ca: pem } }, variables);
+    const reason = /the server rejected the credentials in the given content$/;
+    await assertTurnedAway({ ...target(), creds: readFileSync(strange, 'utf8'), tls: { ca: pem } }, reason);
   });
 
   test('after a restart of the server nodes and clients are back', async () => {

@@ -13,7 +13,8 @@ import { isOpenToOthers, natsAccess } from '../../server/options/nats-options.js
 import { serveOptions } from '../../server/options/node-options.js';
 import { up } from '../../cli/up/up.js';
 import { withoutSecrets } from '../../transport/nats/server-urls.js';
-import { accessOptions } from '../../transport/nats/credentials.js';
+import { shownSetting } from '../../cli/quoratectl/globals.js';
+import { type ConnectionOptions, accessOptions } from '../../transport/nats/credentials.js';
 import { newAuthority } from '../access/certificates.js';
 import { newOperator, newUserKey } from '../access/operator.js';
 
@@ -161,6 +162,54 @@ describe('files are read as people save them', () => {
     assert.equal((tls as Record<string, string>)['ca'], other.certificate);
     rmSync(renewed);
     assert.equal((tls as Record<string, string>)['ca'], other.certificate);
+  });
+});
+
+describe('content is taken in place of a path', () => {
+  const text = (path: string): string => readFileSync(path, 'utf8');
+  const forms: Readonly<Record<string, (content: string) => string>> = {
+    'as it is': (content) => content,
+    'with CRLF': (content) => content.replaceAll('\n', '\r\n'),
+    'without a last line end': (content) => content.trimEnd(),
+    'with line ends written out': (content) => content.replaceAll('\n', '\\r\\n'),
+    'as a JSON string': (content) => JSON.stringify(content),
+    'with spaces for line ends': (content) => content.replaceAll('\n', ' '),
+    'without line ends': (content) => content.replaceAll('\n', ''),
+    'in base64': (content) => (content.includes('BEGIN') ? Buffer.from(content).toString('base64') : content),
+  };
+  const login = (access: ConnectionOptions) => [accessOptions(access).authenticator].flat()[0]?.('nonce');
+  for (const [how, form] of Object.entries(forms)) {
+    test(how, () => {
+      const fromVariable = (name: string, path: string) => accessOf({}, { [name]: form(text(path)) });
+      assert.deepEqual(login(fromVariable('QUORATE_NATS_CREDS', creds)), login(accessOf({ 'nats-creds': creds })));
+      assert.deepEqual(login(fromVariable('QUORATE_NATS_NKEY', seed)), login(accessOf({ 'nats-nkey': seed })));
+      const bundle = form(other.certificate + authority.certificate);
+      const access = accessOf({ cacert: bundle, cert: form(one.certificate), key: form(one.key) });
+      const tls = accessOptions(access).tls as Record<'ca' | 'cert' | 'key', string>;
+      createSecureContext({ ...tls });
+      const authorities = tls.ca.split(/(?=-----BEGIN)/).map((pem) => new X509Certificate(pem).toString());
+      assert.deepEqual(authorities, [other.certificate, authority.certificate]);
+    });
+  }
+
+  test('damaged content is rejected, and neither the error nor a shown setting has any of it', () => {
+    const damages: readonly ((content: string) => string)[] = [
+      (content) => content.slice(0, 50),
+      (content) => content.slice(12),
+      (content) => content.split('\n').slice(1, 3).join('\\n').slice(0, -1),
+    ];
+    const files = { 'nats-creds': creds, 'nats-nkey': seed, cacert: ca, cert, key };
+    for (const [flag, path] of Object.entries(files)) {
+      for (const damaged of damages.map((damage) => damage(text(path))).filter((each) => each !== '')) {
+        const rejection = new RegExp(`^ConfigError: --${flag}: (?![^]*[\\w+]{20})`);
+        assert.throws(() => accessOf({ cert, key, [flag]: damaged }), rejection);
+        assert.equal(shownSetting(flag, damaged), '***');
+      }
+    }
+    assert.throws(
+      () => accessOf({ cert: one.certificate, key: other.key }),
+      /^ConfigError: --key: the given content is not the private key of --cert$/,
+    );
   });
 });
 

@@ -1,7 +1,9 @@
-/** Converts certificate, key and credentials files to the forms that Node.js and nats.js accept. */
+/** Converts certificates, keys and credentials, as files or as content, to what Node.js and nats.js accept. */
 import { X509Certificate } from 'node:crypto';
 import { isUrl } from '../../common/base/realms.js';
+import { readFileSync } from 'node:fs';
 import { textOfFile } from '../../common/base/file-text.js';
+import { ENCODED, isContent, mayBeSecret, withLines } from './given-content.js';
 
 const trimmedLines = (bytes: Uint8Array): readonly string[] =>
   textOfFile(bytes)
@@ -32,16 +34,26 @@ export const credentialsOf = (bytes: Uint8Array): Uint8Array =>
   );
 
 /** The seed in what `nk` prints, which may have a public key or a comment beside it. */
-export const seedIn = (text: string): string => /^\s*(SU\w+)\s*$/m.exec(text)?.[1] ?? text.trim();
+export const seedIn = (text: string): string => /^\s*(SU\w+)\s*$/m.exec(withLines(text))?.[1] ?? text.trim();
 
-/** Lines of PEM or of a credentials file, a JWT, or a key or seed in base64, base32 or hex. */
-const CONTENT = /\n.|-----|^\s*eyJ|^\s*(?=.*[^/]{16})[A-Za-z\d+/=]{32,}\s*$/;
+/** The bytes of a setting that is a path or the content itself. Throws if the file cannot be read. */
+export function readPathOrContent(value: string): Uint8Array {
+  if (!isContent(value)) return readFileSync(value);
+  const text = String(value);
+  return Buffer.from(withLines(ENCODED.test(text) ? textOfFile(Buffer.from(text, 'base64')) : text));
+}
+
+export const PATH_OR_CONTENT = 'give the path of the file, or its whole content';
 
 /** Says why a file with a secret cannot be read. The secret itself may have been given in place of the path. */
-export function whyUnreadable(file: unknown, error: unknown): string {
-  const isPath = isUrl(file) || (typeof file === 'string' && !CONTENT.test(file));
+export function whyUnreadable(
+  file: unknown,
+  error: unknown,
+  advice = 'give the path of the file, not its content',
+): string {
+  const isPath = isUrl(file) || (typeof file === 'string' && !mayBeSecret(file));
   const { code, message } = error as NodeJS.ErrnoException;
   return isPath
     ? `"${String(file)}" cannot be read: ${message}`
-    : `cannot read the file (${code}); the value looks like a secret: give the path of the file, not its content`;
+    : `cannot read the file (${code}); the value looks like a secret: ${advice}`;
 }

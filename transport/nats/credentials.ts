@@ -3,10 +3,10 @@
  * options, never their secrets.
  */
 import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
-import { readFileSync } from 'node:fs';
 import type { Authenticator, ConnectionOptions as NatsOptions } from 'nats';
 import { isNatsUserName } from '../subjects.js';
-import { credentialsOf, pemOf, seedIn, whyUnreadable } from './access-files.js';
+import { credentialsOf, PATH_OR_CONTENT, pemOf, readPathOrContent, seedIn, whyUnreadable } from './access-files.js';
+import { isContent, shownSource } from './given-content.js';
 import { credsAuthenticator, nkeyAuthenticator } from './nkey.js';
 import { isAddress, readAddress, secretsIn, withoutSecrets } from './server-urls.js';
 
@@ -18,6 +18,7 @@ export interface ConnectionOptions {
   readonly password?: string | undefined;
   readonly token?: string | undefined;
   readonly nkey_seed?: string | undefined;
+  /** This and each of the TLS files is a path, or the content itself. */
   readonly credentials_file?: string | undefined;
   readonly tls?: TlsFiles | undefined;
   /** Answers come to subjects below it; default `_INBOX`. */
@@ -120,22 +121,22 @@ function wrongCredentialsFile(file: string | undefined, name: string): readonly 
   const content = contentOf(file, name);
   if ('wrong' in content) return [content.wrong];
   if (namesUser(credsAuthenticator(() => credentialsOf(content.bytes)))) return [];
-  return [`${name}: "${file}" is not a NATS credentials file; it must contain a user's JWT and seed`];
+  return [`${name}: ${shownSource(file)} is not a NATS credentials file; it must contain a user's JWT and seed`];
 }
 
 function contentOf(file: string, name: string): { readonly bytes: Uint8Array } | { readonly wrong: string } {
   try {
-    return { bytes: readFileSync(file) };
+    return { bytes: readPathOrContent(file) };
   } catch (error) {
-    return { wrong: `${name}: ${whyUnreadable(file, error)}` };
+    return { wrong: `${name}: ${whyUnreadable(file, error, PATH_OR_CONTENT)}` };
   }
 }
 
 function wrongTls({ ca_file, cert_file, key_file }: TlsFiles, names: AccessNames): readonly string[] {
   const wrong: string[] = [];
   const read = <T>(file: string | undefined, name: string, takes: string, make: (pem: string) => T) => {
-    const content = file === undefined ? undefined : contentOf(file, name);
-    if (content === undefined) return undefined;
+    if (file === undefined) return undefined;
+    const content = contentOf(file, name);
     if ('wrong' in content) {
       wrong.push(content.wrong);
       return undefined;
@@ -143,7 +144,7 @@ function wrongTls({ ca_file, cert_file, key_file }: TlsFiles, names: AccessNames
     try {
       return make(pemOf(content.bytes));
     } catch {
-      wrong.push(`${name}: "${file}" is not ${takes}`);
+      wrong.push(`${name}: ${shownSource(file)} is not ${takes}`);
       return undefined;
     }
   };
@@ -157,7 +158,8 @@ function wrongTls({ ca_file, cert_file, key_file }: TlsFiles, names: AccessNames
     createPrivateKey,
   );
   if (own && key && !own.checkPrivateKey(key)) {
-    wrong.push(`${names.key_file}: "${key_file}" is not the private key of ${names.cert_file} "${cert_file}"`);
+    const shownCertificate = isContent(cert_file) ? names.cert_file : `${names.cert_file} "${cert_file}"`;
+    wrong.push(`${names.key_file}: ${shownSource(key_file ?? '')} is not the private key of ${shownCertificate}`);
   }
   return wrong;
 }
@@ -183,10 +185,10 @@ export function accessOptions(options: ConnectionOptions): NatsOptions {
 
 /** Rereads the file at each dial, to pick up renewals. If that fails, the previous content is used. */
 function renewed<T>(file: string, read: (bytes: Uint8Array) => T): () => T {
-  let content = read(readFileSync(file));
+  let content = read(readPathOrContent(file));
   return () => {
     try {
-      content = read(readFileSync(file));
+      content = read(readPathOrContent(file));
     } catch {
       // The file may be in the middle of being replaced.
     }

@@ -4,6 +4,7 @@ import { messageOf } from '../../common/base/realms.js';
 import { LinkError } from '../ports/link.js';
 import type { NatsConnectionLike } from '../ports/nats-connection.js';
 import type { Refused } from '../ports/peers.js';
+import { shownSource } from './given-content.js';
 import { secretsIn } from './server-urls.js';
 import type { ConnectionOptions } from './credentials.js';
 
@@ -87,7 +88,7 @@ function whatWasGiven(options: ConnectionOptions): string {
   if (user !== undefined) return `the server rejected user "${user}" or its password`;
   if (token !== undefined) return 'the server rejected the token';
   if (nkey_seed !== undefined) return 'the server rejected the nkey';
-  if (credentials_file !== undefined) return `the server rejected the credentials in "${credentials_file}"`;
+  if (credentials_file !== undefined) return `the server rejected the credentials in ${shownSource(credentials_file)}`;
   return tls?.cert_file === undefined
     ? 'the server requires credentials, but none were given'
     : 'the server requires credentials as well as a certificate';

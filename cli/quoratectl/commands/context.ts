@@ -8,6 +8,7 @@ import { boolFlag, takesFile, textFlag } from '../command-line/flags.js';
 import { contextFlags, DEFAULT_SERVERS, shownSetting } from '../globals.js';
 import { shownServers } from '../../../server/config/client-settings.js';
 import type { Settings } from '../../../server/config/client-settings.js';
+import { isContent } from '../../../transport/nats/given-content.js';
 import type { Json } from '../go-format/json.js';
 import { tabular } from '../output/printer.js';
 import type { Rows } from '../output/table.js';
@@ -17,7 +18,7 @@ import { besides } from '../../../server/config/client-settings.js';
 
 const saveDescription = `Saves the global flags of this command line, and their environment variables, under a name. An
 existing context keeps its other settings; an empty flag removes one. Files are saved as paths.
-Passwords and tokens are saved in plain text, in a file that only you can read.`;
+Passwords, tokens and credentials given as content are saved in plain text, in a file that only you can read.`;
 
 interface SaveFlags {
   readonly description: string;
@@ -83,7 +84,7 @@ function givenSettings({ program, settings }: CommandContext): Settings {
 function textToKeep(option: Option, text: string): string {
   const read: unknown = option.parseArg?.(text, undefined) ?? text;
   if (typeof read !== 'string') return text.trim();
-  if (takesFile(option) && read !== '') return resolve(read);
+  if (takesFile(option) && read !== '' && !isContent(read)) return resolve(read);
   return text === '' ? '' : read;
 }
 
