@@ -1,8 +1,8 @@
 /** Finds the edits that turn one list into another, with a bounded amount of work. */
 import imported from '@jest/diff-sequences';
 
-// The package's ES module exports the function itself, and its CommonJS entry an object that has it.
-const diffSequences = (imported.default as typeof imported.default | undefined) ?? (imported as never);
+// The package's types describe its CommonJS entry, where the function is the property `default`.
+const diffSequences = imported as unknown as typeof imported.default;
 
 /** `removed` items from index `before` of the old list give way to `added` items from index `after` of the new one. */
 export interface Edit {
