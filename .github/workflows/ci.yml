@@ -48,3 +48,24 @@ jobs:
           go-version-file: deploy/nats-package/go.mod
           cache-dependency-path: deploy/nats-package/go.sum
       - run: .ci/run ${{ matrix.part }}
+
+  macos:
+    name: test on macOS
+    runs-on: macos-latest
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          # Some tests build a released version from the history.
+          fetch-depth: 0
+          persist-credentials: false
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 22
+      # The set-up builds the NATS server with it.
+      - uses: actions/setup-go@v5
+        with:
+          go-version-file: deploy/nats-package/go.mod
+          cache-dependency-path: deploy/nats-package/go.sum
+      # A Mac's terminal has this limit on open files.
+      - run: ulimit -Sn 256 && npm test

@@ -1,5 +1,6 @@
 /** Finds ports of the loopback interface that nothing listens on. */
-import { createServer } from 'node:net';
+import { once } from 'node:events';
+import { connect, createServer } from 'node:net';
 import { realRandom } from './clock.js';
 
 /**
@@ -39,5 +40,18 @@ export async function problemOf(port: number): Promise<NodeJS.ErrnoException | u
     listener.once('error', resolve).listen(port, '127.0.0.1', () => resolve(undefined));
   });
   await new Promise((resolve) => listener.close(resolve));
-  return problem;
+  return problem ?? (process.platform === 'linux' ? undefined : listenerOn(port));
+}
+
+/** macOS lets us bind a port of 127.0.0.1 that another program has on every address, and gives us its clients. */
+async function listenerOn(port: number): Promise<NodeJS.ErrnoException | undefined> {
+  const socket = connect(port, '127.0.0.1');
+  try {
+    await once(socket, 'connect');
+    return Object.assign(new Error(`another program listens on port ${port}`), { code: 'EADDRINUSE' });
+  } catch {
+    return undefined;
+  } finally {
+    socket.destroy();
+  }
 }

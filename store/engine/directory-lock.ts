@@ -5,7 +5,7 @@
  * process still accepts them.
  */
 import { randomUUID } from 'node:crypto';
-import { mkdir, open, readdir, rm } from 'node:fs/promises';
+import { mkdir, mkdtemp, open, readdir, realpath, rm, symlink } from 'node:fs/promises';
 import { connect, createServer, type Server } from 'node:net';
 import { platform } from 'node:os';
 import { join } from 'node:path';
@@ -22,19 +22,10 @@ const PREFIX = 'lock.';
 /** A socket's address holds 108 bytes on Linux, 104 elsewhere. */
 const ADDRESS_MAX = 100;
 
-/** The directory under a name that is short enough for a socket's address. */
-interface Shortened {
-  readonly path: string;
-  close(): Promise<void>;
-}
-
 interface Held {
   readonly server: Server;
-  readonly directory: Shortened;
+  readonly name: string;
 }
-
-/** A holder may drop its lock without releasing it, and the garbage collector would then close the directory. */
-const heldLocks = new Set<SocketLock>();
 
 export class SocketLock implements DirectoryLock {
   #held: Held | null = null;
@@ -43,38 +34,35 @@ export class SocketLock implements DirectoryLock {
 
   async acquire(): Promise<void> {
     await mkdir(this.directory, { recursive: true, mode: 0o700 });
-    const directory = await shorten(this.directory);
-    const own = `${PREFIX}${randomUUID()}`;
+    const own = newName();
     try {
-      this.#held = { server: await listen(join(directory.path, own)), directory };
-      heldLocks.add(this);
+      const server = await withShortPath(this.directory, (short) => listen(join(short, own)));
+      this.#held = { server, name: own };
     } catch (error) {
-      await directory.close();
       throw new DirectoryError(`${this.directory}: cannot create the lock socket: ${String(error)}`, { cause: error });
     }
     // [safety] Only now, listening itself, does it look for others.
-    for (const name of await readdir(this.directory)) {
-      if (!name.startsWith(PREFIX) || name === own) continue;
-      if (await answers(join(directory.path, name))) {
-        await this.release();
-        throw new DirectoryError(
-          `${this.directory} is in use by another process; each running node needs its own data directory`,
-        );
-      }
-      await rm(join(this.directory, name), { force: true });
+    const others = (await readdir(this.directory)).filter((name) => name.startsWith(PREFIX) && name !== own);
+    if (await anyAnswers(this.directory, others)) {
+      await this.release();
+      throw new DirectoryError(
+        `${this.directory} is in use by another process; each running node needs its own data directory`,
+      );
     }
+    for (const name of others) await rm(join(this.directory, name), { force: true });
   }
 
   async release(): Promise<void> {
     const held = this.#held;
     this.#held = null;
-    heldLocks.delete(this);
     if (held === null) return;
-    // Closing removes the socket by its path, so the shortened directory has to last until then.
     await new Promise<void>((resolve) => held.server.close(() => resolve()));
-    await held.directory.close();
+    // Closing removes the socket by the path that it was bound to, and a short path is gone by now.
+    await rm(join(this.directory, held.name), { force: true });
   }
 }
+
+const newName = (): string => `${PREFIX}${randomUUID()}`;
 
 function listen(path: string): Promise<Server> {
   return new Promise((resolve, reject) => {
@@ -88,14 +76,15 @@ function listen(path: string): Promise<Server> {
 /** Whether a process holds the directory at this moment. */
 export async function isInUse(path: string): Promise<boolean> {
   const names = (await readdir(path).catch(() => [])).filter((name) => name.startsWith(PREFIX));
+  return anyAnswers(path, names);
+}
+
+async function anyAnswers(directory: string, names: readonly string[]): Promise<boolean> {
   if (names.length === 0) return false;
-  const directory = await shorten(path);
-  try {
-    const answered = await Promise.all(names.map((name) => answers(join(directory.path, name))));
-    return answered.includes(true);
-  } finally {
-    await directory.close();
-  }
+  const answered = await withShortPath(directory, (short) =>
+    Promise.all(names.map((name) => answers(join(short, name)))),
+  );
+  return answered.includes(true);
 }
 
 /** Only a refused connection or a missing socket proves that the process is gone. */
@@ -113,16 +102,27 @@ function answers(path: string): Promise<boolean> {
   });
 }
 
-async function shorten(directory: string): Promise<Shortened> {
-  const name_length = PREFIX.length + 1 + randomUUID().length;
-  if (Buffer.byteLength(directory) + name_length <= ADDRESS_MAX)
-    return { path: directory, close: () => Promise.resolve() };
-  if (platform() !== 'linux') {
-    throw new DirectoryError(
-      `the path of the data directory, ${directory}, is too long for its lock; ` +
-        `at most ${ADDRESS_MAX - name_length} bytes`,
-    );
-  }
+/** Lends `use` a path to the directory that leaves space for a socket's name in an address. */
+function withShortPath<T>(directory: string, use: (short: string) => Promise<T>): Promise<T> {
+  if (Buffer.byteLength(join(directory, newName())) <= ADDRESS_MAX) return use(directory);
+  return platform() === 'linux' ? throughDescriptor(directory, use) : throughLink(directory, use);
+}
+
+/** It writes nothing, so it also works in a container whose /tmp is read-only. */
+async function throughDescriptor<T>(directory: string, use: (short: string) => Promise<T>): Promise<T> {
   const handle = await open(directory, 'r');
-  return { path: `/proc/self/fd/${handle.fd}`, close: () => handle.close() };
+  return use(`/proc/self/fd/${handle.fd}`).finally(() => handle.close());
+}
+
+/** Not in TMPDIR, which is itself too long on macOS. The link's folder is private, so no other user can replace it. */
+async function throughLink<T>(directory: string, use: (short: string) => Promise<T>): Promise<T> {
+  const folder = await mkdtemp('/tmp/quorate-link-');
+  try {
+    const link = join(folder, 'directory');
+    await symlink(await realpath(directory), link);
+    return await use(link);
+  } finally {
+    // This removes the link without following it.
+    await rm(folder, { recursive: true, force: true });
+  }
 }

@@ -85,7 +85,7 @@ export class FileDisk implements Disk {
   }
 }
 
-/** Only on Linux does O_DSYNC flush the drive's cache, as fdatasync does. */
+/** Only on Linux does O_DSYNC flush the drive's cache. On macOS, Node.js's syncs do: they use F_FULLFSYNC. */
 const WRITES_THROUGH = platform() === 'linux';
 
 class HandleFile implements DiskFile {
@@ -143,7 +143,7 @@ class HandleFile implements DiskFile {
   }
 }
 
-async function syncPath(fullPath: string): Promise<void> {
+export async function syncPath(fullPath: string): Promise<void> {
   const handle = await open(fullPath, 'r');
   try {
     await handle.sync();

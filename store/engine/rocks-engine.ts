@@ -4,11 +4,13 @@
  */
 import 'reflect-metadata';
 import { copyFile, link, mkdir, readdir, rename, rm, statfs } from 'node:fs/promises';
+import { platform } from 'node:os';
 import { join } from 'node:path';
 import { inject, Lifecycle, scoped } from 'tsyringe';
 import { type BatchPages, pagesOfBatch } from './batch-pages.js';
 import { QuorateError } from '../../common/api/errors.js';
 import { type FileChecksums, openChecksums } from './file-checksums.js';
+import { syncPath } from './file-disk.js';
 import { ignoreMissing } from './ignore-missing.js';
 import { asBuffer } from '../rows/bytes.js';
 import { DamagedStateError, DiskError } from '../errors.js';
@@ -161,6 +163,8 @@ class RocksEngine implements Engine {
   async write(batch: EngineBatch, sync: boolean): Promise<void> {
     this.#mustBeOpen();
     await call('write', () => this.db.write(pagesOfBatch(batch), sync));
+    // [safety] On macOS, RocksDB's fsync leaves the data in the drive's cache. Node.js's sync flushes that whole cache.
+    if (sync && platform() === 'darwin') await call('write', () => syncPath(this.path));
   }
 
   iterate(from: Uint8Array, to: Uint8Array, page_bytes = 64 * KiB): AsyncIterable<readonly EnginePair[]> {

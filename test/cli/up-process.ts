@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { type ChildProcess, spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
+import type { Readable } from 'node:stream';
 import { hasEnded } from '../../server/process/process-control.js';
 import { program } from '../../cli/up/node-process.js';
 import { listProcesses } from '../process/support/processes.js';
@@ -13,8 +14,10 @@ export interface Up {
   line(wanted: RegExp, count?: number): Promise<string>;
 }
 
-export function startUp(...flags: readonly string[]): Up {
-  const child = spawn(process.execPath, [program, 'up', ...flags], { stdio: ['ignore', 'pipe', 'pipe'] });
+export const startUp = (...flags: readonly string[]): Up =>
+  followUp(spawn(process.execPath, [program, 'up', ...flags], { stdio: ['ignore', 'pipe', 'pipe'] }));
+
+export function followUp(child: ChildProcess & { readonly stdout: Readable; readonly stderr: Readable }): Up {
   const printed: string[] = [];
   const listeners = new Set<() => void>();
   const wake = () => {

@@ -254,6 +254,12 @@ test('at a terminal, the package manager runs only after a yes', () => {
   assert.deepEqual([status, systemChanges], [0, ['sudo dnf install -y nats-server']]);
 });
 
+test('on a Mac without Go, Homebrew installs the server, and never through sudo', () => {
+  const brew = makeServer('bin/nats-server', 'installed');
+  const { status, systemChanges } = setUpOn({ scripts: { brew, sudo: '' }, typed: 'y\n' });
+  assert.deepEqual([status, systemChanges], [0, ['brew install nats-server']]);
+});
+
 test('after the answer, the set-up ends although the terminal stays open', { timeout: 120_000 }, async (t) => {
   setUpOn({ scripts: fedora, typed: 'no\n' });
   const args = ['--require', './machine.cjs', 'scripts/setup.mjs'];
