@@ -1,19 +1,14 @@
 /**
  * Joins the compiled modules of `quorate` and `quoratectl` into a few files in dist/bundle/, which deploy/bin/ starts.
- * Finding and linking some hundred modules would take a large part of each start.
+ * Finding and linking some hundred modules would take a large part of each start. Then it builds the variants of the
+ * package's entry points.
  */
-import { isAbsolute, join, relative } from 'node:path';
+import { join } from 'node:path';
 import { fileURLToPath, URL } from 'node:url';
-import { build } from 'vite';
+import { bundle, natsPackages } from './bundler.mjs';
+import { buildVariants } from './variants.mjs';
 
 const dist = fileURLToPath(new URL('../dist', import.meta.url));
-
-/** Modules find files relative to their own URL, so each keeps the one it was compiled to. */
-const keepModuleUrls = (outDir) => ({
-  name: 'keep-module-urls',
-  transform: (code, path) =>
-    code.replaceAll('import.meta.url', `new URL(${JSON.stringify(relative(outDir, path))}, import.meta.url).href`),
-});
 
 /** A bundler does not follow `createRequire`. It follows `require`, and still runs the package at its first use. */
 const plainRequire = {
@@ -21,36 +16,7 @@ const plainRequire = {
   transform: (code) => code.replaceAll('createRequire(import.meta.url)(', 'require('),
 };
 
-/** Of the packages, only those in `packages` are bundled. */
-const bundle = (outDir, { input, output, packages = [], plugins = [] }) =>
-  build({
-    configFile: false,
-    logLevel: 'warn',
-    plugins: [...plugins, keepModuleUrls(outDir)],
-    ssr: { noExternal: packages },
-    build: {
-      ssr: true,
-      outDir,
-      emptyOutDir: true,
-      target: 'node20',
-      license: packages.length > 0 && { fileName: 'LICENSES.md' },
-      rolldownOptions: {
-        input,
-        external: (name) => !name.startsWith('.') && !isAbsolute(name) && !packages.includes(name),
-        output,
-      },
-    },
-  });
-
-const clientPackages = [
-  '@msgpack/msgpack',
-  'nats',
-  'nats/lib/nats-base-client/protocol.js',
-  'nats/lib/src/node_transport.js',
-  'nkeys.js',
-  'tweetnacl',
-  'xstate',
-];
+const clientPackages = ['@msgpack/msgpack', ...natsPackages, 'xstate'];
 
 await bundle(join(dist, 'bundle'), {
   input: { quorate: join(dist, 'cli', 'main.js'), 'quorate-etcd': join(dist, 'cli', 'quorate-etcd', 'main.js') },
@@ -74,4 +40,10 @@ await bundle(join(dist, 'bundle', 'ctl'), {
     entryFileNames: '[name].cjs',
     chunkFileNames: '[name].cjs',
   },
+});
+
+await buildVariants(dist, dist, {
+  client: 'client/index',
+  testing: 'test-kit/testing/index',
+  machines: 'machines/index',
 });

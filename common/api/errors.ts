@@ -2,6 +2,8 @@
  * Every error that a client can get, with its gRPC code and its exact text, on which clients match. Texts that etcd
  * does not have begin with `quorate: `.
  */
+// The declarations name ErrorOptions, which a project with an older target lacks.
+/// <reference lib="es2022.error" preserve="true" />
 import { messageOf } from '../base/realms.js';
 import { brandClass } from '../base/copies.js';
 
