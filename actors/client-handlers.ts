@@ -13,13 +13,14 @@ import type { NodeServices } from './services.js';
 import { type SharedStatus, statusNow } from './shared-status.js';
 import { serviceStatsOf } from './stats/node-stats.js';
 import { countRequest } from './traffic/count-request.js';
+import { followAtMember } from './watch/follow.js';
 
 /** The most characters to log of a subject that a client chose. */
 const SHOWN_MAX = 128;
 
 export function clientHandlers(
   system: System,
-  { kv, drill: faults }: Pick<NodePorts, 'kv' | 'drill'>,
+  { kv, clock, drill: faults }: Pick<NodePorts, 'kv' | 'clock' | 'drill'>,
   services: Pick<NodeServices, 'tokens' | 'traffic' | 'nats' | 'logs'>,
 ): ClientApiHandlers {
   const { tokens, nats, logs } = services;
@@ -38,7 +39,11 @@ export function clientHandlers(
         for (const pending of given) pending.answer({ ok: false, error: errorOf('NoLeader') });
         return;
       }
-      post(system, 'requests', { type: 'arrived', requests: given.map((each) => identified(services, each)) });
+      const requests = given.map((each) => identified(system, services, each));
+      const [first] = requests;
+      // Such a request is never part of a batch.
+      if (first !== undefined && isFollow(first)) followAtMember(system, clock, first);
+      else post(system, 'requests', { type: 'arrived', requests });
     },
     watching: (stream, opening, opener) => {
       if (system.get('watchHub') === undefined) throw errorOf('NoLeader');
@@ -70,8 +75,12 @@ export function clientHandlers(
   };
 }
 
-/** Identifies the request's user, and counts the request in that user's traffic when it is answered. */
+const isFollow = (pending: PendingRequest): pending is PendingRequest<'watch.follow'> =>
+  pending.request.op === 'watch.follow';
+
+/** Identifies the request's user. When it is answered, counts it in that user's traffic, and explains its error. */
 function identified(
+  system: System,
   { tokens, traffic }: Pick<NodeServices, 'tokens' | 'traffic'>,
   given: PendingRequest,
 ): PendingRequest {
@@ -81,7 +90,8 @@ function identified(
     tally: newTally(),
     answer: (answer) => {
       countRequest(traffic, pending, answer);
-      given.answer(answer);
+      if (answer.ok) given.answer(answer);
+      else given.answer({ ok: false, error: statusNow(system)?.explain(answer.error, given.request) ?? answer.error });
     },
   };
   return pending;

@@ -1,4 +1,6 @@
 /** The member's status, for code that cannot wait for a reply. The requests actor owns it; the others only read it. */
+import type { QuorateError } from '../common/api/errors.js';
+import type { Request } from '../common/operations/registry.js';
 import type { Index, MemberId } from '../common/raft-types.js';
 import type { NodeStatus } from '../transport/ports/own-node.js';
 import type { System } from './dispatch.js';
@@ -20,6 +22,8 @@ export interface SharedStatus {
   inspections(): number;
   /** What the node's etcd API needs to route a call. */
   routing(): NodeStatus | null;
+  /** The error with a `detail`, if its text alone misleads. */
+  explain(error: QuorateError, request: Request): QuorateError;
   stats(): NodeStats;
 }
 

@@ -111,6 +111,11 @@ export const limits = {
   contenders_max: 10_000,
   /** Requests that wait for the next leader of an election. */
   observers_max: 10_000,
+  /** The name of a contender that repeats its request, and the name of its lock or election. */
+  holder_bytes_max: 256,
+  held_name_bytes_max: 1_024,
+  /** How long a repeated request waits. NATS forgets a reply subject from another account after two minutes. */
+  loop_wait_ms_max: 60_000,
 
   /* snapshots */
   snapshot_chunk_bytes: 256 * KiB,
@@ -161,6 +166,8 @@ export const limits = {
   watch_reads_max: 8,
   watch_read_bytes: 512 * KiB,
   watch_read_revisions: 1_000,
+  /** The events of one response to a caller that follows keys, unless a single event is larger. */
+  follow_page_bytes: 256 * KiB,
   /** Events that wait for their previous pairs. Beyond it, their watchers catch up from the store. */
   watch_previous_bytes_max: 16 * MiB,
   /** The pause between deliveries: this long for each watcher that got the last one, up to the maximum. */

@@ -5,7 +5,7 @@
  * except for what rests on a member's notes: the leader checks that here, before it proposes.
  */
 import { errorOf, type QuorateError } from '../common/api/errors.js';
-import { declarations, type Request } from '../common/operations/registry.js';
+import { allDeclarations, type Request } from '../common/operations/registry.js';
 import { sessionDeclarations, type SessionRequest } from '../common/operations/sessions.js';
 import type { CommandBody } from '../common/operations/commands.js';
 import { type Principal, userBy } from '../common/api/principal.js';
@@ -16,7 +16,7 @@ import { mayPut, single } from '../common/auth/key-rules.js';
 import { type AuthState, deny, type Rule } from '../common/auth/rights.js';
 
 const rules = new Map<string, Rule<never> | 'command'>(
-  [...declarations, ...sessionDeclarations].map(({ name, needs }) => [name, needs]),
+  [...allDeclarations, ...sessionDeclarations].map(({ name, needs }) => [name, needs]),
 );
 
 /** The error for a principal that lacks what the request needs, or null. */

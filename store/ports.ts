@@ -266,6 +266,8 @@ export interface HistoryRequest {
   readonly revisions_max: number;
   /** A revision that is larger than a fragment comes part by part. Otherwise it comes whole, up to a read's limit. */
   readonly in_parts?: boolean;
+  /** With `in_parts`: the events take at most this space by the caller's measure, unless there is only one. */
+  readonly space?: { readonly bytes: number; sizeOf(event: StoreEvent): number };
   /** Begins at this change of revision `from`. */
   readonly sub?: number;
   /** Ends before this change. The rest of its revision counts as scanned. */
@@ -292,6 +294,7 @@ export interface PageRequest {
   readonly after: Uint8Array;
   /** The page ends with the pair that reaches this size. */
   readonly bytes_max: number;
+  readonly keys_max?: number;
   readonly tally?: Tally | undefined;
 }
 

@@ -1,6 +1,6 @@
 /** The snapshots that clients download from this member: their ids, the copy that each reads, and their expiry. */
 import { toHex } from '../../common/base/bytes.js';
-import { errorOf, QuorateError } from '../../common/api/errors.js';
+import { busyError, errorOf, QuorateError } from '../../common/api/errors.js';
 import { limits } from '../../common/limits.js';
 import type { RequestBody, ResultBody } from '../../common/operations/registry.js';
 import type { CopyQueue } from './copy-queue.js';
@@ -87,10 +87,7 @@ export class Downloads {
 const IDLE = `${limits.backup_idle_ms / 1_000} s`;
 
 const tooMany = (what: string): QuorateError =>
-  new QuorateError(
-    'ResourceExhausted',
-    `quorate: this member has ${what} open, which is the limit; retry when a download finishes or is idle for ${IDLE}`,
-  );
+  busyError(`this member has ${what} open, which is the limit; retry when a download finishes or is idle for ${IDLE}`);
 
 const unknownId = (id: string): QuorateError =>
   new QuorateError(

@@ -88,7 +88,7 @@ function listsOf({ op, body }: Result): PairLists {
   if (op === 'kv.put') return listsOfOperation({ put: body });
   if (op === 'kv.delete') return [body.prev_kvs];
   if (op === 'kv.txn') return listsOfOperation({ txn: body });
-  if (op === 'kv.history') return [body.events.map(({ kv }) => kv)];
+  if (op === 'kv.history' || op === 'watch.follow') return [body.events.map(({ kv }) => kv)];
   if (op === 'election.leader') return [[body.kv]];
   return op === 'watch.history' ? [pairsOf(body.events)] : [];
 }

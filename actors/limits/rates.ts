@@ -14,7 +14,7 @@ import type { Watcher as WatcherState } from '../../machines/watchers.js';
 import type { NodePorts } from '../ports.js';
 import { costsByKey, pairsOf, paysByKey } from './charges.js';
 
-interface Watcher {
+export interface RatedWatcher {
   readonly principal: Principal;
   readonly bundle: { readonly ranges: readonly KeyRange[] };
   /** The revisions up to this one are the watcher's past. */
@@ -24,7 +24,7 @@ interface Watcher {
   readonly initial: object | null;
 }
 
-const readsPast = ({ initial, state, created_revision }: Watcher): boolean =>
+const readsPast = ({ initial, state, created_revision }: RatedWatcher): boolean =>
   initial !== null || (state.phase !== 'closed' && state.next <= created_revision);
 
 /** The meters of a watcher's user and prefixes. */
@@ -49,9 +49,9 @@ const hasCredit = (meters: WatcherMeters): boolean => meters.credit_bytes > port
 
 export class Rates {
   /** The open watchers, which are counted again when the rules change. */
-  readonly #watchers = new Set<Watcher>();
+  readonly #watchers = new Set<RatedWatcher>();
   #meters: Meters | null = null;
-  readonly #counted = new Map<Watcher, WatcherMeters>();
+  readonly #counted = new Map<RatedWatcher, WatcherMeters>();
   /** The meters that a watcher waits for. No other watcher may take their tokens before the next turn. */
   readonly #awaited = new Set<Meter>();
 
@@ -89,19 +89,19 @@ export class Rates {
     return full === undefined ? null : this.refuse(full);
   }
 
-  addWatcher(watcher: Watcher, beginsInPast: boolean): void {
+  addWatcher(watcher: RatedWatcher, beginsInPast: boolean): void {
     this.#count(watcher, beginsInPast);
     this.#watchers.add(watcher);
   }
 
-  #count(watcher: Watcher, beginsInPast: boolean): void {
+  #count(watcher: RatedWatcher, beginsInPast: boolean): void {
     const meters = this.#metersOf(watcher.principal, watcher.bundle.ranges, beginsInPast);
     if (meters === null) return;
     for (const meter of meters.watchers) meter.open++;
     this.#counted.set(watcher, meters);
   }
 
-  removeWatcher(watcher: Watcher): void {
+  removeWatcher(watcher: RatedWatcher): void {
     for (const meter of this.#counted.get(watcher)?.watchers ?? []) meter.open--;
     this.#counted.delete(watcher);
     this.#watchers.delete(watcher);
@@ -112,12 +112,12 @@ export class Rates {
   }
 
   /** Whether the watcher must wait for a rate before it is sent more. */
-  holdsBack(watcher: Watcher): boolean {
+  holdsBack(watcher: RatedWatcher): boolean {
     return this.#blockersOf(watcher).length > 0;
   }
 
   /** Keeps the tokens that the watcher waits for until `beginTurn`, so that later watchers cannot starve it. */
-  keepTurn(watcher: Watcher): void {
+  keepTurn(watcher: RatedWatcher): void {
     for (const meter of this.#blockersOf(watcher)) this.#awaited.add(meter);
   }
 
@@ -126,7 +126,7 @@ export class Rates {
   }
 
   /** The watcher begins a read of the store. Returns the most bytes to read. */
-  beginRead(watcher: Watcher): number {
+  beginRead(watcher: RatedWatcher): number {
     const meters = this.#counted.get(watcher);
     if (meters === undefined || !readsPast(watcher)) return Infinity;
     for (const meter of meters.reads) meter.charge(1, this.ports.clock.now_ms());
@@ -136,13 +136,13 @@ export class Rates {
   }
 
   /** These new events have passed a watcher that is behind. */
-  credit(watcher: Watcher, events: readonly WatchEvent[]): void {
+  credit(watcher: RatedWatcher, events: readonly WatchEvent[]): void {
     const meters = this.#counted.get(watcher);
     if (meters !== undefined && readsPast(watcher)) meters.credit_bytes += eventsCost(events);
   }
 
   /** Charges the bytes that a read of the watcher's past has examined and not sent. */
-  chargeUnsent(watcher: Watcher, bytes: number): void {
+  chargeUnsent(watcher: RatedWatcher, bytes: number): void {
     const meters = this.#counted.get(watcher);
     if (meters === undefined) return;
     if (meters.isOnCredit) meters.credit_bytes -= bytes;
@@ -150,7 +150,7 @@ export class Rates {
   }
 
   /** Each receiver pays for events that begin in its past. All receivers watch the same ranges. */
-  chargeEvents(receivers: readonly Watcher[], events: readonly WatchEvent[]): void {
+  chargeEvents(receivers: readonly RatedWatcher[], events: readonly WatchEvent[]): void {
     const first = events[0]?.event.kv.mod_revision ?? Infinity;
     const times = new Map<Meter, number>();
     for (const watcher of receivers) {
@@ -167,7 +167,7 @@ export class Rates {
     for (const [meter, count] of times) meter.charge(count * (own?.get(meter) ?? all), this.ports.clock.now_ms());
   }
 
-  #blockersOf(watcher: Watcher): readonly Meter[] {
+  #blockersOf(watcher: RatedWatcher): readonly Meter[] {
     const meters = this.#counted.get(watcher);
     if (meters === undefined || !readsPast(watcher)) return [];
     const now_ms = this.ports.clock.now_ms();

@@ -7,28 +7,18 @@ import {
   enter,
   entered,
   leave,
-  look,
-  looked,
   stopWaiting,
   take,
   taken,
   untake,
 } from '../../common/operations/lock-queue.js';
-import { toHex } from '../../common/base/bytes.js';
 import type { KeyValue, RequestId } from '../../common/api/store-types.js';
 import type { CampaignRequest, CoordinationResult, LockResult } from '../../common/operations/lock-types.js';
 import { errorOf, isError, QuorateError } from '../../common/api/errors.js';
 import { limits } from '../../common/limits.js';
 import type { Answer, PendingRequest } from '../../transport/ports/client-api.js';
-import {
-  type LockContext,
-  type Freed,
-  answerWith,
-  type Entry,
-  transact,
-  type Transacted,
-  type Waiting,
-} from './context.js';
+import { type LockContext, answerWith, type Entry, transact, type Transacted } from './context.js';
+import { awaitTurn } from './turn.js';
 import { postIfOpen } from '../dispatch.js';
 import { drawLeaseId } from '../../common/operations/new-leases.js';
 
@@ -133,42 +123,12 @@ async function enterContest(
 }
 
 /** Resolves with true when its key is first in the queue, or false if its key is gone. */
-async function hasTurn(
-  context: LockContext,
-  caller: PendingRequest,
-  { contender, rev, deadline_ms }: Contest,
-): Promise<boolean> {
-  const own = toHex(contender.key);
-  for (;;) {
-    context.looking++;
-    const { largeRevisions } = context;
-    let behind: string;
-    try {
-      const seen = looked((await transact(context, caller, look(contender, rev))).result, rev);
-      if (seen.type !== 'behind') return seen.type === 'first';
-      behind = toHex(seen.key);
-      // One of the two keys may have been deleted since the read.
-      if (context.ended.has(behind) || context.ended.has(own) || context.largeRevisions > largeRevisions) continue;
-    } finally {
-      context.looking--;
-      if (context.looking === 0) context.ended.clear();
-    }
-    const freed = await waitFor(context, { own, behind, deadline_ms, lease: contender.waiting_lease });
-    if (freed === 'late') throw errorOf('DeadlineExceeded');
-    if (freed === 'closed') throw errorOf('LeaderChanged');
-  }
+async function hasTurn(context: LockContext, caller: PendingRequest, contest: Contest): Promise<boolean> {
+  const { contender, rev, deadline_ms } = contest;
+  const { outcome } = await awaitTurn(context, caller, { ...contender, rev, deadline_ms });
+  if (outcome === 'late') throw errorOf('DeadlineExceeded');
+  return outcome === 'first';
 }
-
-const waitFor = (context: LockContext, wanted: Omit<Waiting, 'resume'>): Promise<Freed> =>
-  new Promise((resolve) => {
-    if (context.term === null) return resolve('closed');
-    const resume = (freed: Freed): void => {
-      context.waiting.delete(waiting);
-      resolve(freed);
-    };
-    const waiting: Waiting = { ...wanted, resume };
-    context.waiting.add(waiting);
-  });
 
 /** Awaits the outcome even past the caller's deadline. Otherwise the lock could stay held without an owner. */
 async function takeTurn(

@@ -1,17 +1,19 @@
 /** The lock service's state, and its access to the store as an in-process client of this member. */
-import type { RangeResult, RequestId, TxnRequest, TxnResult } from '../../common/api/store-types.js';
+import { defaultRange } from '../../common/api/default-requests.js';
+import type { KeyValue, RequestId, TxnRequest, TxnResult } from '../../common/api/store-types.js';
+import type { Operation, ResultBody } from '../../common/operations/registry.js';
 import type { Contender } from '../../common/operations/lock-queue.js';
 import type { CoordinationResult } from '../../common/operations/lock-types.js';
 import { errorOf, QuorateError } from '../../common/api/errors.js';
 import { limits } from '../../common/limits.js';
 import type { Revision, Term } from '../../common/raft-types.js';
-import type { Principal } from '../../common/api/principal.js';
 import type { Answer, PendingRequest, Request } from '../../transport/ports/client-api.js';
 import { post, type System } from '../dispatch.js';
-import type { NodePorts } from '../ports.js';
+import type { NodePorts, NodeSettings } from '../ports.js';
 
 export interface LockServiceInput {
   readonly ports: Pick<NodePorts, 'kv' | 'clock' | 'random'>;
+  readonly settings: Pick<NodeSettings, 'min_lease_ttl_ms'>;
 }
 
 export type Succeeded = Extract<Answer, { readonly ok: true }>;
@@ -28,7 +30,8 @@ export interface Waiting extends Pending {
   /** Its own key as hex, and the one before that. */
   readonly own: string;
   readonly behind: string;
-  readonly lease: bigint;
+  /** The lease that the leader renews during the wait, if any. */
+  readonly lease: bigint | null;
 }
 
 /** Waits for a change below a name. */
@@ -73,31 +76,48 @@ export interface LockContext extends LockServiceInput {
   generation: object | null;
 }
 
-export function send(
-  context: LockContext,
-  principal: Principal,
-  request: Request,
-  timeout_ms: number,
-  id: RequestId | null = null,
-): Promise<Answer> {
+type Step = Pick<PendingRequest, 'principal' | 'request' | 'timeout_ms' | 'id'>;
+
+/** A step that has `arrived` counts against its caller's rate limits. */
+export function send(context: LockContext, step: Step, type: 'received' | 'arrived' = 'received'): Promise<Answer> {
   const { term } = context;
   if (term === null) return Promise.resolve({ ok: false, error: errorOf('LeaderChanged') });
-  return new Promise((answer) => {
-    const pending = { request, principal, id, timeout_ms, term, answer };
-    post(context.system, 'requests', { type: 'received', requests: [pending] });
-  });
+  return new Promise((answer) => post(context.system, 'requests', { type, requests: [{ ...step, term, answer }] }));
 }
 
-export async function perform(
-  context: LockContext,
-  caller: PendingRequest,
-  request: Request,
-  id?: RequestId,
-): Promise<Succeeded> {
-  const timeout_ms = Math.min(caller.timeout_ms, limits.request_timeout_ms);
-  const answer = await send(context, caller.principal, request, timeout_ms, id);
+const stepOf = ({ principal, timeout_ms }: PendingRequest, request: Request, id: RequestId | null = null): Step => ({
+  principal,
+  request,
+  id,
+  timeout_ms: Math.min(timeout_ms, limits.request_timeout_ms),
+});
+
+function succeeded(answer: Answer): Succeeded {
   if (!answer.ok) throw answer.error;
   return answer;
+}
+
+export const perform = (context: LockContext, caller: PendingRequest, request: Request, id?: RequestId) =>
+  send(context, stepOf(caller, request, id)).then(succeeded);
+
+/** For the writes of a repeated request. The request itself is free, because a refused renewal would end its lease. */
+export const performWithinRates = (context: LockContext, caller: PendingRequest, request: Request) =>
+  send(context, stepOf(caller, request), 'arrived').then(succeeded);
+
+/** Resolves with the lease's TTL, or with 0 if the lease has ended. */
+export async function renew(context: LockContext, caller: PendingRequest, lease: bigint): Promise<number> {
+  const answer = await perform(context, caller, { op: 'lease.keepalive', body: { ids: [lease] } });
+  return resultOf(answer, 'lease.keepalive').leases[0]?.ttl_ms ?? 0;
+}
+
+/** Reads the key from this member's state, without a quorum. */
+export async function readKey(
+  context: LockContext,
+  caller: PendingRequest,
+  key: Uint8Array,
+): Promise<{ readonly answer: Succeeded; readonly kv: KeyValue | undefined }> {
+  const answer = await perform(context, caller, { op: 'kv.range', body: { ...defaultRange(key), serializable: true } });
+  return { answer, kv: resultOf(answer, 'kv.range').kvs[0] };
 }
 
 export interface Transacted {
@@ -115,13 +135,8 @@ export async function transact(
   return { answer, result: resultOf(answer, 'kv.txn') };
 }
 
-interface Results {
-  readonly 'kv.txn': TxnResult;
-  readonly 'kv.range': RangeResult;
-}
-
-export function resultOf<Op extends keyof Results>(answer: Succeeded, op: Op): Results[Op] {
-  if (!('truncated' in answer) && answer.result.op === op) return answer.result.body as Results[Op];
+export function resultOf<Op extends Operation>(answer: Succeeded, op: Op): ResultBody<Op> {
+  if (!('truncated' in answer) && answer.result.op === op) return answer.result.body as ResultBody<Op>;
   throw new QuorateError('Internal', `quorate: ${op} returned no result`);
 }
 

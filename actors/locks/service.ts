@@ -1,7 +1,7 @@
 /**
- * The actor that serves locks and elections while this member leads (common/operations/lock-queue.ts). It holds nothing
- * that must survive: keys and leases are in the store, so a contender that retries at the next leader keeps its
- * position.
+ * The actor that serves locks, elections and registrations while this member leads (common/operations/lock-queue.ts).
+ * It holds nothing that must survive: keys and leases are in the store, so a contender that retries at the next leader
+ * keeps its position.
  */
 import { fromCallback } from 'xstate';
 import { leave, proclaim, WAITING_TTL_MS } from '../../common/operations/lock-queue.js';
@@ -19,7 +19,6 @@ import {
   type LockContext,
   type Freed,
   answerWith,
-  perform,
   revisionOf,
   send,
   transact,
@@ -27,6 +26,9 @@ import {
 } from './context.js';
 import type { LockServiceMessage } from './messages.js';
 import { leaderOf, noteChanges, observe } from './election-observer.js';
+import { hold, leaveQueue } from './hold.js';
+import { register } from './register.js';
+import { unlock } from './unlock.js';
 
 export const lockServiceActor = fromCallback<LockServiceMessage, LockServiceInput>((actor) => {
   const context: LockContext = {
@@ -90,10 +92,19 @@ async function answerTo(context: LockContext, caller: PendingRequest, request: C
         return { op: request.op, body: { revision, leader } };
       });
     case 'lock.unlock': {
-      const { key } = request.body;
-      const done = await perform(context, caller, { op: 'kv.delete', body: { key, range_end: EMPTY, prev_kv: false } });
+      const done = await unlock(context, caller, request.body.key);
       return answerWith(done, { op: request.op, body: { revision: revisionOf(done) } });
     }
+    case 'lock.hold':
+    case 'election.hold':
+      return hold(context, caller, request);
+    case 'lock.leave':
+    case 'election.leave': {
+      const done = await leaveQueue(context, caller, request.body);
+      return answerWith(done, { op: request.op, body: { revision: revisionOf(done) } });
+    }
+    case 'kv.register':
+      return register(context, caller, request.body);
     case 'election.proclaim': {
       const { leader, value } = request.body;
       const done = await transact(context, caller, proclaim(leader.key, leader.rev, value));
@@ -159,9 +170,9 @@ function tick(context: LockContext, now_ms: number): void {
   if (context.waiting.size === 0) return;
   if (now_ms - context.renewed_ms < WAITING_TTL_MS / 3) return;
   context.renewed_ms = now_ms;
-  const ids = [...new Set([...context.waiting].map(({ lease }) => lease))];
+  const ids = [...new Set([...context.waiting].flatMap(({ lease }) => lease ?? []))];
   for (let at = 0; at < ids.length; at += limits.keepalive_leases_max) {
-    const body = { ids: ids.slice(at, at + limits.keepalive_leases_max) };
-    void send(context, MEMBER, { op: 'lease.keepalive', body }, WAITING_TTL_MS / 3);
+    const request = { op: 'lease.keepalive', body: { ids: ids.slice(at, at + limits.keepalive_leases_max) } } as const;
+    void send(context, { principal: MEMBER, request, id: null, timeout_ms: WAITING_TTL_MS / 3 });
   }
 }

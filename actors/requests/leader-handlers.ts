@@ -20,6 +20,11 @@ const toMembers: LeaderHandler<MemberOperation> = ({ system }, pending) =>
 const handlers: { readonly [Op in RoutedTo<'delegate' | 'transfer'>]: LeaderHandler<Op> } = {
   'lock.lock': toLockService,
   'lock.unlock': toLockService,
+  'lock.hold': toLockService,
+  'lock.leave': toLockService,
+  'election.hold': toLockService,
+  'election.leave': toLockService,
+  'kv.register': toLockService,
   'election.campaign': toLockService,
   'election.proclaim': toLockService,
   'election.leader': toLockService,

@@ -24,6 +24,7 @@ import { usageOf } from '../limits/usage.js';
 import { findRevision, withStamps } from '../archive/time-reads.js';
 import type { WatcherSample } from '../traffic/traffic-counter.js';
 import type { Tally } from '../../common/api/cost.js';
+import { type FollowedStore, readFollowed } from '../watch/follow-page.js';
 
 export interface ReadContext extends RequestsInput {
   readonly system: System;
@@ -95,6 +96,7 @@ const handlers: { readonly [Op in RoutedTo<'local' | 'readIndex' | 'leaderRead'>
   'snapshot.end': ({ id }, { system }) =>
     callBackup<void>(system, (reply) => ({ type: 'end', id, reply })).then(() => ({})),
   'watch.history': (query, { ports }, _applied, _principal, tally) => readHistory(ports.kv, query, tally),
+  'watch.follow': (query, node, _applied, _principal, tally) => readFollowed(followedState(node), query, tally),
   'auth.authenticate': authenticate,
   'auth.renew': (_, node, _applied, principal) => renew(node, principal),
   'auth.status': (_, { ports }) => ({ enabled: ports.kv.auth.enabled, auth_revision: ports.kv.auth.revision }),
@@ -125,6 +127,14 @@ function memberList({ linearizable }: RequestBody<'cluster.list'>, node: ReadCon
   const configuration = linearizable ? node.committedMembers() : memberState.raftStatus?.configuration;
   return { members: configuration ? listMembers(settings.cluster_name, configuration, memberState) : [] };
 }
+
+const followedState = ({ cluster, ports: { kv } }: ReadContext): FollowedStore => ({
+  kv,
+  cluster,
+  numbering: 0n,
+  latest: () => ({ timeline: kv.timelineOf(kv.applied.revision) ?? 0, revision: kv.applied.revision }),
+  hasReached: (position) => kv.judge(position).verdict === 'valid',
+});
 
 /** The events of whole revisions, as many as fit in one response. */
 export async function readHistory(

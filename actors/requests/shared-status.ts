@@ -1,8 +1,10 @@
 /** The read-only view of the requests actor's state, which the other actors and the transports see. */
+import { findMember } from '../../common/api/members.js';
 import type { NodeStatus } from '../../transport/ports/own-node.js';
 import { isFetchingState, raftNow } from '../raft/raft.js';
 import type { SharedStatus } from '../shared-status.js';
 import { nodeStatsOf } from '../stats/node-stats.js';
+import { type Circumstances, explained } from './error-details.js';
 import { formatNeeded } from './log-format.js';
 import { checkAdmitted } from './reads.js';
 import type { RequestsState } from './state.js';
@@ -19,6 +21,7 @@ export function sharedStatusOf(state: RequestsState): SharedStatus {
     formatNeeded: () => formatNeeded(state),
     inspections: () => memberState.inspections,
     routing: () => routingOf(state),
+    explain: (error, request) => explained(error, request, circumstancesOf(state)),
     stats: () => nodeStatsOf({ ...state, applied: reads.applied, proposals_pending: writesWaiting(writes) }),
   };
 }
@@ -31,3 +34,11 @@ function routingOf({ cluster, system, memberState }: RequestsState): NodeStatus 
   const isReady = isVoter && (raftStatus?.leader ?? null) !== null && !isFetchingState(system);
   return { cluster, term, commit, isReady, isLeader: serving !== null && !draining };
 }
+
+const circumstancesOf = ({ settings, ports, memberState: { raftStatus } }: RequestsState): Circumstances => ({
+  cluster_name: settings.cluster_name,
+  name: settings.name,
+  applied: ports.kv.applied,
+  leaderName: () =>
+    raftStatus ? findMember(raftStatus.configuration, raftStatus.leader ?? undefined)?.name : undefined,
+});

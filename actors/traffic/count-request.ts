@@ -49,8 +49,10 @@ type Keys = Parameters<typeof sourceOf>[1];
 
 function rangeOf({ op, body }: Request): Keys {
   if (op === 'kv.txn') return rangeOfTxn(body);
-  if (op === 'watch.history') return body.ranges[0];
+  if (op === 'watch.history' || op === 'watch.follow') return body.ranges[0];
   if (op === 'lock.lock' || op === 'election.campaign') return contenders(body.name);
+  if ('holder' in body) return contenders(body.name);
+  if (op === 'kv.register') return body;
   return op === 'kv.range' || op === 'kv.put' || op === 'kv.delete' || op === 'kv.history' ? body : undefined;
 }
 

@@ -10,6 +10,7 @@ import type { System } from '../dispatch.js';
 import type { NodePorts, NodeSettings } from '../ports.js';
 import type { Rates } from '../limits/rates.js';
 import type { Backlog } from './backlog.js';
+import type { Polls } from './polls.js';
 import type { Bundle, Group, WatcherRecord, Session, Transfer } from './session.js';
 import type { TrafficCounter } from '../traffic/traffic-counter.js';
 import type { WatcherMemory, WatcherMemoryUse } from './watcher-memory.js';
@@ -58,6 +59,7 @@ export interface Hub {
   /** Set in a replica, which has no Raft status of its own to report. */
   readonly header: ((revision: number) => Header) | undefined;
   readonly sessions: Map<WatchStream, Session>;
+  readonly polls: Polls;
   /** Writes that are being delivered. */
   readonly backlog: Backlog;
   readonly plain: Channel;
@@ -114,8 +116,8 @@ export interface WatchStats extends WatcherMemoryUse {
   readonly events_sent: number;
 }
 
-export function watchStats({ sessions, waiting, events, memory }: Hub): WatchStats {
-  let total = 0;
+export function watchStats({ sessions, polls, waiting, events, memory }: Hub): WatchStats {
+  let total = polls.size;
   let behind = 0;
   let pending = waiting.reduce((sum, write) => sum + write.events.length, 0);
   for (const { watchers, outbox } of sessions.values()) {

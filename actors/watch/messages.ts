@@ -4,6 +4,7 @@ import type { EffectOf } from '../../common/raft-types.js';
 import type { Principal } from '../../common/api/principal.js';
 import type { Tick } from '../tick.js';
 import type { WatcherSample } from '../traffic/traffic-counter.js';
+import type { Poll } from './polls.js';
 import type { Group, Transfer } from './session.js';
 import type { AppliedChanges, History, Page } from '../../store/ports.js';
 import type { WatchOpening, WatchStream } from '../../transport/ports/client-api.js';
@@ -39,6 +40,8 @@ export type WatchHubMessage =
       readonly request: WatchRequest;
       readonly principal: Principal;
     }
+  | { readonly type: 'poll'; readonly poll: Poll }
+  | { readonly type: 'continuePolls' }
   /** The stream's client has gone. */
   | { readonly type: 'gone'; readonly stream: WatchStream }
   /** Results of the hub's own reads from the store. */

@@ -1,5 +1,5 @@
 /** The actor that holds the clients' watch streams and sends each write to the watchers of its keys. */
-import { errorOf, QuorateError } from '../../common/api/errors.js';
+import { busyError, errorOf, type QuorateError } from '../../common/api/errors.js';
 import { unreachable } from '../../common/base/invariant.js';
 import { limits } from '../../common/limits.js';
 import type { MemberId, Term } from '../../common/raft-types.js';
@@ -23,6 +23,7 @@ import { newSession, type WatcherRecord, type Session } from './session.js';
 import { channelOf, headerNow, type Hub, isWatched, newChannel, watchStats } from './hub-state.js';
 import { isJoining } from '../../common/api/members.js';
 import type { Principal } from '../../common/api/principal.js';
+import { type Poll, Polls } from './polls.js';
 import { sampleWatchers } from './watch-traffic.js';
 import { WatcherMemory } from './watcher-memory.js';
 
@@ -37,13 +38,18 @@ export const watchHubActor = withView({ open: newHub, view: (hub) => () => watch
 
 function close(hub: Hub): void {
   endPace(hub);
+  hub.polls.close();
   // The rate meters survive when a repair restarts the actors, so the watchers must be removed from them.
   for (const { watchers } of hub.sessions.values()) for (const each of watchers.values()) hub.rates.removeWatcher(each);
 }
 
 function newHub({ ports, settings, self, cluster, raft, services, header }: WatchHubInput, system: System): Hub {
   const { index, revision } = ports.kv.applied;
-  return {
+  const { clock } = ports;
+  const memory = new WatcherMemory(ports.kv, ports.logger);
+  const soon = (type: 'continue' | 'continuePolls') => () => clock.soon(() => postIfOpen(system, 'watchHub', { type }));
+  const timelineOf = (at: number): number => headerNow(hub, at).timeline ?? 0;
+  const hub: Hub = {
     ports,
     traffic: services.traffic,
     settings,
@@ -53,7 +59,8 @@ function newHub({ ports, settings, self, cluster, raft, services, header }: Watc
     member: self.member.id,
     header,
     sessions: new Map(),
-    backlog: new Backlog(() => ports.clock.soon(() => postIfOpen(system, 'watchHub', { type: 'continue' }))),
+    polls: new Polls({ clock, rates: services.rates, memory, timelineOf, later: soon('continuePolls') }, revision),
+    backlog: new Backlog(soon('continue')),
     plain: newChannel(revision),
     previous: newChannel(revision),
     waiting: [],
@@ -80,15 +87,17 @@ function newHub({ ports, settings, self, cluster, raft, services, header }: Watc
     draining: false,
     generation: null,
     pace: newPace(),
-    memory: new WatcherMemory(ports.kv, ports.logger),
+    memory,
     events: 0,
   };
+  return hub;
 }
 
 function handle(hub: Hub, message: WatchHubMessage): void {
   cancelDenied(hub);
   switch (message.type) {
     case 'applied':
+      hub.polls.applied(message.changes);
       gather(hub, message.changes);
       return deliverGathered(hub);
     case 'continue':
@@ -103,6 +112,10 @@ function handle(hub: Hub, message: WatchHubMessage): void {
       const session = hub.sessions.get(message.stream);
       return session === undefined ? undefined : receiveRequest(hub, session, message.request, message.principal);
     }
+    case 'poll':
+      return addPoll(hub, message.poll);
+    case 'continuePolls':
+      return hub.polls.work();
     case 'gone': {
       const session = hub.sessions.get(message.stream);
       return session === undefined ? undefined : endSession(hub, session);
@@ -171,15 +184,26 @@ function* delivery(hub: Hub, changes: AppliedChanges): Job {
   startReads(hub);
 }
 
-function opened(hub: Hub, stream: WatchStream, { create, window_bytes }: WatchOpening, principal: Principal): void {
-  if (hub.draining) return stream.refuse(errorOf('Stopped'));
+/** Why this member takes no new watchers, or null. */
+function obstacle(hub: Hub): QuorateError | null {
+  if (hub.draining) return errorOf('Stopped');
   const isNew = hub.joining || !hub.ports.kv.hasAdmitted(hub.member);
-  if (isNew || isFetchingState(hub.system)) return stream.refuse(errorOf('CatchingUp'));
-  if (hub.learner) return stream.refuse(errorOf('NotSupportedForLearner'));
+  if (isNew || isFetchingState(hub.system)) return errorOf('CatchingUp');
+  return hub.learner ? errorOf('NotSupportedForLearner') : null;
+}
+
+function addPoll(hub: Hub, poll: Poll): void {
+  const error = obstacle(hub);
+  if (error === null) hub.polls.add(poll);
+  else poll.reject(error);
+}
+
+function opened(hub: Hub, stream: WatchStream, { create, window_bytes }: WatchOpening, principal: Principal): void {
+  const error = obstacle(hub);
+  if (error !== null) return stream.refuse(error);
   const most = limits.watch_sessions_max;
   if (hub.sessions.size >= most) {
-    const text = `quorate: too many watch streams on this member (limit ${most}); try another member`;
-    return stream.refuse(new QuorateError('ResourceExhausted', text));
+    return stream.refuse(busyError(`too many watch streams on this member (limit ${most}); try another member`));
   }
   const session = newSession(stream, window_bytes, hub.ports.clock.now_ms());
   hub.sessions.set(stream, session);
@@ -189,7 +213,8 @@ function opened(hub: Hub, stream: WatchStream, { create, window_bytes }: WatchOp
 }
 
 function tick(hub: Hub, now_ms: number): void {
-  if (hub.sessions.size > 0) postIfOpen(hub.system, 'peers', { type: 'waiting' });
+  if (hub.sessions.size + hub.polls.size > 0) postIfOpen(hub.system, 'peers', { type: 'waiting' });
+  hub.polls.tick(now_ms, hub.leader);
   for (const session of hub.sessions.values()) {
     assumeRead(session, now_ms - hub.ticked_ms);
     releaseLagging(hub, session);
@@ -235,6 +260,7 @@ function sendHeartbeat(hub: Hub, session: Session, now_ms: number): void {
 /** Ends all streams at shutdown. Each client resumes at another member. */
 function drain(hub: Hub): void {
   hub.draining = true;
+  hub.polls.close();
   for (const session of [...hub.sessions.values()]) {
     sendControl(session, headerNow(hub), { heartbeat: null, ended: 'the member is shutting down' });
     endSession(hub, session);

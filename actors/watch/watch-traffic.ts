@@ -67,9 +67,10 @@ export function countUnsent(
   if (first !== undefined && weight > 0) traffic.loadOf(sourceOfWatcher(first)).bytes_scanned += weight * bytes;
 }
 
-export function* sampleWatchers({ sessions, traffic }: Hub): Iterable<readonly [Source, number]> {
+export function* sampleWatchers({ sessions, polls, traffic }: Hub): Iterable<readonly [Source, number]> {
   const all = [...sessions.values()];
-  const weight = Math.ceil(all.reduce((sum, { watchers }) => sum + watchers.size, 0) / REPORTED_MAX);
+  const weight = Math.ceil(all.reduce((sum, { watchers }) => sum + watchers.size, polls.size) / REPORTED_MAX);
   for (const { watchers } of all)
     for (const watcher of watchers.values()) if (traffic.draw() * weight < 1) yield [sourceOfWatcher(watcher), weight];
+  for (const poll of polls.all()) if (traffic.draw() * weight < 1) yield [sourceOf(poll, poll.ranges[0]), weight];
 }

@@ -18,6 +18,8 @@ const RESUMING_SHARE = 0.9;
 const FEW_WATCHERS = 100;
 const FEW_WATCHERS_BYTES = FEW_WATCHERS * (memoryCosts.watcher + memoryCosts.watched_range);
 
+type Counted = Pick<WatchCreate, 'ranges' | 'origin' | 'start_revision'>;
+
 export interface WatcherMemoryUse {
   readonly watcher_memory_in_use: number;
   /** The limit for new watchers. Resuming watchers, and those of clients with few watchers, may exceed it. */
@@ -57,18 +59,18 @@ export class WatcherMemory {
   }
 
   /** Whether the watcher fits. A rejection is logged at the next tick. */
-  admits(create: WatchCreate): boolean {
+  admits(create: Counted): boolean {
     const bytes = watcherBytes(create);
     const fits = this.#bytes + bytes <= this.#limitFor(create, bytes);
     if (!fits) this.#hasRejected = true;
     return fits;
   }
 
-  add(create: WatchCreate, origin: Origin | undefined): void {
+  add(create: Pick<Counted, 'ranges'>, origin: Origin | undefined): void {
     this.#count(origin, watcherBytes(create));
   }
 
-  remove(create: WatchCreate, origin: Origin | undefined): void {
+  remove(create: Pick<Counted, 'ranges'>, origin: Origin | undefined): void {
     this.#count(origin, -watcherBytes(create));
   }
 
@@ -79,7 +81,7 @@ export class WatcherMemory {
     this.#hasRejected = false;
   }
 
-  #limitFor({ origin, start_revision }: WatchCreate, bytes: number): number {
+  #limitFor({ origin, start_revision }: Counted, bytes: number): number {
     const { memory_limit } = this.kv.memory;
     const client_bytes = this.#bytesByClient.get(origin) ?? 0;
     if (client_bytes + bytes <= FEW_WATCHERS_BYTES) return memory_limit;

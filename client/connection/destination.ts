@@ -1,7 +1,7 @@
 /** Chooses the destination of a request, and the NATS subject for a destination. */
 import type { Operation, Request } from '../../transport/ports/client-api.js';
 import { clusterSubject, memberSubject, replicaRoot } from '../../transport/subjects.js';
-import { declarationOf, isWrite, routeOf } from '../../common/operations/registry.js';
+import { declarationOf, endpointOf, isWrite, routeOf } from '../../common/operations/registry.js';
 
 export type Destination =
   /** The leader: writes and linearizable reads, in the order issued. */
@@ -94,7 +94,8 @@ export function subjectOf(prefix: string, destination: Destination, chosen: stri
     case 'member':
       return memberSubject(prefix, destination.member, destination.serializable ? 'batch.read' : 'batch');
     case 'single': {
-      const { op, member } = destination;
+      const { member } = destination;
+      const op = endpointOf(destination.op);
       return member === undefined ? clusterSubject(prefix, op) : memberSubject(prefix, member, op);
     }
   }

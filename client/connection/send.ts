@@ -237,6 +237,7 @@ function splitBatch(state: ConnectionState, queue: SendQueue, calls: readonly Ca
 /** The silence, beyond the round trip, before a resend: well under the call's timeout, and longer each time. */
 function attemptTimeout(call: Call): number {
   if (WAITING_OPERATIONS.has(call.request.op)) return call.budget_ms;
+  if ('wait_ms' in call.request.body) return call.request.body.wait_ms + ATTEMPT_MS;
   const { attempt_ms } = declarationOf(call.request.op);
   if (attempt_ms !== undefined) return Math.min(attempt_ms, call.budget_ms / 2);
   const { destination } = call.queue;

@@ -76,6 +76,7 @@ const LEASE_BYTES = 24;
 function bytesOf(request: Request): number {
   switch (request.op) {
     case 'kv.put':
+    case 'kv.register':
       return FRAME_BYTES + pairBytes(request.body);
     case 'kv.range':
     case 'kv.delete':

@@ -155,14 +155,18 @@ export class QuorateError extends Error {
 }
 
 /** For a refusal that is only passed on. Capturing a stack costs too much when a flood of requests is refused. */
-export function stacklessError(code: ErrorCode, message: string, maybe_applied: boolean): QuorateError {
+export function stacklessError(code: ErrorCode, message: string, maybe_applied: boolean, detail = ''): QuorateError {
   const limit: unknown = Reflect.get(Error, 'stackTraceLimit');
   // Unlike an assignment, this does not throw if `Error` is frozen.
   Reflect.set(Error, 'stackTraceLimit', 0);
-  const error = new QuorateError(code, message, maybe_applied);
+  const error = new QuorateError(code, message, maybe_applied, detail === '' ? undefined : { cause: detail });
   Reflect.set(Error, 'stackTraceLimit', limit);
   return error;
 }
+
+/** The error with the `detail` that NATS clients get beside its text. */
+export const withDetail = ({ code, message, maybe_applied }: QuorateError, detail: string): QuorateError =>
+  stacklessError(code, message, maybe_applied, detail);
 
 /** What was caught, as a QuorateError. Any other error becomes the cause of one with the same message. */
 export const asQuorateError = (error: unknown, code: ErrorCode): QuorateError =>
@@ -183,6 +187,27 @@ export const isError = (error: unknown, name: ErrorName): boolean =>
 /** A rule of the limits file has refused the request. Unlike the plain error, clients do not retry it. */
 export const isOverRate = (error: unknown): boolean =>
   error instanceof QuorateError && error.message.startsWith(`${errors.RequestTooManyRequests.message}; `);
+
+/** A member is at a limit that frees itself. `reason` must advise to "retry" or to "try another member". */
+export const busyError = (reason: string): QuorateError => new QuorateError('ResourceExhausted', `quorate: ${reason}`);
+
+const BUSY = /^quorate: [^"]*; (retry|try another member)/;
+
+/** These pass without a change of the request, and without an operator. */
+const PASSING: readonly ErrorName[] = [
+  'NotLeader',
+  'RequestTooManyRequests',
+  'DeadlineExceeded',
+  'ElectionNoLeader',
+  'LearnerNotReady',
+  'TimeoutLeaderTransfer',
+];
+
+/** Whether the same request may succeed after a pause. It goes by code and text, which a replica passes on. */
+export function isRetryable({ code, message }: QuorateError): boolean {
+  if (code === 'Unavailable' || (code === 'ResourceExhausted' && BUSY.test(message))) return true;
+  return PASSING.some((name) => message === errors[name].message || message.startsWith(`${errors[name].message}; `));
+}
 
 const WATCHERS_FULL =
   "quorate: this member's memory for watchers is full; cancel watchers, or give the member more memory";

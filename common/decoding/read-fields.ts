@@ -1,7 +1,7 @@
 /** Reads typed fields from a decoded JSON or MessagePack map. Errors name the field, its value and the right type. */
 import { isBytes } from '../base/realms.js';
 import { EMPTY, fromText } from '../base/bytes.js';
-import { badRequest, type QuorateError } from '../api/errors.js';
+import { badRequest, type QuorateError, withDetail } from '../api/errors.js';
 import { isText } from './decode-checks.js';
 import type { Fields, Value } from './msgpack-decode.js';
 
@@ -62,7 +62,10 @@ export function readId(what: string, fields: Fields, name: string, kind: 'signed
   const id = toBigInt(value);
   const fits = id !== undefined && (kind === 'signed' ? BigInt.asIntN(64, id) : BigInt.asUintN(64, id)) === id;
   if (fits) return id;
-  throw wrongType(what, name, value, `a ${kind} 64-bit integer (in JSON a decimal string)`);
+  const error = wrongType(what, name, value, `a ${kind} 64-bit integer (in JSON a decimal string)`);
+  if (typeof value !== 'string' || !/^(0x)?[0-9a-f]{1,16}$/i.test(value)) throw error;
+  const decimal = BigInt(`0x${value.replace(/^0x/i, '')}`);
+  throw withDetail(error, `the id looks like hex, as quoratectl prints it; in decimal it is "${decimal}"`);
 }
 
 function toBigInt(value: Value): bigint | undefined {

@@ -6,11 +6,11 @@
  * A waiting key is attached to a short lease that the leader renews, so it soon disappears if the leader or the caller
  * fails. Only the winner's key moves to the caller's lease, in a transaction that fails if that lease has ended: an
  * expired session never wins. A key that finds no other starts on the caller's lease. The client's recipes do not share
- * this code, because their keys wait on the session's lease, as in etcd.
+ * this code, because their keys wait on the session's lease, as in etcd. So does the key of a named contender.
  */
 import { compareBytes, concatBytes, EMPTY, fromText, prefixEnd } from '../base/bytes.js';
+import { digest64 } from '../base/digest.js';
 import type { Compare, KeyValue, RangeRequest, TxnRequest, TxnResult } from '../api/store-types.js';
-import type { CampaignRequest } from './lock-types.js';
 import { defaultCompare, defaultPut, defaultRange } from '../api/default-requests.js';
 
 export interface Contender {
@@ -42,7 +42,10 @@ export const contenders = (name: Uint8Array) => ({ key: prefixOf(name), range_en
 const below = (name: Uint8Array): RangeRequest => ({ ...defaultRange(EMPTY), ...contenders(name) });
 
 /** `draw` makes an id for a lease. */
-export function contenderFor(request: CampaignRequest, draw: () => bigint): Contender {
+export function contenderFor(
+  request: Pick<Contender, 'name' | 'value' | 'lease'> & { readonly ttl_ms: number },
+  draw: () => bigint,
+): Contender {
   const made = request.lease === 0n;
   const lease = made ? draw() : request.lease;
   return {
@@ -53,6 +56,21 @@ export function contenderFor(request: CampaignRequest, draw: () => bigint): Cont
     makes_ttl_ms: made ? request.ttl_ms || PRESET_TTL_MS : 0,
     waiting_lease: draw(),
   };
+}
+
+/** A contender that repeats its request under the name `holder`. */
+export interface NamedContender {
+  readonly name: Uint8Array;
+  readonly holder: Uint8Array;
+}
+
+/** Its key in the queue of `name`, and the lease of that key. */
+export type Place = Pick<Contender, 'name' | 'key' | 'lease'>;
+
+/** [safety] Every leader must find the same place. The lease's id is positive and not 0, like one that is drawn. */
+export function placeOf({ name, holder }: NamedContender): Place {
+  const lease = digest64([name, holder]) >> 1n || 1n;
+  return { name, key: keyOf(name, lease), lease };
 }
 
 /* ---- requests to the store --------------------------------------------------------------------------------------- */
@@ -91,13 +109,20 @@ export function enter(contender: Contender, found: KeyValue | null): TxnRequest 
   };
 }
 
+/** Puts a named contender's key if it is unchanged since `mod_revision` (0: absent). A TTL grants the lease too. */
+export const join = ({ key, lease }: Place, value: Uint8Array, mod_revision: number, ttl_ms: number): TxnRequest => ({
+  compare: [modifiedAt(key, mod_revision)],
+  success: [{ put: { ...defaultPut(key), value, lease, ttl_ms } }],
+  failure: [],
+});
+
 /**
  * Reads the contender's key and the one just before it.
  *
  * [safety] The read needs no quorum. The member has applied `rev`, and no key that is older can appear later. So at
  * worst it shows a key that has gone. Only `take` grants the lock, and it goes through the log.
  */
-export const look = (contender: Contender, rev: number): TxnRequest => ({
+export const look = (contender: Pick<Contender, 'name' | 'key'>, rev: number): TxnRequest => ({
   compare: [],
   success: [
     { range: { ...defaultRange(contender.key), keys_only: true, serializable: true } },

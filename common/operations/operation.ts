@@ -40,6 +40,8 @@ export interface GrpcMethod {
 }
 
 interface Behaviour<Body, Command> {
+  /** It has no subject of its own: a request to that operation's subject selects it by having one of these fields. */
+  readonly variantOf?: { readonly name: string; readonly selectedBy: readonly string[] };
   /** Which members subscribe to `<cluster>.<name>`: the leader, all that know a leader, or none (`named`). */
   readonly servedBy: 'leader' | 'member' | 'named';
   /**

@@ -6,6 +6,7 @@ import { clusterOperations } from './cluster.js';
 import { kvCommands, kvOperations } from './kv.js';
 import { leaseCommands, leaseOperations } from './lease.js';
 import { lockOperations } from './lock.js';
+import { loopOperations } from './loops.js';
 import { maintenanceOperations } from './maintenance.js';
 import type { Declaration, Route, ValidationSettings } from './operation.js';
 import { snapshotOperations } from './snapshot.js';
@@ -25,9 +26,12 @@ export const declarations = [
   ...authOperations,
 ] as const;
 
+/** With the variants, which have no endpoints of their own. */
+export const allDeclarations = [...declarations, ...loopOperations] as const;
+
 export const commandDeclarations = [...kvCommands, ...leaseCommands, ...authCommands, ...timelineCommands] as const;
 
-type ByName = { [Each in (typeof declarations)[number] as Each['name']]: Each };
+type ByName = { [Each in (typeof allDeclarations)[number] as Each['name']]: Each };
 
 export type Operation = keyof ByName;
 export type RequestBody<Op extends Operation> = ReturnType<ByName[Op]['request']['readRequest']>;
@@ -47,9 +51,20 @@ export type RoutedTo<R extends Route> = {
   [Op in Operation]: ReturnType<ByName[Op]['route']> & R extends never ? never : Op;
 }[Operation];
 
-const byName = new Map<Operation, Declaration>(declarations.map((each) => [each.name, each]));
+const byName = new Map<Operation, Declaration>(allDeclarations.map((each) => [each.name, each]));
 
 export const declarationOf = (op: Operation): Declaration => byName.get(op) as Declaration;
+
+/** The operation whose subject carries this one. */
+export const endpointOf = (op: Operation): Operation => (declarationOf(op).variantOf?.name ?? op) as Operation;
+
+const variants = new Map(loopOperations.map((each) => [endpointOf(each.name), each]));
+
+/** The operation that a request to the subject of `op` means. */
+export function selectedOperation(op: Operation, isGiven: (field: string) => boolean): Operation {
+  const variant = variants.get(op);
+  return variant?.variantOf?.selectedBy.some(isGiven) ? variant.name : op;
+}
 
 export const isWrite = ({ op }: { readonly op: Operation }): boolean => declarationOf(op).effect === 'write';
 

@@ -7,7 +7,8 @@ import { printable, shownBytes } from '../text/escaping.js';
 export function holderOf({ kind, key, value, host, pid, holders }: ListedLock): string {
   if (kind === 'blocked') return `the key ${shownBytes(key)}`;
   if (kind === 'election') return shownBytes(value);
-  const first = host === '' ? 'an unnamed client' : `${printable(host)} (pid ${pid})`;
+  const process = pid === 0 ? '' : ` (pid ${pid})`;
+  const first = host === '' ? 'an unnamed client' : `${printable(host)}${process}`;
   return holders > 1 ? `${first} and ${counted(holders - 1, 'other reader')}` : first;
 }
 

@@ -31,7 +31,9 @@ export function countedAs(request: Request): TxnOperation | null {
   if (op === 'kv.delete') return { delete: body };
   if (op === 'kv.txn') return { txn: body };
   if (op === 'kv.history') return { range: defaultRange(body.key) };
-  if (op === 'watch.history') return { txn: { compare: [], success: body.ranges.map(read), failure: [] } };
+  if (op === 'watch.history' || op === 'watch.follow') {
+    return { txn: { compare: [], success: body.ranges.map(read), failure: [] } };
+  }
   if (op === 'lock.lock') return write(contenders(body.name).key);
   if (op === 'election.campaign') return write(contenders(body.name).key, body.value);
   if (op === 'election.proclaim') return write(body.leader.key, body.value);

@@ -34,6 +34,7 @@ export const watchRows = {
     'the rest follow later',
   ],
   watch_read_revisions: TUNING,
+  follow_page_bytes: TUNING,
   watch_previous_bytes_max: TUNING,
   watch_rest_each_ms: TUNING,
   watch_rest_ms_max: TUNING,

@@ -123,6 +123,7 @@ class Found {
   stop: RevisionLocation | null = null;
   readonly tally: Tally;
   private bytes = 0;
+  private spaceTaken = 0;
   private revisions = 0;
 
   constructor(
@@ -138,7 +139,10 @@ class Found {
     const { bytes, revisions, request, events } = this;
     const begins = this.locations.at(-1)?.main !== location.main;
     const isEnough = revisions > 0 && (bytes >= request.bytes_max || revisions >= request.revisions_max);
-    if ((begins && isEnough) || bytes >= limits.watch_fragment_bytes || events.length >= limits.watch_slice_events) {
+    const isFull = bytes >= limits.watch_fragment_bytes || events.length >= limits.watch_slice_events;
+    this.spaceTaken += request.space?.sizeOf(event) ?? 0;
+    const lacksSpace = events.length > 0 && this.spaceTaken > (request.space?.bytes ?? Infinity);
+    if ((begins && isEnough) || isFull || lacksSpace) {
       this.stop = location;
       return false;
     }
@@ -323,7 +327,7 @@ export async function readPage(state: StoreState, request: PageRequest): Promise
         const flushed = some.filter(({ record }) => record === undefined).map(({ location }) => location);
         const fetched = [...(await fetchLocations(state, flushed))];
         for (const { record } of some) {
-          if (bytes >= request.bytes_max) return { kvs, more: true };
+          if (bytes >= request.bytes_max || kvs.length === request.keys_max) return { kvs, more: true };
           const kv = (record ?? fetched.shift()) as KeyValue;
           kvs.push(kv);
           bytes += pairBytes(kv);

@@ -7,7 +7,7 @@ import protobuf from 'protobufjs';
 import { connect } from '../../client/index.js';
 import { freePorts } from '../process/support/ports.js';
 import { errors } from '../../common/api/errors.js';
-import { declarations, type Operation } from '../../common/operations/registry.js';
+import { allDeclarations, endpointOf, type Operation } from '../../common/operations/registry.js';
 import { sessionDeclarations } from '../../common/operations/sessions.js';
 import { type Message, messageType, methodTypes } from '../../transport/etcd-api/schema.js';
 import { leaderOf } from '../process/support/cluster.js';
@@ -184,6 +184,16 @@ const bodies: Record<Operation, readonly Json[] | typeof OPEN> = {
     { key, start_revision: 1 },
     { key: 'other/k', ranges: [{ key }] },
   ],
+  'watch.follow': [
+    { key, cursor: '' },
+    { key: 'other/k', ranges: [{ key }], wait_ms: 1 },
+    { key, cursor: '1.1.1.1.1' },
+  ],
+  'kv.register': [{ key, ttl: 60, renew: true }],
+  'lock.hold': [{ name: 'secret', holder: 'h', ttl: 60 }],
+  'lock.leave': [{ name: 'secret', holder: 'h' }],
+  'election.hold': [{ name: 'secret', holder: 'h', ttl: 60 }],
+  'election.leave': [{ name: 'secret', holder: 'h' }],
   'auth.authenticate': OPEN,
   'auth.renew': [{}],
   'auth.status': OPEN,
@@ -229,16 +239,17 @@ async function refusalOfStream(endpoint: string, body: Json, token: string): Pro
 test('over NATS: single requests, member subjects, batches, watches, inspections and drills', async () => {
   const before = await stateNow();
   for (const [who, token, expected] of callers) {
-    for (const declared of declarations) {
+    for (const declared of allDeclarations) {
       const { name: op, effect, request } = declared;
       if (expected === DENIED && FOR_USERS.has(op)) continue;
       for (const body of bodies[op] ?? []) {
         const isAtAny = ['local', 'readIndex'].includes(declared.route(request.readRequest(body as never) as never));
+        const isInBatches = declared.variantOf === undefined;
         const replies = await Promise.all([
-          ...(declared.servedBy === 'named' ? [] : [send(op, body, token)]),
-          send(`member.${isAtAny ? follower : leader}.${op}`, body, token),
-          inBatch('batch', op, body, token),
-          ...(isAtAny && effect === 'read' ? [inBatch('batch.read', op, body, token)] : []),
+          ...(declared.servedBy === 'named' ? [] : [send(endpointOf(op), body, token)]),
+          send(`member.${isAtAny ? follower : leader}.${endpointOf(op)}`, body, token),
+          ...(isInBatches ? [inBatch('batch', op, body, token)] : []),
+          ...(isInBatches && isAtAny && effect === 'read' ? [inBatch('batch.read', op, body, token)] : []),
         ]);
         for (const { error } of replies)
           assert.equal(error?.message, expected, `${who}: ${op} ${JSON.stringify(body)}`);

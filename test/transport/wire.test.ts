@@ -278,7 +278,8 @@ test('an error carries its code and text, in the body and for NATS tools in two 
   const { body, headers } = encodeAnswer({ ok: false, error: errorOf('EmptyKey') }, 'json');
   assert.equal(
     read(body),
-    '{"error":{"code":"InvalidArgument","message":"etcdserver: key is not provided","maybe_applied":false}}',
+    '{"error":{"code":"InvalidArgument","message":"etcdserver: key is not provided",' +
+      '"maybe_applied":false,"retry":false}}',
   );
   assert.deepEqual(Object.fromEntries(headers), {
     'Nats-Service-Error': 'etcdserver: key is not provided',

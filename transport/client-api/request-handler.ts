@@ -22,7 +22,7 @@ import {
   type Operation,
   type Request,
 } from '../ports/client-api.js';
-import { createLargeAnswers, type LargeAnswer } from './large-responses.js';
+import { createLargeAnswers, type LargeAnswer, wholeBytes } from './large-responses.js';
 import { openInspection, runDrill } from './inspection.js';
 import { Outlets } from './watch/lanes.js';
 import type { Sessions } from './sessions.js';
@@ -184,7 +184,8 @@ function openStream({ options, sessions, counter, outlets }: HandlerState, messa
 
 function receiveOne(state: HandlerState, message: RequestMessage, op: Operation): void {
   const { options } = state;
-  const { request, encoding } = decodeRequest(op, message.body, !mayBeOurClient(message));
+  const { request: given, encoding } = decodeRequest(op, message.body, !mayBeOurClient(message));
+  const request = given.op === 'watch.follow' ? inOneMessage(given, wholeBytes(message, options.maxPayload())) : given;
   const refusal = tooLarge(request, options.request_bytes_max);
   if (refusal !== null) throw refusal;
   const id = requestId(message);
@@ -192,11 +193,16 @@ function receiveOne(state: HandlerState, message: RequestMessage, op: Operation)
   const origin = originsIn(message)(0);
   const timeout_ms = timeout(message);
   const release = state.memory.hold(message.body.length, [request]);
-  const answer = answerOnce(state, message, kindOf(request), options.clock.now_ms(), release, (given) => {
-    const releasing = releasingUnclaimed(options, state.sessions, message, { request, principal, origin }, given);
-    replyOne(releasing ?? message, op, given, encoding, state.outbound);
+  const answer = answerOnce(state, message, kindOf(request), options.clock.now_ms(), release, (result) => {
+    const releasing = releasingUnclaimed(options, state.sessions, message, { request, principal, origin }, result);
+    replyOne(releasing ?? message, request.op, result, encoding, state.outbound);
   });
   options.handlers.received([{ request, principal, origin, id, timeout_ms, term: message.term, answer }]);
+}
+
+function inOneMessage({ op, body }: Request<'watch.follow'>, message_bytes: number): Request {
+  const max_bytes = Math.min(body.max_bytes > 0 ? body.max_bytes : Infinity, message_bytes);
+  return { op, body: { ...body, max_bytes } };
 }
 
 function receiveBatch(state: HandlerState, message: RequestMessage): void {

@@ -10,7 +10,7 @@ export const tooLarge = (request: Request, bytes_max: number): QuorateError | nu
   requestBytes(request) > bytes_max ? errorOf('RequestTooLarge') : null;
 
 export function requestBytes({ op, body }: Request): number {
-  if (op === 'kv.put') return pairBytes(body);
+  if (op === 'kv.put' || op === 'kv.register') return pairBytes(body);
   if (op === 'kv.txn') return txnBytes(body);
   if (op === 'kv.history') return body.key.length;
   return op === 'kv.range' || op === 'kv.delete' ? rangeBytes(body) : 0;
@@ -30,6 +30,7 @@ export function weightOf(answer: Answer): number {
     case 'kv.txn':
       return weightOfTxn(result.body);
     case 'kv.history':
+    case 'watch.follow':
       return weightOfAll(result.body.events.map(({ kv }) => kv));
     case 'election.leader':
       return pairBytes(result.body.kv);
@@ -72,6 +73,7 @@ export function rowsOf(answer: Answer): number {
     case 'lease.timetolive':
       return result.body.keys.length;
     case 'watch.history':
+    case 'watch.follow':
       return result.body.events.length;
     default:
       return 0;

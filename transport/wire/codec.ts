@@ -5,6 +5,8 @@
 import { badRequest, httpStatus, QuorateError } from '../../common/api/errors.js';
 import type { ClusterId } from '../../common/raft-types.js';
 import { shortName } from '../../common/operations/operation.js';
+import { selectedOperation } from '../../common/operations/registry.js';
+import { isMap } from '../../common/decoding/read-fields.js';
 import { type Answer, isWrite, type Operation, type Request } from '../ports/client-api.js';
 import { readAnswer, writeAnswer } from './responses.js';
 import { type Encoding, encodingOf, parse, parseAnswer, print } from './values.js';
@@ -84,7 +86,9 @@ export function decodeRequest(
   body: Uint8Array,
   strict = false,
 ): { readonly request: Request; readonly encoding: Encoding } {
-  return { request: readRequest(op, parse(shortName(op), body), strict), encoding: encodingOf(body) };
+  const value = parse(shortName(op), body);
+  const meant = selectedOperation(op, (name) => isMap(value) && (value[name] ?? null) !== null);
+  return { request: readRequest(meant, value, strict), encoding: encodingOf(body) };
 }
 
 export const encodeRequest = (request: Request, encoding: Encoding): Uint8Array =>

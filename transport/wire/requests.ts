@@ -1,12 +1,12 @@
 /** Converts between requests and maps of etcd's field names, by the codec in each operation's declaration. */
 import type { Fields, Value } from '../../common/decoding/msgpack-decode.js';
-import { declarationOf, declarations } from '../../common/operations/registry.js';
+import { allDeclarations, declarationOf } from '../../common/operations/registry.js';
 import type { Operation, Request } from '../ports/client-api.js';
 import { checkFields } from './ignored-fields.js';
 
 /** The names of each request's fields on the wire. */
 export const requestFields = Object.fromEntries(
-  declarations.map(({ name, request }) => [name, new Set(Object.keys(request.properties))]),
+  allDeclarations.map(({ name, request }) => [name, new Set(Object.keys(request.properties))]),
 ) as Readonly<Record<Operation, Set<string>>>;
 
 /** Fills in every default. Throws only InvalidArgument; if `strict`, also for a field that would be ignored. */

@@ -1,6 +1,6 @@
 /** Converts between answers (a header and a result, or an error) and maps of etcd's field names. */
 import type { Header } from '../../common/api/store-types.js';
-import { type ErrorCode, httpStatus, type QuorateError, stacklessError } from '../../common/api/errors.js';
+import { type ErrorCode, httpStatus, isRetryable, type QuorateError, stacklessError } from '../../common/api/errors.js';
 import type { Answer, Operation, Result } from '../ports/client-api.js';
 import { difference, readHeader, writeHeader } from './response-header.js';
 import type { Fields, Value } from '../../common/decoding/msgpack-decode.js';
@@ -26,6 +26,7 @@ const writeError = (error: QuorateError): Fields => ({
   code: error.code,
   message: error.message,
   maybe_applied: error.maybe_applied,
+  retry: isRetryable(error),
   // A separate field, because programs match the exact text of the message.
   ...(typeof error.cause === 'string' && { detail: error.cause }),
 });
@@ -48,7 +49,9 @@ export function readAnswer(op: Operation, value: Value | undefined, shared: Head
 export function readError(fields: Fields): QuorateError {
   const code = readText('error', fields, 'code');
   const known = Object.hasOwn(httpStatus, code) ? (code as ErrorCode) : 'Unknown';
-  return stacklessError(known, readText('error', fields, 'message'), readFlag('error', fields, 'maybe_applied'));
+  const message = readText('error', fields, 'message');
+  const detail = readText('error', fields, 'detail');
+  return stacklessError(known, message, readFlag('error', fields, 'maybe_applied'), detail);
 }
 
 const readResult = (op: Operation, body: Fields, revision: number): Result =>

@@ -9,7 +9,7 @@ import { keyValue } from '../../../common/fields/kv-response-codec.js';
 import { type JsonSchema, orNull, presentIf, propertiesOf } from '../../../common/fields/message.js';
 import { storeEvent, watchEvent } from '../../../common/fields/watch-fields.js';
 import type { Declaration } from '../../../common/operations/operation.js';
-import { declarationOf, declarations } from '../../../common/operations/registry.js';
+import { allDeclarations, declarationOf, declarations } from '../../../common/operations/registry.js';
 import { batchProperties } from '../../../transport/wire/batch.js';
 import { openingProperties } from '../../../transport/wire/watch-requests.js';
 import { answerMap, exactlyOne, named, requestMap } from './schemas.js';
@@ -43,10 +43,15 @@ const retryAdvice = {
   write: 'A retry needs the headers Quorate-Request and Quorate-Since, or it may be applied twice.',
 };
 
-const exchangeOf = ({ name, servedBy, effect, request, response }: Declaration): Exchange => ({
+function selection({ name, selectedBy }: NonNullable<Declaration['variantOf']>): string {
+  return `A request to ${name} that has ${selectedBy.join(' or ')}. See docs/other-languages.md. `;
+}
+
+const exchangeOf = ({ name, variantOf, servedBy, effect, request, response }: Declaration): Exchange => ({
   name,
   ...(servedBy === 'named' && { address: `{cluster}.member.{member}.${name}` }),
-  description: `${whoAnswers[servedBy]} ${retryAdvice[effect]}`,
+  ...(variantOf && { address: `{prefix}.${variantOf.name}` }),
+  description: `${variantOf ? selection(variantOf) : ''}${whoAnswers[servedBy]} ${retryAdvice[effect]}`,
   request: requestMap(request.properties),
   answer: answerMap({ header, ...response.properties }),
   mayBeTruncated: effect === 'write',
@@ -177,7 +182,7 @@ const replicaStatus: Exchange = {
 };
 
 export const exchanges: readonly Exchange[] = [
-  ...declarations.map(exchangeOf),
+  ...allDeclarations.map(exchangeOf),
   ...watches,
   batch('batch', declarations),
   batch(

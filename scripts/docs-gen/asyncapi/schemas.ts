@@ -72,7 +72,7 @@ export const sharedSchemas = {
     ...presentIf('a replica answers from its copy', { age_ms: integer }),
   }),
   Error: answerMap({
-    ...propertiesOf({ code: field.oneOf(Object.keys(httpStatus)), message: text, maybe_applied: flag }),
+    ...propertiesOf({ code: field.oneOf(Object.keys(httpStatus)), message: text, maybe_applied: flag, retry: flag }),
     ...presentIf('the member knows more about the cause', { detail: text }),
   }),
   KeyValue: answerMap(keyValue.schema.properties ?? {}),

@@ -65,7 +65,7 @@ export async function readLocally(parts: ReadParts, request: Read, limit: WaitLi
 }
 
 /** Waits for the revision that the read must see. Returns false if the replica does not follow, or is far behind. */
-async function catchUp({ tracker, waiters, clock }: ReadParts, serializable: boolean, limit: WaitLimit) {
+export async function catchUp({ tracker, waiters, clock }: ReadParts, serializable: boolean, limit: WaitLimit) {
   if (tracker.state !== 'following') return false;
   let needed = Infinity;
   let deadline_ms = Infinity;

@@ -5,6 +5,7 @@ import type { Logger } from '../../../actors/ports.js';
 import { TrafficCounter } from '../../../actors/traffic/traffic-counter.js';
 import { memoryShareBytes } from '../../process/heap.js';
 import type { WatchedStore } from '../../../actors/watch/hub-state.js';
+import type { Poll } from '../../../actors/watch/polls.js';
 import { watchHubActor, type WatchHubInput } from '../../../actors/watch/watch-hub.js';
 import { errorOf } from '../../../common/api/errors.js';
 import { ANONYMOUS } from '../../../common/api/principal.js';
@@ -68,6 +69,12 @@ export class LocalWatches {
       },
       gone: () => send({ type: 'gone', stream }),
     };
+  }
+
+  poll(poll: Poll): void {
+    if (!this.parts.store.hasCopy) return poll.reject(errorOf('NoLeader'));
+    this.#hub ??= this.#start();
+    this.#hub.send({ type: 'poll', poll });
   }
 
   /** Pads both ends with empty revisions for changes of other keys. The hub would treat a gap as missed events. */

@@ -3,6 +3,8 @@
  * [safety] While the replica is cut off, the copy answers reads. So a write of its keys is answered only when the copy
  * has that write: a caller then reads its own writes. A new copy may take long, so no answer waits for that.
  */
+import { follow, type Followed, type FollowSteps } from '../../../actors/watch/follow.js';
+import type { FollowRequest } from '../../../actors/watch/follow-page.js';
 import {
   adoptCluster,
   clientRandom,
@@ -29,6 +31,7 @@ import type { Request } from '../../../transport/ports/client-api.js';
 import type { ClientLink } from '../../../transport/ports/link.js';
 import { ownWatches } from '../../cluster-client/own-watches.js';
 import { WatchAdapter } from '../../cluster-client/watch-adapter.js';
+import { followLocally } from './local-follow.js';
 import { cutOff, type LocalAnswer, type Read, readLocally, type ReadParts } from './local-reads.js';
 import { LocalWatches } from './local-watches.js';
 import { Tracker, type TrackerOptions } from './tracker.js';
@@ -262,6 +265,25 @@ export class Replica {
     const create = isBehind ? { ...given, start_revision: floor + 1 } : given;
     const Adapter = isBehind ? WatchAfterFloor : WatchAdapter;
     return new Adapter(create, () => this.#streams.take(create, false), this.local.state, ANONYMOUS, listener);
+  }
+
+  /** Whether a `watch.follow` request can wait for changes of the copy. */
+  canFollow({ ranges }: FollowRequest): boolean {
+    const isCopying = this.#tracker.state === 'copying';
+    return this.options.store.hasCopy && !isCopying && ranges.every(this.holds);
+  }
+
+  /** `passOn` has the cluster read a page that the copy cannot give. */
+  follow(request: FollowRequest, limit: WaitLimit, passOn: (page: FollowRequest) => Promise<Followed>) {
+    const { name, clock } = this.options;
+    const caller = { ranges: request.ranges, principal: ANONYMOUS, origin: undefined };
+    const steps: FollowSteps = {
+      read: async (page) =>
+        (await followLocally(this.#readParts, name, page, limit)) ?? passOn({ ...page, wait_ms: 0 }),
+      wait: (revision, wait_ms) =>
+        new Promise((resolve, reject) => this.#watches.poll({ ...caller, revision, wait_ms, resolve, reject })),
+    };
+    return follow(steps, clock, request);
   }
 
   /** [safety] A watcher's revision means nothing in another cluster, whose revision may even be lower. */

@@ -1,4 +1,6 @@
 /** Sends each call at a replica, on either API, to the copy or to the cluster, or refuses it. */
+import type { Followed } from '../../../actors/watch/follow.js';
+import type { FollowRequest } from '../../../actors/watch/follow-page.js';
 import { needsRequestId, onAbort, unlessAborted } from '../../../client/internal.js';
 import { isHeaderProbe } from '../../../common/api/default-requests.js';
 import { asQuorateError, errorOf, isRefusal, withoutDetail } from '../../../common/api/errors.js';
@@ -96,6 +98,7 @@ export class Router implements ClusterPort {
 
   /** Returns null if the copy cannot answer this request. */
   async #readLocally(request: Request, how: RequestOptions): Promise<Answered | null> {
+    if (request.op === 'watch.follow') return this.#followLocally(request.body, how);
     if (!this.#isHeldRead(request)) return null;
     const invalid = validate(request, limits);
     // The members may allow longer transactions than the default.
@@ -106,6 +109,14 @@ export class Router implements ClusterPort {
       throw withoutDetail(asQuorateError(error, 'Internal'));
     });
     return answered && { ...answered, header: withAge(answered.header, answered.age_ms) };
+  }
+
+  async #followLocally(request: FollowRequest, how: RequestOptions): Promise<Answered | null> {
+    if (!this.replica.canFollow(request)) return null;
+    const passOn = (body: FollowRequest) => this.#passOn({ op: 'watch.follow', body }, how, []) as Promise<Followed>;
+    const followed = await this.replica.follow(request, how, passOn);
+    const { header } = followed;
+    return header.age_ms === undefined ? followed : { ...followed, header: withAge(header, this.replica.age_ms) };
   }
 
   /** If the link fails while the request is under way, the copy answers what it can. */
@@ -151,8 +162,10 @@ export class Router implements ClusterPort {
 
   /** Everybody may read the keys of the copy. So if the cluster refuses such a read, the replica's login repeats it. */
   #send(request: Request, how: RequestOptions, signal: AbortSignal): Promise<Answered> {
-    return this.cluster.request(request, { ...how, signal }).catch((error: unknown) => {
-      if (isRefusal(error) && this.#isHeldRead(request)) return this.replica.readAtCluster(request, signal);
+    const timeout_ms = how.timeout_ms + ('wait_ms' in request.body ? request.body.wait_ms : 0);
+    return this.cluster.request(request, { ...how, timeout_ms, signal }).catch((error: unknown) => {
+      const isHeld = request.op === 'watch.follow' ? this.replica.canFollow(request.body) : this.#isHeldRead(request);
+      if (isRefusal(error) && isHeld) return this.replica.readAtCluster(request, signal);
       throw error;
     });
   }
@@ -188,7 +201,8 @@ const single = (key: Uint8Array): KeyRange => ({ key, range_end: EMPTY });
 function changedBy(request: Request, replica: Replica): readonly KeyRange[] {
   const { op, body } = request;
   if (op === 'lease.revoke') return replica.holdsKeyOf(body.id) ? [{ key: NUL, range_end: NUL }] : [];
-  if (op === 'lock.unlock') return [single(body.key)];
+  if (op === 'lock.unlock' || op === 'kv.register') return [single(body.key)];
+  if ('holder' in body) return [contenders(body.name)];
   if (op === 'election.resign') return [single(body.leader.key)];
   const operation = countedAs(request);
   if (operation === null || op === 'lease.grant') return [];

@@ -89,6 +89,16 @@ test('leases, locks and elections', async () => {
   await call('lease.timetolive', { id });
 });
 
+test('the requests that a program repeats', async () => {
+  await call('kv.register', { key, value: 'x'.repeat(5_000), ttl: 600, renew: true });
+  const { cursor } = await call('watch.follow', { key, cursor: '', max_bytes: 4_000 });
+  await call('watch.follow', { key, cursor, wait_ms: 1 });
+  await call('lock.hold', { name: 'lock', holder: 'a', ttl: 600, wait_ms: 1 });
+  await call('lock.leave', { name: 'lock', holder: 'a' });
+  await call('election.hold', { name: 'boss', holder: 'a', ttl: 600, value: 'a' });
+  await call('election.leave', { name: 'boss', holder: 'a' });
+});
+
 test('maintenance and snapshots', async () => {
   const { leader } = await call('maintenance.status');
   await call('maintenance.moveleader', { target: leader });

@@ -118,6 +118,30 @@ test('locks pass from holder to waiter, inside and outside its prefixes', async 
   }
 });
 
+test('a cursor moves between the replica and a member, inside and outside its prefixes', async () => {
+  for (const key of ['in/followed', 'out/followed']) {
+    let { cursor } = await request(`${AT}.watch.history`, { key, cursor: '' });
+    for (const [value, at] of [AT, 'test', AT].entries()) {
+      const waiting = request(`${at}.watch.history`, { key, cursor, wait_ms: 60_000 });
+      await request(`${AT}.kv.put`, { key, value: String(value), ttl: 600, renew: true });
+      const response = await waiting;
+      assert.deepEqual(errorsOf('watch.follow.answer', response), []);
+      assert.match(JSON.stringify(response), new RegExp(`"reset":false,"events":\\[[^\\]]*"value":"${value}"`));
+      assert.equal('age_ms' in (response['header'] as Body), at === AT && key.startsWith('in/'));
+      cursor = response['cursor'];
+    }
+  }
+});
+
+test('a named contender holds a lock and leaves through the replica, and errors keep their detail', async () => {
+  const named = { name: 'in/held', holder: 'a' };
+  assert.equal((await request(`${AT}.lock.lock`, { ...named, ttl: 600 }))['held'], true);
+  const waiting = request(`${AT}.lock.lock`, { ...named, holder: 'b', ttl: 600, wait_ms: 60_000 });
+  await request(`${AT}.lock.unlock`, named);
+  assert.equal((await waiting)['held'], true);
+  assert.match(JSON.stringify(await request(`${AT}.election.leader`, { name: 'in/no' })), /"retry":true,"detail"/);
+});
+
 test('a wrong name or a NATS user is refused, and an absent replica is named', async () => {
   const { servers } = cluster;
   await assert.rejects(connectClient({ servers, replica: 'a.>' }), /replica is "a.>"/);

@@ -1,0 +1,120 @@
+/**
+ * Serves the requests that a named contender repeats to hold a lock or to lead an election, and the one that leaves.
+ *
+ * The contender's key and lease follow from its name, so the leader remembers nothing between two requests, and the
+ * next leader finds the same place in the queue. The key waits on the contender's own lease, like those of etcd's
+ * clients. Only the contender's requests renew that lease.
+ *
+ * [safety] `held` is reported only after this request has granted or renewed the lease, and has then seen the key first
+ * in the queue. The lease lasts for its TTL from a moment after the request was sent, and no older key can appear. So
+ * nobody else holds the lock for `valid_ms`, even if this leader is deposed or the response is late.
+ */
+import { errorOf, isError } from '../../common/api/errors.js';
+import type { LockOwner } from '../../common/api/lock-keys.js';
+import { MEMBER } from '../../common/api/principal.js';
+import { compareBytes, fromText, toHex, toText } from '../../common/base/bytes.js';
+import { limits } from '../../common/limits.js';
+import { join, type NamedContender, type Place, placeOf, untake } from '../../common/operations/lock-queue.js';
+import type { Request } from '../../common/operations/registry.js';
+import type { Answer, PendingRequest } from '../../transport/ports/client-api.js';
+import {
+  answerWith,
+  type LockContext,
+  perform,
+  performWithinRates,
+  readKey,
+  renew,
+  resultOf,
+  revisionOf,
+  type Succeeded,
+  transact,
+} from './context.js';
+import { awaitTurn } from './turn.js';
+
+type HoldRequest = Request<'lock.hold' | 'election.hold'>;
+
+/** The caller's next request must come before half of the TTL has passed, or the lease needs a checkpoint. */
+const WAIT_SHARE_OF_TTL = 1 / 3;
+
+export async function hold(context: LockContext, caller: PendingRequest, request: HoldRequest): Promise<Answer> {
+  if (context.contending >= limits.contenders_max) throw errorOf('RequestTooManyRequests');
+  const arrived_ms = context.ports.clock.now_ms();
+  const place = placeOf(request.body);
+  context.contending++;
+  try {
+    const kept = await keepPlace(context, caller, place, request);
+    if (kept === null) return answerOf(request, place, (await readKey(context, caller, place.key)).answer, null);
+    const deadline_ms = arrived_ms + Math.min(request.body.wait_ms, WAIT_SHARE_OF_TTL * kept.ttl_ms);
+    const turn = await awaitTurn(context, caller, { ...place, rev: kept.rev, deadline_ms, waiting_lease: null });
+    return answerOf(request, place, turn.answer, turn.outcome === 'first' ? kept : null);
+  } finally {
+    context.contending--;
+  }
+}
+
+/** `rev` is the key's create revision. Its lease lasts for at least `ttl_ms`. */
+interface Kept {
+  readonly rev: number;
+  readonly ttl_ms: number;
+}
+
+function answerOf({ op }: HoldRequest, { key, lease }: Place, read: Succeeded, held: Kept | null): Answer {
+  const tenure = { held: held !== null, rev: held?.rev ?? 0, valid_ms: held?.ttl_ms ?? 0 };
+  return answerWith(read, { op, body: { revision: revisionOf(read), ...tenure, key, lease } });
+}
+
+/**
+ * Renews or grants the lease, and puts the key unless it is there. Null if the lease or the key changed on the way. The
+ * request does not try again then: the contender may have left, and must not be put back into the queue.
+ */
+async function keepPlace(
+  context: LockContext,
+  caller: PendingRequest,
+  place: Place,
+  request: HoldRequest,
+): Promise<Kept | null> {
+  const { key, lease } = place;
+  const value = valueOf(request);
+  const isNew = context.ports.kv.leases.get(lease) === undefined;
+  const ttl_ms = Math.min(request.body.ttl_ms, isNew ? Infinity : await renew(context, caller, lease));
+  if (ttl_ms === 0) return null;
+  const found = isNew ? undefined : (await readKey(context, caller, key)).kv;
+  const own = found?.lease === lease ? found : undefined;
+  if (own !== undefined && compareBytes(own.value, value) === 0) return { rev: own.create_revision, ttl_ms };
+  const body = join(place, value, own?.mod_revision ?? 0, isNew ? ttl_ms : 0);
+  try {
+    const joined = resultOf(await performWithinRates(context, caller, { op: 'kv.txn', body }), 'kv.txn');
+    if (joined.succeeded) return { rev: own?.create_revision ?? joined.revision, ttl_ms };
+    await removeIfForeign(context, caller, place);
+  } catch (error) {
+    if (!isError(error, 'LeaseNotFound') && !isError(error, 'LeaseExist')) throw error;
+  }
+  return null;
+}
+
+/**
+ * [safety] A restore gives leases new ids, which ends all tenures: the lost history may have issued higher fencing
+ * tokens. So the contender's restored key is deleted, and its next request queues again.
+ */
+async function removeIfForeign(context: LockContext, caller: PendingRequest, { key, lease }: Place): Promise<void> {
+  const { kv } = await readKey(context, caller, key);
+  if (kv !== undefined && kv.lease !== lease) await transact(context, caller, untake(key, kv.mod_revision));
+}
+
+/** The value by which `lock.list` and `election.leader` show the contender. */
+function valueOf({ op, body }: HoldRequest): Uint8Array {
+  if (op === 'election.hold') return body.value.length > 0 ? body.value : body.holder;
+  const lock_owner: LockOwner = { host: toText(body.holder) ?? toHex(body.holder), pid: 0, standby: false };
+  return fromText(JSON.stringify({ lock_owner }));
+}
+
+/** Revoking the lease deletes the key, whether it holds or waits. A contender that has no place has left already. */
+export async function leaveQueue(context: LockContext, caller: PendingRequest, named: NamedContender) {
+  const { key, lease } = placeOf(named);
+  return perform(context, caller, { op: 'lease.revoke', body: { id: lease } }).catch(
+    async (error: unknown): Promise<Succeeded> => {
+      if (!isError(error, 'LeaseNotFound')) throw error;
+      return (await readKey(context, { ...caller, principal: MEMBER }, key)).answer;
+    },
+  );
+}

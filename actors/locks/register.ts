@@ -1,0 +1,53 @@
+/**
+ * Serves the put that a program repeats to stay registered. The key itself names its lease, so the leader remembers
+ * nothing between two requests. While the key has the right value, a request only renews that lease and logs nothing.
+ */
+import { defaultPut } from '../../common/api/default-requests.js';
+import { isError } from '../../common/api/errors.js';
+import { toName } from '../../common/api/ranges.js';
+import { compareBytes } from '../../common/base/bytes.js';
+import type { RequestBody } from '../../common/operations/registry.js';
+import type { Answer, PendingRequest } from '../../transport/ports/client-api.js';
+import {
+  answerWith,
+  type LockContext,
+  performWithinRates,
+  readKey,
+  renew,
+  resultOf,
+  revisionOf,
+  type Succeeded,
+} from './context.js';
+
+type Registration = RequestBody<'kv.register'>;
+
+export async function register(context: LockContext, caller: PendingRequest, request: Registration): Promise<Answer> {
+  const { key, value } = request;
+  const ttl_ms = Math.max(request.ttl_ms, context.settings.min_lease_ttl_ms);
+  const { lease = 0n } = (await readKey(context, caller, key)).kv ?? {};
+  const isRenewed = isOnlyFor(context, lease, key, ttl_ms) && (await renew(context, caller, lease)) > 0;
+  const put = (attached: { lease: bigint } | { ttl_ms: number }): Promise<Succeeded> =>
+    performWithinRates(context, caller, { op: 'kv.put', body: { ...defaultPut(key), value, ...attached } });
+  const answer = (done: Succeeded, id: bigint): Answer =>
+    answerWith(done, { op: 'kv.register', body: { revision: revisionOf(done), lease: id, ttl_ms } });
+  if (isRenewed) {
+    // The renewal has confirmed that this member leads, so this read is linearizable, unlike the first.
+    const { answer: read, kv } = await readKey(context, caller, key);
+    if (kv?.lease === lease && compareBytes(kv.value, value) === 0) return answer(read, lease);
+    try {
+      return answer(await put({ lease }), lease);
+    } catch (error) {
+      if (!isError(error, 'LeaseNotFound')) throw error;
+    }
+  }
+  const created = await put({ ttl_ms });
+  return answer(created, resultOf(created, 'kv.put').lease);
+}
+
+/** [safety] Renewing any other lease would keep other keys alive, or this key for the wrong time. */
+function isOnlyFor({ ports }: LockContext, lease: bigint, key: Uint8Array, ttl_ms: number): boolean {
+  const { leases } = ports.kv;
+  const name = toName(key);
+  if (leases.get(lease)?.ttl_ms !== ttl_ms) return false;
+  return leases.keyFrom(lease, '') === name && leases.keyFrom(lease, `${name}\0`) === undefined;
+}

@@ -1,0 +1,130 @@
+/**
+ * The requests that a program without a client library repeats: to follow keys, to hold a lock or lead an election,
+ * and to stay registered. Each is a variant of an older operation and shares its subject, so NATS permissions keep
+ * their meaning. A field that the older operation refuses selects the variant.
+ */
+import { badRequest, errorOf } from '../api/errors.js';
+import { validateKey, validateTtl } from '../api/validation.js';
+import { mayReadAll, single } from '../auth/key-rules.js';
+import type { Rights } from '../auth/rights.js';
+import { always, checked, field } from '../fields/field.js';
+import { cursor, followedEvent, optionalCursor } from '../fields/follow-fields.js';
+import { grantedTtl, requestedTtl } from '../fields/lease-fields.js';
+import type { Field } from '../fields/message.js';
+import { keyRanges } from '../fields/watch-fields.js';
+import { limits } from '../limits.js';
+import { contenders, type NamedContender, placeOf } from './lock-queue.js';
+import { operation } from './operation.js';
+
+const revision = field.headerRevision;
+
+/** A longer wait is cut short. The caller just gets an earlier response. */
+const wait_ms: Field<number> = {
+  ...field.integer,
+  read: (scope, fields, name) => {
+    const given = field.integer.read(scope, fields, name);
+    if (given < 0) throw badRequest(`${scope.what}: field "${name}": ${given} given; it must be 0 or more`);
+    return Math.min(given, limits.loop_wait_ms_max);
+  },
+};
+
+const ttl_ms: Field<number> = {
+  ...requestedTtl,
+  read: (scope, fields, name) => {
+    const given = requestedTtl.read(scope, fields, name);
+    if (given === 0) throw badRequest(`${scope.what}: a TTL is required; give "ttl" in seconds, or "ttl_ms"`);
+    return given;
+  },
+};
+
+function checkLength(name: string, bytes: Uint8Array, bytes_max: number): void {
+  if (bytes.length > bytes_max) throw badRequest(`"${name}" has ${bytes.length} bytes; the limit is ${bytes_max}`);
+}
+
+const contender = {
+  name: checked(field.bytes, (bytes) => {
+    if (bytes.length === 0) throw errorOf('EmptyKey');
+    checkLength('name', bytes, limits.held_name_bytes_max);
+  }),
+  holder: checked(field.bytes, (bytes) => {
+    if (bytes.length === 0) throw badRequest('"holder" is empty; it must be a name that only this process uses');
+    checkLength('holder', bytes, limits.holder_bytes_max);
+  }),
+};
+
+const renew = checked(field.flag, (isSet) => {
+  if (!isSet) throw badRequest('"renew" is false; set it to true, or leave it out for a plain put');
+});
+
+const mayLeave = (named: NamedContender, { has }: Rights): boolean => has('write', single(placeOf(named).key));
+
+const mayHold = (named: NamedContender, rights: Rights): boolean =>
+  rights.has('read', contenders(named.name)) && mayLeave(named, rights);
+
+/** The lock service takes each step as the caller, so the steps are checked too. */
+const atLeader = { servedBy: 'leader', route: 'delegate', effect: 'idempotent' } as const;
+
+const holding = {
+  ...atLeader,
+  response: {
+    revision,
+    held: field.flag,
+    /** The fencing token; 0 unless `held`. */
+    rev: field.integer,
+    /** How long the caller may act, counted from when it sent the request; 0 unless `held`. */
+    valid_ms: field.integer,
+    key: field.bytes,
+    lease: field.leaseId,
+  },
+  needs: mayHold,
+  validate: validateTtl,
+};
+
+const leaving = { ...atLeader, request: contender, response: { revision }, needs: mayLeave };
+
+export const loopOperations = [
+  operation('watch.follow', {
+    variantOf: { name: 'watch.history', selectedBy: ['cursor', 'wait_ms'] },
+    request: {
+      ranges: keyRanges,
+      cursor: optionalCursor,
+      wait_ms,
+      /** The size of the largest response. The client API lowers it to what NATS carries in one message. */
+      max_bytes: field.integer,
+    },
+    response: {
+      revision,
+      /** The caller must forget its keys before it applies the events. */
+      reset: field.flag,
+      events: field.list(followedEvent),
+      /** With these events, the caller has the keys of one whole revision. */
+      complete: field.flag,
+      cursor,
+    },
+    servedBy: 'member',
+    // Like a watch stream, a cursor is continued from the member's own state.
+    route: (request) => (request.cursor === null ? 'readIndex' : 'local'),
+    effect: 'read',
+    needs: mayReadAll,
+  }),
+  operation('kv.register', {
+    variantOf: { name: 'kv.put', selectedBy: ['renew'] },
+    request: { key: field.bytes, value: field.bytes, ttl_ms, renew: always(renew) },
+    response: { revision, lease: field.leaseId, ttl_ms: grantedTtl },
+    ...atLeader,
+    needs: ({ key }, { has }) => has('read', single(key)) && has('write', single(key)),
+    validate: (request) => validateKey(request) ?? validateTtl(request),
+  }),
+  operation('lock.hold', {
+    variantOf: { name: 'lock.lock', selectedBy: ['holder'] },
+    request: { ...contender, ttl_ms, wait_ms },
+    ...holding,
+  }),
+  operation('election.hold', {
+    variantOf: { name: 'election.campaign', selectedBy: ['holder'] },
+    request: { ...contender, value: field.bytes, ttl_ms, wait_ms },
+    ...holding,
+  }),
+  operation('lock.leave', { variantOf: { name: 'lock.unlock', selectedBy: ['holder'] }, ...leaving }),
+  operation('election.leave', { variantOf: { name: 'election.resign', selectedBy: ['holder'] }, ...leaving }),
+] as const;
