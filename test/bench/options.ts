@@ -20,6 +20,7 @@ const namedParts = [
   'memory',
   'auth',
   'hop',
+  'followers',
   'limits',
   'replica',
   'archive',
@@ -78,6 +79,7 @@ export interface BenchOptions {
   /** Without rows unless `--only` names `sites`. */
   readonly sites: SitesOptions;
   readonly threeSites: boolean;
+  readonly followers: boolean;
   readonly real: boolean;
   /** Of steady load on each cluster of `real` before its cases; 0: none. */
   readonly age_seconds: number;
@@ -169,6 +171,7 @@ export function readOptions(args: readonly string[] = process.argv.slice(2)): Be
       rounds: whole('rounds', values.rounds),
       isShort: values.quick,
     },
+    followers: only?.includes('followers') === true,
     threeSites: only?.includes('three-sites') === true,
     real: chosen.includes('real'),
     age_seconds: values.age === undefined ? 0 : whole('age', values.age),

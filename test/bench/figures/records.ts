@@ -14,6 +14,7 @@ export interface Run extends Report {
   readonly auth?: string;
   readonly crash?: string;
   readonly hop?: string;
+  readonly followers?: string;
   readonly limits?: string;
   readonly replica?: string;
   readonly archive?: string;
@@ -59,6 +60,7 @@ export const parts: Readonly<Record<string, Part>> = {
   delay: { title: 'Watch latency' },
   watch: { title: 'Many watchers' },
   stalled: { title: 'A watcher that never reads' },
+  followers: { title: 'Callers that follow keys in a loop', details: (run) => run.followers },
   leases: { title: 'Leases' },
   idle: { title: 'An idle cluster' },
   election: { title: 'Failover', details: (run) => electionTable(run.elections) },

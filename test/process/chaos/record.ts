@@ -66,6 +66,14 @@ export interface Lease {
   promised_ms: number;
 }
 
+/** A time in which a caller was allowed to act as the leader of an election. */
+export interface Tenure {
+  readonly holder: string;
+  readonly token: number;
+  readonly began_ms: number;
+  ended_ms: number;
+}
+
 export interface QueueCalls {
   readonly prefix: string;
   readonly enqueued: string[];
@@ -143,6 +151,8 @@ export interface RoundRecord {
   readonly views: Copy[];
   readonly leases: Lease[];
   readonly locks: { readonly prefix: string; readonly writes: Acknowledged[] };
+  /** In the order of their beginnings. */
+  readonly tenures: Tenure[];
   readonly queue: QueueCalls;
   readonly undos: Undo[];
   /** The recovery that has followed the round, or empty. */
@@ -190,6 +200,7 @@ export const emptyRecord = (round: number, measurements: Measurement[] = []): Ro
   views: [],
   leases: [],
   locks: { prefix: `${RECIPES}${round}/locks/`, writes: [] },
+  tenures: [],
   queue: { prefix: `${RECIPES}${round}/queue`, enqueued: [], dequeued: [], doubtful: 0 },
   undos: [],
   recovery: '',

@@ -26,6 +26,7 @@ const evidence: Partial<Record<CheckName, (record: RoundRecord) => Counts>> = {
     'compared prefixes': replicaCopies.length,
   }),
   'no lease ends early': ({ leases }) => ({ leases: leases.length }),
+  'two callers never lead at once': ({ tenures }) => ({ tenures: tenures.length }),
   'a lock has one holder': ({ locks }) => ({ 'guarded writes': locks.writes.length }),
   'a queue gives out each item once, in order': ({ queue }) => ({ items: queue.dequeued.length }),
   'undo puts a prefix back': ({ undos }) => ({ undos: undos.length }),

@@ -4,6 +4,7 @@ import { fillLog } from './ballast.js';
 import { writeDocuments } from './documents.js';
 import { callKeysOverGrpc, readAtEachEndpoint } from './keys-over-grpc.js';
 import { callKeysOverNats } from './keys-over-nats.js';
+import { runLoops } from './loops.js';
 import { compactRegularly, measureResources, readAtReplicas, runDoctor } from './operator.js';
 import { contendForLock, holdLeases, useQueue } from './recipes.js';
 import { callWithinLimits, flood } from './tenants.js';
@@ -17,6 +18,7 @@ export const callers = {
   leases: holdLeases,
   lock: contendForLock,
   queue: useQueue,
+  loops: runLoops,
   'quiet tenant': callWithinLimits,
   'flooding tenant': flood,
   doctor: runDoctor,

@@ -4,7 +4,7 @@ import { checkArchive, checkReplicas, checkViews, checkWatchers } from './follow
 import { checkAlarms, checkReconnects, checkRecoveries, checkUndos } from './going-back.js';
 import { checkLinearizable } from './linearizable.js';
 import { checkDoctor, checkQuietTenant, checkResources } from './operation.js';
-import { checkLeases, checkLock, checkQueue } from './recipes.js';
+import { checkLeases, checkLock, checkQueue, checkTenures } from './recipes.js';
 import { checkMembersAgree, checkNothingLost, checkWrites } from './store.js';
 
 export const checks = {
@@ -16,6 +16,7 @@ export const checks = {
   'a replica answers every local read, and ends equal to the cluster': checkReplicas,
   'no lease ends early': checkLeases,
   'a lock has one holder': checkLock,
+  'two callers never lead at once': checkTenures,
   'a queue gives out each item once, in order': checkQueue,
   'undo puts a prefix back': checkUndos,
   'the archive has every change': checkArchive,

@@ -170,6 +170,18 @@ const errors: Record<CheckName, readonly (readonly [string, RegExp, Plant])[]> =
       (_, { leases }) => leases.push({ key: 'leased', promised_ms: timeOf(99) }),
     ],
   ],
+  'two callers never lead at once': [
+    [
+      'a successor that begins too early',
+      /c led under 7 .* b under 6/,
+      (_, { tenures }) => tenures.push({ holder: 'c', token: 7, began_ms: 2_999, ended_ms: 4_000 }),
+    ],
+    [
+      'a token that goes back',
+      /c led under 6 .* b under 6/,
+      (_, { tenures }) => tenures.push({ holder: 'c', token: 6, began_ms: 3_000, ended_ms: 4_000 }),
+    ],
+  ],
   'a lock has one holder': [
     [
       'a second holder',

@@ -33,6 +33,22 @@ export function checkLock({ locks, changes }: RoundRecord): readonly string[] {
   return judgeFencing(events, COUNTER, locks.writes);
 }
 
+/** A response that came too late allows nothing. */
+export function checkTenures({ tenures }: RoundRecord): string[] {
+  const real = tenures.filter(({ began_ms, ended_ms }) => began_ms < ended_ms);
+  return real.flatMap((later, at) =>
+    real
+      .slice(0, at)
+      .filter(({ holder }) => holder !== later.holder)
+      .filter(({ ended_ms, token }) => ended_ms > later.began_ms || token >= later.token)
+      .map(
+        ({ holder, token, ended_ms }) =>
+          `${later.holder} led under ${later.token} from ${momentText(later.began_ms)}, ` +
+          `and ${holder} under ${token} until ${momentText(ended_ms)}`,
+      ),
+  );
+}
+
 export function checkQueue({ queue, changes }: RoundRecord): string[] {
   const wrong: string[] = [];
   /** The items by key, oldest first. */

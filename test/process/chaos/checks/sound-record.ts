@@ -105,6 +105,8 @@ export function removeItem(story: Story, item: string): void {
 /** It ends with `holder` in the lock, and the items `y` and `z` in the queue. */
 function useRecipes(story: Story): void {
   story.change(['leased', '']);
+  story.record.tenures.push({ holder: 'a', token: 5, began_ms: 1_000, ended_ms: 2_000 });
+  story.record.tenures.push({ holder: 'b', token: 6, began_ms: 2_000, ended_ms: 3_000 });
   story.record.leases.push({ key: 'leased', promised_ms: timeOf(story.change(['leased', null])) });
   raiseCounter(story, 'holder', contend(story, 'holder'), 1);
   for (const item of ['x', 'y', 'z']) enqueue(story, item);
