@@ -9,7 +9,7 @@ const run = promisify(execFile);
 const projectRoot = fileURLToPath(new URL('../../../', import.meta.url));
 const goSources = '/usr/share/gocode';
 
-export const goEnvironment = { ...process.env, GOPATH: goSources, GO111MODULE: 'off', GOFLAGS: '' };
+const goEnvironment = { ...process.env, GOPATH: goSources, GO111MODULE: 'off', GOFLAGS: '' };
 export const hasGoPackage = (path: string): boolean => existsSync(join(goSources, 'src', path));
 export const hasGoClient = (): boolean => hasGoPackage('go.etcd.io/etcd/clientv3');
 

@@ -1,35 +1,95 @@
-/** The programs of docs/other-languages.md print what the page says. */
+/** The Go and Python programs of examples/ follow, register and lead through faults. The guide quotes the second. */
 import assert from 'node:assert/strict';
-import { execFile, spawnSync } from 'node:child_process';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { test } from 'node:test';
+import { createInterface } from 'node:readline';
+import { test, type TestContext } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { promisify } from 'node:util';
 import { blocks } from '../../examples/blocks.js';
+import { insist, until } from '../../process/chaos/patience.js';
+import { leaderOf } from '../../process/support/cluster.js';
+import { endWithThisProcess } from '../../process/support/processes.js';
 import { withCluster } from '../../process/support/with-cluster.js';
-import { goEnvironment, hasGoPackage } from '../go-program.js';
+import { buildGoProgram, hasGoPackage } from '../go-program.js';
 
 const root = fileURLToPath(new URL('../../../../', import.meta.url));
-const page = readFileSync(join(root, 'docs', 'other-languages.md'), 'utf8');
-const env = { ...goEnvironment, PYTHONPATH: join(root, '.cache', 'python') };
-const cluster = await withCluster({ nodes: 1, clusterName: 'quorate', steadyLeader: true });
+const python = join(root, 'examples', 'python', 'main.py');
+const pythonEnvironment = { ...process.env, PYTHONPATH: join(root, '.cache', 'python') };
 
-async function check(language: string, file: string, program: string, ...args: string[]): Promise<void> {
-  const [source = ''] = blocks(page, language);
-  const address = 'nats://127.0.0.1:4222';
-  assert.ok(source.includes(address));
-  writeFileSync(join(cluster.directory, file), source.replace(address, cluster.servers.join()));
-  const { stdout } = await promisify(execFile)(program, [...args, file], { cwd: cluster.directory, env });
-  assert.equal(stdout, blocks(page, 'text')[0]);
+async function runThroughFaults(t: TestContext, program: string, ...args: string[]): Promise<void> {
+  const cluster = await withCluster({ clusterName: 'quorate' }, t);
+  const client = await cluster.connect();
+  const env = { ...pythonEnvironment, QUORATE_SERVERS: cluster.servers.join() };
+  const tokens: { readonly name: string; readonly token: number }[] = [];
+  const start = (name: string) => {
+    const child = spawn(program, [...args, name], { env, stdio: ['ignore', 'pipe', 'ignore'] });
+    endWithThisProcess(child);
+    const running = { name, child, exited: once(child, 'exit'), config: '' };
+    createInterface(child.stdout).on('line', (line) => {
+      if (line.startsWith('config')) running.config = line;
+      else tokens.push({ name, token: Number(line.split(' ').at(-1)) });
+    });
+    cluster.beforeStop(() => child.kill('SIGKILL'));
+    return running;
+  };
+  const programs = [start('a'), start('b')];
+  const untilAllWork = async (value: string): Promise<void> => {
+    await insist(() => client.kv.put('config/state', value));
+    const seen = tokens.length;
+    await until(`both show "${value}"`, () => programs.every(({ config }) => config.includes(value)));
+    await until('one leads', () => tokens.length > seen);
+    const registered = async () => (await insist(() => client.kv.get('services/', { prefix: true }))).count;
+    await until('both are registered', async () => (await registered()) === 2);
+  };
+  await client.kv.put('config/old', 'obsolete');
+  await untilAllWork('started');
+
+  const leader = await leaderOf(client, cluster.names);
+  await cluster.kill(leader);
+  await untilAllWork('without the leader');
+  await cluster.start(leader);
+
+  await cluster.stopNats();
+  await cluster.startNats();
+  await untilAllWork('after a restart of NATS');
+
+  for (const { child } of programs) child.kill('SIGSTOP');
+  // A waiting request takes the first change with it. The next request finds the others compacted.
+  await insist(() => client.kv.put('config/state', 'frozen'));
+  await insist(() => client.kv.delete('config/old'));
+  const { header } = await insist(() => client.kv.delete('services/', { prefix: true }));
+  await insist(() => client.kv.compact(header.revision));
+  for (const { child } of programs) child.kill('SIGCONT');
+  await untilAllWork('after a compaction');
+  for (const { config } of programs) assert.doesNotMatch(config, /obsolete/);
+
+  const holder = programs.find(({ name }) => name === tokens.at(-1)?.name);
+  holder?.child.kill('SIGTERM');
+  assert.deepEqual(await holder?.exited, [0, null]);
+  assert.ok((await insist(() => client.kv.get('boss/', { prefix: true }))).count < 2, 'it has resigned');
+  await until('the other leads', () => tokens.at(-1)?.name !== holder?.name);
+  for (const [at, { name, token }] of tokens.slice(1).entries()) {
+    const before = tokens[at];
+    assert.ok(token > (before?.token ?? 0) || (token === before?.token && name === before.name));
+  }
 }
 
-const lacksPython = spawnSync('python3', ['-c', 'import nats.aio'], { env }).status !== 0;
-test('Python', { skip: lacksPython && "Python's NATS client is not installed here (nats-py)" }, () =>
-  check('python', 'example.py', 'python3'),
+const lacksPython = spawnSync('python3', ['-c', 'import nats.aio'], { env: pythonEnvironment }).status !== 0;
+test('Python', { skip: lacksPython && "Python's NATS client is not installed here (nats-py)" }, (t) =>
+  runThroughFaults(t, 'python3', python),
 );
 
 const lacksGo = !hasGoPackage('github.com/nats-io/nats.go') || spawnSync('go', ['version']).status !== 0;
-test('Go', { skip: lacksGo && "Go's NATS client is not installed here (golang-github-nats-io-go-nats-dev)" }, () =>
-  check('go', 'example.go', 'go', 'run'),
+test(
+  'Go',
+  { skip: lacksGo && "Go's NATS client is not installed here (golang-github-nats-io-go-nats-dev)" },
+  async (t) => runThroughFaults(t, await buildGoProgram('examples/go', 'example-go')),
 );
+
+test("the guide's code is that of the Python program", () => {
+  const quoted = blocks(readFileSync(join(root, 'docs', 'other-languages.md'), 'utf8'), 'python');
+  assert.ok(quoted.length > 0);
+  for (const block of quoted) assert.ok(readFileSync(python, 'utf8').includes(block), block);
+});
