@@ -19,6 +19,8 @@ const BEHIND_BYTES = 64 * 1024;
 
 /** The pause after a probe has returned, as a share of the silence allowed. Each probe costs a wake-up. */
 const REST_SHARE = 0.3;
+/** Only a probe finds out that the network has dropped the connection. */
+const REST_MS_MAX = 1_000;
 
 /** Probes are due at each heartbeat, a fifth of the silence allowed at most. A longer gap than this is a stall. */
 const GAP_SHARE_MAX = 0.25;
@@ -80,7 +82,7 @@ export class Probes {
   tryToRest(): boolean {
     const now_ms = this.clock.now_ms();
     if (this.in_flight.length > 0 || this.unsent_bytes >= BEHIND_BYTES) return false;
-    if (now_ms - this.returned_ms >= REST_SHARE * this.silence_ms) return false;
+    if (now_ms - this.returned_ms >= Math.min(REST_MS_MAX, REST_SHARE * this.silence_ms)) return false;
     this.awaited_ms = now_ms;
     return true;
   }
