@@ -1,4 +1,5 @@
 /** The flags that every command takes, the variables that set them, and etcdctl's flags that have no meaning here. */
+import { existsSync } from 'node:fs';
 import type { Option } from 'commander';
 import { mayBeSecret } from '../../transport/nats/given-content.js';
 import { boolFlag, choiceFlag, durationFlag, fileFlag, nameFlag, secretFlag } from './command-line/flags.js';
@@ -94,7 +95,7 @@ const pathOrContentFlags: ReadonlySet<string> = new Set(['nats-nkey', 'nats-cred
 export function shownSetting(flag: string, text: string): string {
   if (flag === 'servers') return shownServers(text);
   if (flag === 'user') return text.replace(/:.*/s, ':***');
-  if (pathOrContentFlags.has(flag) && mayBeSecret(text)) return '***';
+  if (pathOrContentFlags.has(flag) && mayBeSecret(text) && !existsSync(text)) return '***';
   return secretFlags.has(flag) && text !== '' ? '***' : text;
 }
 

@@ -29,8 +29,11 @@ export function oneResponseCheck(state: ConnectionState): (now_ms: number) => vo
   };
   return (now_ms) => {
     if (now_ms < next_ms) return;
-    for (const attempt of state.attempts.values())
-      if (now_ms - attempt.sent_ms >= SEQUEL_MS && lacksSequel(attempt)) return void test(attempt.subject);
+    for (const attempt of state.attempts.values()) {
+      if (now_ms - attempt.sent_ms < SEQUEL_MS || !lacksSequel(attempt)) continue;
+      void test(attempt.subject);
+      return;
+    }
   };
 }
 

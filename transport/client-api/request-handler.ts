@@ -151,7 +151,12 @@ function answerProbe(state: HandlerState, message: RequestMessage): void {
     const isWaiting = state.leaderWaiters.add(message);
     if (isWaiting) return;
   }
-  if (message.header(headerNames.repeat) === '') return void message.reply(EMPTY, new Map());
+  if (message.header(headerNames.repeat) !== '') return answerRepeatedly(message);
+  message.reply(EMPTY, new Map());
+}
+
+/** Shows the client how many responses NATS passes on. */
+function answerRepeatedly(message: RequestMessage): void {
   for (let number = 1; number <= PROBE_REPEATS; number++)
     message.reply(EMPTY, new Map([[headerNames.repeat, String(number)]]));
 }
