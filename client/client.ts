@@ -9,6 +9,7 @@ import { keepHistoryOf } from './connection/timelines.js';
 import { clusterOf } from './cluster.js';
 import { type Connection, openConnection } from './connection/connection.js';
 import type { ServerOptions } from './connection/server-options.js';
+import { roundTripTimeout } from './connection/state.js';
 import { credentialsOf, replicaOf, subjectRootOf } from './convert/connect-options.js';
 import { toBytes } from './convert/requests.js';
 import { type Closing, disposable } from './disposable.js';
@@ -16,6 +17,7 @@ import { kvOf } from './kv.js';
 import { leasesOf, timeToLiveOf } from './lease.js';
 import { maintenanceOf } from './maintenance.js';
 import { connectionWithin, keepNamespacePrefixOf, namespaceOf } from './namespace.js';
+import { keepShutdownOf, Shutdown } from './recipes/shutdown.js';
 import type { Client, ConnectOptions } from './types.js';
 import { withValues } from './values/values.js';
 import { watchesOf } from './watch.js';
@@ -46,9 +48,20 @@ export function connectionOver(
   });
 }
 
-/** `background` carries the calls that no caller waits for. A test cluster observes the others, and the watches. */
-export function clientOn(connection: Connection, background = connection, watches = watchesOf(connection)): Client {
-  const { leases, close: closeLeases } = leasesOf(connection, background);
+/**
+ * `background` carries the calls that no caller waits for. A test cluster observes the others, and the watches. Its
+ * clients cannot wait for their recipes to clean up while their time stands still, which `canWait` tells.
+ */
+export function clientOn(
+  connection: Connection,
+  background = connection,
+  watches = watchesOf(connection),
+  canWait = (): boolean => true,
+): Client {
+  const { state } = connection;
+  const shutdown = new Shutdown(state.clock, () => roundTripTimeout(state));
+  const { leases: plain, close: closeLeases } = leasesOf(connection, background);
+  const leases: Client['lease'] = { ...plain, revoke: (id, options) => shutdown.waitFor(plain.revoke(id, options)) };
   const calls: Omit<Client, keyof Closing> = {
     ...withValues({ kv: kvOf(connection), watch: (key, options) => watches.watch(key, options) }),
     lease: leases,
@@ -56,7 +69,9 @@ export function clientOn(connection: Connection, background = connection, watche
     maintenance: maintenanceOf(connection),
     auth: authOf(connection),
     namespace: (prefix) => within(toBytes('the prefix', prefix)),
-    close: () => {
+    close: async () => {
+      const cleaningUp = !state.closed && canWait() ? shutdown.begin() : undefined;
+      if (cleaningUp !== undefined) await cleaningUp;
       watches.close();
       closeLeases();
       return connection.close();
@@ -77,8 +92,9 @@ export function clientOn(connection: Connection, background = connection, watche
     keepNamespacePrefixOf(confined, prefix);
     return disposable(confined, () => confined.close());
   };
-  keepClockOf(client, connection.state.clock);
-  keepHistoryOf(client, connection.state);
+  keepClockOf(client, state.clock);
+  keepHistoryOf(client, state);
+  keepShutdownOf(client, shutdown);
   return client;
 }
 

@@ -24,6 +24,16 @@ export interface Keeper {
 export interface TimedKeepAlive extends KeepAlive {
   /** How long `alive` stays true without a further renewal. */
   readonly remaining_ms: number;
+  /** Why the lease is lost, as of now by the clock. `lost` resolves later. */
+  readonly loss: Error | undefined;
+}
+
+/** Registered, because a session and its client may come from different copies of the package. */
+export const SINCE = Symbol.for('quorate.keepAlive.since');
+
+export interface TimedOptions extends KeepAliveOptions {
+  /** The time on the client's clock from which `ttlMs` counts. By default, now. */
+  readonly [SINCE]?: number;
 }
 
 /** One `keepAlive` call. There may be several for the same lease. */
@@ -36,6 +46,7 @@ interface KeptLease {
   due_ms: number;
   renewing: boolean;
   over: boolean;
+  loss?: Error;
   readonly listeners: Set<(answer: KeepAliveResponse) => void>;
   lose(reason: Error): void;
 }
@@ -72,22 +83,22 @@ export function openKeeper(clock: Clock, renew: Renew): Keeper {
 }
 
 /** The first renewal is sent at once, because the lease's age is unknown. */
-function keep(state: KeeperState, id: bigint, options: KeepAliveOptions): TimedKeepAlive {
+function keep(state: KeeperState, id: bigint, options: TimedOptions): TimedKeepAlive {
   const { clock, kept } = state;
   const now_ms = clock.now_ms();
   const ttl_ms = options.ttlMs === undefined ? 0 : ttlMs(options.ttlMs);
-  let lose: KeptLease['lose'] = () => undefined;
-  const lost = new Promise<Error>((resolve) => (lose = resolve));
+  let resolveLost: KeptLease['lose'] = () => undefined;
+  const lost = new Promise<Error>((resolve) => (resolveLost = resolve));
   const listeners: KeptLease['listeners'] = new Set();
   const lease: KeptLease = {
     id,
     ttl_ms,
-    since_ms: now_ms,
+    since_ms: options[SINCE] ?? now_ms,
     due_ms: now_ms,
     renewing: false,
     over: false,
     listeners,
-    lose,
+    lose: resolveLost,
   };
   kept.add(lease);
   const unhook = options.signal === undefined ? undefined : onAbort(options.signal, () => drop(state, lease));
@@ -100,6 +111,10 @@ function keep(state: KeeperState, id: bigint, options: KeepAliveOptions): TimedK
     },
     get remaining_ms() {
       return lease.over ? 0 : Math.max(0, endOf(lease) - clock.now_ms());
+    },
+    get loss() {
+      if (clock.now_ms() >= endOf(lease)) lose(state, lease, lateError(lease));
+      return lease.loss;
     },
     lost,
     onRenewed(listener) {
@@ -208,6 +223,7 @@ function drop(state: KeeperState, lease: KeptLease): void {
 function lose(state: KeeperState, lease: KeptLease, reason: Error): void {
   if (lease.over) return;
   drop(state, lease);
+  lease.loss = reason;
   lease.lose(reason);
 }
 

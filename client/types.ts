@@ -338,7 +338,10 @@ export interface Client extends Closing {
    * shares this client's connection and ends with it; closing it does nothing.
    */
   namespace(prefix: Bytes): Client;
-  /** Ends every call that is under way and closes the connection. */
+  /**
+   * Ends every call that is under way and closes the connection. Before that, the recipes get about a second to leave
+   * their queues and to revoke their own leases. Leases and sessions that the program has opened are left to expire.
+   */
   close(): Promise<void>;
 }
 

@@ -1,4 +1,6 @@
 /** Service discovery: endpoints come every few seconds, one deregisters, one crashes; a client prints the live list. */
+import { fork } from 'node:child_process';
+import { once } from 'node:events';
 import { setTimeout as pause } from 'node:timers/promises';
 import { createServiceRegistry } from '../client/index.js';
 import { connectToCluster, print } from './connecting.js';
@@ -17,20 +19,22 @@ const printing = (async () => {
   }
 })();
 
-// In production each endpoint is a process. Here each has its own connection.
-await using forA = await connectToCluster();
-await using forB = await connectToCluster();
-await using forC = await connectToCluster();
-const options = { ttlMs: 2_000 };
-const a = await createServiceRegistry(forA, service).register({ id: 'a', address: '10.0.0.1:80' }, options);
-await pause(every_ms);
-await createServiceRegistry(forB, service).register({ id: 'b', address: '10.0.0.2:80' }, options);
-await pause(every_ms);
-await createServiceRegistry(forC, service).register({ id: 'c', address: '10.0.0.3:80' }, options);
-await pause(every_ms);
+/** Resolves when the endpoint has registered, and a while has passed. */
+async function startEndpoint(id: string, address: string) {
+  const endpoint = fork(new URL('endpoint.js', import.meta.url), [service, id, address]);
+  await once(endpoint, 'message');
+  await pause(every_ms);
+  return endpoint;
+}
+
+const a = await startEndpoint('a', '10.0.0.1:80');
+const b = await startEndpoint('b', '10.0.0.2:80');
+const c = await startEndpoint('c', '10.0.0.3:80');
 print('a deregisters');
-await a.deregister();
+a.disconnect();
+await once(a, 'exit');
 await pause(every_ms);
 print('b crashes');
-await forB.close();
+b.kill('SIGKILL');
 await printing;
+c.disconnect();

@@ -6,6 +6,7 @@ import { clockOf } from '../clock.js';
 import { isThere, remove } from './locks/lock-queue.js';
 import { getWithRetry } from './reads.js';
 import type { Session } from './session.js';
+import { shutdownOf } from './shutdown.js';
 import { putUniqueOf, type UniqueKey } from './unique-key.js';
 import { awaitDeletion, awaitPut } from './wait-for-event.js';
 import { withTimeout, retryUntilDone, unlessAborted, WAIT_OPTIONS, type WaitOptions } from '../connection/wait.js';
@@ -22,6 +23,7 @@ export interface DoubleBarrier {
 export function createDoubleBarrier(session: Session, key: string, count: number): DoubleBarrier {
   checkSession('createDoubleBarrier', session, key);
   const { client } = session;
+  const shutdown = shutdownOf(client);
   const waiters = `${key}/waiters`;
   const ready = `${key}/ready`;
   let own: UniqueKey | undefined;
@@ -41,7 +43,7 @@ export function createDoubleBarrier(session: Session, key: string, count: number
       await awaitOthers(mine, signal);
       own = mine;
     } catch (error) {
-      const withdrawing = putting.then((mine) => withdraw(session, mine, session.signal));
+      const withdrawing = shutdown.waitFor(putting.then((mine) => withdraw(session, mine, session.signal)));
       // A caller that gave up gets its error at once, without waiting for the cluster.
       if (signal.aborted) withdrawing.catch(() => undefined);
       else await withdrawing;
@@ -84,14 +86,25 @@ export function createDoubleBarrier(session: Session, key: string, count: number
         enter,
       ),
     leave: (options = {}) =>
-      withTimeout(clockOf(client), `not all participants left the barrier ${key}`, bounded(session, options), leave),
+      withTimeout(
+        clockOf(client),
+        `not all participants left the barrier ${key}`,
+        bounded(session, options),
+        (signal) =>
+          leave(signal).catch((error: unknown) => {
+            // The others would wait for this key for as long as the session lasts.
+            shutdown.waitFor(withdraw(session, own, session.signal)).catch(() => undefined);
+            throw error;
+          }),
+      ),
   };
 }
 
-/** The caller's options, with a signal that also aborts when the session ends. */
+/** The caller's options, with a signal that also aborts when the session ends or the client closes. */
 function bounded(session: Session, options: WaitOptions): WaitOptions {
   const { signal, timeoutMs } = optionsOf('a double barrier', options, WAIT_OPTIONS);
-  return { timeoutMs, signal: signal === undefined ? session.signal : AbortSignal.any([session.signal, signal]) };
+  const ends = [session.signal, shutdownOf(session.client).signal];
+  return { timeoutMs, signal: AbortSignal.any(signal === undefined ? ends : [...ends, signal]) };
 }
 
 async function awaitReady(session: Session, ready: string, own: UniqueKey, signal: AbortSignal): Promise<void> {

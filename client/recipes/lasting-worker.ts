@@ -7,6 +7,7 @@ import { onAbort, retryAcrossRestores } from '../connection/wait.js';
 import type { Client } from '../types.js';
 import type { RecordOptions } from './records.js';
 import { openSession, type Session } from './session.js';
+import { shutdownOf } from './shutdown.js';
 import { WORKER_OPTIONS, type WorkerOptions, workOn } from './task-worker.js';
 
 /** Options of `work` without a session. */
@@ -33,19 +34,25 @@ export async function workUntilStopped(
     return running;
   };
   const stop = signal ?? new AbortController().signal;
-  while (!stop.aborted) {
-    const session = await openUnlessStopped(client, ttlMs, stop);
-    if (session === null) return;
+  const shutdown = shutdownOf(client);
+  const workDuring = async (session: Session): Promise<void> => {
+    // [safety] This aborts the task's signal, but keeps its claim until the task has stopped.
+    const unhook = shutdown.onBegin(() => session.orphan());
     try {
       await workOn(session, prefix, { name, run: runAndKeep, signal, inspect }, records);
     } catch (error) {
       // A claim may find the lease gone before a renewal does.
       if (!isError(error, 'LeaseNotFound')) throw error;
     } finally {
-      await session[Symbol.asyncDispose]();
+      unhook();
+      // The task of a lost session may still be running, and a worker runs one at a time.
+      await Promise.allSettled([running]);
+      await shutdown.withinGrace(session[Symbol.asyncDispose](), stop);
     }
-    // The task of a lost session may still be running, and a worker runs one at a time.
-    await Promise.allSettled([running]);
+  };
+  while (!stop.aborted) {
+    const session = await openUnlessStopped(client, ttlMs, stop);
+    if (session !== null) await shutdown.waitFor(workDuring(session));
   }
 }
 

@@ -18,7 +18,7 @@ export interface LivenessChange {
 
 /** Tells which processes are alive. A death shows when the process's lease expires. */
 export interface LivenessProbe {
-  /** Marks `name` as alive, until it leaves or this process dies. */
+  /** Marks `name` as alive, until it leaves or this process dies. Closing the client without leaving is a death. */
   join(name: string, options?: PresenceOptions): Promise<Pick<Presence, 'here' | 'leave'> & Closing>;
   /** The names that are alive now. Every key below the prefix is one, whatever its value. */
   alive(options?: CallOptions): Promise<readonly string[]>;
@@ -31,7 +31,7 @@ export function createLivenessProbe(client: Client, prefix: string): LivenessPro
   checkClient('createLivenessProbe', client, prefix);
   const keys = `${prefix}/`;
   return {
-    join: (name, options) => openPresence(client, `${keys}${name}`, '', options),
+    join: (name, options) => openPresence(client, `${keys}${name}`, '', options, 'expires'),
     alive: async (options) => {
       const { kvs } = await withinLimits(
         client,

@@ -6,8 +6,9 @@ import { type Closing, disposable } from '../disposable.js';
 import { keyMissing, op } from '../txn.js';
 import type { Bytes, Client } from '../types.js';
 import { type Inspect, openSession, type Session } from './session.js';
+import { shutdownOf } from './shutdown.js';
 import { awaitDeletion } from './wait-for-event.js';
-import { pause, withinLimits } from '../connection/wait.js';
+import { onAbort, pause, withinLimits } from '../connection/wait.js';
 
 /** Options of a key that exists as long as this process runs. */
 export interface PresenceOptions {
@@ -33,28 +34,33 @@ const OPTIONS: OptionNames<PresenceOptions> = { ttlMs: true, inspect: true };
 const DEFAULT_TTL_MS = 10_000;
 const PAUSE_MS = 500;
 
-/** Resolves when the key is put, and rejects if that fails. Later losses are repaired silently. */
+/**
+ * Resolves when the key is put, and rejects if that fails. Later losses are repaired silently. `atClose` says what
+ * becomes of the key when the client closes.
+ */
 export async function openPresence(
   client: Client,
   key: string,
   value: Bytes,
   options: PresenceOptions = {},
+  atClose: 'leaves' | 'expires' = 'leaves',
 ): Promise<Presence> {
   const { ttlMs = DEFAULT_TTL_MS, inspect } = optionsOf('register, join or startWork', options, OPTIONS);
+  const shutdown = shutdownOf(client);
   const gone = new AbortController();
   let now = value;
   let tenure: Tenure;
   const arrive = async (): Promise<void> => {
-    const session = await openSession(client, { ttlMs, inspect });
+    const session = await openSession(client, { ttlMs, inspect, signal: gone.signal });
     const own: Tenure = { session, exists: false };
     tenure = own;
     try {
-      // `leave` may have been called while the session opened.
-      if (gone.signal.aborted) return await session.close();
-      const { header } = await withinLimits(client, () => client.kv.put(key, now, { lease: session.lease }));
+      const put = () => client.kv.put(key, now, { lease: session.lease });
+      const { header } = await shutdown.waitFor(withinLimits(client, put));
       void keepKey(own, key, () => now, header.revision);
     } catch (error) {
-      session.orphan();
+      // The put may have been applied.
+      session.close().catch(() => undefined);
       throw error;
     }
     void session.lost.then(comeBack);
@@ -70,6 +76,11 @@ export async function openPresence(
     }
   };
   await arrive();
+  if (atClose === 'leaves')
+    onAbort(
+      gone.signal,
+      shutdown.onBegin(() => gone.abort()),
+    );
   const presence: Omit<Presence, keyof Closing> = {
     get here() {
       return tenure.exists && tenure.session.alive;

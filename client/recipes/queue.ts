@@ -6,6 +6,7 @@ import { clockOf } from '../clock.js';
 import { compare, op } from '../txn.js';
 import type { Bytes, CallOptions, Client, GetOptions, GetResponse, KeyValue } from '../types.js';
 import { firstMatch, kvsOf, textOf } from './reads.js';
+import { shutdownOf } from './shutdown.js';
 import { putUnique } from './unique-key.js';
 import { awaitPut } from './wait-for-event.js';
 import { retryAcrossRestores, WAIT_OPTIONS, type WaitOptions, withinLimits, withTimeout } from '../connection/wait.js';
@@ -142,7 +143,10 @@ async function dequeue(
 /** Succeeds for only one of the consumers that saw the item. */
 async function take(client: Client, { key, modRevision }: KeyValue): Promise<boolean> {
   const unchanged = compare.modRevision(key).equals(modRevision);
-  return (await client.kv.txn().if(unchanged).then(op.delete(key)).commit()).succeeded;
+  // An item would be lost if the connection closed before the response.
+  const shutdown = shutdownOf(client);
+  shutdown.signal.throwIfAborted();
+  return (await shutdown.waitFor(client.kv.txn().if(unchanged).then(op.delete(key)).commit())).succeeded;
 }
 
 /**

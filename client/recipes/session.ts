@@ -7,12 +7,15 @@ import { checkClient } from '../arguments/kinds.js';
 import { type OptionNames, optionsOf } from '../arguments/options.js';
 import { rejectAtCaller } from '../connection/caller-stack.js';
 import { clockOf } from '../clock.js';
+import { closedClient } from '../connection/retry-policy.js';
 import { canceledError, onAbort, withinLimits } from '../connection/wait.js';
 import { type Closing, disposable } from '../disposable.js';
-import type { TimedKeepAlive } from '../lease-keepalive.js';
+import { SINCE, type TimedKeepAlive, type TimedOptions } from '../lease-keepalive.js';
 import type { KeepAlive } from '../lease-types.js';
 import type { Client } from '../types.js';
 import { withTurns } from './locks/turns.js';
+import { shutdownOf } from './shutdown.js';
+import { checkOnRead } from './signals.js';
 
 const DEFAULT_TTL_MS = 60_000;
 
@@ -42,13 +45,13 @@ export interface Session extends Closing {
   /** As granted. */
   readonly ttlMs: number;
   /**
-   * False once the session has ended, or its TTL has passed since the last answered renewal. A paused holder sees this
-   * before `lost` or `signal`.
+   * False once the session has ended, or its TTL has passed since the last answered renewal. It consults the clock, so
+   * it is right after a pause of the process too.
    */
   readonly alive: boolean;
   /** Resolves when the lease is lost, with the reason; never after `orphan` or `close`. Never rejects. */
   readonly lost: Promise<Error>;
-  /** Aborts when the session ends for any reason. Pass it to work that needs the session. */
+  /** Aborts when the session ends for any reason. Like `alive`, it consults the clock when it is read. */
   readonly signal: AbortSignal;
   /** Stops the renewals: the lease and its keys remain until the TTL has passed. */
   orphan(): void;
@@ -92,14 +95,22 @@ function startSession(
 ): Promise<Session> {
   const { signal } = options;
   if (signal?.aborted === true) return Promise.reject(canceledError(signal.reason));
+  const shutdown = shutdownOf(client);
+  if (shutdown.signal.aborted) return Promise.reject(closedClient());
   const over = new AbortController();
-  let renewals: KeepAlive | undefined;
+  let renewals: (KeepAlive & Partial<TimedKeepAlive>) | undefined;
+  let since_ms = 0;
   const actor = createActor(
     sessionMachine.provide({
       actors: {
-        open: fromPromise(() => open(client, options)),
+        open: fromPromise(async () => {
+          const opened = await shutdown.waitFor(open(client, options));
+          since_ms = opened.since_ms;
+          return { id: opened.id, ttl_ms: opened.ttl_ms };
+        }),
         keepAlive: fromCallback<SessionEvent, SessionLease>(({ input, sendBack }) => {
-          renewals = client.lease.keepAlive(input.id, { ttlMs: input.ttl_ms });
+          const timed: TimedOptions = { ttlMs: input.ttl_ms, [SINCE]: since_ms };
+          renewals = client.lease.keepAlive(input.id, timed);
           onKept(renewals);
           void renewals.lost.then((error) => sendBack({ type: 'lost', error }));
           return () => renewals?.stop();
@@ -112,8 +123,19 @@ function startSession(
   const send = (event: SessionEvent): void => {
     if (actor.getSnapshot().status === 'active') actor.send(event);
   };
+  checkOnRead(over.signal, () => {
+    const error = renewals?.loss;
+    if (error !== undefined) send({ type: 'lost', error });
+  });
   return new Promise((resolve, reject: (error: Error) => void) => {
     const unhook = signal === undefined ? undefined : onAbort(signal, () => send({ type: 'close' }));
+    const unhookShutdown = shutdown.onBegin(() => {
+      // The session's owner gets a turn of the event loop, in case it is about to close the session.
+      void shutdown.waitFor(Promise.resolve());
+      if (options.lease !== undefined || !actor.getSnapshot().matches('opening')) return;
+      reject(closedClient());
+      send({ type: 'close' });
+    });
     let resolveLost: (error: Error) => void;
     const lost = new Promise<Error>((settle) => (resolveLost = settle));
     actor.subscribe((snapshot) => {
@@ -126,7 +148,9 @@ function startSession(
         over.abort(failure ?? new QuorateError('Canceled', 'quorate: the session is closed'));
         if (snapshot.matches('lost') && failure !== null) resolveLost(failure);
       }
-      if (over.signal.aborted || snapshot.status !== 'active') unhook?.();
+      if (snapshot.matches('opening') || snapshot.matches('alive')) return;
+      unhook?.();
+      unhookShutdown();
     });
     const closing = async (): Promise<void> => {
       send({ type: 'close' });
@@ -137,14 +161,32 @@ function startSession(
   });
 }
 
-async function open(client: Client, { ttlMs = DEFAULT_TTL_MS, lease, signal }: SessionOptions): Promise<SessionLease> {
+interface OpenedLease extends SessionLease {
+  /** [safety] The TTL counts from here. The response may be of any age, if the process was frozen meanwhile. */
+  readonly since_ms: number;
+}
+
+/** A lease with less than a third of its TTL left is renewed first, or the session would be lost as it begins. */
+async function open(client: Client, options: SessionOptions): Promise<OpenedLease> {
+  const lease = await grantOrFind(client, options);
+  const sent_ms = clockOf(client).now_ms();
+  if (lease.since_ms + lease.ttl_ms - sent_ms > lease.ttl_ms / 3) return lease;
+  return client.lease.keepAliveOnce(lease.id, { signal: options.signal }).then(
+    () => ({ ...lease, since_ms: sent_ms }),
+    () => lease,
+  );
+}
+
+async function grantOrFind(client: Client, options: SessionOptions): Promise<OpenedLease> {
+  const { ttlMs = DEFAULT_TTL_MS, lease, signal } = options;
+  const sent_ms = clockOf(client).now_ms();
   if (lease === undefined) {
     const granted = await withinLimits(client, () => client.lease.grant(ttlMs), { signal });
-    return { id: granted.id, ttl_ms: granted.ttlMs };
+    return { id: granted.id, ttl_ms: granted.ttlMs, since_ms: sent_ms };
   }
   const found = await withinLimits(client, () => client.lease.timeToLive(lease, { signal }), { signal });
   if (found.ttlMs < 0) throw errorOf('LeaseNotFound');
-  return { id: lease, ttl_ms: found.grantedTtlMs };
+  return { id: lease, ttl_ms: found.grantedTtlMs, since_ms: sent_ms - (found.grantedTtlMs - found.ttlMs) };
 }
 
 async function revoke(client: Client, lease: bigint): Promise<void> {

@@ -17,6 +17,8 @@ import { remove } from './locks/lock-queue.js';
 import { kvsOf, textOf } from './reads.js';
 import { type RecordOptions, validOnly } from './records.js';
 import { actorOptions, type Inspect, type Session } from './session.js';
+import { shutdownOf } from './shutdown.js';
+import { checkOnRead } from './signals.js';
 import {
   claimKey,
   encodeTask,
@@ -86,7 +88,8 @@ export async function workOn(
     }
     // The worker that gets the task changes its record, which brings the next step.
     const next = oldestUnclaimed(open.values(), claimed);
-    if (next !== undefined && !signal.aborted) await attempt(session, prefix, next, options);
+    const isStopping = signal.aborted || shutdownOf(session.client).signal.aborted;
+    if (next !== undefined && !isStopping) await attempt(session, prefix, next, options);
   }
 }
 
@@ -121,9 +124,10 @@ async function attempt(session: Session, prefix: string, seen: Entry<Task>, opti
     actors: {
       claim: fromPromise(() => retry(claimOnce)),
       begin: fromPromise(({ input }) => retry(() => writeAs(client, prefix, { ...task, state: 'Running' }, input))),
-      run: fromPromise(async ({ input, signal }) => ({
-        result: await options.run(task, { signal, fencingToken: input.fencingToken }),
-      })),
+      run: fromPromise(async ({ input, signal }) => {
+        checkOnRead(signal, () => session.signal.aborted);
+        return { result: await options.run(task, { signal, fencingToken: input.fencingToken }) };
+      }),
       record: fromPromise(({ input }) =>
         record(input.claim, input.outcome).catch((error: unknown) => {
           session.signal.throwIfAborted();

@@ -9,6 +9,9 @@ import type { Watcher } from '../watch-types.js';
 const POLL_FIRST_MS = 5;
 const POLL_LAST_MS = 250;
 const CONFIRM_AGAIN_MS = 250;
+const TICK_MS = 500;
+/** After this long without a tick, the process was frozen, and the events that it reads next may be of any age. */
+const FROZEN_MS = 1_500;
 
 interface Waiter {
   readonly revision: number;
@@ -18,7 +21,6 @@ interface Waiter {
 
 export class ViewProgress {
   revision = 0;
-  isCurrent = false;
   /** Resolves when the view is current for the first time, or has ended. */
   readonly opened: Promise<void>;
   private open: () => void = () => undefined;
@@ -27,6 +29,9 @@ export class ViewProgress {
   private confirming: AbortController | undefined;
   private clusterId = 0n;
   private timer: unknown;
+  private isConfirmed = false;
+  private ticker: unknown;
+  private ticked_ms: number;
   private over: QuorateError | undefined;
 
   constructor(
@@ -35,6 +40,23 @@ export class ViewProgress {
     private readonly latest: (signal: AbortSignal) => Promise<number>,
   ) {
     this.opened = new Promise((resolve) => (this.open = resolve));
+    this.ticked_ms = clock.now_ms();
+    this.tick();
+  }
+
+  get isCurrent(): boolean {
+    return this.isConfirmed && !this.wasFrozen;
+  }
+
+  private get wasFrozen(): boolean {
+    return this.clock.now_ms() - this.ticked_ms > FROZEN_MS;
+  }
+
+  private tick(): void {
+    const isConnected = this.confirming?.signal.aborted === false;
+    if (this.wasFrozen && isConnected) void this.confirm();
+    this.ticked_ms = this.clock.now_ms();
+    this.ticker = this.clock.setTimeout(() => this.tick(), TICK_MS);
   }
 
   follow(watcher: Watcher | undefined): void {
@@ -65,6 +87,7 @@ export class ViewProgress {
 
   end(error: QuorateError): void {
     this.over ??= error;
+    this.clock.clearTimeout(this.ticker);
     this.doubt();
     for (const waiter of this.waiters) waiter.end(error);
     this.open();
@@ -103,7 +126,7 @@ export class ViewProgress {
   }
 
   private doubt(): void {
-    this.isCurrent = false;
+    this.isConfirmed = false;
     this.confirming?.abort();
   }
 
@@ -115,7 +138,7 @@ export class ViewProgress {
     try {
       await this.reached(await this.latest(signal), { signal });
       if (signal.aborted || this.over !== undefined) return;
-      this.isCurrent = true;
+      this.isConfirmed = true;
       this.open();
     } catch {
       if (signal.aborted) return;

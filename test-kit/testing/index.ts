@@ -186,7 +186,7 @@ class RunningCluster implements TestCluster {
     this.#callers.noteProgress();
     const living = [...this.#clients.values()].filter(({ host }) => host.incarnation.state !== 'over');
     for (const { host } of living) host.resume();
-    await Promise.all([...living.map(({ client }) => client.close()), this.#core.close()]);
+    await Promise.all([this.#core.close(), ...living.map(({ client }) => client.close())]);
   }
 
   #beginAction(): void {

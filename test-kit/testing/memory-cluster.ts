@@ -47,6 +47,7 @@ export class MemoryCluster {
   readonly scheduler: Scheduler;
   readonly members: readonly Member[];
   readonly #hosts = new Map<string, Host>();
+  #isClosed = false;
   readonly #network: MemoryNetwork;
   #ready_ms = 0;
   #advancing = { from_ms: 0, to_ms: 0 };
@@ -192,8 +193,13 @@ export class MemoryCluster {
     for (const host of this.#hosts.values()) host.heal();
   }
 
+  get isClosed(): boolean {
+    return this.#isClosed;
+  }
+
   /** Stops the members. Clients are closed by their owners. */
   async close(): Promise<void> {
+    this.#isClosed = true;
     for (const member of this.members) member.kill();
     await this.scheduler.running;
   }

@@ -49,10 +49,9 @@ export async function openTestClient(
   callers.watches.add(() => recovery.needsTime());
   const watches = watchesOf(connection);
   const awaited = withAwaitedCalls(connection, clock, host, callers);
-  const client = clientOn(awaited, connection, {
-    ...watches,
-    watch: (...given) => recovery.observeWatcher(watches.watch(...given)),
-  });
+  const watch: typeof watches.watch = (...given) => recovery.observeWatcher(watches.watch(...given));
+  const canWait = (): boolean => host.incarnation.state === 'running' && !cluster.isClosed;
+  const client = clientOn(awaited, connection, { ...watches, watch }, canWait);
   return { client, host, awaited, background: connection, recovery };
 }
 

@@ -22,6 +22,7 @@ import { LockHeldError } from './lock-errors.js';
 import { awaitTurn, type Counts, currentClaim, remove, type ClaimValue, takeBack } from './lock-queue.js';
 import { turnsAt, type TurnTaker } from './turns.js';
 import { actorOptions, type Inspect, type Session } from '../session.js';
+import { shutdownOf } from '../shutdown.js';
 
 export interface ContenderParts {
   readonly session: Session;
@@ -79,18 +80,19 @@ function startChart(parts: ContenderParts, pending: PendingCalls) {
   const { session } = parts;
   const { client, lease } = session;
   const contestant = { client, lease, counts: parts.counts };
+  const shutdown = shutdownOf(client);
   const refuse = (error: Error): void => pending.contending?.reject(error);
   const provided = contenderMachine.provide({
     actors: {
-      claim: fromPromise(() => currentClaim(session, parts.claim)),
+      claim: fromPromise(() => shutdown.waitFor(currentClaim(session, parts.claim))),
       awaitTurn: fromPromise(({ input, signal }) =>
         awaitTurn(contestant, parts.rivals(), waiterOf(input), parts.value(), signal),
       ),
-      remove: fromPromise(({ input }) => remove(client, input)),
+      remove: fromPromise(({ input }) => shutdown.waitFor(remove(client, input))),
       withdraw: fromPromise(async ({ input }) => {
         if (input.origin === 'found') return;
         const takeAway = input.origin === 'won' ? remove : takeBack;
-        await retryUntilDone(clockOf(client), session.signal, () => takeAway(client, input));
+        await shutdown.waitFor(retryUntilDone(clockOf(client), session.signal, () => takeAway(client, input)));
       }),
     },
     actions: {
@@ -193,6 +195,7 @@ export function createContender(parts: ContenderParts): Contender {
       actor.send({ type: 'giveUp', error });
     };
     const unhook = onTimeoutOrAbort(clock, parts.timeoutText, options, giveUp);
+    const unhookShutdown = shutdownOf(session.client).onBegin(() => giveUp?.(expiredError(parts)));
     try {
       // An earlier attempt's key is withdrawn first, so that its late deletion cannot hit a new key.
       const ready = membership.awaitOwnTurn(patient)?.then(() => settled()) ?? settled(options.signal);
@@ -205,6 +208,7 @@ export function createContender(parts: ContenderParts): Contender {
       pending.contending = undefined;
       giveUp = undefined;
       unhook();
+      unhookShutdown();
       membership.leaveIfIdle();
     }
   };
@@ -249,7 +253,7 @@ function withoutWaitError({ timeoutText }: ContenderParts, error: unknown): unkn
 /** The text is etcd's; how the session ended is its cause. */
 function expiredError({ expired, session }: ContenderParts): QuorateError {
   const { code, message } = expired();
-  const cause: unknown = session.signal.reason;
+  const cause: unknown = session.signal.reason ?? shutdownOf(session.client).signal.reason;
   return new QuorateError(code, message, false, cause === undefined ? undefined : { cause });
 }
 

@@ -4,10 +4,12 @@ import { badRequest, isError, QuorateError } from '../../../common/api/errors.js
 import { checkClient } from '../../arguments/kinds.js';
 import { type OptionNames, optionsOf } from '../../arguments/options.js';
 import { clockOf } from '../../clock.js';
-import { onAbort, pause, retryAcrossRestores, type WaitOptions, withTimeout } from '../../connection/wait.js';
+import { pause, retryAcrossRestores, type WaitOptions, withTimeout } from '../../connection/wait.js';
 import { isForeign } from '../../connection/retry-policy.js';
 import type { Client, Comparison } from '../../types.js';
-import { openTimedSession, type TimedSession } from '../session.js';
+import { openTimedSession, type Session, type TimedSession } from '../session.js';
+import { shutdownOf } from '../shutdown.js';
+import { checkOnRead, whenAborted } from '../signals.js';
 import { LockHeldError, LockLostError } from './lock-errors.js';
 import { type HeldLock, mutexOf } from './mutex.js';
 
@@ -16,8 +18,8 @@ export interface Exclusive {
   /**
    * Aborts with a `LockLostError` a third of the TTL before the lease can expire, counted from when the last answered
    * renewal was sent: the work has that long to stop. It also aborts when the client closes, when the caller's signal
-   * aborts, and as soon as the deletion of the key or the revocation of the lease is seen. A paused process sees it
-   * late, so guard writes with `isOwner()` or `fencingToken`.
+   * aborts, and as soon as the deletion of the key or the revocation of the lease is seen. Reading it consults the
+   * clock. A process may still pause between that and a write, so guard writes with `isOwner()` or `fencingToken`.
    */
   readonly signal: AbortSignal;
   /** Greater for each later holder. */
@@ -81,7 +83,10 @@ export async function exclusively<T>(client: Client, name: string, work: Work<T>
   if (typeof work !== 'function')
     throw badRequest(`client: the callback of exclusively is ${typeof work}; it must be a function`);
   const { signal, repeat } = options;
-  const once = async (): Promise<T> => run(await awaitHold(client, name, options), work, signal);
+  const once = async (): Promise<T> => {
+    const hold = await awaitHold(client, name, options);
+    return shutdownOf(client).waitFor(run(hold, work, signal));
+  };
   if (repeat !== true) return once();
   while (signal?.aborted !== true) {
     try {
@@ -118,19 +123,17 @@ async function queueOnce(client: Client, name: string, options: ExclusivelyOptio
   const { ttlMs = DEFAULT_TTL_MS, repeat } = options;
   const timed = await openTimedSession(client, { ttlMs, signal: wait.signal });
   const { session } = timed;
+  let failure: unknown = new QuorateError('Unavailable', `quorate: the lease for the lock ${name} was not renewed`);
   try {
     const held = await mutexOf(session, name, repeat === true).acquire(wait);
     if (safe_for_ms(timed) > 0) return { ...timed, held };
   } catch (error) {
-    if (!isError(error, 'SessionExpired') && !isError(error, 'LeaseNotFound')) {
-      const closed = session.close().catch(() => undefined);
-      // A job that is skipped may exit at once, and its key would make the next one skip too.
-      if (error instanceof LockHeldError) await closed;
-      throw error;
-    }
+    if (!isError(error, 'SessionExpired') && !isError(error, 'LeaseNotFound')) failure = error;
   }
-  session.close().catch(() => undefined);
-  throw new QuorateError('Unavailable', `quorate: the lease for the lock ${name} was not renewed`);
+  // The process may exit at once. Its key would then block the queue, or make the next job skip too.
+  const closed = session[Symbol.asyncDispose]();
+  await (failure instanceof LockHeldError ? closed : shutdownOf(client).withinGrace(closed));
+  throw failure;
 }
 
 async function run<T>(hold: Hold, work: Work<T>, caller: AbortSignal | undefined): Promise<T> {
@@ -145,41 +148,50 @@ async function run<T>(hold: Hold, work: Work<T>, caller: AbortSignal | undefined
     throw guard.lossBehind(error) ?? error;
   } finally {
     guard.stop();
-    await session[Symbol.asyncDispose]();
+    await unlessStopped(session, session[Symbol.asyncDispose](), caller);
   }
 }
+
+/** A caller that stops does not wait out an outage. */
+const unlessStopped = <T>({ client }: Session, request: Promise<T>, caller: AbortSignal | undefined) =>
+  caller === undefined ? request : shutdownOf(client).withinGrace(request, caller);
 
 /** Watches over a hold while its work runs. */
 function guardOf(hold: Hold, caller: AbortSignal | undefined) {
   const { session, held } = hold;
   const clock = clockOf(session.client);
+  const shutdown = shutdownOf(session.client);
   const over = new AbortController();
   let lost: LockLostError | undefined;
   let timer: unknown;
+  let isStopped = false;
   const lose = (error: LockLostError): void => {
     lost ??= error;
     over.abort(lost);
   };
   const checkTime = (): void => {
-    if (timer !== undefined) clock.clearTimeout(timer);
-    const left_ms = safe_for_ms(hold);
-    if (left_ms > 0) timer = clock.setTimeout(checkTime, Math.ceil(left_ms));
-    else lose(new LockLostError(held.key, `its lease of ${session.ttlMs} ms was not renewed in time`));
+    if (isStopped || safe_for_ms(hold) > 0) return;
+    lose(new LockLostError(held.key, `its lease of ${session.ttlMs} ms was not renewed in time`));
   };
-  const follow = (signal: AbortSignal, aborted: () => void): (() => void) => {
-    if (signal.aborted) aborted();
-    return onAbort(signal, aborted);
+  const watchTime = (): void => {
+    checkTime();
+    if (lost === undefined) timer = clock.setTimeout(watchTime, Math.ceil(safe_for_ms(hold)));
   };
-  const unhookCaller = caller && follow(caller, () => over.abort(caller.reason));
-  const unhookHeld = follow(held.signal, () => lose(held.signal.reason as LockLostError));
-  checkTime();
+  const unhookCaller = caller && whenAborted(caller, () => over.abort(caller.reason));
+  const unhookHeld = whenAborted(held.signal, () => lose(held.signal.reason as LockLostError));
+  const unhookShutdown = shutdown.onBegin(() => {
+    if (!over.signal.aborted) lose(new LockLostError(held.key, 'its session has ended', shutdown.signal.reason));
+  });
+  watchTime();
   const stop = (): void => {
+    isStopped = true;
     if (timer !== undefined) clock.clearTimeout(timer);
     unhookCaller?.();
     unhookHeld();
+    unhookShutdown();
   };
   return {
-    signal: over.signal,
+    signal: checkOnRead(over.signal, checkTime),
     stop,
     /** Throws if the lock was lost. Work that blocks the event loop ends before timers and watches can report it. */
     async confirm(): Promise<void> {
@@ -187,11 +199,8 @@ function guardOf(hold: Hold, caller: AbortSignal | undefined) {
       stop();
       if (lost !== undefined) throw lost;
       // Without an answer the result stands: the work has ended within the lease.
-      const answer = await session.client.kv
-        .txn()
-        .if(held.isOwner())
-        .commit()
-        .catch(() => undefined);
+      const check = session.client.kv.txn().if(held.isOwner()).commit();
+      const answer = await unlessStopped(session, check, caller).catch(() => undefined);
       if (answer?.succeeded === false) throw new LockLostError(held.key, 'its key was deleted');
     },
     /** The loss, if there was one, with the work's error as its cause unless it has one. */

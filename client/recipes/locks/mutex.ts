@@ -13,6 +13,7 @@ import { type Contender, createContender } from './contender.js';
 import { LockLostError } from './lock-errors.js';
 import { awaitGone, claim, isStill, keyUnder } from './lock-queue.js';
 import type { Inspect, Session } from '../session.js';
+import { checkOnRead } from '../signals.js';
 import { ownerRecord } from './lock-owner.js';
 
 /** Options of locks and elections. */
@@ -133,6 +134,7 @@ function heldLock(session: Session, contender: Contender, position: QueuePositio
     isWatched = true;
     if (session.signal.aborted) return sessionEnded();
     onAbort(over.signal, onAbort(session.signal, sessionEnded));
+    checkOnRead(over.signal, () => session.signal.aborted);
     awaitGone(session.client, position, over.signal).then(
       () => lose('its key was deleted'),
       (error: unknown) => lose('its key can no longer be watched', error),
