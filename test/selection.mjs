@@ -38,6 +38,7 @@ const standard = [
   'access/logins.',
   'conformance/',
   'docs.',
+  'examples/reporter-machine.',
   'examples/settings.',
   'process/edge/rights.',
   'process/faults/archive.',

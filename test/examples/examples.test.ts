@@ -158,11 +158,30 @@ test('10-schedule: no tick runs twice when the holder is killed or paused', asyn
   assert.deepEqual(ticks, [...new Set(ticks)]);
 });
 
+test('12-xstate: settings reach both processes, and the standby leads after a clean stop', async () => {
+  const a = startProgram(cluster, '12-xstate', 'a');
+  await a.prints(/leading/);
+  const b = startProgram(cluster, '12-xstate', 'b');
+  await keysUnder(client, 'examples/reporter/lock/', 2);
+  await client.json().put('examples/reporter/settings', { greeting: 'Hi', everyMs: 200 });
+  await Promise.all([a.prints(/Hi$/), b.prints(/Hi$/)]);
+  a.child.kill('SIGTERM');
+  await b.prints(/leading/);
+  b.child.kill('SIGTERM');
+  assert.deepEqual(await Promise.all([a.ended, b.ended]), [0, 0]);
+  assert.deepEqual(b.lines, [
+    'b: standby, with the greeting Hello',
+    'b: standby, with the greeting Hi',
+    'b: leading, with the greeting Hi',
+  ]);
+  assert.equal((await client.text.list('examples/reporter/lock/')).count, 0);
+});
+
 test('every example is run here', () => {
   const folder = fileURLToPath(new URL('../../../examples/', import.meta.url));
   const programs = readdirSync(folder).filter((file) => /^\d\d-.*\.ts$/.test(file));
-  assert.equal(programs.length, 11);
+  assert.equal(programs.length, 12);
   const others = ['04-election', '05-discovery', '06-configuration', '08-tasks', '09-progress', '10-schedule'];
-  const known = [...Object.keys(printed), ...others];
+  const known = [...Object.keys(printed), ...others, '12-xstate'];
   assert.deepEqual(programs.map((file) => file.replace(/\.ts$/, '')).sort(), known.sort());
 });

@@ -142,7 +142,7 @@ export const layers: readonly Layer[] = [
   },
   { prefix: 'scripts/', imports: ['scripts/', ...serverAndBelow], packages: { 'node:': all } },
   { prefix: 'examples/11-raft.ts', imports: ['machines/index.ts'], packages: { xstate: all } },
-  { prefix: 'examples/', imports: ['client/', 'examples/'], packages: { 'node:': all } },
+  { prefix: 'examples/', imports: ['client/', 'examples/'], packages: { 'node:': all, xstate: all } },
 ];
 
 /**
