@@ -1,9 +1,10 @@
 /** Keys and values: reads, writes, transactions, compaction and history. */
 import type { TxnRequest } from '../common/api/store-types.js';
 import { badRequest } from '../common/api/errors.js';
-import { toDelete, toGet, toPut, toTxn } from './convert/responses.js';
+import { toBareGet, toDelete, toGet, toPut, toTxn } from './convert/responses.js';
 import type { Connection } from './connection/connection.js';
 import { deleteRequest, putRequest, rangeRequest } from './convert/requests.js';
+import { BARE_PAIRS } from './convert/to-json.js';
 import { readDiff, readHistory } from './history/reads.js';
 import { undo } from './history/undo.js';
 import { timeToLiveOf } from './lease.js';
@@ -13,6 +14,7 @@ import { readHeader, reading, rejecting, send } from './operation-call.js';
 import { revisionAt } from './history/times.js';
 
 const readGet = reading('kv.range', toGet);
+const readBareGet = reading('kv.range', toBareGet);
 const readPut = reading('kv.put', toPut);
 const readDelete = reading('kv.delete', toDelete);
 const readTxn = reading('kv.txn', toTxn);
@@ -22,7 +24,11 @@ export function kvOf(connection: Connection): Kv {
     send(connection, { op: 'kv.txn', body }, options, readTxn);
   const kv: Kv = {
     get: (key, options) =>
-      rejecting(() => send(connection, { op: 'kv.range', body: rangeRequest(key, options) }, options, readGet)),
+      rejecting(() => {
+        const body = rangeRequest(key, options);
+        const read = Object.hasOwn(options ?? {}, BARE_PAIRS) ? readBareGet : readGet;
+        return send(connection, { op: 'kv.range', body }, options, read);
+      }),
     put: (key, value, options) =>
       rejecting(() => {
         const body = putRequest(key, value, options);

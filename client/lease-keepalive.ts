@@ -4,6 +4,7 @@ import { errorOf, isError, QuorateError } from '../common/api/errors.js';
 import { limits } from '../common/limits.js';
 import { onAbort } from './connection/wait.js';
 import { ttlMs } from './convert/requests.js';
+import { withJson } from './convert/to-json.js';
 import type { KeepAlive, KeepAliveOptions, KeepAliveResponse } from './lease-types.js';
 import type { ResponseHeader } from './types.js';
 
@@ -104,7 +105,7 @@ function keep(state: KeeperState, id: bigint, options: TimedOptions): TimedKeepA
   const unhook = options.signal === undefined ? undefined : onAbort(options.signal, () => drop(state, lease));
   if (options.signal?.aborted === true) drop(state, lease);
   else armFor(state, now_ms);
-  return {
+  return withJson<TimedKeepAlive>({
     id,
     get alive() {
       return !lease.over && clock.now_ms() < endOf(lease);
@@ -125,7 +126,7 @@ function keep(state: KeeperState, id: bigint, options: TimedOptions): TimedKeepA
       unhook?.();
       drop(state, lease);
     },
-  };
+  });
 }
 
 /* ---- one timer for all ------------------------------------------------------------------------------------------ */
@@ -199,7 +200,7 @@ function settle(state: KeeperState, lease: KeptLease, ttl_ms: number, sent_ms: n
 
 function notifyListeners(lease: KeptLease, header: ResponseHeader): void {
   if (lease.over) return;
-  for (const listener of [...lease.listeners]) listener({ header, id: lease.id, ttlMs: lease.ttl_ms });
+  for (const listener of [...lease.listeners]) listener(withJson({ header, id: lease.id, ttlMs: lease.ttl_ms }));
 }
 
 /** Retries until the TTL has passed, unless the error is final, as for a closed client or a missing permission. */

@@ -6,6 +6,7 @@ import type { Connection } from './connection/connection.js';
 import { closedClient } from './connection/retry-policy.js';
 import { leaseId, ttlMs } from './convert/requests.js';
 import { toGrant, toKept, toLeases, toTimeToLive } from './convert/responses.js';
+import { withJson } from './convert/to-json.js';
 import { openKeeper } from './lease-keepalive.js';
 import type { KeepAliveOptions, KeepAliveResponse, Leases } from './lease-types.js';
 import type { CallOptions } from './types.js';
@@ -58,7 +59,7 @@ export function leasesOf(
         const { header, leases } = await renew([idOf(id)], options, connection);
         const [lease] = leases;
         if (lease === undefined || lease.ttlMs === 0) throw errorOf('LeaseNotFound');
-        return { header, ...lease };
+        return withJson({ header, ...lease });
       }),
     keepAlive: (id, options) => {
       checkOptions('lease.keepAlive', options, KEEP_ALIVE_OPTIONS);

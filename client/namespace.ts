@@ -8,6 +8,7 @@ import { errorOf } from '../common/api/errors.js';
 import type { KeyRange } from '../common/api/watch-types.js';
 import type { Request, Result } from '../transport/ports/client-api.js';
 import type { Connection } from './connection/connection.js';
+import { withJson } from './convert/to-json.js';
 import type { KeyValue as ShownKeyValue } from './types.js';
 import type { WatchResponse } from './watch-types.js';
 
@@ -107,8 +108,8 @@ function removingPrefix(prefix: Uint8Array): Pick<Namespace, 'result' | 'respons
     ...given,
     events: given.events.map((event) => ({
       ...event,
-      kv: pair(event.kv),
-      ...(event.prevKv === undefined ? {} : { prevKv: pair(event.prevKv) }),
+      kv: withJson(pair(event.kv)),
+      ...(event.prevKv === undefined ? {} : { prevKv: withJson(pair(event.prevKv)) }),
     })),
   });
   return { result, response };

@@ -8,6 +8,7 @@ import type { Succeeded } from './connection/call.js';
 import type { Connection } from './connection/connection.js';
 import { destinationOf, needsRequestId } from './connection/destination.js';
 import { type CamelCased, camelCased, toHeader } from './convert/responses.js';
+import { withJson } from './convert/to-json.js';
 import type { CallOptions, ResponseHeader } from './types.js';
 
 interface WithHeader {
@@ -22,7 +23,7 @@ export const call = <Op extends Operation>(
   options: CallOptions | undefined,
 ): Promise<WithHeader & CamelCased<ResultBody<Op>>> =>
   rejecting(() => {
-    const read = reading(op, (header, result) => Object.assign({ header }, camelCased(result)));
+    const read = reading(op, (header, result) => withJson(Object.assign({ header }, camelCased(result))));
     return send(connection, { op, body } as Request, options, read);
   });
 

@@ -28,41 +28,45 @@ import type {
   TxnResponse,
 } from '../types.js';
 import type { WatchEvent, WatchResponse } from '../watch-types.js';
+import { withJson } from './to-json.js';
 
-export const toHeader = (header: Header): ResponseHeader => ({
-  clusterId: header.cluster_id,
-  memberId: header.member_id,
-  revision: header.revision,
-  raftTerm: header.raft_term,
-  raftIndex: header.raft_index,
-  ...(header.age_ms !== undefined && { ageMs: header.age_ms }),
-});
+export const toHeader = (header: Header): ResponseHeader =>
+  withJson({
+    clusterId: header.cluster_id,
+    memberId: header.member_id,
+    revision: header.revision,
+    raftTerm: header.raft_term,
+    raftIndex: header.raft_index,
+    ...(header.age_ms !== undefined && { ageMs: header.age_ms }),
+  });
 
-export const toGrant = (header: ResponseHeader, { id, ttl_ms }: ResultBody<'lease.grant'>): GrantResponse => ({
-  header,
-  id,
-  ttlMs: ttl_ms,
-});
+export const toGrant = (header: ResponseHeader, { id, ttl_ms }: ResultBody<'lease.grant'>): GrantResponse =>
+  withJson({
+    header,
+    id,
+    ttlMs: ttl_ms,
+  });
 
 export const toKept = (header: ResponseHeader, result: ResultBody<'lease.keepalive'>): Renewed => ({
   header,
   leases: result.leases.map(({ id, ttl_ms }) => ({ id, ttlMs: ttl_ms })),
 });
 
-export const toTimeToLive = (header: ResponseHeader, result: LeaseTimeToLiveResult): TimeToLiveResponse => ({
-  header,
-  id: result.id,
-  ttlMs: result.ttl_ms,
-  grantedTtlMs: result.granted_ttl_ms,
-  keys: result.keys,
-});
+export const toTimeToLive = (header: ResponseHeader, result: LeaseTimeToLiveResult): TimeToLiveResponse =>
+  withJson({
+    header,
+    id: result.id,
+    ttlMs: result.ttl_ms,
+    grantedTtlMs: result.granted_ttl_ms,
+    keys: withJson([...result.keys]),
+  });
 
 export const toLeases = (header: ResponseHeader, { leases }: ResultBody<'lease.list'>): LeasesResponse => ({
   header,
-  leases,
+  leases: withJson([...leases]),
 });
 
-const toKeyValue = (kv: WireKeyValue): KeyValue => ({
+const toBarePair = (kv: WireKeyValue): KeyValue => ({
   key: kv.key,
   value: kv.value,
   createRevision: kv.create_revision,
@@ -70,6 +74,8 @@ const toKeyValue = (kv: WireKeyValue): KeyValue => ({
   version: kv.version,
   lease: kv.lease,
 });
+
+const toKeyValue = (kv: WireKeyValue): KeyValue => withJson(toBarePair(kv));
 
 const toWatchEvent = ({ event, prev_kv }: WireEvent): WatchEvent => ({
   type: event.type,
@@ -84,18 +90,22 @@ export const toWatchResponse = (header: Header, { revision, events, initial }: W
   initial,
 });
 
-export const toGet = (header: ResponseHeader, result: RangeResult): GetResponse => ({
+export const toGet = (header: ResponseHeader, result: RangeResult, toPair = toKeyValue): GetResponse => ({
   header,
-  kvs: result.kvs.map(toKeyValue),
+  kvs: result.kvs.map(toPair),
   more: result.more,
   count: result.count,
 });
 
-export const toPut = (header: ResponseHeader, { prev_kv, lease }: PutResult): PutResponse => ({
-  header,
-  ...(prev_kv === null ? {} : { prevKv: toKeyValue(prev_kv) }),
-  ...(lease === 0n ? {} : { lease }),
-});
+export const toBareGet = (header: ResponseHeader, result: RangeResult): GetResponse =>
+  toGet(header, result, toBarePair);
+
+export const toPut = (header: ResponseHeader, { prev_kv, lease }: PutResult): PutResponse =>
+  withJson({
+    header,
+    ...(prev_kv === null ? {} : { prevKv: toKeyValue(prev_kv) }),
+    ...(lease === 0n ? {} : { lease }),
+  });
 
 export const toDelete = (header: ResponseHeader, result: DeleteResult): DeleteResponse => ({
   header,
@@ -110,35 +120,36 @@ export const toTxn = (header: ResponseHeader, result: TxnResult): TxnResponse =>
 });
 
 function toOperation(outer: ResponseHeader, result: OperationResult): OpResponse {
-  const at = (revision: number): ResponseHeader => ({ ...outer, revision });
+  const at = (revision: number): ResponseHeader => withJson({ ...outer, revision });
   if ('range' in result) return { type: 'get', ...toGet(at(result.range.revision), result.range) };
-  if ('put' in result) return { type: 'put', ...toPut(at(result.put.revision), result.put) };
+  if ('put' in result) return withJson({ type: 'put', ...toPut(at(result.put.revision), result.put) });
   if ('delete' in result) return { type: 'delete', ...toDelete(at(result.delete.revision), result.delete) };
   return { type: 'txn', ...toTxn(at(result.txn.revision), result.txn) };
 }
 
-export const toStatus = (header: ResponseHeader, result: StatusResult): StatusResponse => ({
-  header,
-  name: result.name,
-  version: result.version,
-  storageVersion: result.storage_version,
-  dbSize: result.db_size,
-  dbSizeInUse: result.db_size_in_use,
-  dbSizeQuota: result.db_size_quota,
-  leader: result.leader,
-  raftIndex: result.raft_index,
-  raftTerm: result.raft_term,
-  raftAppliedIndex: result.raft_applied_index,
-  isLearner: result.is_learner,
-  errors: result.errors,
-  ...(result.own_nats && { ownNats: true }),
-  ...(result.backup_error !== '' && { backupError: result.backup_error }),
-  role: result.role,
-  revision: result.revision,
-  ...(result.vitals === null ? {} : { vitals: camelCased(result.vitals) }),
-  ...(result.nats_server !== null && { natsServer: camelCased(result.nats_server) }),
-  ...(result.peers.length > 0 && { peers: camelCased(result.peers) }),
-});
+export const toStatus = (header: ResponseHeader, result: StatusResult): StatusResponse =>
+  withJson({
+    header,
+    name: result.name,
+    version: result.version,
+    storageVersion: result.storage_version,
+    dbSize: result.db_size,
+    dbSizeInUse: result.db_size_in_use,
+    dbSizeQuota: result.db_size_quota,
+    leader: result.leader,
+    raftIndex: result.raft_index,
+    raftTerm: result.raft_term,
+    raftAppliedIndex: result.raft_applied_index,
+    isLearner: result.is_learner,
+    errors: result.errors,
+    ...(result.own_nats && { ownNats: true }),
+    ...(result.backup_error !== '' && { backupError: result.backup_error }),
+    role: result.role,
+    revision: result.revision,
+    ...(result.vitals === null ? {} : { vitals: camelCased(result.vitals) }),
+    ...(result.nats_server !== null && { natsServer: camelCased(result.nats_server) }),
+    ...(result.peers.length > 0 && { peers: camelCased(result.peers) }),
+  });
 
 export const toHashKv = (header: ResponseHeader, result: HashKvResult): HashKvResponse => ({
   header,
@@ -161,8 +172,8 @@ export const camelCased = <T>(value: T): CamelCased<T> => renamed(value) as Came
 
 function renamed(value: unknown): unknown {
   if (typeof value !== 'object' || value === null || isBytes(value)) return value;
-  if (Array.isArray(value)) return value.map(renamed);
-  return Object.fromEntries(Object.entries(value).map(([name, inner]) => [camelCase(name), renamed(inner)]));
+  if (Array.isArray(value)) return withJson(value.map(renamed));
+  return withJson(Object.fromEntries(Object.entries(value).map(([name, inner]) => [camelCase(name), renamed(inner)])));
 }
 
 const camelCase = (name: string): string => name.replace(/_(.)/g, (_, first: string) => first.toUpperCase());

@@ -8,6 +8,7 @@ import type { CallOptions, GetResponse, KeyValue, Kv } from '../types.js';
 import { pairAt } from './reads.js';
 import { clockOf } from '../clock.js';
 import { isLimitedForNow, pause } from '../connection/wait.js';
+import { withJson } from '../convert/to-json.js';
 import type { Leases } from '../lease-types.js';
 
 const RETRY_MS = 250;
@@ -123,13 +124,14 @@ async function compareWith(scope: Scope, past: Past, givenLease: bigint | undefi
 }
 
 /** Key and value are copied, so that the step does not keep their whole page in memory. */
-const stepOf = (action: UndoAction, { key, value, lease }: OldPair, now: KeyValue | undefined): Step => ({
-  action,
-  key: new Uint8Array(key),
-  value: new Uint8Array(value),
-  lease,
-  seen: now?.modRevision ?? 0,
-});
+const stepOf = (action: UndoAction, { key, value, lease }: OldPair, now: KeyValue | undefined): Step =>
+  withJson({
+    action,
+    key: new Uint8Array(key),
+    value: new Uint8Array(value),
+    lease,
+    seen: now?.modRevision ?? 0,
+  });
 
 /** The scope's pairs in key order. With revision 0, each page is read at the latest, so a compaction does no harm. */
 async function* pairsAt(scope: Scope, revision: number): AsyncGenerator<KeyValue, undefined> {

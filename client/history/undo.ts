@@ -5,6 +5,7 @@ import { checkClient } from '../arguments/kinds.js';
 import { CALL_OPTIONS } from '../arguments/option-names.js';
 import { checkOptions, type OptionNames } from '../arguments/options.js';
 import { toBytes } from '../convert/requests.js';
+import { withJson } from '../convert/to-json.js';
 import type { UndoOptions, UndoPlan, UndoPlanOptions, UndoResponse } from '../history-types.js';
 import type { Bytes, CallOptions, Client, GetOptions } from '../types.js';
 import { atLeast } from './reads.js';
@@ -62,13 +63,13 @@ export async function undo(client: UndoClient, key: Bytes, options: UndoOptions 
   // [safety] An unknown option causes only a warning, and must not widen the undo.
   const { scope, to, header, steps } = await plan(client, key, { ...options, prefix: false });
   const [step] = steps;
-  if (step === undefined) return { header, action: 'none', lease: 0n };
+  if (step === undefined) return withJson({ header, action: 'none', lease: 0n });
   const writer = new UndoWriter(scope);
   await writer.write(steps);
   const [written] = writer.headers;
   if (written !== undefined) {
     const isDeleted = step.action === 'delete';
-    return { header: written, action: isDeleted ? 'delete' : 'put', lease: isDeleted ? 0n : step.lease };
+    return withJson({ header: written, action: isDeleted ? 'delete' : 'put', lease: isDeleted ? 0n : step.lease });
   }
   if (step.action === 'conflict') throw changedError(options.seen ?? header.revision);
   if (options.lease !== undefined) throw errorOf('LeaseNotFound');

@@ -9,6 +9,7 @@ import { rejectAtCaller } from '../connection/caller-stack.js';
 import { clockOf } from '../clock.js';
 import { closedClient } from '../connection/retry-policy.js';
 import { canceledError, onAbort, withinLimits } from '../connection/wait.js';
+import { withJson } from '../convert/to-json.js';
 import { type Closing, disposable } from '../disposable.js';
 import { SINCE, type TimedKeepAlive, type TimedOptions } from '../lease-keepalive.js';
 import type { KeepAlive } from '../lease-types.js';
@@ -218,5 +219,5 @@ function sessionOver(
     orphan: () => send({ type: 'orphan' }),
     close,
   };
-  return disposable(withTurns(session), () => close().catch(() => undefined));
+  return disposable(withTurns(withJson(session)), () => close().catch(() => undefined));
 }

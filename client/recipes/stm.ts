@@ -8,6 +8,7 @@ import { errors } from '../../common/api/errors.js';
 import { checkClient, checkFunction } from '../arguments/kinds.js';
 import { type OptionNames, optionsOf } from '../arguments/options.js';
 import { clockOf } from '../clock.js';
+import { withJson } from '../convert/to-json.js';
 import { compare, op } from '../txn.js';
 import type { Bytes, Client, Comparison, GetResponse, KeyValue, Op, PutOptions, TxnResponse } from '../types.js';
 import { bytesOf, kvsOf } from './reads.js';
@@ -69,7 +70,7 @@ export async function transact<T>(
       try {
         const result = await apply(attempt.stm);
         const response = await withinLimits(client, attempt.commit, { signal });
-        if (response.succeeded) return { result, response };
+        if (response.succeeded) return withJson({ result, response });
         known = attempt.readAnew(response);
       } catch (error) {
         // The revision that it reads was compacted meanwhile.

@@ -1,6 +1,7 @@
 /** The errors of typed values and views. */
 import { QuorateError } from '../../common/api/errors.js';
 import { brandClass } from '../../common/base/copies.js';
+import { withJson } from '../convert/to-json.js';
 import type { SchemaIssue } from './schema.js';
 
 /** Why a value cannot be used. */
@@ -17,6 +18,8 @@ export interface Problem {
 export class InvalidValueError extends QuorateError {
   static {
     brandClass(this, 'InvalidValueError');
+    // A schema's issues may quote a bigint.
+    withJson(this.prototype);
   }
 
   /** The message without the key. */

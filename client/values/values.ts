@@ -3,6 +3,7 @@ import { badRequest } from '../../common/api/errors.js';
 import { compareBytes, concatBytes, NUL, prefixEnd } from '../../common/base/bytes.js';
 import { describe } from '../arguments/kinds.js';
 import { toBytes } from '../convert/requests.js';
+import { BARE_PAIRS, withJson } from '../convert/to-json.js';
 import { disposable } from '../disposable.js';
 import { compare, op } from '../txn.js';
 import type { Bytes, Client, GetOptions, Kv } from '../types.js';
@@ -29,7 +30,7 @@ function valuesOf<T>({ kv, watch }: Untyped, { decode, encode }: Codec<T>): Valu
     const [found] = (await kv.get(key, options)).kvs;
     const decoded = found && (await decodeEntry(decode, found));
     if (decoded !== undefined && isInvalid(decoded)) throw decoded;
-    return decoded;
+    return decoded && withJson(decoded);
   };
   const write = async <Result>(key: Bytes, value: unknown, send: (text: string) => Promise<Result>) => {
     const encoding = encode(value);
@@ -49,10 +50,10 @@ function valuesOf<T>({ kv, watch }: Untyped, { decode, encode }: Codec<T>): Valu
       const invalid: InvalidValueError[] = [];
       for (const decoded of await all(kvs.map((found) => decodeEntry(decode, found)))) {
         if (isInvalid(decoded)) invalid.push(decoded);
-        else entries.push(decoded);
+        else entries.push(withJson(decoded));
       }
       const next = more ? kvs.at(-1)?.key : undefined;
-      return { header, entries, invalid, more, count, ...(next && { next }) };
+      return withJson({ header, entries, invalid, more, count, ...(next && { next }) });
     },
     put: (key, value, options) => write(key, value, (text) => kv.put(key, text, options)),
     compareAndSet: (key, modRevision, value, options) =>
@@ -79,7 +80,7 @@ async function putIf(kv: Kv, key: Bytes, modRevision: number, text: string, opti
     .then(op.put(key, text, put))
     .commit({ timeoutMs, signal, member });
   const { lease, prevKv } = responses.find((response) => response.type === 'put') ?? {};
-  return { header, succeeded, ...(lease !== undefined && { lease }), ...(prevKv && { prevKv }) };
+  return withJson({ header, succeeded, ...(lease !== undefined && { lease }), ...(prevKv && { prevKv }) });
 }
 
 /** The types exclude these options. Passed on from JavaScript, they would give a wrong answer without an error. */
@@ -88,7 +89,7 @@ function refuse(options: object | undefined, names: readonly string[], advice: s
   if (name !== undefined) throw badRequest(`client: ${name} is given, but ${advice}`);
 }
 
-/** Reads the keys that begin with `prefix`, and that follow `after` if it is given. */
+/** Reads the keys that begin with `prefix`, and that follow `after` if it is given. The pairs are bare. */
 export function getAfter(
   kv: Kv,
   prefix: Bytes,
@@ -97,13 +98,14 @@ export function getAfter(
 ): ReturnType<Kv['get']> {
   const first = toBytes('the prefix', prefix);
   const from = after === undefined ? first : concatBytes([toBytes('after', after), NUL]);
-  if (compareBytes(from, first) <= 0) return kv.get(first, { ...options, prefix: true });
-  return kv.get(from, { ...options, prefix: false, rangeEnd: prefixEnd(first) });
+  const bare = { ...options, [BARE_PAIRS]: true };
+  if (compareBytes(from, first) <= 0) return kv.get(first, { ...bare, prefix: true });
+  return kv.get(from, { ...bare, prefix: false, rangeEnd: prefixEnd(first) });
 }
 
 async function* eventsOf<T>(watcher: Watcher, decode: Decode<T>): AsyncGenerator<ValueEvent<T>> {
   for await (const { events, initial } of watcher) {
-    for (const event of events) yield eventOf(event, initial, decode);
+    for (const event of events) yield withJson(await eventOf(event, initial, decode));
   }
 }
 

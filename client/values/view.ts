@@ -7,6 +7,7 @@ import { rejectAtCaller } from '../connection/caller-stack.js';
 import { clockOf } from '../clock.js';
 import { canceledError, onAbort, WAIT_OPTIONS, type WaitOptions } from '../connection/wait.js';
 import { toBytes } from '../convert/requests.js';
+import { fieldsAsJson, withJson } from '../convert/to-json.js';
 import { type Closing, disposable } from '../disposable.js';
 import type { Bytes, Client } from '../types.js';
 import { type Decode, decodeBytes, isInvalid, jsonCodec, keyText, textCodec, validating } from './codec.js';
@@ -166,6 +167,11 @@ class LiveView<T> extends Map<string, T> implements Omit<View<T>, keyof Closing 
     this.#ended.abort(new QuorateError('Canceled', 'quorate: the view is closed'));
   }
 
+  /** A plain Map would come out as `{}`. */
+  toJSON(): unknown {
+    return fieldsAsJson(Object.fromEntries(this));
+  }
+
   override set(): never {
     throw badRequest('client: a view is read-only; write with the client');
   }
@@ -183,7 +189,7 @@ class LiveView<T> extends Map<string, T> implements Omit<View<T>, keyof Closing 
       for await (const { revision, clusterId, isNewHistory, changes } of steps) {
         if (this.#ended.signal.aborted) return;
         // No await from here to the listeners: readers see all of a step, or none of it.
-        const applied = changes.map((change) => this.#apply(change));
+        const applied = changes.map((change) => withJson(this.#apply(change)));
         this.#progress.advance(revision, clusterId, isNewHistory);
         for (const change of applied)
           if (change.type === 'invalid') void this.#notify(this.#options.onInvalid, change.error);

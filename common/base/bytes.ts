@@ -30,6 +30,19 @@ export function toText(bytes: Uint8Array): string | undefined {
   }
 }
 
+/** How JSON holds bytes: as text if they are UTF-8. */
+export const bytesAsJson = (bytes: Uint8Array): string | { readonly base64: string } =>
+  toText(bytes) ?? { base64: toBase64(bytes) };
+
+function toBase64(bytes: Uint8Array): string {
+  const parts: string[] = [];
+  for (let i = 0; i < bytes.length; i += 0x2000) {
+    // Spreading the bytes would take many times as long.
+    parts.push(Reflect.apply(String.fromCharCode, null, bytes.subarray(i, i + 0x2000)) as string);
+  }
+  return btoa(parts.join(''));
+}
+
 export function compareBytes(a: Uint8Array, b: Uint8Array): number {
   const shared = Math.min(a.length, b.length);
   for (let i = 0; i < shared; i++) {

@@ -1,6 +1,7 @@
 /** Converts between the bytes of a message, in JSON or MessagePack, and plain values. */
 import { isBytes, messageOf } from '../../common/base/realms.js';
 import { badRequest, tooManyValues } from '../../common/api/errors.js';
+import { bytesAsJson } from '../../common/base/bytes.js';
 import { limits } from '../../common/limits.js';
 import { SECRET_FIELD } from '../../common/decoding/read-fields.js';
 import { pack } from './msgpack-encode.js';
@@ -99,19 +100,5 @@ function toJson(this: Readonly<Record<string, unknown>>, name: string, written: 
   if (typeof written !== 'object' || written === null) return written;
   // The store may return a Buffer, which JSON.stringify has already converted with toJSON. Use the original.
   const value = this[name];
-  if (!isBytes(value)) return written;
-  try {
-    return utf8.decode(value);
-  } catch {
-    return { base64: toBase64(value) };
-  }
-}
-
-function toBase64(bytes: Uint8Array): string {
-  const parts: string[] = [];
-  for (let i = 0; i < bytes.length; i += 0x2000) {
-    // Spreading the bytes would take many times as long.
-    parts.push(Reflect.apply(String.fromCharCode, null, bytes.subarray(i, i + 0x2000)) as string);
-  }
-  return btoa(parts.join(''));
+  return isBytes(value) ? bytesAsJson(value) : written;
 }

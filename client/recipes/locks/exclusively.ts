@@ -205,8 +205,10 @@ function guardOf(hold: Hold, caller: AbortSignal | undefined) {
     },
     /** The loss, if there was one, with the work's error as its cause unless it has one. */
     lossBehind(error: unknown): LockLostError | undefined {
-      if (lost !== undefined && !isAbortOf(over.signal, error)) lost.cause ??= error === lost ? undefined : error;
-      return lost;
+      if (lost === undefined || lost.cause !== undefined || error === lost || isAbortOf(over.signal, error))
+        return lost;
+      // Not enumerable, like any error's cause: JSON may be unable to hold what the work has thrown.
+      return Object.defineProperty(lost, 'cause', { value: error, writable: true, configurable: true });
     },
   };
 }
