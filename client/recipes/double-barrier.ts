@@ -77,6 +77,12 @@ export function createDoubleBarrier(session: Session, key: string, count: number
       await awaitDeletion(client, other.key, revision + 1, signal);
     }
   };
+  const leaveOrWithdraw = (signal: AbortSignal): Promise<void> =>
+    leave(signal).catch((error: unknown) => {
+      // The others would wait for this key for as long as the session lasts.
+      shutdown.waitFor(withdraw(session, own, session.signal)).catch(() => undefined);
+      throw error;
+    });
   return {
     enter: (options = {}) =>
       withTimeout(
@@ -90,12 +96,7 @@ export function createDoubleBarrier(session: Session, key: string, count: number
         clockOf(client),
         `not all participants left the barrier ${key}`,
         bounded(session, options),
-        (signal) =>
-          leave(signal).catch((error: unknown) => {
-            // The others would wait for this key for as long as the session lasts.
-            shutdown.waitFor(withdraw(session, own, session.signal)).catch(() => undefined);
-            throw error;
-          }),
+        leaveOrWithdraw,
       ),
   };
 }

@@ -76,11 +76,10 @@ export async function openPresence(
     }
   };
   await arrive();
-  if (atClose === 'leaves')
-    onAbort(
-      gone.signal,
-      shutdown.onBegin(() => gone.abort()),
-    );
+  if (atClose === 'leaves') {
+    const unhook = shutdown.onBegin(() => gone.abort());
+    onAbort(gone.signal, unhook);
+  }
   const presence: Omit<Presence, keyof Closing> = {
     get here() {
       return tenure.exists && tenure.session.alive;
