@@ -28,8 +28,8 @@ export interface LifecycleContext<Recovered, Joined> {
 }
 
 /**
- * The chart alone: actors/node.ts provides the work of its states. `Recovered` is the data found on disk, and `Joined`
- * is the input of `nodeActors`. The ids `life` and `rooms` (the node's actors) are part of the inspection feed.
+ * The chart alone: actors/node/node.ts provides the work of its states. `Recovered` is the data found on disk, and
+ * `Joined` is the input of `nodeActors`. The inspection feed has the ids `life` and `rooms` (the node's actors).
  */
 export function lifecycleMachine<Recovered, Joined>(nodeActors: AnyStateMachine) {
   return setup({

@@ -1,4 +1,4 @@
-/** The phases of a watcher and the transitions between them. actors/watch/ delivers the events. */
+/** The phases of a watcher and the transitions between them. actors/watch-hub/ delivers the events. */
 import { invariant, unreachable } from '../common/base/invariant.js';
 
 /** `next`: all events before this revision were sent to the watcher's session. */

@@ -69,6 +69,15 @@ describe('imports', () => {
       .map((each) => [each.line, `imports ${each.from}`]);
   });
 
+  // `node/` starts them all. Every other folder of actors/ has one actor, or what they share.
+  const actors = code.filter(({ path }) => path.startsWith('actors/') && !path.startsWith('actors/node/'));
+  refuse('an actor imports only its own folder and actors/shared/', actors, ({ path, imports }) => {
+    const allowed = ['actors/shared/', `actors/${path.split('/')[1] ?? ''}/`];
+    return imports
+      .filter(({ from }) => from.startsWith('actors/') && !allowed.some((prefix) => from.startsWith(prefix)))
+      .map((each) => [each.line, `imports ${each.from}`]);
+  });
+
   refuse('every package stays in its layer', code, (source) => {
     const packages = layerOf(source.path)?.packages ?? {};
     const allows = (name: string) => packages[name.startsWith('node:') ? 'node:' : name]?.test(source.path) === true;

@@ -2,13 +2,13 @@
 import { limits } from '../../common/limits.js';
 import type { Entry, SnapshotMark } from '../../common/raft-types.js';
 import type { AppliedChanges, AppliedEntry } from '../../store/ports.js';
-import { countApplied, timed } from '../stats/metric-counters.js';
-import { groupCommitActor } from '../log/group-commit.js';
-import { post, type System } from '../dispatch.js';
-import { statusNow } from '../shared-status.js';
+import { countApplied, timed } from '../shared/metric-counters.js';
+import { groupCommitActor } from '../shared/group-commit.js';
+import { post, type System } from '../shared/messages/dispatch.js';
+import { statusNow } from '../shared/views/status.js';
 import { FlushTracker } from './flush-tracker.js';
-import type { ApplyJob, FlushProgress } from './messages.js';
-import type { NodePorts } from '../ports.js';
+import type { ApplyJob, FlushProgress } from '../shared/messages/apply.js';
+import type { NodePorts } from '../shared/ports.js';
 
 /** The result of one group of jobs. */
 export interface Applied {

@@ -1,7 +1,7 @@
 /** Tracks flushes for the apply actor, which reports applied batches to the state writer and gets its progress. */
 import { limits } from '../../common/limits.js';
-import { post, postIfOpen, type System } from '../dispatch.js';
-import type { FlushProgress } from './messages.js';
+import { post, postIfOpen, type System } from '../shared/messages/dispatch.js';
+import type { FlushProgress } from '../shared/messages/apply.js';
 
 export class FlushTracker {
   /** Batches that were reported to the state writer, and are not flushed yet. */

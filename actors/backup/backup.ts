@@ -1,14 +1,10 @@
 /** The backup actor: writes the state as etcd snapshot files, for clients to download and for the schedule. */
 import { fromCallback } from 'xstate';
 import { unreachable } from '../../common/base/invariant.js';
-import { limits } from '../../common/limits.js';
-import { MEMBER } from '../../common/api/principal.js';
-import type { PendingRequest } from '../../transport/ports/client-api.js';
-import { flushNow } from '../flush-now.js';
-import { post, type System } from '../dispatch.js';
-import type { BackupMessage, Reply, WrittenBackup } from './messages.js';
+import { flushNow } from '../shared/flush-now.js';
+import type { BackupMessage, Reply, WrittenBackup } from '../shared/messages/backup.js';
 import { CopyQueue } from './copy-queue.js';
-import { asCopyError, type CopyPorts, copyState, stoppingError } from './copy.js';
+import { asCopyError, type CopyPorts, copyState } from './copy.js';
 import { Downloads } from './downloads.js';
 
 export const backupActor = fromCallback<BackupMessage, { readonly ports: CopyPorts }>(({ input, receive, system }) => {
@@ -59,35 +55,4 @@ async function writeFile(ports: CopyPorts, path: string, signal: AbortSignal): P
   } finally {
     await file.close();
   }
-}
-
-/** Sends the backup actor a message, and settles with its reply. Rejects with a QuorateError only. */
-export const callBackup = <T>(system: System, message: (reply: Reply<T>) => BackupMessage): Promise<T> =>
-  new Promise((resolve, reject) =>
-    system.get('backup') === undefined ? reject(stoppingError()) : post(system, 'backup', message(resolve)),
-  );
-
-/**
- * Writes a snapshot file into an existing directory. Rejects with a QuorateError. [safety] A linearizable read comes
- * first, so the file holds every write that was acknowledged before this call.
- */
-export async function writeBackup(system: System, path: string): Promise<WrittenBackup> {
-  await catchUp(system);
-  return callBackup<WrittenBackup>(system, (reply) => ({ type: 'write', path, reply }));
-}
-
-/** Resolves when this member has every write that was acknowledged before the call. */
-export async function catchUp(system: System): Promise<void> {
-  if (system.get('requests') === undefined) throw stoppingError();
-  await new Promise<void>((resolve, reject) => {
-    const read: PendingRequest = {
-      request: { op: 'cluster.list', body: { linearizable: true } },
-      principal: MEMBER,
-      id: null,
-      term: null,
-      timeout_ms: limits.request_timeout_ms,
-      answer: (outcome) => (outcome.ok ? resolve() : reject(outcome.error)),
-    };
-    post(system, 'requests', { type: 'received', requests: [read] });
-  });
 }

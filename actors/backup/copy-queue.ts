@@ -2,7 +2,8 @@
 import type { Clock } from '../../common/base/clock.js';
 import { QuorateError } from '../../common/api/errors.js';
 import { limits } from '../../common/limits.js';
-import { asCopyError, stoppingError } from './copy.js';
+import { stoppingError } from '../shared/messages/backup-calls.js';
+import { asCopyError } from './copy.js';
 
 export class CopyQueue {
   #last: Promise<unknown> = Promise.resolve();

@@ -3,7 +3,7 @@ import { QuorateError } from '../../common/api/errors.js';
 import { limits } from '../../common/limits.js';
 import type { CopyFile, ExportProgress, ExportResult } from '../../store/ports.js';
 import { DamagedError, isDiskFull } from '../../store/errors.js';
-import type { NodePorts } from '../ports.js';
+import type { NodePorts } from '../shared/ports.js';
 import { createPace } from './pace.js';
 
 export type CopyPorts = Pick<NodePorts, 'clock' | 'copyFiles' | 'kv' | 'log' | 'logger' | 'random'>;
@@ -97,7 +97,3 @@ function codeOfFailure(error: unknown): QuorateError['code'] {
   if (isDiskFull(error)) return 'ResourceExhausted';
   return error instanceof DamagedError ? 'DataLoss' : 'Aborted';
 }
-
-/** Not `Unavailable`, which a client would retry at this member. */
-export const stoppingError = (): QuorateError =>
-  new QuorateError('Aborted', 'quorate: the snapshot failed: the member is stopping');

@@ -1,6 +1,6 @@
 /** Slows the writing and reading of a snapshot file, so that a busy cluster keeps most of its throughput. */
 import { limits } from '../../common/limits.js';
-import type { NodePorts } from '../ports.js';
+import type { NodePorts } from '../shared/ports.js';
 
 const MiB = 1024 * 1024;
 /** Bytes a second. A higher `busy` rate shortens a save, and takes more from the clients meanwhile. */

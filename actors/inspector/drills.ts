@@ -5,10 +5,10 @@ import { unreachable } from '../../common/base/invariant.js';
 import type { Role } from '../../common/raft-types.js';
 import type { RaftContext } from '../../machines/raft/context.js';
 import { roleOf } from '../../machines/raft/raft.machine.js';
-import type { DrillOrder } from './messages.js';
-import { post, type System } from '../dispatch.js';
-import type { NodePorts } from '../ports.js';
-import { raftNow } from '../raft/raft.js';
+import type { DrillOrder } from '../shared/messages/inspector.js';
+import { post, type System } from '../shared/messages/dispatch.js';
+import type { NodePorts } from '../shared/ports.js';
+import { raftNow } from '../shared/views/raft.js';
 
 /** Lets the answer be sent before the fault begins. */
 const FAULT_DELAY_MS = 50;

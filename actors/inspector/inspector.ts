@@ -11,9 +11,9 @@ import type { InspectionStream } from '../../transport/ports/client-api.js';
 import type { Self } from '../../transport/ports/peers.js';
 import { runDrill } from './drills.js';
 import { type CreateInspector, type Inspection, type InspectedActor, openInspection } from './inspection.js';
-import { failIn, postIfOpen, type System } from '../dispatch.js';
-import type { InspectorMessage } from './messages.js';
-import type { NodePorts } from '../ports.js';
+import { failIn, postIfOpen, type System } from '../shared/messages/dispatch.js';
+import type { InspectorMessage } from '../shared/messages/inspector.js';
+import type { NodePorts } from '../shared/ports.js';
 import { memberName, memberSummaryOf } from './member-summary.js';
 
 export interface InspectorInput {

@@ -8,11 +8,10 @@ import type { RaftContext } from '../../machines/raft/context.js';
 import { activeConfiguration, configurationAt, isVoter } from '../../machines/raft/membership.js';
 import { roleOf } from '../../machines/raft/raft.machine.js';
 import { lastIndex } from '../../machines/raft/unstable-log.js';
-import type { System } from '../dispatch.js';
-import type { NodePorts } from '../ports.js';
-import { raftNow } from '../raft/raft.js';
-import { stateOf, nameOf } from '../members/member-list.js';
-import { isResponsive } from '../members/state.js';
+import type { System } from '../shared/messages/dispatch.js';
+import type { NodePorts } from '../shared/ports.js';
+import { raftNow, isResponsive } from '../shared/views/raft.js';
+import { stateOf, nameOf } from '../shared/member-list.js';
 
 /** The name of a member, or its id where it is none of the cluster's. */
 export function memberName(system: System, id: MemberId): string {

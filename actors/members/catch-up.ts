@@ -4,9 +4,10 @@ import type { MemberId } from '../../common/raft-types.js';
 import { decide } from '../../machines/members/policy.js';
 import type { RaftContext } from '../../machines/raft/context.js';
 import { activeConfiguration } from '../../machines/raft/membership.js';
-import { post } from '../dispatch.js';
+import { post } from '../shared/messages/dispatch.js';
 import { enqueue } from './changes.js';
-import { isResponsive, type MembersState, recentView } from './state.js';
+import { isResponsive } from '../shared/views/raft.js';
+import { type MembersState, recentView } from './state.js';
 
 /** The configuration records what is left to do, so a new leader carries on where the last one stopped. */
 export function advanceMembers(state: MembersState, raft: RaftContext): void {

@@ -8,10 +8,10 @@ import { isNameTaken } from '../../machines/members/joins.js';
 import type { MemberOperation } from '../../machines/members/types.js';
 import type { RaftContext } from '../../machines/raft/context.js';
 import type { PendingRequest, Result } from '../../transport/ports/client-api.js';
-import { raftNow } from '../raft/raft.js';
-import { countFailedPromotion } from '../stats/metric-counters.js';
-import { headerOf } from '../status/header.js';
-import { listMembers } from './member-list.js';
+import { raftNow } from '../shared/views/raft.js';
+import { countFailedPromotion } from '../shared/metric-counters.js';
+import { headerOf } from '../shared/header.js';
+import { listMembers } from '../shared/member-list.js';
 import { type Caller, type Job, type MembersState, viewSince } from './state.js';
 
 /** Bounds both the jobs in the queue and the callers of one job. */

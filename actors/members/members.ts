@@ -17,11 +17,11 @@ import type { changeMachine } from '../../machines/members/change.machine.js';
 import { memberForDirectory } from '../../machines/members/joins.js';
 import type { RaftContext } from '../../machines/raft/context.js';
 import { applyChange } from '../../machines/raft/membership.js';
-import { raftNow } from '../raft/raft.js';
-import { CHANGE_PROPOSAL, post } from '../dispatch.js';
-import { createLogThrottle } from '../stats/log-throttle.js';
-import type { MembersMessage } from './messages.js';
-import { guardName } from '../succession/name-conflicts.js';
+import { raftNow, committedConfiguration } from '../shared/views/raft.js';
+import { CHANGE_PROPOSAL, post } from '../shared/messages/dispatch.js';
+import { createLogThrottle } from '../shared/logging/log-throttle.js';
+import type { MembersMessage } from '../shared/messages/members.js';
+import { guardName } from './name-conflicts.js';
 import { advanceMembers, noteProgress, publishProgress } from './catch-up.js';
 import {
   abandonChanges,
@@ -32,9 +32,9 @@ import {
   sendToChange,
   succeed,
 } from './changes.js';
-import { joinRequest } from './join.js';
-import { stateOf } from './member-list.js';
-import { committedConfiguration, type MembersInput, type MembersState } from './state.js';
+import { joinRequest } from '../shared/join-request.js';
+import { stateOf } from '../shared/member-list.js';
+import { type MembersInput, type MembersState } from './state.js';
 
 /** Progress reports and other repeated messages are sent once in this many ticks. */
 const REPEAT_TICKS = 6;

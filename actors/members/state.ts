@@ -5,17 +5,18 @@ import { type ClusterId, type Configuration, index, type MemberId, type Term } f
 import type { changeMachine } from '../../machines/members/change.machine.js';
 import type { Intent, MemberOperation, View } from '../../machines/members/types.js';
 import type { RaftContext } from '../../machines/raft/context.js';
-import { activeConfiguration, configurationAt } from '../../machines/raft/membership.js';
+import { activeConfiguration } from '../../machines/raft/membership.js';
 import type { Progress } from '../../machines/raft/progress.js';
 import { membersKnowing } from '../../machines/members/format-gate.js';
 import type { PendingRequest } from '../../transport/ports/client-api.js';
 import type { ClientAddresses, Self } from '../../transport/ports/peers.js';
-import type { System } from '../dispatch.js';
-import { statusNow } from '../shared-status.js';
-import type { LogThrottle } from '../stats/log-throttle.js';
-import { advertisedUrls } from './member-list.js';
-import type { NodePorts, NodeSettings } from '../ports.js';
-import type { NameGuard } from '../succession/name-conflicts.js';
+import type { System } from '../shared/messages/dispatch.js';
+import { statusNow } from '../shared/views/status.js';
+import type { LogThrottle } from '../shared/logging/log-throttle.js';
+import { advertisedUrls } from '../shared/member-list.js';
+import type { NodePorts, NodeSettings } from '../shared/ports.js';
+import type { NameGuard } from './name-conflicts.js';
+import { isResponsive } from '../shared/views/raft.js';
 
 export interface MembersInput {
   readonly ports: Pick<
@@ -71,10 +72,6 @@ export interface MembersState extends MembersInput {
   keyRefusalDue: boolean;
 }
 
-/** [safety] Nodes are accepted and dismissed by this configuration only: a later one may still be truncated. */
-export const committedConfiguration = (raft: RaftContext): Configuration | null =>
-  configurationAt(raft.configurations, raft.hardState.commitIndex)?.configuration ?? null;
-
 /** [safety] Only the answer to a heartbeat sent after the request shows that a member is there now. */
 export const viewSince = (state: MembersState, raft: RaftContext, since: Since): View =>
   viewOf(state, raft, ({ round }) => round > since.round, since.commit);
@@ -82,9 +79,6 @@ export const viewSince = (state: MembersState, raft: RaftContext, since: Since):
 /** An estimate from recent answers, which only decides whether a change is worth starting. */
 export const recentView = (state: MembersState, raft: RaftContext): View =>
   viewOf(state, raft, (progress) => isResponsive(raft, progress), 0.9 * raft.hardState.commitIndex);
-
-export const isResponsive = ({ ticks, settings }: RaftContext, { round, active_tick }: Progress): boolean =>
-  round > 0 && ticks - active_tick < settings.election_ticks;
 
 function viewOf(state: MembersState, raft: RaftContext, hasAnswered: (of: Progress) => boolean, needed: number): View {
   const configuration = activeConfiguration(raft);

@@ -6,9 +6,9 @@
 import { limits } from '../../common/limits.js';
 import type { Configuration, MemberId } from '../../common/raft-types.js';
 import type { ClientAddresses, Self } from '../../transport/ports/peers.js';
-import type { NodePorts, NodeSettings } from '../ports.js';
+import type { NodePorts, NodeSettings } from '../shared/ports.js';
 import { LOG_FORMAT } from '../../common/operations/commands.js';
-import type { ClusterTime } from '../cluster-time.js';
+import type { ClusterTime } from '../shared/services/cluster-time.js';
 
 export interface ClientUrls {
   /** Takes in the URLs that another member knows. */

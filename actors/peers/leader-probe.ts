@@ -6,7 +6,7 @@ import type { Clock } from '../../common/base/clock.js';
 import { limits } from '../../common/limits.js';
 import type { EffectOf, MemberId, PeerMessage, RaftEvent, Term } from '../../common/raft-types.js';
 import type { PeerTransport } from '../../transport/ports/peers.js';
-import type { NodeSettings } from '../ports.js';
+import type { NodeSettings } from '../shared/ports.js';
 
 /**
  * Writes are a run while so many entries count. Each pause between probes takes one off the count, so slow single

@@ -4,17 +4,17 @@ import { unreachable } from '../../common/base/invariant.js';
 import type { ClusterId, Configuration, EffectOf, Member, MemberId } from '../../common/raft-types.js';
 import type { Outgoing, Self } from '../../transport/ports/peers.js';
 import { gossipClientUrls } from './client-urls.js';
-import { newerFormatError, supersededError, logDroppedFrames, logUnknownMembers } from './warnings.js';
-import type { NodeServices } from '../services.js';
-import { failIn, post, type System } from '../dispatch.js';
-import type { PeerEvent } from '../peer-events.js';
-import type { PeersMessage } from './messages.js';
+import { newerFormatError, supersededError, logDroppedFrames, logUnknownMembers } from '../shared/peer-warnings.js';
+import type { NodeServices } from '../shared/services/services.js';
+import { failIn, post, type System } from '../shared/messages/dispatch.js';
+import type { PeerEvent } from '../shared/messages/peer-events.js';
+import type { PeersMessage } from '../shared/messages/peers.js';
 import { LeaderProbe } from './leader-probe.js';
-import { nameOf } from '../members/member-list.js';
+import { nameOf } from '../shared/member-list.js';
 import { logRoleChanges, reasonOf } from './role-log.js';
 import { holdNotices, reportsWatching, WaitingReports } from './commit-notices.js';
-import type { NodePorts, NodeSettings } from '../ports.js';
-import { Observer } from '../report/observer.js';
+import type { NodePorts, NodeSettings } from '../shared/ports.js';
+import { Observer } from './observer.js';
 import { findMember } from '../../common/api/members.js';
 
 export interface PeersInput {

@@ -3,8 +3,8 @@ import { QuorateError } from '../../common/api/errors.js';
 import { isWrite } from '../../common/operations/registry.js';
 import { DamagedError, DiskError } from '../../store/errors.js';
 import type { Answer, PendingRequest } from '../../transport/ports/client-api.js';
-import type { LogThrottle } from '../stats/log-throttle.js';
-import type { AuthLog } from '../auth/auth-log.js';
+import type { LogThrottle } from '../shared/logging/log-throttle.js';
+import type { AuthLog } from './auth-log.js';
 
 export interface Failures {
   /** Answers with the error. [safety] A damaged store or a failing disk ends the node instead. */

@@ -1,8 +1,8 @@
 /** The input of the requests actor, which its parts share. */
 import type { ClusterId, Index } from '../../common/raft-types.js';
 import type { Self } from '../../transport/ports/peers.js';
-import type { NodeServices } from '../services.js';
-import type { NodePorts, NodeSettings, Owner } from '../ports.js';
+import type { NodeServices } from '../shared/services/services.js';
+import type { NodePorts, NodeSettings, Owner } from '../shared/ports.js';
 
 export interface RequestsInput {
   readonly ports: NodePorts;

@@ -3,7 +3,7 @@ import { invariant } from '../../common/base/invariant.js';
 import type { CoordinationRequest } from '../../common/operations/lock-types.js';
 import type { RoutedTo } from '../../common/operations/registry.js';
 import type { Operation, PendingRequest } from '../../transport/ports/client-api.js';
-import { post } from '../dispatch.js';
+import { post } from '../shared/messages/dispatch.js';
 import type { RequestsState } from './state.js';
 import { transferTo } from './transfers.js';
 import type { MemberOperation } from '../../machines/members/types.js';

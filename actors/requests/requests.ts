@@ -4,15 +4,14 @@ import { errorOf } from '../../common/api/errors.js';
 import { unreachable } from '../../common/base/invariant.js';
 import { limits } from '../../common/limits.js';
 import { requestError } from './responses.js';
-import { raftNow } from '../raft/raft.js';
-import { committedConfiguration } from '../members/state.js';
-import { withView } from '../with-view.js';
-import { failIn, post, postIfOpen, type System } from '../dispatch.js';
-import type { OwnProposal } from '../proposals.js';
-import type { RequestsMessage } from './messages.js';
+import { raftNow, committedConfiguration } from '../shared/views/raft.js';
+import { withView } from '../shared/views/with-view.js';
+import { failIn, post, postIfOpen, type System } from '../shared/messages/dispatch.js';
+import type { OwnProposal } from '../shared/messages/proposals.js';
+import type { RequestsMessage } from '../shared/messages/requests.js';
 import type { RequestsInput } from './input.js';
-import { expireReads, openReads, serveApplied, serveIndexed, takeReads, cancelReads } from './reads.js';
-import { countLeaderlessTick, initialState, updateLeader } from '../status/member-state.js';
+import { expireReads, openReads, serveApplied, serveIndexed, takeReads, cancelReads } from './reads/reads.js';
+import { countLeaderlessTick, initialState, updateLeader } from './status/member-state.js';
 import { beginTransfers, expireTransfers, noteLeader, openTransfers } from './transfers.js';
 import {
   answerWrites,
@@ -27,17 +26,17 @@ import {
 import { RoundDelay } from './round-delay.js';
 import { RoundOverlap } from './round-overlap.js';
 import { trackFailures } from './failures.js';
-import { RateGate } from '../limits/rate-gate.js';
-import { admitWithinRates } from './admit-rates.js';
-import { admitAll } from './admit.js';
-import { authorOf, errorInFormat } from './log-format.js';
+import { RateGate } from './limits/rate-gate.js';
+import { admitWithinRates } from './admission/rates.js';
+import { admitAll } from './admission/admit.js';
+import { authorOf, errorInFormat } from './admission/log-format.js';
 import { beginTimeline } from './timeline.js';
 import { MEMBER } from '../../common/api/principal.js';
 import { type RequestsState, requestsWaiting } from './state.js';
-import { sharedStatusOf } from './shared-status.js';
+import { sharedStatusOf } from './view.js';
 import { isJoining } from '../../common/api/members.js';
 import type { EffectOf } from '../../common/raft-types.js';
-import { openAuthLog } from '../auth/auth-log.js';
+import { openAuthLog } from './auth-log.js';
 
 export const requestsActor = withView({ open, view: sharedStatusOf, handle, close });
 

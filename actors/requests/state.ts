@@ -1,16 +1,16 @@
 /** The state of the requests actor: every request that it has admitted and not yet answered. */
-import type { RateGate } from '../limits/rate-gate.js';
-import type { System } from '../dispatch.js';
+import type { RateGate } from './limits/rate-gate.js';
+import type { System } from '../shared/messages/dispatch.js';
 import type { RequestsInput } from './input.js';
-import { readsWaiting, type Reads } from './reads.js';
-import type { MemberState } from '../status/member-state.js';
+import { readsWaiting, type Reads } from './reads/reads.js';
+import type { MemberState } from './status/member-state.js';
 import type { RoundDelay } from './round-delay.js';
 import type { RoundOverlap } from './round-overlap.js';
 import type { Transfers } from './transfers.js';
 import { type Repeats, writesWaiting, type Writes } from './writes.js';
 import type { LeaderChoices } from '../../common/operations/operation.js';
 import type { Term } from '../../common/raft-types.js';
-import type { AuthLog } from '../auth/auth-log.js';
+import type { AuthLog } from './auth-log.js';
 
 export interface RequestsState extends RequestsInput {
   readonly system: System;

@@ -4,8 +4,8 @@ import { encodeCommand } from '../../common/formats/codec.js';
 import { limits } from '../../common/limits.js';
 import { fillsMemory } from '../../common/operations/status.js';
 import { TIMELINE_FORMAT } from '../../common/operations/timeline.js';
-import type { ProposalResult } from '../proposals.js';
-import { authorOf, membersLacking } from './log-format.js';
+import type { ProposalResult } from '../shared/messages/proposals.js';
+import { authorOf, membersLacking } from './admission/log-format.js';
 import type { RequestsState } from './state.js';
 import { gatherWrite } from './writes.js';
 

@@ -3,8 +3,8 @@ import { errorOf, type ErrorName } from '../../common/api/errors.js';
 import { limits } from '../../common/limits.js';
 import type { MemberId } from '../../common/raft-types.js';
 import type { PendingRequest, Result } from '../../transport/ports/client-api.js';
-import { post, type System } from '../dispatch.js';
-import { headerAt, type Reads } from './reads.js';
+import { post, type System } from '../shared/messages/dispatch.js';
+import { headerAt, type Reads } from './reads/reads.js';
 
 interface Transfer {
   readonly pending: PendingRequest;

@@ -3,8 +3,8 @@ import { errorOf, type QuorateError } from '../../common/api/errors.js';
 import { index, type Index, type Proposal, type ProposalId, type Term } from '../../common/raft-types.js';
 import { compareBytes } from '../../common/base/bytes.js';
 import type { AppliedEntry } from '../../store/ports.js';
-import type { ProposalResult } from '../proposals.js';
-import type { Counts } from '../ports.js';
+import type { ProposalResult } from '../shared/messages/proposals.js';
+import type { Counts } from '../shared/ports.js';
 import { TransientMap } from '../../common/base/transient-map.js';
 
 /** The origin of a write: a client, or the node itself. */

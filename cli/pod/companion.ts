@@ -1,7 +1,7 @@
 /** What a pod does while its node runs: it asks for its place, sets up the users, keeps the records, and leaves. */
 import { readFileSync } from 'node:fs';
-import type { RunningNode } from '../../actors/node.js';
-import { raftNow } from '../../actors/raft/raft.js';
+import type { RunningNode } from '../../actors/node/node.js';
+import { raftNow } from '../../actors/shared/views/raft.js';
 import { authOf } from '../../client/auth.js';
 import { MEMBER } from '../../common/api/principal.js';
 import { hex16 } from '../../common/base/bytes.js';

@@ -1,6 +1,6 @@
 /** Finds out whether a pod hears every member that runs. Only then may an upgrade stop the next pod. */
-import type { RunningNode } from '../../actors/node.js';
-import type { NodePorts } from '../../actors/ports.js';
+import type { RunningNode } from '../../actors/node/node.js';
+import type { NodePorts } from '../../actors/shared/ports.js';
 import { call, reading, send } from '../../client/operation-call.js';
 import type { NodeSetup } from '../../server/serve/container.js';
 import { Hindrance, untilDone } from './retry.js';

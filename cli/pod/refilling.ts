@@ -1,5 +1,5 @@
 /** Helm and Argo CD make a deleted object again, empty. Running members fill it. */
-import type { RunningNode } from '../../actors/node.js';
+import type { RunningNode } from '../../actors/node/node.js';
 import { pause } from '../../server/process/clock.js';
 import type { Entries } from './kubernetes.js';
 import { ownerOf } from './owner.js';

@@ -1,6 +1,6 @@
 /** Repeats a step that depends on Kubernetes or on the other pods. */
-import type { Logger } from '../../actors/ports.js';
-import { createLogThrottle } from '../../actors/stats/log-throttle.js';
+import type { Logger } from '../../actors/shared/ports.js';
+import { createLogThrottle } from '../../actors/shared/logging/log-throttle.js';
 import { pause, realClock } from '../../server/process/clock.js';
 import { errorText } from '../../server/process/error-text.js';
 import { exitCodeOf, exitCodes } from '../../server/process/exit-codes.js';

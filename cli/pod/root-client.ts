@@ -1,6 +1,6 @@
 /** Calls the cluster as root from a node's own process, whichever member leads. */
 import { randomBytes } from 'node:crypto';
-import type { RunningNode } from '../../actors/node.js';
+import type { RunningNode } from '../../actors/node/node.js';
 import { connectionOver } from '../../client/client.js';
 import type { Connection } from '../../client/connection/connection.js';
 import { ROOT_TOKEN_MS, rootToken, withToken } from '../../server/auth/as-root.js';

@@ -1,5 +1,5 @@
 /** A pod's place in its StatefulSet, and the entries of the ConfigMap in which the pods coordinate. */
-import type { Logger } from '../../actors/ports.js';
+import type { Logger } from '../../actors/shared/ports.js';
 import type { Kubernetes } from './kubernetes.js';
 
 export interface Pod {

@@ -1,5 +1,5 @@
 /** The flags of `quorate restore`. */
-import { REVISION_JUMP } from '../../actors/succession/successor.js';
+import { REVISION_JUMP } from '../../actors/node/succession/successor.js';
 import type { ClusterId } from '../../common/raft-types.js';
 import type { Options, Values } from '../../server/config/config.js';
 import { type Kind, path, textSuchAs, wholeNumber, yesOrNo } from '../../server/config/flag-types.js';

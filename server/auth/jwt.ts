@@ -3,7 +3,7 @@ import { createPrivateKey, createPublicKey, type KeyObject } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import type { Algorithm } from 'fast-jwt';
-import type { Jwt, Logger } from '../../actors/ports.js';
+import type { Jwt, Logger } from '../../actors/shared/ports.js';
 import { errorText } from '../process/error-text.js';
 import { ConfigError } from '../config/config.js';
 import { bare, readDurationMs } from '../config/spellings.js';

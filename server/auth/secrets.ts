@@ -1,7 +1,7 @@
 /** A node's cryptography for users: bcrypt in a worker thread, and the signature of tokens. */
 import { createHmac, hkdfSync, randomBytes } from 'node:crypto';
 import { Worker } from 'node:worker_threads';
-import type { Secrets } from '../../actors/ports.js';
+import type { Secrets } from '../../actors/shared/ports.js';
 import { errorOf } from '../../common/api/errors.js';
 import { limits } from '../../common/limits.js';
 

@@ -1,7 +1,7 @@
 /** The etcd API server of a node, with the node's HTTP pages beside etcd's services. */
 import { randomBytes } from 'node:crypto';
-import type { RunningNode } from '../../actors/node.js';
-import type { Logger, NodeSettings } from '../../actors/ports.js';
+import type { RunningNode } from '../../actors/node/node.js';
+import type { Logger, NodeSettings } from '../../actors/shared/ports.js';
 import type { HttpSettings } from '../../transport/etcd-api/json/gateway.js';
 import type { MethodMeters } from '../../transport/grpc/metrics.js';
 import type { ConnectionOptions } from '../../transport/nats/credentials.js';

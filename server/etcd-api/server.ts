@@ -1,7 +1,7 @@
 /** A process's etcd API server: it binds its ports first, connects as a client of the cluster, and closes cleanly. */
 import { once } from 'node:events';
-import { createLogThrottle } from '../../actors/stats/log-throttle.js';
-import type { Logger } from '../../actors/ports.js';
+import { createLogThrottle } from '../../actors/shared/logging/log-throttle.js';
+import type { Logger } from '../../actors/shared/ports.js';
 import { openClusterClient } from '../cluster-client/cluster-client.js';
 import type { ClusterClient } from '../cluster-client/cluster-client.js';
 import type { ClusterPort } from '../../transport/etcd-api/cluster-port.js';

@@ -1,6 +1,6 @@
 /** A node's health checks behind /livez, /readyz and /health, with etcd's names and texts. */
-import type { HostFacts, NodeSettings } from '../../actors/ports.js';
-import type { RunningNode } from '../../actors/node.js';
+import type { HostFacts, NodeSettings } from '../../actors/shared/ports.js';
+import type { RunningNode } from '../../actors/node/node.js';
 import { NUL } from '../../common/base/bytes.js';
 import type { RangeRequest } from '../../common/api/store-types.js';
 import { defaultRange } from '../../common/api/default-requests.js';

@@ -2,7 +2,7 @@
 import { createServer } from 'node:http';
 import type { Server } from 'node:http';
 import { createServer as createSecureServer } from 'node:https';
-import type { Logger } from '../../actors/ports.js';
+import type { Logger } from '../../actors/shared/ports.js';
 import { answeringHalfClosed } from '../../transport/etcd-api/json/half-close.js';
 import { admitHost, type HttpAccess, namesOwnHost } from '../../transport/etcd-api/json/http-access.js';
 import type { HttpListener } from '../../transport/etcd-api/json/http-types.js';

@@ -1,6 +1,6 @@
 /** How a metric is declared: its name, its help text, and how its value is read at a scrape. */
-import type { NodeStats } from '../../actors/stats/node-stats.js';
-import type { Counts, NodeSettings } from '../../actors/ports.js';
+import type { NodeStats } from '../../actors/shared/views/status.js';
+import type { Counts, NodeSettings } from '../../actors/shared/ports.js';
 import type { Buckets } from '../../common/base/histogram.js';
 import type { VitalSigns } from '../../common/operations/status.js';
 import type { MethodMeters } from '../../transport/grpc/metrics.js';

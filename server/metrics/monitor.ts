@@ -1,7 +1,7 @@
 /** Connects a node to its metrics and health pages, from before it joins its cluster until it has closed. */
 import { readdirSync, readFileSync } from 'node:fs';
-import type { RunningNode } from '../../actors/node.js';
-import type { NodePorts, NodeSettings } from '../../actors/ports.js';
+import type { RunningNode } from '../../actors/node/node.js';
+import type { NodePorts, NodeSettings } from '../../actors/shared/ports.js';
 import { STORAGE_VERSION } from '../../common/operations/status.js';
 import { LinkError } from '../../transport/ports/link.js';
 import type { ClientApiMeters } from '../../transport/ports/client-api.js';

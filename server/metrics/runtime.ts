@@ -1,7 +1,7 @@
 /** Measures a node's event loop delay and write latency. */
 import { createHistogram } from 'node:perf_hooks';
-import { newCounts } from '../../actors/stats/metric-counters.js';
-import type { Counts, RuntimeStats } from '../../actors/ports.js';
+import { newCounts } from '../../actors/shared/metric-counters.js';
+import type { Counts, RuntimeStats } from '../../actors/shared/ports.js';
 import { count, type Buckets } from '../../common/base/histogram.js';
 import { every } from '../process/clock.js';
 import { noteLag } from './event-loop-lag.js';

@@ -1,6 +1,6 @@
 /** The flags of scheduled backups and of the archive. */
 import { join, resolve, sep } from 'node:path';
-import type { NodeSettings } from '../../actors/ports.js';
+import type { NodeSettings } from '../../actors/shared/ports.js';
 import { ConfigError, type Options, type Values } from '../config/config.js';
 import { type Kind, path, size, wholeNumber } from '../config/flag-types.js';
 import { readDurationMs } from '../config/spellings.js';

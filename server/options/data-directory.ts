@@ -1,7 +1,7 @@
 /** Creates the directory of `--data-dir` if it is missing, checks that it is writable, and makes it private. */
 import { accessSync, constants, existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import type { NodeSettings } from '../../actors/ports.js';
+import type { NodeSettings } from '../../actors/shared/ports.js';
 import { parseIdentity, PATH, type StoredIdentity } from '../../store/identity-format.js';
 import { nameInFile } from '../../store/member-file-name.js';
 import { ConfigError } from '../config/config.js';

@@ -1,7 +1,7 @@
 /** Reads `--limits-file`, and reads it again when it changes. */
 import { createHash } from 'node:crypto';
 import { stat } from 'node:fs/promises';
-import type { Logger } from '../../actors/ports.js';
+import type { Logger } from '../../actors/shared/ports.js';
 import {
   LIMIT_NAMES,
   type LimitName,

@@ -1,5 +1,5 @@
 /** A node's flags, with etcd's names where the meaning is etcd's, and the settings derived from them. */
-import type { NodeSettings } from '../../actors/ports.js';
+import type { NodeSettings } from '../../actors/shared/ports.js';
 import { limits } from '../../common/limits.js';
 import { ConfigError, invalidValue, required } from '../config/config.js';
 import type { Options, Values } from '../config/config.js';

@@ -1,7 +1,7 @@
 /** Reads the secret with which members authenticate each other's frames. */
 import { hkdfSync } from 'node:crypto';
 import { readFileSync } from 'node:fs';
-import type { Logger, NodeSettings } from '../../actors/ports.js';
+import type { Logger, NodeSettings } from '../../actors/shared/ports.js';
 import { whyUnreadable } from '../../transport/nats/access-files.js';
 import { ConfigError } from '../config/config.js';
 

@@ -1,6 +1,6 @@
 /** Warnings about settings that are allowed, but that the operator may not have meant. */
 import { statfsSync, statSync } from 'node:fs';
-import type { Logger, NodeSettings } from '../../actors/ports.js';
+import type { Logger, NodeSettings } from '../../actors/shared/ports.js';
 import { readConfigFile } from '../config/config-file.js';
 import { ConfigError, environmentName } from '../config/config.js';
 import { missingHeapFlag } from '../process/heap.js';

@@ -1,7 +1,7 @@
 /** The port for the NATS clients of a node with its own server. It ends TLS, and passes them on through the filter. */
 import { createServer, type Server, type Socket } from 'node:net';
 import { createSecureContext, type SecureContext, TLSSocket } from 'node:tls';
-import type { Logger } from '../../actors/ports.js';
+import type { Logger } from '../../actors/shared/ports.js';
 import type { RenewTls } from '../../transport/http2/tls-server.js';
 import { keepTlsCurrent, readTlsFiles, tlsOptions } from '../tls/tls-files.js';
 import { type ListenAddress, listenAt } from '../process/listen.js';

@@ -1,8 +1,8 @@
 /** A node's dealings with the other nodes that have servers of their own: it waits for routes, and for the peer key. */
 import { randomBytes } from 'node:crypto';
 import { connect } from 'node:net';
-import { START_ALL } from '../../actors/bootstrap.js';
-import type { Logger, NodeSettings } from '../../actors/ports.js';
+import { START_ALL } from '../../actors/node/bootstrap.js';
+import type { Logger, NodeSettings } from '../../actors/shared/ports.js';
 import { pause, realClock } from '../process/clock.js';
 import { listenAddressOf } from '../process/listen.js';
 import type { Greeting } from './greetings.js';

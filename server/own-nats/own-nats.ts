@@ -1,6 +1,6 @@
 /** Starts a node's own NATS server: its ports, certificates and files. */
 import { randomBytes } from 'node:crypto';
-import type { Logger, NodeSettings } from '../../actors/ports.js';
+import type { Logger, NodeSettings } from '../../actors/shared/ports.js';
 import { limits } from '../../common/limits.js';
 import { SocketLock } from '../../store/engine/directory-lock.js';
 import type { ConnectionOptions } from '../../transport/nats/credentials.js';

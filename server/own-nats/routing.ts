@@ -1,8 +1,8 @@
 /** Runs a node's own NATS server, and keeps its routes in step with the members and the peer key. */
-import { postIfOpen } from '../../actors/dispatch.js';
-import type { RunningNode } from '../../actors/node.js';
-import type { Logger, NodeSettings } from '../../actors/ports.js';
-import { raftNow } from '../../actors/raft/raft.js';
+import { postIfOpen } from '../../actors/shared/messages/dispatch.js';
+import type { RunningNode } from '../../actors/node/node.js';
+import type { Logger, NodeSettings } from '../../actors/shared/ports.js';
+import { raftNow } from '../../actors/shared/views/raft.js';
 import { membersOf } from '../../common/api/members.js';
 import { activeConfiguration } from '../../machines/raft/membership.js';
 import type { ConnectionOptions } from '../../transport/nats/credentials.js';

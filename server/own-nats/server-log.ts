@@ -1,6 +1,6 @@
 /** Keeps the last lines of a node's own NATS server, and puts its complaints into the node's log. */
-import type { Logger } from '../../actors/ports.js';
-import { createLogThrottle } from '../../actors/stats/log-throttle.js';
+import type { Logger } from '../../actors/shared/ports.js';
+import { createLogThrottle } from '../../actors/shared/logging/log-throttle.js';
 import type { Clock } from '../../common/base/clock.js';
 import { type Caller, callerIn } from './route-login.js';
 

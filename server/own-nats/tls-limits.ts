@@ -1,5 +1,5 @@
 /** Puts the limits on TLS versions and cipher suites into the words of the NATS server, as far as it has any. */
-import type { Logger } from '../../actors/ports.js';
+import type { Logger } from '../../actors/shared/ports.js';
 import { ConfigError } from '../config/config.js';
 import type { OwnNatsPlan } from '../options/own-nats-options.js';
 

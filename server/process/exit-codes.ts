@@ -1,13 +1,13 @@
 /** The exit codes of `quorate serve`, and which error leads to which. */
-import { SupersededError } from '../../actors/peers/warnings.js';
+import { SupersededError } from '../../actors/shared/peer-warnings.js';
 import { InvariantError, LostDataError } from '../../common/base/invariant.js';
 import { DamagedError, DirectoryError, DiskError, isDiskFull, RemovedError } from '../../store/errors.js';
 import { LinkError } from '../../transport/ports/link.js';
 import { NameInUseError } from '../../transport/ports/peers.js';
 import { errorText } from './error-text.js';
 import { ConfigError } from '../config/config.js';
-import { JoinRefusedError } from '../../actors/members/join.js';
-import { ReplacedError } from '../../actors/succession/name-conflicts.js';
+import { JoinRefusedError } from '../../actors/node/join.js';
+import { ReplacedError } from '../../actors/members/name-conflicts.js';
 
 export const exitCodes = { stopped: 0, failed: 1, badConfiguration: 2, disk: 3, damaged: 4, removed: 5 } as const;
 

@@ -5,7 +5,7 @@ import { basename } from 'node:path';
 import { isatty } from 'node:tty';
 import { pino } from 'pino';
 import type { DestinationStream } from 'pino';
-import type { Logger } from '../../actors/ports.js';
+import type { Logger } from '../../actors/shared/ports.js';
 import { hex16 } from '../../common/base/bytes.js';
 import { errorText } from './error-text.js';
 import { ConfigError } from '../config/config.js';

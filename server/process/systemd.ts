@@ -4,7 +4,7 @@
  */
 import { closeSync, write } from 'node:fs';
 import { promisify } from 'node:util';
-import type { Logger } from '../../actors/ports.js';
+import type { Logger } from '../../actors/shared/ports.js';
 import { loadLibc } from './libc.js';
 
 const AF_UNIX = 1;

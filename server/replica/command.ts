@@ -1,5 +1,5 @@
 /** `quorate replica`: a gateway with a copy of some prefixes on its disk. */
-import type { Logger } from '../../actors/ports.js';
+import type { Logger } from '../../actors/shared/ports.js';
 import { unlessAborted } from '../../client/internal.js';
 import { isError } from '../../common/api/errors.js';
 import { fromText } from '../../common/base/bytes.js';

@@ -1,5 +1,5 @@
 /** Serves a replica's NATS clients from its router. */
-import { createLogThrottle } from '../../actors/stats/log-throttle.js';
+import { createLogThrottle } from '../../actors/shared/logging/log-throttle.js';
 import { asQuorateError, errorOf } from '../../common/api/errors.js';
 import type { ReplicaStatus } from '../../common/api/replica-status.js';
 import { toName } from '../../common/api/ranges.js';

@@ -14,7 +14,7 @@ import {
   refusalOf,
   sendControl,
   type ServedStream,
-} from '../../actors/watch/served-stream.js';
+} from '../../actors/watch-hub/served-stream.js';
 import type { Principal } from '../../common/api/principal.js';
 import type { Header } from '../../common/api/store-types.js';
 import {

@@ -4,10 +4,9 @@
  */
 import 'reflect-metadata';
 import { container, type DependencyContainer, instanceCachingFactory } from 'tsyringe';
-import type { ArchiveDisk } from '../../actors/archive/serial-disk.js';
-import type { NodeParts } from '../../actors/node.js';
-import { createServices } from '../../actors/services.js';
-import type { Jwt, Logger, NodePorts, NodeSettings } from '../../actors/ports.js';
+import type { ArchiveDisk, Jwt, Logger, NodePorts, NodeSettings } from '../../actors/shared/ports.js';
+import type { NodeParts } from '../../actors/node/node.js';
+import { createServices } from '../../actors/shared/services/services.js';
 import { CLOCK, RANDOM } from '../../common/base/clock.js';
 import type { Clock, Random } from '../../common/base/clock.js';
 import { copyFilesIn, freeBytesIn } from '../../store/backup/copy-file.js';

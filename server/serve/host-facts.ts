@@ -1,7 +1,7 @@
 /** What a node's report says about its machine: the disk's space, its certificates, and its open listeners. */
 import { X509Certificate } from 'node:crypto';
 import { readFile, stat, statfs } from 'node:fs/promises';
-import type { HostFacts } from '../../actors/ports.js';
+import type { HostFacts } from '../../actors/shared/ports.js';
 import { pemOf, readPathOrContent } from '../../transport/nats/access-files.js';
 import { isContent } from '../../transport/nats/given-content.js';
 import { realClock } from '../process/clock.js';

@@ -1,6 +1,6 @@
 /** Waits until a node has caught up with its cluster, so that the next one may be stopped. */
-import type { RunningNode } from '../../actors/node.js';
-import type { NodePorts, NodeSettings } from '../../actors/ports.js';
+import type { RunningNode } from '../../actors/node/node.js';
+import type { NodePorts, NodeSettings } from '../../actors/shared/ports.js';
 import type { Answer } from '../../transport/ports/client-api.js';
 import { pause, within } from '../process/clock.js';
 import { MEMBER } from '../../common/api/principal.js';

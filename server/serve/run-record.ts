@@ -2,7 +2,7 @@
 import { closeSync, constants, existsSync, openSync, writeSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { Logger } from '../../actors/ports.js';
+import type { Logger } from '../../actors/shared/ports.js';
 import { PATH } from '../../store/identity-format.js';
 import { realClock } from '../process/clock.js';
 import { type LastRun, lastRunFile, NO_RUN, readLastRun } from '../doctor/last-run.js';

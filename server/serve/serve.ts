@@ -1,7 +1,7 @@
 /** `quorate serve`: one node in this process, until it is told to stop or cannot go on. */
 import { setFlagsFromString } from 'node:v8';
-import { type NodeParts, type RunningNode, startNode } from '../../actors/node.js';
-import type { HostFacts, Logger, NodePorts } from '../../actors/ports.js';
+import { type NodeParts, type RunningNode, startNode } from '../../actors/node/node.js';
+import type { HostFacts, Logger, NodePorts } from '../../actors/shared/ports.js';
 import { withoutSecrets } from '../../transport/nats/server-urls.js';
 import { collectTexts, resolveOptions } from '../config/config.js';
 import type { Given } from '../config/config.js';

@@ -3,7 +3,7 @@ import { constants, X509Certificate } from 'node:crypto';
 import { readFileSync, statSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { createSecureContext } from 'node:tls';
-import type { Logger } from '../../actors/ports.js';
+import type { Logger } from '../../actors/shared/ports.js';
 import type { RenewTls, ServerTls } from '../../transport/http2/tls-server.js';
 import { pemOf, whyUnreadable } from '../../transport/nats/access-files.js';
 import { every, realClock } from '../process/clock.js';

@@ -3,7 +3,7 @@
  * @module quorate/testing
  */
 import { inspect } from 'node:util';
-import type { Logger } from '../../actors/ports.js';
+import type { Logger } from '../../actors/shared/ports.js';
 import { clockOf } from '../../client/clock.js';
 import type { Client } from '../../client/types.js';
 import { badArgument, checkOptions, durationOf, refuseFurtherTargets, testError, wholeNumberOf } from './arguments.js';

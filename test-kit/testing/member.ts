@@ -1,10 +1,10 @@
 /** A member in memory: a real node on a simulated disk, which outlives its restarts. */
-import { raftNow } from '../../actors/raft/raft.js';
-import { postIfOpen } from '../../actors/dispatch.js';
-import { newCounts } from '../../actors/stats/metric-counters.js';
-import { type RunningNode, startNode } from '../../actors/node.js';
-import { createServices } from '../../actors/services.js';
-import type { Logger, NodePorts, NodeSettings } from '../../actors/ports.js';
+import { raftNow } from '../../actors/shared/views/raft.js';
+import { postIfOpen } from '../../actors/shared/messages/dispatch.js';
+import { newCounts } from '../../actors/shared/metric-counters.js';
+import { type RunningNode, startNode } from '../../actors/node/node.js';
+import { createServices } from '../../actors/shared/services/services.js';
+import type { Logger, NodePorts, NodeSettings } from '../../actors/shared/ports.js';
 import type { Sign } from '../../common/auth/tokens.js';
 import type { Clock } from '../../common/base/clock.js';
 import { limits } from '../../common/limits.js';

@@ -1,5 +1,5 @@
 /** Members, their network and their time in one process: the core of `testCluster` and of `quorate test-server`. */
-import type { Logger, NodePorts, NodeSettings } from '../../actors/ports.js';
+import type { Logger, NodePorts, NodeSettings } from '../../actors/shared/ports.js';
 import { limits } from '../../common/limits.js';
 import { MemoryLink } from '../../transport/memory/link.js';
 import { type MemoryMessage, MemoryNetwork } from '../../transport/memory/network.js';

@@ -14,7 +14,7 @@ import { enableAuth, OWNER, STRANGER } from '../auth/accounts.js';
 import { statusReport, testInput, testPorts } from './test-ports.js';
 import { create, openHub } from './watch/hub-fixture.js';
 import type { Answer } from '../../transport/ports/client-api.js';
-import type { ProposalResult } from '../../actors/proposals.js';
+import type { ProposalResult } from '../../actors/shared/messages/proposals.js';
 
 const DENIED = 'etcdserver: permission denied';
 const putA: Request = { op: 'kv.put', body: putRequest('a') };

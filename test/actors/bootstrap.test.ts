@@ -1,7 +1,7 @@
 /** Coming into a cluster: which answers a founder counts. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { join, type JoinInput } from '../../actors/bootstrap.js';
+import { join, type JoinInput } from '../../actors/node/bootstrap.js';
 import type { ClusterId } from '../../common/raft-types.js';
 import type { LogState } from '../../store/ports.js';
 import type { BootstrapMessage } from '../../transport/ports/peers.js';

@@ -2,10 +2,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createActor } from 'xstate';
-import { spaceInLog } from '../../actors/peer-handlers.js';
-import type { NodePorts, NodeSettings } from '../../actors/ports.js';
+import { spaceInLog } from '../../actors/node/peer-handlers.js';
+import type { NodePorts, NodeSettings } from '../../actors/shared/ports.js';
 import { requestsActor } from '../../actors/requests/requests.js';
-import { RunningReads } from '../../actors/requests/running-reads.js';
+import { RunningReads } from '../../actors/requests/reads/running-reads.js';
 import { newTally } from '../../common/api/cost.js';
 import { fromText } from '../../common/base/bytes.js';
 import { encodeCommand } from '../../common/formats/codec.js';

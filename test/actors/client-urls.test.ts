@@ -1,7 +1,7 @@
 /** How members gossip their client URLs. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ClusterTime } from '../../actors/cluster-time.js';
+import { ClusterTime } from '../../actors/shared/services/cluster-time.js';
 import { gossipClientUrls } from '../../actors/peers/client-urls.js';
 import { limits } from '../../common/limits.js';
 import type { Configuration, Epoch, MemberId } from '../../common/raft-types.js';

@@ -1,7 +1,7 @@
 /** A flood is logged as counts, and no occurrence is lost. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { createLogThrottle } from '../../actors/stats/log-throttle.js';
+import { createLogThrottle } from '../../actors/shared/logging/log-throttle.js';
 import { manualClock } from '../client/manual-clock.js';
 
 function throttleAt() {

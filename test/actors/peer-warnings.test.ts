@@ -1,8 +1,8 @@
 /** The warnings about dropped peer frames. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { logDroppedFrames } from '../../actors/peers/warnings.js';
-import type { Logger } from '../../actors/ports.js';
+import { logDroppedFrames } from '../../actors/shared/peer-warnings.js';
+import type { Logger } from '../../actors/shared/ports.js';
 import { manualClock } from '../client/manual-clock.js';
 
 test('of two processes of one name the members say that only the later one is heard, once', () => {

@@ -1,9 +1,9 @@
 /** What reads wait for, on a real store. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { createLogThrottle } from '../../actors/stats/log-throttle.js';
-import { initialState } from '../../actors/status/member-state.js';
-import { addRead, serveApplied } from '../../actors/requests/reads.js';
+import { createLogThrottle } from '../../actors/shared/logging/log-throttle.js';
+import { initialState } from '../../actors/requests/status/member-state.js';
+import { addRead, serveApplied } from '../../actors/requests/reads/reads.js';
 import { trackFailures } from '../../actors/requests/failures.js';
 import type { RangeRequest } from '../../common/api/store-types.js';
 import { index, memberId } from '../../common/raft-types.js';

@@ -2,8 +2,8 @@
 import 'reflect-metadata';
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { recover } from '../../actors/recovery.js';
-import type { NodePorts } from '../../actors/ports.js';
+import { recover } from '../../actors/node/recovery.js';
+import type { NodePorts } from '../../actors/shared/ports.js';
 import { index } from '../../common/raft-types.js';
 import { MemoryEngineFactory } from '../../store/engine/memory-engine.js';
 import { numberKey } from '../../store/rows/keys.js';

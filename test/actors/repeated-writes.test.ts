@@ -1,7 +1,7 @@
 /** Large writes that their clients send again while they are on their way. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { ProposalResult } from '../../actors/proposals.js';
+import type { ProposalResult } from '../../actors/shared/messages/proposals.js';
 import { index, type Term } from '../../common/raft-types.js';
 import type { AppliedEntry } from '../../store/ports.js';
 import {

@@ -1,7 +1,7 @@
 /** What members report and log of their troubles, in a cluster in memory. */
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
-import type { NodeSettings } from '../../actors/ports.js';
+import type { NodeSettings } from '../../actors/shared/ports.js';
 import type { MemberReport } from '../../common/operations/status.js';
 import { serveOptions } from '../../server/options/node-options.js';
 import { startMemoryCluster } from '../../test-kit/testing/memory-cluster.js';

@@ -1,7 +1,7 @@
 /** Which writes share a round of raft, and which reads wait with them. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { addRead, takeReads } from '../../actors/requests/reads.js';
+import { addRead, takeReads } from '../../actors/requests/reads/reads.js';
 import {
   answerWrites,
   gatherWrite,

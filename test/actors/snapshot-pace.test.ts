@@ -1,7 +1,7 @@
 /** Which snapshots are slowed down. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { paced } from '../../actors/raft/snapshot-pace.js';
+import { paced } from '../../actors/snapshot/pace.js';
 import { index, memberId, term } from '../../common/raft-types.js';
 import { testPorts } from './test-ports.js';
 import { memberOf } from '../store/kv-steps.js';

@@ -2,10 +2,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createActor, fromCallback, setup } from 'xstate';
-import { post, type System } from '../../actors/dispatch.js';
-import type { MessagesByActor } from '../../actors/addresses.js';
-import { OfferedPieces, offerId, pullAhead } from '../../actors/raft/snapshot-pieces.js';
-import { snapshotActor } from '../../actors/raft/snapshots.js';
+import { post, type System } from '../../actors/shared/messages/dispatch.js';
+import type { MessagesByActor } from '../../actors/shared/messages/addresses.js';
+import { OfferedPieces, offerId, pullAhead } from '../../actors/snapshot/chunks.js';
+import { snapshotActor } from '../../actors/snapshot/snapshot.js';
 import type { ClusterId, Index, MemberId, Term } from '../../common/raft-types.js';
 import { DiskError } from '../../store/errors.js';
 import { eagerClock, memberOf } from '../store/kv-steps.js';

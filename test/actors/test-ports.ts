@@ -1,12 +1,12 @@
 /** What an actor is given, for a test of it alone: the real parts in memory, of which a test replaces a few. */
-import type { Logger, NodePorts, NodeSettings } from '../../actors/ports.js';
-import { newCounts } from '../../actors/stats/metric-counters.js';
-import { createServices } from '../../actors/services.js';
+import type { Logger, NodePorts, NodeSettings } from '../../actors/shared/ports.js';
+import { newCounts } from '../../actors/shared/metric-counters.js';
+import { createServices } from '../../actors/shared/services/services.js';
 import type { RequestsInput } from '../../actors/requests/input.js';
 import { trackFailures } from '../../actors/requests/failures.js';
-import { initialState } from '../../actors/status/member-state.js';
-import { openReads, type Reads } from '../../actors/requests/reads.js';
-import { createLogThrottle } from '../../actors/stats/log-throttle.js';
+import { initialState } from '../../actors/requests/status/member-state.js';
+import { openReads, type Reads } from '../../actors/requests/reads/reads.js';
+import { createLogThrottle } from '../../actors/shared/logging/log-throttle.js';
 import { defaultSettings } from '../../test-kit/testing/member.js';
 import { MemoryCopyFiles } from '../../test-kit/testing/simulated/memory-copy-files.js';
 import { stillVitals } from '../../test-kit/testing/simulated/still-vitals.js';

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createActor } from 'xstate';
-import { tickerActor } from '../../actors/tick-sender.js';
+import { tickerActor } from '../../actors/beat/beat.js';
 import { manualClock } from '../client/manual-clock.js';
 
 const tick_ms = 50;

@@ -1,8 +1,8 @@
 /** A leadership transfer is answered once: when the target leads, or when it is clear that it will not. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { System } from '../../actors/dispatch.js';
-import { initialState } from '../../actors/status/member-state.js';
+import type { System } from '../../actors/shared/messages/dispatch.js';
+import { initialState } from '../../actors/requests/status/member-state.js';
 import {
   beginTransfers,
   expireTransfers,

@@ -5,7 +5,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { Tokens } from '../../actors/auth/tokens.js';
+import { Tokens } from '../../actors/shared/services/tokens.js';
 import { openJwt } from '../../server/auth/jwt.js';
 import { realClock } from '../../server/process/clock.js';
 import { instantSecrets } from '../../test-kit/testing/simulated/instant-secrets.js';

@@ -1,7 +1,7 @@
 /** Tokens in a cluster in which one member's wall clock is wrong. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ClusterTime } from '../../actors/cluster-time.js';
+import { ClusterTime } from '../../actors/shared/services/cluster-time.js';
 import { userBy } from '../../common/api/principal.js';
 import { limits } from '../../common/limits.js';
 import { memberId } from '../../common/raft-types.js';

@@ -4,8 +4,8 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
-import { Archiver } from '../../actors/archive/archiver.js';
-import { SerialDisk } from '../../actors/archive/serial-disk.js';
+import { Archiver } from '../../actors/backup-schedule/archive/archiver.js';
+import { SerialDisk } from '../../actors/backup-schedule/archive/serial-disk.js';
 import { readArchiveInto } from '../../cli/restore/from-archive.js';
 import { restoreOptions } from '../../cli/restore/options.js';
 import type { CommandBody } from '../../common/operations/commands.js';

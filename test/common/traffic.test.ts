@@ -1,7 +1,7 @@
 /** The counting of traffic, its bounds, and the rankings that `top` makes of it. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { sourceOf, TrafficCounter } from '../../actors/traffic/traffic-counter.js';
+import { sourceOf, TrafficCounter } from '../../actors/shared/services/traffic-counter.js';
 import { originOf } from '../../common/api/origin.js';
 import { ANONYMOUS } from '../../common/api/principal.js';
 import { fromText } from '../../common/base/bytes.js';

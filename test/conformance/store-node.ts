@@ -2,7 +2,7 @@
  * A node without Raft, in this process: the real client, wire format, client API and revision store, with each request
  * applied at once. What the cases show of it holds whatever replication does.
  */
-import { headerOf } from '../../actors/status/header.js';
+import { headerOf } from '../../actors/shared/header.js';
 import { toAnswer } from '../../actors/requests/responses.js';
 import { clientOver } from '../client/client-of.js';
 import type { Client } from '../../client/types.js';
@@ -22,7 +22,7 @@ import type { Answer, PendingRequest, Request, Result } from '../../transport/po
 import type { Driver } from './driver.js';
 import { quorateDriver } from './quorate-driver.js';
 import { uninspected } from '../model/uninspected.js';
-import { readHistory } from '../../actors/requests/read-handlers.js';
+import { readHistory } from '../../actors/requests/reads/handlers.js';
 
 const CLUSTER = 0xc0ffeen as ClusterId;
 /** etcd's own: one and a half election timeouts of a second, in whole seconds. */

@@ -7,7 +7,7 @@ import { type AddressInfo, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import type { NodeSettings } from '../../actors/ports.js';
+import type { NodeSettings } from '../../actors/shared/ports.js';
 import { realClock } from '../../server/process/clock.js';
 import { listenAddressOf } from '../../server/process/listen.js';
 import { resolveOptions } from '../../server/config/config.js';

@@ -5,7 +5,7 @@ import { createActor } from 'xstate';
 import { realClock } from '../../server/process/clock.js';
 import { expositionOf } from '../../server/metrics/exposition.js';
 import { openRuntimeStats } from '../../server/metrics/runtime.js';
-import { tickerActor } from '../../actors/tick-sender.js';
+import { tickerActor } from '../../actors/beat/beat.js';
 
 const blockFor = (duration_ms: number): void => {
   const until_ms = performance.now() + duration_ms;

@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import type { Logger } from '../../actors/ports.js';
+import type { Logger } from '../../actors/shared/ports.js';
 import { serveOptions } from '../../server/options/node-options.js';
 import { warnOfEmptyConfig, warnOfVariables } from '../../server/options/startup-warnings.js';
 import { silentLogger } from '../actors/test-ports.js';

@@ -2,7 +2,7 @@
 import './engine/small-limits.js';
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { NodePorts } from '../../actors/ports.js';
+import type { NodePorts } from '../../actors/shared/ports.js';
 import { hex16 } from '../../common/base/bytes.js';
 import { replace } from '../model/replace.js';
 import type { ClusterMember, ClusterTwist } from './engine/cluster.js';

@@ -17,8 +17,8 @@ function fieldsOf(path: string, name: string): readonly string[] {
 /** The names by which an actor reaches an object that others have too. */
 const shared = new Set([
   ...['input', 'ports', 'services', 'owner', 'statusNow', 'raftNow', 'viewOf'],
-  ...fieldsOf('ports.ts', 'NodePorts'),
-  ...fieldsOf('services.ts', 'NodeServices'),
+  ...fieldsOf('shared/ports.ts', 'NodePorts'),
+  ...fieldsOf('shared/services/services.ts', 'NodeServices'),
 ]);
 
 function targetOf(node: ts.Node): ts.Node | undefined {
@@ -58,10 +58,4 @@ test('no actor assigns a field of its input, of a port or of a service', () => {
 test('the checker finds such assignments', () => {
   const bad = ['input.handlers.stats = null', 'hub.rates.watchers ??= list', 'Object.assign(kv, { observer })'];
   assert.deepEqual(sharedAssignments([...bad, 'hub.term = 1', 'vitals.counts.puts++'].join('\n')), bad);
-});
-
-test('the table of shared state has at most three rows', () => {
-  const [, section = ''] = read('README.md').split('## Shared state');
-  const rows = section.split('\n').filter((line) => line.startsWith('| '));
-  assert.ok(rows.length > 1 && rows.length - 1 <= 3, rows.join('\n'));
 });

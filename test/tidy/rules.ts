@@ -47,7 +47,7 @@ export const layers: readonly Layer[] = [
   },
   {
     // The archive's writer uses the store's formats. It reaches files only through the Disk port.
-    prefix: 'actors/archive/',
+    prefix: 'actors/backup-schedule/archive/',
     imports: [
       'actors/',
       'machines/',
@@ -59,6 +59,21 @@ export const layers: readonly Layer[] = [
       'store/state/revision-record.ts',
     ],
     packages: {},
+  },
+  {
+    prefix: 'actors/shared/',
+    imports: [
+      'actors/shared/',
+      'machines/',
+      'common/',
+      'store/ports.ts',
+      'store/errors.ts',
+      'store/engine/ports.ts',
+      'store/archive/moment.ts',
+      'store/archive/types.ts',
+      'transport/ports/',
+    ],
+    packages: { xstate: all },
   },
   {
     prefix: 'actors/',

@@ -1,5 +1,5 @@
 /** Makes a new copy of a replica's prefixes: in a draft, which then replaces the state that serves. */
-import type { Logger } from '../../../actors/ports.js';
+import type { Logger } from '../../../actors/shared/ports.js';
 import { type Changes, type CopyEnds, type Page, PagedCopy, type PageRequest } from '../../../client/internal.js';
 import { errorOf, QuorateError } from '../../../common/api/errors.js';
 import type { CopyProgress } from '../../../common/api/replica-status.js';

@@ -1,6 +1,6 @@
 /** Reads a page of `watch.follow` from a replica's copy. Like a watch, it does so even while the replica is cut off. */
-import type { Followed } from '../../../actors/watch/follow.js';
-import { type FollowedStore, type FollowRequest, readFollowed } from '../../../actors/watch/follow-page.js';
+import type { Followed } from '../../../actors/node/follow.js';
+import { type FollowedStore, type FollowRequest, readFollowed } from '../../../actors/requests/reads/follow-page.js';
 import { isError, QuorateError } from '../../../common/api/errors.js';
 import { fromText } from '../../../common/base/bytes.js';
 import { digest64 } from '../../../common/base/digest.js';

@@ -1,12 +1,12 @@
 /** Serves watches from a replica's copy, with a node's watch hub. Revisions take the place of log indexes. */
 import { type Actor, createActor } from 'xstate';
-import { Rates } from '../../../actors/limits/rates.js';
-import type { Logger } from '../../../actors/ports.js';
-import { TrafficCounter } from '../../../actors/traffic/traffic-counter.js';
+import { Rates } from '../../../actors/shared/services/rates.js';
+import type { Logger } from '../../../actors/shared/ports.js';
+import { TrafficCounter } from '../../../actors/shared/services/traffic-counter.js';
 import { memoryShareBytes } from '../../process/heap.js';
-import type { WatchedStore } from '../../../actors/watch/hub-state.js';
-import type { Poll } from '../../../actors/watch/polls.js';
-import { watchHubActor, type WatchHubInput } from '../../../actors/watch/watch-hub.js';
+import type { WatchedStore } from '../../../actors/watch-hub/hub-state.js';
+import type { Poll } from '../../../actors/shared/messages/watch-hub.js';
+import { watchHubActor, type WatchHubInput } from '../../../actors/watch-hub/watch-hub.js';
 import { errorOf } from '../../../common/api/errors.js';
 import { ANONYMOUS } from '../../../common/api/principal.js';
 import type { Header } from '../../../common/api/store-types.js';

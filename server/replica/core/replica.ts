@@ -3,8 +3,8 @@
  * [safety] While the replica is cut off, the copy answers reads. So a write of its keys is answered only when the copy
  * has that write: a caller then reads its own writes. A new copy may take long, so no answer waits for that.
  */
-import { follow, type Followed, type FollowSteps } from '../../../actors/watch/follow.js';
-import type { FollowRequest } from '../../../actors/watch/follow-page.js';
+import { follow, type Followed, type FollowSteps } from '../../../actors/node/follow.js';
+import type { FollowRequest } from '../../../actors/requests/reads/follow-page.js';
 import {
   adoptCluster,
   clientRandom,

@@ -1,5 +1,5 @@
 /** What a replica asks of the cluster with its own login. All of it needs only the right to read its prefixes. */
-import type { Logger } from '../../../actors/ports.js';
+import type { Logger } from '../../../actors/shared/ports.js';
 import {
   CompactedWatchError,
   type Connection,

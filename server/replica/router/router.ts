@@ -1,6 +1,6 @@
 /** Sends each call at a replica, on either API, to the copy or to the cluster, or refuses it. */
-import type { Followed } from '../../../actors/watch/follow.js';
-import type { FollowRequest } from '../../../actors/watch/follow-page.js';
+import type { Followed } from '../../../actors/node/follow.js';
+import type { FollowRequest } from '../../../actors/requests/reads/follow-page.js';
 import { needsRequestId, onAbort, unlessAborted } from '../../../client/internal.js';
 import { isHeaderProbe } from '../../../common/api/default-requests.js';
 import { asQuorateError, errorOf, isRefusal, withoutDetail } from '../../../common/api/errors.js';

@@ -1,6 +1,6 @@
 /** Passwords and tokens without a thread and without chance, so that a run can be repeated. */
 import { compareSync, hashSync } from 'bcryptjs';
-import type { Secrets } from '../../../actors/ports.js';
+import type { Secrets } from '../../../actors/shared/ports.js';
 import { signerOf } from '../../../server/auth/secrets.js';
 
 /** The lowest cost, and one salt. */

@@ -1,6 +1,6 @@
 /** Runtime measurements for nodes in virtual time, where no work takes any time. */
-import { newCounts } from '../../../actors/stats/metric-counters.js';
-import type { RuntimeStats } from '../../../actors/ports.js';
+import { newCounts } from '../../../actors/shared/metric-counters.js';
+import type { RuntimeStats } from '../../../actors/shared/ports.js';
 import type { VitalSigns } from '../../../common/operations/status.js';
 
 export const stillSigns: VitalSigns = {

@@ -1,8 +1,8 @@
 /** A repair starts a member's actors again in the same process, with the services that the old ones have used. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { failIn } from '../../../actors/dispatch.js';
-import { statusNow } from '../../../actors/shared-status.js';
+import { failIn } from '../../../actors/shared/messages/dispatch.js';
+import { statusNow } from '../../../actors/shared/views/status.js';
 import { clientOn } from '../../../client/client.js';
 import { userBy } from '../../../common/api/principal.js';
 import { withToken } from '../../../server/auth/as-root.js';

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createActor } from 'xstate';
-import { eventFeedActor } from '../../../actors/watch/event-feed.js';
-import type { EventFeedMessage } from '../../../actors/watch/messages.js';
+import { eventFeedActor } from '../../../actors/event-feed/event-feed.js';
+import type { EventFeedMessage } from '../../../actors/shared/messages/watch-hub.js';
 import { fromText } from '../../../common/base/bytes.js';
 import { limits } from '../../../common/limits.js';
 import { index, revision, type Term } from '../../../common/raft-types.js';

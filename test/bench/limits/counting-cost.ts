@@ -1,6 +1,6 @@
 /** Times what a member spends on counting for `top`. Two runs of a cluster differ by more than that through noise. */
-import { clientHandlers } from '../../../actors/client-handlers.js';
-import { TrafficCounter } from '../../../actors/traffic/traffic-counter.js';
+import { clientHandlers } from '../../../actors/node/client-handlers.js';
+import { TrafficCounter } from '../../../actors/shared/services/traffic-counter.js';
 import { originOf } from '../../../common/api/origin.js';
 import { ANONYMOUS } from '../../../common/api/principal.js';
 import type { Answer, PendingRequest } from '../../../transport/ports/client-api.js';

@@ -1,6 +1,6 @@
 /** Times the code that 1,000 rules add to a call. Runs of a cluster differ by more than these costs. */
-import { RateGate } from '../../../actors/limits/rate-gate.js';
-import { initialState } from '../../../actors/status/member-state.js';
+import { RateGate } from '../../../actors/requests/limits/rate-gate.js';
+import { initialState } from '../../../actors/requests/status/member-state.js';
 import { defaultPut, defaultRange } from '../../../common/api/default-requests.js';
 import { LIMIT_NAMES, LimitRules } from '../../../common/api/limit-rules.js';
 import { ANONYMOUS } from '../../../common/api/principal.js';

@@ -1,7 +1,7 @@
 /** The rounds that the leader's lock service takes, and what it leaves behind when it loses its quorum. */
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
-import type { NodePorts } from '../../../actors/ports.js';
+import type { NodePorts } from '../../../actors/shared/ports.js';
 import { call } from '../../../client/operation-call.js';
 import { fromText, toText } from '../../../common/base/bytes.js';
 import { routeOf } from '../../../common/operations/registry.js';

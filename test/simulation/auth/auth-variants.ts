@@ -1,7 +1,7 @@
 /** The safety rules of users and roles, each broken once, with the check that must catch it. */
 import type { EventObject } from 'xstate';
-import type { RequestsMessage } from '../../../actors/requests/messages.js';
-import type { WatchHubMessage } from '../../../actors/watch/messages.js';
+import type { RequestsMessage } from '../../../actors/shared/messages/requests.js';
+import type { WatchHubMessage } from '../../../actors/shared/messages/watch-hub.js';
 import type { Author } from '../../../common/operations/commands.js';
 import { MEMBER } from '../../../common/api/principal.js';
 import { mayReadAll, single } from '../../../common/auth/key-rules.js';

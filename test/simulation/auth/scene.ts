@@ -1,6 +1,6 @@
 /** The stage for scripts with users: logins, and requests that are handed to one member as a given principal. */
 import '../engine/small-limits.js';
-import type { NodePorts } from '../../../actors/ports.js';
+import type { NodePorts } from '../../../actors/shared/ports.js';
 import type { Client } from '../../../client/index.js';
 import type { Principal } from '../../../common/api/principal.js';
 import type { RequestId } from '../../../common/api/store-types.js';

@@ -1,7 +1,7 @@
 /** Exposes a whole node to the Raft checks: the part of its log reported as durable, and the messages it sends. */
 import type { Entry, HardState, Index, LogView, MemberId, ReadId } from '../../../common/raft-types.js';
 import { index, term } from '../../../common/raft-types.js';
-import type { NodePorts } from '../../../actors/ports.js';
+import type { NodePorts } from '../../../actors/shared/ports.js';
 import type { LogState } from '../../../store/ports.js';
 import type { RaftChecks, Witness } from './raft-checks.js';
 import { must } from './failure.js';

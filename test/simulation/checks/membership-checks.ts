@@ -1,6 +1,6 @@
 /** The rules for a membership change, checked on each configuration that a leader appends. */
-import { raftNow } from '../../../actors/raft/raft.js';
-import type { System } from '../../../actors/dispatch.js';
+import { raftNow } from '../../../actors/shared/views/raft.js';
+import type { System } from '../../../actors/shared/messages/dispatch.js';
 import { findMember, hasVoter, membersOf } from '../../../common/api/members.js';
 import type { Configuration, ConfigurationAt, EffectOf, Entry } from '../../../common/raft-types.js';
 import { must } from './failure.js';

@@ -12,7 +12,7 @@ import { must, SimulationFailure } from '../checks/failure.js';
 import { type Actor, comeBack, disturb, drawKinds, endFaults, type Stage } from '../faults/faults.js';
 import { falseHints } from '../faults/false-hints.js';
 import { postToRaft } from './cluster-script.js';
-import { raftNow } from '../../../actors/raft/raft.js';
+import { raftNow } from '../../../actors/shared/views/raft.js';
 import { controlled, settled } from './globals.js';
 import { createHistory, type History } from '../checks/history.js';
 import { limits } from '../../../common/limits.js';

@@ -3,10 +3,10 @@ import './small-limits.js';
 import type { AnyActorRef, EventObject } from 'xstate';
 import { raftChart } from '../../../machines/raft/raft.machine.js';
 import type { ConfigurationAt, Effect, MemberId, Role } from '../../../common/raft-types.js';
-import { dispatch, type System } from '../../../actors/dispatch.js';
-import { startNode, type RunningNode } from '../../../actors/node.js';
-import { createServices } from '../../../actors/services.js';
-import type { NodePorts, NodeSettings } from '../../../actors/ports.js';
+import { dispatch, type System } from '../../../actors/shared/messages/dispatch.js';
+import { startNode, type RunningNode } from '../../../actors/node/node.js';
+import { createServices } from '../../../actors/shared/services/services.js';
+import type { NodePorts, NodeSettings } from '../../../actors/shared/ports.js';
 import { MemoryEngineFactory } from '../../../store/engine/memory-engine.js';
 import { FileIdentity } from '../../../store/identity.js';
 import { MvccStore } from '../../../store/mvcc.js';
@@ -35,7 +35,7 @@ import { replace } from '../../model/replace.js';
 import { createWorld, type World } from '../../../test-kit/testing/simulated/world.js';
 import type { changeMachine } from '../../../machines/members/change.machine.js';
 import type { Ending } from '../../../machines/node-lifecycle.machine.js';
-import { JoinRefusedError } from '../../../actors/members/join.js';
+import { JoinRefusedError } from '../../../actors/node/join.js';
 import { instantSecrets } from '../../../test-kit/testing/simulated/instant-secrets.js';
 
 /** One thing of the honest system replaced by a broken one, in one incarnation of a member. */

@@ -2,7 +2,7 @@
 import '../engine/small-limits.js';
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { failIn } from '../../../actors/dispatch.js';
+import { failIn } from '../../../actors/shared/messages/dispatch.js';
 import { memberId } from '../../../common/raft-types.js';
 import { ANONYMOUS } from '../../../common/api/principal.js';
 import { DamagedError, RemovedError } from '../../../store/errors.js';

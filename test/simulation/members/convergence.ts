@@ -1,5 +1,5 @@
 /** Once faults have stopped, every join and replacement must finish, and every removed node must end. */
-import { JoinRefusedError } from '../../../actors/members/join.js';
+import { JoinRefusedError } from '../../../actors/node/join.js';
 import { membersOf } from '../../../common/api/members.js';
 import { must } from '../checks/failure.js';
 import type { Cluster, ClusterMember } from '../engine/cluster.js';

@@ -1,6 +1,6 @@
 /** Relates the simulated machines to the members of the committed configuration. */
-import { raftNow } from '../../../actors/raft/raft.js';
-import type { NodeSettings } from '../../../actors/ports.js';
+import { raftNow } from '../../../actors/shared/views/raft.js';
+import type { NodeSettings } from '../../../actors/shared/ports.js';
 import { clientOver } from '../../client/client-of.js';
 import type { Client, ConnectOptions } from '../../../client/index.js';
 import { findMember, membersOf } from '../../../common/api/members.js';

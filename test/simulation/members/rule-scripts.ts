@@ -1,7 +1,7 @@
 /** For each safety rule of membership, a history in which it matters. The product passes them; a variant does not. */
 import '../engine/small-limits.js';
-import { CHANGE_PROPOSAL } from '../../../actors/dispatch.js';
-import type { NodePorts } from '../../../actors/ports.js';
+import { CHANGE_PROPOSAL } from '../../../actors/shared/messages/dispatch.js';
+import type { NodePorts } from '../../../actors/shared/ports.js';
 import { hex16 } from '../../../common/base/bytes.js';
 import { index, memberId, term } from '../../../common/raft-types.js';
 import { MemoryEngineFactory } from '../../../store/engine/memory-engine.js';

@@ -1,6 +1,6 @@
 /** The stage for scripted membership changes: three members with a leader, and the product's client. */
 import '../engine/small-limits.js';
-import type { NodeSettings } from '../../../actors/ports.js';
+import type { NodeSettings } from '../../../actors/shared/ports.js';
 import type { PeerMessage } from '../../../common/raft-types.js';
 import { activeConfiguration } from '../../../machines/raft/membership.js';
 import { playCluster, type Stage } from '../engine/cluster-script.js';

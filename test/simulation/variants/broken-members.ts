@@ -1,6 +1,6 @@
 /** Ways to break one part of the membership code. */
 import { assign } from 'xstate';
-import type { NodePorts } from '../../../actors/ports.js';
+import type { NodePorts } from '../../../actors/shared/ports.js';
 import { findMember, membersOf } from '../../../common/api/members.js';
 import type { Configuration, Member, MemberId, PeerMessage } from '../../../common/raft-types.js';
 import { changeMachine } from '../../../machines/members/change.machine.js';

@@ -3,7 +3,7 @@ import { decodeCommand, encodeCommand } from '../../../common/formats/codec.js';
 import type { RequestId } from '../../../common/api/store-types.js';
 import { errors, QuorateError } from '../../../common/api/errors.js';
 import type { ClusterId, Revision, SnapshotMark } from '../../../common/raft-types.js';
-import type { NodePorts } from '../../../actors/ports.js';
+import type { NodePorts } from '../../../actors/shared/ports.js';
 import { wholeBatch } from '../../../store/engine/batch-pages.js';
 import { journalPrefix, requestsPrefix } from '../../../store/rows/keys.js';
 import { FRAME_HEAD, frameAt, payloadOf } from '../../../store/log/log-frames.js';

@@ -1,6 +1,6 @@
 /** A broken variant for each safety rule of membership changes, with the check that has to catch it. */
 import '../engine/small-limits.js';
-import type { RequestsMessage } from '../../../actors/requests/messages.js';
+import type { RequestsMessage } from '../../../actors/shared/messages/requests.js';
 import type { Epoch } from '../../../common/raft-types.js';
 import { changeMachine } from '../../../machines/members/change.machine.js';
 import { decide } from '../../../machines/members/policy.js';

@@ -1,5 +1,5 @@
 /** Scripts in which members are restored from a backup, and the broken variants that they catch. */
-import type { NodePorts } from '../../../actors/ports.js';
+import type { NodePorts } from '../../../actors/shared/ports.js';
 import { hex16 } from '../../../common/base/bytes.js';
 import type { Disk } from '../../../store/engine/ports.js';
 import { type ImportSource, importState } from '../../../store/restore/import-state.js';

@@ -1,5 +1,5 @@
 /** Histories that chance would find now and then, played on purpose with a cluster of three whole nodes. */
-import { raftNow } from '../../../actors/raft/raft.js';
+import { raftNow } from '../../../actors/shared/views/raft.js';
 import { MemoryEngineFactory } from '../../../store/engine/memory-engine.js';
 import { frameAt, FRAME_HEAD } from '../../../store/log/log-frames.js';
 import { decodeSegmentHead, LOG_DIRECTORY } from '../../../store/log/log-segments.js';

@@ -1,9 +1,9 @@
 /** Broken variants of leases and watches, caught through the responses that clients receive. */
 import type { Revision, Term } from '../../../common/raft-types.js';
 import { raftChart } from '../../../machines/raft/raft.machine.js';
-import type { OwnProposal } from '../../../actors/proposals.js';
-import type { WatchHubMessage } from '../../../actors/watch/messages.js';
-import type { RequestsMessage } from '../../../actors/requests/messages.js';
+import type { OwnProposal } from '../../../actors/shared/messages/proposals.js';
+import type { WatchHubMessage } from '../../../actors/shared/messages/watch-hub.js';
+import type { RequestsMessage } from '../../../actors/shared/messages/requests.js';
 import type { AppliedChanges, KvStore } from '../../../store/ports.js';
 import type { ClusterTwist, IncarnationTwist } from '../engine/cluster.js';
 import type { ClusterVariant } from './cluster-variants.js';

@@ -1,5 +1,5 @@
 /** Scripts in which a second cluster takes the name of the first, and the broken variants that they catch. */
-import type { NodePorts, NodeSettings } from '../../../actors/ports.js';
+import type { NodePorts, NodeSettings } from '../../../actors/shared/ports.js';
 import { clientOver } from '../../client/client-of.js';
 import { hex16 } from '../../../common/base/bytes.js';
 import { MemoryLink } from '../../../transport/memory/link.js';

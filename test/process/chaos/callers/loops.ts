@@ -98,7 +98,8 @@ async function runAt(round: Round, site: Site | undefined): Promise<void> {
       keepWorking(round, 'following in a loop', 50, following(round, caller)),
       keepWorking(round, 'registering in a loop', 100, () => register(round, caller)),
       keepWorking(round, 'leading in a loop', 100, () => lead(round, caller)),
-      keepWorking(round, 'the lock in a loop', 500, () => holdLock(round, caller)),
+      // A longer queue would outlast the lease of the contender at the etcd API.
+      site === undefined && keepWorking(round, 'the lock in a loop', 500, () => holdLock(round, caller)),
     ]);
   } finally {
     await nats.close();

@@ -1,0 +1,277 @@
+/**
+ * Archives this member's changes in rounds, one a second. A round appends the flushed part of the backlog to a file.
+ * [safety] No write of a client waits for the archive, and no error of the archive reaches the node.
+ */
+import { orTimeout } from '../../../common/base/clock.js';
+import type { Entry } from '../../../common/raft-types.js';
+import type { ArchiveWindow } from '../../../machines/backup/retention.js';
+import { Archive } from '../../../store/archive/archive.js';
+import type { Stamp } from '../../../store/archive/types.js';
+import { Appender, type ArchiveSetup, FileChangedError } from './appender.js';
+import { Backlog } from './backlog.js';
+import { HistoryStart } from './history-start.js';
+import { Upkeep } from './upkeep.js';
+import type { ArchiveMoment } from '../../../store/archive/moment.js';
+import type { ArchiveReader, ArchiveState } from '../../shared/backup-state.js';
+
+const ROUND_MS = 1_000;
+/** The store is asked for a flush this long before a round. */
+const FLUSH_AHEAD_MS = 100;
+const UPKEEP_EVERY_MS = 10_000;
+/** A disk operation that takes longer is reported as an error. */
+const STUCK_MS = 5_000;
+/** The most reads of the archive that clients' requests may have open at a time. */
+const READS_MAX = 16;
+/** How long a client's request waits for stamps, and for the revision of a time. */
+const STAMPS_WAIT_MS = 200;
+const REVISION_WAIT_MS = 3_000;
+/** How long a node that stops waits for its last changes to be archived. */
+const CLOSE_WAIT_MS = 2_000;
+
+export interface ArchiverInput extends ArchiveSetup {
+  readonly isCorrupt: () => boolean;
+  readonly isLate: (entry: Entry) => boolean;
+  readonly requestFlush: () => void;
+  /** Resolves when this member has applied all that was committed at the call. */
+  readonly catchUp: () => Promise<void>;
+}
+
+type Job = 'write' | 'upkeep';
+
+export class Archiver implements ArchiveReader {
+  readonly #backlog: Backlog;
+  readonly #appender: Appender;
+  readonly #reader: Archive;
+  readonly #upkeep: Upkeep;
+  /** Set until the directory is known to hold this history, or nothing. */
+  #start: HistoryStart | null;
+  readonly #running = new Map<Job, Promise<void>>();
+  readonly #errors = { write: '', upkeep: '' };
+  /** The last revision that is written or given up; 0 until the directory has been read. */
+  #archived = 0;
+  /** The last revision that the store has applied. It may not be flushed yet. */
+  #applied = 0;
+  /** When auth was enabled, until a backup has that: the newest backup must not restore an open cluster. */
+  #auth_enabled_ms: number | null = null;
+  #behind_since_ms: number | null = null;
+  #upkeep_due_ms = -Infinity;
+  #openReads = 0;
+  #wasFailing = false;
+  /** The next round is at most FLUSH_AHEAD_MS away. */
+  #isRoundNear = false;
+  #timer: unknown;
+
+  constructor(private readonly input: ArchiverInput) {
+    const { kv } = input.ports;
+    this.#backlog = new Backlog(input.ports);
+    this.#appender = new Appender(input);
+    this.#reader = new Archive(input.disk, [input.directory]);
+    this.#upkeep = new Upkeep(input, this.#reader);
+    this.#start = this.#startAt(kv.flushed.revision);
+    kv.observe((applied) => {
+      this.#applied = applied.revision;
+      if (applied.command.operation.type === 'auth.enable') this.#auth_enabled_ms = input.ports.clock.now_ms();
+      this.#backlog.add(applied, input.isLate(applied.entry));
+      // A change of users is archived at once. After a crash, the store can supply only the changes of keys.
+      if (applied.command.operation.type.startsWith('auth.')) this.#prepareRound();
+    });
+    this.#round();
+  }
+
+  state(): ArchiveState {
+    const { keep_ms, disk, ports } = this.input;
+    const { bytes, survey } = this.#upkeep;
+    const stuck = disk.busy_ms > STUCK_MS ? 'the file system of --backup-dir does not respond' : '';
+    const error = stuck || this.#errors.write || this.#errors.upkeep;
+    const lag_ms = this.#behind_since_ms === null ? 0 : ports.clock.now_ms() - this.#behind_since_ms;
+    return { keep_ms, error, revision: this.#archived, lag_ms, bytes, survey };
+  }
+
+  get window(): ArchiveWindow {
+    return this.#upkeep.window;
+  }
+
+  get damagedBackups(): readonly string[] {
+    return this.#upkeep.survey?.damaged.map(({ path }) => path) ?? [];
+  }
+
+  get needsBackup(): boolean {
+    return this.#upkeep.needsBackup || this.#auth_enabled_ms !== null;
+  }
+
+  noteBackup(revision: number, begun_ms: number): void {
+    if (begun_ms >= (this.#auth_enabled_ms ?? 0)) this.#auth_enabled_ms = null;
+    this.#upkeep.backedUp = revision;
+    this.#upkeep_due_ms = -Infinity;
+  }
+
+  /* ---- reads for clients ----------------------------------------------------------------------------------------- */
+
+  async stamps(revisions: readonly number[]): Promise<Map<number, Stamp>> {
+    const { cluster, ports } = this.input;
+    const unwritten = revisions.flatMap((revision) => this.#backlog.stampOf(revision) ?? []);
+    const found = new Map(unwritten.map((stamp) => [stamp.revision, stamp]));
+    const missing = revisions.filter((revision) => found.get(revision)?.late ?? true);
+    if (missing.length === 0 || this.#openReads >= READS_MAX) return found;
+    const reading = this.#counted(this.#reader.stamps(cluster, missing));
+    const written = await orTimeout(ports.clock, STAMPS_WAIT_MS, reading).catch(() => undefined);
+    return new Map([...found, ...(written ?? [])]);
+  }
+
+  async revisionAt(time_ms: number, latest: number): Promise<ArchiveMoment> {
+    const { cluster, ports } = this.input;
+    let next: Stamp | undefined;
+    for (let stamp = this.#backlog.stampOf(latest); stamp; stamp = this.#backlog.stampOf(stamp.revision - 1)) {
+      if (stamp.time_ms <= time_ms) return { ...stamp, next };
+      next = stamp;
+    }
+    const tooSlow = new Error('the archive in --backup-dir responds too slowly; try again, or give a revision');
+    if (this.#openReads >= READS_MAX) throw tooSlow;
+    const reading = this.#counted(this.#reader.revisionAt(cluster, time_ms));
+    const found = await orTimeout(ports.clock, REVISION_WAIT_MS, reading);
+    if (found === undefined) throw tooSlow;
+    return next?.revision === found.revision + 1 ? { ...found, next: found.next ?? next } : found;
+  }
+
+  /** Counts the read against READS_MAX until it ends, even if nobody waits for it any more. */
+  #counted<T>(reading: Promise<T>): Promise<T> {
+    this.#openReads++;
+    return reading.finally(() => {
+      this.#openReads--;
+    });
+  }
+
+  /* ---- rounds ---------------------------------------------------------------------------------------------------- */
+
+  stop(): void {
+    this.input.ports.clock.clearTimeout(this.#timer);
+    this.input.ports.kv.observe(undefined);
+  }
+
+  /** Writes the rest, unless the node has failed. It runs after `stop`, while the store is still open. */
+  async close(isClean: boolean): Promise<void> {
+    const { clock, kv } = this.input.ports;
+    const writeRest = async (): Promise<void> => {
+      await kv.flush();
+      // An earlier flush may still be under way.
+      await kv.whenFlushed();
+      await this.#running.get('write');
+      await this.#run('write', () => this.#write());
+    };
+    if (isClean) await orTimeout(clock, CLOSE_WAIT_MS, writeRest()).catch(() => undefined);
+    this.#logHealth();
+    this.input.disk.close();
+  }
+
+  #round(): void {
+    const { clock } = this.input.ports;
+    this.#logHealth();
+    void this.#run('write', () => this.#write()).then(() => this.#keepUp());
+    this.#isRoundNear = false;
+    this.#timer = clock.setTimeout(() => this.#prepareRound(), ROUND_MS - FLUSH_AHEAD_MS);
+  }
+
+  /** Has the store flushed, and begins a round shortly afterwards. */
+  #prepareRound(): void {
+    if (this.#isRoundNear) return;
+    const { clock } = this.input.ports;
+    this.#isRoundNear = true;
+    clock.clearTimeout(this.#timer);
+    // The flush is requested in a later turn, because a command may be in the middle of being applied.
+    this.#timer = clock.setTimeout(() => {
+      this.#timer = clock.setTimeout(() => this.#round(), FLUSH_AHEAD_MS);
+      if (this.#applied > this.#archived) this.input.requestFlush();
+    }, 0);
+  }
+
+  #startAt(revision: number): HistoryStart {
+    const catchUp = (): Promise<void> => this.input.catchUp().then(() => this.input.ports.kv.whenFlushed());
+    return new HistoryStart(this.input, this.#reader, catchUp, revision);
+  }
+
+  /** Runs the upkeep of the directory, if it is due. */
+  async #keepUp(): Promise<void> {
+    const now_ms = this.input.ports.clock.now_ms();
+    const isDue = now_ms >= this.#upkeep_due_ms && !this.#running.has('upkeep');
+    if (!isDue || this.#start !== null || this.input.isCorrupt()) return;
+    this.#upkeep_due_ms = now_ms + UPKEEP_EVERY_MS;
+    await this.#run('upkeep', () => this.#upkeep.run(this.#archived));
+  }
+
+  /** Runs a job and notes its error. Does nothing while that job is still running. */
+  async #run(job: Job, work: () => Promise<void>): Promise<void> {
+    if (this.#running.has(job)) return;
+    const failure = (error: unknown): string => (error instanceof Error ? error.message : String(error));
+    const running = work()
+      .then(() => '', failure)
+      .then((error) => {
+        this.#errors[job] = error;
+        this.#running.delete(job);
+      });
+    this.#running.set(job, running);
+    await running;
+  }
+
+  /** [safety] Only flushed revisions are written. */
+  async #write(): Promise<void> {
+    const { kv, clock } = this.input.ports;
+    const flushed = kv.flushed.revision;
+    if (flushed > this.#archived) this.#behind_since_ms ??= clock.now_ms();
+    this.#backlog.auth.observe(Math.max(flushed, this.#applied));
+    if (this.#start !== null) {
+      this.#refuseCorrupt();
+      const end = await this.#start.find();
+      if (end === undefined) return;
+      this.#start = null;
+      // Revisions that are archived once are not archived again, even if their file is gone.
+      this.#archived = Math.max(end, this.#archived);
+      this.#backlog.auth.beginAfter(end);
+      this.#upkeep_due_ms = -Infinity;
+    }
+    do {
+      this.#refuseCorrupt();
+      this.#skipGap();
+      const first = this.#archived + 1;
+      const revisions = first > flushed ? [] : await this.#backlog.read(first, flushed);
+      const last = this.#archived + revisions.length;
+      const auth = this.#backlog.auth.upTo(last);
+      if (revisions.length + auth.length > 0) await this.#append(first, revisions, auth);
+      this.#archived = last;
+      this.#backlog.release(last);
+      this.#backlog.auth.release(auth.length);
+    } while (this.#archived < flushed);
+    this.#behind_since_ms = null;
+  }
+
+  async #append(...batch: Parameters<Appender['append']>): Promise<void> {
+    try {
+      await this.#appender.append(...batch);
+    } catch (error) {
+      // [safety] The histories are compared again: a virtual machine may have been put back with this process in it.
+      if (error instanceof FileChangedError) this.#start = this.#startAt(this.#archived);
+      throw error;
+    }
+  }
+
+  #refuseCorrupt(): void {
+    if (this.input.isCorrupt()) throw new Error('the CORRUPT alarm is active');
+  }
+
+  /** Gives up the revisions that a compaction has taken before they were archived. */
+  #skipGap(): void {
+    const first = this.#archived + 1;
+    const last = this.#backlog.firstAvailable(first) - 1;
+    if (last < first) return;
+    this.input.ports.logger.warn('archive gap: revisions were compacted before archiving', { first, last });
+    this.#archived = last;
+    this.#upkeep_due_ms = -Infinity;
+  }
+
+  #logHealth(): void {
+    const { logger } = this.input.ports;
+    const { error, revision } = this.state();
+    if (error !== '' && !this.#wasFailing) logger.error('archiving failed', { error, revision });
+    if (error === '' && this.#wasFailing) logger.info('archiving resumed', { revision });
+    this.#wasFailing = error !== '';
+  }
+}

@@ -1,0 +1,75 @@
+/** Surveys the archive's directory, removes this member's old files, and finds out whether a backup is needed. */
+import { type ArchiveWindow, expiredArchiveFiles } from '../../../machines/backup/retention.js';
+import type { Archive } from '../../../store/archive/archive.js';
+import type { ArchiveSurvey, FoundFile } from '../../../store/archive/types.js';
+import { nameInFile } from '../../../store/member-file-name.js';
+import type { ArchiveSetup } from './appender.js';
+
+/** All files are read again and again, to find damage that comes later. This is the average rate. */
+const RECHECK_BYTES_PER_MS = 256;
+
+export class Upkeep {
+  survey: ArchiveSurvey | null = null;
+  /** The size of this member's files. */
+  bytes = 0;
+  /** The revision of a backup that is too new for the last survey, or 0. */
+  backedUp = 0;
+  /** No restore would reach this revision, now or soon, without another backup. 0 if all is well. */
+  #unreachable = 0;
+  #recheck_ms = -Infinity;
+  readonly #clock_offset_ms: number;
+
+  constructor(
+    private readonly setup: ArchiveSetup,
+    private readonly reader: Archive,
+  ) {
+    this.#clock_offset_ms = setup.ports.clock.wall_ms() - setup.ports.clock.now_ms();
+  }
+
+  /** [safety] A wall clock that jumps ahead while the member runs makes no file older. */
+  get window(): ArchiveWindow {
+    const { ports, keep_ms } = this.setup;
+    const since_ms = Math.min(ports.clock.wall_ms(), ports.clock.now_ms() + this.#clock_offset_ms) - keep_ms;
+    return { keep_ms, since_ms, bases: this.survey?.restorable.map(({ first }) => first) ?? null };
+  }
+
+  get needsBackup(): boolean {
+    return this.#unreachable > this.backedUp;
+  }
+
+  /** `archived` is the last revision that this member has written or given up. */
+  async run(archived: number): Promise<void> {
+    const { member, disk, bytes_max, ports } = this.setup;
+    if (!this.needsBackup) this.#unreachable = 0;
+    this.backedUp = 0;
+    const survey = await this.#survey();
+    const { files, backups } = survey;
+    const own: (FoundFile & { readonly bytes: number })[] = [];
+    for (const file of files) {
+      if (file.member === nameInFile(member)) own.push({ ...file, bytes: await disk.size(file.path) });
+    }
+    const expired = expiredArchiveFiles(own, backups, this.window.since_ms, bytes_max);
+    for (const { path } of own.splice(0, expired)) {
+      await disk.remove(path);
+      ports.logger.info('old archive file removed', { file: path });
+    }
+    this.bytes = bytesOf(own);
+    const { restorable } = expired === 0 ? survey : await this.#survey();
+    const isReached = restorable.some(({ last }) => last >= archived);
+    // The next backup must exist before --archive-bytes removes the changes that follow the newest one.
+    const sinceBackup = own.filter(({ revision }) => revision > (backups.at(-1)?.revision ?? 0));
+    this.#unreachable = isReached && bytesOf(sinceBackup) < bytes_max / 2 ? 0 : archived;
+  }
+
+  async #survey(): Promise<ArchiveSurvey> {
+    const { cluster, ports } = this.setup;
+    const recheck = ports.clock.now_ms() >= this.#recheck_ms;
+    const survey = await this.reader.survey(cluster, { checksBackups: true, recheck });
+    if (recheck) this.#recheck_ms = ports.clock.now_ms() + (survey.bytes + survey.backup_bytes) / RECHECK_BYTES_PER_MS;
+    this.survey = survey;
+    return survey;
+  }
+}
+
+const bytesOf = (files: readonly { readonly bytes: number }[]): number =>
+  files.reduce((sum, { bytes }) => sum + bytes, 0);

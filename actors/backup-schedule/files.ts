@@ -1,0 +1,68 @@
+/** The disk work of the backup schedule: finds this member's newest backup, writes another, and removes old ones. */
+import { expiredBackups } from '../../machines/backup/retention.js';
+import type { Newest } from '../../machines/backup/schedule.js';
+import type { ClusterId } from '../../common/raft-types.js';
+import type { BackupDirectory, ScheduledBackup } from '../../store/ports.js';
+import type { Archiver } from './archive/archiver.js';
+import type { NodePorts } from '../shared/ports.js';
+
+export interface ScheduleFiles {
+  readonly ports: Pick<NodePorts, 'clock' | 'logger' | 'vitals'>;
+  readonly cluster: ClusterId;
+  readonly directory: BackupDirectory;
+  readonly keep: number;
+  readonly archiver?: Pick<Archiver, 'needsBackup' | 'noteBackup' | 'window' | 'damagedBackups'> | undefined;
+  readonly isCorrupt: () => boolean;
+  /** Writes a whole, synced backup to that path, or leaves nothing there. */
+  readonly write: (path: string) => Promise<Readonly<Record<'revision' | 'size_bytes' | 'taken_ms', number>>>;
+}
+
+/** The only place where the wall clock decides an age. A file from the future has none, and does not count. */
+export async function findNewest({ ports: { clock }, cluster, directory }: ScheduleFiles): Promise<Newest | null> {
+  await directory.prepare(cluster);
+  const backups = await directory.list(cluster);
+  const wall_ms = clock.wall_ms();
+  const stamps = backups.map(({ stamp_ms }) => stamp_ms).filter((each) => each <= wall_ms);
+  const [stamp_ms] = stamps.sort((a, b) => b - a);
+  return stamp_ms === undefined ? null : { stamp_ms, begun_ms: clock.now_ms() - (wall_ms - stamp_ms) };
+}
+
+export async function writeScheduled(files: ScheduleFiles): Promise<Newest> {
+  const { cluster, directory } = files;
+  const { clock, logger, vitals } = files.ports;
+  // [safety] Backups of a doubtful state would displace the good ones.
+  if (files.isCorrupt()) throw new Error('the CORRUPT alarm is active, so the earlier backups are kept');
+  const newest = { begun_ms: clock.now_ms(), stamp_ms: Math.floor(clock.wall_ms()) };
+  const path = await directory.prepare(cluster);
+  // Also beforehand, so that lowering --backup-keep frees a full disk.
+  await removeExpired(files, null);
+  const { revision, size_bytes: bytes, taken_ms } = await files.write(path);
+  // [safety] A restore to a time trusts the file's name, and the copy may have waited long for its turn.
+  const backup = await directory.publish(cluster, Math.floor(taken_ms), revision);
+  files.archiver?.noteBackup(revision, newest.begun_ms);
+  const took_ms = Math.round(clock.now_ms() - newest.begun_ms);
+  await removeExpired(files, backup);
+  vitals.counts.backups_written++;
+  vitals.counts.last_backup = { bytes, took_ms };
+  logger.info('scheduled backup written', { file: backup.path, revision, bytes, took_ms });
+  return newest;
+}
+
+/** A file that cannot be removed does not keep new ones from being written. */
+async function removeExpired(files: ScheduleFiles, written: ScheduledBackup | null): Promise<void> {
+  const { cluster, directory, keep } = files;
+  const { window, damagedBackups = [] } = files.archiver ?? {};
+  const all = await directory.list(cluster);
+  const intact = all.filter(({ path }) => !damagedBackups.includes(path));
+  // [safety] A damaged backup displaces no intact one.
+  const damaged = expiredBackups(all, keep, window).filter((backup) => !intact.includes(backup));
+  for (const backup of [...damaged, ...expiredBackups(intact, keep, window)]) {
+    if (backup.path === written?.path) continue;
+    try {
+      await directory.remove(backup);
+      files.ports.logger.info('old backup removed', { file: backup.path });
+    } catch (error) {
+      files.ports.logger.warn('failed to remove an old backup', { file: backup.path, error });
+    }
+  }
+}

@@ -1,0 +1,84 @@
+/** Carries out the backup schedule at one member: runs its disk work, sends its reports and records its failures. */
+import {
+  initialSchedule,
+  type Newest,
+  ageOfNewest,
+  reportOf,
+  type Schedule,
+  type ScheduleEvent,
+  type ScheduleRules,
+  stepSchedule,
+} from '../../machines/backup/schedule.js';
+import type { MemberId } from '../../common/raft-types.js';
+import type { BackupReport } from '../../common/operations/status.js';
+import type { BackupState } from '../shared/backup-state.js';
+import { findNewest, type ScheduleFiles, writeScheduled } from './files.js';
+
+/** Longer than a copy may take. Work that lasts so long is stuck in the file system, and cannot be cancelled. */
+const STUCK_MINUTES = 15;
+
+export interface RunnerInput extends ScheduleFiles, ScheduleRules {
+  /** Aborted when the node stops. */
+  readonly signal: AbortSignal;
+  /** Called once in each period, and on every change. */
+  readonly publish: (report: BackupReport, state: BackupState) => void;
+}
+
+export class ScheduleRunner {
+  #schedule = initialSchedule;
+  #error = '';
+  #published_ms = -Infinity;
+  /** Disk work never overlaps, so a hung directory holds only one of the threads that also write the log. */
+  #work: { deadline_ms: number } | null = null;
+
+  constructor(private readonly input: RunnerInput) {
+    void this.#run(findNewest);
+  }
+
+  receive(from: MemberId, report: BackupReport): void {
+    this.#step({ type: 'reported', from, report });
+  }
+
+  tick(role: Schedule['role'], members: readonly MemberId[]): void {
+    if (this.#work !== null && this.input.ports.clock.now_ms() >= this.#work.deadline_ms) {
+      this.#work.deadline_ms = Infinity;
+      this.#fail(`still running after ${STUCK_MINUTES} minutes: check that the file system of --backup-dir responds`);
+    }
+    const isUrgent = this.input.archiver?.needsBackup ?? false;
+    this.#step({ type: 'tick', role: this.#work === null ? role : 'unfit', members, isUrgent });
+    if (this.#work === null && this.#schedule.phase === 'writing') void this.#run(writeScheduled);
+  }
+
+  #step(event: ScheduleEvent): void {
+    const now_ms = this.input.ports.clock.now_ms();
+    const before = this.#schedule;
+    const schedule = stepSchedule(this.input, before, event, now_ms);
+    this.#schedule = schedule;
+    const hasChanged = schedule.phase !== before.phase || event.type === 'succeeded' || event.type === 'failed';
+    if (this.input.signal.aborted || (!hasChanged && now_ms - this.#published_ms < this.input.period_ms)) return;
+    this.#published_ms = now_ms;
+    this.input.publish(reportOf(schedule, now_ms), { error: this.#error, age_ms: ageOfNewest(schedule, now_ms) });
+  }
+
+  /** [safety] No error of a backup leaves this method: it would end the node. */
+  async #run(work: (files: ScheduleFiles) => Promise<Newest | null>): Promise<void> {
+    this.#work = { deadline_ms: this.input.ports.clock.now_ms() + STUCK_MINUTES * 60_000 };
+    try {
+      const newest = await work(this.input);
+      this.#error = '';
+      this.#step({ type: 'succeeded', newest });
+    } catch (error) {
+      if (!this.input.signal.aborted) this.#fail(error instanceof Error ? error.message : String(error));
+    } finally {
+      this.#work = null;
+    }
+  }
+
+  #fail(reason: string): void {
+    const { logger, vitals } = this.input.ports;
+    this.#error = reason.replace(/^quorate: /, '');
+    vitals.counts.backups_failed++;
+    this.#step({ type: 'failed' });
+    logger.error('scheduled backup failed', { error: this.#error });
+  }
+}

@@ -1,0 +1,76 @@
+/** The actor that sends a periodic tick to the actors that keep time. */
+import { fromCallback } from 'xstate';
+import type { Clock } from '../../common/base/clock.js';
+import { post } from '../shared/messages/dispatch.js';
+import type { BeatMessage, Tick } from '../shared/messages/tick.js';
+import type { NodeSettings, RuntimeStats } from '../shared/ports.js';
+
+export interface TickerInput {
+  readonly clock: Clock;
+  readonly vitals: Pick<RuntimeStats, 'noteDelay'>;
+  readonly settings: Pick<NodeSettings, 'tick_ms' | 'event_feed' | 'backup_schedule'>;
+}
+
+/** Actors that are in no hurry get one tick in this many. */
+const SLOW_TICKS = 4;
+
+/** Ticks are most of an idle node's work, so none goes to an actor that has nothing to wait for. */
+function receiversOf({ settings }: TickerInput, number: number, isFlushDue: boolean) {
+  const isSlow = number % SLOW_TICKS === 0;
+  return [
+    'raft',
+    isFlushDue && 'state',
+    'requests',
+    'peers',
+    'members',
+    ...(isSlow ? (['snapshot', 'compactor', 'hashCheck'] as const) : []),
+    settings.backup_schedule !== undefined && 'backupSchedule',
+    'leaseTicker',
+    'coordination',
+    'watchHub',
+    settings.event_feed && 'eventFeed',
+  ] as const;
+}
+
+export const tickerActor = fromCallback<BeatMessage, TickerInput>(({ input, system, receive }) => {
+  const { clock, vitals, settings } = input;
+  let timer: unknown;
+  let ticks = 0;
+  let lastFlushTick = -Infinity;
+  let hasUnflushed = false;
+  let stopped = false;
+
+  /** A flush costs as much as several puts, and no read waits for it. Only the first after a pause is prompt. */
+  const mayFlush = (): boolean => ticks - lastFlushTick >= SLOW_TICKS;
+
+  /** Ticks missed in a stall are not made up for. Messages that arrived during it are handled first. */
+  const arm = (): void => {
+    const due_ms = clock.now_ms() + settings.tick_ms;
+    timer = clock.setTimeout(() => {
+      // Measured here because a timer of its own would wake an idle node more often than all its work does.
+      vitals.noteDelay(clock.now_ms() - due_ms);
+      clock.soon(sendTick);
+    }, settings.tick_ms);
+  };
+  const sendTick = (): void => {
+    if (stopped) return;
+    arm();
+    const tick: Tick = { type: 'tick', now_ms: clock.now_ms() };
+    const isFlushDue = mayFlush() && hasUnflushed;
+    if (isFlushDue) lastFlushTick = ticks;
+    const receivers = receiversOf(input, ticks, isFlushDue);
+    ticks++;
+    for (const address of receivers) {
+      if (address !== false && !stopped) post(system, address, tick);
+    }
+  };
+
+  receive(({ batches }) => {
+    hasUnflushed = batches > 0;
+  });
+  arm();
+  return () => {
+    stopped = true;
+    clock.clearTimeout(timer);
+  };
+});

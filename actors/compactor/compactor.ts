@@ -1,0 +1,69 @@
+/**
+ * The actor that proposes automatic compactions while this member leads. On any member it also lets the store know when
+ * its files have the size of the quota, and logs a full quota and a slow disk.
+ */
+import { fromCallback } from 'xstate';
+import { beginRetention, retain } from '../../machines/auto-compaction.js';
+import { errorOf, isError } from '../../common/api/errors.js';
+import { fillsQuota } from '../../common/operations/status.js';
+import type { Term } from '../../common/raft-types.js';
+import { post } from '../shared/messages/dispatch.js';
+import { logStorageTroubles } from './storage-problems.js';
+import type { ProposalResult } from '../shared/messages/proposals.js';
+import type { CompactorMessage } from '../shared/messages/apply.js';
+import type { NodePorts, NodeSettings } from '../shared/ports.js';
+import { rulesOf } from '../../common/api/limit-rules.js';
+import { logIdleRules } from '../shared/idle-rules.js';
+
+export interface CompactorInput {
+  readonly ports: Pick<NodePorts, 'kv' | 'clock' | 'logger' | 'vitals' | 'limits'>;
+  readonly settings: NodeSettings;
+}
+
+export const compactorActor = fromCallback<CompactorMessage, CompactorInput>(({ receive, input, system }) => {
+  const { kv, clock, logger } = input.ports;
+  const { auto_compaction: mode, quota_bytes } = input.settings;
+  const logTroubles = logStorageTroubles(input.ports, input.settings);
+  const logRules = logIdleRules(input.ports);
+  let leading: Term | null = null;
+  let retention = beginRetention(mode, clock.now_ms(), kv.status.revision);
+  /** The revision to compact at. A follower keeps it: the leader may change before its own compaction is due. */
+  let due: number | null = null;
+
+  /** [safety] The proposal names the term it was made in, and is refused in any other. */
+  const propose = (revision: number, term: Term): void => {
+    if (revision <= kv.status.compact_revision) return;
+    const done = (outcome: ProposalResult): void => {
+      const result = outcome.ok ? outcome.entry.result : null;
+      const error = outcome.ok ? result?.type === 'error' && errorOf(result.error) : outcome.error;
+      // A new leader refuses proposals until its first entry is committed.
+      if (isError(error, 'NotLeader')) due ??= revision;
+      else if (error instanceof Error) logger.warn('automatic compaction failed', { revision, error: error.message });
+      else logger.info('automatic compaction finished', { revision, mode: mode.mode });
+    };
+    post(system, 'requests', {
+      type: 'propose',
+      proposals: [{ operation: { type: 'compact', revision }, term, done }],
+    });
+  };
+
+  receive((message) => {
+    if (message.type === 'reportStatus') {
+      leading = message.role === 'leader' ? message.term : null;
+      return;
+    }
+    kv.noteAtQuota(fillsQuota(kv.status.db_size, quota_bytes));
+    // Followers count too, so that a new leader knows the sizes at once.
+    kv.prefixSizes(rulesOf(input.ports));
+    logTroubles(message.now_ms);
+    // A follower's state may be too old to judge by.
+    if (leading !== null) logRules(message.now_ms);
+    const [next, revision] = retain(mode, retention, message.now_ms, kv.status.revision);
+    retention = next;
+    due = revision ?? due;
+    if (leading === null || due === null) return;
+    const target = due;
+    due = null;
+    propose(target, leading);
+  });
+});

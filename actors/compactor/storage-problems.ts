@@ -1,0 +1,49 @@
+/** Logs a slow disk, a full quota and full memory, each once when it begins and once when it ends. */
+import { diskTrouble, fillsMemory, fillsQuota, MEMORY_WARNING_SHARE } from '../../common/operations/status.js';
+import { lastingWarning } from '../shared/logging/ongoing-warning.js';
+import type { NodePorts, NodeSettings } from '../shared/ports.js';
+import { quotaUsed } from '../shared/quota.js';
+
+const CHECK_EVERY_MS = 1_000;
+
+/** Returns the function to call at each tick. */
+export function logStorageTroubles(
+  ports: Pick<NodePorts, 'kv' | 'limits' | 'logger' | 'vitals'>,
+  { quota_bytes, election_ticks, tick_ms }: NodeSettings,
+): (now_ms: number) => void {
+  const { logger } = ports;
+  const disk = lastingWarning(logger, 'disk-slow', 'the disk is slow', 'the disk is fast again');
+  const quota = lastingWarning(
+    logger,
+    'quota-full',
+    'the quota is full: puts are rejected',
+    'the quota is no longer full',
+  );
+  const scarceMemory = lastingWarning(
+    logger,
+    'memory-low',
+    'memory is nearly full: compact, delete keys or leases, or give the members more memory',
+    'memory is no longer nearly full',
+  );
+  const fullMemory = lastingWarning(
+    logger,
+    'memory-full',
+    'memory is full: this member rejects puts whenever it leads. Compact, delete data or add memory; ' +
+      'during an upgrade, do so before you restart the next member',
+    'memory is no longer full',
+  );
+  let checked_ms = -Infinity;
+  return (now_ms) => {
+    if (now_ms - checked_ms < CHECK_EVERY_MS) return;
+    checked_ms = now_ms;
+    const vitals = ports.vitals.read();
+    const { log_sync_p50_ms, log_sync_under_way_ms, store_write_p50_ms, store_write_under_way_ms } = vitals;
+    const isSlow = diskTrouble(vitals, election_ticks * tick_ms) !== null;
+    disk(now_ms, isSlow, { log_sync_p50_ms, log_sync_under_way_ms, store_write_p50_ms, store_write_under_way_ms });
+    const db_size_in_use = quotaUsed(ports);
+    quota(now_ms, fillsQuota(db_size_in_use, quota_bytes), { db_size_in_use, quota_bytes });
+    const { memory } = ports.kv;
+    scarceMemory(now_ms, memory.memory_in_use >= MEMORY_WARNING_SHARE * memory.memory_limit, memory);
+    fullMemory(now_ms, fillsMemory(memory), memory);
+  };
+}

@@ -1,0 +1,55 @@
+/** The actor that writes the Raft log by group commit, then sends the messages that waited for the write. */
+import type { EffectOf, Entry, Envelope } from '../../common/raft-types.js';
+import type { LogStore } from '../../store/ports.js';
+import { groupCommitActor } from '../shared/group-commit.js';
+import { deliver, post } from '../shared/messages/dispatch.js';
+import type { LogJob } from '../shared/messages/log.js';
+import type { RuntimeStats } from '../shared/ports.js';
+import { timed } from '../shared/metric-counters.js';
+
+type Persist = EffectOf<'persist'>;
+
+export const logWriterActor = (log: LogStore, vitals: RuntimeStats) =>
+  groupCommitActor<LogJob, void>((system) => ({
+    groupSize,
+    write: (jobs) => timed(vitals, 'log', () => run(log, jobs)),
+    written: (jobs) => {
+      // [safety] Messages that depend on the write are sent only here, after it is durable.
+      const envelopes = jobs.flatMap((job): readonly Envelope[] => (job.type === 'persist' ? job.messages : []));
+      deliver(system, envelopes);
+      for (const job of jobs) {
+        if (job.type !== 'install') continue;
+        const { mark, stateDirectory } = job;
+        post(system, 'apply', { type: 'add', items: [{ type: 'switch', mark, stateDirectory }] });
+        // The old state must be flushed before the switch.
+        post(system, 'state', { type: 'flushRequested' });
+      }
+    },
+  }));
+
+/** Neighbouring `persist` jobs are one group. Any other job is a group of its own. */
+function groupSize(waiting: readonly LogJob[]): number {
+  const other = waiting.findIndex((job) => job.type !== 'persist');
+  return other === -1 ? waiting.length : Math.max(1, other);
+}
+
+function run(log: LogStore, group: readonly LogJob[]): Promise<void> {
+  const last = group.at(-1) as LogJob;
+  if (last.type === 'trimLog') return log.trim(last.lastIncluded);
+  if (last.type === 'install') return log.install(last.mark, last.stateDirectory, last.cluster);
+  return log.write({ hardState: last.hardState, entries: merged(group as readonly Persist[]) });
+}
+
+/** Merges the entries of several writes. A later write replaces all earlier entries from its first index on. */
+function merged(writes: readonly Persist[]): readonly Entry[] {
+  const single = writes[0];
+  if (writes.length === 1 && single) return single.entries;
+  const entries: Entry[] = [];
+  for (const write of writes) {
+    const first = write.entries[0];
+    if (!first) continue;
+    while (entries.length > 0 && (entries.at(-1)?.index ?? 0) >= first.index) entries.pop();
+    for (const entry of write.entries) entries.push(entry);
+  }
+  return entries;
+}

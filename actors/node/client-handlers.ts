@@ -1,0 +1,114 @@
+/** Turns what clients send into messages for the actors. [safety] Every principal from outside is identified here. */
+import { newTally } from '../../common/api/cost.js';
+import { errorOf } from '../../common/api/errors.js';
+import type { Drill } from '../../common/api/inspection.js';
+import type { Principal } from '../../common/api/principal.js';
+import { limits } from '../../common/limits.js';
+import { denial } from '../../machines/guard.js';
+import type { ClientApiHandlers, PendingRequest } from '../../transport/ports/client-api.js';
+import { post, postIfOpen, type System } from '../shared/messages/dispatch.js';
+import { linkChanged } from './peer-handlers.js';
+import type { NodePorts } from '../shared/ports.js';
+import type { NodeServices } from '../shared/services/services.js';
+import { type NodeStats, type SharedStatus, statusNow } from '../shared/views/status.js';
+import { countRequest } from './count-request.js';
+import { followAtMember } from './follow.js';
+
+/** The most characters to log of a subject that a client chose. */
+const SHOWN_MAX = 128;
+
+export function clientHandlers(
+  system: System,
+  { kv, clock, drill: faults }: Pick<NodePorts, 'kv' | 'clock' | 'drill'>,
+  services: Pick<NodeServices, 'tokens' | 'traffic' | 'nats' | 'logs'>,
+): ClientApiHandlers {
+  const { tokens, nats, logs } = services;
+  /** Throws unless the principal may inspect this member, or order that drill. */
+  const authorize = (op: 'inspect.start' | `drill.${Drill}`, principal: Principal): SharedStatus => {
+    const status = statusNow(system);
+    if (status === undefined) throw errorOf('NoLeader');
+    if (!status.knowsRights()) throw errorOf('CatchingUp');
+    const denied = denial(kv, principal, { op, body: null });
+    if (denied !== null) throw denied;
+    return status;
+  };
+  return {
+    received: (given) => {
+      if (system.get('requests') === undefined) {
+        for (const pending of given) pending.answer({ ok: false, error: errorOf('NoLeader') });
+        return;
+      }
+      const requests = given.map((each) => identified(system, services, each));
+      const [first] = requests;
+      // Such a request is never part of a batch.
+      if (first !== undefined && isFollow(first)) followAtMember(system, clock, first);
+      else post(system, 'requests', { type: 'arrived', requests });
+    },
+    watching: (stream, opening, opener) => {
+      if (system.get('watchHub') === undefined) throw errorOf('NoLeader');
+      post(system, 'watchHub', { type: 'opened', stream, opening, principal: tokens.identify(opener) });
+      // The actors of a node that fails stop before its streams end.
+      return {
+        received: (request, sender) =>
+          postIfOpen(system, 'watchHub', { type: 'received', stream, request, principal: tokens.identify(sender) }),
+        gone: () => postIfOpen(system, 'watchHub', { type: 'gone', stream }),
+      };
+    },
+    inspecting: (stream, request, sender) => {
+      const principal = tokens.identify(sender);
+      const status = authorize('inspect.start', principal);
+      if (status.inspections() >= limits.inspections_max) throw errorOf('RequestTooManyRequests');
+      post(system, 'inspector', { type: 'opened', stream, request, principal });
+      return { gone: () => postIfOpen(system, 'inspector', { type: 'gone', stream }) };
+    },
+    drills: faults !== null,
+    drill: async (drill, for_ms, sender, member = '') => {
+      authorize(`drill.${drill}`, tokens.identify(sender));
+      return new Promise((answer) => post(system, 'inspector', { type: 'drill', drill, for_ms, member, answer }));
+    },
+    link: (state) => linkChanged(system, nats, 'door', state),
+    stats: () => serviceStatsOf(statusNow(system)?.stats() ?? null),
+    refused: nats.refused,
+    misdirected: (subject, reply) => logs.misdirected.note('reply', { subject, reply: reply.slice(0, SHOWN_MAX) }),
+    failed: (error) => logs.failed.note('request', error),
+  };
+}
+
+const isFollow = (pending: PendingRequest): pending is PendingRequest<'watch.follow'> =>
+  pending.request.op === 'watch.follow';
+
+/** Identifies the request's user. When it is answered, counts it in that user's traffic, and explains its error. */
+function identified(
+  system: System,
+  { tokens, traffic }: Pick<NodeServices, 'tokens' | 'traffic'>,
+  given: PendingRequest,
+): PendingRequest {
+  const pending: PendingRequest = {
+    ...given,
+    principal: tokens.identify(given.principal, given.request.op),
+    tally: newTally(),
+    answer: (answer) => {
+      countRequest(traffic, pending, answer);
+      if (answer.ok) given.answer(answer);
+      else given.answer({ ok: false, error: statusNow(system)?.explain(answer.error, given.request) ?? answer.error });
+    },
+  };
+  return pending;
+}
+
+/** What `$SRV.STATS` shows; nothing while the node is in no cluster. */
+function serviceStatsOf(stats: NodeStats | null): Record<string, unknown> {
+  if (stats === null) return {};
+  const { status, commit, draining, watch_streams, watchers, leases } = stats;
+  const { leader, peers, ...rest } = status;
+  return {
+    ...rest,
+    leader: leader.toString(),
+    peers: peers.map((peer) => ({ ...peer, id: peer.id.toString() })),
+    raft_commit_index: commit,
+    watch_streams,
+    watchers,
+    leases,
+    draining,
+  };
+}

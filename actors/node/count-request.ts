@@ -1,0 +1,67 @@
+/** Decides what an answered request adds to the traffic of its client. */
+import { isError, isAboutRights, type QuorateError } from '../../common/api/errors.js';
+import type { TxnRequest } from '../../common/api/store-types.js';
+import { changesNothing } from '../../common/api/transactions.js';
+import { contenders } from '../../common/operations/lock-queue.js';
+import { declarationOf } from '../../common/operations/registry.js';
+import type { Answer, Operation, PendingRequest, Request } from '../../transport/ports/client-api.js';
+import { answerCost, requestBytes, weightOf } from '../../transport/ports/message-size.js';
+import { sourceOf, type TrafficCounter } from '../shared/services/traffic-counter.js';
+
+/** Client libraries, gateways and `top` itself send these unasked. */
+const HOUSEKEEPING: ReadonlySet<Operation> = new Set([
+  'maintenance.status',
+  'maintenance.report',
+  'maintenance.traffic',
+  'cluster.list',
+  'auth.renew',
+]);
+/** After these errors the request goes to another member, which counts it. */
+const PASSED_ON = ['NotLeader', 'NoLeader', 'LeaderChanged', 'CatchingUp', 'NotSupportedForLearner'] as const;
+
+export function countRequest(traffic: TrafficCounter, pending: PendingRequest, answer: Answer): void {
+  const { request } = pending;
+  const bytes_in = requestBytes(request);
+  const bytes_out = weightOf(answer);
+  const { examined_bytes = 0, skipped_bytes = 0 } = pending.tally ?? {};
+  const bytes_scanned = skipped_bytes + Math.max(examined_bytes, answerCost(answer)) - bytes_out;
+  const weight = traffic.sample(bytes_in + bytes_out + bytes_scanned);
+  if (weight === 0 || pending.principal.type === 'member' || HOUSEKEEPING.has(request.op) || isProbe(request)) return;
+  if (!answer.ok && PASSED_ON.some((name) => isError(answer.error, name))) return;
+  const load = traffic.loadOf(sourceOf(pending, rangeOf(request)));
+  load[isRead(request) ? 'reads' : 'writes'] += weight;
+  load.bytes_in += weight * bytes_in;
+  load.bytes_out += weight * bytes_out;
+  load.bytes_scanned += weight * bytes_scanned;
+  if (!answer.ok && isRefused(answer.error)) load.refusals += weight;
+}
+
+/** The read by which a client learns the log index before a write. */
+const isProbe = ({ op, body }: Request): boolean =>
+  op === 'kv.range' && body.keys_only && body.key.length === 1 && body.key[0] === 0 && body.range_end.length === 0;
+
+const isRead = ({ op, body }: Request): boolean =>
+  op === 'kv.txn' ? changesNothing(body) : declarationOf(op).effect !== 'write';
+
+const isRefused = (error: QuorateError): boolean => error.code === 'ResourceExhausted' || isAboutRights(error);
+
+type Keys = Parameters<typeof sourceOf>[1];
+
+function rangeOf({ op, body }: Request): Keys {
+  if (op === 'kv.txn') return rangeOfTxn(body);
+  if (op === 'watch.history' || op === 'watch.follow') return body.ranges[0];
+  if (op === 'lock.lock' || op === 'election.campaign') return contenders(body.name);
+  if ('holder' in body) return contenders(body.name);
+  if (op === 'kv.register') return body;
+  return op === 'kv.range' || op === 'kv.put' || op === 'kv.delete' || op === 'kv.history' ? body : undefined;
+}
+
+/** Its first write, or else its first read. */
+function rangeOfTxn({ compare, success, failure }: TxnRequest): Keys {
+  const operations = [...success, ...failure];
+  const first = operations.find((operation) => !('range' in operation)) ?? operations[0];
+  if (first === undefined) return compare[0];
+  if ('txn' in first) return rangeOfTxn(first.txn);
+  if ('put' in first) return first.put;
+  return 'range' in first ? first.range : first.delete;
+}

@@ -1,0 +1,190 @@
+/** Starts and stops a node: implements the states of the lifecycle machine. */
+import { createActor, fromPromise } from 'xstate';
+import { invariant, LostDataError } from '../../common/base/invariant.js';
+import { lifecycleMachine, type Ending } from '../../machines/node-lifecycle.machine.js';
+import { index, bootCount, type ClusterId } from '../../common/raft-types.js';
+import { withDirectSteps } from '../../machines/direct-steps.js';
+import { DamagedStateError } from '../../store/errors.js';
+import type { PendingRequest } from '../../transport/ports/client-api.js';
+import type { OwnNode } from '../../transport/ports/own-node.js';
+import { ownNodeOf } from './own-node.js';
+import { type NodeStats, statusNow } from '../shared/views/status.js';
+import { clientHandlers } from './client-handlers.js';
+import type { NodeServices } from '../shared/services/services.js';
+import { join, openTransports } from './bootstrap.js';
+import { clusterToReplace, forceNewCluster } from './succession/force.js';
+import { serveUnderName } from './succession/name-search.js';
+import { foundOnRestored } from './succession/restored.js';
+import { post, type System } from '../shared/messages/dispatch.js';
+import { SupersededError } from '../shared/peer-warnings.js';
+import type { NodePorts, NodeSettings, Owner } from '../shared/ports.js';
+import { raftActor } from '../raft/raft.js';
+import { lostState, recover, type Recovered } from './recovery.js';
+import { nodeActorsMachine, type NodeActorsInput } from './node-actors.js';
+import type { ClusterTime } from '../shared/services/cluster-time.js';
+import { changeMachine } from '../../machines/members/change.machine.js';
+
+export interface RunningNode {
+  /** The node's actors, by system id. */
+  readonly system: System;
+  /** Resolves once the node has finished joining its cluster and knows a leader. Never rejects. */
+  readonly serving: Promise<void>;
+  /** Resolves with the reason why the node ended. Never rejects. */
+  readonly closed: Promise<Ending>;
+  /** Current statistics; null while the node is in no cluster. */
+  stats(): NodeStats | null;
+  /** Whether it is a learner that waits for a command to promote it. */
+  readonly isLearner: () => boolean;
+  /** The time by which its cluster's tokens expire. */
+  readonly time: Pick<ClusterTime, 'wall_ms'>;
+  /** Submits the process's own requests, such as health checks. They may stay unanswered if the node ends. */
+  request(requests: readonly PendingRequest[]): void;
+  /** The way in for the node's etcd API. */
+  readonly own: OwnNode;
+  /** Shuts down gracefully: transfers leadership, answers the accepted requests, then closes. */
+  stop(): Promise<Ending>;
+}
+
+type LastWork = Parameters<Owner['atClose']>[0];
+
+/** What a node is made of. */
+export interface NodeParts {
+  readonly ports: NodePorts;
+  readonly services: NodeServices;
+  readonly settings: NodeSettings;
+}
+
+/** Starts a node. Only tests replace the charts: `raft`, with its effects wired, and that of a membership `change`. */
+export function startNode(parts: NodeParts, raft: typeof raftActor = raftActor, change = changeMachine): RunningNode {
+  const { ports, services, settings } = parts;
+  let leaderKnown = (): void => undefined;
+  const serving = new Promise<void>((resolve) => (leaderKnown = resolve));
+  let steppedDown = (): void => undefined;
+  const lastWork: LastWork[] = [];
+  const owner: Owner = { leaderKnown, steppedDown: () => steppedDown(), atClose: (work) => lastWork.push(work) };
+  const consensus = withDirectSteps(raft, () => (statusNow(system)?.inspections() ?? 0) > 0);
+  const actors = nodeActorsMachine(ports, consensus, change);
+  const lifecycle = lifecycleMachine<Recovered, NodeActorsInput>(actors).provide({
+    guards: {
+      isRepairable: ({ context }) => context.failure?.error instanceof DamagedStateError,
+    },
+    actors: {
+      recover: fromPromise(({ input }) => recover(ports, settings, input.damage)),
+      join: fromPromise(({ input, signal }) => {
+        const { recovered } = input;
+        invariant(recovered !== null, 'recovery finishes before a node joins');
+        return joinCluster({ ...parts, owner, system }, recovered, signal);
+      }),
+      close: fromPromise(({ input }) => close(ports, lastWork.splice(0), input.error, input.retired)),
+    },
+    actions: {
+      leave: () => {
+        post(system, 'raft', { type: 'transferLeadership', target: null });
+        post(system, 'watchHub', { type: 'drain' });
+        post(system, 'requests', { type: 'drain' });
+      },
+    },
+  });
+  const actor = createActor(lifecycle, { systemId: 'node', clock: ports.clock });
+  const system: System = actor.system;
+  const closed = new Promise<Ending>((resolve) => {
+    actor.subscribe({
+      next: (snapshot) => {
+        if (snapshot.status === 'done' && snapshot.output) resolve(snapshot.output);
+      },
+      error: (error) => resolve({ ok: false, error }),
+    });
+  });
+  const fromClients = clientHandlers(system, ports, services);
+  actor.start();
+  return {
+    system,
+    serving,
+    closed,
+    stats: () => statusNow(system)?.stats() ?? null,
+    isLearner: () => statusNow(system)?.isLearner() ?? false,
+    time: services.time,
+    request: (requests) => fromClients.received(requests),
+    own: {
+      ...ownNodeOf(system, ports, services),
+      onStepDown: (listener) => {
+        steppedDown = listener;
+      },
+    },
+    stop: () => {
+      actor.send({ type: 'stop' });
+      return closed;
+    },
+  };
+}
+
+async function joinCluster(
+  { ports, services, settings, owner, system }: NodeParts & { readonly owner: Owner; readonly system: System },
+  recovered: Recovered,
+  signal: AbortSignal,
+): Promise<NodeActorsInput> {
+  const input = { ports, services, settings, system, inbox: { receive: null }, ...recovered };
+  const { restored } = recovered;
+  if (recovered.state.cluster !== null && !restored) await recordCluster(ports, recovered.state.cluster);
+  const old = restored ? null : clusterToReplace(input);
+  await openTransports(input, signal);
+  const { state, applied: opened } = old === null ? recovered : await forceNewCluster(input, old, signal);
+  const joined = await join({ ...input, state }, signal);
+  const { self } = joined;
+  const applied = restored ? await foundOnRestored(ports, joined, opened, signal) : opened;
+  await recordCluster(ports, joined.cluster);
+  await serveUnderName(input, joined.cluster, signal);
+  const behind = applied < ports.log.start.index;
+  const configurations = joined.configurations;
+  const latest = configurations.at(-1)?.configuration ?? { voters: [], learners: [] };
+  if (behind && latest.voters.length === 1 && latest.voters[0]?.id === self.member.id) {
+    throw lostState(`it ends at entry ${String(applied)}, before the log begins`, state.stateDirectory);
+  }
+  const hardState = { ...joined.hardState, commitIndex: index(Math.max(joined.hardState.commitIndex, applied)) };
+  services.tokens.join(joined.cluster);
+  return {
+    ports,
+    services,
+    owner,
+    settings,
+    self,
+    cluster: joined.cluster,
+    configuration: latest,
+    raft: {
+      self: self.member.id,
+      hardState,
+      log: ports.log,
+      configurations,
+      flushedIndex: applied,
+      seed: ports.random.below(1, 0x7fffffff),
+      needsSnapshot: behind,
+      // [safety] No campaign of an earlier boot has this number. An answer to one may still be in flight.
+      campaign: bootCount(self.epoch) * 2 ** 20,
+      settings: { ...settings, pipelines: true },
+    },
+  };
+}
+
+/** A longer log whose cluster is not recorded yet was written by an earlier version, at an unknown time. */
+const recordCluster = ({ identity, log, clock }: NodePorts, cluster: ClusterId): Promise<void> =>
+  identity.join(cluster, log.last <= 1 ? Math.floor(clock.wall_ms()) : 0);
+
+/** Closes the transports first, so that nothing more is acknowledged, then the stores. A failure skips none. */
+async function close(ports: NodePorts, lastWork: readonly LastWork[], cause: unknown, retired: boolean): Promise<void> {
+  const failures: unknown[] = [];
+  if (cause instanceof SupersededError || cause instanceof LostDataError) {
+    await ports.identity.markOutdated(cause.message).catch((error: unknown) => failures.push(error));
+  }
+  if (retired) {
+    await ports.identity.markRemoved().catch((error: unknown) => failures.push(error));
+  }
+  const others = lastWork.map((work) => ({ close: () => work(cause === undefined) }));
+  for (const part of [ports.clientApi, ports.peers, ...others, ports.kv, ports.log, ports.identity]) {
+    try {
+      await part.close();
+    } catch (error) {
+      failures.push(error);
+    }
+  }
+  if (failures.length > 0) throw new AggregateError(failures, 'closing the node failed');
+}

@@ -1,0 +1,89 @@
+/** Turns what the peer transport receives into messages for the actors. */
+import { isLogFull } from '../../machines/raft/extensions/log-trimming.js';
+import type { PeerMessage } from '../../common/raft-types.js';
+import type { PeerHandlers } from '../../transport/ports/peers.js';
+import { post, postIfOpen, type System } from '../shared/messages/dispatch.js';
+import { reportsWatching } from '../peers/commit-notices.js';
+import type { PeerEvent } from '../shared/messages/peer-events.js';
+import type { NodePorts, NodeSettings } from '../shared/ports.js';
+import type { NodeServices } from '../shared/services/services.js';
+import { statusNow } from '../shared/views/status.js';
+
+/** `whileJoining` gets the events for the peers actor until that actor runs. */
+export function peerHandlers(
+  system: System,
+  ports: Pick<NodePorts, 'kv' | 'log' | 'logger'>,
+  settings: NodeSettings,
+  { nats }: Pick<NodeServices, 'nats'>,
+  whileJoining: (event: PeerEvent) => void,
+): PeerHandlers {
+  const hasCapacity = spaceInLog(ports, settings);
+  const toPeers = (event: PeerEvent): void => {
+    if (system.get('peers') === undefined) whileJoining(event);
+    else post(system, 'peers', event);
+  };
+  return {
+    message: (message) => {
+      const status = statusNow(system);
+      // [safety] A removed member disturbs nobody, whatever its term.
+      if (status === undefined || status.isRemoved(message.from)) return;
+      toPeers({ type: 'heard', message });
+      // Not through the peers actor: Raft's replies would queue there, and be lost if this step stops the node.
+      if (!reportsWatching(message) && hasCapacity(message)) postIfOpen(system, 'raft', message);
+    },
+    noResponders: (number) => toPeers({ type: 'noResponders', number }),
+    bootstrap: (from, message) => toPeers({ type: 'bootstrap', from, message }),
+    membership: (from, message) => toPeers({ type: 'membership', from, message }),
+    wrongKey: (of, from) => toPeers({ type: 'wrongKey', of, from }),
+    addresses: (from, reports, wall_ms) => toPeers({ type: 'addresses', from, reports, wall_ms }),
+    dropped: (reason, from) => toPeers({ type: 'dropped', reason, from }),
+    hash: (from, report) => postIfOpen(system, 'hashCheck', { type: 'hashed', from, report }),
+    backupReport: (from, report) => postIfOpen(system, 'backupSchedule', { type: 'reported', from, report }),
+    piece: async (from, id, number) => {
+      if (system.get('snapshot') === undefined) return null;
+      return new Promise((answer) => post(system, 'snapshot', { type: 'pieceRequested', from, id, number, answer }));
+    },
+    link: (link, state) => linkChanged(system, nats, link, state),
+    refused: nats.refused,
+  };
+}
+
+/** A connection went silent or recovered. Raft is notified if a leader needs that connection. */
+export function linkChanged(
+  system: System,
+  nats: NodeServices['nats'],
+  link: 'control' | 'bulk' | 'snapshot' | 'door',
+  state: 'silent' | 'heard',
+): void {
+  nats.linkChanged(link, state);
+  // No election can happen over a silent connection, so the count restarts when it is back.
+  const leaderless_ticks = state === 'heard' ? 0 : -Infinity;
+  postIfOpen(system, 'requests', { type: 'stateUpdated', update: { leaderless_ticks } });
+  if (link !== 'bulk' && link !== 'door') return;
+  const type = state === 'silent' ? 'link.down' : 'link.up';
+  postIfOpen(system, 'raft', { type, link: link === 'door' ? 'client' : link });
+}
+
+/**
+ * Returns a check that refuses entries while the log is full; the leader sends them again. The log fills up when the
+ * state lags, because it cannot be trimmed then.
+ */
+export function spaceInLog(
+  { kv, log, logger }: Pick<NodePorts, 'kv' | 'log' | 'logger'>,
+  settings: NodeSettings,
+): (message: PeerMessage) => boolean {
+  let full = false;
+  return (message) => {
+    if (message.type !== 'appendEntries') return true;
+    // An empty append beyond the log would be rejected, and the leader would send the entries again in vain.
+    if (message.entries.length === 0 && message.prevLog.index <= log.last) return true;
+    const before = full;
+    // Only a flush leads to a trim. With nothing to flush, the log would stay full for ever.
+    full = isLogFull(log, settings) && kv.unflushed_bytes > 0;
+    if (full && !before) {
+      const fields = { log_bytes: log.bytes };
+      logger.warn('Raft log is full: accepting no more entries until the store has applied its backlog', fields);
+    }
+    return !full;
+  };
+}

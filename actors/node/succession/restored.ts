@@ -1,0 +1,53 @@
+/** The first start of a directory that `quorate restore` made: its state becomes the start of a new cluster's log. */
+import { hex16 } from '../../../common/base/bytes.js';
+import { invariant } from '../../../common/base/invariant.js';
+import { restoredAt, type RestoredState } from '../../../common/lineage.js';
+import { type ClusterId, type Index, index, term } from '../../../common/raft-types.js';
+import type { LogState } from '../../../store/ports.js';
+import { DamagedError, DamagedStateError } from '../../../store/errors.js';
+import type { NodePorts } from '../../shared/ports.js';
+
+const FIRST = { index: index(1), term: term(1) };
+
+/** [safety] The member vouches for this state at the bootstrap, so an empty one must never take its place. */
+export async function openRestored({ kv }: NodePorts, log: LogState, restored: RestoredState): Promise<Index> {
+  const refusal = (reason: string): DamagedError =>
+    new DamagedError(`the restored state is damaged (${reason}): run \`quorate restore\` again, into a new directory`);
+  const { applied } = await kv.open(log.stateDirectory).catch((error: unknown) => {
+    throw error instanceof DamagedStateError ? refusal(error.message) : error;
+  });
+  const { revision, keys } = kv.status;
+  if (revision === restored.revision && keys === restored.keys) return applied;
+  throw refusal(`it has ${keys} keys at revision ${revision}, not ${restored.keys} at ${restored.revision}`);
+}
+
+/**
+ * Follows the bootstrap, and returns the applied index. After a crash it is repeated.
+ * [safety] The first entry leaves the log before the member votes or leads. A member without the restored state then
+ * has to fetch it, and cannot build another by applying the log to an empty one.
+ */
+export async function foundOnRestored(
+  { kv, log, identity, clock, logger }: NodePorts,
+  { cluster, stateDirectory }: LogState & { readonly cluster: ClusterId },
+  applied: Index,
+  signal: AbortSignal,
+): Promise<Index> {
+  const voters = log.firstMembers;
+  invariant(voters !== null && log.last === 1, "a restored member's log has only the bootstrap entry", {
+    last: log.last,
+  });
+  const steps = [
+    () => kv.apply(applied === 0 ? log.slice(FIRST.index, FIRST.index, Infinity) : []),
+    () => kv.flush(),
+    () => log.install({ ...FIRST, configuration: { voters, learners: [] } }, stateDirectory, cluster),
+    () => identity.prepare(cluster, restoredAt(Math.floor(clock.wall_ms()))),
+    () => identity.join(cluster),
+  ];
+  for (const step of steps) {
+    signal.throwIfAborted();
+    await step();
+  }
+  const { revision, keys } = kv.status;
+  logger.info('cluster created from a restored backup', { cluster: hex16(cluster), revision, keys });
+  return FIRST.index;
+}

@@ -1,0 +1,108 @@
+/** Gathers what the peers actor sees in passing, for the member's report and for the log of lasting troubles. */
+import { membersOf } from '../../common/api/members.js';
+import type { MemberObservations } from '../../common/operations/status.js';
+import type { EffectOf, MemberId, PeerMessage } from '../../common/raft-types.js';
+import type { RaftContext } from '../../machines/raft/context.js';
+import type { Self } from '../../transport/ports/peers.js';
+import type { System } from '../shared/messages/dispatch.js';
+import type { NodePorts, NodeSettings } from '../shared/ports.js';
+import { raftNow } from '../shared/views/raft.js';
+import { Departures } from './departures.js';
+import { MemberWatch } from './member-watch.js';
+
+const WRONG_KEY_KEPT_MS = 60_000;
+/** Anybody who can publish can claim any number of names. Those of members are kept beyond this. */
+const WRONG_KEY_NAMES_MAX = 16;
+
+interface ObserverInput {
+  readonly ports: Pick<NodePorts, 'peers' | 'clock' | 'logger'>;
+  readonly settings: NodeSettings;
+  readonly self: Self;
+}
+
+export class Observer {
+  readonly #members: MemberWatch;
+  readonly #departures: Departures;
+  /** When each name was last claimed by a frame with a bad signature. */
+  readonly #wrongKeys = new Map<string, number>();
+  #status: EffectOf<'reportStatus'> | null = null;
+  #checked_ms: number;
+  readonly #heartbeat_ms: number;
+
+  constructor(
+    private readonly node: ObserverInput,
+    private readonly system: System,
+  ) {
+    const { ports, settings, self } = node;
+    const election_ms = settings.election_ticks * settings.tick_ms;
+    this.#heartbeat_ms = settings.heartbeat_ticks * settings.tick_ms;
+    this.#members = new MemberWatch(ports, self.member.id, election_ms);
+    this.#departures = new Departures(ports.clock, self.member.id, election_ms);
+    this.#checked_ms = ports.clock.now_ms();
+  }
+
+  statusChanged(status: EffectOf<'reportStatus'>): void {
+    this.#status = status;
+    // After a pause, the news of a later term comes before the next tick.
+    this.#check(undefined);
+    this.#departures.statusChanged(status, raftNow(this.system)?.context);
+    this.#members.statusChanged(status);
+  }
+
+  sent(envelopes: readonly { readonly to: MemberId; readonly message: PeerMessage }[]): void {
+    for (const { to, message } of envelopes) {
+      if (message.type === 'heartbeat') this.#members.heartbeatSent(to, message.round);
+      else if (message.type === 'timeoutNow') this.#departures.noteHandOver();
+    }
+  }
+
+  received(message: PeerMessage): void {
+    this.#members.received(message);
+    if (this.#wrongKeys.size > 0 && this.#status !== null) {
+      // The sender has the right key now.
+      this.#wrongKeys.delete(membersOf(this.#status.configuration).find(({ id }) => id === message.from)?.name ?? '');
+    }
+    if (message.type === 'timeoutNow' || (message.type === 'requestVote' && message.leaderTransfer)) {
+      this.#departures.noteHandOver();
+    }
+  }
+
+  wrongKey(name: string): void {
+    const isMember = this.#status !== null && membersOf(this.#status.configuration).some((each) => each.name === name);
+    if (!isMember && !this.#wrongKeys.has(name) && this.#wrongKeyNames().length >= WRONG_KEY_NAMES_MAX) return;
+    this.#wrongKeys.set(name, this.node.ports.clock.now_ms());
+  }
+
+  /** Called once a heartbeat. */
+  tick(): void {
+    this.#check(this.#leading());
+  }
+
+  report(): MemberObservations {
+    return {
+      members: this.#members.report(this.#leading()),
+      departures: this.#departures.report(),
+      wrong_key_from: this.#wrongKeyNames(),
+    };
+  }
+
+  #check(leading: RaftContext | undefined): void {
+    const { clock, peers } = this.node.ports;
+    const passed_ms = clock.now_ms() - this.#checked_ms;
+    this.#checked_ms += passed_ms;
+    if (passed_ms > 2 * this.#heartbeat_ms) this.#departures.noteDelay(passed_ms - this.#heartbeat_ms);
+    const hasNats = peers.meters.links.every(({ connected }) => connected);
+    if (!hasNats) this.#departures.noteWithoutNats();
+    this.#members.check(passed_ms, hasNats, leading);
+  }
+
+  #leading(): RaftContext | undefined {
+    return this.#status?.role === 'leader' ? raftNow(this.system)?.context : undefined;
+  }
+
+  #wrongKeyNames(): string[] {
+    const now_ms = this.node.ports.clock.now_ms();
+    for (const [name, at_ms] of this.#wrongKeys) if (now_ms - at_ms >= WRONG_KEY_KEPT_MS) this.#wrongKeys.delete(name);
+    return [...this.#wrongKeys.keys()];
+  }
+}

@@ -1,0 +1,98 @@
+/**
+ * The leader's bound on leases, which belong to no prefix. It applies where limits of `bytes` keep leases out of the
+ * quota. The first half of the leases goes to any client. The second half is shared out, so that a program that leaks
+ * leases leaves the others theirs.
+ */
+import { detailedError, type QuorateError } from '../../../common/api/errors.js';
+import { rulesOf } from '../../../common/api/limit-rules.js';
+import { readOrigin } from '../../../common/api/origin.js';
+import { forEachOperation } from '../../../common/api/transactions.js';
+import type { CommandBody } from '../../../common/operations/commands.js';
+import { printable } from '../../../common/text/escaping.js';
+import { clientOf } from '../../../common/traffic/top.js';
+import type { PendingRequest } from '../../../transport/ports/client-api.js';
+import type { NodePorts } from '../../shared/ports.js';
+import type { Verdict } from './size-limits.js';
+import { toName } from '../../../common/api/ranges.js';
+import { EMPTY } from '../../../common/base/bytes.js';
+
+/** A cluster may have one lease for so many bytes of its quota. */
+const QUOTA_BYTES_PER_LEASE = 256;
+/** Even with a small quota, half of the leases are more than the writes that can be in flight. */
+const LEASES_MAX_AT_LEAST = 20_000;
+/** A user or connection may hold one such part of the second half. */
+const PARTS = 64;
+/** After a search for ended leases that has found none, the next waits this long. */
+const SEARCH_PAUSE_MS = 1_000;
+
+/** A user, or without authentication a connection. */
+interface Holder {
+  /** The leases that it got from the second half. Some may have ended. */
+  readonly ids: Set<bigint>;
+  in_flight: number;
+  next_search_ms: number;
+}
+
+type Ports = Pick<NodePorts, 'kv' | 'limits' | 'clock'>;
+
+export class LeaseLimit {
+  lastRefusal: { readonly reason: string; readonly at_ms: number } | null = null;
+  readonly #holders = new Map<string, Holder>();
+
+  /** Null if the limit does not concern the command. */
+  check(ports: Ports, quota_bytes: number, pending: PendingRequest, operation: CommandBody): Verdict | null {
+    if (quota_bytes <= 0 || !rulesOf(ports).limitsBytes || pending.principal.type === 'member') return null;
+    const leases_max = Math.max(LEASES_MAX_AT_LEAST, Math.floor(quota_bytes / QUOTA_BYTES_PER_LEASE));
+    const { size } = ports.kv.leases;
+    const isHalfFull = size >= leases_max / 2;
+    // Holders that have gone are forgotten together with all others.
+    if (this.#holders.size > (isHalfFull ? leases_max : 0)) this.#holders.clear();
+    const ids = isHalfFull ? newLeasesOf(operation) : [];
+    if (ids.length === 0) return null;
+    const state = `the cluster has ${size} of the ${leases_max} leases that its quota allows`;
+    if (size >= leases_max) return this.#refuse(ports, state);
+
+    const name = holderName(pending);
+    // The names of clients need not differ, but their ids do.
+    const key = pending.principal.type === 'user' ? name : name + toName(pending.id?.client ?? EMPTY);
+    const holder = this.#holders.get(key) ?? { ids: new Set(), in_flight: 0, next_search_ms: 0 };
+    this.#holders.set(key, holder);
+    const part = Math.floor(leases_max / 2 / PARTS);
+    const fits = (): boolean => holder.ids.size + holder.in_flight + ids.length <= part;
+    if (!fits()) forgetEnded(ports, holder);
+    if (!fits()) return this.#refuse(ports, `${state}, and ${name} has used up its share`);
+    holder.in_flight += ids.length;
+    const release = (): void => {
+      holder.in_flight -= ids.length;
+      for (const id of ids) holder.ids.add(id);
+    };
+    return { error: null, release };
+  }
+
+  #refuse({ clock }: Ports, reason: string): { readonly error: QuorateError } {
+    this.lastRefusal = { reason, at_ms: clock.now_ms() };
+    return { error: detailedError('NoSpace', `${reason}; revoke leases, or let them expire`) };
+  }
+}
+
+function forgetEnded({ kv, clock }: Ports, holder: Holder): void {
+  if (clock.now_ms() < holder.next_search_ms) return;
+  const before = holder.ids.size;
+  for (const id of holder.ids) {
+    if (kv.leases.get(id) === undefined) holder.ids.delete(id);
+  }
+  if (holder.ids.size === before) holder.next_search_ms = clock.now_ms() + SEARCH_PAUSE_MS;
+}
+
+function newLeasesOf(operation: CommandBody): readonly bigint[] {
+  if (operation.type === 'lease.grant') return [operation.id];
+  if (operation.type !== 'put' && operation.type !== 'txn') return [];
+  const ids: bigint[] = [];
+  forEachOperation({ compare: [], success: [operation], failure: [] }, (each) => {
+    if ('put' in each && each.put.ttl_ms > 0) ids.push(each.put.lease);
+  });
+  return ids;
+}
+
+const holderName = ({ principal, origin = '' }: PendingRequest): string =>
+  printable(principal.type === 'user' ? `user "${principal.name}"` : `client "${clientOf(readOrigin(origin))}"`);

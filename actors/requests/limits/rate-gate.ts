@@ -1,0 +1,154 @@
+/**
+ * Holds back the requests that exceed a rate, and refuses those that have waited too long. A refusal waits too, because
+ * a client that is refused at once sends its next request at once.
+ */
+import { txnBytes } from '../../../common/api/sizes.js';
+import { toName } from '../../../common/api/ranges.js';
+import { type Costs, costsOf, countedAs } from '../../../machines/limits/costs.js';
+import type { Meter } from '../../../machines/limits/meter.js';
+import type { PendingRequest } from '../../../transport/ports/client-api.js';
+import type { NodePorts } from '../../shared/ports.js';
+import type { Rates } from '../../shared/services/rates.js';
+import { reserve, settle } from '../../shared/services/charges.js';
+import { newTally } from '../../../common/api/cost.js';
+
+/** The longest wait. Clients of version 0.1.0 send a request again after one second. */
+const WAIT_MS = 900;
+/** A request waits for at most this share of its timeout, which leaves time for the answer. */
+const SHARE_OF_TIMEOUT = 0.75;
+/** The interval at which waiting requests are tried again. */
+const CHECK_MS = 25;
+/** The size of the requests that may wait for one meter. */
+const WAITING_BYTES_MAX = 4 * 1024 * 1024;
+/** About the memory that an empty request or operation takes. */
+const OVERHEAD_BYTES = 256;
+
+/** What becomes of the requests of one message. */
+export interface Exits {
+  admit(requests: readonly PendingRequest[]): void;
+  refuse(pending: PendingRequest, meter: Meter): void;
+}
+
+interface Waiter {
+  readonly pending: PendingRequest;
+  readonly costs: Costs;
+  readonly exits: Exits;
+  readonly lane: string | null;
+  /** The meter that first held the request back. Its `waiting_bytes` include `bytes`. */
+  readonly heldBy: Meter;
+  readonly bytes: number;
+  readonly since_ms: number;
+}
+
+/** A lane is the requests of one client that must keep their order. Null if the request may pass others. */
+function laneOf({ batch, principal }: PendingRequest): string | null {
+  if (!batch?.orderedBy) return null;
+  return toName(batch.orderedBy) + (principal.type === 'user' ? principal.name : '');
+}
+
+export class RateGate {
+  /** Oldest first. */
+  #waiters: Waiter[] = [];
+  /** The meters that have a waiter, which no later request may pass. */
+  readonly #blocked = new Set<Meter>();
+  /** The lanes that have a waiter, each with the meter that holds it back. */
+  readonly #lanes = new Map<string, Meter>();
+  #timer: unknown = null;
+  #checksSoon = false;
+
+  /** `requestCheck` must lead to a call of `check`. */
+  constructor(
+    private readonly ports: Pick<NodePorts, 'clock' | 'kv'>,
+    private readonly rates: Rates,
+    private readonly requestCheck: () => void,
+  ) {}
+
+  get isActive(): boolean {
+    return !this.rates.meters.isEmpty || this.#waiters.length > 0;
+  }
+
+  /** Returns the request if it may be admitted now. Otherwise it will take one of the exits. */
+  pass(pending: PendingRequest, exits: Exits, now_ms: number): PendingRequest | null {
+    const operation = pending.principal.type === 'member' ? null : countedAs(pending.request);
+    if (operation === null) return pending;
+    const costs = costsOf(this.rates.meters, this.ports.kv, pending.principal, operation, now_ms);
+    const heldBy = this.#blocker(costs, this.#lanes.size === 0 ? null : laneOf(pending), now_ms);
+    if (heldBy === undefined) return this.#charge(pending, costs, now_ms);
+    const bytes = txnBytes({ compare: [], success: [operation], failure: [] }, OVERHEAD_BYTES);
+    if (heldBy.waiting_bytes >= WAITING_BYTES_MAX) {
+      exits.refuse(pending, heldBy);
+      return null;
+    }
+    heldBy.waiting_bytes += bytes;
+    this.#keep({ pending, costs, exits, lane: laneOf(pending), heldBy, bytes, since_ms: now_ms }, heldBy);
+    pending.batch?.held(pending.request);
+    return null;
+  }
+
+  /** Ends the waits that are over. `admitsAll`: the member is shutting down. */
+  check(admitsAll: boolean): void {
+    const now_ms = this.ports.clock.now_ms();
+    const waiters = this.#waiters;
+    this.clear();
+    for (const waiter of waiters) {
+      const { pending, costs, exits, lane } = waiter;
+      const waited_ms = now_ms - waiter.since_ms;
+      const blocker = admitsAll ? undefined : this.#blocker(costs, lane, now_ms);
+      if (blocker !== undefined && waited_ms < Math.min(WAIT_MS, SHARE_OF_TIMEOUT * pending.timeout_ms)) {
+        this.#keep(waiter, blocker);
+        continue;
+      }
+      waiter.heldBy.waiting_bytes -= waiter.bytes;
+      const rest = { ...pending, timeout_ms: pending.timeout_ms - waited_ms };
+      if (blocker === undefined) exits.admit([this.#charge(rest, costs, now_ms)]);
+      else exits.refuse(rest, blocker);
+    }
+  }
+
+  /** Forgets all waiters. */
+  clear(): void {
+    if (this.#timer !== null) this.ports.clock.clearTimeout(this.#timer);
+    this.#timer = null;
+    this.#checksSoon = false;
+    this.#waiters = [];
+    this.#blocked.clear();
+    this.#lanes.clear();
+  }
+
+  #keep(waiter: Waiter, blocker: Meter): void {
+    this.#waiters.push(waiter);
+    this.#blocked.add(blocker);
+    if (waiter.lane !== null) this.#lanes.set(waiter.lane, blocker);
+    this.#timer ??= this.ports.clock.setTimeout(this.requestCheck, CHECK_MS);
+  }
+
+  /** The meter that a request must wait for, or that an earlier request of its lane waits for. */
+  #blocker(costs: Costs, lane: string | null, now_ms: number): Meter | undefined {
+    if (lane !== null && this.#lanes.has(lane)) return this.#lanes.get(lane);
+    for (const meter of costs.keys()) {
+      if (this.#blocked.has(meter) || !meter.hasTokens(now_ms)) return meter;
+    }
+    return undefined;
+  }
+
+  #charge(pending: PendingRequest, costs: Costs, now_ms: number): PendingRequest {
+    const reservations = reserve(costs, now_ms);
+    if (reservations.size === 0) return pending;
+    const { rules } = this.rates.meters;
+    const tally = pending.tally ?? newTally();
+    const answer: PendingRequest['answer'] = (given) => {
+      pending.answer(given);
+      settle(rules, reservations, given, tally, this.ports.clock.now_ms());
+      this.#checkIfFreed(reservations.keys());
+    };
+    return { ...pending, tally, answer };
+  }
+
+  /** A read that has cost less than its estimate returns tokens, which may admit the next. */
+  #checkIfFreed(meters: Iterable<Meter>): void {
+    if (this.#checksSoon || this.#blocked.size === 0) return;
+    const now_ms = this.ports.clock.now_ms();
+    this.#checksSoon = [...meters].some((meter) => this.#blocked.has(meter) && meter.hasTokens(now_ms));
+    if (this.#checksSoon) this.ports.clock.soon(this.requestCheck);
+  }
+}

@@ -1,0 +1,147 @@
+/** The leader's check of puts against the `bytes` and `keys` of prefixes. Writes in flight count too. */
+import { detailedError, type QuorateError } from '../../../common/api/errors.js';
+import {
+  hasStar,
+  type LimitRule,
+  type PrefixSize,
+  type PrefixSizeView,
+  rulesOf,
+  SCOPES_PER_RULE_MAX,
+} from '../../../common/api/limit-rules.js';
+import { fromName } from '../../../common/api/ranges.js';
+import { pairBytes } from '../../../common/api/sizes.js';
+import type { PutRequest } from '../../../common/api/store-types.js';
+import { forEachOperation } from '../../../common/api/transactions.js';
+import { mayPerform } from '../../../common/auth/key-rules.js';
+import { deny } from '../../../common/auth/rights.js';
+import { scopeText } from '../../../common/tables/usage.js';
+import { plural, sizeText } from '../../../common/text/amounts.js';
+import type { PendingRequest } from '../../../transport/ports/client-api.js';
+import type { NodePorts } from '../../shared/ports.js';
+
+type SizeLimit = 'bytes' | 'keys';
+
+/** A write that passes holds its space until `release` is called, when it has an outcome. */
+export type Verdict = { readonly error: QuorateError } | { readonly error: null; readonly release: () => void };
+
+/** What one request adds below one prefix. */
+interface Growth {
+  readonly size: PrefixSize;
+  bytes: number;
+  readonly bytesByKey: Map<string, number>;
+}
+
+/** What the writes without an outcome add below one prefix. */
+interface InFlight {
+  bytes: number;
+  readonly writesByKey: Map<string, number>;
+}
+
+export interface Refusals {
+  readonly count: number;
+  readonly last_ms: number;
+}
+
+type PrefixRefusals = Pick<PrefixSize, 'rule' | 'prefix'> & { [Limit in SizeLimit]?: Refusals };
+
+/** Names a prefix under one rule. All maps in this file have such ids as their keys. */
+export const idOf = ({ pattern }: LimitRule, prefix: string): string => `${pattern.length} ${pattern}${prefix}`;
+
+const noneInFlight = (): InFlight => ({ bytes: 0, writesByKey: new Map() });
+
+export class SizeLimits {
+  readonly #inFlight = new Map<string, InFlight>();
+  readonly refused = new Map<string, PrefixRefusals>();
+
+  /** Null if no size limit concerns the request. */
+  check(ports: Pick<NodePorts, 'kv' | 'limits' | 'clock'>, { request, principal }: PendingRequest): Verdict | null {
+    const rules = rulesOf(ports);
+    const { op, body } = request;
+    if (rules.prefixes.length === 0 || (op !== 'kv.put' && op !== 'kv.txn')) return null;
+    const operation = op === 'kv.put' ? { put: body } : { txn: body };
+    const view = ports.kv.prefixSizes(rules);
+    const growths = new Map<string, Growth>();
+    forEachOperation({ compare: [], success: [operation], failure: [] }, (each) => {
+      if ('put' in each) addPut(growths, view, each.put);
+    });
+    if (growths.size === 0) return null;
+    // [safety] A write without the right fails when it is applied. It must neither hold space nor learn of a rule.
+    if (deny(ports.kv, principal, mayPerform, operation) !== null) return null;
+    for (const [id, growth] of growths) {
+      const limit = exceededLimit(view, growth, this.#inFlight.get(id) ?? noneInFlight());
+      if (limit === null) continue;
+      this.#countRefusal(growth.size, limit, ports.clock.now_ms());
+      return { error: errorFor(growth.size, limit) };
+    }
+    this.#addInFlight(growths, 1);
+    return { error: null, release: () => this.#addInFlight(growths, -1) };
+  }
+
+  #addInFlight(growths: ReadonlyMap<string, Growth>, sign: 1 | -1): void {
+    for (const [id, { bytes, bytesByKey }] of growths) {
+      const inFlight = this.#inFlight.get(id) ?? noneInFlight();
+      inFlight.bytes += sign * bytes;
+      for (const key of bytesByKey.keys()) {
+        const writes = (inFlight.writesByKey.get(key) ?? 0) + sign;
+        if (writes === 0) inFlight.writesByKey.delete(key);
+        else inFlight.writesByKey.set(key, writes);
+      }
+      if (inFlight.bytes === 0) this.#inFlight.delete(id);
+      else this.#inFlight.set(id, inFlight);
+    }
+  }
+
+  /** When too many prefixes have refusals, further ones are counted together, under the empty prefix. */
+  #countRefusal({ rule, prefix: own }: PrefixSize, limit: SizeLimit, now_ms: number): void {
+    const hasCapacity = this.refused.size < SCOPES_PER_RULE_MAX || !hasStar(rule) || this.refused.has(idOf(rule, own));
+    const prefix = hasCapacity ? own : '';
+    const refusals = this.refused.get(idOf(rule, prefix)) ?? { rule, prefix };
+    refusals[limit] = { count: (refusals[limit]?.count ?? 0) + 1, last_ms: now_ms };
+    this.refused.set(idOf(rule, prefix), refusals);
+  }
+}
+
+/** A key that both branches of a transaction put counts once, with the larger value. */
+function addPut(growths: Map<string, Growth>, view: PrefixSizeView, put: PutRequest): void {
+  for (const size of view.of(put.key)) {
+    if (size.rule.values.bytes === undefined && size.rule.values.keys === undefined) continue;
+    const id = idOf(size.rule, size.prefix);
+    const growth = growths.get(id) ?? { size, bytes: 0, bytesByKey: new Map<string, number>() };
+    const key = view.nameOf(put.key);
+    const before = growth.bytesByKey.get(key) ?? 0;
+    const kept_bytes = put.ignore_value ? view.valueBytes(key) : 0;
+    const bytes = Math.max(before, view.put_overhead_bytes + pairBytes(put) + kept_bytes);
+    growth.bytesByKey.set(key, bytes);
+    growth.bytes += bytes - before;
+    growths.set(id, growth);
+  }
+}
+
+function exceededLimit(view: PrefixSizeView, growth: Growth, inFlight: InFlight): SizeLimit | null {
+  const { size, bytesByKey } = growth;
+  const { bytes: bytes_max = Infinity, keys: keys_max = Infinity } = size.rule.values;
+  if (size.bytes + inFlight.bytes + growth.bytes > bytes_max) return 'bytes';
+  // Far from the limit, it does not matter which of the keys are new.
+  if (size.keys + inFlight.writesByKey.size + bytesByKey.size <= keys_max) return null;
+  const newKeys = [...bytesByKey.keys()].filter((key) => !inFlight.writesByKey.has(key) && !view.exists(key));
+  if (newKeys.length === 0) return null;
+  let keys = size.keys + newKeys.length;
+  for (const key of inFlight.writesByKey.keys()) {
+    if (keys > keys_max) break;
+    if (!view.exists(key)) keys++;
+  }
+  return keys > keys_max ? 'keys' : null;
+}
+
+/** The error does not say how much is used, because the caller may have no right to the rest of the prefix. */
+function errorFor({ rule, prefix }: PrefixSize, limit: SizeLimit): QuorateError {
+  const allowed = rule.values[limit] ?? 0;
+  const amount = limit === 'bytes' ? sizeText(allowed) : `${allowed} ${plural(allowed, 'key')}`;
+  const advice =
+    limit === 'bytes' ? 'old and deleted values count until they are compacted' : 'delete a key before you add one';
+  const scope = scopeText({ kind: rule.kind, rule: rule.pattern, scope: fromName(prefix) });
+  return detailedError(
+    'NoSpace',
+    `the rule ${JSON.stringify(rule.pattern)} of --limits-file allows ${amount} below ${scope}; ${advice}`,
+  );
+}

@@ -1,0 +1,32 @@
+/** What the other actors know of the backup schedule and its archive. */
+import type { ArchiveMoment } from '../../store/archive/moment.js';
+import type { ArchiveSurvey, Stamp } from '../../store/archive/types.js';
+
+export interface BackupState {
+  /** Why this member's last scheduled backup failed; empty if it did not. */
+  readonly error: string;
+  /** Of the newest scheduled backup of all members; Infinity if none is known. */
+  readonly age_ms: number;
+}
+
+export interface ArchiveState {
+  readonly keep_ms: number;
+  /** Why the archive is not written or not kept up; empty if all is well. */
+  readonly error: string;
+  /** The last revision that this member has archived. */
+  readonly revision: number;
+  /** For how long changes have been overdue. */
+  readonly lag_ms: number;
+  /** The size of this member's files. */
+  readonly bytes: number;
+  /** What the directory holds, with the files of all members that share it. Null until it has been read. */
+  readonly survey: ArchiveSurvey | null;
+}
+
+export interface ArchiveReader {
+  state(): ArchiveState;
+  /** The stamps of these revisions, as far as they can be found in a short time. Never rejects. */
+  stamps(revisions: readonly number[]): Promise<Map<number, Stamp>>;
+  /** Like `Archive.revisionAt`, but it also knows the unwritten revisions up to `latest`. */
+  revisionAt(time_ms: number, latest: number): Promise<ArchiveMoment>;
+}

@@ -1,0 +1,73 @@
+/** Finds the rules of `--limits-file` that are valid, but limit nothing or not what they seem to. */
+import { type LimitRule, type PrefixSizeView, rulesOf } from '../../common/api/limit-rules.js';
+import { toName } from '../../common/api/ranges.js';
+import { type Accounts, ROOT } from '../../common/auth/accounts.js';
+import { fromText } from '../../common/base/bytes.js';
+import type { NodePorts } from './ports.js';
+
+type Ports = Pick<NodePorts, 'kv' | 'limits'>;
+
+const LOG_CHECK_MS = 5_000;
+
+/** A sentence for each, with the remedy. */
+export function idleRules(ports: Ports): readonly string[] {
+  const rules = rulesOf(ports);
+  const sizes = ports.kv.prefixSizes(rules);
+  const ofUsers = faultsOfUsers(ports.kv.auth, [...rules.users.keys()]);
+  return sizes.counting ? ofUsers : [...ofUsers, ...faultsOfPrefixes(ports, sizes)];
+}
+
+function faultsOfUsers({ enabled, users }: Accounts, names: readonly string[]): readonly string[] {
+  if (names.length > 0 && !enabled) {
+    return ['user rules have no effect, because authentication is off; enable it, or limit prefixes instead'];
+  }
+  return names.flatMap((name) => {
+    const rule = `the rule for user ${JSON.stringify(name)} has no effect`;
+    if (name === '*') return [];
+    if (!users.has(name)) return `${rule}, because there is no such user; correct the name, or remove the rule`;
+    const isRoot = users.get(name)?.roles.includes(ROOT);
+    return isRoot ? `${rule}, because users with the role root are exempt; limit a prefix instead` : [];
+  });
+}
+
+function faultsOfPrefixes(ports: Ports, view: PrefixSizeView): readonly string[] {
+  const sizes = view.all();
+  const used = new Set(sizes.map(({ rule }) => rule));
+  // A rule may be meant for a single key.
+  const namingKeys = new Set(sizes.filter(({ prefix }) => view.exists(prefix)).map(({ rule }) => rule));
+  return rulesOf(ports).prefixes.flatMap((rule) => {
+    const { pattern } = rule;
+    const subject = `the rule for prefix ${JSON.stringify(pattern)}`;
+    const meant = used.has(rule) ? null : withOtherStart(ports, view, rule);
+    if (meant !== null) return `${subject} matches no key; check the leading slash, and write ${JSON.stringify(meant)}`;
+    if (!/\/.*[\p{L}\p{N}]$/u.test(pattern) || namingKeys.has(rule)) return [];
+    return (
+      `${subject} has no trailing slash, so it also matches longer names and does not override a rule with *; ` +
+      `write ${JSON.stringify(`${pattern}/`)}`
+    );
+  });
+}
+
+/** The pattern with its first slash added or removed, if the keys suggest that. Most keys begin with a slash. */
+function withOtherStart({ kv }: Ports, view: PrefixSizeView, { pattern }: LimitRule): string | null {
+  const other = pattern.startsWith('/') ? pattern.slice(1) : `/${pattern}`;
+  const head = toName(fromText(other.replace(/\*.*/s, '')));
+  if (head === '' || pattern === '') return null;
+  const isLikely = kv.status.keys === 0 ? other.startsWith('/') && pattern.includes('/') : view.hasKeysBelow(head);
+  return isLikely ? other : null;
+}
+
+/** Returns the function to call at each tick. It logs each fault once, when it begins. */
+export function logIdleRules(ports: Ports & Pick<NodePorts, 'logger'>): (now_ms: number) => void {
+  let known: ReadonlySet<string> = new Set();
+  let checked_ms = -Infinity;
+  return (now_ms) => {
+    if (now_ms - checked_ms < LOG_CHECK_MS) return;
+    checked_ms = now_ms;
+    const faults = idleRules(ports);
+    for (const reason of faults.filter((fault) => !known.has(fault))) {
+      ports.logger.warn('a rule in the limits file does not work as written', { reason });
+    }
+    known = new Set(faults);
+  };
+}

@@ -1,0 +1,37 @@
+/** The address table: the messages that each of a node's actors accepts, by system id. */
+import type { RaftEvent } from '../../../common/raft-types.js';
+import type { ApplyMessage, CompactorMessage, HashCheckMessage, StateWriterMessage } from './apply.js';
+import type { BackupMessage, BackupScheduleMessage } from './backup.js';
+import type { InspectorMessage } from './inspector.js';
+import type { LeaseTickerMessage } from './lease-ticker.js';
+import type { LockServiceMessage } from './coordination.js';
+import type { LogJob } from './log.js';
+import type { MembersMessage } from './members.js';
+import type { PeersMessage } from './peers.js';
+import type { SnapshotMessage } from './snapshot.js';
+import type { RequestsMessage } from './requests.js';
+import type { BeatMessage } from './tick.js';
+import type { EventFeedMessage, WatchHubMessage } from './watch-hub.js';
+
+export interface MessagesByActor {
+  readonly raft: RaftEvent;
+  readonly log: { readonly type: 'add'; readonly items: readonly LogJob[] };
+  readonly apply: ApplyMessage;
+  readonly state: StateWriterMessage;
+  readonly requests: RequestsMessage;
+  readonly peers: PeersMessage;
+  readonly members: MembersMessage;
+  readonly backup: BackupMessage;
+  readonly snapshot: SnapshotMessage;
+  readonly backupSchedule: BackupScheduleMessage;
+  readonly compactor: CompactorMessage;
+  readonly hashCheck: HashCheckMessage;
+  readonly leaseTicker: LeaseTickerMessage;
+  readonly coordination: LockServiceMessage;
+  readonly watchHub: WatchHubMessage;
+  readonly eventFeed: EventFeedMessage;
+  readonly inspector: InspectorMessage;
+  readonly beat: BeatMessage;
+  readonly node: { readonly type: 'retired' } | { readonly type: 'removed' } | { readonly type: 'drained' };
+}
+export type Address = keyof MessagesByActor;

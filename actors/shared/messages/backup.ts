@@ -1,0 +1,30 @@
+/** The messages that the backup actors accept. */
+import type { RequestBody, ResultBody } from '../../../common/operations/registry.js';
+import type { BackupReport } from '../../../common/operations/status.js';
+import type { EffectOf, MemberId } from '../../../common/raft-types.js';
+import type { Tick } from './tick.js';
+import type { ExportResult } from '../../../store/ports.js';
+
+export type Reply<T> = (outcome: Promise<T>) => void;
+
+export type BackupMessage =
+  /** The steps of a client's download. The reply to `begin` is its id. */
+  | { readonly type: 'begin'; readonly reply: Reply<string> }
+  | {
+      readonly type: 'read';
+      readonly request: RequestBody<'snapshot.read'>;
+      readonly reply: Reply<ResultBody<'snapshot.read'>>;
+    }
+  | { readonly type: 'end'; readonly id: string; readonly reply: Reply<void> }
+  | { readonly type: 'write'; readonly path: string; readonly reply: Reply<WrittenBackup> };
+
+export interface WrittenBackup extends ExportResult {
+  /** The wall clock just after the copy began. The file has no later change. */
+  readonly taken_ms: number;
+}
+
+export type BackupScheduleMessage =
+  | { readonly type: 'compared'; readonly corrupt: boolean }
+  | { readonly type: 'reported'; readonly from: MemberId; readonly report: BackupReport }
+  | EffectOf<'reportStatus'>
+  | Tick;

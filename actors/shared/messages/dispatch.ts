@@ -1,0 +1,80 @@
+/** Sends messages to a node's actors, and routes each of Raft's effects to the actors that carry it out. */
+import type { EventObject } from 'xstate';
+import { invariant, unreachable } from '../../../common/base/invariant.js';
+import type { Effect, Envelope, ProposalId } from '../../../common/raft-types.js';
+import type { Address, MessagesByActor } from './addresses.js';
+
+/** The part of XState's actor system that is needed to send messages. */
+export interface System {
+  get(address: string): { send(message: EventObject): void } | undefined;
+}
+
+/** Sends a message. Throws if the actor is missing, where XState would silently deliver it to the sender. */
+export function post<A extends Address>(system: System, to: A, message: MessagesByActor[A]): void {
+  const actor = system.get(to);
+  invariant(actor !== undefined, 'the receiving actor is running', { to, message: message.type });
+  actor.send(message);
+}
+
+/** Sends the result of asynchronous work, or drops it if the actor has stopped meanwhile. */
+export function postIfOpen<A extends Address>(system: System, to: A, message: MessagesByActor[A]): void {
+  system.get(to)?.send(message);
+}
+
+/** Turns an asynchronous failure into a message, so that the actor ends with that error. */
+export const failIn =
+  (system: System, actor: 'requests' | 'snapshot' | 'watchHub' | 'inspector') =>
+  (error: unknown): void =>
+    postIfOpen(system, actor, { type: 'failed', error });
+
+/** All membership changes share this proposal id, because only one is proposed at a time. No write uses it. */
+export const CHANGE_PROPOSAL = -1 as ProposalId;
+
+/** Sends Raft's messages: those for other members to the peers actor, and then this member's own back to Raft. */
+export function deliver(system: System, envelopes: readonly Envelope[]): void {
+  const messages = envelopes.filter((envelope) => envelope.to !== 'self');
+  if (messages.length > 0) post(system, 'peers', { type: 'send', messages });
+  for (const { to, message } of envelopes) if (to === 'self') post(system, 'raft', message);
+}
+
+/** Sends a Raft effect to the actors that carry it out. */
+export function dispatch(system: System, effect: Effect): void {
+  switch (effect.type) {
+    case 'persist':
+    case 'trimLog':
+      return post(system, 'log', { type: 'add', items: [effect] });
+    case 'send':
+      return deliver(system, effect.messages);
+    case 'apply':
+      return post(system, 'apply', { type: 'add', items: [effect] });
+    case 'confirmAppended':
+    case 'rejectProposals':
+      return post(system, effect.ids[0] === CHANGE_PROPOSAL ? 'members' : 'requests', effect);
+    case 'answerRead':
+    case 'cancelReads':
+      return post(system, 'requests', effect);
+    case 'startServing':
+    case 'stopServing':
+      post(system, 'leaseTicker', effect);
+      post(system, 'coordination', effect);
+      post(system, 'eventFeed', effect);
+      post(system, 'members', effect);
+      return post(system, 'requests', effect);
+    case 'reportStatus':
+      post(system, 'requests', effect);
+      post(system, 'peers', effect);
+      post(system, 'watchHub', effect);
+      post(system, 'hashCheck', effect);
+      post(system, 'backupSchedule', effect);
+      return post(system, 'compactor', effect);
+    case 'prepareSnapshot':
+    case 'dropSnapshot':
+    case 'fetchSnapshot':
+    case 'abandonSnapshot':
+      return post(system, 'snapshot', effect);
+    case 'leaveCluster':
+      return post(system, 'node', { type: 'retired' });
+    default:
+      return unreachable(effect);
+  }
+}

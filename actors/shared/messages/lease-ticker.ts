@@ -1,0 +1,34 @@
+/** The messages that the lease ticker accepts. */
+import type { QuorateError } from '../../../common/api/errors.js';
+import type { EffectOf, Term } from '../../../common/raft-types.js';
+import type { Operation, ResultBody } from '../../../common/operations/registry.js';
+import type { Tick } from './tick.js';
+import type { LeaseChange } from '../../../store/ports.js';
+
+export type LeaseTickerMessage =
+  /** The leader starts or stops serving. It times the leases from the first entry of its term on. */
+  | EffectOf<'startServing' | 'stopServing'>
+  /** Entries were applied: the term of the last one, and their changes to leases. */
+  | { readonly type: 'applied'; readonly term: Term; readonly leases: readonly LeaseChange[] }
+  /** A renewal or a revocation of these leases has arrived. */
+  | { readonly type: 'awaited'; readonly ids: readonly bigint[] }
+  /** It was answered, successfully or not. A revocation that timed out may still be in the log. */
+  | { readonly type: 'answered'; readonly ids: readonly bigint[]; readonly mayBeLogged: boolean }
+  /** These two come once a quorum round that began after their arrival has confirmed that this member leads. */
+  | ({ readonly type: 'renew'; readonly ids: readonly bigint[] } & Reply<'lease.keepalive'>)
+  | ({ readonly type: 'timeToLive'; readonly id: bigint } & Reply<'lease.timetolive'>)
+  | { readonly type: 'times'; readonly resolve: (times: LeaseTimes) => void; readonly reject: (error: Error) => void }
+  | Tick;
+
+/** A leader's view of its timers, for display. */
+export interface LeaseTimes {
+  /** When it began to time the leases. */
+  readonly since_ms: number;
+  readonly remaining_ms: (id: bigint) => number | undefined;
+}
+
+/** Only the first call of either counts. */
+export interface Reply<Op extends Operation> {
+  readonly resolve: (result: ResultBody<Op>) => void;
+  readonly reject: (error: QuorateError) => void;
+}

@@ -1,0 +1,13 @@
+/** The messages that the log writer accepts. */
+import type { ClusterId, EffectOf, SnapshotMark } from '../../../common/raft-types.js';
+
+/** Work for the log writer, done in order. Consecutive `persist` jobs share one write and one sync. */
+export type LogJob =
+  | EffectOf<'persist'>
+  | EffectOf<'trimLog'>
+  | {
+      readonly type: 'install';
+      readonly mark: SnapshotMark;
+      readonly stateDirectory: string;
+      readonly cluster: ClusterId;
+    };

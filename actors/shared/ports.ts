@@ -1,0 +1,208 @@
+/** The ports and settings of a node. Each node has its own, so several nodes can run in one process. */
+import type { LogCode } from '../../common/log-codes.js';
+import type { AutoCompaction } from '../../machines/auto-compaction.js';
+import type { Buckets } from '../../common/base/histogram.js';
+import type { LoggedWarning, VitalSigns } from '../../common/operations/status.js';
+import type { Clock, Random } from '../../common/base/clock.js';
+import type { BackupDirectory, CopyFiles, IdentityStore, KvStore, LogStore, SnapshotStore } from '../../store/ports.js';
+import type { ClientApi } from '../../transport/ports/client-api.js';
+import type { PeerTransport } from '../../transport/ports/peers.js';
+import type { Sign } from '../../common/auth/tokens.js';
+import type { LimitsSource } from '../../common/api/limit-rules.js';
+import type { ClusterId } from '../../common/raft-types.js';
+import type { Disk } from '../../store/engine/ports.js';
+
+export interface NodePorts {
+  readonly identity: IdentityStore;
+  readonly log: LogStore;
+  readonly kv: KvStore;
+  readonly snapshots: SnapshotStore;
+  readonly copyFiles: CopyFiles;
+  readonly peers: PeerTransport;
+  readonly clientApi: ClientApi;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly logger: Logger;
+  readonly vitals: RuntimeStats;
+  readonly secrets: Secrets;
+  /** Null: this node takes no drills. */
+  readonly drill: Faults | null;
+  /** Absent without a backup schedule. */
+  readonly backupDirectory?: BackupDirectory | undefined;
+  /** Absent without `--archive`. */
+  readonly archiveDisk?: ArchiveDisk | undefined;
+  /** Absent for a node in memory. */
+  readonly host?: HostFacts | undefined;
+  /** Absent without `--limits-file`. */
+  readonly limits?: LimitsSource | undefined;
+}
+
+/** How the actors reach the code that has started the node. */
+export interface Owner {
+  /** A leader is known, so the node can serve requests. */
+  leaderKnown(): void;
+  /** The node has stopped accepting writes. */
+  steppedDown(): void;
+  /** Has `work` run after the actors have stopped, while the stores are open. `isClean`: the node has not failed. */
+  atClose(work: (isClean: boolean) => Promise<void>): void;
+}
+
+/** The file system of `--backup-dir`. */
+export interface ArchiveDisk extends Disk {
+  free_bytes?(): Promise<number>;
+}
+
+export interface ArchiveSettings {
+  readonly keep_ms: number;
+  /** Of this member's files. */
+  readonly bytes_max: number;
+}
+
+/** What the member's report says about its machine. No promise rejects. */
+export interface HostFacts {
+  /** The URLs at which other machines get access without a certificate or a NATS password. */
+  readonly open_listeners: readonly string[];
+  /** Of the file system with the data directory; undefined if that is not known. */
+  diskSpace(): Promise<{ readonly free_bytes: number; readonly total_bytes: number } | undefined>;
+  /** As the files are now. One that cannot be read is left out. */
+  certificates(): Promise<readonly { readonly flag: string; readonly file: string; readonly left_ms: number }[]>;
+  /** Why the etcd API cannot use its connection to NATS; empty if it can. */
+  readonly etcdApiTrouble?: (() => Promise<string>) | undefined;
+  /** The latest warnings and errors of this process's log. */
+  readonly warnings?: () => readonly LoggedWarning[];
+}
+
+/** The cryptography of passwords and tokens. Both promises reject with a QuorateError if too many wait. */
+export interface Secrets {
+  hash(password: string): Promise<string>;
+  compare(password: string, hash: string): Promise<boolean>;
+  /** Null without a peer key. */
+  signerFor(cluster: ClusterId): Sign | null;
+  /** With `--auth-token jwt`. */
+  readonly jwt?: Jwt | undefined;
+}
+
+export interface Jwt {
+  readonly ttl_ms: number;
+  /** Null with only a public key. */
+  readonly sign: ((claims: Record<string, unknown>) => string) | null;
+  /** Its claims. Null unless the method, the signature and its times are right. */
+  verify(token: string): Readonly<Record<string, unknown>> | null;
+}
+
+/** The faults that a drill can inject. */
+export interface Faults {
+  /** The whole process stands still. */
+  pause(for_ms: number): void;
+  /** Drops all messages to and from other members. */
+  isolate(for_ms: number): void;
+  /** Ends the process at once, without a hand-over. */
+  kill(): void;
+  /** Has another member's process started again. Rejects with the reason if that is not possible. */
+  start(member: string): Promise<void>;
+}
+
+/** The node's measurements of itself. */
+export interface RuntimeStats {
+  /** Starts timing. Call the returned function when the work ends, even if it fails. */
+  begin(work: Work): () => void;
+  /** A timer fired this much too late. */
+  noteDelay(late_ms: number): void;
+  read(): VitalSigns;
+  /** Incremented by the actors, read by metrics. */
+  readonly counts: Counts;
+}
+
+/** Writing the log, flushing the store, or applying committed entries. At most one of each runs at a time. */
+export type Work = 'log' | 'store' | 'apply';
+
+/** Counted since the node began. */
+export interface Counts {
+  /** How often this member has seen a new leader. */
+  leader_changes: number;
+  proposals_failed: number;
+  read_indexes_failed: number;
+  /** Operations applied here, including those in transactions. */
+  puts: number;
+  deletes: number;
+  /** Transactions of more than one operation. */
+  txns: number;
+  /** Reads answered here, and those within transactions. */
+  ranges: number;
+  leases_granted: number;
+  leases_revoked: number;
+  /** By this member while it led. */
+  leases_renewed: number;
+  leases_expired: number;
+  /** Of the leases granted, in seconds. */
+  readonly lease_ttls: Buckets;
+  /** How long each kind of work took, in seconds. */
+  readonly took: Readonly<Record<Work, Buckets>>;
+  /** Applies that took more than 100 ms. */
+  slow_applies: number;
+  /** Requests to promote a learner that failed while this member led, by reason. */
+  readonly promotions_failed: Map<string, number>;
+  /** Scheduled backups only. */
+  backups_written: number;
+  backups_failed: number;
+  last_backup: { readonly bytes: number; readonly took_ms: number } | null;
+}
+
+/** The log for operators, one line a call. server/ writes it as JSON. */
+type LogFields = Record<string, unknown> & { readonly code?: LogCode };
+
+export interface Logger {
+  info(what: string, fields?: LogFields): void;
+  warn(what: string, fields?: LogFields): void;
+  error(what: string, fields?: LogFields): void;
+}
+
+export interface NodeSettings {
+  readonly name: string;
+  readonly cluster_name: string;
+  /** The names of all first members; ignored once the data directory belongs to a cluster. Empty: it only joins. */
+  readonly initial_members: readonly string[];
+  /** With an empty data directory, it asks to be added even if it was not announced. */
+  readonly join: boolean;
+  /** The id, as the operator wrote it, of the cluster that this member is to replace alone; empty if it is missing. */
+  readonly force_new_cluster?: string | undefined;
+  /** Identify this node among the announced members when it joins. */
+  readonly peer_urls: readonly string[];
+  /** It runs a NATS server of its own. Only reported. */
+  readonly own_nats?: boolean;
+  /** The most learners that wait for a command to promote them. */
+  readonly learners_max: number;
+  readonly version: string;
+  readonly tick_ms: number;
+  readonly heartbeat_ticks: number;
+  readonly election_ticks: number;
+  readonly request_bytes_max: number;
+  readonly txn_ops_max: number;
+  /** 0 or less: no quota. */
+  readonly quota_bytes: number;
+  readonly log_entries_before_trim: number;
+  /** This member's `limits.log_bytes_max`. */
+  readonly log_bytes_max?: number;
+  readonly log_entries_kept: number;
+  readonly auto_compaction: AutoCompaction;
+  /** A shorter TTL is raised to this. */
+  readonly min_lease_ttl_ms: number;
+  /** A token that is not used for so long ends. */
+  readonly token_ttl_ms: number;
+  readonly bcrypt_cost: number;
+  /** The interval between comparisons of the members' state hashes; 0 disables them. */
+  readonly hash_check_ms: number;
+  /** The idle time after which a watcher with `progress_notify` is sent its progress. */
+  readonly watch_progress_ms: number;
+  /** The URLs of this node's etcd API, which every member lists. Empty if it serves none. */
+  readonly client_urls: readonly string[];
+  /** Whether the leader publishes every event on the event feed. */
+  readonly event_feed: boolean;
+  /** Absent if this member writes no scheduled backups. */
+  readonly backup_schedule?: {
+    readonly directory: string;
+    readonly interval_ms: number;
+    readonly keep: number;
+    readonly archive?: ArchiveSettings;
+  };
+}

@@ -1,0 +1,103 @@
+/** Charges a request to its meters: an estimate when it starts, and what it has cost when it is answered. */
+import { pairCost, type Tally } from '../../../common/api/cost.js';
+import type { LimitRules } from '../../../common/api/limit-rules.js';
+import type { KeyValue, OperationResult } from '../../../common/api/store-types.js';
+import { compareBytes } from '../../../common/base/bytes.js';
+import { groupBy } from '../../../common/traffic/load.js';
+import type { Costs } from '../../../machines/limits/costs.js';
+import type { Meter } from '../../../machines/limits/meter.js';
+import type { Answer, Result } from '../../../transport/ports/client-api.js';
+import { answerCost, ROWS_AT_ONCE } from '../../../transport/ports/message-size.js';
+import type { WatchEvent } from '../../../common/api/watch-types.js';
+
+type PairLists = readonly (readonly KeyValue[])[];
+
+/** The tokens that a request has taken from each meter of bytes, until its real cost is known. */
+export type Reservations = ReadonlyMap<Meter, number>;
+
+export function reserve(costs: Costs, now_ms: number): Reservations {
+  const reservations = new Map<Meter, number>();
+  for (const [meter, amount] of costs) {
+    if (meter.name === 'read-bytes-per-second') {
+      const estimate = Math.min(meter.limit, Math.max(meter.last_answer_bytes, amount * meter.limit));
+      meter.take(estimate, now_ms);
+      meter.open++;
+      reservations.set(meter, estimate);
+      continue;
+    }
+    meter.charge(amount, now_ms);
+    if (meter.name === 'write-bytes-per-second') reservations.set(meter, 0);
+  }
+  return reservations;
+}
+
+/** What was sent counts as read. What was only examined counts at every meter, so also for a write. */
+export function settle(
+  rules: LimitRules,
+  reservations: Reservations,
+  answer: Answer,
+  { examined_bytes }: Tally,
+  now_ms: number,
+): void {
+  const result = answer.ok && 'result' in answer ? answer.result : null;
+  const sent_bytes = answerCost(answer);
+  const unsent_bytes = Math.max(0, examined_bytes - sent_bytes);
+  const byKey = [...reservations.keys()].filter(
+    (meter) => meter.name === 'read-bytes-per-second' && paysByKey(meter, result?.op === 'kv.range'),
+  );
+  const own = result === null || byKey.length === 0 ? null : costsByKey(rules, byKey, listsOf(result));
+  for (const [meter, estimate] of reservations) {
+    if (meter.name === 'write-bytes-per-second') {
+      meter.charge(unsent_bytes, now_ms);
+      continue;
+    }
+    const bytes = unsent_bytes + (own?.get(meter) ?? sent_bytes);
+    meter.open--;
+    meter.last_answer_bytes = bytes;
+    meter.take(bytes - estimate, now_ms);
+    meter.record(bytes, now_ms);
+  }
+}
+
+/** Whether the meter's prefix may have only a part of the keys that are sent. */
+export const paysByKey = ({ scope }: Meter, isOneRange: boolean): boolean =>
+  scope.rule.kind === 'prefix' && (scope.isWide || !isOneRange);
+
+/** What the pairs below each meter's prefix cost. A long list is sampled. */
+export function costsByKey(rules: LimitRules, meters: readonly Meter[], lists: PairLists): ReadonlyMap<Meter, number> {
+  const costs = new Map(meters.map((meter) => [meter, 0]));
+  const byPattern = groupBy(meters, ({ scope }) => scope.rule.pattern);
+  const add = (key: Uint8Array, cost: number): void => {
+    for (const meter of rules.ofKey(key).flatMap(({ rule }) => byPattern.get(rule.pattern) ?? [])) {
+      const { prefix } = meter.scope;
+      if (compareBytes(prefix, key.subarray(0, prefix.length)) === 0) costs.set(meter, (costs.get(meter) ?? 0) + cost);
+    }
+  };
+  for (const pairs of lists) {
+    const stride = Math.ceil(pairs.length / ROWS_AT_ONCE);
+    for (let at = 0; at < pairs.length; at += stride) {
+      const pair = pairs[at] as KeyValue;
+      add(pair.key, stride * pairCost(pair));
+    }
+  }
+  return costs;
+}
+
+function listsOf({ op, body }: Result): PairLists {
+  if (op === 'kv.range') return [body.kvs];
+  if (op === 'kv.put') return listsOfOperation({ put: body });
+  if (op === 'kv.delete') return [body.prev_kvs];
+  if (op === 'kv.txn') return listsOfOperation({ txn: body });
+  if (op === 'kv.history' || op === 'watch.follow') return [body.events.map(({ kv }) => kv)];
+  if (op === 'election.leader') return [[body.kv]];
+  return op === 'watch.history' ? [pairsOf(body.events)] : [];
+}
+
+function listsOfOperation(result: OperationResult): PairLists {
+  if ('range' in result) return [result.range.kvs];
+  if ('put' in result) return result.put.prev_kv === null ? [] : [[result.put.prev_kv]];
+  return 'delete' in result ? [result.delete.prev_kvs] : result.txn.responses.flatMap(listsOfOperation);
+}
+
+export const pairsOf = (events: readonly WatchEvent[]): readonly KeyValue[] =>
+  events.flatMap(({ event, prev_kv }) => (prev_kv === null ? event.kv : [event.kv, prev_kv]));

@@ -1,0 +1,37 @@
+/**
+ * The time by which tokens expire. One member signs a token and another checks it, so they go by the median of all
+ * members' wall clocks. A minority of wrong clocks then changes nothing.
+ */
+import type { Clock } from '../../../common/base/clock.js';
+import type { MemberId } from '../../../common/raft-types.js';
+
+/** A smaller difference may be only the delay of a message. */
+const TOLERANCE_MS = 1_000;
+
+export class ClusterTime {
+  /** Each other member's wall clock, less the monotonic clock here. It is kept while that member is down. */
+  readonly #offsets_ms = new Map<MemberId, number>();
+
+  constructor(private readonly clock: Pick<Clock, 'now_ms' | 'wall_ms'>) {}
+
+  /** [safety] Between two clocks in the middle, the one nearer to its own counts: no single member moves it. */
+  wall_ms(): number {
+    const own_ms = this.clock.wall_ms();
+    const now_ms = this.clock.now_ms();
+    const times = [own_ms];
+    for (const offset_ms of this.#offsets_ms.values()) times.push(now_ms + offset_ms);
+    times.sort((a, b) => a - b);
+    const earlier_ms = times[Math.floor((times.length - 1) / 2)] as number;
+    const later_ms = times[Math.floor(times.length / 2)] as number;
+    const median_ms = Math.min(Math.max(own_ms, earlier_ms), later_ms);
+    return Math.abs(median_ms - own_ms) < TOLERANCE_MS ? own_ms : median_ms;
+  }
+
+  receive(from: MemberId, wall_ms: number): void {
+    this.#offsets_ms.set(from, wall_ms - this.clock.now_ms());
+  }
+
+  keepOnly(members: ReadonlySet<MemberId>): void {
+    for (const member of this.#offsets_ms.keys()) if (!members.has(member)) this.#offsets_ms.delete(member);
+  }
+}

@@ -1,0 +1,58 @@
+/** A bounded table of loads by client, user and prefix. */
+import type { Origin } from '../../../common/api/origin.js';
+import { limits } from '../../../common/limits.js';
+import { addLoad, type Load, noLoad, shareOf, totalOf } from '../../../common/traffic/load.js';
+
+export interface Source {
+  readonly origin: Origin;
+  readonly user: string;
+  readonly prefix: string;
+}
+
+export class FlowTable {
+  readonly flows = new Map<string, { readonly source: Source; readonly load: Load }>();
+  isEstimated = false;
+
+  /** `draw` gives numbers from 0 to 1. */
+  constructor(private readonly draw: () => number) {}
+
+  /** The load to add to. It is valid until the next call. */
+  loadOf(source: Source): Load {
+    const { origin, user, prefix } = source;
+    const name = `${user.length} ${origin.length} ${user}${origin}${prefix}`;
+    let flow = this.flows.get(name);
+    if (flow === undefined) {
+      if (this.flows.size >= limits.traffic_flows_max) this.thin(limits.traffic_flows_max / 2);
+      flow = { source, load: noLoad() };
+      this.flows.set(name, flow);
+    }
+    return flow.load;
+  }
+
+  /**
+   * Keeps at most `size` flows. Heavy ones stay as they are. A light one stays with a chance in proportion to its load,
+   * and then stands for those that go. So a client with a million light prefixes still has its sum.
+   */
+  thin(size: number): void {
+    if (this.flows.size <= size) return;
+    this.isEstimated = true;
+    const loads = Array.from(this.flows.values(), ({ load }) => load);
+    const total = totalOf(loads);
+    const scale = size / loads.reduce((sum, load) => sum + shareOf(load, total), 0);
+    let due = 0;
+    let at = this.draw();
+    for (const [name, { load }] of this.flows) {
+      const chance = scale * shareOf(load, total);
+      if (chance >= 1) continue;
+      // One draw in each unit of chance: fixed steps could always miss one of two clients that take turns.
+      let hits = 0;
+      due += chance;
+      while (at < due) {
+        hits++;
+        at = Math.floor(at) + 1 + this.draw();
+      }
+      if (hits === 0) this.flows.delete(name);
+      else addLoad(load, load, hits / chance - 1);
+    }
+  }
+}

@@ -1,0 +1,80 @@
+/** Logs a node's trouble with NATS for all its connections together, and remembers what NATS refuses it. */
+import type { Clock } from '../../../common/base/clock.js';
+import type { LogCode } from '../../../common/log-codes.js';
+import type { LinkMeters, Refused } from '../../../transport/ports/peers.js';
+import type { Logger } from '../ports.js';
+import { createLogThrottle, type LogThrottle } from '../logging/log-throttle.js';
+
+/** A refused dial or subscription is retried within four seconds, so a refusal that lasts is younger than this. */
+const REFUSAL_KEPT_MS = 10_000;
+const REFUSALS_MAX = 16;
+/** A connection that stays silent for so long counts as unreachable, even if no dial has failed. */
+const SILENT_MAX_MS = 3_000;
+
+type Link = LinkMeters['link'];
+
+export class NatsTrouble {
+  /** The silent connections, and since when. */
+  readonly #silent = new Map<Link, number>();
+  /** Set while an outage is logged as begun. */
+  #unreachable_ms: number | null = null;
+  readonly #refusals = new Map<string, { readonly reason: string; readonly at_ms: number }>();
+  readonly #refusalLog: LogThrottle;
+  readonly #slowLog: LogThrottle;
+
+  constructor(
+    private readonly clock: Clock,
+    private readonly logger: Logger,
+  ) {
+    const throttled = (code: LogCode, what: string): LogThrottle =>
+      createLogThrottle(clock, (reason, times) => logger.warn(what, { code, reason, ...(times > 1 && { times }) }));
+    this.#refusalLog = throttled('nats-refused', 'NATS refused an operation');
+    this.#slowLog = throttled('nats-slow-consumer', 'NATS has dropped a slow connection');
+  }
+
+  readonly refused: Refused = (kind, reason, trouble) => {
+    if (trouble === 'unreachable') return this.#beginOutage(reason);
+    if (trouble === 'slow') return this.#slowLog.note(kind, reason);
+    this.#refusalLog.note(kind, reason);
+    if (!this.#refusals.has(kind) && this.refusals().length >= REFUSALS_MAX) return;
+    this.#refusals.set(kind, { reason, at_ms: this.clock.now_ms() });
+  };
+
+  linkChanged(link: Link, state: 'silent' | 'heard'): void {
+    const now_ms = this.clock.now_ms();
+    const since_ms = this.#silent.get(link) ?? now_ms;
+    if (state === 'silent') {
+      this.#silent.set(link, since_ms);
+      return;
+    }
+    this.#silent.delete(link);
+    if (this.#unreachable_ms === null) {
+      this.logger.info('NATS connection recovered', { link, silent_ms: Math.round(now_ms - since_ms) });
+    } else if (this.#silent.size === 0) {
+      this.logger.info('NATS is reachable again', { after_ms: Math.round(now_ms - this.#unreachable_ms) });
+      this.#unreachable_ms = null;
+    }
+    if (this.#silent.size === 0) this.#refusals.clear();
+  }
+
+  tick(): void {
+    this.#refusalLog.tick();
+    this.#slowLog.tick();
+    if (this.#silent.size === 0 || this.refusals().length > 0) return;
+    const silent_ms = this.clock.now_ms() - Math.min(...this.#silent.values());
+    if (silent_ms >= SILENT_MAX_MS) this.#beginOutage('this node is not receiving its own test messages');
+  }
+
+  /** What NATS refuses now. */
+  refusals(): readonly string[] {
+    const now_ms = this.clock.now_ms();
+    for (const [kind, { at_ms }] of this.#refusals) if (now_ms - at_ms >= REFUSAL_KEPT_MS) this.#refusals.delete(kind);
+    return Array.from(this.#refusals.values(), ({ reason }) => reason);
+  }
+
+  #beginOutage(reason: string): void {
+    if (this.#unreachable_ms !== null) return;
+    this.#unreachable_ms = Math.min(this.clock.now_ms(), ...this.#silent.values());
+    this.logger.warn('NATS is unreachable', { code: 'nats-unreachable', reason });
+  }
+}

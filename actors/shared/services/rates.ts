@@ -1,0 +1,194 @@
+/**
+ * A member's meters for the rules in force, and what its watchers use of them. Requests and the watch hub share it.
+ * The read rates pace only the past that a watcher has requested. The limits of writes and of watchers bound new
+ * events, and a watcher that got those more slowly than they are written would fall behind for ever.
+ */
+import { eventsCost } from '../../../common/api/cost.js';
+import type { QuorateError } from '../../../common/api/errors.js';
+import { rulesOf } from '../../../common/api/limit-rules.js';
+import type { Principal } from '../../../common/api/principal.js';
+import type { KeyRange, WatchEvent } from '../../../common/api/watch-types.js';
+import type { Meter } from '../../../machines/limits/meter.js';
+import { meterOf, Meters, watchMeterOf } from '../../../machines/limits/meters.js';
+import type { Watcher as WatcherState } from '../../../machines/watchers.js';
+import type { NodePorts } from '../ports.js';
+import { costsByKey, pairsOf, paysByKey } from './charges.js';
+
+export interface RatedWatcher {
+  readonly principal: Principal;
+  readonly bundle: { readonly ranges: readonly KeyRange[] };
+  /** The revisions up to this one are the watcher's past. */
+  readonly created_revision: number;
+  readonly state: WatcherState;
+  /** Not null while the watcher is being sent its initial state. */
+  readonly initial: object | null;
+}
+
+const readsPast = ({ initial, state, created_revision }: RatedWatcher): boolean =>
+  initial !== null || (state.phase !== 'closed' && state.next <= created_revision);
+
+/** The meters of a watcher's user and prefixes. */
+interface WatcherMeters {
+  readonly watchers: readonly Meter[];
+  readonly bytes: readonly Meter[];
+  /** A watcher that begins in the past counts as one read. Empty once that is paid. */
+  reads: readonly Meter[];
+  /** The cost of the new events that the watcher has yet to reach. As much of its past is free, so it catches up. */
+  credit_bytes: number;
+  /** The watcher's last read is paid from the credit. */
+  isOnCredit: boolean;
+}
+
+/** A watcher that is held back gets its events in portions of this share of a second's bytes. */
+const PORTION_SHARE = 1 / 4;
+
+const portionOf = ({ bytes }: WatcherMeters): number =>
+  Math.ceil(PORTION_SHARE * Math.min(...bytes.map(({ limit }) => limit)));
+
+const hasCredit = (meters: WatcherMeters): boolean => meters.credit_bytes > portionOf(meters);
+
+export class Rates {
+  /** The open watchers, which are counted again when the rules change. */
+  readonly #watchers = new Set<RatedWatcher>();
+  #meters: Meters | null = null;
+  readonly #counted = new Map<RatedWatcher, WatcherMeters>();
+  /** The meters that a watcher waits for. No other watcher may take their tokens before the next turn. */
+  readonly #awaited = new Set<Meter>();
+
+  constructor(
+    private readonly ports: Pick<NodePorts, 'clock' | 'kv' | 'limits'>,
+    private readonly log: { note(kind: string, fields: { reason: string }): void; tick(): void },
+  ) {}
+
+  get meters(): Meters {
+    const rules = rulesOf(this.ports);
+    if (this.#meters?.rules === rules) return this.#meters;
+    this.#meters = new Meters(rules);
+    this.#counted.clear();
+    for (const watcher of this.#watchers) this.#count(watcher, false);
+    return this.#meters;
+  }
+
+  tick(now_ms: number): void {
+    this.meters.sweep(now_ms);
+    this.log.tick();
+  }
+
+  refuse(meter: Meter): QuorateError {
+    const error = meter.refuse(this.ports.clock.now_ms());
+    this.log.note(error.message, { reason: error.message });
+    return error;
+  }
+
+  /** A rate of 0 would hold back the past for ever, so it refuses a watcher that begins there. */
+  refusalOfWatcher(principal: Principal, ranges: readonly KeyRange[], beginsInPast: boolean): QuorateError | null {
+    const meters = this.#metersOf(principal, ranges, beginsInPast);
+    if (meters === null) return null;
+    const rates = beginsInPast ? [...meters.bytes, ...meters.reads] : [];
+    const full = meters.watchers.find(({ open, limit }) => open >= limit) ?? rates.find(({ limit }) => limit === 0);
+    return full === undefined ? null : this.refuse(full);
+  }
+
+  addWatcher(watcher: RatedWatcher, beginsInPast: boolean): void {
+    this.#count(watcher, beginsInPast);
+    this.#watchers.add(watcher);
+  }
+
+  #count(watcher: RatedWatcher, beginsInPast: boolean): void {
+    const meters = this.#metersOf(watcher.principal, watcher.bundle.ranges, beginsInPast);
+    if (meters === null) return;
+    for (const meter of meters.watchers) meter.open++;
+    this.#counted.set(watcher, meters);
+  }
+
+  removeWatcher(watcher: RatedWatcher): void {
+    for (const meter of this.#counted.get(watcher)?.watchers ?? []) meter.open--;
+    this.#counted.delete(watcher);
+    this.#watchers.delete(watcher);
+  }
+
+  get limitsWatchers(): boolean {
+    return this.#counted.size > 0;
+  }
+
+  /** Whether the watcher must wait for a rate before it is sent more. */
+  holdsBack(watcher: RatedWatcher): boolean {
+    return this.#blockersOf(watcher).length > 0;
+  }
+
+  /** Keeps the tokens that the watcher waits for until `beginTurn`, so that later watchers cannot starve it. */
+  keepTurn(watcher: RatedWatcher): void {
+    for (const meter of this.#blockersOf(watcher)) this.#awaited.add(meter);
+  }
+
+  beginTurn(): void {
+    this.#awaited.clear();
+  }
+
+  /** The watcher begins a read of the store. Returns the most bytes to read. */
+  beginRead(watcher: RatedWatcher): number {
+    const meters = this.#counted.get(watcher);
+    if (meters === undefined || !readsPast(watcher)) return Infinity;
+    for (const meter of meters.reads) meter.charge(1, this.ports.clock.now_ms());
+    meters.reads = [];
+    meters.isOnCredit = hasCredit(meters);
+    return meters.isOnCredit ? meters.credit_bytes : portionOf(meters);
+  }
+
+  /** These new events have passed a watcher that is behind. */
+  credit(watcher: RatedWatcher, events: readonly WatchEvent[]): void {
+    const meters = this.#counted.get(watcher);
+    if (meters !== undefined && readsPast(watcher)) meters.credit_bytes += eventsCost(events);
+  }
+
+  /** Charges the bytes that a read of the watcher's past has examined and not sent. */
+  chargeUnsent(watcher: RatedWatcher, bytes: number): void {
+    const meters = this.#counted.get(watcher);
+    if (meters === undefined) return;
+    if (meters.isOnCredit) meters.credit_bytes -= bytes;
+    else for (const meter of meters.bytes) meter.charge(bytes, this.ports.clock.now_ms());
+  }
+
+  /** Each receiver pays for events that begin in its past. All receivers watch the same ranges. */
+  chargeEvents(receivers: readonly RatedWatcher[], events: readonly WatchEvent[]): void {
+    const first = events[0]?.event.kv.mod_revision ?? Infinity;
+    const times = new Map<Meter, number>();
+    for (const watcher of receivers) {
+      const meters = first <= watcher.created_revision ? this.#counted.get(watcher) : undefined;
+      if (meters === undefined) continue;
+      if (meters.isOnCredit) meters.credit_bytes -= eventsCost(events);
+      else for (const meter of meters.bytes) times.set(meter, (times.get(meter) ?? 0) + 1);
+    }
+    if (times.size === 0) return;
+    const isOneRange = receivers[0]?.bundle.ranges.length === 1;
+    const byKey = [...times.keys()].filter((meter) => paysByKey(meter, isOneRange));
+    const own = byKey.length === 0 ? null : costsByKey(rulesOf(this.ports), byKey, [pairsOf(events)]);
+    const all = eventsCost(events);
+    for (const [meter, count] of times) meter.charge(count * (own?.get(meter) ?? all), this.ports.clock.now_ms());
+  }
+
+  #blockersOf(watcher: RatedWatcher): readonly Meter[] {
+    const meters = this.#counted.get(watcher);
+    if (meters === undefined || !readsPast(watcher)) return [];
+    const now_ms = this.ports.clock.now_ms();
+    const needed = hasCredit(meters) ? meters.reads : [...meters.bytes, ...meters.reads];
+    return needed.filter((meter) => this.#awaited.has(meter) || !meter.hasTokens(now_ms));
+  }
+
+  /** Null if no rule concerns the watcher. */
+  #metersOf(principal: Principal, ranges: readonly KeyRange[], beginsInPast: boolean): WatcherMeters | null {
+    const { meters, ports } = this;
+    if (meters.isEmpty || principal.type === 'member') return null;
+    const ofRanges = ranges.flatMap((range) => meters.ofRange(range, principal));
+    const scopes = [...new Set([...meters.ofUser(ports.kv, principal), ...ofRanges])];
+    if (scopes.length === 0) return null;
+    const now_ms = ports.clock.now_ms();
+    return {
+      watchers: scopes.map((scope) => meterOf(scope, 'watchers', now_ms)),
+      bytes: scopes.map((scope) => watchMeterOf(scope, 'read-bytes-per-second', now_ms)),
+      reads: beginsInPast ? scopes.map((scope) => watchMeterOf(scope, 'reads-per-second', now_ms)) : [],
+      credit_bytes: 0,
+      isOnCredit: false,
+    };
+  }
+}

@@ -1,0 +1,110 @@
+/** Signs tokens, and recognises those that clients send. */
+import { QuorateError } from '../../../common/api/errors.js';
+import type { Operation, ResultBody } from '../../../common/operations/registry.js';
+import { type Principal, userBy, type UserPrincipal } from '../../../common/api/principal.js';
+import { type Claims, isJwt, readToken, type Sign, writeToken } from '../../../common/auth/tokens.js';
+import { limits } from '../../../common/limits.js';
+import type { ClusterId } from '../../../common/raft-types.js';
+import type { OwnNode } from '../../../transport/ports/own-node.js';
+import type { ClusterTime } from './cluster-time.js';
+import type { NodePorts } from '../ports.js';
+
+export const withoutPeerKey = (): QuorateError =>
+  new QuorateError(
+    'FailedPrecondition',
+    'quorate: tokens are signed with the peer key, and this member has none: start every member with --peer-key-file',
+  );
+
+/** A download outlives its token. [safety] Only a valid one gets its random id, and each read checks the user. */
+const continuesDownload = (op?: Operation): boolean => op === 'snapshot.read' || op === 'snapshot.end';
+
+export class Tokens {
+  /** The tokens in use here. */
+  readonly #used = new Map<string, { readonly user: UserPrincipal; expires_ms: number }>();
+  /** The last token of each user of a certificate. */
+  #vouched = new WeakMap<UserPrincipal, { readonly token: string; readonly issued_ms: number }>();
+  /** Null without a peer key, and until the node is in a cluster. */
+  #sign: Sign | null = null;
+
+  constructor(
+    private readonly ports: Pick<NodePorts, 'secrets' | 'kv'> & { readonly clock: Pick<ClusterTime, 'wall_ms'> },
+    readonly ttl_ms: number,
+  ) {}
+
+  /** [safety] Only this cluster's tokens count. A restored cluster has another id, so none outlives a restore. */
+  join(cluster: ClusterId): void {
+    this.#sign = this.ports.secrets.signerFor(cluster);
+    this.#used.clear();
+    this.#vouched = new WeakMap();
+  }
+
+  get canSign(): boolean {
+    return this.#sign !== null;
+  }
+
+  /** Throws without a peer key. */
+  issue(user: UserPrincipal, ttl_ms = this.ttl_ms): string {
+    if (this.#sign === null) throw withoutPeerKey();
+    return writeToken({ user, expires_ms: this.ports.clock.wall_ms() + ttl_ms }, this.#sign);
+  }
+
+  /** With `--auth-token jwt`, every token ends at its signed expiry. */
+  get canExtend(): boolean {
+    return this.ports.secrets.jwt === undefined;
+  }
+
+  /** A JWT has etcd's claims, and our own token, so that it ends whenever that does. */
+  logIn(user: UserPrincipal, revision: number, withJwt: boolean): ResultBody<'auth.authenticate'> {
+    const { sign, ttl_ms = this.ttl_ms } = this.ports.secrets.jwt ?? {};
+    if (sign === null) throw new QuorateError('Unknown', 'auth: token signing attempted with verify-only key');
+    const token = this.issue(user, ttl_ms);
+    const exp = Math.floor((this.ports.clock.wall_ms() + ttl_ms) / 1_000);
+    return { token, ttl_ms, jwt: sign && withJwt ? sign({ username: user.name, revision, exp, quorate: token }) : '' };
+  }
+
+  /** A token is signed again at half of its TTL, also if the time has jumped that far. */
+  readonly vouchFor: OwnNode['vouchFor'] = (user) => {
+    if (!this.canSign || !this.ports.kv.auth.isInUse) return null;
+    const now_ms = this.ports.clock.wall_ms();
+    const last = this.#vouched.get(user);
+    if (last !== undefined && Math.abs(now_ms - last.issued_ms) < this.ttl_ms / 2) return last.token;
+    const token = this.issue(user);
+    this.#vouched.set(user, { token, issued_ms: now_ms });
+    return token;
+  };
+
+  /** Replaces a valid token by its user. As in etcd, a use may extend it. Any other principal stays as it is. */
+  readonly identify = (principal: Principal, op?: Operation): Principal => {
+    if (principal.type !== 'token' || this.#sign === null) return principal;
+    const { token } = principal;
+    const now_ms = this.ports.clock.wall_ms();
+    const known = this.#used.get(token);
+    const use = known ?? (isJwt(token) ? this.#readJwt(token, this.#sign) : readToken(token, this.#sign));
+    if (use === null) return principal;
+    if (use.expires_ms <= now_ms) return known !== undefined && continuesDownload(op) ? known.user : principal;
+    const expires_ms = this.canExtend ? Math.max(use.expires_ms, now_ms + this.ttl_ms) : use.expires_ms;
+    if (known !== undefined) known.expires_ms = expires_ms;
+    else this.#remember(token, { user: use.user, expires_ms });
+    return use.user;
+  };
+
+  #readJwt(token: string, sign: Sign): Claims | null {
+    const { username, revision, exp = Infinity, quorate } = this.ports.secrets.jwt?.verify(token) ?? {};
+    if (typeof username !== 'string' || typeof revision !== 'number' || typeof exp !== 'number') return null;
+    const user =
+      typeof quorate === 'string'
+        ? readToken(quorate, sign)?.user
+        : { ...userBy('certificate', username), jwt_revision: revision };
+    // A name with half a surrogate pair could not be logged.
+    return user?.name === username && !/\p{Cs}/u.test(username) ? { user, expires_ms: exp * 1_000 } : null;
+  }
+
+  /** When the table is full, the half that ends last stays. */
+  #remember(token: string, use: { readonly user: UserPrincipal; expires_ms: number }): void {
+    if (this.#used.size >= limits.tokens_remembered_max) {
+      const byExpiry = [...this.#used].sort(([, a], [, b]) => a.expires_ms - b.expires_ms);
+      for (const [old] of byExpiry.slice(0, byExpiry.length / 2)) this.#used.delete(old);
+    }
+    this.#used.set(token, use);
+  }
+}

@@ -1,0 +1,105 @@
+/** Counts what clients ask of this member in the last seconds. It has no timer, and under load it takes a sample. */
+import { type Origin, readOrigin } from '../../../common/api/origin.js';
+import type { Principal } from '../../../common/api/principal.js';
+import { fromName } from '../../../common/api/ranges.js';
+import type { Clock } from '../../../common/base/clock.js';
+import { limits } from '../../../common/limits.js';
+import { addLoad, type Load } from '../../../common/traffic/load.js';
+import { prefixOf } from '../../../common/traffic/prefixes.js';
+import type { MemberTraffic } from '../../../common/traffic/top.js';
+import { FlowTable, type Source } from './flow-table.js';
+
+/** Rates are those of the current period and the one before. */
+const PERIOD_MS = 5_000;
+/** So many requests of a period are all counted. Of the next as many every second one is, then every third. */
+const EXACT_MAX = 1_000;
+/** The chance to be in the sample grows with each of these, so that one huge answer is never missed. */
+const LARGE_BYTES = 8 * 1024;
+
+interface Client {
+  readonly origin?: Origin | undefined;
+  readonly principal: Principal;
+}
+
+export const sourceOf = (
+  { origin = '', principal }: Client,
+  range: Parameters<typeof prefixOf>[0] | undefined,
+): Source => ({
+  origin,
+  user: principal.type === 'user' ? principal.name : '',
+  prefix: range === undefined ? '' : prefixOf(range),
+});
+
+/** The open watchers, or a sample of which each stands for `weight`. */
+export type WatcherSample = readonly (readonly [source: Source, weight: number])[];
+
+export class TrafficCounter {
+  #seed = 1;
+  /** A number from 0 to 1. The node's source of randomness is too slow to ask for each request. */
+  readonly draw = (): number => {
+    this.#seed = (Math.imul(this.#seed, 1_664_525) + 1_013_904_223) | 0;
+    return this.#seed / 2 ** 32 + 0.5;
+  };
+  #current = new FlowTable(this.draw);
+  #previous: FlowTable | null = null;
+  #began_ms: number;
+  #seen = 0;
+
+  constructor(private readonly clock: Pick<Clock, 'now_ms'>) {
+    this.#began_ms = clock.now_ms();
+  }
+
+  /** For how many of its like a request or response of this size is to be counted. 0: it is not in the sample. */
+  sample(bytes: number): number {
+    this.#advance();
+    this.#seen++;
+    const weight = Math.ceil(this.#seen / EXACT_MAX / Math.max(1, bytes / LARGE_BYTES));
+    if (weight === 1) return 1;
+    this.markEstimated();
+    return this.draw() * weight < 1 ? weight : 0;
+  }
+
+  markEstimated(): void {
+    this.#current.isEstimated = true;
+  }
+
+  /** The load to add to, after `sample`. */
+  loadOf(source: Source): Load {
+    return this.#current.loadOf(source);
+  }
+
+  /** The flows of one user, or with null those of all. */
+  report(user: string | null, watchers: WatcherSample = []): MemberTraffic {
+    const window_ms = Math.max(1_000, this.#advance() + (this.#previous === null ? 0 : PERIOD_MS));
+    const shows = (source: Source): boolean => user === null || source.user === user;
+    const sum = new FlowTable(this.draw);
+    for (const table of this.#previous === null ? [this.#current] : [this.#previous, this.#current]) {
+      sum.isEstimated ||= table.isEstimated;
+      for (const { source, load } of table.flows.values())
+        if (shows(source)) addLoad(sum.loadOf(source), load, 1_000 / window_ms);
+    }
+    for (const [source, weight] of watchers) {
+      sum.isEstimated ||= weight > 1;
+      if (shows(source)) sum.loadOf(source).watchers += weight;
+    }
+    sum.thin(limits.traffic_flows_reported_max);
+    const flows = Array.from(sum.flows.values(), ({ source, load }) => ({
+      user: source.user,
+      ...readOrigin(source.origin),
+      prefix: fromName(source.prefix),
+      ...load,
+    }));
+    return { window_ms, estimated: sum.isEstimated, own_only: user !== null, flows };
+  }
+
+  /** Returns the age of the current period. */
+  #advance(): number {
+    const age_ms = this.clock.now_ms() - this.#began_ms;
+    if (age_ms < PERIOD_MS) return age_ms;
+    this.#previous = age_ms < 2 * PERIOD_MS ? this.#current : new FlowTable(this.draw);
+    this.#current = new FlowTable(this.draw);
+    this.#began_ms += age_ms - (age_ms % PERIOD_MS);
+    this.#seen = 0;
+    return age_ms % PERIOD_MS;
+  }
+}

@@ -1,0 +1,56 @@
+/** The member's status, for code that cannot wait for a reply. The requests actor owns it; the others only read it. */
+import type { QuorateError } from '../../../common/api/errors.js';
+import type { Request } from '../../../common/operations/registry.js';
+import type { Index, MemberId } from '../../../common/raft-types.js';
+import type { NodeStatus } from '../../../transport/ports/own-node.js';
+import type { System } from '../messages/dispatch.js';
+import { viewOf } from './with-view.js';
+import type { UsageRow } from '../../../common/fields/usage.js';
+import type { StatusResult } from '../../../common/operations/status.js';
+import type { ArchiveState, BackupState } from '../backup-state.js';
+import type { WatchStats } from './watch-hub.js';
+
+export interface NodeStats extends WatchStats {
+  readonly status: StatusResult;
+  readonly member: MemberId;
+  /** The log is committed up to here, as far as this member knows. */
+  readonly commit: number;
+  readonly compact_revision: number;
+  readonly keys: number;
+  readonly leases: number;
+  readonly proposals_pending: number;
+  /** The node refuses new requests and finishes those it has. */
+  readonly draining: boolean;
+  /** It fetches its state from another member, or has not applied again what it had before it started. */
+  readonly rebuilding: boolean;
+  /** The members it expects messages from: all others while it leads, otherwise its leader. */
+  readonly partners: readonly MemberId[];
+  readonly backup: BackupState | null;
+  /** Absent without `--archive`. */
+  readonly archive?: ArchiveState | undefined;
+  /** Absent without `--limits-file`. */
+  readonly limits?: { readonly error: string; rows(): readonly UsageRow[] } | undefined;
+}
+
+export interface SharedStatus {
+  /** This member is a learner until a command promotes it. */
+  isLearner(): boolean;
+  /** Whether that member's removal is committed. */
+  isRemoved(member: MemberId): boolean;
+  /** Whether a write at this member waits for the result of that entry. */
+  readonly isAwaited: (index: Index) => boolean;
+  /** False while the state is so incomplete that it may show auth as off although it is on. */
+  knowsRights(): boolean;
+  /** The log format that a new member must know; null while that is not known. */
+  formatNeeded(): number | null;
+  /** The number of open inspections. */
+  inspections(): number;
+  /** What the node's etcd API needs to route a call. */
+  routing(): NodeStatus | null;
+  /** The error with a `detail`, if its text alone misleads. */
+  explain(error: QuorateError, request: Request): QuorateError;
+  stats(): NodeStats;
+}
+
+/** Undefined while the member's actors are not running. */
+export const statusNow = (system: System): SharedStatus | undefined => viewOf<SharedStatus>(system, 'requests');

@@ -1,0 +1,41 @@
+/** Slows the snapshot for a new member while clients write, so that they keep most of their throughput. */
+import { limits } from '../../common/limits.js';
+import { findMember, hasVoter } from '../../common/api/members.js';
+import type { MemberId } from '../../common/raft-types.js';
+import type { SnapshotSource } from '../../store/ports.js';
+import type { NodePorts } from '../shared/ports.js';
+
+/** A higher rate shortens a join, and takes more from the clients meanwhile. */
+const PACED_BYTES_PER_SECOND = 20 * 1024 * 1024;
+/** The log is kept for the receiver only up to a limit, so a long log ends the pacing. */
+const PACED_LOG_BYTES_MAX = 3 * limits.log_bytes_before_trim;
+
+/** A voter or a replacement gets its snapshot at full speed: until it has it, the cluster survives fewer failures. */
+export function paced(
+  source: SnapshotSource,
+  to: MemberId,
+  { clock, log }: Pick<NodePorts, 'clock' | 'log'>,
+): SnapshotSource {
+  const { configuration } = source.mark;
+  if (hasVoter(configuration, to) || findMember(configuration, to)?.replaces !== undefined) return source;
+  let lastIndex = log.last;
+  let due_ms = clock.now_ms();
+  let ahead: Promise<Uint8Array | null> | undefined;
+  return {
+    ...source,
+    next: async () => {
+      const piece = await (ahead ?? source.next());
+      // On a busy leader a read takes several turns of the event loop, which would put the stream below its rate.
+      ahead = source.next();
+      // The next call gets the error, if there is a next call.
+      ahead.catch(() => undefined);
+      const isWriting = log.last !== lastIndex;
+      lastIndex = log.last;
+      const now_ms = clock.now_ms();
+      const share_ms = (1_000 * (piece?.length ?? 0)) / PACED_BYTES_PER_SECOND;
+      due_ms = isWriting && log.bytes < PACED_LOG_BYTES_MAX ? Math.max(now_ms, due_ms + share_ms) : now_ms;
+      if (due_ms - now_ms >= 1) await new Promise<void>((resolve) => clock.setTimeout(resolve, due_ms - now_ms));
+      return piece;
+    },
+  };
+}
