@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { bundle, natsPackages } from './bundler.mjs';
 import { copyImported } from './copy-imported.mjs';
 
-/** Its default export differs between `import`, `require` and Turbopack, so both variants contain it. */
+/** Its default export differs between `import`, `require`, Bun and Turbopack, so both variants contain it. */
 const DIFF_PACKAGE = '@jest/diff-sequences';
 
 const BUILTIN = '/builtin/';
@@ -21,6 +21,7 @@ const importBuiltins = {
       .replace(/\brequire\(['"]([\w/]+)['"]\)/g, (call, name) =>
         isBuiltin(name) ? `require('${BUILTIN}${name}')` : call,
       )
+      // tweetnacl asks before it calls.
       .replaceAll('typeof require', "'function'"),
   resolveId: (id) => (id.startsWith(BUILTIN) ? id : null),
   load: (id) => (id.startsWith(BUILTIN) ? `export * from 'node:${id.slice(BUILTIN.length)}';` : null),
