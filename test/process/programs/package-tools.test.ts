@@ -103,7 +103,7 @@ describe('in a CommonJS project', { skip }, async () => {
     assert.equal(await node('--no-experimental-require-module', '-e', compare), 'false');
   });
 
-  test("two copies and the program's nats.js all connect, and each copy words its own refusals", async () => {
+  test("two copies and the program's nats.js all connect, and each copy dials with its own code", async () => {
     write(
       'copies.cjs',
       `// It greets, and refuses the login.
@@ -114,16 +114,16 @@ describe('in a CommonJS project', { skip }, async () => {
       });
       full.listen(0, '127.0.0.1', async () => {
         const refusalOf = ({ connect }) =>
-          connect('nats://127.0.0.1:' + full.address().port, { timeoutMs: 500 }).catch((error) => error.message);
+          connect('nats://127.0.0.1:' + full.address().port).catch((error) => error.cause);
         const copies = [require('quorate-client'), await import('quorate-client')];
         const alone = await refusalOf(copies[0]);
         for (const { connect } of [...copies, copies[0]]) await (await connect(process.env.SERVER)).close();
         await (await require('nats').connect({ servers: process.env.SERVER })).close();
-        for (const copy of copies) require('node:assert').strictEqual(await refusalOf(copy), alone);
-        console.log(alone);
+        const beside = await refusalOf(copies[0]);
+        console.log(beside.message, beside.constructor === alone.constructor);
         full.close();
       });`,
     );
-    assert.match(await node('--no-experimental-require-module', 'copies.cjs'), /maximum connections exceeded/);
+    assert.equal(await node('--no-experimental-require-module', 'copies.cjs'), 'maximum connections exceeded true');
   });
 });
