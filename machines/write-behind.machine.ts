@@ -59,9 +59,9 @@ export function writeBehindMachine<Written>() {
     types: { context: {} as WriteBehindContext, events: {} as WriteBehindEvent<Written> },
     actors: { writer: writer<Written>(() => notProvided('writer')) },
     actions: {
-      count: assign(({ context }) => ({ waiting: context.waiting + 1 })),
-      remember: assign({ flushRequested: true }),
-      takeAll: assign(({ context }) => ({ writing: context.waiting, waiting: 0, flushRequested: false })),
+      countBatch: assign(({ context }) => ({ waiting: context.waiting + 1 })),
+      rememberRequest: assign({ flushRequested: true }),
+      takeBatches: assign(({ context }) => ({ writing: context.waiting, waiting: 0, flushRequested: false })),
       write: sendTo('writer', { type: 'write' } satisfies WriteOrder),
       flushed: (_, _done: { readonly batches: number; readonly outcome: Written }) => notProvided('flushed'),
       /** A failed write is not retried: the actor stops with the error. */
@@ -70,10 +70,10 @@ export function writeBehindMachine<Written>() {
       },
     },
     guards: {
-      bulky: (_, bytes: number) => bytes >= limits.unflushed_bytes_before_flush,
-      someWaiting: ({ context }) => context.waiting > 0,
-      someWaitingInHurry: ({ context }) => context.waiting > 0 && context.flushRequested,
-      inHurry: ({ context }) => context.flushRequested,
+      reachesSizeLimit: (_, bytes: number) => bytes >= limits.unflushed_bytes_before_flush,
+      hasBatches: ({ context }) => context.waiting > 0,
+      hasBatchesAndRequest: ({ context }) => context.waiting > 0 && context.flushRequested,
+      hasRequest: ({ context }) => context.flushRequested,
     },
   }).createMachine({
     id: 'writeBehind',
@@ -86,29 +86,29 @@ export function writeBehindMachine<Written>() {
         on: {
           applied: [
             {
-              guard: { type: 'bulky', params: ({ event }) => event.unflushed_bytes },
+              guard: { type: 'reachesSizeLimit', params: ({ event }) => event.unflushed_bytes },
               target: 'writing',
-              actions: 'count',
+              actions: 'countBatch',
             },
-            { target: 'resting', actions: 'count' },
+            { target: 'collecting', actions: 'countBatch' },
           ],
-          flushRequested: 'awaited',
+          flushRequested: 'awaitingBatch',
         },
       },
-      awaited: {
+      awaitingBatch: {
         description: 'A flush was requested before its batch arrived: the next batch is flushed at once.',
-        on: { applied: { target: 'writing', actions: 'count' } },
+        on: { applied: { target: 'writing', actions: 'countBatch' } },
       },
-      resting: {
+      collecting: {
         description: 'Applied batches wait for a request, the size limit or the next tick.',
         on: {
           applied: [
             {
-              guard: { type: 'bulky', params: ({ event }) => event.unflushed_bytes },
+              guard: { type: 'reachesSizeLimit', params: ({ event }) => event.unflushed_bytes },
               target: 'writing',
-              actions: 'count',
+              actions: 'countBatch',
             },
-            { actions: 'count' },
+            { actions: 'countBatch' },
           ],
           flushRequested: 'writing',
           tick: 'writing',
@@ -116,12 +116,12 @@ export function writeBehindMachine<Written>() {
       },
       writing: {
         description: 'One write is under way; batches applied meanwhile go with the next.',
-        entry: ['takeAll', 'write'],
+        entry: ['takeBatches', 'write'],
         on: {
-          applied: { actions: 'count' },
-          flushRequested: { actions: 'remember' },
+          applied: { actions: 'countBatch' },
+          flushRequested: { actions: 'rememberRequest' },
           writeDone: {
-            target: 'next',
+            target: 'written',
             actions: {
               type: 'flushed',
               params: ({ context, event }) => ({ batches: context.writing, outcome: event.outcome }),
@@ -130,12 +130,12 @@ export function writeBehindMachine<Written>() {
           writeFailed: { actions: { type: 'fail', params: ({ event }) => ({ error: event.error }) } },
         },
       },
-      next: {
+      written: {
         description: 'A write has ended: the next state depends on whether batches or requests wait.',
         always: [
-          { guard: 'someWaitingInHurry', target: 'writing' },
-          { guard: 'someWaiting', target: 'resting' },
-          { guard: 'inHurry', target: 'awaited' },
+          { guard: 'hasBatchesAndRequest', target: 'writing' },
+          { guard: 'hasBatches', target: 'collecting' },
+          { guard: 'hasRequest', target: 'awaitingBatch' },
           { target: 'flushed' },
         ],
       },

@@ -9,6 +9,8 @@ import { headerOf } from '../shared/header.js';
 import type { System } from '../shared/messages/dispatch.js';
 import type { NodePorts, NodeSettings } from '../shared/ports.js';
 import type { Rates } from '../shared/services/rates.js';
+import type { watchHubMachine } from '../../machines/watch-hub.machine.js';
+import type { RunningChart } from '../shared/views/with-chart.js';
 import type { Backlog } from '../shared/backlog.js';
 import type { Polls } from './polls.js';
 import type { Bundle, Group, WatcherRecord, Session, Transfer } from './session.js';
@@ -85,8 +87,7 @@ export interface Hub {
   ticked_ms: number;
   term: Term;
   leader: boolean;
-  learner: boolean;
-  joining: boolean;
+  readonly chart: RunningChart<typeof watchHubMachine>;
   /** The last changes that the hub has received. The store may already be further. */
   applied: Omit<AppliedChanges, 'events'>;
   /** The revisions that wait for the next delivery, and the number of their events. */
@@ -96,7 +97,6 @@ export interface Hub {
   isDeliveryDue: boolean;
   /** The commit index at startup. Clients may have seen that much from this member, even if it lost its state. */
   readonly committed: number;
-  draining: boolean;
   /** The rights that all watchers were checked against. */
   generation: object | null;
   readonly pace: WatchPace;

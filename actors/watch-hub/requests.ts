@@ -158,7 +158,7 @@ function addWatcher(
 }
 
 function reasonAgainst(hub: Hub, session: Session, create: WatchCreate): string | null {
-  if (hub.learner) return errors.NotSupportedForLearner.message;
+  if (hub.chart.snapshot.hasTag('learner')) return errors.NotSupportedForLearner.message;
   if (create.ranges.some(isEmptyRange)) return 'mvcc: watcher range is empty';
   if (create.start_revision < 0) return errors.Compacted.message;
   if (create.initial_state && create.start_revision > hub.ports.kv.applied.revision) return errors.FutureRev.message;

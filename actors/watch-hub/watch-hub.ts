@@ -9,7 +9,8 @@ import type { AppliedChanges } from '../../store/ports.js';
 import type { WatchOpening, WatchStream } from '../../transport/ports/client-api.js';
 import { isFetchingState } from '../shared/views/raft.js';
 import type { NodeServices } from '../shared/services/services.js';
-import { withView } from '../shared/views/with-view.js';
+import { watchHubMachine } from '../../machines/watch-hub.machine.js';
+import { type StartChart, withChart } from '../shared/views/with-chart.js';
 import { postIfOpen, type System } from '../shared/messages/dispatch.js';
 import { answerWaiting, receiveRequest, sendProgress } from './requests.js';
 import { Backlog, type Job } from '../shared/backlog.js';
@@ -35,7 +36,18 @@ export interface WatchHubInput extends Pick<Hub, 'ports' | 'settings' | 'cluster
   readonly header?: Hub['header'];
 }
 
-export const watchHubActor = withView({ open: newHub, view: (hub) => () => watchStats(hub), handle, close });
+export const watchHubActor = withChart(watchHubMachine, (input: WatchHubInput, system, start) => {
+  const hub = newHub(input, system, start);
+  return {
+    chart: hub.chart,
+    view: () => watchStats(hub),
+    handle: (message: HubMessage) => handle(hub, message),
+    close: () => close(hub),
+  };
+});
+
+/** Clients leave a member that has no leader, but must stay with a replica. */
+const hasLeader = (hub: Hub): boolean => hub.header !== undefined || hub.leader;
 
 function close(hub: Hub): void {
   endPace(hub);
@@ -44,7 +56,11 @@ function close(hub: Hub): void {
   for (const { watchers } of hub.sessions.values()) for (const each of watchers.values()) hub.rates.removeWatcher(each);
 }
 
-function newHub({ ports, settings, self, cluster, raft, services, header }: WatchHubInput, system: System): Hub {
+function newHub(
+  { ports, settings, self, cluster, raft, services, header }: WatchHubInput,
+  system: System,
+  start: StartChart<typeof watchHubMachine>,
+): Hub {
   const { index, revision } = ports.kv.applied;
   const { clock } = ports;
   const memory = new WatcherMemory(ports.kv, ports.logger);
@@ -76,16 +92,13 @@ function newHub({ ports, settings, self, cluster, raft, services, header }: Watc
     joiningResponse: false,
     ticked_ms: ports.clock.now_ms(),
     term: 0 as Term,
-    // Clients leave a member that has no leader, but must stay with a replica.
-    leader: header !== undefined,
-    learner: false,
-    joining: false,
+    leader: false,
+    chart: start(watchHubMachine.provide({ actions: { endStreams: () => drain(hub) } })),
     applied: { index, revision },
     gathered: [],
     gatheredEvents: 0,
     isDeliveryDue: false,
     committed: raft.hardState.commitIndex,
-    draining: false,
     generation: null,
     pace: newPace(),
     memory,
@@ -135,15 +148,17 @@ function handle(hub: Hub, message: HubMessage): void {
     case 'reportStatus':
       hub.term = message.term;
       hub.leader = message.leader !== null;
-      hub.learner = message.role === 'learner';
-      hub.joining = isJoining(message, hub.member);
-      return undefined;
+      return hub.chart.send({
+        type: 'reportStatus',
+        isJoining: isJoining(message, hub.member),
+        isLearner: message.role === 'learner',
+      });
     case 'tick':
       return tick(hub, message.now_ms);
     case 'sample':
       return message.answer([...sampleWatchers(hub)]);
     case 'drain':
-      return drain(hub);
+      return hub.chart.send(message);
     case 'failed':
       throw message.error;
     default:
@@ -187,10 +202,10 @@ function* delivery(hub: Hub, changes: AppliedChanges): Job {
 
 /** Why this member takes no new watchers, or null. */
 function obstacle(hub: Hub): QuorateError | null {
-  if (hub.draining) return errorOf('Stopped');
-  const isNew = hub.joining || !hub.ports.kv.hasAdmitted(hub.member);
+  if (hub.chart.snapshot.matches('draining')) return errorOf('Stopped');
+  const isNew = hub.chart.snapshot.matches('joining') || !hub.ports.kv.hasAdmitted(hub.member);
   if (isNew || isFetchingState(hub.system)) return errorOf('CatchingUp');
-  return hub.learner ? errorOf('NotSupportedForLearner') : null;
+  return hub.chart.snapshot.hasTag('learner') ? errorOf('NotSupportedForLearner') : null;
 }
 
 function addPoll(hub: Hub, poll: Poll): void {
@@ -215,7 +230,7 @@ function opened(hub: Hub, stream: WatchStream, { create, window_bytes }: WatchOp
 
 function tick(hub: Hub, now_ms: number): void {
   if (hub.sessions.size + hub.polls.size > 0) postIfOpen(hub.system, 'peers', { type: 'waiting' });
-  hub.polls.tick(now_ms, hub.leader);
+  hub.polls.tick(now_ms, hasLeader(hub));
   for (const session of hub.sessions.values()) {
     assumeRead(session, now_ms - hub.ticked_ms);
     releaseLagging(hub, session);
@@ -253,14 +268,13 @@ function sendHeartbeat(hub: Hub, session: Session, now_ms: number): void {
   }
   flushOrEnd(hub, session);
   const revision = Math.min(hub.plain.delivered, hub.previous.delivered);
-  const heartbeat = { leader: hub.leader, behind };
+  const heartbeat = { leader: hasLeader(hub), behind };
   if (!session.ended && !sendControl(session, headerNow(hub, revision), { heartbeat, ended: '' }))
     endSession(hub, session);
 }
 
 /** Ends all streams at shutdown. Each client resumes at another member. */
 function drain(hub: Hub): void {
-  hub.draining = true;
   hub.polls.close();
   for (const session of [...hub.sessions.values()]) {
     sendControl(session, headerNow(hub), { heartbeat: null, ended: 'the member is shutting down' });

@@ -4,6 +4,8 @@ import { contenderMachine } from '../../machines/client/contender.machine.js';
 import { sessionMachine } from '../../machines/client/session.machine.js';
 import { taskMachine } from '../../machines/client/task.machine.js';
 import { watchSessionMachine } from '../../machines/client/watch-session.machine.js';
+import { leaseTickerMachine } from '../../machines/lease-ticker.machine.js';
+import { watchHubMachine } from '../../machines/watch-hub.machine.js';
 import { lifecycleMachine } from '../../machines/node-lifecycle.machine.js';
 import { raftChart } from '../../machines/raft/raft.machine.js';
 import { writeBehindMachine } from '../../machines/write-behind.machine.js';
@@ -29,6 +31,16 @@ const charts: readonly Drawn[] = [
     source: 'machines/write-behind.machine.ts',
     purpose: 'The write of the state to disk, which is deferred until something waits for it.',
     root: writeBehindMachine().root,
+  },
+  {
+    source: 'machines/lease-ticker.machine.ts',
+    purpose: 'The lease ticker, which times leases while its member leads.',
+    root: leaseTickerMachine.root,
+  },
+  {
+    source: 'machines/watch-hub.machine.ts',
+    purpose: 'The watch hub, which takes new watchers only while its member can serve them.',
+    root: watchHubMachine.root,
   },
   {
     source: 'machines/members/change.machine.ts',

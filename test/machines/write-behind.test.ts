@@ -24,7 +24,7 @@ function begin() {
     failures,
     state: () => actor.getSnapshot().value,
     apply: (unflushed_bytes = 100) => actor.send({ type: 'applied', unflushed_bytes }),
-    hurry: () => actor.send({ type: 'flushRequested' }),
+    requestFlush: () => actor.send({ type: 'flushRequested' }),
     tick: () => actor.send({ type: 'tick' }),
     writes: async () => {
       await turn();
@@ -47,7 +47,7 @@ test('what is applied waits for the tick, and one write takes all of it', async 
   const writeBehind = begin();
   writeBehind.apply();
   writeBehind.apply();
-  assert.equal(writeBehind.state(), 'resting');
+  assert.equal(writeBehind.state(), 'collecting');
   assert.equal(await writeBehind.writes(), 0);
   writeBehind.tick();
   assert.equal(await writeBehind.writes(), 1);
@@ -61,7 +61,7 @@ test('what is applied waits for the tick, and one write takes all of it', async 
 test('a reader, or the bulk of it, ends the waiting at once', async () => {
   const reader = begin();
   reader.apply();
-  reader.hurry();
+  reader.requestFlush();
   assert.equal(await reader.writes(), 1);
   const bulk = begin();
   bulk.apply();
@@ -74,8 +74,8 @@ test('a reader, or the bulk of it, ends the waiting at once', async () => {
 
 test('a reader that comes before the decision it waits for is not forgotten', async () => {
   const writeBehind = begin();
-  writeBehind.hurry();
-  assert.equal(writeBehind.state(), 'awaited');
+  writeBehind.requestFlush();
+  assert.equal(writeBehind.state(), 'awaitingBatch');
   writeBehind.apply();
   assert.equal(await writeBehind.writes(), 1);
 });
@@ -84,7 +84,7 @@ test('a reader that comes during a write is served by the next one, begun at onc
   const writeBehind = begin();
   writeBehind.apply();
   writeBehind.tick();
-  writeBehind.hurry();
+  writeBehind.requestFlush();
   writeBehind.apply();
   await writeBehind.end('first');
   assert.equal(await writeBehind.writes(), 1, 'the second write');
@@ -100,18 +100,18 @@ test('a reader that came during a write waits on where nothing was applied meanw
   const writeBehind = begin();
   writeBehind.apply();
   writeBehind.tick();
-  writeBehind.hurry();
+  writeBehind.requestFlush();
   await writeBehind.end();
-  assert.equal(writeBehind.state(), 'awaited');
+  assert.equal(writeBehind.state(), 'awaitingBatch');
 });
 
-test('what is applied during a write waits again, when nobody is in a hurry', async () => {
+test('what is applied during a write waits again, when nobody is in a requestFlush', async () => {
   const writeBehind = begin();
   writeBehind.apply();
   writeBehind.tick();
   writeBehind.apply();
   await writeBehind.end();
-  assert.equal(writeBehind.state(), 'resting');
+  assert.equal(writeBehind.state(), 'collecting');
 });
 
 test('a write that fails ends the actor with its reason', async () => {

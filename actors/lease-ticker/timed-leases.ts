@@ -1,0 +1,161 @@
+/**
+ * The leases that this leader times. machines/lease-timers.ts decides what is due; this class proposes the checkpoints
+ * and revocations, and holds the renewals that wait for one of them.
+ */
+import { errorOf, type QuorateError } from '../../common/api/errors.js';
+import type { LeaseCheckpoint } from '../../common/api/leases.js';
+import type { ResultBody } from '../../common/operations/registry.js';
+import {
+  addLease,
+  confirmCleared,
+  dropLease,
+  remainingOf,
+  renewLease,
+  reviveLease,
+  startTimers,
+  ttlOf,
+  turnWheel,
+} from '../../machines/lease-timers.js';
+import type { LeaseChange } from '../../store/ports.js';
+import type { LeaseTimes, Reply } from '../shared/messages/lease-ticker.js';
+import type { OwnProposal, ProposalResult } from '../shared/messages/proposals.js';
+import type { NodePorts } from '../shared/ports.js';
+
+/** Proposes operations in the term that this member serves. */
+export type Propose = (proposals: readonly Omit<OwnProposal, 'term'>[]) => void;
+
+/** How a renewal's wait ends: its lease was revoked, its lease's checkpoint was cleared, or the proposal failed. */
+type WaitOutcome = 'gone' | 'cleared' | QuorateError;
+type Resume = (outcome: WaitOutcome) => void;
+
+export class TimedLeases {
+  /** Replaced by `start` and `discard`, so a proposal's callback can tell that its timers are void. */
+  #timers = startTimers([], 0);
+  #started_ms = 0;
+  /** The renewals that wait, by lease. */
+  readonly #waiting = new Map<bigint, Resume[]>();
+
+  constructor(
+    private readonly ports: Pick<NodePorts, 'kv' | 'clock' | 'vitals'>,
+    private readonly propose: Propose,
+  ) {}
+
+  start(): void {
+    this.#started_ms = this.ports.clock.now_ms();
+    this.#timers = startTimers(this.ports.kv.leases.all(), this.#started_ms);
+  }
+
+  /** Forgets all deadlines, and fails the renewals that wait. */
+  discard(): void {
+    this.#timers = startTimers([], 0);
+    for (const id of [...this.#waiting.keys()]) this.#resume(id, errorOf('LeaderChanged'));
+  }
+
+  /** Starts the timers of granted leases, and drops those of revoked ones. */
+  applied(changes: readonly LeaseChange[]): void {
+    const now_ms = this.ports.clock.now_ms();
+    for (const { id, before, after } of changes) {
+      if (after === null) {
+        dropLease(this.#timers, id);
+        this.#resume(id, 'gone');
+      } else if (before === null) addLease(this.#timers, after, now_ms);
+    }
+  }
+
+  timeToLive(id: bigint): ResultBody<'lease.timetolive'> {
+    const ttl_ms = Math.floor(remainingOf(this.#timers, id, this.ports.clock.now_ms()) ?? -1);
+    return { id, ttl_ms, granted_ttl_ms: ttlOf(this.#timers, id), keys: [] };
+  }
+
+  times(): LeaseTimes {
+    const timers = this.#timers;
+    return { since_ms: this.#started_ms, remaining_ms: (id) => remainingOf(timers, id, this.ports.clock.now_ms()) };
+  }
+
+  /** Responds once each of the leases is renewed or gone. A lease that is gone is reported with a TTL of 0. */
+  renew(ids: readonly bigint[], reply: Reply<'lease.keepalive'>): void {
+    const timers = this.#timers;
+    const now_ms = this.ports.clock.now_ms();
+    const leases = ids.map((id) => ({ id, ttl_ms: 0 }));
+    const toClear: bigint[] = [];
+    // One for each lease that waits, and one for this call itself.
+    let unfinished = 1;
+    const finishOne = (): void => {
+      unfinished--;
+      if (unfinished === 0) reply.resolve({ leases });
+    };
+    ids.forEach((id, n) => {
+      const renewed = (): void => {
+        this.ports.vitals.counts.leases_renewed++;
+        leases[n] = { id, ttl_ms: ttlOf(timers, id) };
+      };
+      const renewal = renewLease(timers, id, now_ms);
+      if (renewal === 'renewed') return renewed();
+      if (renewal === 'gone') return;
+      unfinished++;
+      if (renewal === 'clear' && !this.#waiting.has(id)) toClear.push(id);
+      this.#wait(id, (outcome) => {
+        if (outcome === 'cleared') renewed();
+        else if (outcome !== 'gone') reply.reject(outcome);
+        finishOne();
+      });
+    });
+    if (toClear.length > 0) this.#clearCheckpoints(toClear);
+    finishOne();
+  }
+
+  /** Proposes the checkpoints and revocations that are due. */
+  expire(now_ms: number, isAwaited: (id: bigint) => boolean): void {
+    const { expired, notes } = turnWheel(this.#timers, now_ms, isAwaited);
+    if (notes.length > 0) this.#checkpoint(notes, () => undefined);
+    if (expired.length > 0) this.propose(expired.map((id) => this.#revocationOf(id)));
+  }
+
+  #revocationOf(id: bigint): Omit<OwnProposal, 'term'> {
+    const timers = this.#timers;
+    const done = (outcome: ProposalResult): void => {
+      if (outcome.ok) this.ports.vitals.counts.leases_expired++;
+      if (outcome.ok || this.#timers !== timers) return;
+      // [safety] The revocation may still be applied, so renewals wait for it as long as this member leads.
+      if (outcome.error.maybe_applied) return;
+      reviveLease(timers, id);
+      this.#resume(id, outcome.error);
+    };
+    return { operation: { type: 'lease.revoke', id, expired: true }, done };
+  }
+
+  /** [safety] The next leader would start from the checkpoint, so a renewal counts only once that is cleared. */
+  #clearCheckpoints(ids: readonly bigint[]): void {
+    const timers = this.#timers;
+    const proposedFor = ids.map((id) => timers.rows.get(id));
+    const cleared = ids.map((id) => ({ id, remaining_ms: 0 }));
+    this.#checkpoint(cleared, (outcome) => {
+      if (this.#timers !== timers) return;
+      const now_ms = this.ports.clock.now_ms();
+      // [safety] A lease that was granted again meanwhile has a new timer, and its own checkpoint to clear.
+      for (const id of ids.filter((each, n) => timers.rows.get(each) === proposedFor[n])) {
+        if (outcome.ok) this.#resume(id, confirmCleared(timers, id, now_ms) ? 'cleared' : 'gone');
+        else {
+          reviveLease(timers, id);
+          this.#resume(id, outcome.error);
+        }
+      }
+    });
+  }
+
+  #checkpoint(leases: readonly LeaseCheckpoint[], done: (outcome: ProposalResult) => void): void {
+    this.propose([{ operation: { type: 'lease.checkpoint', leases }, done }]);
+  }
+
+  #wait(id: bigint, resume: Resume): void {
+    const waiting = this.#waiting.get(id);
+    if (waiting === undefined) this.#waiting.set(id, [resume]);
+    else waiting.push(resume);
+  }
+
+  #resume(id: bigint, outcome: WaitOutcome): void {
+    const waiting = this.#waiting.get(id) ?? [];
+    this.#waiting.delete(id);
+    for (const resume of waiting) resume(outcome);
+  }
+}
