@@ -22,7 +22,6 @@ import type { Disk } from './engine/ports.js';
 
 /** Draws the 64 random bits of a new identity. */
 export type DrawId = () => MemberId;
-export const DRAW_ID = Symbol('DrawId');
 export const drawId: DrawId = () => randomBytes(8).readBigUInt64BE() as MemberId;
 
 export const OUTDATED = 'OUTDATED';

@@ -1,6 +1,6 @@
 /**
  * The storage interfaces and their guarantees. All implementations (files, RocksDB, memory) run the same suites in
- * test/compliance/. The symbols are injection tokens for the composition root.
+ * test/compliance/.
  */
 import type { Position, Verdict } from '../common/operations/timeline.js';
 import type { CommandObserver } from './apply/applied-command.js';
@@ -132,7 +132,6 @@ export interface IdentityStore {
   /** Releases the lock that keeps a second process out of the directory. */
   close(): Promise<void>;
 }
-export const IDENTITY_STORE = Symbol('IdentityStore');
 
 /* ---- raft log ---------------------------------------------------------------------------------------------------- */
 
@@ -178,7 +177,6 @@ export interface LogStore extends LogView {
   install(mark: SnapshotMark, stateDirectory: string, cluster: ClusterId): Promise<void>;
   close(): Promise<void>;
 }
-export const LOG_STORE = Symbol('LogStore');
 
 /* ---- revision store ---------------------------------------------------------------------------------------------- */
 
@@ -408,7 +406,6 @@ export interface KvStore {
   /** Waits for the write in flight, drops unflushed changes, and closes; open() may follow. */
   close(): Promise<void>;
 }
-export const KV_STORE = Symbol('KvStore');
 
 /** The empty file that an export fills, one call at a time. The caller syncs it, and removes it after a failure. */
 export interface ExportTarget {
@@ -495,7 +492,6 @@ export interface SnapshotStore {
   /** Deletes every state directory but the current one. */
   sweep(currentStateDirectory: string): Promise<void>;
 }
-export const SNAPSHOT_STORE = Symbol('SnapshotStore');
 
 /** Re-exported for models and tests. */
 export type { Command };

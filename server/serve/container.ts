@@ -1,40 +1,35 @@
 /**
- * The composition root: binds an adapter to each port. Each node has its own child container, so that several can run
- * in one process.
+ * The composition root: a factory for each part of a node, in a tsyringe container. A factory resolves the parts that
+ * it needs, so a part that is replaced reaches every adapter, service and actor. Each node has its own container, so
+ * that several can run in one process.
  */
 import 'reflect-metadata';
-import { container, type DependencyContainer, instanceCachingFactory } from 'tsyringe';
-import type { ArchiveDisk, Jwt, Logger, NodePorts, NodeSettings } from '../../actors/shared/ports.js';
+import { container, instanceCachingFactory } from 'tsyringe';
 import type { NodeParts } from '../../actors/node/node.js';
+import type { ArchiveDisk, Faults, Jwt, Logger, NodePorts, NodeSettings } from '../../actors/shared/ports.js';
 import { createServices } from '../../actors/shared/services/services.js';
-import { CLOCK, RANDOM } from '../../common/base/clock.js';
-import type { Clock, Random } from '../../common/base/clock.js';
-import { copyFilesIn, freeBytesIn } from '../../store/backup/copy-file.js';
-import { DIRECTORY_LOCK, SocketLock } from '../../store/engine/directory-lock.js';
-import { FileDisk } from '../../store/engine/file-disk.js';
-import { CheckedEngineFactory } from '../../store/engine/checked-engine.js';
-import { ROCKS_PACKAGE, RocksEngineFactory, type RocksPackage } from '../../store/engine/rocks-engine.js';
-import { DRAW_ID, FileIdentity, drawId } from '../../store/identity.js';
-import { MvccStore } from '../../store/mvcc.js';
-import { IDENTITY_STORE, KV_STORE, LOG_STORE, SNAPSHOT_STORE } from '../../store/ports.js';
-import { BARE_ENGINE_FACTORY, DATA_DIRECTORY, DISK, ENGINE_FACTORY } from '../../store/engine/ports.js';
-import type { IdentityStore, KvStore, LogStore, SnapshotStore } from '../../store/ports.js';
-import { LOG_OPTIONS, defaultLogOptions } from '../../store/log/log-options.js';
-import { RaftLog } from '../../store/log/raft-log.js';
 import { FileBackupDirectory } from '../../store/backup/backup-directory.js';
+import { copyFilesIn, freeBytesIn } from '../../store/backup/copy-file.js';
+import { CheckedEngineFactory } from '../../store/engine/checked-engine.js';
+import { SocketLock } from '../../store/engine/directory-lock.js';
+import { FileDisk } from '../../store/engine/file-disk.js';
+import type { Disk, EngineFactory } from '../../store/engine/ports.js';
+import { RocksEngineFactory, type RocksPackage } from '../../store/engine/rocks-engine.js';
+import { drawId, FileIdentity } from '../../store/identity.js';
+import { defaultLogOptions } from '../../store/log/log-options.js';
+import { RaftLog } from '../../store/log/raft-log.js';
+import { MvccStore } from '../../store/mvcc.js';
 import { StateDirectories } from '../../store/snapshot/state-directories.js';
-import type { ConnectionOptions } from '../../transport/nats/credentials.js';
 import { NatsClientApi } from '../../transport/nats/client-api.js';
-import { NATS_SETTINGS, NatsPeers } from '../../transport/nats/peers.js';
-import type { NatsSettings } from '../../transport/nats/peers.js';
-import { CLIENT_API, type ClientApi } from '../../transport/ports/client-api.js';
-import { PEER_TRANSPORT, type PeerTransport } from '../../transport/ports/peers.js';
+import type { ConnectionOptions } from '../../transport/nats/credentials.js';
+import { NatsPeers, type NatsSettings } from '../../transport/nats/peers.js';
+import type { PeerTransport } from '../../transport/ports/peers.js';
+import { openSecrets } from '../auth/secrets.js';
+import { openRuntimeStats } from '../metrics/runtime.js';
 import { realClock, realRandom } from '../process/clock.js';
 import { memoryShareBytes } from '../process/heap.js';
 import { isMemoryScarce } from '../process/memory-pressure.js';
 import { requestStart } from '../process/start-requests.js';
-import { openRuntimeStats } from '../metrics/runtime.js';
-import { openSecrets } from '../auth/secrets.js';
 
 export interface NodeSetup {
   readonly directory: string;
@@ -50,73 +45,91 @@ export interface NodeSetup {
   readonly limits?: NodePorts['limits'];
 }
 
-/**
- * Constructor injection for a class without decorators. The adapters that `quorate/testing` loads have none, because
- * decorators need reflect-metadata, which changes the global `Reflect`.
- */
-const injected = <Parts extends unknown[], T>(
-  Adapter: new (...parts: Parts) => T,
-  ...tokens: { [At in keyof Parts]: symbol }
-) => ({
-  useFactory: instanceCachingFactory((node) => new Adapter(...(tokens.map((token) => node.resolve(token)) as Parts))),
+/** Everything in a node's container, by its token. The host's facts are added by the process that serves. */
+interface Parts extends Required<Omit<NodePorts, 'host'>>, NodeParts {
+  readonly disk: Disk;
+  readonly engines: EngineFactory;
+  readonly natsSettings: NatsSettings;
+}
+
+type Resolve = <Token extends keyof Parts>(token: Token) => Parts[Token];
+type Factories = { readonly [Token in keyof Parts]: (resolve: Resolve) => Parts[Token] };
+
+/** The node's lifecycle opens the ports, in order. Tests replace some of the factories. */
+export function composeNode(setup: NodeSetup, replaced: Partial<Factories> = {}): NodeParts {
+  const node = container.createChildContainer();
+  const resolve: Resolve = (token) => node.resolve(token);
+  for (const [token, factory] of Object.entries({ ...factoriesFor(setup), ...replaced })) {
+    node.register<unknown>(token, { useFactory: instanceCachingFactory(() => factory(resolve)) });
+  }
+  return { ports: resolve('ports'), services: resolve('services'), settings: resolve('settings') };
+}
+
+function factoriesFor(setup: NodeSetup): Factories {
+  const { directory, rocksdb, access, peerKey, jwt } = setup;
+  return {
+    settings: () => setup.settings,
+    clock: () => realClock,
+    random: () => realRandom,
+    logger: () => setup.logger,
+    limits: () => setup.limits,
+    vitals: () => openRuntimeStats(),
+    secrets: (resolve) => ({ ...openSecrets(peerKey, resolve('settings').bcrypt_cost), jwt }),
+
+    disk: () => new FileDisk(directory),
+    engines: () => enginesIn(directory, rocksdb),
+    identity: (resolve) => new FileIdentity(resolve('disk'), new SocketLock(directory), drawId),
+    log: (resolve) => new RaftLog(resolve('disk'), defaultLogOptions),
+    kv: (resolve) => new MvccStore(resolve('engines'), resolve('clock'), memoryShareBytes()),
+    snapshots: (resolve) => new StateDirectories(resolve('disk'), resolve('engines')),
+    copyFiles: () => copyFilesIn(directory),
+    backupDirectory: (resolve) => {
+      const { backup_schedule, name } = resolve('settings');
+      return backup_schedule && new FileBackupDirectory(backup_schedule.directory, name);
+    },
+    archiveDisk: (resolve) => {
+      const { backup_schedule } = resolve('settings');
+      return backup_schedule?.archive && archiveDiskAt(backup_schedule.directory);
+    },
+
+    natsSettings: (resolve) => natsSettings(access, peerKey, resolve('settings')),
+    peers: (resolve) => new NatsPeers(resolve('natsSettings'), resolve('clock')),
+    clientApi: (resolve) => new NatsClientApi(resolve('natsSettings'), resolve('clock')),
+    drill: (resolve) => (setup.drill === true ? faultsOf(resolve('peers')) : null),
+
+    ports: portsOf,
+    services: (resolve) => createServices(resolve('ports'), resolve('settings')),
+  };
+}
+
+const portsOf = (resolve: Resolve): NodePorts => ({
+  identity: resolve('identity'),
+  log: resolve('log'),
+  kv: resolve('kv'),
+  snapshots: resolve('snapshots'),
+  copyFiles: resolve('copyFiles'),
+  peers: resolve('peers'),
+  clientApi: resolve('clientApi'),
+  clock: resolve('clock'),
+  random: resolve('random'),
+  logger: resolve('logger'),
+  vitals: resolve('vitals'),
+  secrets: resolve('secrets'),
+  drill: resolve('drill'),
+  archiveDisk: resolve('archiveDisk'),
+  backupDirectory: resolve('backupDirectory'),
+  limits: resolve('limits'),
 });
 
-/**
- * The ports and services of one node. The node's lifecycle opens the ports, in order. Tests use `adapt` to replace
- * adapters.
- */
-export function composeNode(
-  { directory, rocksdb, access, peerKey, jwt, settings, logger, drill = false, limits }: NodeSetup,
-  adapt: (node: DependencyContainer) => void = () => undefined,
-): NodeParts {
-  const node = container.createChildContainer();
-  node.register<Clock>(CLOCK, { useValue: realClock });
-  node.register<Random>(RANDOM, { useValue: realRandom });
+const enginesIn = (directory: string, rocksdb: RocksPackage): CheckedEngineFactory =>
+  new CheckedEngineFactory(new RocksEngineFactory(directory, rocksdb));
 
-  node.register(DATA_DIRECTORY, { useValue: directory });
-  node.register(DISK, { useToken: FileDisk });
-  node.register(ROCKS_PACKAGE, { useValue: rocksdb });
-  node.register(BARE_ENGINE_FACTORY, { useToken: RocksEngineFactory });
-  node.register(ENGINE_FACTORY, { useToken: CheckedEngineFactory });
-  node.register(DIRECTORY_LOCK, { useValue: new SocketLock(directory) });
-  node.register(DRAW_ID, { useValue: drawId });
-  node.register(LOG_OPTIONS, { useValue: defaultLogOptions });
-  node.register<IdentityStore>(IDENTITY_STORE, injected(FileIdentity, DISK, DIRECTORY_LOCK, DRAW_ID));
-  node.register<LogStore>(LOG_STORE, injected(RaftLog, DISK, LOG_OPTIONS));
-  node.register<KvStore>(KV_STORE, {
-    useFactory: instanceCachingFactory(
-      (parts) => new MvccStore(parts.resolve(ENGINE_FACTORY), parts.resolve(CLOCK), memoryShareBytes()),
-    ),
-  });
-  node.register<SnapshotStore>(SNAPSHOT_STORE, injected(StateDirectories, DISK, ENGINE_FACTORY));
-
-  node.register<NatsSettings>(NATS_SETTINGS, { useValue: natsSettings(access, peerKey, settings) });
-  node.register<PeerTransport>(PEER_TRANSPORT, { useToken: NatsPeers });
-  node.register<ClientApi>(CLIENT_API, { useToken: NatsClientApi });
-
-  adapt(node);
-  const peers = node.resolve<PeerTransport>(PEER_TRANSPORT);
-  const ports: NodePorts = {
-    identity: node.resolve<IdentityStore>(IDENTITY_STORE),
-    log: node.resolve<LogStore>(LOG_STORE),
-    kv: node.resolve<KvStore>(KV_STORE),
-    snapshots: node.resolve<SnapshotStore>(SNAPSHOT_STORE),
-    copyFiles: copyFilesIn(directory),
-    peers,
-    clientApi: node.resolve<ClientApi>(CLIENT_API),
-    clock: realClock,
-    random: realRandom,
-    logger,
-    vitals: openRuntimeStats(),
-    secrets: { ...openSecrets(peerKey, settings.bcrypt_cost), jwt },
-    drill: drill ? { pause, kill, start: requestStart, isolate: (for_ms) => peers.isolate(for_ms) } : null,
-    archiveDisk: settings.backup_schedule?.archive && archiveDiskAt(settings.backup_schedule.directory),
-    backupDirectory:
-      settings.backup_schedule && new FileBackupDirectory(settings.backup_schedule.directory, settings.name),
-    limits,
-  };
-  return { ports, services: createServices(ports, settings), settings };
-}
+const faultsOf = (peers: PeerTransport): Faults => ({
+  pause,
+  kill,
+  start: requestStart,
+  isolate: (for_ms) => peers.isolate(for_ms),
+});
 
 const archiveDiskAt = (directory: string): ArchiveDisk =>
   Object.assign(new FileDisk(directory), { free_bytes: () => freeBytesIn(directory) });
@@ -124,7 +137,7 @@ const archiveDiskAt = (directory: string): ArchiveDisk =>
 /** The files and engines of a data directory, for a command that runs no node. */
 export const composeStorage = (directory: string, rocksdb: RocksPackage) => ({
   disk: new FileDisk(directory),
-  engines: new CheckedEngineFactory(new RocksEngineFactory(directory, rocksdb)),
+  engines: enginesIn(directory, rocksdb),
 });
 
 const natsSettings = (

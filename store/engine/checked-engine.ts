@@ -7,21 +7,12 @@
  *     m base 0          what the rest of the store calls `m base`
  *     any other key     value | crc32c of key and value:4
  */
-import 'reflect-metadata';
-import { inject, Lifecycle, scoped } from 'tsyringe';
 import { ChecksumBatch } from './checksum-batch.js';
 import { shortCrc } from './short-crc.js';
 import { asBuffer } from '../rows/bytes.js';
 import { nameKey } from '../rows/keys.js';
 import { DamagedStateError, DirectoryError } from '../errors.js';
-import {
-  BARE_ENGINE_FACTORY,
-  type Engine,
-  type EngineBatch,
-  type EngineFactory,
-  type EnginePair,
-  type EngineWrite,
-} from './ports.js';
+import { type Engine, type EngineBatch, type EngineFactory, type EnginePair, type EngineWrite } from './ports.js';
 
 const FORMAT = 2;
 const CHECKSUM_BYTES = 4;
@@ -39,9 +30,8 @@ interface Format {
   readonly checked_to?: string;
 }
 
-@scoped(Lifecycle.ContainerScoped)
 export class CheckedEngineFactory implements EngineFactory {
-  constructor(@inject(BARE_ENGINE_FACTORY) private readonly bare: EngineFactory) {}
+  constructor(private readonly bare: EngineFactory) {}
 
   async open(directory: string): Promise<Engine> {
     const engine = await this.bare.open(directory);

@@ -16,7 +16,6 @@ export interface DirectoryLock {
   acquire(): Promise<void>;
   release(): Promise<void>;
 }
-export const DIRECTORY_LOCK = Symbol('DirectoryLock');
 
 const PREFIX = 'lock.';
 /** A socket's address holds 108 bytes on Linux, 104 elsewhere. */

@@ -1,17 +1,14 @@
 /** The Disk port on Node's file system: files below one data directory. */
-import 'reflect-metadata';
 import { type FileHandle, mkdir, open, readdir, readFile, rename, rm, stat } from 'node:fs/promises';
 import { constants, write } from 'node:fs';
 import { platform } from 'node:os';
 import { dirname, resolve } from 'node:path';
-import { inject, Lifecycle, scoped } from 'tsyringe';
-import { DATA_DIRECTORY, type Disk, type DiskFile } from './ports.js';
+import { type Disk, type DiskFile } from './ports.js';
 
 const ZEROS = new Uint8Array(1024 * 1024);
 
-@scoped(Lifecycle.ContainerScoped)
 export class FileDisk implements Disk {
-  constructor(@inject(DATA_DIRECTORY) private readonly root: string) {}
+  constructor(private readonly root: string) {}
 
   async read(path: string): Promise<Uint8Array | undefined> {
     try {

@@ -34,9 +34,6 @@ export interface DiskFile {
   sync(): Promise<void>;
   close(): Promise<void>;
 }
-export const DISK = Symbol('Disk');
-/** The path of the data directory, for the adapters that work below it. */
-export const DATA_DIRECTORY = Symbol('DataDirectory');
 
 export type EngineWrite =
   | { readonly type: 'put'; readonly key: Uint8Array; readonly value: Uint8Array }
@@ -76,6 +73,3 @@ export interface EngineFactory {
    */
   repair(damaged: string, into: string): Promise<boolean>;
 }
-export const ENGINE_FACTORY = Symbol('EngineFactory');
-/** Engines without the row checksums of engine/checked-engine.ts: they may return damaged bytes. */
-export const BARE_ENGINE_FACTORY = Symbol('BareEngineFactory');

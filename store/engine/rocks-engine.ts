@@ -2,11 +2,9 @@
  * The Engine on RocksDB: the part common to both npm bindings (package-rocksdb.ts and package-rocksdb-js.ts), which
  * support different platforms.
  */
-import 'reflect-metadata';
 import { copyFile, link, mkdir, readdir, rename, rm, statfs } from 'node:fs/promises';
 import { platform } from 'node:os';
 import { join } from 'node:path';
-import { inject, Lifecycle, scoped } from 'tsyringe';
 import { type BatchPages, pagesOfBatch } from './batch-pages.js';
 import { QuorateError } from '../../common/api/errors.js';
 import { type FileChecksums, openChecksums } from './file-checksums.js';
@@ -14,7 +12,7 @@ import { syncPath } from './file-disk.js';
 import { ignoreMissing } from './ignore-missing.js';
 import { asBuffer } from '../rows/bytes.js';
 import { DamagedStateError, DiskError } from '../errors.js';
-import { DATA_DIRECTORY, type Engine, type EngineBatch, type EngineFactory, type EnginePair } from './ports.js';
+import { type Engine, type EngineBatch, type EngineFactory, type EnginePair } from './ports.js';
 
 const KiB = 1024;
 const MiB = 1024 * KiB;
@@ -29,7 +27,6 @@ export interface RocksPackage {
   /** Rebuilds a database from the remaining files; null if the binding cannot do that. */
   readonly repair: ((path: string) => Promise<void>) | null;
 }
-export const ROCKS_PACKAGE = Symbol('RocksPackage');
 
 export interface RocksDatabase {
   getMany(keys: readonly Buffer[]): Promise<readonly (Uint8Array | undefined)[]>;
@@ -79,11 +76,10 @@ function asDiskError(operation: string, error: Error): Error {
 }
 
 /** Engines in directories below the data directory. */
-@scoped(Lifecycle.ContainerScoped)
 export class RocksEngineFactory implements EngineFactory {
   constructor(
-    @inject(DATA_DIRECTORY) private readonly root: string,
-    @inject(ROCKS_PACKAGE) private readonly rocksdb: RocksPackage,
+    private readonly root: string,
+    private readonly rocksdb: RocksPackage,
   ) {}
 
   async open(directory: string): Promise<Engine> {

@@ -7,7 +7,6 @@ export interface LogOptions {
   /** The most space that is preallocated at once. */
   readonly allocation_bytes: number;
 }
-export const LOG_OPTIONS = Symbol('LogOptions');
 export const defaultLogOptions: LogOptions = {
   segment_bytes: limits.segment_bytes,
   allocation_bytes: limits.allocation_bytes,

@@ -1,5 +1,4 @@
 /** The backup actor over a real store in memory: sharing, limits, pace, and failures that must stay its own. */
-import 'reflect-metadata';
 import assert from 'node:assert/strict';
 import { createHash, randomBytes } from 'node:crypto';
 import { test, type TestContext } from 'node:test';

@@ -1,5 +1,4 @@
 /** What becomes of a damaged state: nothing that holds data is removed before a whole state has taken its place. */
-import 'reflect-metadata';
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { recover } from '../../actors/node/recovery.js';

@@ -1,5 +1,4 @@
 /** A data directory's identity: drawn once, its epoch raised at each start, and locked to one process. */
-import 'reflect-metadata';
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';

@@ -1,5 +1,4 @@
 /** Snapshots: what goes in comes out, and nothing that is damaged, short or long becomes a state. */
-import 'reflect-metadata';
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { fromText } from '../../common/base/bytes.js';

@@ -1,5 +1,4 @@
 /** The client API at NATS servers with bounds of their own: on protocol lines, subscriptions and payloads. */
-import 'reflect-metadata';
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { connect, type Msg } from 'nats';

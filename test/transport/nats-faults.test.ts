@@ -1,5 +1,4 @@
 /** What only a real NATS server does: it restarts, with another limit; it falls silent; it refuses. */
-import 'reflect-metadata';
 import assert from 'node:assert/strict';
 import { after, afterEach, before, test } from 'node:test';
 import { connect } from 'nats';

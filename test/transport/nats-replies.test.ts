@@ -1,5 +1,4 @@
 /** Where a node answers: NATS lets a client name any reply subject, also one where the client may not publish. */
-import 'reflect-metadata';
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { connect, type NatsConnection } from 'nats';

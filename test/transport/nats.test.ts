@@ -1,5 +1,4 @@
 /** The ports on a real NATS server, and what only a real one does: restarts, other limits, silence, refusals. */
-import 'reflect-metadata';
 import { connect, type NatsConnection } from 'nats';
 import { realClock } from '../../server/process/clock.js';
 import { NatsClientApi } from '../../transport/nats/client-api.js';

@@ -16,9 +16,8 @@
  */
 import { randomBytes } from 'node:crypto';
 import { nuid } from 'nats';
-import { inject, Lifecycle, scoped } from 'tsyringe';
 import { limits } from '../../common/limits.js';
-import { CLOCK, type Clock, orTimeout } from '../../common/base/clock.js';
+import { type Clock, orTimeout } from '../../common/base/clock.js';
 import type { ClusterId } from '../../common/raft-types.js';
 import { BaseClientApi, type OpenedApi } from '../client-api/base-client-api.js';
 import { createFeed } from '../client-api/event-feed.js';
@@ -31,7 +30,7 @@ import type { Receiver } from './inbound.js';
 import { ProbedConnection } from './probed-connection.js';
 import { RouteCheck } from './route-check.js';
 import { RunningServices } from './running-services.js';
-import { NATS_SETTINGS, type NatsSettings } from './peers.js';
+import { type NatsSettings } from './peers.js';
 import { LinkError } from '../ports/link.js';
 import type { ClientApi, ClientApiHandlers, ClientApiMeters, ServingMember } from '../ports/client-api.js';
 import type { Self } from '../ports/peers.js';
@@ -51,7 +50,6 @@ const FEED_SILENCE_MS = 15_000;
 /** The inbox is below the node's own subjects, so it needs no extra permission. */
 const inboxOf = (self: Self): string => probeSubject(self.cluster_name, self.member.id, 'door', nuid.next());
 
-@scoped(Lifecycle.ContainerScoped)
 export class NatsClientApi extends BaseClientApi<Opened> implements ClientApi {
   /** Once a long search has found no other cluster, short ones are enough. */
   private search_ms = FAR_ANSWERS_WITHIN_MS;
@@ -63,8 +61,8 @@ export class NatsClientApi extends BaseClientApi<Opened> implements ClientApi {
   private missesLeader = false;
 
   constructor(
-    @inject(NATS_SETTINGS) private readonly settings: NatsSettings,
-    @inject(CLOCK) private readonly clock: Clock,
+    private readonly settings: NatsSettings,
+    private readonly clock: Clock,
   ) {
     super();
   }

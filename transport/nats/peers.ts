@@ -3,8 +3,7 @@
  * way to the server. Between servers, all connections share one route.
  */
 import { type NatsConnection, nuid } from 'nats';
-import { inject, Lifecycle, scoped } from 'tsyringe';
-import { CLOCK, type Clock } from '../../common/base/clock.js';
+import { type Clock } from '../../common/base/clock.js';
 import type { NatsServerStatus } from '../../common/operations/status.js';
 import { PeerProtocol } from '../peers/protocol.js';
 import { channelOf, controlSubjects, type Route } from '../peers/routes.js';
@@ -39,12 +38,10 @@ export interface NatsSettings {
   /** Quorate's version, as service discovery shows it. */
   readonly version: string;
 }
-export const NATS_SETTINGS = Symbol('NatsSettings');
 
 /** A server that has just started reports "no responders" until its routes are up. */
 const ROUTES_UP_MS = 250;
 
-@scoped(Lifecycle.ContainerScoped)
 export class NatsPeers extends PeerProtocol {
   private connections: Record<Channel, ProbedConnection> | null = null;
   /** The reply subjects of `probeMember` are this one, followed by the probe's number. */
@@ -52,8 +49,8 @@ export class NatsPeers extends PeerProtocol {
   private control = { reconnects: 0, since_ms: -Infinity };
 
   constructor(
-    @inject(NATS_SETTINGS) private readonly settings: NatsSettings,
-    @inject(CLOCK) clock: Clock,
+    private readonly settings: NatsSettings,
+    clock: Clock,
   ) {
     super(clock, settings.peer_key);
   }

@@ -220,4 +220,3 @@ export interface ClientApi {
   drain(): Promise<void>;
   close(): Promise<void>;
 }
-export const CLIENT_API = Symbol('ClientApi');

@@ -157,4 +157,3 @@ export interface PeerTransport {
   readonly natsServer: NatsServerStatus | null;
   close(): Promise<void>;
 }
-export const PEER_TRANSPORT = Symbol('PeerTransport');

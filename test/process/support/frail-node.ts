@@ -2,7 +2,6 @@
  * `quorate serve` on a disk that does as it is told through the process's channel: `stall`, `slow`, `resume`, or
  * `fail`. `skew` sets its wall clock a minute ahead, until `synchronise`. Run as a program of its own.
  */
-import 'reflect-metadata';
 import { parseArgs } from 'node:util';
 import { pause } from '../../../server/process/clock.js';
 import { composeNode } from '../../../server/serve/container.js';
@@ -11,7 +10,7 @@ import { serveOptions } from '../../../server/options/node-options.js';
 import { errorText } from '../../../server/process/error-text.js';
 import { serve } from '../../../server/serve/serve.js';
 import { FileDisk } from '../../../store/engine/file-disk.js';
-import { DATA_DIRECTORY, DISK, type Disk, type DiskFile } from '../../../store/engine/ports.js';
+import type { Disk, DiskFile } from '../../../store/engine/ports.js';
 
 export type DiskOrder = 'stall' | 'slow' | 'resume' | 'fail' | 'skew' | 'synchronise';
 
@@ -60,10 +59,8 @@ const options = Object.fromEntries(Object.keys(serveOptions).map((flag) => [flag
 const { values } = parseArgs({ args: process.argv.slice(3), options });
 try {
   const flags = values as Record<string, string | undefined>;
-  process.exitCode = await serve({ flags, environment: {} }, (index) =>
-    composeNode(index, (node) => {
-      node.register(DISK, { useFactory: (from) => obedientDisk(new FileDisk(from.resolve(DATA_DIRECTORY))) });
-    }),
+  process.exitCode = await serve({ flags, environment: {} }, (setup) =>
+    composeNode(setup, { disk: () => obedientDisk(new FileDisk(setup.directory)) }),
   );
 } catch (error) {
   process.stderr.write(`${errorText(error)}\n`);

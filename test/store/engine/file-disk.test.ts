@@ -1,5 +1,4 @@
 /** The compliance suites on real files. */
-import 'reflect-metadata';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

@@ -2,7 +2,6 @@
  * The raft log across many crashes on a disk that loses unsynced writes. A reopened log holds the acknowledged writes,
  * plus all or none of the write in flight; and entries that one run has read are there in the next.
  */
-import 'reflect-metadata';
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type ClusterId, index, term } from '../../../common/raft-types.js';

@@ -1,5 +1,4 @@
 /** The raft log on a disk that tears and flips: what is cut, and what is refused. */
-import 'reflect-metadata';
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { UnknownVersionError } from '../../../common/formats/codec.js';
