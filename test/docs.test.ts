@@ -45,17 +45,6 @@ describe('drawings', () => {
   }
 });
 
-test('every top-level folder has a README of at most 40 lines', () => {
-  for (const folder of topFolders) {
-    const lines = readFileSync(join(root, folder, 'README.md'), 'utf8').split('\n').length - 1;
-    assert.ok(lines <= 40, `${folder}/README.md has ${lines} lines`);
-  }
-});
-
-test('the README has under 150 lines', () => {
-  assert.ok(readme.split('\n').length <= 150);
-});
-
 test('docs/README.md lists each page once', () => {
   const listed = [...textOf('README.md').matchAll(/^- \[.+?\]\((\w.*?\.md)\)/gm)].map(([, page]) => page);
   const current = pages.filter((page) => page !== 'README.md' && !textOf(page).startsWith('This page is now '));

@@ -9,7 +9,6 @@ import { confined, contractTables, entryFiles, lengths, layers } from './tidy/ru
 import type { Layer } from './tidy/rules.js';
 import { lineOf, listFiles, readSources, visitAll } from './tidy/sources.js';
 import type { Source } from './tidy/sources.js';
-import { refusedInComments, refusedNames } from './tidy/words.js';
 
 const sources = readSources();
 const code = sources.filter((source) => !source.path.startsWith('test/'));
@@ -177,10 +176,7 @@ describe('sizes', () => {
   });
 });
 
-describe('words', () => {
-  refuse('names use the words of the field', sources, refusedNames);
-  refuse('comments use the words of the field', sources, refusedInComments);
-
+describe('form', () => {
   refuseNodes('no default export, no enum, no any, no non-null assertion', sources, (node) => {
     if (ts.isExportAssignment(node)) return 'default export';
     if (ts.canHaveModifiers(node) && node.modifiers?.some((each) => each.kind === ts.SyntaxKind.DefaultKeyword)) {

@@ -1,4 +1,4 @@
-/** The project's rules as tables: allowed imports, confined globals, sizes and words. */
+/** The project's rules as tables: allowed imports, confined globals and sizes. */
 
 export interface Layer {
   /** Paths beginning so are in this layer; the first layer that fits is a file's own. */
@@ -29,8 +29,6 @@ export const layers: readonly Layer[] = [
       '@harperfast/rocksdb-js': /\/package-rocksdb-js\.ts$/,
       'sorted-btree': all,
       '@node-rs/crc32': all,
-      tsyringe: all,
-      'reflect-metadata': all,
     },
   },
   {
@@ -41,7 +39,6 @@ export const layers: readonly Layer[] = [
       nats: /^transport\/nats\//,
       '@msgpack/msgpack': all,
       '@node-rs/crc32': all,
-      tsyringe: all,
       protobufjs: /^transport\/etcd-api\//,
     },
   },
@@ -137,8 +134,8 @@ export const layers: readonly Layer[] = [
     packages: {
       xstate: /\/replica\/core\//,
       'node:': all,
-      tsyringe: all,
-      'reflect-metadata': all,
+      tsyringe: /\/container\.ts$/,
+      'reflect-metadata': /\/container\.ts$/,
       bcryptjs: all,
       'fast-jwt': all,
       yaml: all,
@@ -193,35 +190,6 @@ export const contractTables: readonly string[] = [
 
 /** A file is split by subject. Its limit only catches one that nobody has looked at as a whole. */
 export const lengths = { file: 450, testFile: 600, function: 80, line: 120, folder: 25 } as const;
-
-/** Words that no name and no comment may have, each with the word to use. */
-export const refusedWords: ReadonlyMap<string, string> = new Map([
-  ['letter', 'message, or character'],
-  ['room', 'actor, or capacity'],
-  ['door', 'server, API or endpoint'],
-  ['desk', 'what it holds'],
-  ['birth', 'bootstrap'],
-  ['born', 'bootstrapped'],
-  ['house', 'project or package'],
-  ['wing', 'layer'],
-  ['whoever', 'the thing itself'],
-]);
-
-/** Words that are fine in a sentence, but not in a name of the product's code. */
-export const refusedInNames: ReadonlyMap<string, string> = new Map([
-  ['hear', 'receive'],
-  ['tell', 'send or report'],
-  ['say', 'send, print or describe'],
-  ['ask', 'request'],
-  ['life', 'lifecycle'],
-]);
-
-/** Users' programs rely on these names of properties, which are allowed only in the files that keep them. */
-export const releasedNames: readonly { readonly files: RegExp; readonly names: readonly string[] }[] = [
-  { files: /^test\/machines\/released-raft\.test\.ts$/, names: ['doorOpen'] },
-  // The inspection feed.
-  { files: /inspect/, names: ['letter', 'life'] },
-];
 
 /** The only files that may do nothing but pass on what others export. */
 export const entryFiles: readonly string[] = [

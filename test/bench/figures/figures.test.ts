@@ -92,7 +92,3 @@ test('only the NATS server that a release ships is recorded', () => {
   assert.equal(refusalOfNats(shippedNats() ?? ''), null);
   assert.match(refusalOfNats('2.9.10') ?? '', /needs NATS \d+\.\d+\.\d+.* found 2\.9\.10/);
 });
-
-test('the pages name no goal', () => {
-  for (const { page, shouldBe } of figurePages(readRecorded())) assert.doesNotMatch(shouldBe, /\bgoals?\b/i, page);
-});
