@@ -23,6 +23,7 @@ const standard = [
   'scenarios/',
   'scripts/',
   'server/config.',
+  'server/container.',
   'server/doctor/',
   'server/exit-codes.',
   'server/limits-file.',
@@ -50,7 +51,13 @@ const standard = [
 ];
 
 /** These lie in the folders above, but are left to `npm run test:all`. */
-const needsAnotherProgram = ['conformance/etcd.', 'inspector/page.', 'inspector/served/', 'store/engine/rocks-engine.'];
+const needsAnotherProgram = [
+  'transport/http2/h2spec.',
+  'conformance/etcd.',
+  'inspector/page.',
+  'inspector/served/',
+  'store/engine/rocks-engine.',
+];
 const long = [
   'actors/report.',
   'actors/watch/transfers.',
@@ -66,7 +73,6 @@ const long = [
   'client/locks/outages.',
   'client/values/view.',
   'machines/raft/chart-coverage.',
-  'machines/raft/direct-steps.',
   'machines/released-raft.',
   'simulation/cluster.',
   'simulation/links/',

@@ -4,7 +4,7 @@
  *   --only put,get,… --skip big    parts: put, get, get-serializable, mixed, txn, range, delay, idle, watch, stalled,
  *                                  leases, election, bulk, big, real; only if --only names them: kubernetes, crash,
  *                                  start, join, backup, rewind, memory, auth, hop, limits, archive, replica,
- *                                  followers, sites, three-sites, soak; none measures nothing
+ *                                  followers, http2, sites, three-sites, soak; none measures nothing
  *   --systems quorate,etcd-api,etcd,jetstream   --callers 1,10,100,1000   --rounds 1   --connections N
  *   --seconds 5 (of a case; warm-ups and the other timed parts go by it)
  *   --leases 100000 (with `--only leases`: so many, and what they cost the puts beside them)
@@ -40,6 +40,7 @@ import { readRecorded, writeFigures } from './figures/pages.js';
 import { recordsOf, type Run } from './figures/records.js';
 import { refusalOfNats } from './figures/shipped-nats.js';
 import { benchFollowers } from './real-work/followers.js';
+import { benchHttp2 } from './real-work/http2.js';
 import { measureIdle } from './idle.js';
 import { findJetStream } from './jetstream.js';
 import { benchJoin, joinAsMarkdown } from './join.js';
@@ -149,6 +150,7 @@ function save(...remarks: readonly string[]): string {
     (report.memory ?? '') +
     (report.limits ?? '') +
     (report.replica ?? '') +
+    (report.http2 ?? '') +
     (report.followers ?? '') +
     (report.archive ?? '') +
     (report.sites ?? '') +
@@ -246,6 +248,7 @@ if (options.archive) await part('archive', async () => ({ archive: await benchAr
 if (options.limits) await part('limits', async () => ({ limits: await benchLimits(options) }));
 if (options.replica_keys > 0) await part('replica', async () => ({ replica: await benchReplica(options) }));
 if (options.followers) await part('followers', async () => ({ followers: await benchFollowers() }));
+if (options.http2) await part('http2', async () => ({ http2: await benchHttp2() }));
 if (options.hop_cases.length > 0) await part('hop', async () => ({ hop: await benchSecondHop(options) }));
 if (options.sites.rows.length > 0)
   await part('sites', async () => ({ sites: await benchSites(systems, options.sites) }));

@@ -21,6 +21,7 @@ const namedParts = [
   'auth',
   'hop',
   'followers',
+  'http2',
   'limits',
   'replica',
   'archive',
@@ -80,6 +81,7 @@ export interface BenchOptions {
   readonly sites: SitesOptions;
   readonly threeSites: boolean;
   readonly followers: boolean;
+  readonly http2: boolean;
   readonly real: boolean;
   /** Of steady load on each cluster of `real` before its cases; 0: none. */
   readonly age_seconds: number;
@@ -172,6 +174,7 @@ export function readOptions(args: readonly string[] = process.argv.slice(2)): Be
       isShort: values.quick,
     },
     followers: only?.includes('followers') === true,
+    http2: only?.includes('http2') === true,
     threeSites: only?.includes('three-sites') === true,
     real: chosen.includes('real'),
     age_seconds: values.age === undefined ? 0 : whole('age', values.age),

@@ -14,6 +14,7 @@ export interface Run extends Report {
   readonly auth?: string;
   readonly crash?: string;
   readonly hop?: string;
+  readonly http2?: string;
   readonly followers?: string;
   readonly limits?: string;
   readonly replica?: string;
@@ -73,6 +74,7 @@ export const parts: Readonly<Record<string, Part>> = {
   rewind: { title: 'Restore from the archive', details: (run) => run.rewind },
   auth: { title: 'With authentication', details: (run) => run.auth },
   hop: { title: 'With their own NATS servers', details: (run) => run.hop },
+  http2: { title: 'Our HTTP/2 server', details: (run) => run.http2 },
   archive: { title: 'Writing the archive', details: (run) => run.archive },
   limits: { title: 'Limits by prefix and user', details: (run) => run.limits },
   replica: { title: 'Replicas', details: (run) => run.replica },
