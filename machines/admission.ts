@@ -14,7 +14,7 @@ export interface AdmissionState {
   /** The term this member serves as leader, or null. */
   readonly serving: Term | null;
   readonly draining: boolean;
-  /** The members' states differ and the right one is unknown, so writes are refused (B-80). */
+  /** The members' states differ and the right one is unknown, so writes are rejected (B-80). */
   readonly corrupt: boolean;
   readonly requestsWaiting: number;
   readonly unapplied_entries: number;
@@ -24,11 +24,11 @@ export interface AdmissionState {
 }
 
 /**
- * Null if the request may take `route`, else the error to answer. `servedTerm` is the term of the leader endpoint that
- * received it, or null for a member's own. No check here reads the replicated state, because a repeated request must
- * reach its recorded outcome.
+ * Null if the request may take `route`, else its error. `servedTerm` is the term of the leader endpoint that received
+ * it, or null for an endpoint that every member has. No check here reads the replicated state, because a repeated
+ * request must reach its recorded outcome.
  */
-export function refusal(
+export function errorInState(
   state: AdmissionState,
   op: Operation,
   route: Route,

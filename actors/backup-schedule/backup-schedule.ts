@@ -1,16 +1,17 @@
 /** The actor of scheduled backups and of the archive. Without `--backup-dir` it does nothing. */
-import { fromCallback } from 'xstate';
-import { membersOf } from '../../common/api/members.js';
-import type { ClusterId, MemberId } from '../../common/raft-types.js';
+import { hasVoter, membersOf } from '../../common/api/members.js';
+import type { ClusterId, EffectOf, MemberId } from '../../common/raft-types.js';
 import type { Self } from '../../transport/ports/peers.js';
 import { Archiver } from './archive/archiver.js';
 import { Lateness } from './archive/lateness.js';
 import { SerialDisk } from './archive/serial-disk.js';
-import { post, postIfOpen, type System } from '../shared/messages/dispatch.js';
+import { postIfOpen, type System } from '../shared/messages/dispatch.js';
 import type { Schedule } from '../../machines/backup/schedule.js';
 import type { BackupScheduleMessage } from '../shared/messages/backup.js';
 import type { NodePorts, NodeSettings, Owner } from '../shared/ports.js';
 import { catchUp, writeBackup } from '../shared/messages/backup-calls.js';
+import type { ArchiveReader, BackupScheduleView, BackupState } from '../shared/views/backup-schedule.js';
+import { withView } from '../shared/views/with-view.js';
 import { ScheduleRunner } from './runner.js';
 
 export interface BackupScheduleInput {
@@ -24,61 +25,93 @@ export interface BackupScheduleInput {
   readonly cluster: ClusterId;
 }
 
-export const backupScheduleActor = fromCallback<BackupScheduleMessage, BackupScheduleInput>((actor) => {
-  const { receive, system } = actor;
-  const { ports, settings, self, cluster } = actor.input;
-  if (settings.backup_schedule === undefined || ports.backupDirectory === undefined) return undefined;
-  const stopped = new AbortController();
-  let role: Schedule['role'] = 'unfit';
-  let corrupt = false;
-  let others: readonly MemberId[] = [];
+export const backupScheduleActor = withView({
+  open: (input: BackupScheduleInput, system) => new BackupSchedule(input, system),
+  view: (schedule): BackupScheduleView => ({ backup: () => schedule.backup, archive: () => schedule.archive }),
+  start: (schedule) => schedule.start(),
+  handle: (schedule, message: BackupScheduleMessage) => schedule.handle(message),
+  close: (schedule) => schedule.stop(),
+});
 
-  const { archive, ...schedule } = settings.backup_schedule;
-  ports.logger.info('scheduled backups enabled', schedule);
-  if (archive !== undefined) ports.logger.info('archiving enabled', { ...archive });
-  const { archiver, lateness } = startArchive(actor.input, system, () => corrupt) ?? {};
-  const runner = new ScheduleRunner({
-    ...schedule,
-    archiver,
-    ports,
-    cluster,
-    self: self.member.id,
-    period_ms: settings.election_ticks * settings.tick_ms,
-    directory: ports.backupDirectory,
-    signal: stopped.signal,
-    isCorrupt: () => corrupt,
-    write: (path) => writeBackup(system, path),
-    publish: (report, backup) => {
-      ports.peers.sendBackupReport(others, report);
-      postIfOpen(system, 'requests', { type: 'stateUpdated', update: { backup } });
-    },
-  });
+class BackupSchedule {
+  readonly #stopped = new AbortController();
+  /** Null without `--backup-dir`. */
+  #runner: ScheduleRunner | null = null;
+  /** Undefined without `--archive`. */
+  #archive: ReturnType<typeof startArchive>;
+  #backup: BackupState | null = null;
+  #role: Schedule['role'] = 'unfit';
+  #isCorrupt = false;
+  #others: readonly MemberId[] = [];
 
-  receive((message) => {
+  constructor(
+    private readonly input: BackupScheduleInput,
+    private readonly system: System,
+  ) {}
+
+  get backup(): BackupState | null {
+    return this.#backup;
+  }
+
+  get archive(): ArchiveReader | undefined {
+    return this.#archive?.archiver;
+  }
+
+  start(): void {
+    const { ports, settings, self, cluster } = this.input;
+    if (settings.backup_schedule === undefined || ports.backupDirectory === undefined) return;
+    const { archive, ...schedule } = settings.backup_schedule;
+    ports.logger.info('scheduled backups enabled', schedule);
+    if (archive !== undefined) ports.logger.info('archiving enabled', { ...archive });
+    const isCorrupt = (): boolean => this.#isCorrupt;
+    this.#archive = startArchive(this.input, this.system, isCorrupt);
+    this.#runner = new ScheduleRunner({
+      ...schedule,
+      archiver: this.#archive?.archiver,
+      ports,
+      cluster,
+      self: self.member.id,
+      period_ms: settings.election_ticks * settings.tick_ms,
+      directory: ports.backupDirectory,
+      signal: this.#stopped.signal,
+      isCorrupt,
+      write: (path) => writeBackup(this.system, path),
+      publish: (report, backup) => {
+        ports.peers.sendBackupReport(this.#others, report);
+        this.#backup = backup;
+      },
+    });
+  }
+
+  handle(message: BackupScheduleMessage): void {
+    if (this.#runner === null) return;
     switch (message.type) {
       case 'reported':
-        return runner.receive(message.from, message.report);
+        return this.#runner.receive(message.from, message.report);
       case 'compared':
-        corrupt = message.corrupt;
+        this.#isCorrupt = message.corrupt;
         return;
       case 'tick':
-        lateness?.tick();
-        return runner.tick(role, others);
-      case 'reportStatus': {
-        lateness?.noteStatus(message);
-        const { configuration, leader } = message;
-        const votes = configuration.voters.some(({ id }) => id === self.member.id);
-        others = membersOf(configuration).flatMap(({ id }) => (id === self.member.id ? [] : [id]));
-        if (leader === null || !votes) role = 'unfit';
-        else role = leader === self.member.id ? 'leader' : 'follower';
-      }
+        this.#archive?.lateness.tick();
+        return this.#runner.tick(this.#role, this.#others);
+      case 'reportStatus':
+        this.#archive?.lateness.noteStatus(message);
+        return this.#statusChanged(message);
     }
-  });
-  return () => {
-    stopped.abort();
-    archiver?.stop();
-  };
-});
+  }
+
+  stop(): void {
+    this.#stopped.abort();
+    this.#archive?.archiver.stop();
+  }
+
+  #statusChanged({ configuration, leader }: EffectOf<'reportStatus'>): void {
+    const self = this.input.self.member.id;
+    this.#others = membersOf(configuration).flatMap(({ id }) => (id === self ? [] : [id]));
+    if (leader === null || !hasVoter(configuration, self)) this.#role = 'unfit';
+    else this.#role = leader === self ? 'leader' : 'follower';
+  }
+}
 
 function startArchive(
   { ports, settings, cluster, owner }: BackupScheduleInput,
@@ -101,6 +134,5 @@ function startArchive(
     requestFlush: () => postIfOpen(system, 'state', { type: 'flushRequested' }),
   });
   owner.atClose((isClean) => archiver.close(isClean));
-  post(system, 'requests', { type: 'stateUpdated', update: { archive: archiver } });
   return { archiver, lateness };
 }

@@ -11,7 +11,7 @@ import {
 } from '../../machines/backup/schedule.js';
 import type { MemberId } from '../../common/raft-types.js';
 import type { BackupReport } from '../../common/operations/status.js';
-import type { BackupState } from '../shared/backup-state.js';
+import type { BackupState } from '../shared/views/backup-schedule.js';
 import { findNewest, type ScheduleFiles, writeScheduled } from './files.js';
 
 /** Longer than a copy may take. Work that lasts so long is stuck in the file system, and cannot be cancelled. */

@@ -1,41 +1,76 @@
 /** The backup actor: writes the state as etcd snapshot files, for clients to download and for the schedule. */
-import { fromCallback } from 'xstate';
 import { unreachable } from '../../common/base/invariant.js';
+import type { RequestBody, ResultBody } from '../../common/operations/registry.js';
 import { flushNow } from '../shared/flush-now.js';
 import type { BackupMessage, Reply, WrittenBackup } from '../shared/messages/backup.js';
+import type { System } from '../shared/messages/dispatch.js';
+import type { BackupView } from '../shared/views/backup.js';
+import { withView } from '../shared/views/with-view.js';
 import { CopyQueue } from './copy-queue.js';
 import { asCopyError, type CopyPorts, copyState } from './copy.js';
 import { Downloads } from './downloads.js';
 
-export const backupActor = fromCallback<BackupMessage, { readonly ports: CopyPorts }>(({ input, receive, system }) => {
-  const { ports } = input;
-  const queue = new CopyQueue(ports.clock);
-  const downloads = new Downloads(ports, queue);
-  // [safety] A copy contains only what is flushed.
-  const begin = (): Promise<string> => flushNow(system, ports.kv).then(() => downloads.begin());
-  const write = async (path: string): Promise<WrittenBackup> => {
-    await flushNow(system, ports.kv);
-    return queue.run((signal) => writeFile(ports, path, signal));
-  };
-  receive((message) => {
+export const backupActor = withView({
+  open: ({ ports }: { readonly ports: CopyPorts }, system) => new Backups(ports, system),
+  view: (backups): BackupView => ({ lastDownload_ms: () => backups.lastDownload_ms }),
+  handle: (backups, message: BackupMessage) => backups.handle(message),
+  close: (backups) => backups.stop(),
+});
+
+class Backups {
+  readonly #queue: CopyQueue;
+  readonly #downloads: Downloads;
+  #lastDownload_ms = -Infinity;
+
+  constructor(
+    private readonly ports: CopyPorts,
+    private readonly system: System,
+  ) {
+    this.#queue = new CopyQueue(ports.clock);
+    this.#downloads = new Downloads(ports, this.#queue);
+  }
+
+  get lastDownload_ms(): number {
+    return this.#lastDownload_ms;
+  }
+
+  handle(message: BackupMessage): void {
     switch (message.type) {
       case 'begin':
-        return answer(message.reply, begin);
+        return answer(message.reply, () => this.#beginDownload());
       case 'read':
-        return answer(message.reply, () => downloads.read(message.request));
+        return answer(message.reply, () => this.#readDownload(message.request));
       case 'end':
-        return answer(message.reply, () => downloads.end(message.id));
+        return answer(message.reply, () => this.#downloads.end(message.id));
       case 'write':
-        return answer(message.reply, () => write(message.path));
+        return answer(message.reply, () => this.#write(message.path));
       default:
         return unreachable(message);
     }
-  });
-  return () => {
-    queue.stop();
-    downloads.endAll();
-  };
-});
+  }
+
+  stop(): void {
+    this.#queue.stop();
+    this.#downloads.endAll();
+  }
+
+  /** [safety] A copy contains only what is flushed, so each begins with a flush. */
+  async #beginDownload(): Promise<string> {
+    await flushNow(this.system, this.ports.kv);
+    return this.#downloads.begin();
+  }
+
+  async #readDownload(request: RequestBody<'snapshot.read'>): Promise<ResultBody<'snapshot.read'>> {
+    const chunk = await this.#downloads.read(request);
+    if (chunk.done_bytes === chunk.file?.size_bytes) this.#lastDownload_ms = this.ports.clock.now_ms();
+    return chunk;
+  }
+
+  async #write(path: string): Promise<WrittenBackup> {
+    await flushNow(this.system, this.ports.kv);
+    return this.#queue.run((signal) => writeFile(this.ports, path, signal));
+  }
+}
 
 function answer<T>(reply: Reply<T>, work: () => T | Promise<T>): void {
   const working = new Promise<T>((resolve) => resolve(work()));

@@ -78,8 +78,7 @@ export interface LockContext extends LockServiceInput {
 
 type Step = Pick<PendingRequest, 'principal' | 'request' | 'timeout_ms' | 'id'>;
 
-/** A step that has `arrived` counts against its caller's rate limits. */
-export function send(context: LockContext, step: Step, type: 'received' | 'arrived' = 'received'): Promise<Answer> {
+export function send(context: LockContext, step: Step, type: 'admit' | 'admitWithinRates' = 'admit'): Promise<Answer> {
   const { term } = context;
   if (term === null) return Promise.resolve({ ok: false, error: errorOf('LeaderChanged') });
   return new Promise((answer) => post(context.system, 'requests', { type, requests: [{ ...step, term, answer }] }));
@@ -102,7 +101,7 @@ export const perform = (context: LockContext, caller: PendingRequest, request: R
 
 /** For the writes of a repeated request. The request itself is free, because a refused renewal would end its lease. */
 export const performWithinRates = (context: LockContext, caller: PendingRequest, request: Request) =>
-  send(context, stepOf(caller, request), 'arrived').then(succeeded);
+  send(context, stepOf(caller, request), 'admitWithinRates').then(succeeded);
 
 /** Resolves with the lease's TTL, or with 0 if the lease has ended. */
 export async function renew(context: LockContext, caller: PendingRequest, lease: bigint): Promise<number> {

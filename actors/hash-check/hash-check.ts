@@ -2,7 +2,6 @@
  * The actor that compares this member's state with the others'. In a comparison each member sends its
  * hash to all, and judges for itself. One that differs from an agreeing majority has its state replaced.
  */
-import { fromCallback } from 'xstate';
 import { type Comparison, findingOf, noComparison, receiveHash, type Finding } from '../../machines/hash-check.js';
 import { QuorateError } from '../../common/api/errors.js';
 import { limits } from '../../common/limits.js';
@@ -13,6 +12,8 @@ import type { Self } from '../../transport/ports/peers.js';
 import { failIn, post, type System } from '../shared/messages/dispatch.js';
 import type { HashCheckMessage } from '../shared/messages/apply.js';
 import type { NodePorts, NodeSettings } from '../shared/ports.js';
+import type { HashCheckView } from '../shared/views/hash-check.js';
+import { withView } from '../shared/views/with-view.js';
 
 export interface HashCheckInput {
   readonly ports: Pick<NodePorts, 'kv' | 'peers' | 'clock' | 'logger'>;
@@ -39,9 +40,15 @@ interface HashCheckState extends HashCheckInput {
 /** Keys are compared at a revision, users and roles at a log index. */
 type Part = 'keys' | 'auth';
 
-export const hashCheckActor = fromCallback<HashCheckMessage, HashCheckInput>(({ receive, input, system }) => {
+export const hashCheckActor = withView({
+  open,
+  view: (state): HashCheckView => ({ isCorrupt: () => isCorrupt(state) }),
+  handle,
+});
+
+function open(input: HashCheckInput, system: System): HashCheckState {
   const now_ms = input.ports.clock.now_ms();
-  const state: HashCheckState = {
+  return {
     ...input,
     system,
     voters: idsOf(input.configuration),
@@ -53,20 +60,23 @@ export const hashCheckActor = fromCallback<HashCheckMessage, HashCheckInput>(({ 
     compacted: input.ports.kv.flushed.compact_revision,
     hashed: 0,
   };
-  receive((message) => {
-    switch (message.type) {
-      case 'reportStatus':
-        state.voters = idsOf(message.configuration);
-        state.leads = message.role === 'leader';
-        return;
-      case 'hashed':
-        return note(state, message.from, message.report);
-      case 'tick':
-        compareKeys(state, message.now_ms);
-        return compareAuth(state, message.now_ms);
-    }
-  });
-});
+}
+
+function handle(state: HashCheckState, message: HashCheckMessage): void {
+  switch (message.type) {
+    case 'reportStatus':
+      state.voters = idsOf(message.configuration);
+      state.leads = message.role === 'leader';
+      return;
+    case 'hashed':
+      return note(state, message.from, message.report);
+    case 'tick':
+      compareKeys(state, message.now_ms);
+      return compareAuth(state, message.now_ms);
+  }
+}
+
+const isCorrupt = ({ findings }: HashCheckState): boolean => findings.keys === 'split' || findings.auth === 'split';
 
 function compareKeys(state: HashCheckState, now_ms: number): void {
   const { revision, compact_revision } = state.ports.kv.flushed;
@@ -130,9 +140,7 @@ function judge(state: HashCheckState, part: Part, from: MemberId, report: StateH
   const { revision } = comparisons[part];
   const fields = part === 'keys' ? { revision } : { users_at_index: revision };
   if (found === 'split') state.ports.logger.error('data inconsistency: state hashes differ, with no majority', fields);
-  const corrupt = Object.values(findings).includes('split');
-  post(system, 'requests', { type: 'stateUpdated', update: { corrupt } });
-  post(system, 'backupSchedule', { type: 'compared', corrupt });
+  post(system, 'backupSchedule', { type: 'compared', corrupt: isCorrupt(state) });
   if (found !== 'wrong') return;
   const what = part === 'keys' ? `the keys at revision ${revision}` : `the users and roles at log entry ${revision}`;
   failIn(system, 'requests')(new DamagedStateError(`store: ${what} differ from those of the majority`));

@@ -1,7 +1,7 @@
 /** One inspection of a running actor system: turns XState's inspection events into frames of bounded size. */
 import type { ActorRefLike, InspectionEvent } from 'xstate';
 import { actionName, guardName } from '../../machines/chart-labels.js';
-import { inReleasedWords } from '../../common/compat/feed-names.js';
+import { inReleasedWords, withReleasedType } from '../../common/compat/feed-names.js';
 import type {
   Inspected,
   InspectionKind,
@@ -120,7 +120,8 @@ function observe(view: View, event: InspectionEvent): void {
   const actor = event.actorRef as InspectedActor;
   if (!isLasting(actor)) return;
   if (event.type === '@xstate.event') {
-    observeMessage(view, actor, event.sourceRef as InspectedActor | undefined, event.event);
+    const message = withReleasedType(actor.systemId, event.event);
+    observeMessage(view, actor, event.sourceRef as InspectedActor | undefined, message);
   } else if (event.type === '@xstate.microstep') observeStep(view, actor, event);
   else if (event.type === '@xstate.snapshot') observeSnapshot(view, actor, event.event);
   // An actor has no snapshot while it is being created.

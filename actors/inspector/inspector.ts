@@ -1,7 +1,6 @@
 /**
  * The actor that serves inspections, which stream the activity of this node's actors for a limited time, and drills.
  */
-import { fromCallback } from 'xstate';
 import type { InspectionEvent } from 'xstate';
 import { unreachable } from '../../common/base/invariant.js';
 import { limits } from '../../common/limits.js';
@@ -11,9 +10,11 @@ import type { InspectionStream } from '../../transport/ports/client-api.js';
 import type { Self } from '../../transport/ports/peers.js';
 import { runDrill } from './drills.js';
 import { type CreateInspector, type Inspection, type InspectedActor, openInspection } from './inspection.js';
-import { failIn, postIfOpen, type System } from '../shared/messages/dispatch.js';
+import { failIn, type System } from '../shared/messages/dispatch.js';
 import type { InspectorMessage } from '../shared/messages/inspector.js';
 import type { NodePorts } from '../shared/ports.js';
+import type { InspectorView } from '../shared/views/inspector.js';
+import { withView } from '../shared/views/with-view.js';
 import { memberName, memberSummaryOf } from './member-summary.js';
 
 export interface InspectorInput {
@@ -34,23 +35,23 @@ interface InspectorState extends InspectorInput {
 
 const CLOSING = 'the member is shutting down';
 
-export const inspectorActor = fromCallback<InspectorMessage, InspectorInput>((actor) => {
-  const system = actor.system as OpenSystem;
-  const state: InspectorState = { ...actor.input, system, open: new Map() };
-  actor.receive((message) => handle(state, message));
-  return () => endAll(state, CLOSING);
+export const inspectorActor = withView({
+  open: (input: InspectorInput, system): InspectorState => ({
+    ...input,
+    system: system as OpenSystem,
+    open: new Map(),
+  }),
+  view: ({ open }): InspectorView => ({ inspections: () => open.size }),
+  handle,
+  close: (state) => endAll(state, CLOSING),
 });
 
 const endAll = ({ open }: InspectorState, why: string): void => open.forEach((end) => end(why));
-
-const reportCount = ({ system, open }: InspectorState): void =>
-  postIfOpen(system, 'requests', { type: 'stateUpdated', update: { inspections: open.size } });
 
 function handle(state: InspectorState, message: InspectorMessage): void {
   switch (message.type) {
     case 'opened':
       state.open.set(message.stream, () => undefined);
-      reportCount(state);
       // Loaded on first use, because most nodes are never inspected.
       import('@statelyai/inspect').then(
         ({ createInspector }) => begin(state, message, createInspector as unknown as CreateInspector),
@@ -60,7 +61,7 @@ function handle(state: InspectorState, message: InspectorMessage): void {
     case 'gone':
       state.open.get(message.stream)?.(CLOSING);
       state.open.delete(message.stream);
-      return reportCount(state);
+      return;
     case 'drill':
       return message.answer(runDrill(state, message, (why) => endAll(state, why)));
     case 'failed':
@@ -101,7 +102,6 @@ function begin(
     sendFrame(state, stream, withEvents ? inspection : { frame: () => ({ events: [], untold: 0 }) }, why);
     stream.close();
     state.open.delete(stream);
-    reportCount(state);
   };
   const next = (): void => {
     const denied = denial(ports.kv, principal, { op: 'inspect.start', body: null });

@@ -18,11 +18,11 @@ import {
 } from '../../machines/lease-timers.js';
 import type { LeaseChange } from '../../store/ports.js';
 import type { LeaseTimes, Reply } from '../shared/messages/lease-ticker.js';
-import type { OwnProposal, ProposalResult } from '../shared/messages/proposals.js';
+import type { InternalProposal, ProposalResult } from '../shared/messages/proposals.js';
 import type { NodePorts } from '../shared/ports.js';
 
 /** Proposes operations in the term that this member serves. */
-export type Propose = (proposals: readonly Omit<OwnProposal, 'term'>[]) => void;
+export type Propose = (proposals: readonly Omit<InternalProposal, 'term'>[]) => void;
 
 /** How a renewal's wait ends: its lease was revoked, its lease's checkpoint was cleared, or the proposal failed. */
 type WaitOutcome = 'gone' | 'cleared' | QuorateError;
@@ -111,7 +111,7 @@ export class TimedLeases {
     if (expired.length > 0) this.propose(expired.map((id) => this.#revocationOf(id)));
   }
 
-  #revocationOf(id: bigint): Omit<OwnProposal, 'term'> {
+  #revocationOf(id: bigint): Omit<InternalProposal, 'term'> {
     const timers = this.#timers;
     const done = (outcome: ProposalResult): void => {
       if (outcome.ok) this.ports.vitals.counts.leases_expired++;

@@ -4,7 +4,6 @@ import type { MemberId } from '../../common/raft-types.js';
 import { decide } from '../../machines/members/policy.js';
 import type { RaftContext } from '../../machines/raft/context.js';
 import { activeConfiguration } from '../../machines/raft/membership.js';
-import { post } from '../shared/messages/dispatch.js';
 import { enqueue } from './changes.js';
 import { isResponsive } from '../shared/views/raft.js';
 import { type MembersState, recentView } from './state.js';
@@ -43,7 +42,6 @@ export function noteProgress(state: MembersState, id: MemberId, progress: CatchU
   const isOwn = id === self.member.id;
   if (member === undefined && !isOwn) return;
   state.catchUp = new Map(state.catchUp).set(id, progress);
-  post(state.system, 'requests', { type: 'stateUpdated', update: { catchUp: state.catchUp } });
   const isJoining = member === undefined || member.auto_promote === true;
   const isBehind = progress.phase !== 'silent' && progress.match_index < progress.commit_index;
   if (!isJoining || !isBehind || (!isOwn && state.serving === null)) return;

@@ -12,6 +12,7 @@ import { raftNow } from '../shared/views/raft.js';
 import { countFailedPromotion } from '../shared/metric-counters.js';
 import { headerOf } from '../shared/header.js';
 import { listMembers } from '../shared/member-list.js';
+import { reportsNow } from '../shared/views/peers.js';
 import { type Caller, type Job, type MembersState, viewSince } from './state.js';
 
 /** Bounds both the jobs in the queue and the callers of one job. */
@@ -113,7 +114,7 @@ export function succeed(state: MembersState, callers: readonly Caller[], now: Co
   const { kv } = state.ports;
   const { currentTerm, commitIndex } = hardState;
   const header = headerOf(state.cluster, state.self.member.id, kv.status.revision, currentTerm, commitIndex, kv);
-  const gossip = { reports: state.reports, catchUp: state.catchUp };
+  const gossip = { reports: reportsNow(state.system), catchUp: state.catchUp };
   const members = listMembers(state.settings.cluster_name, now, gossip);
   const member = members.find(({ id }) => id === subject);
   for (const { pending } of callers) {

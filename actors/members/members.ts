@@ -2,7 +2,7 @@
  * The members actor. At the leader it changes the membership. At every member it answers nodes that ask whether they
  * belong to the cluster, and ends this node once it is removed.
  */
-import { fromCallback } from 'xstate';
+import type { AnyActorRef } from 'xstate';
 import { hex16 } from '../../common/base/bytes.js';
 import { unreachable } from '../../common/base/invariant.js';
 import {
@@ -18,9 +18,11 @@ import { memberForDirectory } from '../../machines/members/joins.js';
 import type { RaftContext } from '../../machines/raft/context.js';
 import { applyChange } from '../../machines/raft/membership.js';
 import { raftNow, committedConfiguration } from '../shared/views/raft.js';
-import { CHANGE_PROPOSAL, post } from '../shared/messages/dispatch.js';
+import { CHANGE_PROPOSAL, post, type System } from '../shared/messages/dispatch.js';
 import { createLogThrottle } from '../shared/logging/log-throttle.js';
 import type { MembersMessage } from '../shared/messages/members.js';
+import type { MembersView } from '../shared/views/members.js';
+import { withView } from '../shared/views/with-view.js';
 import { guardName } from './name-conflicts.js';
 import { advanceMembers, noteProgress, publishProgress } from './catch-up.js';
 import {
@@ -40,41 +42,46 @@ import { type MembersInput, type MembersState } from './state.js';
 const REPEAT_TICKS = 6;
 
 export const membersActor = (machine: typeof changeMachine) =>
-  fromCallback<MembersMessage, MembersInput>(({ receive, input, system, self }) => {
-    const { clock, logger } = input.ports;
-    const state: MembersState = {
-      ...input,
-      system,
-      actor: self,
-      machine: machine.provide({
-        actions: {
-          propose: (_, proposal) => {
-            if (proposal === null || state.serving === null) return;
-            post(system, 'raft', { type: 'proposeConfChange', id: CHANGE_PROPOSAL, term: state.serving, ...proposal });
-          },
-          handOver: () => post(system, 'raft', { type: 'transferLeadership', target: null }),
-        },
-      }),
-      nameGuard: guardName(input.ports, input.settings, input.cluster),
-      warnings: createLogThrottle(clock, (line) => logger.warn(...line), { quiet_ms: 60_000, kinds_max: 64 }),
-      progressLog: createLogThrottle(clock, (fields) => logger.info('catching up', fields), {
-        quiet_ms: 2_000,
-        kinds_max: 64,
-      }),
-      serving: null,
-      jobs: [],
-      current: null,
-      leaving: [],
-      committed: null,
-      removed: [],
-      reports: [],
-      catchUp: new Map(),
-      ticks: 0,
-      leaderless_ticks: 0,
-      keyRefusalDue: false,
-    };
-    receive((message) => handle(state, message));
+  withView({
+    open: (input: MembersInput, system, self) => open(input, system, self, machine),
+    view: (state): MembersView => ({ isRemoved: (member) => state.removed.has(member), catchUp: () => state.catchUp }),
+    handle,
   });
+
+function open(input: MembersInput, system: System, self: AnyActorRef, machine: typeof changeMachine): MembersState {
+  const { clock, logger } = input.ports;
+  const state: MembersState = {
+    ...input,
+    system,
+    actor: self,
+    machine: machine.provide({
+      actions: {
+        propose: (_, proposal) => {
+          if (proposal === null || state.serving === null) return;
+          post(system, 'raft', { type: 'proposeConfChange', id: CHANGE_PROPOSAL, term: state.serving, ...proposal });
+        },
+        handOver: () => post(system, 'raft', { type: 'transferLeadership', target: null }),
+      },
+    }),
+    nameGuard: guardName(input.ports, input.settings, input.cluster),
+    warnings: createLogThrottle(clock, (line) => logger.warn(...line), { quiet_ms: 60_000, kinds_max: 64 }),
+    progressLog: createLogThrottle(clock, (fields) => logger.info('catching up', fields), {
+      quiet_ms: 2_000,
+      kinds_max: 64,
+    }),
+    serving: null,
+    jobs: [],
+    current: null,
+    leaving: [],
+    committed: null,
+    removed: new Set(),
+    catchUp: new Map(),
+    ticks: 0,
+    leaderless_ticks: 0,
+    keyRefusalDue: false,
+  };
+  return state;
+}
 
 function handle(state: MembersState, message: MembersMessage): void {
   switch (message.type) {
@@ -86,9 +93,6 @@ function handle(state: MembersState, message: MembersMessage): void {
       return state.nameGuard.claim();
     case 'wrongKey':
       state.keyRefusalDue = true;
-      return;
-    case 'reported':
-      state.reports = message.reports;
       return;
     case 'startServing':
       state.serving = message.term;
@@ -152,15 +156,14 @@ function sendRepeated(state: MembersState, raft: RaftContext): void {
 function noteCommitted(state: MembersState, committed: Configuration): void {
   const { committed: before, ports, cluster } = state;
   state.committed = committed;
-  state.removed = removedIds(committed, ports.log.firstMembers);
-  state.catchUp = new Map([...state.catchUp].filter(([id]) => !state.removed.includes(id)));
-  post(state.system, 'requests', { type: 'stateUpdated', update: { removed: new Set(state.removed) } });
-  if (state.removed.includes(state.self.member.id)) return retire(state);
+  state.removed = new Set(removedIds(committed, ports.log.firstMembers));
+  state.catchUp = new Map([...state.catchUp].filter(([id]) => !state.removed.has(id)));
+  if (state.removed.has(state.self.member.id)) return retire(state);
   if (before === null || before.voters.length === 0) return;
   const log = ({ id, name }: Member, now: string): void =>
     ports.logger.info('membership changed', { member: name, id: hex16(id), state: now });
   for (const member of membersOf(before)) {
-    if (!state.removed.includes(member.id)) continue;
+    if (!state.removed.has(member.id)) continue;
     log(member, 'removed');
     ports.peers.sendMembership({ type: 'member.removed', cluster, to: member.id });
   }
@@ -179,7 +182,7 @@ function receiveMessage(state: MembersState, from: Member, message: MembershipMe
     if (isOwn && message.type === 'join.refused') state.warnings.note('foreign cluster', [message.reason]);
   } else if (message.type === 'member.removed' && isOwn) retire(state);
   else if (message.type === 'learner.progressed') noteProgress(state, message.id, message.progress);
-  else if (message.type === 'leave.requested' && message.term === state.serving && !state.removed.includes(from.id)) {
+  else if (message.type === 'leave.requested' && message.term === state.serving && !state.removed.has(from.id)) {
     const request = { op: 'cluster.remove', body: { id: from.id, name: '' } } as const;
     const intent = { type: 'command', request, key: null, fresh: from.id } as const;
     enqueue(state, { key: `leave ${from.id}`, intent, callers: [] });
@@ -197,7 +200,7 @@ function answerJoin(state: MembersState, node: Member, request: JoinRequest): vo
     state.warnings.note(`foreign ${to}`, [reason]);
     return peers.sendMembership({ type: 'join.refused', cluster, to, reason, final: false });
   }
-  if (state.removed.includes(to)) return peers.sendMembership({ type: 'member.removed', cluster, to });
+  if (state.removed.has(to)) return peers.sendMembership({ type: 'member.removed', cluster, to });
   // A node with data was in a committed configuration. It is not removed, so a leader will contact it.
   if (request.cluster !== null || committed === null) return;
   const member = memberForDirectory(committed, node);

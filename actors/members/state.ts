@@ -9,8 +9,9 @@ import { activeConfiguration } from '../../machines/raft/membership.js';
 import type { Progress } from '../../machines/raft/progress.js';
 import { membersKnowing } from '../../machines/members/format-gate.js';
 import type { PendingRequest } from '../../transport/ports/client-api.js';
-import type { ClientAddresses, Self } from '../../transport/ports/peers.js';
+import type { Self } from '../../transport/ports/peers.js';
 import type { System } from '../shared/messages/dispatch.js';
+import { reportsNow } from '../shared/views/peers.js';
 import { statusNow } from '../shared/views/status.js';
 import type { LogThrottle } from '../shared/logging/log-throttle.js';
 import { advertisedUrls } from '../shared/member-list.js';
@@ -63,8 +64,8 @@ export interface MembersState extends MembersInput {
   leaving: readonly Caller[];
   /** The latest configuration known to be committed; null before the first tick. */
   committed: Configuration | null;
-  removed: readonly MemberId[];
-  reports: readonly ClientAddresses[];
+  /** The members whose removal is committed. */
+  removed: ReadonlySet<MemberId>;
   catchUp: ReadonlyMap<MemberId, CatchUp>;
   ticks: number;
   leaderless_ticks: number;
@@ -82,6 +83,7 @@ export const recentView = (state: MembersState, raft: RaftContext): View =>
 
 function viewOf(state: MembersState, raft: RaftContext, hasAnswered: (of: Progress) => boolean, needed: number): View {
   const configuration = activeConfiguration(raft);
+  const reports = reportsNow(state.system);
   const answering = [...raft.progress].filter(([, each]) => hasAnswered(each) && each.state !== 'snapshot');
   const withSelf = (others: typeof answering) => new Set([raft.self, ...others.map(([id]) => id)]);
   return {
@@ -94,8 +96,8 @@ function viewOf(state: MembersState, raft: RaftContext, hasAnswered: (of: Progre
     removed: removedIds(configuration, state.ports.log.firstMembers),
     answered: withSelf(answering),
     caughtUp: withSelf(answering.filter(([, { matchIndex: match }]) => match >= needed)),
-    advertised: advertisedUrls(state.reports),
+    advertised: advertisedUrls(reports),
     formatNeeded: statusNow(state.system)?.formatNeeded() ?? null,
-    capable: membersKnowing(CONFIGURATION_FORMAT, state.reports, state.ports.peers),
+    capable: membersKnowing(CONFIGURATION_FORMAT, reports, state.ports.peers),
   };
 }

@@ -10,7 +10,8 @@ import { post, postIfOpen, type System } from '../shared/messages/dispatch.js';
 import { linkChanged } from './peer-handlers.js';
 import type { NodePorts } from '../shared/ports.js';
 import type { NodeServices } from '../shared/services/services.js';
-import { type NodeStats, type SharedStatus, statusNow } from '../shared/views/status.js';
+import { inspectionsNow } from '../shared/views/inspector.js';
+import { type NodeStats, statusNow } from '../shared/views/status.js';
 import { countRequest } from './count-request.js';
 import { followAtMember } from './follow.js';
 
@@ -24,13 +25,12 @@ export function clientHandlers(
 ): ClientApiHandlers {
   const { tokens, nats, logs } = services;
   /** Throws unless the principal may inspect this member, or order that drill. */
-  const authorize = (op: 'inspect.start' | `drill.${Drill}`, principal: Principal): SharedStatus => {
+  const authorize = (op: 'inspect.start' | `drill.${Drill}`, principal: Principal): void => {
     const status = statusNow(system);
     if (status === undefined) throw errorOf('NoLeader');
-    if (!status.knowsRights()) throw errorOf('CatchingUp');
+    if (!status.knowsPermissions()) throw errorOf('CatchingUp');
     const denied = denial(kv, principal, { op, body: null });
     if (denied !== null) throw denied;
-    return status;
   };
   return {
     received: (given) => {
@@ -42,7 +42,7 @@ export function clientHandlers(
       const [first] = requests;
       // Such a request is never part of a batch.
       if (first !== undefined && isFollow(first)) followAtMember(system, clock, first);
-      else post(system, 'requests', { type: 'arrived', requests });
+      else post(system, 'requests', { type: 'admitWithinRates', requests });
     },
     watching: (stream, opening, opener) => {
       if (system.get('watchHub') === undefined) throw errorOf('NoLeader');
@@ -56,8 +56,8 @@ export function clientHandlers(
     },
     inspecting: (stream, request, sender) => {
       const principal = tokens.identify(sender);
-      const status = authorize('inspect.start', principal);
-      if (status.inspections() >= limits.inspections_max) throw errorOf('RequestTooManyRequests');
+      authorize('inspect.start', principal);
+      if (inspectionsNow(system) >= limits.inspections_max) throw errorOf('RequestTooManyRequests');
       post(system, 'inspector', { type: 'opened', stream, request, principal });
       return { gone: () => postIfOpen(system, 'inspector', { type: 'gone', stream }) };
     },

@@ -48,14 +48,14 @@ function hasNothingNew(request: FollowRequest, { reset, events }: FollowResult):
 /** Each read goes through the requests actor, like any other. */
 export function followAtMember(system: System, clock: Clock, pending: PendingRequest<'watch.follow'>): void {
   const { principal, origin, request } = pending;
-  const send = (step: Request, type: 'arrived' | 'received'): Promise<Answer> =>
+  const send = (step: Request, type: 'admit' | 'admitWithinRates'): Promise<Answer> =>
     new Promise((resolve, reject) => {
       if (system.get('requests') === undefined) throw errorOf('NoLeader');
       const answer = (given: Answer): void => (given.ok ? resolve(given) : reject(given.error));
       post(system, 'requests', { type, requests: [{ ...pending, request: step, answer }] });
     });
   const read = (body: FollowRequest, isFree: boolean) =>
-    send({ op: 'watch.follow', body }, isFree ? 'received' : 'arrived') as Promise<Followed>;
+    send({ op: 'watch.follow', body }, isFree ? 'admit' : 'admitWithinRates') as Promise<Followed>;
   const tryToContinue = (body: FollowRequest, isFree: boolean): Promise<Followed | null> =>
     read(body, isFree).catch((error: unknown) => {
       if (isError(error, 'Compacted')) return null;
@@ -66,7 +66,7 @@ export function followAtMember(system: System, clock: Clock, pending: PendingReq
       const followed = await tryToContinue(body, hasWaited);
       if (followed !== null) return followed;
       // This member may only be behind the cursor. After a linearizable read it knows.
-      await send({ op: 'kv.timeline', body: { timeline: 0, revision: 0 } }, 'received');
+      await send({ op: 'kv.timeline', body: { timeline: 0, revision: 0 } }, 'admit');
       return (await tryToContinue(body, false)) ?? readFromStart(body);
     },
     wait: (revision, wait_ms) =>

@@ -8,6 +8,7 @@ import { DamagedStateError } from '../../store/errors.js';
 import type { PendingRequest } from '../../transport/ports/client-api.js';
 import type { OwnNode } from '../../transport/ports/own-node.js';
 import { ownNodeOf } from './own-node.js';
+import { inspectionsNow } from '../shared/views/inspector.js';
 import { type NodeStats, statusNow } from '../shared/views/status.js';
 import { clientHandlers } from './client-handlers.js';
 import type { NodeServices } from '../shared/services/services.js';
@@ -62,7 +63,7 @@ export function startNode(parts: NodeParts, raft: typeof raftActor = raftActor, 
   let steppedDown = (): void => undefined;
   const lastWork: LastWork[] = [];
   const owner: Owner = { leaderKnown, steppedDown: () => steppedDown(), atClose: (work) => lastWork.push(work) };
-  const consensus = withDirectSteps(raft, () => (statusNow(system)?.inspections() ?? 0) > 0);
+  const consensus = withDirectSteps(raft, () => inspectionsNow(system) > 0);
   const actors = nodeActorsMachine(ports, consensus, change);
   const lifecycle = lifecycleMachine<Recovered, NodeActorsInput>(actors).provide({
     guards: {

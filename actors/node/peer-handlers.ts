@@ -7,7 +7,7 @@ import { reportsWatching } from '../peers/commit-notices.js';
 import type { PeerEvent } from '../shared/messages/peer-events.js';
 import type { NodePorts, NodeSettings } from '../shared/ports.js';
 import type { NodeServices } from '../shared/services/services.js';
-import { statusNow } from '../shared/views/status.js';
+import { membersNow } from '../shared/views/members.js';
 
 /** `whileJoining` gets the events for the peers actor until that actor runs. */
 export function peerHandlers(
@@ -24,9 +24,9 @@ export function peerHandlers(
   };
   return {
     message: (message) => {
-      const status = statusNow(system);
+      const members = membersNow(system);
       // [safety] A removed member disturbs nobody, whatever its term.
-      if (status === undefined || status.isRemoved(message.from)) return;
+      if (members === undefined || members.isRemoved(message.from)) return;
       toPeers({ type: 'heard', message });
       // Not through the peers actor: Raft's replies would queue there, and be lost if this step stops the node.
       if (!reportsWatching(message) && hasCapacity(message)) postIfOpen(system, 'raft', message);
@@ -56,9 +56,7 @@ export function linkChanged(
   state: 'silent' | 'heard',
 ): void {
   nats.linkChanged(link, state);
-  // No election can happen over a silent connection, so the count restarts when it is back.
-  const leaderless_ticks = state === 'heard' ? 0 : -Infinity;
-  postIfOpen(system, 'requests', { type: 'stateUpdated', update: { leaderless_ticks } });
+  postIfOpen(system, 'requests', { type: 'linkChanged', isSilent: state === 'silent' });
   if (link !== 'bulk' && link !== 'door') return;
   const type = state === 'silent' ? 'link.down' : 'link.up';
   postIfOpen(system, 'raft', { type, link: link === 'door' ? 'client' : link });

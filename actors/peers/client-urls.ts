@@ -11,6 +11,8 @@ import { LOG_FORMAT } from '../../common/operations/commands.js';
 import type { ClusterTime } from '../shared/services/cluster-time.js';
 
 export interface ClientUrls {
+  /** What each member last reported of itself, this one included. */
+  reports(): readonly ClientAddresses[];
   /** Takes in the URLs that another member knows. */
   receive(from: MemberId, known: readonly ClientAddresses[], wall_ms?: number): void;
   /** Takes in the current members and leader. */
@@ -24,19 +26,16 @@ export interface ClientUrlsInput {
   readonly self: Pick<Self, 'member' | 'epoch'>;
   readonly configuration: Configuration;
   readonly time: ClusterTime;
-  /** Called at once, and again on every change. */
-  readonly changed: (reports: readonly ClientAddresses[]) => void;
 }
 
 /** Needs no consensus: each member is the only source of its own URLs, and its latest boot epoch wins. */
-export function gossipClientUrls({ ports, settings, self, time, changed, ...input }: ClientUrlsInput): ClientUrls {
+export function gossipClientUrls({ ports, settings, self, time, ...input }: ClientUrlsInput): ClientUrls {
   const own = self.member.id;
   const byMember = new Map<MemberId, ClientAddresses>();
   let members = idsOf(input.configuration);
   let leader: MemberId | null = null;
   let sent_ms = ports.clock.now_ms();
 
-  const publish = (): void => changed([...byMember.values()]);
   const send = (to: readonly MemberId[]): void =>
     ports.peers.sendClientUrls(to, [...byMember.values()], Math.max(0, Math.floor(ports.clock.wall_ms())));
   const broadcast = (): void => {
@@ -71,14 +70,15 @@ export function gossipClientUrls({ ports, settings, self, time, changed, ...inpu
     ...(ports.secrets.jwt && { jwt: true }),
     ...(settings.peer_urls.length > 0 && { peer_urls: settings.peer_urls }),
   });
-  publish();
+  let reports = [...byMember.values()];
   return {
+    reports: () => reports,
     receive: (from, known, wall_ms) => {
       if (wall_ms !== undefined && members.has(from)) time.receive(from, wall_ms);
       const news = known.filter(isNews);
       for (const entry of news) byMember.set(entry.member, entry);
       if (news.length === 0) return;
-      publish();
+      reports = [...byMember.values()];
       keep();
       // The sender has just started and may know nothing. It replies only if this member's epoch is new to it.
       if (news.some(({ member }) => member === from)) send([from]);

@@ -1,5 +1,4 @@
 /** The actor that sends Raft's messages to the other members, and tracks the messages that it receives. */
-import { fromCallback } from 'xstate';
 import { unreachable } from '../../common/base/invariant.js';
 import type { ClusterId, Configuration, EffectOf, Member, MemberId } from '../../common/raft-types.js';
 import type { Outgoing, Self } from '../../transport/ports/peers.js';
@@ -14,6 +13,8 @@ import { nameOf } from '../shared/member-list.js';
 import { logRoleChanges, reasonOf } from './role-log.js';
 import { holdNotices, reportsWatching, WaitingReports } from './commit-notices.js';
 import type { NodePorts, NodeSettings } from '../shared/ports.js';
+import type { PeersView } from '../shared/views/peers.js';
+import { withView } from '../shared/views/with-view.js';
 import { Observer } from './observer.js';
 import { findMember } from '../../common/api/members.js';
 
@@ -28,20 +29,12 @@ export interface PeersInput {
 
 function openPeers(input: PeersInput, system: System) {
   const { ports, services, settings, self } = input;
-  const clientUrls = gossipClientUrls({
-    ...input,
-    time: services.time,
-    changed: (reports) => {
-      post(system, 'requests', { type: 'stateUpdated', update: { reports } });
-      post(system, 'members', { type: 'reported', reports });
-    },
-  });
   return {
     ...input,
     system,
     ticks: 0,
     hadLeader: false,
-    clientUrls,
+    clientUrls: gossipClientUrls({ ...input, time: services.time }),
     observer: new Observer(input, system),
     notices: holdNotices(ports.clock, (envelopes) => ports.peers.send(envelopes)),
     waiting: new WaitingReports(self.member.id, ports.clock),
@@ -55,14 +48,15 @@ function openPeers(input: PeersInput, system: System) {
 
 type PeersState = ReturnType<typeof openPeers>;
 
-export const peersActor = fromCallback<PeersMessage, PeersInput>(({ receive, input, system }) => {
-  const state = openPeers(input, system);
-  input.ports.peers.join(input.cluster, input.configuration);
-  receive((message) => handle(state, message));
-  return () => {
-    state.notices.close();
-    state.leaderProbe.close();
-  };
+export const peersActor = withView({
+  open: openPeers,
+  view: ({ clientUrls }): PeersView => ({ reports: () => clientUrls.reports() }),
+  start: ({ ports, cluster, configuration }) => ports.peers.join(cluster, configuration),
+  handle,
+  close: ({ notices, leaderProbe }) => {
+    notices.close();
+    leaderProbe.close();
+  },
 });
 
 function handle(state: PeersState, message: PeersMessage): void {

@@ -1,152 +1,71 @@
-/** The requests actor: admits client requests, batches those of one event loop turn for Raft, and answers them. */
-import { encodeCommand } from '../../common/formats/codec.js';
-import { errorOf } from '../../common/api/errors.js';
+/**
+ * The requests actor takes each request from its arrival to its response. This file passes each message to the parts:
+ *
+ *   admission/  decides whether a request is rejected, waits, is read, or is written
+ *   writes/     holds the writes until their entries are applied
+ *   reads/      holds the reads until the state has reached their index, and serves them
+ *   rounds/     hands both to Raft in batches
+ *
+ * auth/ and limits/ have what admission checks, and status/ has the member's reports about itself.
+ */
 import { unreachable } from '../../common/base/invariant.js';
-import { limits } from '../../common/limits.js';
-import { requestError } from './responses.js';
-import { raftNow, committedConfiguration } from '../shared/views/raft.js';
-import { withView } from '../shared/views/with-view.js';
-import { failIn, post, postIfOpen, type System } from '../shared/messages/dispatch.js';
-import type { OwnProposal } from '../shared/messages/proposals.js';
+import type { EffectOf, Term } from '../../common/raft-types.js';
 import type { RequestsMessage } from '../shared/messages/requests.js';
-import type { RequestsInput } from './input.js';
-import { expireReads, openReads, serveApplied, serveIndexed, takeReads, cancelReads } from './reads/reads.js';
-import { countLeaderlessTick, initialState, updateLeader } from './status/member-state.js';
-import { beginTransfers, expireTransfers, noteLeader, openTransfers } from './transfers.js';
-import {
-  answerWrites,
-  expireWrites,
-  gatherWrite,
-  markAppended,
-  openWrites,
-  refuseWrites,
-  takeWrites,
-  writesWaiting,
-} from './writes.js';
-import { RoundDelay } from './round-delay.js';
-import { RoundOverlap } from './round-overlap.js';
-import { trackFailures } from './failures.js';
-import { RateGate } from './limits/rate-gate.js';
-import { admitWithinRates } from './admission/rates.js';
-import { admitAll } from './admission/admit.js';
-import { authorOf, errorInFormat } from './admission/log-format.js';
-import { beginTimeline } from './timeline.js';
-import { MEMBER } from '../../common/api/principal.js';
-import { type RequestsState, requestsWaiting } from './state.js';
-import { sharedStatusOf } from './view.js';
-import { isJoining } from '../../common/api/members.js';
-import type { EffectOf } from '../../common/raft-types.js';
-import { openAuthLog } from './auth-log.js';
+import { raftNow } from '../shared/views/raft.js';
+import { withView } from '../shared/views/with-view.js';
+import { createParts, type Parts } from './parts.js';
+import { errorOfRejection } from './responses.js';
+import { statusViewOf } from './view.js';
 
-export const requestsActor = withView({ open, view: sharedStatusOf, handle, close });
+export const requestsActor = withView({ open: createParts, view: statusViewOf, handle, close });
 
-function open(input: RequestsInput, system: System): RequestsState {
-  const memberState = initialState();
-  const authLog = openAuthLog(input.ports);
-  const reads = openReads({
-    ...input,
-    system,
-    memberState,
-    failures: trackFailures(input.services.logs.failed, authLog, failIn(system, 'requests')),
-    committedMembers: () => {
-      const raft = raftNow(system);
-      return raft === undefined ? null : committedConfiguration(raft.context);
-    },
-  });
-  const counters = { flushing: false, ticks: 0, drainTicks: 0, drained: false, servingFrom: 0, hasProposedAuth: false };
-  const writes = openWrites(input.ports.vitals.counts);
-  const transfers = openTransfers(system, reads);
-  const writeRounds = new RoundOverlap(input.ports.clock, () => flushSoon(state));
-  const state: RequestsState = {
-    ...input,
-    ...counters,
-    system,
-    memberState,
-    authLog,
-    leaderChoices: { min_lease_ttl_ms: input.settings.min_lease_ttl_ms, random: input.ports.random },
-    writes,
-    writeRounds,
-    readRounds: new RoundOverlap(input.ports.clock, () => flushSoon(state)),
-    roundDelay: new RoundDelay(input.ports.clock, writeRounds, () => flushSoon(state)),
-    rateGate: new RateGate(input.ports, input.services.rates, () =>
-      postIfOpen(system, 'requests', { type: 'checkRates' }),
-    ),
-    repeats: new Set(),
-    timelineTerm: null,
-    reads,
-    transfers,
-  };
-  return state;
-}
-
-function close(state: RequestsState): void {
-  state.roundDelay.cancel();
-  state.writeRounds.cancel();
-  state.readRounds.cancel();
-  state.rateGate.clear();
-  state.owner.steppedDown();
-}
-
-function handle(state: RequestsState, message: RequestsMessage): void {
-  const { memberState, writes, reads, roundDelay } = state;
+function handle(parts: Parts, message: RequestsMessage): void {
+  const { admission, rounds, writes, reads, status } = parts;
   switch (message.type) {
-    case 'arrived':
-      admitWithinRates(state, message.requests);
-      return flushSoon(state);
+    case 'admitWithinRates':
+      admission.admitWithinRates(message.requests);
+      return rounds.schedule();
+    case 'admit':
+      admission.admit(message.requests);
+      return rounds.schedule();
     case 'checkRates':
-      state.rateGate.check(false);
-      return flushSoon(state);
-    case 'received':
-      admitAll(state, message.requests);
-      return flushSoon(state);
+      admission.checkRates();
+      return rounds.schedule();
     case 'propose':
-      return proposeOwn(state, message.proposals);
-    case 'flush':
-      return flush(state, roundDelay.isDue(writes), isReadIndexDue(state));
+      parts.proposer.proposeInternal(message.proposals);
+      return rounds.schedule();
+    case 'startRound':
+      return rounds.startDue();
     case 'confirmAppended':
-      state.writeRounds.started(message.first);
-      return markAppended(writes, message.ids, message.first);
+      rounds.writesAppended(message.first);
+      return writes.appended(message.ids, message.first);
     case 'rejectProposals':
-      refuseWrites(writes, message.ids, requestError(message.reason));
-      return flushSoon(state);
+      writes.rejected(message.ids, errorOfRejection(message.reason));
+      return rounds.schedule();
     case 'applied':
-      state.writeRounds.ended(message.index);
-      roundDelay.roundEnded(writesWaiting(writes));
-      answerWrites(writes, message.entries);
-      serveApplied(reads, message.index);
-      return flushSoon(state);
+      rounds.writesApplied(message.index);
+      writes.applied(message.entries);
+      reads.advanceTo(message.index);
+      return rounds.schedule();
     case 'answerRead':
-      state.readRounds.ended(message.id);
-      serveIndexed(reads, message.id, message.index);
-      return flushSoon(state);
+      rounds.readIndexReceived(message.id);
+      reads.receiveReadIndex(message.id, message.index);
+      return rounds.schedule();
     case 'cancelReads':
-      cancelReads(reads, message.ids);
-      return flushSoon(state);
+      reads.cancel(message.ids);
+      return rounds.schedule();
     case 'startServing':
-      memberState.serving = message.term;
-      // Not the commit index: Raft's context is still that from before the step that sends this message.
-      state.servingFrom = raftNow(state.system)?.context.noOpIndex ?? 0;
-      // [safety] A proposal of an earlier term may be lost, and a node of an older format may have joined since.
-      state.hasProposedAuth = false;
-      beginTransfers(state.transfers);
-      beginTimeline(state);
-      flushSoon(state);
-      return state.ports.clientApi.lead(message.term);
+      return startServing(parts, message.term);
     case 'stopServing':
-      memberState.serving = null;
-      state.owner.steppedDown();
-      return state.ports.clientApi.retire(message.term);
+      return stopServing(parts, message.term);
     case 'reportStatus':
-      return handleRaftStatus(state, message);
+      return statusChanged(parts, message);
+    case 'linkChanged':
+      return status.linkChanged(message.isSilent);
     case 'tick':
-      return tick(state, message.now_ms);
+      return tick(parts, message.now_ms);
     case 'drain':
-      memberState.draining = true;
-      state.rateGate.check(true);
-      return state.ports.clientApi.noteLeader(false);
-    case 'stateUpdated':
-      Object.assign(memberState, message.update);
-      return;
+      return startDraining(parts);
     case 'failed':
       throw message.error;
     default:
@@ -154,82 +73,60 @@ function handle(state: RequestsState, message: RequestsMessage): void {
   }
 }
 
-function handleRaftStatus(state: RequestsState, raftStatus: EffectOf<'reportStatus'>): void {
-  const { memberState, owner, ports } = state;
-  if (updateLeader(memberState, raftStatus, state.settings.election_ticks)) ports.vitals.counts.leader_changes++;
-  memberState.joining = isJoining(raftStatus, state.self.member.id);
-  const isReady = raftStatus.leader !== null && !memberState.joining;
+function startServing({ context, status, logFormat, transfers, timeline, rounds }: Parts, term: Term): void {
+  // Not the commit index: Raft's context is still that from before the step that sends this message.
+  const firstIndex = raftNow(context.system)?.context.noOpIndex ?? 0;
+  status.startServing(term, firstIndex);
+  logFormat.startTerm();
+  transfers.beginAll();
+  timeline.proposeIfDue();
+  rounds.schedule();
+  context.ports.clientApi.lead(term);
+}
+
+function stopServing({ context, status }: Parts, term: Term): void {
+  status.stopServing();
+  context.owner.steppedDown();
+  context.ports.clientApi.retire(term);
+}
+
+function statusChanged({ context, status, transfers }: Parts, report: EffectOf<'reportStatus'>): void {
+  const { ports, owner } = context;
+  const hasNewLeader = status.update(report);
+  if (hasNewLeader) ports.vitals.counts.leader_changes++;
+  const isReady = status.leader !== null && !status.joining;
   if (isReady) owner.leaderKnown();
-  noteLeader(state.transfers);
+  transfers.statusChanged();
   // A learner serves only requests that name it.
-  ports.clientApi.noteLeader(isReady && raftStatus.role !== 'learner' && !memberState.draining);
+  ports.clientApi.noteLeader(isReady && status.role !== 'learner' && !status.draining);
 }
 
-function flushSoon(state: RequestsState): void {
-  if (state.flushing || state.writes.gathered.length + state.reads.gathered.length === 0) return;
-  state.flushing = true;
-  state.ports.clock.soon(() => postIfOpen(state.system, 'requests', { type: 'flush' }));
+function startDraining({ context, status, admission }: Parts): void {
+  status.startDraining();
+  admission.drain();
+  context.ports.clientApi.noteLeader(false);
 }
 
-/** [safety] The node's own commands are proposed only in the term in which it made them. */
-function proposeOwn(state: RequestsState, proposals: readonly OwnProposal[]): void {
-  const now_ms = state.ports.clock.now_ms();
-  for (const { operation, term, done } of proposals) {
-    const error = state.memberState.serving === term ? errorInFormat(state, operation) : errorOf('NotLeader');
-    if (error !== null) {
-      done({ ok: false, error });
-      continue;
-    }
-    const data = encodeCommand({ request: null, refused: null, operation, principal: authorOf(state, MEMBER) });
-    gatherWrite(state.writes, { timeout_ms: limits.request_timeout_ms, done }, term, data, now_ms);
-  }
-  flushSoon(state);
+function tick(parts: Parts, now_ms: number): void {
+  const { context, status } = parts;
+  const { ports, services } = context;
+  if (parts.isHeartbeatTick()) ports.clientApi.probe();
+  const missesLeader = status.countLeaderlessTick();
+  ports.clientApi.missLeader(missesLeader && !status.draining);
+  parts.timeline.proposeIfDue();
+  parts.rounds.tick();
+  parts.writes.expire(now_ms);
+  parts.reads.expire(now_ms);
+  parts.reader.reportProgress();
+  parts.transfers.tick(now_ms);
+  services.logs.failed.tick();
+  parts.authLog.tick();
+  services.rates.tick(now_ms);
+  if (status.draining) parts.drain.tick(parts.admission.waiting);
 }
 
-/** Sends Raft all gathered writes in one message, and then the reads that came after them. */
-function flush(state: RequestsState, roundDue: boolean, readIndexDue: boolean): void {
-  state.flushing = false;
-  beginTimeline(state);
-  const now_ms = state.ports.clock.now_ms();
-  if (roundDue && state.writes.gathered.length > 0) state.roundDelay.roundStarted(state.writes.gathered.length);
-  for (const [term, batch] of roundDue ? takeWrites(state.writes, now_ms) : []) {
-    post(state.system, 'raft', { type: 'propose', term, batch });
-  }
-  const id = readIndexDue ? takeReads(state.reads, now_ms, !roundDue) : null;
-  if (id === null) return;
-  state.readRounds.started(id);
-  post(state.system, 'raft', { type: 'clientRead', id });
-}
-
-/** A read index costs every member as much as dozens of the reads that share it, so later reads wait for the next. */
-const isReadIndexDue = ({ reads, readRounds }: RequestsState): boolean =>
-  reads.inFlight.size === 0 || (reads.gathered.length > 0 && readRounds.isDue());
-
-function tick(state: RequestsState, now_ms: number): void {
-  if (state.ticks % state.settings.heartbeat_ticks === 0) state.ports.clientApi.probe();
-  state.ticks++;
-  const missesLeader = countLeaderlessTick(state.memberState, state.settings);
-  state.ports.clientApi.missLeader(missesLeader && !state.memberState.draining);
-  beginTimeline(state);
-  // A round in flight may never complete, so gathered requests wait for it no longer than a tick.
-  if (state.writes.gathered.length + state.reads.gathered.length > 0) flush(state, true, true);
-  expireWrites(state.writes, now_ms);
-  expireReads(state.reads, now_ms);
-  state.reads.running.reportProgress();
-  expireTransfers(state.transfers, now_ms);
-  state.services.logs.failed.tick();
-  state.authLog.tick();
-  state.services.rates.tick(now_ms);
-  if (state.memberState.draining && !state.drained) drain(state);
-}
-
-/** Waits until leadership is handed over (or cannot be) and every answer is out. */
-function drain(state: RequestsState): void {
-  const isLeading = state.memberState.serving !== null;
-  if (isLeading) state.drainTicks++;
-  const handedOver = !isLeading || state.drainTicks > limits.transfer_ticks_max;
-  if (!handedOver || requestsWaiting(state) > 0) return;
-  state.drained = true;
-  const { system } = state;
-  state.ports.clientApi.drain().then(() => postIfOpen(system, 'node', { type: 'drained' }), failIn(system, 'requests'));
+function close({ context, rounds, admission }: Parts): void {
+  rounds.cancelTimers();
+  admission.close();
+  context.owner.steppedDown();
 }

@@ -1,4 +1,4 @@
-/** Converts applied entries and Raft's rejections to answers. */
+/** Converts applied entries and Raft's rejections to responses. */
 import { errorOf, type QuorateError } from '../../common/api/errors.js';
 import { invariant } from '../../common/base/invariant.js';
 import type { ClusterId, MemberId, RejectionReason } from '../../common/raft-types.js';
@@ -26,7 +26,7 @@ export function toAnswer(
 }
 
 /** The error for a proposal that Raft rejected. It had no effect, so it can be retried later or at another member. */
-export function requestError(reason: RejectionReason): QuorateError {
+export function errorOfRejection(reason: RejectionReason): QuorateError {
   switch (reason) {
     case 'notLeader':
     case 'staleTerm':

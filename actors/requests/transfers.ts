@@ -1,10 +1,11 @@
 /** Requests to transfer leadership. Each waits until its target leads, or until it is clear that it will not. */
 import { errorOf, type ErrorName } from '../../common/api/errors.js';
+import type { Header } from '../../common/api/store-types.js';
 import { limits } from '../../common/limits.js';
 import type { MemberId } from '../../common/raft-types.js';
 import type { PendingRequest, Result } from '../../transport/ports/client-api.js';
-import { post, type System } from '../shared/messages/dispatch.js';
-import { headerAt, type Reads } from './reads/reads.js';
+import { post } from '../shared/messages/dispatch.js';
+import type { Context } from './context.js';
 
 interface Transfer {
   readonly pending: PendingRequest;
@@ -14,68 +15,67 @@ interface Transfer {
   ticks: number;
 }
 
-export interface Transfers {
-  readonly system: System;
-  /** Supplies the headers of the answers. */
-  readonly reads: Reads;
-  readonly waiting: Set<Transfer>;
-}
+export class Transfers {
+  readonly #waiting = new Set<Transfer>();
 
-export const openTransfers = (system: System, reads: Reads): Transfers => ({ system, reads, waiting: new Set() });
+  constructor(
+    private readonly context: Pick<Context, 'system' | 'self' | 'status'>,
+    private readonly headerFor: (result: Result) => Header,
+  ) {}
 
-/** Called only at the leader. */
-export function transferTo(
-  transfers: Transfers,
-  pending: PendingRequest<'maintenance.moveleader'>,
-  now_ms: number,
-): void {
-  const { target } = pending.request.body;
-  const { self, memberState } = transfers.reads.of;
-  const transfer: Transfer = { pending, target, deadline_ms: now_ms + pending.timeout_ms, ticks: 0 };
-  if (target === self.member.id) return succeed(transfers, transfer);
-  const voters = memberState.raftStatus?.configuration.voters ?? [];
-  if (!voters.some(({ id }) => id === target)) return fail(transfers, transfer, 'BadLeaderTransferee');
-  transfers.waiting.add(transfer);
-  if (memberState.serving !== null) begin(transfers, transfer);
-}
-
-const begin = ({ system }: Transfers, { target }: Transfer): void =>
-  post(system, 'raft', { type: 'transferLeadership', target });
-
-/** Starts the transfers that were requested before this leader began to serve. */
-export function beginTransfers(transfers: Transfers): void {
-  for (const transfer of transfers.waiting) begin(transfers, transfer);
-}
-
-/** Called when Raft announces a leader, or that there is none. */
-export function noteLeader(transfers: Transfers): void {
-  const { self, memberState } = transfers.reads.of;
-  const leader = memberState.raftStatus?.leader ?? null;
-  if (leader === null || leader === self.member.id) return;
-  for (const transfer of transfers.waiting) {
-    if (transfer.target === leader) succeed(transfers, transfer);
-    // A retry reaches the new leader.
-    else fail(transfers, transfer, 'LeaderChanged');
+  get size(): number {
+    return this.#waiting.size;
   }
-}
 
-/** A member that still leads after `transfer_ticks_max` has abandoned the transfer, or was busy with another. */
-export function expireTransfers(transfers: Transfers, now_ms: number): void {
-  const { memberState } = transfers.reads.of;
-  for (const transfer of transfers.waiting) {
-    if (memberState.role === 'leader') transfer.ticks++;
-    const isOver = transfer.ticks > limits.transfer_ticks_max || transfer.deadline_ms <= now_ms;
-    if (isOver) fail(transfers, transfer, 'TimeoutLeaderTransfer');
+  /** Called only at the leader. */
+  add(pending: PendingRequest<'maintenance.moveleader'>, now_ms: number): void {
+    const { self, status } = this.context;
+    const { target } = pending.request.body;
+    const transfer: Transfer = { pending, target, deadline_ms: now_ms + pending.timeout_ms, ticks: 0 };
+    if (target === self.member.id) return this.#succeed(transfer);
+    const voters = status.configuration?.voters ?? [];
+    if (!voters.some(({ id }) => id === target)) return this.#fail(transfer, 'BadLeaderTransferee');
+    this.#waiting.add(transfer);
+    if (status.serving !== null) this.#begin(transfer);
   }
-}
 
-function succeed({ reads, waiting }: Transfers, transfer: Transfer): void {
-  waiting.delete(transfer);
-  const result: Result = { op: 'maintenance.moveleader', body: {} };
-  transfer.pending.answer({ ok: true, header: headerAt(reads, reads.applied, result), result });
-}
+  /** Starts the transfers that were requested before this leader began to serve. */
+  beginAll(): void {
+    for (const transfer of this.#waiting) this.#begin(transfer);
+  }
 
-function fail({ waiting }: Transfers, transfer: Transfer, error: ErrorName): void {
-  waiting.delete(transfer);
-  transfer.pending.answer({ ok: false, error: errorOf(error) });
+  /** Ends all transfers if another member leads now. */
+  statusChanged(): void {
+    const { leader } = this.context.status;
+    if (leader === null || leader === this.context.self.member.id) return;
+    for (const transfer of this.#waiting) {
+      if (transfer.target === leader) this.#succeed(transfer);
+      // A retry reaches the new leader.
+      else this.#fail(transfer, 'LeaderChanged');
+    }
+  }
+
+  /** A member that still leads after `transfer_ticks_max` has abandoned the transfer, or was busy with another. */
+  tick(now_ms: number): void {
+    for (const transfer of this.#waiting) {
+      if (this.context.status.role === 'leader') transfer.ticks++;
+      const isOver = transfer.ticks > limits.transfer_ticks_max || transfer.deadline_ms <= now_ms;
+      if (isOver) this.#fail(transfer, 'TimeoutLeaderTransfer');
+    }
+  }
+
+  #begin({ target }: Transfer): void {
+    post(this.context.system, 'raft', { type: 'transferLeadership', target });
+  }
+
+  #succeed(transfer: Transfer): void {
+    this.#waiting.delete(transfer);
+    const result: Result = { op: 'maintenance.moveleader', body: {} };
+    transfer.pending.answer({ ok: true, header: this.headerFor(result), result });
+  }
+
+  #fail(transfer: Transfer, error: ErrorName): void {
+    this.#waiting.delete(transfer);
+    transfer.pending.answer({ ok: false, error: errorOf(error) });
+  }
 }

@@ -51,3 +51,15 @@ export const inReleasedWords = (message: Message): Message => renamed(message, t
 
 /** A message of `quorate.letter`, or an event of a released member, as the running chart names it. */
 export const inRaftWords = (message: Message): Message => renamed(message, toRaft.get(message.type));
+
+const releasedRequestsTypes = new Map([
+  ['admitWithinRates', 'arrived'],
+  ['admit', 'received'],
+  ['startRound', 'flush'],
+]);
+
+/** A message to the actor with this system id, as the feed shows it. */
+export function withReleasedType<T extends { readonly type: string }>(actor: string | undefined, message: T): T {
+  const type = actor === 'requests' ? releasedRequestsTypes.get(message.type) : undefined;
+  return type === undefined ? message : { ...message, type };
+}

@@ -1,5 +1,5 @@
 /** Metrics of the archive. They have no value at a member without `--archive`. */
-import type { ArchiveState } from '../../actors/shared/backup-state.js';
+import type { ArchiveState } from '../../actors/shared/views/backup-schedule.js';
 import { gauge, type Metric } from './metric.js';
 
 const archiveGauge = (name: string, help: string, read: (archive: ArchiveState) => number | undefined): Metric =>

@@ -1,8 +1,10 @@
-/** The gate on log formats and the check of rights, at the actors that have to call them. */
+/** The gate on log formats and the check of permissions, at the actors that have to call them. */
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { createActor } from 'xstate';
 import { requestsActor } from '../../actors/requests/requests.js';
+import type { PeersView } from '../../actors/shared/views/peers.js';
+import { withView } from '../../actors/shared/views/with-view.js';
 import { commandOf } from '../../common/operations/commands.js';
 import { EMPTY, fromText } from '../../common/base/bytes.js';
 import type { Request } from '../../common/operations/registry.js';
@@ -32,6 +34,9 @@ async function startLeader(t: TestContext) {
     input: testInput(ports),
   }).start();
   t.after(() => actor.stop());
+  let reports: ReturnType<PeersView['reports']> = [];
+  const peers = withView({ open: ignore, view: (): PeersView => ({ reports: () => reports }), handle: ignore });
+  createActor(peers, { systemId: 'peers', parent: actor, input: undefined }).start();
   const configuration = { voters: [memberOf(1n, 'n1'), memberOf(2n, 'n2')], learners: [memberOf(3n, 'n3')] };
   actor.send(statusReport({ role: 'leader', leader: memberId(1n), configuration }));
   actor.send({ type: 'startServing', term: term(1) });
@@ -43,15 +48,14 @@ async function startLeader(t: TestContext) {
       let said = 'waiting';
       const pending = { request, principal, id: null, timeout_ms: 1_000, term: null, after_index };
       const answer = (given: Answer): void => void (said = given.ok ? 'ok' : given.error.message);
-      actor.send({ type: 'received', requests: [{ ...pending, answer }] });
+      actor.send({ type: 'admit', requests: [{ ...pending, answer }] });
       return () => said;
     },
     /** The reports of n1, n2 and so on. */
     report(...all: readonly { readonly format?: number; readonly epoch?: number }[]): void {
-      const reports = all.map(({ epoch = 2, ...rest }, n) => {
+      reports = all.map(({ epoch = 2, ...rest }, n) => {
         return { member: memberId(BigInt(n + 1)), epoch: epoch as Epoch, urls: [], ...rest };
       });
-      actor.send({ type: 'stateUpdated', update: { reports } });
     },
   };
 }
@@ -62,7 +66,7 @@ test('the commands of released builds are proposed beside members that report no
   assert.equal(leader.send({ op: 'lease.grant', body: { id: 1n, ttl_ms: 5_000 } })(), 'waiting');
 });
 
-test('[safety] a command of a newer format is refused until every member has reported that format', async (t) => {
+test('[safety] a command of a newer format is rejected until every member has reported that format', async (t) => {
   const leader = await startLeader(t);
   t.mock.method(commandOf('put') as Required<ReturnType<typeof commandOf>>, 'formatOf', () => 3);
   const lacking = (names: string): string =>
@@ -81,7 +85,7 @@ test('[safety] a command of a newer format is refused until every member has rep
   assert.equal(leader.send(putA)(), 'waiting');
 });
 
-test('[safety] a read is checked only when its wait is over', async (t) => {
+test('[safety] if permissions change while a read waits, the new ones decide', async (t) => {
   const leader = await startLeader(t);
   const read: Request = { op: 'kv.range', body: rangeRequest('a', { serializable: true }) };
   const answers = [OWNER, STRANGER].map((principal) => leader.send(read, principal, 1));

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { findNewest, writeScheduled } from '../../actors/backup-schedule/files.js';
 import { type RunnerInput, ScheduleRunner } from '../../actors/backup-schedule/runner.js';
-import type { BackupState } from '../../actors/shared/backup-state.js';
+import type { BackupState } from '../../actors/shared/views/backup-schedule.js';
 import { realClock } from '../../server/process/clock.js';
 import { backupOptions, backupSchedule } from '../../server/options/backup-options.js';
 import { resolveOptions } from '../../server/config/config.js';

@@ -29,7 +29,7 @@ function startRequests(ports: NodePorts, more: Partial<NodeSettings> = {}) {
   return actor;
 }
 
-test('reads that are with the store count as waiting: beyond the bound, another is refused', async () => {
+test('reads that the store is serving count as waiting, so one beyond the limit is rejected', async () => {
   let answerAll = nothing;
   const stuck = new Promise<RangeResult>(
     (resolve) => (answerAll = () => void resolve({ revision: revision(1), kvs: [], more: false, count: 0 })),
@@ -48,21 +48,21 @@ test('reads that are with the store count as waiting: beyond the bound, another 
     answer: (given) => void answers.push(given),
   };
   const most = Array<PendingRequest>(limits.requests_waiting_max).fill(submit);
-  actor.send({ type: 'received', requests: most });
+  actor.send({ type: 'admit', requests: most });
   assert.equal(answers.length, 0);
-  actor.send({ type: 'received', requests: [submit] });
+  actor.send({ type: 'admit', requests: [submit] });
   const messages = () => answers.map((answer) => (answer.ok ? 'ok' : answer.error.message));
   assert.deepEqual(messages(), ['etcdserver: too many requests']);
   answerAll();
   await new Promise(setImmediate);
   assert.equal(answers.length, most.length + 1);
-  actor.send({ type: 'received', requests: [submit] });
+  actor.send({ type: 'admit', requests: [submit] });
   await new Promise(setImmediate);
   assert.equal(messages().at(-1), 'ok', 'there is capacity again');
   actor.stop();
 });
 
-test('a put that just fits is not too large because there is no space for it', async () => {
+test('a put of the largest size that exceeds the quota is refused in the log, not rejected as too large', async () => {
   const request = { op: 'kv.put' as const, body: { ...defaultPut(fromText('a')), value: new Uint8Array(500) } };
   const id = { client: new Uint8Array(16), number: 1, since: index(0) };
   const request_bytes_max = encodeCommand({
@@ -89,7 +89,7 @@ test('a put that just fits is not too large because there is no space for it', a
     term,
     answer: (given) => void answers.push(given),
   };
-  actor.send({ type: 'received', requests: [submit] });
+  actor.send({ type: 'admit', requests: [submit] });
   assert.deepEqual(answers, [], 'its refusal goes through the log');
   actor.stop();
 });

@@ -22,7 +22,6 @@ const entry = (member: MemberId, epoch: number, ...urls: readonly string[]): Cli
 /** n1 after its second boot, and the messages it sends. */
 function begin() {
   const reported: { readonly to: readonly MemberId[]; readonly known: readonly ClientAddresses[] }[] = [];
-  let shown: ReadonlyMap<MemberId, readonly string[]> = new Map();
   const peers: Pick<PeerTransport, 'sendClientUrls'> = {
     sendClientUrls: (to, known) => void reported.push({ to, known }),
   };
@@ -33,12 +32,11 @@ function begin() {
     self: { member: { id: one, name: 'n1' }, epoch: 2 as Epoch },
     configuration: all,
     time: new ClusterTime(eagerClock),
-    changed: (reports) => (shown = new Map(reports.map(({ member, urls }) => [member, urls]))),
   });
   return {
     addresses,
     told: reported,
-    shown: () => Object.fromEntries([...shown].map(([id, urls]) => [`n${id}`, urls])),
+    shown: () => Object.fromEntries(addresses.reports().map(({ member, urls }) => [`n${member}`, urls])),
   };
 }
 

@@ -1,12 +1,9 @@
 /** What reads wait for, on a real store. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { createLogThrottle } from '../../actors/shared/logging/log-throttle.js';
-import { initialState } from '../../actors/requests/status/member-state.js';
-import { addRead, serveApplied } from '../../actors/requests/reads/reads.js';
-import { trackFailures } from '../../actors/requests/failures.js';
+import type { RequestsMessage } from '../../actors/shared/messages/requests.js';
 import type { RangeRequest } from '../../common/api/store-types.js';
-import { index, memberId } from '../../common/raft-types.js';
+import { index } from '../../common/raft-types.js';
 import { ANONYMOUS } from '../../common/api/principal.js';
 import { DamagedStateError } from '../../store/errors.js';
 import type { Answer } from '../../transport/ports/client-api.js';
@@ -14,20 +11,23 @@ import { bytesOf, Driver, eagerClock, put, rangeRequest } from '../store/kv-step
 import { call } from '../../client/operation-call.js';
 import { MvccStore } from '../../store/mvcc.js';
 import { start } from './limits/limited-cluster.js';
-import { statusReport, testPorts, testReads } from './test-ports.js';
+import { testParts, testPorts } from './test-ports.js';
 
 async function openMember() {
-  const ports = testPorts({ clock: eagerClock });
+  const counts = { flushes: 0, reports: 0 };
+  const failures = { logged: [] as string[], fatal: [] as unknown[] };
+  const error = (_: string, fields?: Record<string, unknown>) => void failures.logged.push(String(fields?.['error']));
+  const ports = testPorts({ clock: eagerClock, logger: { error } });
   const { kv } = ports;
   await kv.open('store/0');
   const driver = new Driver(kv);
-  const counts = { flushes: 0, reports: 0 };
-  const failures = { logged: [] as string[], fatal: [] as unknown[] };
-  const log = createLogThrottle<unknown>(eagerClock, (error) => failures.logged.push(String(error)));
-  const reads = testReads(ports, {
-    failures: trackFailures(log, { refused: () => undefined }, (error) => failures.fatal.push(error)),
-    memberState: { ...initialState(), raftStatus: statusReport({ leader: memberId(2n) }) },
-    system: { get: (address) => ({ send: () => (address === 'state' ? counts.flushes++ : counts.reports++) }) },
+  const receive = (address: string, message: RequestsMessage): void => {
+    if (message.type === 'failed') failures.fatal.push(message.error);
+    else if (address === 'state') counts.flushes++;
+    else counts.reports++;
+  };
+  const { reads } = testParts(ports, {
+    get: (address) => ({ send: (message) => receive(address, message as RequestsMessage) }),
   });
   return {
     counts,
@@ -38,19 +38,11 @@ async function openMember() {
     read: (body: RangeRequest, after_index: number) =>
       new Promise<Answer>((answer) => {
         const request = { op: 'kv.range', body } as const;
-        addRead(
-          reads,
-          { request, principal: ANONYMOUS, id: null, timeout_ms: 1, term: null, after_index, answer },
-          'local',
-          0,
-          {
-            last: null,
-          },
-        );
+        reads.addLocal({ request, principal: ANONYMOUS, id: null, timeout_ms: 1, term: null, after_index, answer }, 0);
       }).then((answer) => answer.ok && [answer.header.revision, answer.header.raft_index]),
     put: async (key: string) => {
       await driver.apply(put(key, 'v'));
-      serveApplied(reads, index(driver.index));
+      reads.advanceTo(index(driver.index));
     },
     driver,
   };
@@ -85,7 +77,7 @@ test('[safety] a hash requests a flush, and covers all that was applied', async 
   const request = { op: 'maintenance.hashkv', body: { revision: 0 } } as const;
   const hashing = new Promise<Answer>((answer) => {
     const pending = { request, principal: ANONYMOUS, id: null, timeout_ms: 1, term: null, answer };
-    addRead(reads, pending, 'local', 0, { last: null });
+    reads.addLocal(pending, 0);
   });
   assert.equal(counts.flushes, 1);
   await kv.flush();
@@ -93,7 +85,7 @@ test('[safety] a hash requests a flush, and covers all that was applied', async 
   assert.equal(answer.ok && answer.header.revision, 2);
 });
 
-test('reads that wait for entries are reported, and others are not', async () => {
+test('a local read is reported to the peers actor only if it has to wait for entries', async () => {
   const member = await openMember();
   await member.read(all, 0);
   assert.equal(member.counts.reports, 0);
@@ -110,9 +102,7 @@ test('an exception in a read or in its answer fails that read, and only a damage
         resolve(given.ok ? 'none' : `${given.error.code}: ${given.error.message}`);
       };
       const request = { op: 'kv.range', body: { ...all, keys_only: true } } as const;
-      addRead(reads, { request, principal: ANONYMOUS, id: null, timeout_ms: 1, term: null, answer }, 'local', 0, {
-        last: null,
-      });
+      reads.addLocal({ request, principal: ANONYMOUS, id: null, timeout_ms: 1, term: null, answer }, 0);
     });
   assert.equal(await errorOf(true), 'Internal: quorate: the request failed: RangeError: Invalid string length');
   Object.assign(kv, { range: () => Promise.reject(new TypeError('a bug')) });

@@ -4,48 +4,39 @@ import { test } from 'node:test';
 import type { ProposalResult } from '../../actors/shared/messages/proposals.js';
 import { index, type Term } from '../../common/raft-types.js';
 import type { AppliedEntry } from '../../store/ports.js';
-import {
-  type Repeats,
-  gatherOnce,
-  answerWrites,
-  expireWrites,
-  markAppended,
-  openWrites,
-  takeWrites,
-} from '../../actors/requests/writes.js';
+import { PendingWrites } from '../../actors/requests/writes/pending-writes.js';
 
 const term = 1 as Term;
 
 function gathering() {
-  const writes = openWrites({ proposals_failed: 0 });
-  const repeats: Repeats = new Set();
+  const writes = new PendingWrites({ proposals_failed: 0 });
   const reported: string[] = [];
   const gather = (who: string, data: Uint8Array, within = term) => {
     const done = (outcome: ProposalResult): void => void reported.push(`${who} ${outcome.ok ? 'done' : 'failed'}`);
-    return gatherOnce(repeats)(writes, { timeout_ms: 1_000, done }, within, data, 0);
+    return writes.gatherOnce({ timeout_ms: 1_000, done }, within, data, 0);
   };
-  const proposed = () => [...takeWrites(writes, 0).values()].flat();
-  return { writes, repeats, told: reported, gather, proposed };
+  const proposed = () => [...writes.takeGathered(0).values()].flat();
+  return { writes, reported, gather, proposed };
 }
 
 const large = (first: number): Uint8Array => new Uint8Array(100_000).fill(first, 0, 1);
 
-test('it is proposed once, and everybody who sent it is answered', () => {
-  const { writes, repeats, told: reported, gather, proposed } = gathering();
-  const row = gather('first', large(1));
+test('a large write that is sent again while pending is proposed once, and every attempt gets its outcome', () => {
+  const { writes, reported, gather, proposed } = gathering();
+  const write = gather('first', large(1));
   const proposals = proposed();
-  assert.equal(gather('again', large(1)), row);
-  markAppended(writes, [row.id], index(5));
-  assert.equal(gather('once more', large(1)), row);
+  assert.equal(gather('again', large(1)), write);
+  writes.appended([write.id], index(5));
+  assert.equal(gather('once more', large(1)), write);
   assert.deepEqual([proposals.length, proposed().length], [1, 0]);
-  answerWrites(writes, [{ index: index(5), term } as AppliedEntry]);
+  writes.applied([{ index: index(5), term } as AppliedEntry]);
   assert.deepEqual(reported, ['first done', 'again done', 'once more done']);
-  assert.equal(repeats.size, 0);
+  assert.equal(writes.size, 0);
   gather('later', large(1));
   assert.equal(proposed().length, 1, 'what is decided is for the store to know');
 });
 
-test('another request, another term and small ones are proposed on their own', () => {
+test('writes that are small, or differ in their bytes or term, are each proposed', () => {
   const { gather, proposed } = gathering();
   gather('one', large(1));
   gather('another', large(2));
@@ -57,20 +48,20 @@ test('another request, another term and small ones are proposed on their own', (
 
 for (const [how, last] of Object.entries({ applied: { index: 5, term }, replaced: { index: 4, term: 2 } })) {
   test(`a write that has timed out keeps its reservation until its entry is ${how}, and its retry keeps none`, () => {
-    const { writes, repeats, proposed } = gathering();
+    const { writes, proposed } = gathering();
     const released: string[] = [];
     const gather = (who: string) => {
       const writer = { timeout_ms: 1_000, done: () => undefined, release: () => void released.push(who) };
-      return gatherOnce(repeats)(writes, writer, term, large(1), 0);
+      return writes.gatherOnce(writer, term, large(1), 0);
     };
     const { id } = gather('first');
     gather('retry');
     proposed();
-    markAppended(writes, [id], index(5));
-    expireWrites(writes, 1_000);
-    answerWrites(writes, [{ index: index(3), term } as AppliedEntry]);
-    assert.deepEqual([released, writes.bytes], [['retry'], 100_000]);
-    answerWrites(writes, [last as AppliedEntry]);
-    assert.deepEqual([released, writes.bytes], [['retry', 'first'], 0]);
+    writes.appended([id], index(5));
+    writes.expire(1_000);
+    writes.applied([{ index: index(3), term } as AppliedEntry]);
+    assert.deepEqual([released, writes.unapplied_bytes], [['retry'], 100_000]);
+    writes.applied([last as AppliedEntry]);
+    assert.deepEqual([released, writes.unapplied_bytes], [['retry', 'first'], 0]);
   });
 }

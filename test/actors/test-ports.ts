@@ -2,11 +2,9 @@
 import type { Logger, NodePorts, NodeSettings } from '../../actors/shared/ports.js';
 import { newCounts } from '../../actors/shared/metric-counters.js';
 import { createServices } from '../../actors/shared/services/services.js';
-import type { RequestsInput } from '../../actors/requests/input.js';
-import { trackFailures } from '../../actors/requests/failures.js';
-import { initialState } from '../../actors/requests/status/member-state.js';
-import { openReads, type Reads } from '../../actors/requests/reads/reads.js';
-import { createLogThrottle } from '../../actors/shared/logging/log-throttle.js';
+import type { RequestsInput } from '../../actors/requests/context.js';
+import { createParts, type Parts } from '../../actors/requests/parts.js';
+import type { System } from '../../actors/shared/messages/dispatch.js';
 import { defaultSettings } from '../../test-kit/testing/member.js';
 import { MemoryCopyFiles } from '../../test-kit/testing/simulated/memory-copy-files.js';
 import { stillVitals } from '../../test-kit/testing/simulated/still-vitals.js';
@@ -86,16 +84,9 @@ export const startedAt = (commit: number): Pick<RaftInput, 'flushedIndex' | 'har
   hardState: { currentTerm: term(1), votedFor: null, commitIndex: index(commit) },
 });
 
-/** Reads of a member that knows no leader yet, beside actors that ignore every message. */
-export const testReads = (ports: NodePorts, changes: Partial<Reads['of']> = {}): Reads =>
-  openReads({
-    ...testInput(ports),
-    system: { get: () => ({ send: ignore }) },
-    memberState: initialState(),
-    committedMembers: () => null,
-    failures: trackFailures(createLogThrottle(ports.clock, ignore), { refused: ignore }, ignore),
-    ...changes,
-  });
+/** The parts of the requests actor of a member that knows no leader yet. By default, other actors ignore it. */
+export const testParts = (ports: NodePorts, system: System = { get: () => ({ send: ignore }) }): Parts =>
+  createParts(testInput(ports), system);
 
 /** The report of a follower in a cluster without members, but for `changes`. */
 export const statusReport = (changes: Partial<StatusReport>): StatusReport => ({

@@ -12,7 +12,7 @@ import { Backlog } from './backlog.js';
 import { HistoryStart } from './history-start.js';
 import { Upkeep } from './upkeep.js';
 import type { ArchiveMoment } from '../../../store/archive/moment.js';
-import type { ArchiveReader, ArchiveState } from '../../shared/backup-state.js';
+import type { ArchiveReader, ArchiveState } from '../../shared/views/backup-schedule.js';
 
 const ROUND_MS = 1_000;
 /** The store is asked for a flush this long before a round. */

@@ -20,8 +20,8 @@ import { EMPTY } from '../../../common/base/bytes.js';
 const QUOTA_BYTES_PER_LEASE = 256;
 /** Even with a small quota, half of the leases are more than the writes that can be in flight. */
 const LEASES_MAX_AT_LEAST = 20_000;
-/** A user or connection may hold one such part of the second half. */
-const PARTS = 64;
+/** The second half has so many shares. A user or connection may hold one. */
+const SHARES = 64;
 /** After a search for ended leases that has found none, the next waits this long. */
 const SEARCH_PAUSE_MS = 1_000;
 
@@ -33,11 +33,20 @@ interface Holder {
   next_search_ms: number;
 }
 
+interface Rejection {
+  readonly reason: string;
+  readonly at_ms: number;
+}
+
 type Ports = Pick<NodePorts, 'kv' | 'limits' | 'clock'>;
 
 export class LeaseLimit {
-  lastRefusal: { readonly reason: string; readonly at_ms: number } | null = null;
+  #lastRejection: Rejection | null = null;
   readonly #holders = new Map<string, Holder>();
+
+  get lastRejection(): Rejection | null {
+    return this.#lastRejection;
+  }
 
   /** Null if the limit does not concern the command. */
   check(ports: Ports, quota_bytes: number, pending: PendingRequest, operation: CommandBody): Verdict | null {
@@ -45,22 +54,23 @@ export class LeaseLimit {
     const leases_max = Math.max(LEASES_MAX_AT_LEAST, Math.floor(quota_bytes / QUOTA_BYTES_PER_LEASE));
     const { size } = ports.kv.leases;
     const isHalfFull = size >= leases_max / 2;
-    // Holders that have gone are forgotten together with all others.
-    if (this.#holders.size > (isHalfFull ? leases_max : 0)) this.#holders.clear();
+    // Holders count only in the second half. None reports that it has gone, so too many are all forgotten.
+    const holders_max = isHalfFull ? leases_max : 0;
+    if (this.#holders.size > holders_max) this.#holders.clear();
     const ids = isHalfFull ? newLeasesOf(operation) : [];
     if (ids.length === 0) return null;
-    const state = `the cluster has ${size} of the ${leases_max} leases that its quota allows`;
-    if (size >= leases_max) return this.#refuse(ports, state);
+    const fullness = `the cluster has ${size} of the ${leases_max} leases that its quota allows`;
+    if (size >= leases_max) return this.#reject(ports, fullness);
 
     const name = holderName(pending);
     // The names of clients need not differ, but their ids do.
     const key = pending.principal.type === 'user' ? name : name + toName(pending.id?.client ?? EMPTY);
     const holder = this.#holders.get(key) ?? { ids: new Set(), in_flight: 0, next_search_ms: 0 };
     this.#holders.set(key, holder);
-    const part = Math.floor(leases_max / 2 / PARTS);
-    const fits = (): boolean => holder.ids.size + holder.in_flight + ids.length <= part;
+    const share = Math.floor(leases_max / 2 / SHARES);
+    const fits = (): boolean => holder.ids.size + holder.in_flight + ids.length <= share;
     if (!fits()) forgetEnded(ports, holder);
-    if (!fits()) return this.#refuse(ports, `${state}, and ${name} has used up its share`);
+    if (!fits()) return this.#reject(ports, `${fullness}, and ${name} has used up its share`);
     holder.in_flight += ids.length;
     const release = (): void => {
       holder.in_flight -= ids.length;
@@ -69,8 +79,8 @@ export class LeaseLimit {
     return { error: null, release };
   }
 
-  #refuse({ clock }: Ports, reason: string): { readonly error: QuorateError } {
-    this.lastRefusal = { reason, at_ms: clock.now_ms() };
+  #reject({ clock }: Ports, reason: string): { readonly error: QuorateError } {
+    this.#lastRejection = { reason, at_ms: clock.now_ms() };
     return { error: detailedError('NoSpace', `${reason}; revoke leases, or let them expire`) };
   }
 }

@@ -1,6 +1,6 @@
 /**
- * Holds back the requests that exceed a rate, and refuses those that have waited too long. A refusal waits too, because
- * a client that is refused at once sends its next request at once.
+ * Holds back the requests that exceed a rate, and rejects those that have waited too long. A rejection waits too,
+ * because a client that is rejected at once sends its next request at once.
  */
 import { txnBytes } from '../../../common/api/sizes.js';
 import { toName } from '../../../common/api/ranges.js';
@@ -14,7 +14,7 @@ import { newTally } from '../../../common/api/cost.js';
 
 /** The longest wait. Clients of version 0.1.0 send a request again after one second. */
 const WAIT_MS = 900;
-/** A request waits for at most this share of its timeout, which leaves time for the answer. */
+/** A request waits for at most this share of its timeout, which leaves time for the response. */
 const SHARE_OF_TIMEOUT = 0.75;
 /** The interval at which waiting requests are tried again. */
 const CHECK_MS = 25;
@@ -26,7 +26,7 @@ const OVERHEAD_BYTES = 256;
 /** What becomes of the requests of one message. */
 export interface Exits {
   admit(requests: readonly PendingRequest[]): void;
-  refuse(pending: PendingRequest, meter: Meter): void;
+  reject(pending: PendingRequest, meter: Meter): void;
 }
 
 interface Waiter {
@@ -76,7 +76,7 @@ export class RateGate {
     if (heldBy === undefined) return this.#charge(pending, costs, now_ms);
     const bytes = txnBytes({ compare: [], success: [operation], failure: [] }, OVERHEAD_BYTES);
     if (heldBy.waiting_bytes >= WAITING_BYTES_MAX) {
-      exits.refuse(pending, heldBy);
+      exits.reject(pending, heldBy);
       return null;
     }
     heldBy.waiting_bytes += bytes;
@@ -101,7 +101,7 @@ export class RateGate {
       waiter.heldBy.waiting_bytes -= waiter.bytes;
       const rest = { ...pending, timeout_ms: pending.timeout_ms - waited_ms };
       if (blocker === undefined) exits.admit([this.#charge(rest, costs, now_ms)]);
-      else exits.refuse(rest, blocker);
+      else exits.reject(rest, blocker);
     }
   }
 

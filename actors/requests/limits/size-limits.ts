@@ -37,12 +37,12 @@ interface InFlight {
   readonly writesByKey: Map<string, number>;
 }
 
-export interface Refusals {
+export interface Rejections {
   readonly count: number;
   readonly last_ms: number;
 }
 
-type PrefixRefusals = Pick<PrefixSize, 'rule' | 'prefix'> & { [Limit in SizeLimit]?: Refusals };
+type PrefixRejections = Pick<PrefixSize, 'rule' | 'prefix'> & { [Limit in SizeLimit]?: Rejections };
 
 /** Names a prefix under one rule. All maps in this file have such ids as their keys. */
 export const idOf = ({ pattern }: LimitRule, prefix: string): string => `${pattern.length} ${pattern}${prefix}`;
@@ -51,7 +51,11 @@ const noneInFlight = (): InFlight => ({ bytes: 0, writesByKey: new Map() });
 
 export class SizeLimits {
   readonly #inFlight = new Map<string, InFlight>();
-  readonly refused = new Map<string, PrefixRefusals>();
+  readonly #rejections = new Map<string, PrefixRejections>();
+
+  get rejections(): ReadonlyMap<string, Readonly<PrefixRejections>> {
+    return this.#rejections;
+  }
 
   /** Null if no size limit concerns the request. */
   check(ports: Pick<NodePorts, 'kv' | 'limits' | 'clock'>, { request, principal }: PendingRequest): Verdict | null {
@@ -65,12 +69,12 @@ export class SizeLimits {
       if ('put' in each) addPut(growths, view, each.put);
     });
     if (growths.size === 0) return null;
-    // [safety] A write without the right fails when it is applied. It must neither hold space nor learn of a rule.
+    // [safety] A write without permission fails when it is applied. It must neither hold space nor learn of a rule.
     if (deny(ports.kv, principal, mayPerform, operation) !== null) return null;
     for (const [id, growth] of growths) {
       const limit = exceededLimit(view, growth, this.#inFlight.get(id) ?? noneInFlight());
       if (limit === null) continue;
-      this.#countRefusal(growth.size, limit, ports.clock.now_ms());
+      this.#countRejection(growth.size, limit, ports.clock.now_ms());
       return { error: errorFor(growth.size, limit) };
     }
     this.#addInFlight(growths, 1);
@@ -91,13 +95,15 @@ export class SizeLimits {
     }
   }
 
-  /** When too many prefixes have refusals, further ones are counted together, under the empty prefix. */
-  #countRefusal({ rule, prefix: own }: PrefixSize, limit: SizeLimit, now_ms: number): void {
-    const hasCapacity = this.refused.size < SCOPES_PER_RULE_MAX || !hasStar(rule) || this.refused.has(idOf(rule, own));
-    const prefix = hasCapacity ? own : '';
-    const refusals = this.refused.get(idOf(rule, prefix)) ?? { rule, prefix };
-    refusals[limit] = { count: (refusals[limit]?.count ?? 0) + 1, last_ms: now_ms };
-    this.refused.set(idOf(rule, prefix), refusals);
+  /** When too many prefixes have rejections, further ones are counted together, under the empty prefix. */
+  #countRejection(size: PrefixSize, limit: SizeLimit, now_ms: number): void {
+    const { rule } = size;
+    const isKnown = this.#rejections.has(idOf(rule, size.prefix));
+    const hasCapacity = isKnown || !hasStar(rule) || this.#rejections.size < SCOPES_PER_RULE_MAX;
+    const prefix = hasCapacity ? size.prefix : '';
+    const rejections = this.#rejections.get(idOf(rule, prefix)) ?? { rule, prefix };
+    rejections[limit] = { count: (rejections[limit]?.count ?? 0) + 1, last_ms: now_ms };
+    this.#rejections.set(idOf(rule, prefix), rejections);
   }
 }
 
@@ -133,7 +139,7 @@ function exceededLimit(view: PrefixSizeView, growth: Growth, inFlight: InFlight)
   return keys > keys_max ? 'keys' : null;
 }
 
-/** The error does not say how much is used, because the caller may have no right to the rest of the prefix. */
+/** The error does not say how much is used, because the caller may lack permission for the rest of the prefix. */
 function errorFor({ rule, prefix }: PrefixSize, limit: SizeLimit): QuorateError {
   const allowed = rule.values[limit] ?? 0;
   const amount = limit === 'bytes' ? sizeText(allowed) : `${allowed} ${plural(allowed, 'key')}`;

@@ -7,27 +7,27 @@ import { type Accounts, ROOT } from '../../../common/auth/accounts.js';
 import { isUsableHash } from '../../../common/auth/passwords.js';
 import { EMPTY, NUL } from '../../../common/base/bytes.js';
 import { limits } from '../../../common/limits.js';
-import type { NodePorts } from '../../shared/ports.js';
-import { type Tokens, withoutPeerKey } from '../../shared/services/tokens.js';
-import type { MemberState } from '../status/member-state.js';
+import { withoutPeerKey } from '../../shared/services/tokens.js';
+import { reportsNow } from '../../shared/views/peers.js';
+import type { Context } from '../context.js';
 
-interface Node {
-  readonly ports: Pick<NodePorts, 'kv' | 'secrets'>;
-  readonly services: { readonly tokens: Tokens };
-  readonly memberState: Pick<MemberState, 'raftStatus' | 'reports'>;
+type Node = Pick<Context, 'ports' | 'services' | 'system' | 'status'>;
+
+/** In a rolling upgrade some members would reject a JWT. Until all verify them, etcd's clients get our own token. */
+function allVerifyJwts({ status: { configuration }, system }: Node): boolean {
+  if (configuration === null) return false;
+  const reports = reportsNow(system);
+  return membersOf(configuration).every(({ id }) => reports.some(({ member, jwt }) => member === id && jwt));
 }
-
-/** Until then, as in a rolling upgrade, a JWT would be refused by some, and etcd's clients get our own token. */
-const allVerifyJwts = ({ raftStatus, reports }: Node['memberState']): boolean =>
-  raftStatus !== null &&
-  membersOf(raftStatus.configuration).every(({ id }) => reports.some(({ member, jwt }) => member === id && jwt));
 
 /** `index` is one at which the state has the user. */
 export async function authenticate(
   { name, password }: RequestBody<'auth.authenticate'>,
-  { ports, services: { tokens }, memberState }: Node,
+  node: Node,
   index: number,
 ): Promise<ResultBody<'auth.authenticate'>> {
+  const { ports } = node;
+  const { tokens } = node.services;
   const { enabled, users, revision } = ports.kv.auth;
   if (!enabled) throw errorOf('AuthNotEnabled');
   if (!tokens.canSign) throw withoutPeerKey();
@@ -41,7 +41,7 @@ export async function authenticate(
   // If the password has changed meanwhile, the token is void from the start.
   const { password_revision } = user;
   const principal = { type: 'user', name, proof: 'password', password_revision, index } as const;
-  return tokens.logIn(principal, revision, allVerifyJwts(memberState));
+  return tokens.logIn(principal, revision, allVerifyJwts(node));
 }
 
 /** [safety] A NATS user gets no token, with which it could leave its subject. */

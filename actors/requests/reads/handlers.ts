@@ -1,4 +1,4 @@
-/** The handler of each operation that is answered from a member's state. reads.ts decides when it may run. */
+/** The handler of each operation that is answered from a member's state. pending-reads.ts decides when it runs. */
 import { invariant } from '../../../common/base/invariant.js';
 import { limits } from '../../../common/limits.js';
 import type { RequestBody, ResultBody, RoutedTo } from '../../../common/operations/registry.js';
@@ -10,10 +10,14 @@ import type { Operation, Result, PendingRequest } from '../../../transport/ports
 import { callBackup, stoppingError } from '../../shared/messages/backup-calls.js';
 import { flushNow } from '../../shared/flush-now.js';
 import { post, type System } from '../../shared/messages/dispatch.js';
-import type { MemberState } from '../status/member-state.js';
+import { archiveNow } from '../../shared/views/backup-schedule.js';
+import { membersNow } from '../../shared/views/members.js';
+import { reportsNow } from '../../shared/views/peers.js';
+import { committedConfiguration, raftNow } from '../../shared/views/raft.js';
+import type { WriteLimits } from '../limits/write-limits.js';
 import { listMembers } from '../../shared/member-list.js';
 import { reportOf } from '../status/report.js';
-import type { RequestsInput } from '../input.js';
+import type { Context } from '../context.js';
 import { statusOf } from '../status/status.js';
 import type { Principal } from '../../../common/api/principal.js';
 import { authenticate, permissionsOf, renew, rolesOf } from './auth-reads.js';
@@ -25,14 +29,11 @@ import type { WatcherSample } from '../../shared/services/traffic-counter.js';
 import type { Tally } from '../../../common/api/cost.js';
 import { type FollowedStore, readFollowed } from './follow-page.js';
 
-export interface ReadContext extends RequestsInput {
-  readonly system: System;
-  readonly memberState: MemberState;
-  /** The latest committed configuration, which is never older than the applied state. */
-  readonly committedMembers: () => Configuration | null;
+export interface ReadContext extends Context {
+  readonly writeLimits: WriteLimits;
 }
 
-/** An exception fails the request (failures.ts). */
+/** An exception fails the request (responder.ts). */
 type ReadHandler<Op extends Operation> = (
   body: RequestBody<Op>,
   node: ReadContext,
@@ -47,10 +48,9 @@ export const withoutState: ReadonlySet<Operation> = new Set(['maintenance.status
 const handlers: { readonly [Op in RoutedTo<'local' | 'readIndex' | 'leaderRead'>]: ReadHandler<Op> } = {
   'kv.range': (range, { ports }, _applied, _principal, tally) => ports.kv.range(range, tally),
   'kv.txn': (txn, { ports }, _applied, _principal, tally) => ports.kv.read(txn, tally),
-  'kv.history': async (query, { ports, memberState }) =>
-    withStamps(memberState.archive, await ports.kv.keyChanges(query)),
-  'kv.revision': ({ time_ms }, { ports, memberState }) =>
-    findRevision(memberState.archive, time_ms, ports.kv.status.revision),
+  'kv.history': async (query, { ports, system }) => withStamps(archiveNow(system), await ports.kv.keyChanges(query)),
+  'kv.revision': ({ time_ms }, { ports, system }) =>
+    findRevision(archiveNow(system), time_ms, ports.kv.status.revision),
   'kv.timeline': (position, { ports }) => ports.kv.judge(position),
   'lease.keepalive': ({ ids }, { system }) =>
     new Promise((resolve, reject) => post(system, 'leaseTicker', { type: 'renew', ids, resolve, reject })),
@@ -65,10 +65,12 @@ const handlers: { readonly [Op in RoutedTo<'local' | 'readIndex' | 'leaderRead'>
   'lease.list': (_, { ports }) => ({ leases: Array.from(ports.kv.leases.all(), ({ id }) => id) }),
   'lock.list': ({ prefix }, node, _applied, principal) => listLocks(node, prefix, principal),
   'cluster.list': memberList,
-  'maintenance.status': (_, node, applied) => statusOf({ ...node, applied }),
+  'maintenance.status': (_, node, applied) => statusOf(node, applied),
   'maintenance.report': (_, node) => reportOf(node),
   'maintenance.traffic': async (_, { services, ports, system }, _applied, principal) => {
-    const user = principal.type === 'user' && deny(ports.kv, principal, 'root', null) ? principal.name : null;
+    // Only root sees the traffic of other users.
+    const isOrdinaryUser = principal.type === 'user' && deny(ports.kv, principal, 'root', null) !== null;
+    const user = isOrdinaryUser ? principal.name : null;
     const watchers = await new Promise<WatcherSample>((answer) => post(system, 'watchHub', { type: 'sample', answer }));
     return services.traffic.report(user, watchers);
   },
@@ -80,17 +82,15 @@ const handlers: { readonly [Op in RoutedTo<'local' | 'readIndex' | 'leaderRead'>
     await ports.kv.reclaim();
     return {};
   },
-  'snapshot.begin': async (_, { system, settings, memberState }) => ({
+  'snapshot.begin': async (_, { system, settings, status }) => ({
     id: await callBackup<string>(system, (reply) => ({ type: 'begin', reply })),
     member: settings.name,
-    is_leader: memberState.role === 'leader',
+    is_leader: status.role === 'leader',
   }),
-  'snapshot.read': async (request, { system, memberState, ports }) => {
+  'snapshot.read': (request, { system, status }) => {
     // A download always has a read waiting, which would delay the shutdown.
-    if (memberState.draining) throw stoppingError();
-    const part = await callBackup<ResultBody<'snapshot.read'>>(system, (reply) => ({ type: 'read', request, reply }));
-    if (part.done_bytes === part.file?.size_bytes) memberState.snapshot_saved_ms = ports.clock.now_ms();
-    return part;
+    if (status.draining) throw stoppingError();
+    return callBackup<ResultBody<'snapshot.read'>>(system, (reply) => ({ type: 'read', request, reply }));
   },
   'snapshot.end': ({ id }, { system }) =>
     callBackup<void>(system, (reply) => ({ type: 'end', id, reply })).then(() => ({})),
@@ -122,9 +122,17 @@ export function handleRead(
 
 /** [safety] A linearizable list shows no change that may still be truncated. A local one shows Raft's latest view. */
 function memberList({ linearizable }: RequestBody<'cluster.list'>, node: ReadContext): ResultBody<'cluster.list'> {
-  const { settings, memberState } = node;
-  const configuration = linearizable ? node.committedMembers() : memberState.raftStatus?.configuration;
-  return { members: configuration ? listMembers(settings.cluster_name, configuration, memberState) : [] };
+  const { settings, status, system } = node;
+  const configuration = linearizable ? committedMembers(system) : status.configuration;
+  if (configuration === null) return { members: [] };
+  const gossip = { reports: reportsNow(system), catchUp: membersNow(system)?.catchUp() ?? new Map() };
+  return { members: listMembers(settings.cluster_name, configuration, gossip) };
+}
+
+/** The latest committed configuration, which is never older than the applied state. */
+function committedMembers(system: System): Configuration | null {
+  const raft = raftNow(system);
+  return raft === undefined ? null : committedConfiguration(raft.context);
 }
 
 const followedState = ({ cluster, ports: { kv } }: ReadContext): FollowedStore => ({

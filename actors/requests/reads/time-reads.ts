@@ -4,7 +4,7 @@ import { momentText } from '../../../common/text/moments.js';
 import { stampFields } from '../../../common/fields/watch-fields.js';
 import type { ResultBody } from '../../../common/operations/registry.js';
 import { revision } from '../../../common/raft-types.js';
-import type { ArchiveReader } from '../../shared/backup-state.js';
+import type { ArchiveReader } from '../../shared/views/backup-schedule.js';
 
 type Page = ResultBody<'kv.history'>;
 

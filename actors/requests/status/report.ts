@@ -3,10 +3,10 @@ import { type PrefixSize, rulesOf } from '../../../common/api/limit-rules.js';
 import { fromName } from '../../../common/api/ranges.js';
 import type { Clock } from '../../../common/base/clock.js';
 import type { MemberObservations, MemberReport } from '../../../common/operations/status.js';
-import type { ArchiveState } from '../../shared/backup-state.js';
+import { lastDownload_ms } from '../../shared/views/backup.js';
+import { archiveNow, type ArchiveState, scheduledBackupNow } from '../../shared/views/backup-schedule.js';
 import type { NodeSettings, NodePorts } from '../../shared/ports.js';
-import type { MemberState } from './member-state.js';
-import type { NodeServices } from '../../shared/services/services.js';
+import type { Context } from '../context.js';
 import { postIfOpen, type System } from '../../shared/messages/dispatch.js';
 import { flushNow } from '../../shared/flush-now.js';
 import { awaitedLocks } from './list-locks.js';
@@ -21,32 +21,29 @@ const ARCHIVE_ITEMS_MAX = 1_000;
 /** Each costs some reads of the disk. */
 const LIMITED_PREFIXES_MAX = 3;
 
-export async function reportOf(node: {
-  readonly ports: NodePorts;
-  readonly settings: NodeSettings;
-  readonly services: Pick<NodeServices, 'started_ms' | 'tokens' | 'nats'>;
-  readonly memberState: MemberState;
-  readonly system: System;
-}): Promise<MemberReport> {
-  const { ports, settings, services, memberState } = node;
+type Node = Pick<Context, 'ports' | 'settings' | 'services' | 'system' | 'status'>;
+
+export async function reportOf(node: Node): Promise<MemberReport> {
+  const { ports, settings, services, system, status } = node;
   const { clock, kv, host } = ports;
   // Below a quarter of the quota, neither history nor any prefix is worth a finding.
   const isLarge = settings.quota_bytes > 0 && quotaUsed(ports) >= settings.quota_bytes / 4;
   const [usage, space, certificates, etcd_api_trouble = '', awaited_locks = [], limited_prefixes = []] =
     await Promise.all([
-      inTime(clock, isLarge ? flushNow(node.system, kv).then(() => kv.estimateUsage()) : undefined),
+      inTime(clock, isLarge ? flushNow(system, kv).then(() => kv.estimateUsage()) : undefined),
       inTime(clock, host?.diskSpace()),
       inTime(clock, host?.certificates()),
       inTime(clock, host?.etcdApiTrouble?.()),
       inTime(clock, awaitedLocks(node)),
-      inTime(clock, memberState.role === 'leader' ? limitedPrefixes(node.system, ports) : undefined),
+      inTime(clock, status.role === 'leader' ? limitedPrefixes(system, ports) : undefined),
     ]);
   const observed = await new Promise<MemberObservations>((answer) =>
-    postIfOpen(node.system, 'peers', { type: 'report', answer }),
+    postIfOpen(system, 'peers', { type: 'report', answer }),
   );
   const watchers = viewOf<() => WatchStats>(node.system, 'watchHub')?.();
   const now_ms = clock.now_ms();
-  const backup_age_ms = Math.min(memberState.backup?.age_ms ?? Infinity, now_ms - memberState.snapshot_saved_ms);
+  const backup_age_ms = Math.min(scheduledBackupNow(system)?.age_ms ?? Infinity, now_ms - lastDownload_ms(system));
+  const archive = archiveNow(system);
   return {
     wall_ms: clock.wall_ms(),
     uptime_ms: now_ms - services.started_ms,
@@ -69,7 +66,7 @@ export async function reportOf(node: {
     disk_total_bytes: space?.total_bytes ?? 0,
     backup_interval_ms: settings.backup_schedule?.interval_ms ?? 0,
     backup_age_ms: backup_age_ms === Infinity ? -1 : backup_age_ms,
-    archive: memberState.archive ? archiveReport(memberState.archive.state()) : null,
+    archive: archive ? archiveReport(archive.state()) : null,
     certificates: certificates ?? [],
     settings: Object.entries(sharedSettings(settings)).map(([flag, value]) => ({ flag, value: String(value) })),
     election_timeout_ms: settings.election_ticks * settings.tick_ms,
@@ -103,6 +100,7 @@ const archiveReport = ({ error, revision, survey }: ArchiveState): MemberReport[
   abandoned: survey?.abandoned.slice(-ARCHIVE_ITEMS_MAX) ?? [],
 });
 
+/** Resolves with undefined if there is no work, or if it takes longer than `DISK_WAIT_MS`. */
 function inTime<T>(clock: Clock, work: Promise<T> | undefined): Promise<T | undefined> {
   if (work === undefined) return Promise.resolve(undefined);
   return new Promise((resolve, reject) => {

@@ -1,4 +1,4 @@
-/** A member's answer to `maintenance.status`, with its alarms and errors. */
+/** A member's response to `maintenance.status`, with its alarms and errors. */
 import { membersOf } from '../../../common/api/members.js';
 import {
   fillsMemory,
@@ -7,66 +7,68 @@ import {
   STORAGE_VERSION,
   type VitalSigns,
 } from '../../../common/operations/status.js';
-import type { Index, MemberId } from '../../../common/raft-types.js';
-import type { NodePorts, NodeSettings } from '../../shared/ports.js';
-import type { MemberState } from './member-state.js';
+import type { Index } from '../../../common/raft-types.js';
+import type { NodeSettings } from '../../shared/ports.js';
+import { scheduledBackupNow } from '../../shared/views/backup-schedule.js';
+import { isCorruptNow } from '../../shared/views/hash-check.js';
+import type { Context } from '../context.js';
 import { quotaUsed } from '../../shared/quota.js';
 
 const WITHOUT_NATS =
   'quorate: this member lost its NATS connection for clients, or NATS refuses its subscriptions; see its log';
 
-export function statusOf(of: {
-  readonly self: { readonly member: { readonly id: MemberId } };
-  readonly ports: NodePorts;
-  readonly settings: NodeSettings;
-  readonly memberState: MemberState;
-  readonly applied: Index;
-}): StatusResult {
-  const { kv, log } = of.ports;
-  const { lineage } = of.ports.identity;
-  const leader = of.memberState.raftStatus?.leader ?? null;
-  const vitals = of.ports.vitals.read();
-  const db_size_in_use = quotaUsed(of.ports);
+type Node = Pick<Context, 'self' | 'ports' | 'settings' | 'system' | 'status'>;
+
+export function statusOf(node: Node, applied: Index): StatusResult {
+  const { ports, settings, system, status } = node;
+  const { kv, log } = ports;
+  const { lineage } = ports.identity;
+  const vitals = ports.vitals.read();
+  const db_size_in_use = quotaUsed(ports);
   const { memory } = kv;
-  const hasNoSpace = fillsQuota(db_size_in_use, of.settings.quota_bytes) || fillsMemory(memory);
+  const hasNoSpace = fillsQuota(db_size_in_use, settings.quota_bytes) || fillsMemory(memory);
   return {
-    name: of.settings.name,
-    version: of.settings.version,
+    name: settings.name,
+    version: settings.version,
     storage_version: STORAGE_VERSION,
     db_size: kv.status.db_size + kv.unflushed_bytes,
-    db_size_quota: of.settings.quota_bytes,
+    db_size_quota: settings.quota_bytes,
     db_size_in_use,
-    leader: leader ?? 0n,
-    leader_lost: leader === null && of.memberState.hadLeader,
-    raft_index: Math.max(log.last, of.applied),
-    raft_term: of.memberState.term,
-    raft_applied_index: of.applied,
-    is_learner: of.memberState.role === 'learner' || of.memberState.joining,
-    errors: [
-      ...(leader === null ? ['etcdserver: no leader'] : []),
-      ...(hasNoSpace ? [`memberID:${of.self.member.id} alarm:NOSPACE`] : []),
-      ...(of.memberState.corrupt ? [`memberID:${of.self.member.id} alarm:CORRUPT`] : []),
-      ...stalledWrites(vitals, of.settings),
-      ...(of.ports.clientApi.meters.links.every(({ connected }) => connected) ? [] : [WITHOUT_NATS]),
-    ],
-    own_nats: of.settings.own_nats === true,
+    leader: status.leader ?? 0n,
+    leader_lost: status.leader === null && status.hadLeader,
+    raft_index: Math.max(log.last, applied),
+    raft_term: status.term,
+    raft_applied_index: applied,
+    is_learner: status.role === 'learner' || status.joining,
+    errors: errorsOf(node, hasNoSpace, vitals),
+    own_nats: settings.own_nats === true,
     is_successor: lineage.restored === true || lineage.predecessors.length > 0,
-    backup_error: of.memberState.backup?.error ?? '',
+    backup_error: scheduledBackupNow(system)?.error ?? '',
     ...memory,
-    role: of.memberState.joining ? 'learner' : of.memberState.role,
+    role: status.joining ? 'learner' : status.role,
     revision: kv.status.revision,
     vitals,
-    nats_server: of.ports.peers.natsServer,
-    peers: timedPeers(of.ports, of.settings, of.memberState),
+    nats_server: ports.peers.natsServer,
+    peers: timedPeers(node),
   };
 }
 
+function errorsOf({ self, ports, settings, system, status }: Node, hasNoSpace: boolean, vitals: VitalSigns): string[] {
+  const errors: string[] = [];
+  if (status.leader === null) errors.push('etcdserver: no leader');
+  if (hasNoSpace) errors.push(`memberID:${self.member.id} alarm:NOSPACE`);
+  if (isCorruptNow(system)) errors.push(`memberID:${self.member.id} alarm:CORRUPT`);
+  errors.push(...stalledWrites(vitals, settings));
+  if (ports.clientApi.meters.links.some(({ connected }) => !connected)) errors.push(WITHOUT_NATS);
+  return errors;
+}
+
 /** Only a leader sends heartbeats, so only a leader knows round trips to other members. */
-function timedPeers({ peers, clock }: NodePorts, settings: NodeSettings, state: MemberState): StatusResult['peers'] {
-  if (state.raftStatus?.role !== 'leader') return [];
+function timedPeers({ ports: { peers, clock }, settings, status }: Node): StatusResult['peers'] {
+  if (status.role !== 'leader' || status.configuration === null) return [];
   const silent_since_ms = clock.now_ms() - settings.election_ticks * settings.tick_ms;
   const { members } = peers.meters;
-  return membersOf(state.raftStatus.configuration).flatMap(({ id, name }) => {
+  return membersOf(status.configuration).flatMap(({ id, name }) => {
     const traffic = members.get(id);
     if (traffic === undefined || (traffic.received_ms ?? -Infinity) < silent_since_ms) return [];
     const round_trip_ms = traffic.roundTrip.least_ms;

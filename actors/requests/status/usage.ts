@@ -5,41 +5,36 @@ import { deny, type Rights } from '../../../common/auth/rights.js';
 import { EMPTY, fromText, NUL, prefixEnd, toText } from '../../../common/base/bytes.js';
 import type { Usage, UsageRow } from '../../../common/fields/usage.js';
 import { fullestFirst, joinRows } from '../../../common/traffic/usage-rows.js';
-import type { NodePorts, NodeSettings } from '../../shared/ports.js';
-import type { Role } from '../../../common/raft-types.js';
-import { idOf, type Refusals, type SizeLimits } from '../limits/size-limits.js';
-import type { Meters } from '../../../machines/limits/meters.js';
-import type { LeaseLimit } from '../limits/lease-limit.js';
+import type { Context } from '../context.js';
+import { idOf, type Rejections } from '../limits/size-limits.js';
+import type { WriteLimits } from '../limits/write-limits.js';
 import { idleRules } from '../../shared/idle-rules.js';
 import { fromName } from '../../../common/api/ranges.js';
 
-export interface UsageSources {
-  readonly ports: NodePorts;
-  readonly settings: NodeSettings;
-  readonly memberState: { readonly role: Role; readonly sizeLimits: SizeLimits; readonly leaseLimit: LeaseLimit };
-  readonly services: { readonly rates: { readonly meters: Meters } };
+export interface UsageSources extends Pick<Context, 'ports' | 'settings' | 'services' | 'status'> {
+  readonly writeLimits: Pick<WriteLimits, 'prefixRejections' | 'lastLeaseRejection'>;
 }
 
 const ROWS_MAX = 2_000;
 const RECENT_MS = 60_000;
-const NEVER_REFUSED = { refused: 0, refused_age_ms: -1 };
+const NEVER_REJECTED = { refused: 0, refused_age_ms: -1 };
 
 export function usageOf(member: UsageSources, principal: Principal): Usage {
-  const { ports, settings, memberState } = member;
+  const { ports, settings, status, writeLimits } = member;
   const rules = rulesOf(ports);
   const rows = usageRows(member).filter((row) => deny(ports.kv, principal, maySee, row) === null);
   const isRoot = deny(ports.kv, principal, 'root', null) === null;
   // These texts may name the prefixes and users of others.
   const forRoot = (text: string): string => (isRoot || text === '' ? text : 'only root may see the reason');
-  const { lastRefusal } = memberState.leaseLimit;
-  const isRecent = lastRefusal !== null && ports.clock.now_ms() - lastRefusal.at_ms < RECENT_MS;
+  const lastRejection = writeLimits.lastLeaseRejection;
+  const isRecent = lastRejection !== null && ports.clock.now_ms() - lastRejection.at_ms < RECENT_MS;
   return {
     member: settings.name,
-    is_leader: memberState.role === 'leader',
+    is_leader: status.role === 'leader',
     digest: rules.digest,
     file_error: forRoot(ports.limits?.error ?? ''),
     idle_rules: isRoot ? idleRules(ports) : [],
-    lease_refusal: forRoot(isRecent ? lastRefusal.reason : ''),
+    lease_refusal: forRoot(isRecent ? lastRejection.reason : ''),
     counting: ports.kv.prefixSizes(rules).counting,
     rows: fullestFirst(rows).slice(0, ROWS_MAX),
     more: Math.max(0, rows.length - ROWS_MAX),
@@ -56,45 +51,41 @@ export function usageRows(member: UsageSources): UsageRow[] {
   const { prefixes, users } = rulesOf(member.ports);
   const rules = new Map([...prefixes, ...users.values()].map((rule) => [rule.kind + rule.pattern, rule]));
   const unused = new Set(rules.values());
-  const rows = joinRows([
-    ...sizeRows(member),
-    ...member.services.rates.meters.usage(member.ports.clock.now_ms()),
-  ]).flatMap((row) => {
+  const rateRows = member.services.rates.meters.usage(member.ports.clock.now_ms());
+  const rows: UsageRow[] = [];
+  for (const row of joinRows([...sizeRows(member), ...rateRows])) {
     const rule = rules.get(row.kind + row.rule);
-    if (rule === undefined) return [];
+    if (rule === undefined) continue;
     unused.delete(rule);
-    return [rowOf(rule, row.scope, row.uses)];
-  });
-  return rows.concat(Array.from(unused, (rule) => rowOf(rule, hasStar(rule) ? EMPTY : fromText(rule.pattern), [])));
+    rows.push(rowOf(rule, row.scope, row.uses));
+  }
+  for (const rule of unused) rows.push(rowOf(rule, hasStar(rule) ? EMPTY : fromText(rule.pattern), []));
+  return rows;
 }
 
 function rowOf({ kind, pattern, values }: LimitRule, scope: Uint8Array, known: UsageRow['uses']): UsageRow {
   const uses = LIMIT_NAMES.flatMap((name) => {
+    const use = known.find((each) => each.name === name);
+    if (use !== undefined) return [use];
     const limit = values[name];
-    return (
-      known.find((use) => use.name === name) ?? (limit === undefined ? [] : { name, used: 0, limit, ...NEVER_REFUSED })
-    );
+    return limit === undefined ? [] : [{ name, used: 0, limit, ...NEVER_REJECTED }];
   });
   return { kind, rule: pattern, scope, uses };
 }
 
-function sizeRows({ ports, memberState: { sizeLimits } }: UsageSources): UsageRow[] {
+function sizeRows({ ports, writeLimits: { prefixRejections } }: UsageSources): UsageRow[] {
   const rules = rulesOf(ports);
   const byPattern = new Map(rules.prefixes.map((rule) => [rule.pattern, rule]));
-  const sizes = new Map(
-    ports.kv
-      .prefixSizes(rules)
-      .all()
-      .map((size) => [idOf(size.rule, size.prefix), size]),
-  );
-  for (const [id, { rule: refusing, prefix }] of sizeLimits.refused) {
-    // A prefix may be refused its first key. Its rule may also have changed since.
-    const rule = byPattern.get(refusing.pattern);
+  const counted = ports.kv.prefixSizes(rules).all();
+  const sizes = new Map(counted.map((size) => [idOf(size.rule, size.prefix), size]));
+  for (const [id, { rule: rejecting, prefix }] of prefixRejections) {
+    // A prefix has no size if its first key was rejected. Its rule may also have changed since.
+    const rule = byPattern.get(rejecting.pattern);
     const applies = prefix === '' || rules.ofKey(fromName(prefix)).some((match) => match.rule === rule);
     if (rule !== undefined && applies && !sizes.has(id)) sizes.set(id, { rule, prefix, bytes: 0, keys: 0 });
   }
-  const refusals = (known?: Refusals) =>
-    known ? { refused: known.count, refused_age_ms: ports.clock.now_ms() - known.last_ms } : NEVER_REFUSED;
+  const rejections = (known?: Rejections) =>
+    known ? { refused: known.count, refused_age_ms: ports.clock.now_ms() - known.last_ms } : NEVER_REJECTED;
   return Array.from(sizes, ([id, size]) => ({
     kind: 'prefix',
     rule: size.rule.pattern,
@@ -103,7 +94,7 @@ function sizeRows({ ports, memberState: { sizeLimits } }: UsageSources): UsageRo
       name,
       used: size[name],
       limit: size.rule.values[name] ?? -1,
-      ...refusals(sizeLimits.refused.get(id)?.[name]),
+      ...rejections(prefixRejections.get(id)?.[name]),
     })),
   }));
 }

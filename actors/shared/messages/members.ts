@@ -4,7 +4,6 @@ import type { EffectOf, Member } from '../../../common/raft-types.js';
 import type { MemberOperation } from '../../../machines/members/types.js';
 import type { Tick } from './tick.js';
 import type { PendingRequest } from '../../../transport/ports/client-api.js';
-import type { ClientAddresses } from '../../../transport/ports/peers.js';
 
 export type MembersMessage =
   | { readonly type: 'command'; readonly pending: PendingRequest<MemberOperation> }
@@ -13,8 +12,6 @@ export type MembersMessage =
   | { readonly type: 'wrongKey' }
   /** The node's own NATS server has reached another, behind which there may be another cluster. */
   | { readonly type: 'routeUp' }
-  /** What each member last reported of itself. */
-  | { readonly type: 'reported'; readonly reports: readonly ClientAddresses[] }
   | EffectOf<'startServing' | 'stopServing' | 'confirmAppended' | 'rejectProposals'>
   /** From its child, the chart of the change under way. */
   | { readonly type: 'xstate.done.actor.change' }

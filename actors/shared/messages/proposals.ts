@@ -8,8 +8,8 @@ import type { AppliedEntry } from '../../../store/ports.js';
 export type ProposalResult =
   { readonly ok: true; readonly entry: AppliedEntry } | { readonly ok: false; readonly error: QuorateError };
 
-/** A proposal that the node makes itself. [safety] It names the term it was made in; Raft refuses it in another. */
-export interface OwnProposal {
+/** A proposal that the node makes itself. [safety] It names the term it was made in; Raft rejects it in another. */
+export interface InternalProposal {
   readonly operation: CommandBody;
   readonly term: Term;
   readonly done: (outcome: ProposalResult) => void;

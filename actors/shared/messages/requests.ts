@@ -1,36 +1,26 @@
 /** The messages that the requests actor accepts. */
-import type { EffectOf, Index, MemberId } from '../../../common/raft-types.js';
+import type { EffectOf, Index } from '../../../common/raft-types.js';
 import type { Tick } from './tick.js';
 import type { AppliedEntry } from '../../../store/ports.js';
 import type { PendingRequest } from '../../../transport/ports/client-api.js';
-import type { OwnProposal } from './proposals.js';
-import type { CatchUp, ClientAddresses } from '../../../common/api/members.js';
-import type { ArchiveReader, BackupState } from '../backup-state.js';
-
-/** The parts of the member state that other actors report. */
-interface StateUpdate {
-  readonly archive?: ArchiveReader;
-  readonly backup?: BackupState | null;
-  readonly catchUp?: ReadonlyMap<MemberId, CatchUp>;
-  readonly corrupt?: boolean;
-  readonly inspections?: number;
-  readonly leaderless_ticks?: number;
-  readonly removed?: ReadonlySet<MemberId>;
-  readonly reports?: readonly ClientAddresses[];
-}
+import type { InternalProposal } from './proposals.js';
 
 export type RequestsMessage =
-  /** From clients. These count against the rates, unlike the requests that other actors send as `received`. */
-  | { readonly type: 'arrived'; readonly requests: readonly PendingRequest[] }
+  /** Requests of clients, which count against the rates of `--limits-file`. */
+  | { readonly type: 'admitWithinRates'; readonly requests: readonly PendingRequest[] }
+  /** Requests that count against no rate: those of other actors, and those that are admitted a second time. */
+  | { readonly type: 'admit'; readonly requests: readonly PendingRequest[] }
+  /** The requests that wait for a rate may be tried again. */
   | { readonly type: 'checkRates' }
-  | { readonly type: 'received'; readonly requests: readonly PendingRequest[] }
-  | { readonly type: 'propose'; readonly proposals: readonly OwnProposal[] }
-  | { readonly type: 'flush' }
+  | { readonly type: 'propose'; readonly proposals: readonly InternalProposal[] }
+  /** The gathered writes and reads go to Raft, if their round is due. */
+  | { readonly type: 'startRound' }
   /** The state has reached `index`. There are no entries if a snapshot replaced it. */
   | { readonly type: 'applied'; readonly index: Index; readonly entries: readonly AppliedEntry[] }
+  /** The node is shutting down. */
   | { readonly type: 'drain' }
-  /** An update of the member state from another actor. */
-  | { readonly type: 'stateUpdated'; readonly update: StateUpdate }
+  /** A connection to NATS has gone silent, or has recovered. */
+  | { readonly type: 'linkChanged'; readonly isSilent: boolean }
   /** A read or a compaction failed through a fault of the node, which ends the node. */
   | { readonly type: 'failed'; readonly error: unknown }
   | Tick

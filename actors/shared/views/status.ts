@@ -7,7 +7,7 @@ import type { System } from '../messages/dispatch.js';
 import { viewOf } from './with-view.js';
 import type { UsageRow } from '../../../common/fields/usage.js';
 import type { StatusResult } from '../../../common/operations/status.js';
-import type { ArchiveState, BackupState } from '../backup-state.js';
+import type { ArchiveState, BackupState } from './backup-schedule.js';
 import type { WatchStats } from './watch-hub.js';
 
 export interface NodeStats extends WatchStats {
@@ -19,7 +19,7 @@ export interface NodeStats extends WatchStats {
   readonly keys: number;
   readonly leases: number;
   readonly proposals_pending: number;
-  /** The node refuses new requests and finishes those it has. */
+  /** The node rejects new requests and finishes those it has. */
   readonly draining: boolean;
   /** It fetches its state from another member, or has not applied again what it had before it started. */
   readonly rebuilding: boolean;
@@ -32,19 +32,15 @@ export interface NodeStats extends WatchStats {
   readonly limits?: { readonly error: string; rows(): readonly UsageRow[] } | undefined;
 }
 
-export interface SharedStatus {
+export interface StatusView {
   /** This member is a learner until a command promotes it. */
   isLearner(): boolean;
-  /** Whether that member's removal is committed. */
-  isRemoved(member: MemberId): boolean;
   /** Whether a write at this member waits for the result of that entry. */
   readonly isAwaited: (index: Index) => boolean;
   /** False while the state is so incomplete that it may show auth as off although it is on. */
-  knowsRights(): boolean;
+  knowsPermissions(): boolean;
   /** The log format that a new member must know; null while that is not known. */
   formatNeeded(): number | null;
-  /** The number of open inspections. */
-  inspections(): number;
   /** What the node's etcd API needs to route a call. */
   routing(): NodeStatus | null;
   /** The error with a `detail`, if its text alone misleads. */
@@ -53,4 +49,4 @@ export interface SharedStatus {
 }
 
 /** Undefined while the member's actors are not running. */
-export const statusNow = (system: System): SharedStatus | undefined => viewOf<SharedStatus>(system, 'requests');
+export const statusNow = (system: System): StatusView | undefined => viewOf<StatusView>(system, 'requests');

@@ -1,6 +1,6 @@
 /** Times the code that 1,000 rules add to a call. Runs of a cluster differ by more than these costs. */
 import { RateGate } from '../../../actors/requests/limits/rate-gate.js';
-import { initialState } from '../../../actors/requests/status/member-state.js';
+import { SizeLimits } from '../../../actors/requests/limits/size-limits.js';
 import { defaultPut, defaultRange } from '../../../common/api/default-requests.js';
 import { LIMIT_NAMES, LimitRules } from '../../../common/api/limit-rules.js';
 import { ANONYMOUS } from '../../../common/api/principal.js';
@@ -36,8 +36,8 @@ export async function rulesCost(operation: 'put' | 'get', plan: Plan): Promise<n
     return { request, principal: ANONYMOUS, id: null, timeout_ms: 1_000, term: null, answer: ignore };
   });
 
-  const [gate, exits] = [new RateGate(ports, services.rates, ignore), { admit: ignore, refuse: ignore }];
-  const [{ sizeLimits }, counts] = [initialState(), new PrefixCounts(rules)];
+  const [gate, exits] = [new RateGate(ports, services.rates, ignore), { admit: ignore, reject: ignore }];
+  const [sizeLimits, counts] = [new SizeLimits(), new PrefixCounts(rules)];
   const rules_us = time_us(calls, (pending) => {
     gate.pass(pending, exits, clock.now_ms())?.answer(answer);
     if (pending.request.op !== 'kv.put') return;

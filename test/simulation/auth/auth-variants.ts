@@ -2,6 +2,7 @@
 import type { EventObject } from 'xstate';
 import type { RequestsMessage } from '../../../actors/shared/messages/requests.js';
 import type { WatchHubMessage } from '../../../actors/shared/messages/watch-hub.js';
+import type { PeersView } from '../../../actors/shared/views/peers.js';
 import type { Author } from '../../../common/operations/commands.js';
 import { MEMBER } from '../../../common/api/principal.js';
 import { mayReadAll, single } from '../../../common/auth/key-rules.js';
@@ -34,7 +35,9 @@ const rewriting =
 
 const onArrival = (change: (pending: PendingRequest, kv: KvStore) => PendingRequest): ClusterTwist =>
   rewriting<RequestsMessage>('requests', (message, kv) =>
-    message.type === 'arrived' ? { ...message, requests: message.requests.map((each) => change(each, kv)) } : message,
+    message.type === 'admitWithinRates'
+      ? { ...message, requests: message.requests.map((each) => change(each, kv)) }
+      : message,
   );
 
 /** These requests are never checked again. */
@@ -81,9 +84,11 @@ const snapshotWithoutAuth: ClusterTwist = () => ({
   },
 });
 
-const withoutFormatGate = rewriting<RequestsMessage>('requests', (message) => {
-  if (message.type !== 'stateUpdated' || message.update.reports === undefined) return message;
-  return { ...message, update: { reports: message.update.reports.map((report) => ({ ...report, format: 3 })) } };
+const withoutFormatGate: ClusterTwist = () => ({
+  rewriteView: (of, view) => {
+    if (of !== 'peers') return view;
+    return { reports: () => (view as PeersView).reports().map((report) => ({ ...report, format: 3 })) };
+  },
 });
 
 type AuthVariant = Pick<ClusterVariant, 'name' | 'breaks' | 'twist' | 'play' | 'check'>;

@@ -52,6 +52,8 @@ export interface IncarnationTwist {
   readonly effects?: (effect: Effect) => readonly Effect[];
   /** What is delivered in place of a message to an actor. */
   readonly rewriteMessage?: (to: string, message: EventObject) => readonly EventObject[];
+  /** What the others see in place of an actor's read-only view. */
+  readonly rewriteView?: (of: string, view: unknown) => unknown;
 }
 export type ClusterTwist = (member: string) => IncarnationTwist;
 
@@ -273,7 +275,7 @@ export function createCluster(seed: number, size: number, options: ClusterOption
       const services = createServices(ports, settings);
       const node = startNode({ ports, services, settings }, raftOf(twist.machine ?? raftChart), twist.change);
       member.node = node;
-      if (twist.rewriteMessage !== undefined) intercept(node.system, twist.rewriteMessage);
+      if (twist.rewriteMessage !== undefined || twist.rewriteView !== undefined) intercept(node.system, twist);
       carriers.set(node.system, (effects) => {
         if (incarnation.state === 'over') return;
         for (const effect of effects) {
@@ -306,16 +308,19 @@ export function createCluster(seed: number, size: number, options: ClusterOption
   return cluster;
 }
 
-/** Intercepts every message that is sent by system id. */
-function intercept(system: System, rewriteMessage: NonNullable<IncarnationTwist['rewriteMessage']>): void {
+/** Intercepts every message that is sent, and every view that is read, by system id. */
+function intercept(system: System, { rewriteMessage, rewriteView }: IncarnationTwist): void {
   const original = system.get.bind(system);
   system.get = (address) => {
     const actor = original(address);
     if (actor === undefined) return undefined;
     return {
-      getSnapshot: () => (actor as AnyActorRef).getSnapshot() as unknown,
+      getSnapshot: () => {
+        const snapshot = (actor as AnyActorRef).getSnapshot() as { readonly view?: unknown };
+        return rewriteView === undefined ? snapshot : { ...snapshot, view: rewriteView(address, snapshot.view) };
+      },
       send: (message) => {
-        for (const given of rewriteMessage(address, message)) actor.send(given);
+        for (const given of rewriteMessage?.(address, message) ?? [message]) actor.send(given);
       },
     };
   };

@@ -1,6 +1,6 @@
 /** A broken variant for each safety rule of membership changes, with the check that has to catch it. */
 import '../engine/small-limits.js';
-import type { RequestsMessage } from '../../../actors/shared/messages/requests.js';
+import type { MembersView } from '../../../actors/shared/views/members.js';
 import type { Epoch } from '../../../common/raft-types.js';
 import { changeMachine } from '../../../machines/members/change.machine.js';
 import { decide } from '../../../machines/members/policy.js';
@@ -161,10 +161,7 @@ export const memberVariants: readonly (RaftVariant | ClusterVariant)[] = [
     name: 'members: removed member heeded',
     breaks: 'messages of a removed member reach Raft',
     twist: () => ({
-      rewriteMessage: (to, given) => {
-        const message = given as RequestsMessage;
-        return to === 'requests' && message.type === 'stateUpdated' && 'removed' in message.update ? [] : [given];
-      },
+      rewriteView: (of, view) => (of === 'members' ? { ...(view as MembersView), isRemoved: () => false } : view),
     }),
     ...byScript(scripts.playMissedRemoval, 'a removed member disturbs nobody'),
   },

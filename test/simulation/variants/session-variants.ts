@@ -1,7 +1,7 @@
 /** Broken variants of leases and watches, caught through the responses that clients receive. */
 import type { Revision, Term } from '../../../common/raft-types.js';
 import { raftChart } from '../../../machines/raft/raft.machine.js';
-import type { OwnProposal } from '../../../actors/shared/messages/proposals.js';
+import type { InternalProposal } from '../../../actors/shared/messages/proposals.js';
 import type { WatchHubMessage } from '../../../actors/shared/messages/watch-hub.js';
 import type { RequestsMessage } from '../../../actors/shared/messages/requests.js';
 import type { AppliedChanges, KvStore } from '../../../store/ports.js';
@@ -50,7 +50,7 @@ function notifiedOfSnapshots(): IncarnationTwist {
 
 /** Revocations wait for the next term in which this node leads, and are proposed in its name. */
 function revokeInAnotherTerm(): IncarnationTwist {
-  let held: OwnProposal[] = [];
+  let held: InternalProposal[] = [];
   let term: Term | null = null;
   return {
     rewriteMessage: (to, message) => {

@@ -1,6 +1,6 @@
 /** Lets a round of writes or reads start before the previous one has ended, where rounds are slow through distance. */
-import type { Clock } from '../../common/base/clock.js';
-import { RoundTrip } from '../../common/network/round-trip.js';
+import type { Clock } from '../../../common/base/clock.js';
+import { RoundTrip } from '../../../common/network/round-trip.js';
 
 export class RoundOverlap {
   readonly #roundTrip: RoundTrip;

@@ -1,6 +1,8 @@
-/** What the other actors know of the backup schedule and its archive. */
-import type { ArchiveMoment } from '../../store/archive/moment.js';
-import type { ArchiveSurvey, Stamp } from '../../store/archive/types.js';
+/** The read-only view of the backup schedule and its archive. */
+import type { ArchiveMoment } from '../../../store/archive/moment.js';
+import type { ArchiveSurvey, Stamp } from '../../../store/archive/types.js';
+import type { System } from '../messages/dispatch.js';
+import { viewOf } from './with-view.js';
 
 export interface BackupState {
   /** Why this member's last scheduled backup failed; empty if it did not. */
@@ -30,3 +32,16 @@ export interface ArchiveReader {
   /** Like `Archive.revisionAt`, but it also knows the unwritten revisions up to `latest`. */
   revisionAt(time_ms: number, latest: number): Promise<ArchiveMoment>;
 }
+
+export interface BackupScheduleView {
+  backup(): BackupState | null;
+  archive(): ArchiveReader | undefined;
+}
+
+/** Null without a backup schedule. */
+export const scheduledBackupNow = (system: System): BackupState | null =>
+  viewOf<BackupScheduleView>(system, 'backupSchedule')?.backup() ?? null;
+
+/** Undefined without `--archive`. */
+export const archiveNow = (system: System): ArchiveReader | undefined =>
+  viewOf<BackupScheduleView>(system, 'backupSchedule')?.archive();

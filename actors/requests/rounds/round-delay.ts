@@ -2,9 +2,9 @@
  * Decides when gathered writes are proposed. A round (one append and one sync at every member) costs as much as dozens
  * of the writes in it, so concurrent writers should share rounds. A single writer never waits.
  */
-import type { Clock } from '../../common/base/clock.js';
+import type { Clock } from '../../../common/base/clock.js';
 import type { RoundOverlap } from './round-overlap.js';
-import type { Writes } from './writes.js';
+import type { PendingWrites } from '../writes/pending-writes.js';
 
 const WAIT_MS_MAX = 3;
 /** After a wait in which no further write arrived, this many rounds start without waiting. */
@@ -32,10 +32,10 @@ export class RoundDelay {
   ) {}
 
   /** Whether to propose now. A round waits until it is as large as those in flight, so rounds grow with the load. */
-  isDue({ gathered, inFlight }: Writes): boolean {
-    if (gathered.length > 0 && inFlight.count > 0 && this.overlap.isDue()) return true;
-    if (gathered.length < inFlight.count && gathered[0]?.term === inFlight.term) return false;
-    return !this.waitsForMore(gathered.length);
+  isDue({ gathered, inFlight, continuesTerm }: PendingWrites): boolean {
+    if (gathered > 0 && inFlight > 0 && this.overlap.isDue()) return true;
+    if (gathered < inFlight && continuesTerm) return false;
+    return !this.waitsForMore(gathered);
   }
 
   /**

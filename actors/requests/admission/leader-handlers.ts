@@ -1,15 +1,19 @@
 /** The handler of each operation that the leader carries out in several steps, and answers when it is done. */
-import { invariant } from '../../common/base/invariant.js';
-import type { CoordinationRequest } from '../../common/operations/lock-types.js';
-import type { RoutedTo } from '../../common/operations/registry.js';
-import type { Operation, PendingRequest } from '../../transport/ports/client-api.js';
-import { post } from '../shared/messages/dispatch.js';
-import type { RequestsState } from './state.js';
-import { transferTo } from './transfers.js';
-import type { MemberOperation } from '../../machines/members/types.js';
+import { invariant } from '../../../common/base/invariant.js';
+import type { CoordinationRequest } from '../../../common/operations/lock-types.js';
+import type { RoutedTo } from '../../../common/operations/registry.js';
+import type { Operation, PendingRequest } from '../../../transport/ports/client-api.js';
+import { post, type System } from '../../shared/messages/dispatch.js';
+import type { Transfers } from '../transfers.js';
+import type { MemberOperation } from '../../../machines/members/types.js';
+
+interface Receivers {
+  readonly system: System;
+  readonly transfers: Transfers;
+}
 
 /** A handler must ensure that `pending.answer` is called exactly once, within `pending.timeout_ms`. */
-type LeaderHandler<Op extends Operation> = (state: RequestsState, pending: PendingRequest<Op>, now_ms: number) => void;
+type LeaderHandler<Op extends Operation> = (to: Receivers, pending: PendingRequest<Op>, now_ms: number) => void;
 
 const toLockService: LeaderHandler<CoordinationRequest['op']> = ({ system }, pending) =>
   post(system, 'coordination', { type: 'coordinate', pending });
@@ -35,12 +39,12 @@ const handlers: { readonly [Op in RoutedTo<'delegate' | 'transfer'>]: LeaderHand
   'cluster.promote': toMembers,
   'cluster.update': toMembers,
   'cluster.replace': toMembers,
-  'maintenance.moveleader': ({ transfers }, pending, now_ms) => transferTo(transfers, pending, now_ms),
+  'maintenance.moveleader': ({ transfers }, pending, now_ms) => transfers.add(pending, now_ms),
 };
 
-export function handleAtLeader(state: RequestsState, pending: PendingRequest, now_ms: number): void {
+export function handleAtLeader(to: Receivers, pending: PendingRequest, now_ms: number): void {
   const { op } = pending.request;
   const handler = (handlers as Partial<Record<Operation, LeaderHandler<Operation>>>)[op];
   invariant(handler !== undefined, 'a delegated operation has a handler', { op });
-  handler(state, pending, now_ms);
+  handler(to, pending, now_ms);
 }

@@ -1,0 +1,208 @@
+/** Takes each request through the rates of `--limits-file` and through checks.ts, and carries out the decision. */
+import { errorOf, type QuorateError, stacklessError } from '../../../common/api/errors.js';
+import { unreachable } from '../../../common/base/invariant.js';
+import { isWrite, validate } from '../../../common/operations/registry.js';
+import type { AdmissionState } from '../../../machines/admission.js';
+import type { Meter } from '../../../machines/limits/meter.js';
+import type { Answer, PendingRequest } from '../../../transport/ports/client-api.js';
+import { postIfOpen } from '../../shared/messages/dispatch.js';
+import { quotaUsed } from '../../shared/quota.js';
+import { isCorruptNow } from '../../shared/views/hash-check.js';
+import type { Context } from '../context.js';
+import { type Exits, RateGate } from '../limits/rate-gate.js';
+import { barrierFor, type PendingReads, type PrecedingWrite } from '../reads/pending-reads.js';
+import type { Responder } from '../responder.js';
+import type { Transfers } from '../transfers.js';
+import type { PendingWrites } from '../writes/pending-writes.js';
+import type { Proposer } from '../writes/proposer.js';
+import type { Checks, Decision } from './checks.js';
+import { holdLeases } from './hold-leases.js';
+import { handleAtLeader } from './leader-handlers.js';
+import { withHash, type WithPassword } from '../auth/new-passwords.js';
+import type { Permissions } from '../auth/permissions.js';
+
+interface Parts {
+  readonly checks: Checks;
+  readonly permissions: Permissions;
+  readonly proposer: Proposer;
+  readonly writes: PendingWrites;
+  readonly reads: PendingReads;
+  readonly transfers: Transfers;
+  readonly responder: Responder;
+}
+
+/** The requests of one message. A read sees the earlier writes of its batch, also if a rate has delayed either. */
+interface Batch {
+  lastWrite: PrecedingWrite;
+}
+
+export class Admission {
+  readonly #rateGate: RateGate;
+
+  constructor(
+    private readonly context: Pick<Context, 'ports' | 'settings' | 'services' | 'system' | 'status'>,
+    private readonly parts: Parts,
+  ) {
+    const { ports, services, system } = context;
+    this.#rateGate = new RateGate(ports, services.rates, () => postIfOpen(system, 'requests', { type: 'checkRates' }));
+  }
+
+  /** The number of requests that are admitted and have no response yet. */
+  get waiting(): number {
+    const { writes, reads, transfers } = this.parts;
+    return writes.size + reads.size + transfers.size;
+  }
+
+  /** Admits the requests of one message, in order. */
+  admit(requests: readonly PendingRequest[], batch: Batch = { lastWrite: null }): void {
+    const { ports, system } = this.context;
+    const { checks, permissions, responder } = this.parts;
+    const now_ms = ports.clock.now_ms();
+    const state = this.#state();
+    for (const given of requests) {
+      const pending = permissions.leaseDenial(given) === null ? holdLeases(system, given) : given;
+      try {
+        this.#carryOut(checks.decide(pending, state), pending, batch, now_ms);
+      } catch (error) {
+        responder.fail(pending, error);
+      }
+    }
+  }
+
+  /** Like `admit`, but a request that exceeds a rate waits first, and is rejected if it waits too long. */
+  admitWithinRates(requests: readonly PendingRequest[]): void {
+    if (!this.#rateGate.isActive || this.context.status.draining) return this.admit(requests);
+    const now_ms = this.context.ports.clock.now_ms();
+    const batch: Batch = { lastWrite: null };
+    const exits: Exits = {
+      admit: (passed) => this.admit(passed, batch),
+      reject: (pending, meter) => this.#rejectForRate(pending, meter),
+    };
+    const passed: PendingRequest[] = [];
+    for (const pending of requests) {
+      try {
+        const charged = this.#isFreeOfRates(pending) ? pending : this.#rateGate.pass(pending, exits, now_ms);
+        if (charged !== null) passed.push(charged);
+      } catch (error) {
+        this.parts.responder.fail(pending, error);
+      }
+    }
+    exits.admit(passed);
+  }
+
+  /** Ends the waits for a rate that are over. */
+  checkRates(): void {
+    this.#rateGate.check(false);
+  }
+
+  /** Admits every request that waits for a rate. */
+  drain(): void {
+    this.#rateGate.check(true);
+  }
+
+  close(): void {
+    this.#rateGate.clear();
+  }
+
+  #state(): AdmissionState {
+    const { ports, settings, system, status } = this.context;
+    const { writes } = this.parts;
+    return {
+      role: status.role,
+      joining: status.joining,
+      leader: status.leader,
+      serving: status.serving,
+      draining: status.draining,
+      corrupt: isCorruptNow(system),
+      requestsWaiting: this.waiting,
+      unapplied_entries: writes.unapplied_entries,
+      unapplied_bytes: writes.unapplied_bytes,
+      db_size_in_use: quotaUsed(ports),
+      quota_bytes: settings.quota_bytes,
+    };
+  }
+
+  #carryOut(decision: Decision, pending: PendingRequest, batch: Batch, now_ms: number): void {
+    const { proposer, reads, transfers, responder } = this.parts;
+    switch (decision.type) {
+      case 'propose':
+      case 'refuse':
+        batch.lastWrite = proposer.propose(pending, decision, now_ms);
+        return;
+      case 'linearizableRead':
+        return reads.addLinearizable(pending, now_ms, batch.lastWrite);
+      case 'localRead':
+        return reads.addLocal(pending, now_ms);
+      case 'delegate':
+        return handleAtLeader({ system: this.context.system, transfers }, pending, now_ms);
+      case 'invalid':
+        return pending.answer({ ok: false, error: decision.error });
+      case 'reject':
+        return responder.fail(pending, decision.error);
+      case 'awaitPermissions':
+        return this.#awaitPermissions(pending, now_ms);
+      case 'rejectIfStillLeader':
+        return this.#rejectIfStillLeader(pending, now_ms);
+      case 'hashPassword':
+        return this.#hashPassword(pending, decision.request);
+      default:
+        return unreachable(decision);
+    }
+  }
+
+  #admitAgain(pending: PendingRequest): void {
+    postIfOpen(this.context.system, 'requests', { type: 'admit', requests: [pending] });
+  }
+
+  #awaitPermissions(pending: PendingRequest, now_ms: number): void {
+    const { reads, permissions } = this.parts;
+    const barrier = barrierFor(pending, (read) => (read.ok ? this.#admitAgain(pending) : pending.answer(read)));
+    reads.addLocal({ ...barrier, after_index: permissions.currentFrom(pending) }, now_ms);
+  }
+
+  #hashPassword(pending: PendingRequest, withPassword: WithPassword): void {
+    withHash(this.context.ports.secrets, withPassword).then(
+      (request) => this.#admitAgain({ ...pending, request }),
+      (error: unknown) => this.parts.responder.fail(pending, error),
+    );
+  }
+
+  /** [safety] A deposed leader's log is short too, so a write has expired only once a linearizable read succeeds. */
+  #rejectIfStillLeader(pending: PendingRequest, now_ms: number): void {
+    const { status } = this.context;
+    const term = status.serving;
+    const afterRead = (read: Answer): void => {
+      // If this member was the leader throughout, its log had every committed entry when the request arrived.
+      const isExpired = read.ok && term !== null && status.serving === term;
+      pending.answer({ ok: false, error: errorOf(isExpired ? 'RequestExpired' : 'NotLeader') });
+    };
+    this.parts.reads.addLinearizable(barrierFor(pending, afterRead), now_ms, null);
+  }
+
+  /** An invalid transaction and the retry of an applied write count against no rate. */
+  #isFreeOfRates({ request, id }: PendingRequest): boolean {
+    const { ports, settings } = this.context;
+    if (request.op === 'kv.txn' && validate(request, settings) !== null) return true;
+    return id !== null && ports.kv.hasApplied(id);
+  }
+
+  /**
+   * [safety] A rejection is not logged, so a linearizable read first checks that the write was not applied. Another
+   * attempt may still be in flight. Only the client knows whether it made one, so the error says `maybe_applied`.
+   */
+  #rejectForRate(pending: PendingRequest, meter: Meter): void {
+    const { ports, services, status } = this.context;
+    const { id } = pending;
+    const fail = (error: QuorateError): void => this.parts.responder.fail(pending, error);
+    if (id === null || !isWrite(pending.request)) return fail(services.rates.refuse(meter));
+    const term = pending.term ?? status.serving;
+    const afterRead = (read: Answer): void => {
+      if (!read.ok) return fail(read.error);
+      if (term === null || status.serving !== term) return fail(errorOf('NotLeader'));
+      if (ports.kv.hasApplied(id)) return this.#admitAgain(pending);
+      const { code, message } = services.rates.refuse(meter);
+      fail(stacklessError(code, message, true));
+    };
+    this.parts.reads.addLinearizable(barrierFor(pending, afterRead), ports.clock.now_ms(), null);
+  }
+}

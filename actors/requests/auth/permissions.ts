@@ -1,0 +1,51 @@
+/** The leader's checks of users that cannot wait until a command is applied. */
+import { type ErrorName, errorOf, type QuorateError } from '../../../common/api/errors.js';
+import { indexOf } from '../../../common/api/principal.js';
+import { mayWriteLeases } from '../../../common/auth/key-rules.js';
+import { deny } from '../../../common/auth/rights.js';
+import type { Index } from '../../../common/raft-types.js';
+import { hasTokenEnded } from '../../../machines/guard.js';
+import type { PendingRequest } from '../../../transport/ports/client-api.js';
+import { withoutPeerKey } from '../../shared/services/tokens.js';
+import { raftNow } from '../../shared/views/raft.js';
+import type { Context } from '../context.js';
+
+export class Permissions {
+  constructor(
+    private readonly context: Pick<Context, 'ports' | 'services' | 'system' | 'status'>,
+    private readonly reads: { readonly applied: Index },
+  ) {}
+
+  /**
+   * The index from which the state has the permissions that count for this request.
+   * [safety] A new leader may not have applied a change of permissions that its predecessor has acknowledged.
+   */
+  currentFrom({ principal }: PendingRequest): number {
+    const { status, system } = this.context;
+    if (status.serving !== null) return Math.max(indexOf(principal), status.servingFrom);
+    return Math.max(indexOf(principal), raftNow(system)?.context.hardState.commitIndex ?? 0);
+  }
+
+  areCurrent(pending: PendingRequest): boolean {
+    return this.reads.applied >= this.currentFrom(pending);
+  }
+
+  /** Applying a command cannot depend on a clock, a flag or local state, so tokens are checked on arrival. */
+  tokenError({ principal, request }: PendingRequest): QuorateError | null {
+    const { ports, services } = this.context;
+    const { auth } = ports.kv;
+    // A valid token has been replaced by its user before it gets here.
+    const isInvalid = auth.enabled && (principal.type === 'token' || hasTokenEnded(auth, principal));
+    if (isInvalid) return errorOf('InvalidAuthToken');
+    return request.op === 'auth.enable' && !services.tokens.canSign ? withoutPeerKey() : null;
+  }
+
+  /** [safety] A pending renewal or revocation keeps a lease from expiring, so it is checked before it begins. */
+  leaseDenial({ principal, request }: PendingRequest): ErrorName | null {
+    if (request.op !== 'lease.keepalive' && request.op !== 'lease.revoke') return null;
+    const { kv } = this.context.ports;
+    if (hasTokenEnded(kv.auth, principal)) return 'InvalidAuthToken';
+    const ids = request.op === 'lease.revoke' ? [request.body.id] : request.body.ids;
+    return deny(kv, principal, mayWriteLeases, { ids });
+  }
+}

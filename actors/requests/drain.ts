@@ -1,0 +1,24 @@
+/** A graceful shutdown: once leadership is handed over and every response is out, the client API is drained. */
+import { limits } from '../../common/limits.js';
+import { failIn, postIfOpen } from '../shared/messages/dispatch.js';
+import type { Context } from './context.js';
+
+export class Drain {
+  /** The ticks for which this member has still served as leader since the shutdown began. */
+  #leading_ticks = 0;
+  #isDone = false;
+
+  constructor(private readonly context: Pick<Context, 'ports' | 'system' | 'status'>) {}
+
+  /** Called only during a shutdown. `waiting` is the number of requests without a response. */
+  tick(waiting: number): void {
+    if (this.#isDone) return;
+    const { ports, system, status } = this.context;
+    const isLeading = status.serving !== null;
+    if (isLeading) this.#leading_ticks++;
+    const mayStillHandOver = isLeading && this.#leading_ticks <= limits.transfer_ticks_max;
+    if (mayStillHandOver || waiting > 0) return;
+    this.#isDone = true;
+    ports.clientApi.drain().then(() => postIfOpen(system, 'node', { type: 'drained' }), failIn(system, 'requests'));
+  }
+}

@@ -1,0 +1,69 @@
+/** Builds the parts of the requests actor. Each keeps its own state, and is given only the parts that it calls. */
+import { failIn, type System } from '../shared/messages/dispatch.js';
+import { Admission } from './admission/admission.js';
+import { Checks } from './admission/checks.js';
+import { Permissions } from './auth/permissions.js';
+import { openAuthLog } from './auth/auth-log.js';
+import type { Context, RequestsInput } from './context.js';
+import { Drain } from './drain.js';
+import { WriteLimits } from './limits/write-limits.js';
+import { MemberStatus } from './member-status.js';
+import { PendingReads } from './reads/pending-reads.js';
+import { Reader } from './reads/reader.js';
+import { Responder } from './responder.js';
+import { Rounds } from './rounds/rounds.js';
+import { Transfers } from './transfers.js';
+import { LogFormat } from './writes/log-format.js';
+import { PendingWrites } from './writes/pending-writes.js';
+import { Proposer } from './writes/proposer.js';
+import { Timeline } from './writes/timeline.js';
+
+export type Parts = Readonly<ReturnType<typeof createParts>>;
+
+export function createParts({ applied, ...input }: RequestsInput, system: System) {
+  const { ports, services, settings, self } = input;
+  const status = new MemberStatus(self.member.id, settings.election_ticks);
+  const context: Context = { ...input, system, status };
+  const authLog = openAuthLog(ports);
+  const responder = new Responder(services.logs.failed, authLog, failIn(system, 'requests'));
+  const writeLimits = new WriteLimits(context);
+
+  const reader = new Reader({ ...context, writeLimits }, responder);
+  const reads = new PendingReads(context, reader, applied);
+  const permissions = new Permissions(context, reads);
+  const transfers = new Transfers(context, (result) => reader.headerAt(reads.applied, result));
+
+  const writes = new PendingWrites(ports.vitals.counts);
+  const logFormat = new LogFormat(context);
+  const timeline = new Timeline(context, logFormat, writes);
+  const proposer = new Proposer(context, { writes, logFormat, permissions, responder, authLog });
+
+  const checks = new Checks(context, { permissions, logFormat, writeLimits, reads });
+  return {
+    context,
+    status,
+    authLog,
+    writeLimits,
+    reader,
+    reads,
+    transfers,
+    writes,
+    logFormat,
+    timeline,
+    proposer,
+    admission: new Admission(context, { checks, permissions, proposer, writes, reads, transfers, responder }),
+    rounds: new Rounds(context, writes, reads, timeline),
+    drain: new Drain(context),
+    isHeartbeatTick: onceIn(settings.heartbeat_ticks),
+  };
+}
+
+/** Returns a function that is true at its first call, and then once in so many calls. */
+function onceIn(period: number): () => boolean {
+  let calls = 0;
+  return () => {
+    const isDue = calls % period === 0;
+    calls++;
+    return isDue;
+  };
+}

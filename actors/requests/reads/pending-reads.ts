@@ -1,0 +1,169 @@
+/**
+ * The reads that cannot be served yet. A linearizable read is gathered for the next round, waits for that round's read
+ * index, and then for the state to reach that index. A local read waits only for the state.
+ */
+import { defaultRange } from '../../../common/api/default-requests.js';
+import { errorOf, type QuorateError } from '../../../common/api/errors.js';
+import { indexOf, MEMBER } from '../../../common/api/principal.js';
+import { NUL } from '../../../common/base/bytes.js';
+import { TransientMap } from '../../../common/base/transient-map.js';
+import { bootCount, index, type Index, type ReadId } from '../../../common/raft-types.js';
+import type { PendingRequest } from '../../../transport/ports/client-api.js';
+import { postIfOpen } from '../../shared/messages/dispatch.js';
+import type { Context } from '../context.js';
+import { withoutState } from './handlers.js';
+import type { Reader } from './reader.js';
+
+/** The last write before a read in the same message, which the read must see. It has no index until it is appended. */
+export type PrecedingWrite = { readonly index: Index | null } | null;
+
+interface PendingRead {
+  readonly pending: PendingRequest;
+  readonly deadline_ms: number;
+  readonly after: PrecedingWrite;
+  /** The index that the state must reach. */
+  index: Index;
+}
+
+export class PendingReads {
+  #nextId: number;
+  #applied: Index;
+  #gathered: PendingRead[] = [];
+  readonly #awaitingIndex = new TransientMap<ReadId, readonly PendingRead[]>();
+  #awaitingState: PendingRead[] = [];
+
+  constructor(
+    private readonly context: Pick<Context, 'ports' | 'system' | 'status' | 'self' | 'committed'>,
+    private readonly reader: Reader,
+    applied: Index,
+  ) {
+    // [safety] Ids from before a restart are not reused, because a response to one may still be in flight.
+    this.#nextId = bootCount(context.self.epoch) * 2 ** 32 + 1;
+    this.#applied = applied;
+  }
+
+  /** The last index that the apply actor has reported. The store may already be further. */
+  get applied(): Index {
+    return this.#applied;
+  }
+
+  /** The number of reads without a response, including those whose handlers are running. */
+  get size(): number {
+    let count = this.#gathered.length + this.#awaitingState.length + this.reader.running;
+    if (this.hasRoundInFlight) for (const round of this.#awaitingIndex.values()) count += round.length;
+    return count;
+  }
+
+  get gathered(): number {
+    return this.#gathered.length;
+  }
+
+  get hasRoundInFlight(): boolean {
+    return this.#awaitingIndex.size > 0;
+  }
+
+  addLinearizable(pending: PendingRequest, now_ms: number, after: PrecedingWrite): void {
+    this.#gathered.push(newRead(pending, now_ms, after));
+  }
+
+  addLocal(pending: PendingRequest, now_ms: number): void {
+    const read = newRead(pending, now_ms, null);
+    // [safety] No read is older than what the client has seen, or what this member may have served before a restart.
+    const oldest = Math.max(this.context.committed, pending.after_index ?? 0);
+    this.#serveWhenReached(read, withoutState.has(pending.request.op) ? 0 : oldest);
+    if (read.index > this.#applied) postIfOpen(this.context.system, 'peers', { type: 'waiting' });
+  }
+
+  /** Takes the gathered reads as one round, and returns its id. If `writesWait`, so do the reads that follow one. */
+  takeGathered(now_ms: number, writesWait: boolean): ReadId | null {
+    const all = withoutExpired(this.#gathered, now_ms);
+    const stays = (read: PendingRead): boolean => writesWait && read.after !== null;
+    const round = all.filter((read) => !stays(read));
+    this.#gathered = all.filter(stays);
+    if (round.length === 0) return null;
+    const id = this.#nextId as ReadId;
+    this.#nextId++;
+    this.#awaitingIndex.set(id, round);
+    return id;
+  }
+
+  receiveReadIndex(id: ReadId, readIndex: Index): void {
+    const round = this.#awaitingIndex.get(id) ?? [];
+    this.#awaitingIndex.delete(id);
+    for (const read of round) {
+      this.#serveWhenReached(read, Math.max(readIndex, read.after?.index ?? 0, this.context.committed));
+    }
+  }
+
+  /** Fails the rounds that a change of leader has overtaken. */
+  cancel(ids: readonly ReadId[]): void {
+    const { status, ports } = this.context;
+    const error = errorOf(status.leader === null ? 'NoLeader' : 'LeaderChanged');
+    ports.vitals.counts.read_indexes_failed += ids.length;
+    for (const id of ids) {
+      for (const read of this.#awaitingIndex.get(id) ?? []) reject(read, error);
+      this.#awaitingIndex.delete(id);
+    }
+  }
+
+  /** The state has reached this index. Serves the reads that waited for it. */
+  advanceTo(applied: Index): void {
+    if (applied > this.#applied) this.#applied = applied;
+    if (this.#awaitingState.length === 0) return;
+    const reads = this.#awaitingState;
+    this.#awaitingState = [];
+    for (const read of reads) this.#serveOrKeep(read);
+  }
+
+  expire(now_ms: number): void {
+    this.#awaitingState = withoutExpired(this.#awaitingState, now_ms);
+    for (const [id, round] of this.#awaitingIndex) {
+      const kept = withoutExpired(round, now_ms);
+      if (kept.length === 0) {
+        this.#awaitingIndex.delete(id);
+        this.context.ports.vitals.counts.read_indexes_failed++;
+      } else if (kept.length < round.length) {
+        this.#awaitingIndex.set(id, kept);
+      }
+    }
+  }
+
+  /** A token may be newer than the state, so its index counts too. */
+  #serveWhenReached(read: PendingRead, needed: number): void {
+    read.index = index(Math.max(needed, indexOf(read.pending.principal)));
+    this.#serveOrKeep(read);
+  }
+
+  /** Every read passes through here. [safety] None is served before its index is applied. */
+  #serveOrKeep(read: PendingRead): void {
+    const isServed = read.index <= this.#applied && this.reader.tryToServe(read.pending);
+    if (!isServed) this.#awaitingState.push(read);
+  }
+}
+
+/** A read of nothing, by which a request waits for the state. It has the request's timeout, and its own `answer`. */
+export const barrierFor = (pending: PendingRequest, answer: PendingRequest['answer']): PendingRequest => ({
+  ...pending,
+  request: { op: 'kv.range', body: defaultRange(NUL) },
+  principal: MEMBER,
+  id: null,
+  answer,
+});
+
+const newRead = (pending: PendingRequest, now_ms: number, after: PrecedingWrite): PendingRead => ({
+  pending,
+  deadline_ms: now_ms + pending.timeout_ms,
+  after,
+  index: index(0),
+});
+
+/** Rejects the reads that have timed out, and returns the others. */
+function withoutExpired(reads: readonly PendingRead[], now_ms: number): PendingRead[] {
+  return reads.filter((read) => {
+    if (read.deadline_ms > now_ms) return true;
+    reject(read, errorOf('Timeout'));
+    return false;
+  });
+}
+
+const reject = (read: PendingRead, error: QuorateError): void => read.pending.answer({ ok: false, error });

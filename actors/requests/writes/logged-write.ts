@@ -1,0 +1,60 @@
+/**
+ * What the leader logs for a client's write. A refused write is logged too, but a large one without its operation: a
+ * stand-in takes its place, so that no follower gets the bytes of a write that will fail.
+ */
+import type { ErrorName, QuorateError } from '../../../common/api/errors.js';
+import { ANONYMOUS } from '../../../common/api/principal.js';
+import { deny } from '../../../common/auth/rights.js';
+import { after, type Eventually } from '../../../common/base/eventually.js';
+import { encodeCommand } from '../../../common/formats/codec.js';
+import { type Command, type CommandBody, commandOf } from '../../../common/operations/commands.js';
+import type { AppliedEntry, KvStore } from '../../../store/ports.js';
+
+/** A refused write of more bytes than this is logged as the stand-in. */
+const SMALL_BYTES = 1024;
+
+/** Every released member applies it as it does any refused command. */
+const STAND_IN: CommandBody = { type: 'txn', txn: { compare: [], success: [], failure: [] } };
+
+/** A write that admission has decided to log. */
+export interface AdmittedWrite {
+  /** The command without any refusal, and its encoding. */
+  readonly command: Command;
+  readonly data: Uint8Array;
+  /** The error to log as its outcome, or null. [safety] Every released member knows the names that are used. */
+  readonly refused: ErrorName | null;
+  /** That error with details, for the client. */
+  readonly detailed: QuorateError | undefined;
+  /** Frees what the limits have reserved for the write. */
+  readonly release: (() => void) | undefined;
+}
+
+export interface LoggedWrite {
+  readonly data: Uint8Array;
+  /** The applied entry with the result to send to the client. */
+  readonly outcomeOf: (entry: AppliedEntry) => Eventually<AppliedEntry>;
+}
+
+export const isSmall = ({ data }: AdmittedWrite): boolean => data.length <= SMALL_BYTES;
+
+export function smallWrite({ command, data, refused }: AdmittedWrite): LoggedWrite {
+  return { data: refused === null ? data : encodeCommand({ ...command, refused }), outcomeOf: unchanged };
+}
+
+export function largeWrite(kv: KvStore, write: AdmittedWrite, hasCurrentPermissions: boolean): LoggedWrite {
+  const { command, data, refused } = write;
+  const { operation, principal = ANONYMOUS } = command;
+  // Applying would check the permissions first, but not on the stand-in.
+  const denied = hasCurrentPermissions ? deny(kv, principal, commandOf(operation.type).needs, operation) : null;
+  const standIn = { ...command, refused: denied ?? refused, operation: STAND_IN };
+  const isRefused = standIn.refused !== null;
+  // [safety] If another attempt was logged in the other form (whole, or as the stand-in), its recorded result counts.
+  const outcomeOf = (entry: AppliedEntry): Eventually<AppliedEntry> => {
+    if (entry.result?.type !== 'error' || entry.result.error !== 'RequestIdReused') return entry;
+    const recorded = kv.recordedResult(isRefused ? command : standIn);
+    return recorded === null ? entry : after(recorded, (result) => ({ ...entry, result }));
+  };
+  return { data: isRefused ? encodeCommand(standIn) : data, outcomeOf };
+}
+
+const unchanged = (entry: AppliedEntry): AppliedEntry => entry;

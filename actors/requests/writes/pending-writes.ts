@@ -1,0 +1,241 @@
+/**
+ * The writes that have no outcome yet. Each goes through three stages: it is gathered for the next round, proposed to
+ * Raft, and appended to the log at an index. It ends when the entry at that index is applied, or when it times out.
+ */
+import { errorOf, type QuorateError } from '../../../common/api/errors.js';
+import { index, type Index, type Proposal, type ProposalId, type Term } from '../../../common/raft-types.js';
+import { compareBytes } from '../../../common/base/bytes.js';
+import { invariant } from '../../../common/base/invariant.js';
+import type { AppliedEntry } from '../../../store/ports.js';
+import type { ProposalResult } from '../../shared/messages/proposals.js';
+import type { Counts } from '../../shared/ports.js';
+import { TransientMap } from '../../../common/base/transient-map.js';
+
+/** The origin of a write: a client, or the node itself. */
+export interface Writer {
+  readonly timeout_ms: number;
+  done(outcome: ProposalResult): void;
+  /** Frees what was reserved for the write. After a timeout, that is once its entry is applied or replaced. */
+  readonly release?: (() => void) | undefined;
+}
+
+export interface PendingWrite {
+  readonly writer: Writer;
+  readonly id: ProposalId;
+  readonly term: Term;
+  readonly data: Uint8Array;
+  readonly deadline_ms: number;
+  /** Its log index; null until Raft has appended it. */
+  index: Index | null;
+}
+
+/** All that is kept of a write that has timed out. Its writer would keep the decoded request in memory. */
+interface OverdueWrite extends Pick<PendingWrite, 'term' | 'data'> {
+  readonly index: Index;
+  readonly writer: Pick<Writer, 'release'>;
+}
+
+/** A large pending write, with the writers of its retries. */
+interface LargeWrite {
+  readonly write: PendingWrite;
+  readonly retries: Writer[];
+}
+
+/** Below this size, replicating a retry again is cheaper than searching for the pending original. */
+const LARGE_BYTES = 64 * 1024;
+
+/** The error of a write whose entry another leader has replaced. A later leader may still commit the entry. */
+const REPLACED = errorOf('LeaderChanged', true);
+
+export class PendingWrites {
+  #nextId = 1;
+  #gathered: PendingWrite[] = [];
+  readonly #proposed = new TransientMap<ProposalId, PendingWrite>();
+  readonly #appended = new TransientMap<Index, PendingWrite>();
+  /** Appended and timed out. They will still be applied, so they count as a backlog. */
+  readonly #overdue: OverdueWrite[] = [];
+  readonly #large = new Set<LargeWrite>();
+  #unapplied_bytes = 0;
+  /** The latest term that had proposals, and how many of them have no outcome. */
+  #inFlightTerm = 0 as Term;
+  #inFlight = 0;
+
+  constructor(private readonly counts: Pick<Counts, 'proposals_failed'>) {}
+
+  /** The number of writes whose writers wait. */
+  get size(): number {
+    return this.#gathered.length + this.#proposed.size + this.#appended.size;
+  }
+
+  get gathered(): number {
+    return this.#gathered.length;
+  }
+
+  get inFlight(): number {
+    return this.#inFlight;
+  }
+
+  /** Whether the next write to be proposed has the term of those in flight. */
+  get continuesTerm(): boolean {
+    return this.#gathered[0]?.term === this.#inFlightTerm;
+  }
+
+  get unapplied_entries(): number {
+    return this.#appended.size + this.#overdue.length;
+  }
+
+  get unapplied_bytes(): number {
+    return this.#unapplied_bytes;
+  }
+
+  /** Whether a writer waits for the entry at this index. */
+  awaits(at: Index): boolean {
+    return this.#appended.get(at) !== undefined;
+  }
+
+  gather(writer: Writer, term: Term, data: Uint8Array, now_ms: number): PendingWrite {
+    const write = this.#create(writer, term, data, now_ms);
+    this.#gathered.push(write);
+    return write;
+  }
+
+  /** Like `gather`, but the write goes before all that are gathered. */
+  gatherFirst(writer: Writer, term: Term, data: Uint8Array, now_ms: number): void {
+    this.#gathered.unshift(this.#create(writer, term, data, now_ms));
+  }
+
+  /**
+   * Like `gather`, but the retry of a large pending write joins it instead of being replicated again. `data` holds the
+   * request's id, so equal bytes in the same term are the same request.
+   */
+  gatherOnce(writer: Writer, term: Term, data: Uint8Array, now_ms: number): PendingWrite {
+    if (data.length < LARGE_BYTES) return this.gather(writer, term, data, now_ms);
+    for (const { write, retries } of this.#large) {
+      if (write.term !== term || write.data.length !== data.length || compareBytes(write.data, data) !== 0) continue;
+      retries.push(writer);
+      writer.release?.();
+      return write;
+    }
+    return this.#gatherLarge(writer, term, data, now_ms);
+  }
+
+  /** Takes the gathered writes as proposals, by term. Those that timed out during a stall fail. */
+  takeGathered(now_ms: number): ReadonlyMap<Term, readonly Proposal[]> {
+    const batches = new Map<Term, Proposal[]>();
+    for (const write of this.#gathered) {
+      if (write.term !== this.#inFlightTerm) {
+        this.#inFlightTerm = write.term;
+        this.#inFlight = 0;
+      }
+      this.#inFlight++;
+      if (write.deadline_ms <= now_ms) {
+        this.#fail(write, errorOf('Timeout', false));
+        continue;
+      }
+      this.#proposed.set(write.id, write);
+      const proposal = { id: write.id, data: write.data };
+      const batch = batches.get(write.term);
+      if (batch) batch.push(proposal);
+      else batches.set(write.term, [proposal]);
+    }
+    this.#gathered = [];
+    return batches;
+  }
+
+  /** Raft has appended these proposals, in this order, from index `first` on. */
+  appended(ids: readonly ProposalId[], first: Index): void {
+    ids.forEach((id, offset) => {
+      const write = this.#proposed.get(id);
+      if (!write) return;
+      this.#proposed.delete(id);
+      write.index = index(first + offset);
+      const overwritten = this.#appended.get(write.index);
+      if (overwritten) this.#fail(overwritten, REPLACED);
+      this.#appended.set(write.index, write);
+    });
+  }
+
+  /** Raft has rejected these proposals. This node has not appended them, and never will. */
+  rejected(ids: readonly ProposalId[], error: QuorateError): void {
+    for (const id of ids) {
+      const write = this.#proposed.get(id);
+      this.#proposed.delete(id);
+      if (write) this.#fail(write, error);
+    }
+  }
+
+  /**
+   * [safety] An entry is matched by index and term, never by index alone, because another leader's entry may have
+   * replaced ours. A write that was appended and replaced ends as "may have been applied".
+   */
+  applied(entries: readonly AppliedEntry[]): void {
+    const last = entries.at(-1);
+    if (last !== undefined && this.#overdue.length > 0) this.#releaseOverdue(last);
+    if (this.#appended.size === 0) return;
+    for (const entry of entries) {
+      const write = this.#appended.get(entry.index);
+      if (!write) continue;
+      this.#appended.delete(entry.index);
+      this.#release(write);
+      this.#finish(write, write.term === entry.term ? { ok: true, entry } : { ok: false, error: REPLACED });
+    }
+  }
+
+  expire(now_ms: number): void {
+    this.#expireIn(this.#proposed, now_ms);
+    this.#expireIn(this.#appended, now_ms);
+  }
+
+  #create(writer: Writer, term: Term, data: Uint8Array, now_ms: number): PendingWrite {
+    const id = this.#nextId as ProposalId;
+    this.#nextId++;
+    this.#unapplied_bytes += data.length;
+    return { writer, id, term, data, deadline_ms: now_ms + writer.timeout_ms, index: null };
+  }
+
+  #gatherLarge(writer: Writer, term: Term, data: Uint8Array, now_ms: number): PendingWrite {
+    const retries: Writer[] = [];
+    const done = (outcome: ProposalResult): void => {
+      this.#large.delete(large);
+      for (const each of [writer, ...retries]) each.done(outcome);
+    };
+    const large = { write: this.gather({ ...writer, done }, term, data, now_ms), retries };
+    this.#large.add(large);
+    return large.write;
+  }
+
+  #expireIn<Key>(stage: TransientMap<Key, PendingWrite>, now_ms: number): void {
+    for (const [key, write] of stage) {
+      if (write.deadline_ms > now_ms) continue;
+      stage.delete(key);
+      if (write.index === null) this.#release(write);
+      else this.#overdue.push({ ...write, index: write.index, writer: { release: write.writer.release } });
+      this.#finish(write, { ok: false, error: errorOf('Timeout', true) });
+    }
+  }
+
+  /** Terms only rise along the log, so no entry of an earlier term follows `applied`. */
+  #releaseOverdue(applied: AppliedEntry): void {
+    for (const write of this.#overdue.splice(0)) {
+      if (write.term < applied.term || write.index <= applied.index) this.#release(write);
+      else this.#overdue.push(write);
+    }
+  }
+
+  #release(write: PendingWrite | OverdueWrite): void {
+    this.#unapplied_bytes -= write.data.length;
+    invariant(this.#unapplied_bytes >= 0, "a write's bytes are released only once", this.#unapplied_bytes);
+    write.writer.release?.();
+  }
+
+  #finish(write: PendingWrite, outcome: ProposalResult): void {
+    if (write.term === this.#inFlightTerm) this.#inFlight--;
+    if (!outcome.ok) this.counts.proposals_failed++;
+    write.writer.done(outcome);
+  }
+
+  #fail(write: PendingWrite, error: QuorateError): void {
+    this.#release(write);
+    this.#finish(write, { ok: false, error });
+  }
+}
