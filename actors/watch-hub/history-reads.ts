@@ -1,38 +1,76 @@
 /** Reads past events for a group of watchers. Catch-up and transfers both use it. */
 import { QuorateError } from '../../common/api/errors.js';
-import { limits } from '../../common/limits.js';
 import { type WatchResponse, watchResponse } from '../../common/api/watch-types.js';
+import type { Clock } from '../../common/base/clock.js';
+import { limits } from '../../common/limits.js';
 import { advance } from '../../machines/watchers.js';
 import type { History, HistoryRequest } from '../../store/ports.js';
-import { failIn } from '../shared/messages/dispatch.js';
-import { type Reading, type HubMessage, postToHub } from './messages.js';
-import { channelOf, type Hub } from './hub-state.js';
-import { flushOrEnd, queueWatcher, sees } from './sending.js';
-import type { Group, Bundle, Span, WatcherRecord } from './session.js';
+import { failIn, type System } from '../shared/messages/dispatch.js';
+import type { CatchUpQueue } from './catch-up-queue.js';
+import type { Channels } from './channels.js';
+import type { WatchedStore } from './input.js';
+import { type HubMessage, postToHub, type Reading } from './messages.js';
+import { type Bundle, type Group, openWatchers, passesFilters, type Span } from './session.js';
+import type { Sessions } from './sessions.js';
 
-/** The watchers of the group that were not cancelled during the read. */
-export const openOf = ({ watchers }: Group): WatcherRecord[] =>
-  watchers.filter(({ state }) => state.phase !== 'closed');
+interface Parts {
+  readonly kv: Pick<WatchedStore, 'history'>;
+  readonly clock: Clock;
+  readonly system: System;
+  readonly channels: Channels;
+  readonly sessions: Sessions;
+  readonly queue: CatchUpQueue;
+}
 
-/** Reads from revision `from`. Stops before the revision of `span`; if it starts there, reads only the span. */
-export async function readHistory(
-  hub: Hub,
-  bundle: Bundle,
-  from: number,
-  span: Span | null,
-  portion?: Pick<HistoryRequest, 'bytes_max' | 'tally'>,
-): Promise<Reading> {
-  const history = await hub.ports.kv.history({
-    ranges: bundle.ranges,
-    from,
-    prev_kv: bundle.create.prev_kv,
-    bytes_max: limits.watch_read_bytes,
-    revisions_max: limits.watch_read_revisions,
-    in_parts: true,
-    ...boundsOf(from, span),
-    ...portion,
-  });
-  return { type: 'history', history };
+export class HistoryReads {
+  constructor(private readonly parts: Parts) {}
+
+  /** Reads from revision `from`. Stops before the revision of `span`; if it starts there, reads only the span. */
+  async read(
+    bundle: Bundle,
+    from: number,
+    span: Span | null,
+    portion?: Pick<HistoryRequest, 'bytes_max' | 'tally'>,
+  ): Promise<Reading> {
+    const history = await this.parts.kv.history({
+      ranges: bundle.ranges,
+      from,
+      prev_kv: bundle.create.prev_kv,
+      bytes_max: limits.watch_read_bytes,
+      revisions_max: limits.watch_read_revisions,
+      in_parts: true,
+      ...boundsOf(from, span),
+      ...portion,
+    });
+    return { type: 'history', history };
+  }
+
+  /** Sends the hub the outcome of a read. */
+  report(reading: Promise<Reading>, messageOf: (found: Reading) => HubMessage): void {
+    const { system } = this.parts;
+    const done = (found: Reading): void => postToHub(system, messageOf(found));
+    reading.then(done, (error: unknown) => {
+      if (error instanceof QuorateError && error.code === 'OutOfRange') done({ type: 'compacted' });
+      else failIn(system, 'watchHub')(error);
+    });
+  }
+
+  /** All events up to this revision were sent to the group. Its watchers go live if they have reached their channel. */
+  markSent({ bundle, watchers }: Group, upTo: number): void {
+    const published = this.parts.channels.of(bundle).settled;
+    for (const watcher of watchers) watcher.state = advance(watcher.state, { type: 'caughtUp', upTo, published });
+  }
+
+  /** Sends what the read has put into the outbox. Watchers that are still behind read again. */
+  finish({ bundle, watchers }: Group): void {
+    const { sessions, clock, queue } = this.parts;
+    sessions.flushOrEnd(bundle.session);
+    for (const watcher of watchers) {
+      watcher.reading = false;
+      watcher.responded_ms = clock.now_ms();
+      queue.add(watcher);
+    }
+  }
 }
 
 function boundsOf(from: number, span: Span | null): Pick<HistoryRequest, 'sub' | 'before'> {
@@ -41,35 +79,11 @@ function boundsOf(from: number, span: Span | null): Pick<HistoryRequest, 'sub' |
   return { sub: span.from, before: span.to === Infinity ? { main: from + 1, sub: 0 } : { main: from, sub: span.to } };
 }
 
-/** Sends the hub the outcome of a read. */
-export function reportTo(hub: Hub, reading: Promise<Reading>, messageOf: (found: Reading) => HubMessage): void {
-  const done = (found: Reading): void => postToHub(hub.system, messageOf(found));
-  reading.then(done, (error: unknown) => {
-    if (error instanceof QuorateError && error.code === 'OutOfRange') done({ type: 'compacted' });
-    else failIn(hub.system, 'watchHub')(error);
-  });
-}
-
+/** If the read has stopped inside a revision, the response is a fragment of that revision. */
 export function responseOf(group: Group, { revisions, upTo, revision, next_sub }: History): WatchResponse {
-  const events = revisions.flatMap((each) => each.events).filter(({ event }) => sees(group.bundle, event));
-  const ids = openOf(group).map(({ id }) => id);
+  const events = revisions.flatMap((each) => each.events).filter(({ event }) => passesFilters(group.bundle, event));
+  const ids = openWatchers(group).map(({ id }) => id);
   const fragment = next_sub > 0;
-  const last = upTo + Number(fragment);
+  const last = fragment ? upTo + 1 : upTo;
   return watchResponse(ids, last, { events, fragment, store_revision: revision > last ? revision : 0 });
-}
-
-/** All events up to this revision were sent to the group. */
-export function markRead(hub: Hub, group: Group, upTo: number): void {
-  const published = channelOf(hub, group.bundle).settled;
-  for (const watcher of group.watchers) watcher.state = advance(watcher.state, { type: 'caughtUp', upTo, published });
-}
-
-/** Sends what the read has queued. Watchers that are still behind read again. */
-export function endReading(hub: Hub, { bundle, watchers }: Group): void {
-  flushOrEnd(hub, bundle.session);
-  for (const watcher of watchers) {
-    watcher.reading = false;
-    watcher.responded_ms = hub.ports.clock.now_ms();
-    queueWatcher(hub, watcher);
-  }
 }

@@ -1,4 +1,4 @@
-/** The `watch.follow` requests that wait in the hub for a write to their keys (follow.ts). Each counts as a watcher. */
+/** Polls: `watch.follow` requests that wait for a write to their keys (node/follow.ts). Each counts as a watcher. */
 import { errorOf, noMemoryForWatcher, type QuorateError } from '../../common/api/errors.js';
 import type { Clock } from '../../common/base/clock.js';
 import type { Position } from '../../common/operations/timeline.js';
@@ -6,6 +6,7 @@ import { makeRangeIndex } from '../../machines/range-index.js';
 import type { AppliedChanges } from '../../store/ports.js';
 import type { RatedWatcher, Rates } from '../shared/services/rates.js';
 import { Backlog, type Job } from '../shared/backlog.js';
+import { VISITS_PER_EVENT } from './fan-out.js';
 import type { WatcherMemory } from './watcher-memory.js';
 import type { Poll } from '../shared/messages/watch-hub.js';
 
@@ -20,8 +21,6 @@ interface Parts {
 
 /** A woken poll reads and sends its response at once, which costs about as much as delivering this many events. */
 const EVENTS_PER_WAKE = 20;
-/** This many lookups cost about as much as delivering one event. */
-const VISITS_PER_EVENT = 8;
 /** Polls outlast an ordinary election. After this time without a leader, their callers should try another member. */
 const LEADERLESS_MS_MAX = 1_000;
 
@@ -84,6 +83,7 @@ export class Polls {
   }
 
   close(): void {
+    // Runs all steps of the job at once.
     Array.from(this.#rejectAll(errorOf('Stopped')));
   }
 

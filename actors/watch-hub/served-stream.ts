@@ -26,7 +26,7 @@ export interface ServedStream<Watcher = unknown> {
   /** The messages that are sent and not acknowledged, oldest first. */
   inFlight: { readonly number: number; readonly bytes: number }[];
   in_flight_bytes: number;
-  /** A long message is being sent in pieces, and only heartbeats may overtake it. */
+  /** A long message is being sent in chunks, and only heartbeats may overtake it. */
   blocked: boolean;
   /** Where the search for a free watch id begins. */
   nextId: number;
@@ -49,24 +49,24 @@ export const newServedStream = <Watcher>(stream: WatchStream, window_bytes: numb
 /* ---- watchers -------------------------------------------------------------------------------------------------- */
 
 /** Why the stream cannot take this watcher, or null. */
-export function refusalByStream({ watchers }: ServedStream, { watch_id }: WatchCreate): string | null {
+export function rejectionByStream({ watchers }: ServedStream, { watch_id }: WatchCreate): string | null {
   if (watch_id !== 0 && watchers.has(watch_id)) return 'mvcc: duplicate watch ID provided on the WatchStream';
   const most = limits.watchers_per_session_max;
   return watchers.size >= most ? `quorate: too many watchers on this stream (limit ${most}); open a new stream` : null;
 }
 
 /** The response to a watcher that is not created. */
-export function refusalOf(
+export function rejectionOf(
   { stream }: ServedStream,
   create: WatchCreate,
   revision: number,
   why: Partial<WatchResponse>,
 ): WatchResponse {
-  const refusal = { ...why, canceled: true, asked_id: create.watch_id };
-  // Clients up to 0.4.0 end a watcher whose refusal has `created`. Without it, they time out and try the next member.
+  const rejection = { ...why, canceled: true, asked_id: create.watch_id };
+  // Clients up to 0.4.0 end a watcher if its rejection has `created`. Without it, they time out and try elsewhere.
   if (why.cancel_reason === NO_MEMORY_FOR_WATCHER && stream.mayBeOurClient === true && isResumed(create))
-    return watchResponse([create.watch_id], revision, refusal);
-  return watchResponse([NO_WATCH_ID], revision, { ...refusal, created: true });
+    return watchResponse([create.watch_id], revision, rejection);
+  return watchResponse([NO_WATCH_ID], revision, { ...rejection, created: true });
 }
 
 /** Every version of our client resumes a watcher with such a request. It sends `after_index` only for a new one. */

@@ -1,7 +1,8 @@
-/** What the watch hub keeps for a client's stream: its watchers, and the groups in which they share work. */
+/** The watch hub's records: sessions, bundles, watchers, groups and transfers. watch-hub.ts shows how they relate. */
 import { limits } from '../../common/limits.js';
 import type { KeyRange, WatchCreate, WatchRequest, WatchResponse } from '../../common/api/watch-types.js';
-import type { Watcher } from '../../machines/watchers.js';
+import type { StoreEvent } from '../../common/api/store-types.js';
+import { advance, type Watcher } from '../../machines/watchers.js';
 import { eventsBytes, grouped } from '../../common/api/sizes.js';
 import type { Principal } from '../../common/api/principal.js';
 import type { LongResponse, WatchStream } from '../../transport/ports/client-api.js';
@@ -12,8 +13,9 @@ import type { Tally } from '../../common/api/cost.js';
 /** Watchers of one session with the same ranges and options. They share responses. */
 export interface Bundle {
   readonly session: Session;
+  /** The same for equal ranges and options. */
   readonly name: string;
-  /** Normalized. */
+  /** Sorted, and without overlaps. */
   readonly ranges: readonly KeyRange[];
   readonly create: WatchCreate;
   readonly watchers: Set<WatcherRecord>;
@@ -69,6 +71,7 @@ export interface Transfer extends Group {
 export interface WaitingRequest {
   readonly request: WatchRequest | { readonly type: 'noMemory'; readonly create: WatchCreate };
   readonly principal: Principal;
+  /** It waits until this log index is applied. */
   readonly index: number;
 }
 
@@ -80,10 +83,11 @@ export interface Session extends ServedStream<WatcherRecord> {
   readonly notified: Set<WatcherRecord>;
   /** One of its watchers is being sent a large revision. */
   transferring: boolean;
-  beat_ms: number;
+  /** When it was last sent a heartbeat. */
+  heartbeat_ms: number;
   progressRequested: boolean;
   /** A `create` that waits for the state to reach its index, and the requests after it, in order. */
-  waiting: WaitingRequest[];
+  readonly waiting: WaitingRequest[];
   ended: boolean;
 }
 
@@ -93,7 +97,7 @@ export const newSession = (stream: WatchStream, window_bytes: number, now_ms: nu
   lagging: new Set(),
   notified: new Set(),
   transferring: false,
-  beat_ms: now_ms,
+  heartbeat_ms: now_ms,
   progressRequested: false,
   waiting: [],
   ended: false,
@@ -105,3 +109,25 @@ export function fragmented(create: WatchCreate, response: WatchResponse): readon
   const parts = grouped(response.events, (event) => eventsBytes([event]), limits.watch_fragment_bytes);
   return parts.map((events, n) => ({ ...response, events, fragment: response.fragment || n < parts.length - 1 }));
 }
+
+export const passesFilters = ({ create: { filters } }: Bundle, { type }: StoreEvent): boolean =>
+  filters.length === 0 || !filters.includes(type === 'put' ? 'noput' : 'nodelete');
+
+/** Whether the watcher begins with a read from a store that is at `revision`. */
+export const beginsInPast = ({ initial_state, start_revision }: WatchCreate, revision: number): boolean =>
+  initial_state || (start_revision > 0 && start_revision <= revision);
+
+export type CatchingUp = WatcherRecord & { readonly state: { readonly phase: 'catchingUp' } };
+
+export const needsRead = (watcher: WatcherRecord): watcher is CatchingUp =>
+  watcher.state.phase === 'catchingUp' && !watcher.reading;
+
+/** Makes a watcher lag, because its window is full. It was sent everything up to `delivered`, and resumes there. */
+export function holdBack(watcher: WatcherRecord, delivered: number): void {
+  watcher.state = advance(watcher.state, { type: 'windowFull', published: delivered });
+  watcher.bundle.session.lagging.add(watcher);
+}
+
+/** The watchers of the group that were not cancelled during the read. */
+export const openWatchers = ({ watchers }: Group): WatcherRecord[] =>
+  watchers.filter(({ state }) => state.phase !== 'closed');

@@ -10,8 +10,8 @@ import {
   hasCapacity,
   isHalfFree,
   newServedStream,
-  refusalByStream,
-  refusalOf,
+  rejectionByStream,
+  rejectionOf,
   sendControl,
   type ServedStream,
 } from '../../actors/watch-hub/served-stream.js';
@@ -104,9 +104,9 @@ export class MergedStream implements WatchListener {
 
   private create(create: WatchCreate, principal: Principal): void {
     const { served, source } = this;
-    const cancel_reason = refusalByStream(served, create);
+    const cancel_reason = rejectionByStream(served, create);
     if (cancel_reason !== null)
-      return this.send([refusalOf(served, create, source.header().revision, { cancel_reason })]);
+      return this.send([rejectionOf(served, create, source.header().revision, { cancel_reason })]);
     const watcher: Watcher = { id: assignId(served, create.watch_id), create, isCreated: false, fragments: [] };
     served.watchers.set(watcher.id, watcher);
     watcher.watch = source.router.watch(create, principal, this.listenerOf(watcher));
@@ -120,7 +120,7 @@ export class MergedStream implements WatchListener {
     this.awaited?.delete(watcher);
     const { revision } = this.source.header();
     if (watcher.isCreated) this.send([watchResponse([watcher.id], revision, { ...why, canceled: true })]);
-    else this.send([refusalOf(this.served, watcher.create, revision, why)]);
+    else this.send([rejectionOf(this.served, watcher.create, revision, why)]);
   }
 
   private listenerOf(watcher: Watcher): cluster.WatchListener {

@@ -1,0 +1,138 @@
+/** Hands revisions to a channel's live watchers: it sends them the events, or makes them read those from the store. */
+import { eventsBytes, grouped } from '../../common/api/sizes.js';
+import type { StoreEvent } from '../../common/api/store-types.js';
+import { type RevisionEvents, type WatchEvent, watchResponse } from '../../common/api/watch-types.js';
+import type { Clock } from '../../common/base/clock.js';
+import { limits } from '../../common/limits.js';
+import { advance } from '../../machines/watchers.js';
+import type { Job } from '../shared/backlog.js';
+import type { Rates } from '../shared/services/rates.js';
+import type { CatchUpQueue } from './catch-up-queue.js';
+import type { Channel, Channels } from './channels.js';
+import { hasCapacity } from './served-stream.js';
+import { type Bundle, holdBack, passesFilters, type Session, type Span, type WatcherRecord } from './session.js';
+import type { Sessions } from './sessions.js';
+
+interface Parts {
+  readonly clock: Clock;
+  readonly rates: Rates;
+  readonly channels: Channels;
+  readonly sessions: Sessions;
+  readonly queue: CatchUpQueue;
+}
+
+/** This many lookups cost about as much as delivering one event. */
+export const VISITS_PER_EVENT = 8;
+
+/** Groups whole revisions into slices: as many events as the hub handles in one turn of the event loop. */
+export const slicesOf = <Write extends { readonly events: readonly unknown[] }>(writes: readonly Write[]): Write[][] =>
+  grouped(writes, ({ events }) => events.length, limits.watch_slice_events);
+
+export class FanOut {
+  constructor(private readonly parts: Parts) {}
+
+  /** Sends in steps of whole revisions, so that a full window is noticed between two steps. */
+  send(channel: Channel, writes: readonly RevisionEvents[]): void {
+    if (channel.isEmpty) return channel.markDelivered(writes.at(-1)?.revision ?? channel.delivered);
+    for (const step of grouped(writes, ({ events }) => eventsBytes(events), limits.watch_message_bytes)) {
+      this.#sendStep(channel, step);
+    }
+  }
+
+  /** For a revision that is too large to send at once: the watchers that it affects read it from the store. */
+  *divert(channels: readonly Channel[], revision: number, events: readonly StoreEvent[]): Job {
+    // [safety] Set first, so that a watcher created between two steps reads this revision before it goes live.
+    for (const channel of channels) channel.markSettled(revision);
+    const spans = new Map<Bundle, Span>();
+    for (const [sub, event] of events.entries()) {
+      let visits = 1;
+      const visit = (bundle: Bundle): void => {
+        visits++;
+        if (!passesFilters(bundle, event)) return;
+        const span = spans.get(bundle);
+        if (span === undefined) spans.set(bundle, { revision, from: sub, to: sub + 1 });
+        else span.to = sub + 1;
+      };
+      for (const channel of channels) if (!channel.isEmpty) channel.find(event.kv.key, visit);
+      yield visits / VISITS_PER_EVENT;
+    }
+    for (const [{ watchers }, span] of spans) {
+      for (const watcher of watchers) {
+        if (watcher.state.phase !== 'live' || watcher.state.next > revision) continue;
+        watcher.span = span;
+        this.#fallBehind(watcher);
+      }
+    }
+  }
+
+  /** Moves the channel to the revision without sending events. All its watchers read them from the store. */
+  skipTo(channel: Channel, revision: number): void {
+    const { sessions, channels } = this.parts;
+    for (const session of sessions.all()) {
+      for (const watcher of session.watchers.values()) {
+        if (channels.of(watcher.bundle) === channel) this.#fallBehind(watcher);
+      }
+    }
+    channel.markDelivered(revision);
+  }
+
+  #fallBehind(watcher: WatcherRecord): void {
+    const { delivered } = this.parts.channels.of(watcher.bundle);
+    watcher.state = advance(watcher.state, { type: 'passedOver', published: delivered });
+    this.parts.queue.add(watcher);
+  }
+
+  #sendStep(channel: Channel, writes: readonly RevisionEvents[]): void {
+    const upTo = writes.at(-1)?.revision ?? channel.delivered;
+    const receivers = new Set<Session>();
+    const now_ms = this.parts.clock.now_ms();
+    for (const [bundle, events] of eventsByBundle(channel, writes)) {
+      receivers.add(bundle.session);
+      if (hasCapacity(bundle.session)) this.#sendToBundle(bundle, events, upTo, now_ms);
+      else holdBackLive(bundle, channel.delivered);
+    }
+    channel.markDelivered(upTo);
+    for (const session of receivers) this.parts.sessions.flushOrEnd(session);
+  }
+
+  /** Watchers that want all events share one response, encoded once. One that starts midway gets its own. */
+  #sendToBundle(bundle: Bundle, events: readonly WatchEvent[], upTo: number, now_ms: number): void {
+    const { sessions, rates } = this.parts;
+    const first = events[0]?.event.kv.mod_revision ?? 0;
+    const ids: number[] = [];
+    for (const watcher of bundle.watchers) {
+      if (watcher.state.phase !== 'live') {
+        rates.credit(watcher, events);
+        continue;
+      }
+      const { next } = watcher.state;
+      watcher.responded_ms = now_ms;
+      if (next <= first) {
+        ids.push(watcher.id);
+        continue;
+      }
+      const later = events.filter(({ event }) => event.kv.mod_revision >= next);
+      if (later.length > 0) sessions.enqueueEvents(bundle, watchResponse([watcher.id], upTo, { events: later }));
+    }
+    if (ids.length > 0) sessions.enqueueEvents(bundle, watchResponse(ids, upTo, { events }));
+  }
+}
+
+function eventsByBundle(channel: Channel, writes: readonly RevisionEvents[]): Map<Bundle, WatchEvent[]> {
+  const byBundle = new Map<Bundle, WatchEvent[]>();
+  for (const { events } of writes) {
+    for (const event of events) {
+      channel.find(event.event.kv.key, (bundle) => {
+        if (!passesFilters(bundle, event.event)) return;
+        const earlier = byBundle.get(bundle);
+        if (earlier === undefined) byBundle.set(bundle, [event]);
+        else earlier.push(event);
+      });
+    }
+  }
+  return byBundle;
+}
+
+function holdBackLive({ watchers }: Bundle, delivered: number): void {
+  for (const watcher of watchers) if (watcher.state.phase === 'live') holdBack(watcher, delivered);
+}

@@ -1,0 +1,70 @@
+/** Reports how far a session has been served, while it gets no events: progress notifications and heartbeats. */
+import { NO_WATCH_ID, watchResponse } from '../../common/api/watch-types.js';
+import { limits } from '../../common/limits.js';
+import { advance, hasBegun } from '../../machines/watchers.js';
+import type { Channels } from './channels.js';
+import type { WatchedStore } from './input.js';
+import type { ReportedStatus } from './reported-status.js';
+import { enqueue, sendControl } from './served-stream.js';
+import type { Session } from './session.js';
+import type { Sessions } from './sessions.js';
+
+interface Parts {
+  readonly kv: Pick<WatchedStore, 'applied'>;
+  readonly watch_progress_ms: number;
+  readonly status: ReportedStatus;
+  readonly channels: Channels;
+  readonly sessions: Sessions;
+}
+
+export class Progress {
+  constructor(private readonly parts: Parts) {}
+
+  /** B-36: one notification for the whole session, once all its watchers have reached the same revision. */
+  notifyIfRequested(session: Session): void {
+    if (!session.progressRequested) return;
+    const { channels, kv } = this.parts;
+    const upTo = session.watchers.size === 0 ? channels.plain.delivered : channels.delivered;
+    let begun = session.watchers.size === 0;
+    for (const { state } of session.watchers.values()) {
+      if (state.phase !== 'live') return;
+      // [safety] A watcher that started or caught up at the store's revision may be ahead of the deliveries briefly.
+      if (state.next > upTo + 1 && state.next <= kv.applied.revision + 1) return;
+      begun ||= hasBegun(state, upTo);
+    }
+    // Wait while all watchers start at a later revision.
+    if (!begun) return;
+    session.progressRequested = false;
+    enqueue(session, watchResponse([NO_WATCH_ID], upTo));
+  }
+
+  /** B-36: one notification for each watcher with `progress_notify` that has been idle. */
+  notifyIdleWatchers(session: Session, now_ms: number): void {
+    const { channels, watch_progress_ms } = this.parts;
+    for (const watcher of session.notified) {
+      const { delivered } = channels.of(watcher.bundle);
+      if (!hasBegun(watcher.state, delivered) || now_ms - watcher.responded_ms < watch_progress_ms) continue;
+      watcher.responded_ms = now_ms;
+      enqueue(session, watchResponse([watcher.id], delivered));
+    }
+  }
+
+  /** Each second: cancels compacted watchers. The heartbeat has the delivered revision, and the watchers behind it. */
+  sendHeartbeatIfDue(session: Session, now_ms: number): void {
+    if (now_ms - session.heartbeat_ms < limits.watch_heartbeat_ms) return;
+    const { kv, sessions, channels, status } = this.parts;
+    session.heartbeat_ms = now_ms;
+    const { compact_revision } = kv.applied;
+    const behind: number[] = [];
+    for (const watcher of [...session.watchers.values()]) {
+      watcher.state = advance(watcher.state, { type: 'compacted', revision: compact_revision });
+      if (watcher.state.phase === 'closed') sessions.cancelCompacted(watcher);
+      // [safety] The heartbeat may overtake events in the outbox of a blocked session.
+      else if (watcher.state.phase !== 'live' || session.blocked) behind.push(watcher.id);
+    }
+    sessions.flushOrEnd(session);
+    if (session.ended) return;
+    const heartbeat = { leader: status.hasLeader, behind };
+    if (!sendControl(session, status.header(channels.delivered), { heartbeat, ended: '' })) sessions.end(session);
+  }
+}

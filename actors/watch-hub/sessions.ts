@@ -1,0 +1,189 @@
+/** The open sessions and their watchers: adds them, sends them responses, and ends them. */
+import type { Principal } from '../../common/api/principal.js';
+import { normalize, toName } from '../../common/api/ranges.js';
+import { type KeyRange, type WatchCreate, type WatchResponse, watchResponse } from '../../common/api/watch-types.js';
+import type { Clock } from '../../common/base/clock.js';
+import { denialOfOpen } from '../../machines/guard.js';
+import { advance, newWatcher } from '../../machines/watchers.js';
+import type { WatchStream } from '../../transport/ports/client-api.js';
+import type { Rates } from '../shared/services/rates.js';
+import type { CatchUpQueue } from './catch-up-queue.js';
+import type { Channels } from './channels.js';
+import type { WatchedStore } from './input.js';
+import type { Pace } from './pace.js';
+import type { ReportedStatus } from './reported-status.js';
+import { enqueue, flush } from './served-stream.js';
+import { beginsInPast, type Bundle, fragmented, newSession, type Session, type WatcherRecord } from './session.js';
+import type { WatchTraffic } from './watch-traffic.js';
+import type { WatcherMemory } from './watcher-memory.js';
+
+interface Parts {
+  readonly kv: WatchedStore;
+  readonly clock: Clock;
+  readonly rates: Rates;
+  readonly memory: WatcherMemory;
+  readonly traffic: WatchTraffic;
+  readonly status: ReportedStatus;
+  readonly channels: Channels;
+  readonly queue: CatchUpQueue;
+  readonly pace: Pace;
+}
+
+interface NewWatcher {
+  readonly id: number;
+  readonly create: WatchCreate;
+  readonly principal: Principal;
+  /** The first revision whose events it gets. */
+  readonly first: number;
+}
+
+export class Sessions {
+  readonly #byStream = new Map<WatchStream, Session>();
+  /** The permissions that all watchers were checked against. */
+  #authGeneration: object | null = null;
+
+  constructor(private readonly parts: Parts) {}
+
+  get size(): number {
+    return this.#byStream.size;
+  }
+
+  all(): Iterable<Session> {
+    return this.#byStream.values();
+  }
+
+  get(stream: WatchStream): Session | undefined {
+    return this.#byStream.get(stream);
+  }
+
+  open(stream: WatchStream, window_bytes: number): Session {
+    const session = newSession(stream, window_bytes, this.parts.clock.now_ms());
+    this.#byStream.set(stream, session);
+    return session;
+  }
+
+  end(session: Session): void {
+    if (session.ended) return;
+    session.ended = true;
+    this.#byStream.delete(session.stream);
+    for (const watcher of [...session.watchers.values()]) this.#removeWatcher(watcher);
+    for (const { request } of session.waiting.splice(0)) {
+      if (request.type === 'create') this.parts.memory.remove(request.create, request.create.origin);
+    }
+    session.stream.close();
+  }
+
+  /* ---- sending ------------------------------------------------------------------------------------------------- */
+
+  /** Puts events into the session's outbox, and counts them. */
+  enqueueEvents({ session, create }: Bundle, response: WatchResponse): void {
+    this.parts.pace.countReceivers(response.watch_ids.length);
+    this.parts.traffic.countEvents(session, response);
+    for (const part of fragmented(create, response)) enqueue(session, part);
+  }
+
+  /** Sends the outbox. A failed send leaves a gap, so the session ends and its client resumes elsewhere. */
+  flushOrEnd(session: Session): void {
+    // A flush that cancels a watcher leaves the cancellation in the outbox.
+    while (session.outbox.length > 0 && !session.blocked && !session.ended) {
+      const cancel = (watcher: WatcherRecord, cancel_reason: string) => this.cancel(watcher, { cancel_reason });
+      if (!flush(session, this.parts.status.header(), cancel)) this.end(session);
+    }
+  }
+
+  /* ---- watchers ------------------------------------------------------------------------------------------------ */
+
+  addWatcher(session: Session, { id, create, principal, first }: NewWatcher): void {
+    const { kv, clock, rates, memory, channels, queue } = this.parts;
+    const bundle = this.#bundleFor(session, create);
+    const { settled } = channels.of(bundle);
+    const watcher: WatcherRecord = {
+      id,
+      principal,
+      origin: create.origin,
+      bundle,
+      created_revision: kv.applied.revision,
+      state: create.initial_state ? { phase: 'catchingUp', next: first } : newWatcher(first, settled),
+      initial: create.initial_state ? { revision: first - 1, after: create.initial_after } : null,
+      reading: false,
+      span: null,
+      responded_ms: clock.now_ms(),
+    };
+    rates.addWatcher(watcher, beginsInPast(create, kv.applied.revision));
+    memory.add(bundle.create, watcher.origin);
+    bundle.watchers.add(watcher);
+    session.watchers.set(id, watcher);
+    if (create.progress_notify) session.notified.add(watcher);
+    queue.add(watcher);
+  }
+
+  cancel(watcher: WatcherRecord, why: Partial<WatchResponse> = {}): void {
+    const { revision } = this.parts.kv.applied;
+    enqueue(watcher.bundle.session, watchResponse([watcher.id], revision, { ...why, canceled: true }));
+    this.#removeWatcher(watcher);
+  }
+
+  /** Reports the oldest revision that can still be watched. */
+  cancelCompacted(watcher: WatcherRecord): void {
+    this.cancel(watcher, { compact_revision: this.parts.kv.applied.compact_revision });
+  }
+
+  /**
+   * [safety] Called before the hub handles each message. A change of permissions is applied before any later event is,
+   * so a watcher that has lost its permission sees none of them.
+   */
+  cancelDenied(): void {
+    const { kv } = this.parts;
+    if (this.#byStream.size === 0 || this.#authGeneration === kv.auth.generation) return;
+    this.#authGeneration = kv.auth.generation;
+    for (const session of [...this.all()]) {
+      for (const watcher of [...session.watchers.values()]) {
+        const denied = denialOfOpen(kv, watcher.principal, { op: 'watch.create', body: watcher.bundle });
+        if (denied !== null) this.cancel(watcher, { cancel_reason: denied.message });
+      }
+      this.flushOrEnd(session);
+    }
+  }
+
+  /** The rate meters survive when a repair restarts the actors, so the watchers must be removed from them. */
+  close(): void {
+    for (const { watchers } of this.all()) {
+      for (const watcher of watchers.values()) this.parts.rates.removeWatcher(watcher);
+    }
+  }
+
+  #bundleFor(session: Session, create: WatchCreate): Bundle {
+    const ranges = normalize(create.ranges);
+    const name = bundleName(ranges, create);
+    const known = session.bundles.get(name);
+    if (known !== undefined) return known;
+    const bundle: Bundle = { session, name, ranges, create, watchers: new Set() };
+    session.bundles.set(name, bundle);
+    this.parts.channels.of(bundle).add(bundle);
+    return bundle;
+  }
+
+  #removeWatcher(watcher: WatcherRecord): void {
+    const { memory, queue, rates, channels } = this.parts;
+    const { bundle } = watcher;
+    const { session } = bundle;
+    watcher.state = advance(watcher.state, { type: 'cancelled' });
+    if (session.watchers.get(watcher.id) === watcher) memory.remove(bundle.create, watcher.origin);
+    session.watchers.delete(watcher.id);
+    session.lagging.delete(watcher);
+    session.notified.delete(watcher);
+    queue.remove(watcher);
+    rates.removeWatcher(watcher);
+    bundle.watchers.delete(watcher);
+    if (bundle.watchers.size > 0) return;
+    session.bundles.delete(bundle.name);
+    channels.of(bundle).remove(bundle);
+  }
+}
+
+/** [safety] The lengths are included so that different ranges never get the same name, whatever their keys contain. */
+function bundleName(ranges: readonly KeyRange[], { prev_kv, fragment, filters }: WatchCreate): string {
+  const options = [prev_kv, fragment, filters.includes('noput'), filters.includes('nodelete')].map(Number).join('');
+  const bounds = ranges.flatMap(({ key, range_end }) => [key.length, toName(key), range_end.length, toName(range_end)]);
+  return [options, ...bounds].join();
+}

@@ -1,0 +1,160 @@
+/** Handles the requests on a watch stream: create, cancel, progress, acknowledge and end. */
+import { errors, NO_MEMORY_FOR_WATCHER } from '../../common/api/errors.js';
+import { indexOf, type Principal } from '../../common/api/principal.js';
+import { normalize } from '../../common/api/ranges.js';
+import { assignId, type WatchCreate, type WatchRequest, watchResponse } from '../../common/api/watch-types.js';
+import { EMPTY, isEmptyRange } from '../../common/base/bytes.js';
+import { unreachable } from '../../common/base/invariant.js';
+import { limits } from '../../common/limits.js';
+import { denial } from '../../machines/guard.js';
+import type { System } from '../shared/messages/dispatch.js';
+import type { Rates } from '../shared/services/rates.js';
+import { isFetchingState } from '../shared/views/raft.js';
+import type { CatchUpQueue } from './catch-up-queue.js';
+import type { CatchUp } from './catch-up.js';
+import type { Delivery } from './delivery.js';
+import type { WatchedStore } from './input.js';
+import type { Progress } from './progress.js';
+import { acknowledge, enqueue, rejectionByStream, rejectionOf } from './served-stream.js';
+import { beginsInPast, type Session, type WaitingRequest } from './session.js';
+import type { Sessions } from './sessions.js';
+import type { WatchTraffic } from './watch-traffic.js';
+import type { WatcherMemory } from './watcher-memory.js';
+
+interface Parts {
+  readonly kv: WatchedStore;
+  readonly system: System;
+  readonly rates: Rates;
+  readonly memory: WatcherMemory;
+  readonly traffic: WatchTraffic;
+  readonly sessions: Sessions;
+  readonly queue: CatchUpQueue;
+  readonly catchUp: CatchUp;
+  readonly progress: Progress;
+  readonly delivery: Pick<Delivery, 'appliedIndex'>;
+  readonly committedAtStart: number;
+  readonly isLearner: () => boolean;
+}
+
+export class StreamRequests {
+  constructor(private readonly parts: Parts) {}
+
+  /** Requests are handled in order, except `acknowledge` and `end`, which need no store and never wait. */
+  receive(session: Session, request: WatchRequest, principal: Principal): void {
+    if (request.type === 'acknowledge' || request.type === 'end') return this.#handle(session, request, principal);
+    const { delivery, sessions } = this.parts;
+    const index = Math.max(this.#indexNeeded(request), indexOf(principal));
+    const mustWait = session.waiting.length > 0 || index > delivery.appliedIndex;
+    if (!mustWait) return this.#handle(session, request, principal);
+    if (session.waiting.length >= limits.watchers_per_session_max) return sessions.end(session);
+    const queued = request.type === 'create' ? this.#reserveMemory(request.create, principal) : request;
+    session.waiting.push({ request: queued, principal, index });
+  }
+
+  /** Handles the requests that waited for the state to reach their index. */
+  resumeWaiting(): void {
+    const { sessions, delivery, memory } = this.parts;
+    for (const session of sessions.all()) {
+      while (!session.ended && session.waiting.length > 0) {
+        const { request, principal, index } = session.waiting[0] as WaitingRequest;
+        if (index > delivery.appliedIndex) break;
+        session.waiting.shift();
+        if (request.type === 'create') memory.remove(request.create, request.create.origin);
+        this.#handle(session, request, principal);
+      }
+    }
+  }
+
+  /**
+   * [safety] No watcher starts on a state older than what the client has seen, or what this member served before it
+   * restarted. Otherwise "now" would be in the past, and compacted revisions would still be there.
+   */
+  #indexNeeded(request: WatchRequest): number {
+    if (request.type !== 'create') return 0;
+    const { system, delivery, committedAtStart } = this.parts;
+    // While a snapshot is being fetched, the next index to be applied is the snapshot's.
+    const fetched = isFetchingState(system) ? delivery.appliedIndex + 1 : 0;
+    return Math.max(committedAtStart, fetched, request.create.after_index);
+  }
+
+  /** A rejection waits too, because a client that chooses no ids matches responses by their order. */
+  #reserveMemory(create: WatchCreate, principal: Principal): WaitingRequest['request'] {
+    const { memory, traffic } = this.parts;
+    if (memory.admits(create)) {
+      memory.add(create, create.origin);
+      return { type: 'create', create };
+    }
+    traffic.countCreate(create, principal, true);
+    return { type: 'noMemory', create: { ...create, ranges: [], filters: [], initial_after: EMPTY } };
+  }
+
+  #handle(session: Session, request: WaitingRequest['request'], principal: Principal): void {
+    const { sessions, progress, queue, catchUp } = this.parts;
+    switch (request.type) {
+      case 'create':
+        this.#create(session, request.create, principal);
+        break;
+      case 'noMemory':
+        this.#reject(session, request.create, NO_MEMORY_FOR_WATCHER);
+        break;
+      case 'cancel': {
+        // As in etcd, an unknown id gets no response.
+        const watcher = session.watchers.get(request.watch_id);
+        if (watcher !== undefined) sessions.cancel(watcher);
+        break;
+      }
+      case 'progress':
+        session.progressRequested = true;
+        progress.notifyIfRequested(session);
+        break;
+      case 'acknowledge':
+        acknowledge(session, request.number);
+        queue.releaseLagging(session);
+        catchUp.startReads();
+        break;
+      case 'end':
+        return sessions.end(session);
+      default:
+        return unreachable(request);
+    }
+    sessions.flushOrEnd(session);
+  }
+
+  #create(session: Session, create: WatchCreate, principal: Principal): void {
+    const { kv, traffic, sessions, catchUp } = this.parts;
+    const { revision, compact_revision } = kv.applied;
+    const reason = this.#reasonToReject(session, create, principal);
+    traffic.countCreate(create, principal, reason !== null);
+    if (reason !== null) return this.#reject(session, create, reason);
+    const id = assignId(session, create.watch_id);
+    enqueue(session, watchResponse([id], revision, { created: true }));
+    const startsNow = create.start_revision === 0;
+    const start = startsNow ? revision : create.start_revision;
+    const first = startsNow || create.initial_state ? start + 1 : start;
+    // Checks `start`, not `first`: an initial state is read at that revision, so it must not be compacted.
+    if (!startsNow && start < compact_revision) {
+      return enqueue(session, watchResponse([id], revision, { canceled: true, compact_revision }));
+    }
+    sessions.addWatcher(session, { id, create, principal, first });
+    catchUp.startReads();
+  }
+
+  #reasonToReject(session: Session, create: WatchCreate, principal: Principal): string | null {
+    const { kv, isLearner, memory, rates } = this.parts;
+    const { revision } = kv.applied;
+    const denied = denial(kv, principal, { op: 'watch.create', body: create });
+    if (denied !== null) return denied.message;
+    if (isLearner()) return errors.NotSupportedForLearner.message;
+    if (create.ranges.some(isEmptyRange)) return 'mvcc: watcher range is empty';
+    if (create.start_revision < 0) return errors.Compacted.message;
+    if (create.initial_state && create.start_revision > revision) return errors.FutureRev.message;
+    const byStream = rejectionByStream(session, create);
+    if (byStream !== null) return byStream;
+    if (!memory.admits(create)) return NO_MEMORY_FOR_WATCHER;
+    return rates.refusalOfWatcher(principal, normalize(create.ranges), beginsInPast(create, revision))?.message ?? null;
+  }
+
+  #reject(session: Session, create: WatchCreate, cancel_reason: string): void {
+    enqueue(session, rejectionOf(session, create, this.parts.kv.applied.revision, { cancel_reason }));
+  }
+}
