@@ -17,18 +17,8 @@ import { limits } from '../../common/limits.js';
 import { join, type NamedContender, type Place, placeOf, untake } from '../../common/operations/lock-queue.js';
 import type { Request } from '../../common/operations/registry.js';
 import type { Answer, PendingRequest } from '../../transport/ports/client-api.js';
-import {
-  answerWith,
-  type LockContext,
-  perform,
-  performWithinRates,
-  readKey,
-  renew,
-  resultOf,
-  revisionOf,
-  type Succeeded,
-  transact,
-} from './context.js';
+import type { LockContext } from './context.js';
+import { type LocalClient, respondWith, resultOf, revisionOf, type Succeeded } from './local-client.js';
 import { awaitTurn } from './turn.js';
 
 type HoldRequest = Request<'lock.hold' | 'election.hold'>;
@@ -37,18 +27,22 @@ type HoldRequest = Request<'lock.hold' | 'election.hold'>;
 const WAIT_SHARE_OF_TTL = 1 / 3;
 
 export async function hold(context: LockContext, caller: PendingRequest, request: HoldRequest): Promise<Answer> {
-  if (context.contending >= limits.contenders_max) throw errorOf('RequestTooManyRequests');
+  const { contenders, client } = context;
+  if (contenders.active >= limits.contenders_max) throw errorOf('RequestTooManyRequests');
   const arrived_ms = context.ports.clock.now_ms();
   const place = placeOf(request.body);
-  context.contending++;
+  contenders.begin();
   try {
     const kept = await keepPlace(context, caller, place, request);
-    if (kept === null) return answerOf(request, place, (await readKey(context, caller, place.key)).answer, null);
+    if (kept === null) {
+      const { response } = await client.readKey(caller, place.key);
+      return responseOf(request, place, response, null);
+    }
     const deadline_ms = arrived_ms + Math.min(request.body.wait_ms, WAIT_SHARE_OF_TTL * kept.ttl_ms);
     const turn = await awaitTurn(context, caller, { ...place, rev: kept.rev, deadline_ms, waiting_lease: null });
-    return answerOf(request, place, turn.answer, turn.outcome === 'first' ? kept : null);
+    return responseOf(request, place, turn.response, turn.outcome === 'first' ? kept : null);
   } finally {
-    context.contending--;
+    contenders.end();
   }
 }
 
@@ -58,9 +52,9 @@ interface Kept {
   readonly ttl_ms: number;
 }
 
-function answerOf({ op }: HoldRequest, { key, lease }: Place, read: Succeeded, held: Kept | null): Answer {
+function responseOf({ op }: HoldRequest, { key, lease }: Place, read: Succeeded, held: Kept | null): Answer {
   const tenure = { held: held !== null, rev: held?.rev ?? 0, valid_ms: held?.ttl_ms ?? 0 };
-  return answerWith(read, { op, body: { revision: revisionOf(read), ...tenure, key, lease } });
+  return respondWith(read, { op, body: { revision: revisionOf(read), ...tenure, key, lease } });
 }
 
 /**
@@ -68,24 +62,26 @@ function answerOf({ op }: HoldRequest, { key, lease }: Place, read: Succeeded, h
  * request does not try again then: the contender may have left, and must not be put back into the queue.
  */
 async function keepPlace(
-  context: LockContext,
+  { client, ports }: LockContext,
   caller: PendingRequest,
   place: Place,
   request: HoldRequest,
 ): Promise<Kept | null> {
   const { key, lease } = place;
   const value = valueOf(request);
-  const isNew = context.ports.kv.leases.get(lease) === undefined;
-  const ttl_ms = Math.min(request.body.ttl_ms, isNew ? Infinity : await renew(context, caller, lease));
+  const isNew = ports.kv.leases.get(lease) === undefined;
+  const renewed_ttl_ms = isNew ? Infinity : await client.renew(caller, lease);
+  const ttl_ms = Math.min(request.body.ttl_ms, renewed_ttl_ms);
   if (ttl_ms === 0) return null;
-  const found = isNew ? undefined : (await readKey(context, caller, key)).kv;
-  const own = found?.lease === lease ? found : undefined;
-  if (own !== undefined && compareBytes(own.value, value) === 0) return { rev: own.create_revision, ttl_ms };
-  const body = join(place, value, own?.mod_revision ?? 0, isNew ? ttl_ms : 0);
+  const found = isNew ? undefined : (await client.readKey(caller, key)).kv;
+  const existing = found?.lease === lease ? found : undefined;
+  if (existing !== undefined && compareBytes(existing.value, value) === 0)
+    return { rev: existing.create_revision, ttl_ms };
+  const body = join(place, value, existing?.mod_revision ?? 0, isNew ? ttl_ms : 0);
   try {
-    const joined = resultOf(await performWithinRates(context, caller, { op: 'kv.txn', body }), 'kv.txn');
-    if (joined.succeeded) return { rev: own?.create_revision ?? joined.revision, ttl_ms };
-    await removeIfForeign(context, caller, place);
+    const joined = resultOf(await client.performWithinRates(caller, { op: 'kv.txn', body }), 'kv.txn');
+    if (joined.succeeded) return { rev: existing?.create_revision ?? joined.revision, ttl_ms };
+    await removeIfForeign(client, caller, place);
   } catch (error) {
     if (!isError(error, 'LeaseNotFound') && !isError(error, 'LeaseExist')) throw error;
   }
@@ -96,9 +92,9 @@ async function keepPlace(
  * [safety] A restore gives leases new ids, which ends all tenures: the lost history may have issued higher fencing
  * tokens. So the contender's restored key is deleted, and its next request queues again.
  */
-async function removeIfForeign(context: LockContext, caller: PendingRequest, { key, lease }: Place): Promise<void> {
-  const { kv } = await readKey(context, caller, key);
-  if (kv !== undefined && kv.lease !== lease) await transact(context, caller, untake(key, kv.mod_revision));
+async function removeIfForeign(client: LocalClient, caller: PendingRequest, { key, lease }: Place): Promise<void> {
+  const { kv } = await client.readKey(caller, key);
+  if (kv !== undefined && kv.lease !== lease) await client.transact(caller, untake(key, kv.mod_revision));
 }
 
 /** The value by which `lock.list` and `election.leader` show the contender. */
@@ -109,12 +105,16 @@ function valueOf({ op, body }: HoldRequest): Uint8Array {
 }
 
 /** Revoking the lease deletes the key, whether it holds or waits. A contender that has no place has left already. */
-export async function leaveQueue(context: LockContext, caller: PendingRequest, named: NamedContender) {
+export async function leaveQueue(
+  client: LocalClient,
+  caller: PendingRequest,
+  named: NamedContender,
+): Promise<Succeeded> {
   const { key, lease } = placeOf(named);
-  return perform(context, caller, { op: 'lease.revoke', body: { id: lease } }).catch(
-    async (error: unknown): Promise<Succeeded> => {
-      if (!isError(error, 'LeaseNotFound')) throw error;
-      return (await readKey(context, { ...caller, principal: MEMBER }, key)).answer;
-    },
-  );
+  try {
+    return await client.perform(caller, { op: 'lease.revoke', body: { id: lease } });
+  } catch (error) {
+    if (!isError(error, 'LeaseNotFound')) throw error;
+    return (await client.readKey({ ...caller, principal: MEMBER }, key)).response;
+  }
 }

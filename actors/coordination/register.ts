@@ -8,40 +8,33 @@ import { toName } from '../../common/api/ranges.js';
 import { compareBytes } from '../../common/base/bytes.js';
 import type { RequestBody } from '../../common/operations/registry.js';
 import type { Answer, PendingRequest } from '../../transport/ports/client-api.js';
-import {
-  answerWith,
-  type LockContext,
-  performWithinRates,
-  readKey,
-  renew,
-  resultOf,
-  revisionOf,
-  type Succeeded,
-} from './context.js';
+import type { LockContext } from './context.js';
+import { respondWith, resultOf, revisionOf, type Succeeded } from './local-client.js';
 
 type Registration = RequestBody<'kv.register'>;
 
 export async function register(context: LockContext, caller: PendingRequest, request: Registration): Promise<Answer> {
+  const { client } = context;
   const { key, value } = request;
   const ttl_ms = Math.max(request.ttl_ms, context.settings.min_lease_ttl_ms);
-  const { lease = 0n } = (await readKey(context, caller, key)).kv ?? {};
-  const isRenewed = isOnlyFor(context, lease, key, ttl_ms) && (await renew(context, caller, lease)) > 0;
+  const { lease = 0n } = (await client.readKey(caller, key)).kv ?? {};
+  const isRenewed = isOnlyFor(context, lease, key, ttl_ms) && (await client.renew(caller, lease)) > 0;
   const put = (attached: { lease: bigint } | { ttl_ms: number }): Promise<Succeeded> =>
-    performWithinRates(context, caller, { op: 'kv.put', body: { ...defaultPut(key), value, ...attached } });
-  const answer = (done: Succeeded, id: bigint): Answer =>
-    answerWith(done, { op: 'kv.register', body: { revision: revisionOf(done), lease: id, ttl_ms } });
+    client.performWithinRates(caller, { op: 'kv.put', body: { ...defaultPut(key), value, ...attached } });
+  const respond = (done: Succeeded, id: bigint): Answer =>
+    respondWith(done, { op: 'kv.register', body: { revision: revisionOf(done), lease: id, ttl_ms } });
   if (isRenewed) {
     // The renewal has confirmed that this member leads, so this read is linearizable, unlike the first.
-    const { answer: read, kv } = await readKey(context, caller, key);
-    if (kv?.lease === lease && compareBytes(kv.value, value) === 0) return answer(read, lease);
+    const { response: read, kv } = await client.readKey(caller, key);
+    if (kv?.lease === lease && compareBytes(kv.value, value) === 0) return respond(read, lease);
     try {
-      return answer(await put({ lease }), lease);
+      return respond(await put({ lease }), lease);
     } catch (error) {
       if (!isError(error, 'LeaseNotFound')) throw error;
     }
   }
   const created = await put({ ttl_ms });
-  return answer(created, resultOf(created, 'kv.put').lease);
+  return respond(created, resultOf(created, 'kv.put').lease);
 }
 
 /** [safety] Renewing any other lease would keep other keys alive, or this key for the wrong time. */

@@ -3,7 +3,8 @@ import { errorOf } from '../../common/api/errors.js';
 import { toHex } from '../../common/base/bytes.js';
 import { look, looked, type Place } from '../../common/operations/lock-queue.js';
 import type { PendingRequest } from '../../transport/ports/client-api.js';
-import { type Freed, type LockContext, type Succeeded, transact, type Waiting } from './context.js';
+import type { LockContext } from './context.js';
+import type { Succeeded } from './local-client.js';
 
 interface Queued extends Pick<Place, 'name' | 'key'> {
   /** The key's create revision. */
@@ -16,43 +17,28 @@ interface Queued extends Pick<Place, 'name' | 'key'> {
 interface Turn {
   readonly outcome: 'first' | 'gone' | 'late';
   /** The last read of the queue. */
-  readonly answer: Succeeded;
+  readonly response: Succeeded;
 }
 
-export async function awaitTurn(context: LockContext, caller: PendingRequest, queued: Queued): Promise<Turn> {
+export async function awaitTurn({ client, waits }: LockContext, caller: PendingRequest, queued: Queued): Promise<Turn> {
   const { rev, deadline_ms, waiting_lease } = queued;
-  const own = toHex(queued.key);
+  const key = toHex(queued.key);
   for (;;) {
-    context.looking++;
-    const { largeRevisions } = context;
-    let behind: string;
-    let answer: Succeeded;
+    const read = waits.beginQueueRead();
+    let ahead: string;
+    let response: Succeeded;
     try {
-      const done = await transact(context, caller, look(queued, rev));
-      answer = done.answer;
+      const done = await client.transact(caller, look(queued, rev));
+      response = done.response;
       const seen = looked(done.result, rev);
-      if (seen.type !== 'behind') return { outcome: seen.type, answer };
-      behind = toHex(seen.key);
-      // One of the two keys may have been deleted since the read.
-      if (context.ended.has(behind) || context.ended.has(own) || context.largeRevisions > largeRevisions) continue;
+      if (seen.type !== 'behind') return { outcome: seen.type, response };
+      ahead = toHex(seen.key);
+      if (read.mayBeDeleted(ahead) || read.mayBeDeleted(key)) continue;
     } finally {
-      context.looking--;
-      if (context.looking === 0) context.ended.clear();
+      read.end();
     }
-    const freed = await waitFor(context, { own, behind, deadline_ms, lease: waiting_lease });
-    if (freed === 'late') return { outcome: 'late', answer };
-    if (freed === 'closed') throw errorOf('LeaderChanged');
+    const end = await waits.untilDeleted({ key, ahead, deadline_ms, lease: waiting_lease });
+    if (end === 'late') return { outcome: 'late', response };
+    if (end === 'deposed') throw errorOf('LeaderChanged');
   }
 }
-
-const waitFor = (context: LockContext, wanted: Omit<Waiting, 'resume'>): Promise<Freed> =>
-  new Promise((resolve) => {
-    if (context.term === null) return resolve('closed');
-    if (wanted.deadline_ms <= context.ports.clock.now_ms()) return resolve('late');
-    const resume = (freed: Freed): void => {
-      context.waiting.delete(waiting);
-      resolve(freed);
-    };
-    const waiting: Waiting = { ...wanted, resume };
-    context.waiting.add(waiting);
-  });

@@ -9,7 +9,8 @@ import { deny } from '../../common/auth/rights.js';
 import { EMPTY } from '../../common/base/bytes.js';
 import { shownBytes } from '../../common/text/escaping.js';
 import type { PendingRequest } from '../../transport/ports/client-api.js';
-import { type LockContext, perform, readKey, type Succeeded } from './context.js';
+import type { LockContext } from './context.js';
+import type { Succeeded } from './local-client.js';
 
 /** A key that waits, or that was restored, is named after another lease than its own. Drawn ids are this long. */
 const NAMED_AFTER_DRAWN_LEASE = /\/-?[0-9a-f]{12,16}$/;
@@ -18,13 +19,14 @@ export async function unlock(context: LockContext, caller: PendingRequest, key: 
   const body = { key, range_end: EMPTY, prev_kv: false };
   // A caller without the permission learns only that.
   if (deny(context.ports.kv, caller.principal, mayDelete, body) === null) await requireLockKey(context, caller, key);
-  return perform(context, caller, { op: 'kv.delete', body });
+  return context.client.perform(caller, { op: 'kv.delete', body });
 }
 
 /** A missing key passes, because its lease may have ended. But not if it is the name of a lock that is in use. */
 async function requireLockKey(context: LockContext, caller: PendingRequest, key: Uint8Array): Promise<void> {
-  const { kv } = await readKey(context, { ...caller, principal: MEMBER }, key);
-  if (kv === undefined ? !isLockName(context, toName(key)) : isContender(context, kv)) return;
+  const { kv } = await context.client.readKey({ ...caller, principal: MEMBER }, key);
+  const mayUnlock = kv === undefined ? !isLockName(context, toName(key)) : isContender(context, kv);
+  if (mayUnlock) return;
   throw badRequest(
     `unlock: "${shownBytes(key)}" is not the key of a lock's holder, so nothing was deleted; ` +
       'send the "key" from the response to lock.lock',
