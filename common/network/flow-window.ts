@@ -6,6 +6,9 @@
  * queue. Each acknowledgement shows that so many bytes took so long, and the window becomes what would take the target
  * at that rate. It grows quickly on a free link, and shrinks when anybody's data queues up. The minimum is added on
  * top, which evens out the shares of senders on one link.
+ *
+ * transport/peers/follower-flow.ts explains its use between members, and transport/client-api/flow-control.ts its use
+ * for responses.
  */
 import type { Clock } from '../base/clock.js';
 import { PERIOD_MS, RoundTrip } from './round-trip.js';

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { createInspector } from '@statelyai/inspect';
-import { createActor, fromCallback, fromPromise, setup } from 'xstate';
+import { type AnyActor, createActor, fromCallback, fromPromise, setup } from 'xstate';
 import { type CreateInspector, type InspectedActor, openInspection } from '../../actors/inspector/inspection.js';
 import {
   INSPECTION_KINDS,
@@ -10,7 +10,11 @@ import {
   type InspectionRequest,
   type MailboxesReport,
 } from '../../common/api/inspection.js';
-import { memberId } from '../../common/raft-types.js';
+import { memberId, term } from '../../common/raft-types.js';
+import { leaseTickerActor } from '../../actors/lease-ticker/lease-ticker.js';
+import { post, type System } from '../../actors/shared/messages/dispatch.js';
+import { watchHubActor } from '../../actors/watch-hub/watch-hub.js';
+import { startedAt, testInput, testPorts, testSettings } from './test-ports.js';
 
 interface Ball {
   readonly type: 'ball' | 'tick' | 'turn' | 'flood';
@@ -52,7 +56,7 @@ function startActors() {
   return { root, actor };
 }
 
-function inspect(root: ReturnType<typeof startActors>['root'], filter: Partial<InspectionRequest['filter']> = {}) {
+function inspect(root: AnyActor, filter: Partial<InspectionRequest['filter']> = {}) {
   const inspection = openInspection({
     root: root as unknown as InspectedActor,
     request: { for_ms: 1_000, filter: { actors: [], kinds: INSPECTION_KINDS, per_second: 100, ...filter } },
@@ -178,4 +182,45 @@ test('messages queued at a busy actor are counted as waiting', () => {
   actor('catcher').send({ type: 'turn' });
   const ball = boxes(inspection.frame().events).find(({ letter: message }) => message === 'ball');
   assert.equal(ball?.waiting_max, 3);
+});
+
+test('the lease ticker and the watch hub report their charts, and frequent messages cause no microstep', async () => {
+  const ports = testPorts();
+  await ports.kv.open('store/0');
+  const input = { ...testInput(ports, testSettings()), raft: startedAt(0) };
+  const actors = setup({ actors: { leaseTicker: leaseTickerActor, watchHub: watchHubActor } }).createMachine({
+    invoke: [
+      { src: 'leaseTicker', systemId: 'leaseTicker', input },
+      { src: 'watchHub', systemId: 'watchHub', input },
+    ],
+  });
+  const root = createActor(actors).start();
+  const system = root.system as System;
+  const inspection = inspect(root, { per_second: 10_000 });
+  post(system, 'leaseTicker', { type: 'startServing', term: term(2) });
+  for (const applied of [1, 2, 2]) post(system, 'leaseTicker', { type: 'applied', term: term(applied), leases: [] });
+  post(system, 'leaseTicker', { type: 'stopServing', term: term(2) });
+  post(system, 'watchHub', { type: 'applied', changes: { index: 1, revision: 1, events: [] } });
+  post(system, 'watchHub', { type: 'drain' });
+  const { events } = inspection.frame();
+  const reportOf = (name: string) => {
+    const actor = ofType(events, '@xstate.actor').find((each) => each.name === name) ?? assert.fail(name);
+    const isOfActor = ({ sessionId }: { readonly sessionId: string }): boolean => sessionId === actor.sessionId;
+    const snapshots = [actor, ...ofType(events, '@xstate.snapshot').filter(isOfActor)];
+    return {
+      chart: (JSON.parse(actor.definition ?? '{}') as { initial?: string }).initial,
+      modes: snapshots.map(({ snapshot }) => snapshot.value),
+      steps: ofType(events, 'quorate.microstep')
+        .filter(isOfActor)
+        .map(({ event }) => event.type),
+    };
+  };
+  assert.deepEqual(reportOf('leaseTicker'), {
+    chart: 'inactive',
+    modes: ['inactive', 'awaitingFirstEntry', 'timing', 'inactive'],
+    steps: ['startServing', 'applied', 'applied', 'stopServing'],
+  });
+  assert.deepEqual(reportOf('watchHub'), { chart: 'serving', modes: ['serving', 'draining'], steps: ['drain'] });
+  root.stop();
+  await ports.kv.close();
 });

@@ -43,7 +43,7 @@ function begin() {
   };
 }
 
-test('what is applied waits for the tick, and one write takes all of it', async () => {
+test('applied batches wait for the tick, and one write flushes them all', async () => {
   const writeBehind = begin();
   writeBehind.apply();
   writeBehind.apply();
@@ -58,7 +58,7 @@ test('what is applied waits for the tick, and one write takes all of it', async 
   assert.equal(await writeBehind.writes(), 0, 'nothing is flushed where nothing waits');
 });
 
-test('a reader, or the bulk of it, ends the waiting at once', async () => {
+test('a flush request, or reaching the size limit, starts a write at once', async () => {
   const reader = begin();
   reader.apply();
   reader.requestFlush();
@@ -72,7 +72,7 @@ test('a reader, or the bulk of it, ends the waiting at once', async () => {
   assert.equal(await bulkAtOnce.writes(), 1);
 });
 
-test('a reader that comes before the decision it waits for is not forgotten', async () => {
+test('after a flush request with nothing to flush, the next batch is written at once', async () => {
   const writeBehind = begin();
   writeBehind.requestFlush();
   assert.equal(writeBehind.state(), 'awaitingBatch');
@@ -80,7 +80,7 @@ test('a reader that comes before the decision it waits for is not forgotten', as
   assert.equal(await writeBehind.writes(), 1);
 });
 
-test('a reader that comes during a write is served by the next one, begun at once', async () => {
+test('a flush request during a write starts the next write as soon as that one ends', async () => {
   const writeBehind = begin();
   writeBehind.apply();
   writeBehind.tick();
@@ -96,7 +96,7 @@ test('a reader that comes during a write is served by the next one, begun at onc
   assert.equal(writeBehind.state(), 'flushed');
 });
 
-test('a reader that came during a write waits on where nothing was applied meanwhile', async () => {
+test('a flush request during a write waits for the next batch if none was applied meanwhile', async () => {
   const writeBehind = begin();
   writeBehind.apply();
   writeBehind.tick();
@@ -105,7 +105,7 @@ test('a reader that came during a write waits on where nothing was applied meanw
   assert.equal(writeBehind.state(), 'awaitingBatch');
 });
 
-test('what is applied during a write waits again, when nobody is in a requestFlush', async () => {
+test('a batch that is applied during a write waits for a tick if no flush was requested', async () => {
   const writeBehind = begin();
   writeBehind.apply();
   writeBehind.tick();

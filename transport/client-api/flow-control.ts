@@ -1,7 +1,26 @@
 /**
- * Flow control for responses, per client connection. It has two limits. A window that follows the link keeps responses
- * from filling a NATS route, and needs the client's acknowledgements. A bound on unread bytes protects the client
- * itself: NATS disconnects one that has more than 64 MiB pending. Without acknowledgements, those bytes are estimated.
+ * Flow control for responses, per client connection (a `Reader`). A large response is sent in pieces, under two limits:
+ * - The window follows the link's speed (common/network/flow-window.ts), and keeps responses from filling a NATS route.
+ *   It needs the client's acknowledgements.
+ * - The bound on unread bytes protects the client itself: NATS disconnects one that has more than 64 MiB pending.
+ *
+ * Modes
+ * - `acknowledging`: the client has promised acknowledgements. Both limits apply, and acknowledgements free them.
+ * - `silent`: it has promised them, but its first one is overdue. There is no window, and the client is assumed to read
+ *   slowly. Any acknowledgement ends this mode.
+ * - `plain`: it has promised none. There is no window, and the client is assumed to read quickly. This mode is final.
+ *
+ * Invariants
+ * 1. Pieces leave in the order in which they began to wait, and each response has at most one waiting. So the responses
+ *    of a connection take turns.
+ * 2. An acknowledgement also frees all earlier pieces of the connection, so a lost one does no harm.
+ * 3. No piece takes the unread bytes past the mode's bound, unless it is larger than the bound and leaves alone.
+ *
+ * Example: a client promises acknowledgements, but NATS does not permit it to publish them
+ * - The first pieces fill the window, and nothing frees it. If the sender only waited, the response would never end.
+ * - No acknowledgement has arrived yet, so up to 1 MiB trickles past the window. That completes a smaller response.
+ * - The next piece of a larger one waits. When that wait ends, the oldest piece is overdue, and the mode becomes
+ *   `silent`. The rest leaves as fast as the bound and the assumed reading speed allow.
  */
 import type { Clock } from '../../common/base/clock.js';
 import { CHUNK_BYTES_MIN, type Flight, FlowWindow, WINDOW_BYTES_MAX } from '../../common/network/flow-window.js';

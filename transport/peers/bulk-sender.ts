@@ -1,9 +1,6 @@
 /**
- * Sends bulk data to one member over one connection, no faster than the link carries it.
- *
- * Frames wait here until the window is open, and a frame larger than the window is cut into chunks. Every so often a
- * marker follows the chunks, and the member answers it at once. A connection keeps its order, so the answer shows that
- * all chunks before the marker have left the link. Whether they arrived or were lost is for Raft to find out.
+ * Sends bulk data to one member over one connection, no faster than the link carries it. Frames wait here until the
+ * window is open, and every so often a marker follows their chunks. follower-flow.ts explains the protocol as a whole.
  */
 import type { Clock } from '../../common/base/clock.js';
 import { type Flight, FlowWindow } from '../../common/network/flow-window.js';

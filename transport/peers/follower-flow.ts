@@ -1,10 +1,29 @@
 /**
- * A leader's flow control towards one member, for appends and snapshots.
+ * A leader's flow control towards one member, for appends and snapshots. NATS accepts far more than a slow link
+ * carries. Without a limit, heartbeats would queue behind the data, and followers would start an election.
  *
- * A marker is an ordinary heartbeat, sent on the connection of the data. So each one tells the follower that its leader
- * lives, and each answer tells the leader the same, however long an entry takes. Members of every version answer it.
+ * Terms
+ * - A channel is a connection for data: `bulk` for appends, `snapshot` for snapshots. Each has a sender
+ *   (bulk-sender.ts) with a window (common/network/flow-window.ts). Raft's heartbeats use the control connection.
+ * - A frame is one append, or one part of a snapshot. A frame that is larger than the window is cut into chunks.
+ * - The window limits the bytes in flight to what the link carries in a round trip and a short queue.
+ * - A marker is an ordinary heartbeat with a special round, sent on a channel behind some chunks. Members of every
+ *   version respond to it at once. So it also shows both ends that the other lives, however long an entry takes.
  *
- * [safety] A marker commits nothing, and its answer confirms no read: Raft gets it with round 0.
+ * Invariants
+ * 1. A chunk leaves only while the window is open. The other chunks wait in the sender, not in NATS.
+ * 2. A connection keeps its order. So the response to a marker shows that all chunks before it have left the link, and
+ *    frees their share of the window. A chunk with no marker behind it is freed when the member has stored its entries.
+ * 3. Flow control sends no data twice. Raft finds out what was lost. So that Raft does not resend what is merely slow,
+ *    a heartbeat response tells it which appends are on their way (`inTransitAfter`).
+ * 4. [safety] A marker commits nothing, and its response confirms no read: Raft gets it with round 0.
+ *
+ * Example: the bulk connection loses a window of chunks, and their markers
+ * - No response frees the window, so the sender would wait forever.
+ * - The member responds to a heartbeat that left after those chunks. That suggests a loss, so a new marker is sent.
+ * - The response to that marker frees the window. The earlier markers got no response, so the sender also drops the
+ *   frames that wait: the member could not use them after the gap.
+ * - Neither response has `inTransitAfter`. Raft finds the append overdue, and sends it again.
  */
 import type { Clock } from '../../common/base/clock.js';
 import { RoundTrip } from '../../common/network/round-trip.js';

@@ -1,4 +1,27 @@
-/** A watcher that a replica passes on to the cluster. If the copy holds its keys, it moves there as soon as it can. */
+/**
+ * A watcher that a replica passes on to the cluster, because its copy cannot serve it. If the copy holds its keys, the
+ * watcher moves there as soon as it can, and the client notices nothing.
+ *
+ * Terms
+ * - The source is the watcher that produces the events: first one at the cluster, and after the move one at the copy.
+ * - The queue has the calls from the cluster that the client's listener has not received yet.
+ * - The position (`revision`) is the revision up to which the listener has received everything.
+ *
+ * Invariants
+ * 1. Calls leave the queue in order, and one that shows a revision leaves only when the copy has that revision.
+ * 2. The watcher moves only while the queue is empty. So the source's position is also the client's.
+ * 3. It moves only if the copy still has the events from the next revision on, and the new source starts exactly there.
+ * 4. The move is one synchronous step. The old source is cancelled first, and its later calls are dropped. So are the
+ *    fragments of a response that it had not completed: the new source sends that response from its start.
+ * So the move neither loses nor repeats an event.
+ *
+ * Example: the copy falls behind just before the move
+ * - The copy has events from revision 100 on. A client watches from 40, so the watcher is passed on.
+ * - The listener has received everything up to 90. The cluster sends 91 to 120, but the copy is only at 110, so that
+ *   call waits in the queue.
+ * - The source is now at 120. A move at this moment would cancel the waiting call, and lose 91 to 120.
+ * - The copy reaches 120, the call leaves, and the queue is empty. The watcher moves, and starts at 121.
+ */
 import { errorOf, isError, type QuorateError, withoutDetail } from '../../../common/api/errors.js';
 import type { Header } from '../../../common/api/store-types.js';
 import type { WatchCreate } from '../../../common/api/watch-types.js';

@@ -127,7 +127,7 @@ test('each second a heartbeat reports the revision', () => {
   assert.deepEqual(actor.heard(), ['beat 3 11 10', 'beat 3 11 10']);
 });
 
-test('an event that did not leave has its number all the same, and heartbeats report that it is missing', () => {
+test('an event that was not sent still gets its number, and heartbeats report that it is missing', () => {
   const actor = startActor();
   actor.open(3);
   actor.write(11, 'a');

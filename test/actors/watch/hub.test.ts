@@ -8,7 +8,7 @@ import { bytesOf, compact, put, remove } from '../../store/kv-steps.js';
 import { create, openHub } from './hub-fixture.js';
 import { statusReport, testSelf } from '../test-ports.js';
 
-test('a full window keeps the revision and not the events; acknowledged, they come from the store', async () => {
+test('a watcher whose window is full gets its events from the store after an acknowledgement', async () => {
   const hub = await openHub();
   const watch = hub.open(create(), 15);
   watch.pending({ type: 'acknowledge', number: 1 });
@@ -25,7 +25,7 @@ test('a full window keeps the revision and not the events; acknowledged, they co
   await hub.kv.close();
 });
 
-test('one that lags behind a compaction is cancelled, and learns from where on it can watch', async () => {
+test('a watcher that lags behind a compaction is cancelled with the oldest revision that it can watch', async () => {
   const hub = await openHub();
   const watch = hub.open(create(), 5);
   for (let n = 0; n < 5; n++) await hub.run(put('a', String(n)));
@@ -37,7 +37,7 @@ test('one that lags behind a compaction is cancelled, and learns from where on i
   await hub.kv.close();
 });
 
-test('[safety] a write that does not follow the last one, and a replaced state, make everybody catch up', async () => {
+test('[safety] after a gap in the writes or a replaced state, all watchers catch up from the store', async () => {
   const hub = await openHub();
   const watch = hub.open(create());
   await hub.write(put('a', '1'));
@@ -52,7 +52,7 @@ test('[safety] a write that does not follow the last one, and a replaced state, 
   await hub.kv.close();
 });
 
-test('[safety] nothing is lost or seen twice where a write comes while a watcher reads', async () => {
+test('[safety] a write during a catch-up read reaches the watcher exactly once', async () => {
   const hub = await openHub();
   for (let n = 0; n < 3; n++) await hub.run(put('a', String(n)));
   const watch = hub.open(create({ start_revision: 2 }));
@@ -66,7 +66,7 @@ test('[safety] nothing is lost or seen twice where a write comes while a watcher
   await hub.kv.close();
 });
 
-test('the pairs before are asked for once; a watcher that joins meanwhile has them too', async () => {
+test('a watcher that is created during a read of previous values gets those values too', async () => {
   const hub = await openHub();
   await hub.run(put('a', '1'));
   const watch = hub.open(create({ prev_kv: true }));
@@ -96,7 +96,7 @@ test('a watcher starts at once at the applied revision, and reads its past from 
   await hub.kv.close();
 });
 
-test('[safety] a member that applies its log again sends nothing until it is where it was', async () => {
+test('[safety] a member that replays its log sends nothing until it reaches its earlier commit index', async () => {
   const hub = await openHub(2);
   const watch = hub.open(create());
   await hub.run(put('a', 'long ago'));
@@ -108,7 +108,7 @@ test('[safety] a member that applies its log again sends nothing until it is whe
   await hub.kv.close();
 });
 
-test('[safety] a member that fetches a snapshot refuses streams, and watchers on open ones wait for it', async () => {
+test('[safety] a member that fetches a snapshot rejects streams, and new watchers on open ones wait', async () => {
   const hub = await openHub();
   const watch = hub.open(create({ filters: ['noput'] }));
   hub.raft.incomingSnapshot = 'a snapshot';
@@ -121,7 +121,7 @@ test('[safety] a member that fetches a snapshot refuses streams, and watchers on
   await hub.kv.close();
 });
 
-test('[safety] a snapshot between two gathered writes makes everybody catch up', async () => {
+test('[safety] a snapshot between two gathered writes makes all watchers catch up', async () => {
   const hub = await openHub();
   const watch = hub.open(create());
   for (let n = 0; n < 100; n++) watch.pending({ type: 'create', create: create() });
@@ -177,7 +177,7 @@ test('a watcher that wants previous values gets them without a flush, be they fl
   await hub.kv.close();
 });
 
-test('[safety] what this member has answered to be compacted is gone for every watcher that comes after', async () => {
+test('[safety] once the member has reported a compaction, a new watcher cannot start before it', async () => {
   const hub = await openHub();
   for (let n = 0; n < 2; n++) await hub.run(put('a', String(n)));
   await hub.apply(compact(3));
@@ -187,7 +187,7 @@ test('[safety] what this member has answered to be compacted is gone for every w
   await hub.kv.close();
 });
 
-test('watchers of a session that see the same share one response', async () => {
+test('watchers of a session with the same ranges and options share one response', async () => {
   const hub = await openHub();
   const watch = hub.open(create());
   for (let n = 0; n < 3; n++) watch.pending({ type: 'create', create: create() });
@@ -217,7 +217,7 @@ test('[safety] watchers whose bounds read alike when joined do not share their e
   await hub.kv.close();
 });
 
-test('after a write that was sent to many, the next ones wait and leave together', async () => {
+test('after a delivery to many watchers, the next writes wait and are sent together', async () => {
   const hub = await openHub();
   const watch = hub.open(create());
   for (let n = 0; n < 100; n++) watch.pending({ type: 'create', create: create() });
@@ -234,7 +234,7 @@ test('after a write that was sent to many, the next ones wait and leave together
   await hub.kv.close();
 });
 
-test('the state first, then what follows it, in pages that a reader can go on from', async () => {
+test('a watcher with an initial state gets it in resumable pages, and then the later events', async () => {
   const hub = await openHub();
   await hub.run(put('a', '1'), put('b', '1'), put('c', '1'));
   const watch = hub.open(create({ initial_state: true, initial_after: bytesOf('a') }));
@@ -252,7 +252,7 @@ test('the state first, then what follows it, in pages that a reader can go on fr
   await hub.kv.close();
 });
 
-test('progress: sent periodically where requested, and at once when all have seen everything', async () => {
+test('progress is sent periodically to watchers that want it, and on request once all have caught up', async () => {
   const hub = await openHub();
   const watch = hub.open(create({ progress_notify: true }));
   await hub.run(put('a', '1'));
@@ -309,7 +309,7 @@ test('a watcher that reads the past in parts is sent the revision of the store',
   await hub.kv.close();
 });
 
-test('B-40 a learner takes no watcher, on a new stream or on one of before', async () => {
+test('B-40 a learner rejects watchers, on new streams and on open ones', async () => {
   const hub = await openHub();
   const watch = hub.open(create());
   hub.deliver(statusReport({ role: 'learner', configuration: { voters: [], learners: [testSelf.member] } }));

@@ -83,7 +83,7 @@ test('fragments wait for the window, are shared, and leave space for the other w
   await hub.kv.close();
 });
 
-test('a client that does not acknowledge is sent them at a fixed rate', async () => {
+test('a client that does not acknowledge is sent fragments at a fixed rate', async () => {
   const hub = await filledHub(3 * SLICE + 5);
   const watch = hub.open(watching('k', 'l', { fragment: true }), 0, limits.watch_window_bytes_max / 4);
   await hub.run(removeAll);

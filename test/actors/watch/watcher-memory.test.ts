@@ -47,7 +47,7 @@ test('growing data ends no watcher, and leaves room for resuming watchers and fo
   assert.equal(fill({ origin: 'third' }).accepted, 1);
 });
 
-test('the refusals have the forms that released clients survive', async (t) => {
+test('when memory is full, watchers are rejected in the forms that released clients survive', async (t) => {
   const { fill } = await hubWithMemoryFor(0, t);
   const { refusal: ofNew } = fill({ watch_id: 7, fragment: true });
   assert.equal(ofNew?.created, true);
@@ -56,7 +56,7 @@ test('the refusals have the forms that released clients survive', async (t) => {
   assert.deepEqual([ofResumed?.created, ofResumed?.watch_ids], [false, [7]]);
 });
 
-test('a plain NATS program gets the usual refusal for a watcher that resumes', async (t) => {
+test('a plain NATS program gets the usual rejection for a watcher that resumes', async (t) => {
   const { hub } = await hubWithMemoryFor(0, t);
   const { said } = hub.open(create({ watch_id: 7, fragment: true, start_revision: 2 }), 0, 10, false);
   const refusal = said[0]?.responses[0];
