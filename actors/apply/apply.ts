@@ -2,8 +2,8 @@
 import { limits } from '../../common/limits.js';
 import type { Entry, SnapshotMark } from '../../common/raft-types.js';
 import type { AppliedChanges, AppliedEntry } from '../../store/ports.js';
-import { countApplied, timed } from '../shared/metric-counters.js';
-import { groupCommitActor } from '../shared/group-commit.js';
+import { countApplied, timed } from '../shared/services/metric-counters.js';
+import { groupCommitActor } from '../shared/queues/group-commit.js';
 import { post, type System } from '../shared/messages/dispatch.js';
 import { statusNow } from '../shared/views/status.js';
 import { FlushTracker } from './flush-tracker.js';

@@ -1,7 +1,7 @@
 /** The backup actor: writes the state as etcd snapshot files, for clients to download and for the schedule. */
 import { unreachable } from '../../common/base/invariant.js';
 import type { RequestBody, ResultBody } from '../../common/operations/registry.js';
-import { flushNow } from '../shared/flush-now.js';
+import { flushNow } from '../shared/calls/flush-now.js';
 import type { BackupMessage, Reply, WrittenBackup } from '../shared/messages/backup.js';
 import type { System } from '../shared/messages/dispatch.js';
 import type { BackupView } from '../shared/views/backup.js';

@@ -2,7 +2,7 @@
 import type { Clock } from '../../common/base/clock.js';
 import { QuorateError } from '../../common/api/errors.js';
 import { limits } from '../../common/limits.js';
-import { stoppingError } from '../shared/messages/backup-calls.js';
+import { stoppingError } from '../shared/calls/backup.js';
 import { asCopyError } from './copy.js';
 
 export class CopyQueue {

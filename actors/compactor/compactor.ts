@@ -10,10 +10,10 @@ import type { Term } from '../../common/raft-types.js';
 import { post } from '../shared/messages/dispatch.js';
 import { logStorageTroubles } from './storage-problems.js';
 import type { ProposalResult } from '../shared/messages/proposals.js';
-import type { CompactorMessage } from '../shared/messages/apply.js';
+import type { CompactorMessage } from '../shared/messages/compactor.js';
 import type { NodePorts, NodeSettings } from '../shared/ports.js';
 import { rulesOf } from '../../common/api/limit-rules.js';
-import { logIdleRules } from '../shared/idle-rules.js';
+import { logIdleRules } from '../shared/limits/idle-rules.js';
 
 export interface CompactorInput {
   readonly ports: Pick<NodePorts, 'kv' | 'clock' | 'logger' | 'vitals' | 'limits'>;

@@ -1,8 +1,8 @@
 /** Logs a slow disk, a full quota and full memory, each once when it begins and once when it ends. */
 import { diskTrouble, fillsMemory, fillsQuota, MEMORY_WARNING_SHARE } from '../../common/operations/status.js';
-import { lastingWarning } from '../shared/logging/ongoing-warning.js';
+import { ongoingWarning } from '../shared/logging/ongoing-warning.js';
 import type { NodePorts, NodeSettings } from '../shared/ports.js';
-import { quotaUsed } from '../shared/quota.js';
+import { quotaUsed } from '../shared/limits/quota.js';
 
 const CHECK_EVERY_MS = 1_000;
 
@@ -12,20 +12,20 @@ export function logStorageTroubles(
   { quota_bytes, election_ticks, tick_ms }: NodeSettings,
 ): (now_ms: number) => void {
   const { logger } = ports;
-  const disk = lastingWarning(logger, 'disk-slow', 'the disk is slow', 'the disk is fast again');
-  const quota = lastingWarning(
+  const disk = ongoingWarning(logger, 'disk-slow', 'the disk is slow', 'the disk is fast again');
+  const quota = ongoingWarning(
     logger,
     'quota-full',
     'the quota is full: puts are rejected',
     'the quota is no longer full',
   );
-  const scarceMemory = lastingWarning(
+  const scarceMemory = ongoingWarning(
     logger,
     'memory-low',
     'memory is nearly full: compact, delete keys or leases, or give the members more memory',
     'memory is no longer nearly full',
   );
-  const fullMemory = lastingWarning(
+  const fullMemory = ongoingWarning(
     logger,
     'memory-full',
     'memory is full: this member rejects puts whenever it leads. Compact, delete data or add memory; ' +

@@ -7,7 +7,7 @@ import type { Revision, Term } from '../../common/raft-types.js';
 import { newNumbers, numberEvent, tokensOf } from '../../machines/event-feed.js';
 import type { AppliedChanges } from '../../store/ports.js';
 import type { FeedEvent } from '../../transport/ports/client-api.js';
-import { Backlog, type Job } from '../shared/backlog.js';
+import { Backlog, type Job } from '../shared/queues/backlog.js';
 import type { NodePorts } from '../shared/ports.js';
 
 export type FeedPorts = Pick<NodePorts, 'clientApi' | 'kv' | 'clock'>;

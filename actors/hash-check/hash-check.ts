@@ -10,7 +10,7 @@ import type { Configuration, MemberId } from '../../common/raft-types.js';
 import { DamagedStateError } from '../../store/errors.js';
 import type { Self } from '../../transport/ports/peers.js';
 import { failIn, post, type System } from '../shared/messages/dispatch.js';
-import type { HashCheckMessage } from '../shared/messages/apply.js';
+import type { HashCheckMessage } from '../shared/messages/hash-check.js';
 import type { NodePorts, NodeSettings } from '../shared/ports.js';
 import type { HashCheckView } from '../shared/views/hash-check.js';
 import { withView } from '../shared/views/with-view.js';

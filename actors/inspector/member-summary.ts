@@ -11,7 +11,7 @@ import { lastIndex } from '../../machines/raft/unstable-log.js';
 import type { System } from '../shared/messages/dispatch.js';
 import type { NodePorts } from '../shared/ports.js';
 import { raftNow, isResponsive } from '../shared/views/raft.js';
-import { stateOf, nameOf } from '../shared/member-list.js';
+import { stateOf, nameOf } from '../shared/responses/member-list.js';
 
 /** The name of a member, or its id where it is none of the cluster's. */
 export function memberName(system: System, id: MemberId): string {

@@ -1,11 +1,11 @@
 /** The actor that writes the Raft log by group commit, then sends the messages that waited for the write. */
 import type { EffectOf, Entry, Envelope } from '../../common/raft-types.js';
 import type { LogStore } from '../../store/ports.js';
-import { groupCommitActor } from '../shared/group-commit.js';
+import { groupCommitActor } from '../shared/queues/group-commit.js';
 import { deliver, post } from '../shared/messages/dispatch.js';
 import type { LogJob } from '../shared/messages/log.js';
 import type { RuntimeStats } from '../shared/ports.js';
-import { timed } from '../shared/metric-counters.js';
+import { timed } from '../shared/services/metric-counters.js';
 
 type Persist = EffectOf<'persist'>;
 

@@ -9,9 +9,9 @@ import type { MemberOperation } from '../../machines/members/types.js';
 import type { RaftContext } from '../../machines/raft/context.js';
 import type { PendingRequest, Result } from '../../transport/ports/client-api.js';
 import { raftNow } from '../shared/views/raft.js';
-import { countFailedPromotion } from '../shared/metric-counters.js';
-import { headerOf } from '../shared/header.js';
-import { listMembers } from '../shared/member-list.js';
+import { countFailedPromotion } from '../shared/services/metric-counters.js';
+import { headerOf } from '../shared/responses/header.js';
+import { listMembers } from '../shared/responses/member-list.js';
 import { reportsNow } from '../shared/views/peers.js';
 import { type Caller, type Job, type MembersState, viewSince } from './state.js';
 

@@ -34,8 +34,8 @@ import {
   sendToChange,
   succeed,
 } from './changes.js';
-import { joinRequest } from '../shared/join-request.js';
-import { stateOf } from '../shared/member-list.js';
+import { joinRequest } from '../shared/messages/join-request.js';
+import { stateOf } from '../shared/responses/member-list.js';
 import { type MembersInput, type MembersState } from './state.js';
 
 /** Progress reports and other repeated messages are sent once in this many ticks. */

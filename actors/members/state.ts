@@ -14,7 +14,7 @@ import type { System } from '../shared/messages/dispatch.js';
 import { reportsNow } from '../shared/views/peers.js';
 import { statusNow } from '../shared/views/status.js';
 import type { LogThrottle } from '../shared/logging/log-throttle.js';
-import { advertisedUrls } from '../shared/member-list.js';
+import { advertisedUrls } from '../shared/responses/member-list.js';
 import type { NodePorts, NodeSettings } from '../shared/ports.js';
 import type { NameGuard } from './name-conflicts.js';
 import { isResponsive } from '../shared/views/raft.js';

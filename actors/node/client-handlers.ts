@@ -40,7 +40,7 @@ export function clientHandlers(
       }
       const requests = given.map((each) => identified(system, services, each));
       const [first] = requests;
-      // Such a request is never part of a batch.
+      // A `watch.follow` is never part of a batch, so it comes alone.
       if (first !== undefined && isFollow(first)) followAtMember(system, clock, first);
       else post(system, 'requests', { type: 'admitWithinRates', requests });
     },

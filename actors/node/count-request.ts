@@ -24,16 +24,22 @@ export function countRequest(traffic: TrafficCounter, pending: PendingRequest, a
   const bytes_in = requestBytes(request);
   const bytes_out = weightOf(answer);
   const { examined_bytes = 0, skipped_bytes = 0 } = pending.tally ?? {};
+  // What the store has read for the request, beyond what was sent.
   const bytes_scanned = skipped_bytes + Math.max(examined_bytes, answerCost(answer)) - bytes_out;
+  // Under load only a sample is counted, in which this request stands for `weight` requests.
   const weight = traffic.sample(bytes_in + bytes_out + bytes_scanned);
-  if (weight === 0 || pending.principal.type === 'member' || HOUSEKEEPING.has(request.op) || isProbe(request)) return;
-  if (!answer.ok && PASSED_ON.some((name) => isError(answer.error, name))) return;
+  if (weight === 0 || !isClientTraffic(pending, answer)) return;
   const load = traffic.loadOf(sourceOf(pending, rangeOf(request)));
   load[isRead(request) ? 'reads' : 'writes'] += weight;
   load.bytes_in += weight * bytes_in;
   load.bytes_out += weight * bytes_out;
   load.bytes_scanned += weight * bytes_scanned;
-  if (!answer.ok && isRefused(answer.error)) load.refusals += weight;
+  if (!answer.ok && isRejection(answer.error)) load.refusals += weight;
+}
+
+function isClientTraffic({ request, principal }: PendingRequest, answer: Answer): boolean {
+  if (principal.type === 'member' || HOUSEKEEPING.has(request.op) || isProbe(request)) return false;
+  return answer.ok || !PASSED_ON.some((name) => isError(answer.error, name));
 }
 
 /** The read by which a client learns the log index before a write. */
@@ -43,10 +49,11 @@ const isProbe = ({ op, body }: Request): boolean =>
 const isRead = ({ op, body }: Request): boolean =>
   op === 'kv.txn' ? changesNothing(body) : declarationOf(op).effect !== 'write';
 
-const isRefused = (error: QuorateError): boolean => error.code === 'ResourceExhausted' || isAboutRights(error);
+const isRejection = (error: QuorateError): boolean => error.code === 'ResourceExhausted' || isAboutRights(error);
 
 type Keys = Parameters<typeof sourceOf>[1];
 
+/** The keys under whose prefix the request is counted. */
 function rangeOf({ op, body }: Request): Keys {
   if (op === 'kv.txn') return rangeOfTxn(body);
   if (op === 'watch.history' || op === 'watch.follow') return body.ranges[0];

@@ -45,42 +45,58 @@ function hasNothingNew(request: FollowRequest, { reset, events }: FollowResult):
   return wasComplete && !reset && events.length === 0;
 }
 
-/** Each read goes through the requests actor, like any other. */
 export function followAtMember(system: System, clock: Clock, pending: PendingRequest<'watch.follow'>): void {
-  const { principal, origin, request } = pending;
-  const send = (step: Request, type: 'admit' | 'admitWithinRates'): Promise<Answer> =>
-    new Promise((resolve, reject) => {
-      if (system.get('requests') === undefined) throw errorOf('NoLeader');
-      const answer = (given: Answer): void => (given.ok ? resolve(given) : reject(given.error));
-      post(system, 'requests', { type, requests: [{ ...pending, request: step, answer }] });
-    });
-  const read = (body: FollowRequest, isFree: boolean) =>
-    send({ op: 'watch.follow', body }, isFree ? 'admit' : 'admitWithinRates') as Promise<Followed>;
-  const tryToContinue = (body: FollowRequest, isFree: boolean): Promise<Followed | null> =>
-    read(body, isFree).catch((error: unknown) => {
-      if (isError(error, 'Compacted')) return null;
-      throw error;
-    });
-  const steps: FollowSteps = {
-    read: async (body, hasWaited) => {
-      const followed = await tryToContinue(body, hasWaited);
-      if (followed !== null) return followed;
-      // This member may only be behind the cursor. After a linearizable read it knows.
-      await send({ op: 'kv.timeline', body: { timeline: 0, revision: 0 } }, 'admit');
-      return (await tryToContinue(body, false)) ?? readFromStart(body);
-    },
-    wait: (revision, wait_ms) =>
-      new Promise((resolve, reject) => {
-        if (system.get('watchHub') === undefined) throw errorOf('NoLeader');
-        const poll = { ranges: request.body.ranges, principal, origin, revision, wait_ms, resolve, reject };
-        post(system, 'watchHub', { type: 'poll', poll });
-      }),
-  };
-  /** A compaction may overtake even this read. That is no error of the caller's. */
-  const readFromStart = async (body: FollowRequest): Promise<Followed> =>
-    (await tryToContinue({ ...body, cursor: null }, false)) ?? readFromStart(body);
-  follow(steps, clock, request.body).then(
+  follow(new MemberSteps(system, pending), clock, pending.request.body).then(
     (followed) => pending.answer(followed),
     (error: unknown) => pending.answer({ ok: false, error: asQuorateError(error, 'Internal') }),
   );
+}
+
+/** Whether a read counts against its caller's rates. */
+type Admit = 'admit' | 'admitWithinRates';
+
+/** At a member, each read goes through the requests actor, like any other. */
+class MemberSteps implements FollowSteps {
+  constructor(
+    private readonly system: System,
+    private readonly pending: PendingRequest<'watch.follow'>,
+  ) {}
+
+  async read(request: FollowRequest, hasWaited: boolean): Promise<Followed> {
+    let followed = await this.#readPage(request, hasWaited ? 'admit' : 'admitWithinRates');
+    if (followed !== null) return followed;
+    // This member may only be behind the cursor. After a linearizable read it is not.
+    await this.#send({ op: 'kv.timeline', body: { timeline: 0, revision: 0 } }, 'admit');
+    followed = await this.#readPage(request, 'admitWithinRates');
+    // Start over. A compaction may overtake even that read, which is no error of the caller's.
+    while (followed === null) followed = await this.#readPage({ ...request, cursor: null }, 'admitWithinRates');
+    return followed;
+  }
+
+  wait(revision: number, wait_ms: number): Promise<Position> {
+    const { principal, origin, request } = this.pending;
+    return new Promise((resolve, reject) => {
+      if (this.system.get('watchHub') === undefined) throw errorOf('NoLeader');
+      const poll = { ranges: request.body.ranges, principal, origin, revision, wait_ms, resolve, reject };
+      post(this.system, 'watchHub', { type: 'poll', poll });
+    });
+  }
+
+  /** Null if this member cannot continue the cursor. */
+  async #readPage(body: FollowRequest, type: Admit): Promise<Followed | null> {
+    try {
+      return (await this.#send({ op: 'watch.follow', body }, type)) as Followed;
+    } catch (error) {
+      if (isError(error, 'Compacted')) return null;
+      throw error;
+    }
+  }
+
+  #send(request: Request, type: Admit): Promise<Answer> {
+    return new Promise((resolve, reject) => {
+      if (this.system.get('requests') === undefined) throw errorOf('NoLeader');
+      const answer = (given: Answer): void => (given.ok ? resolve(given) : reject(given.error));
+      post(this.system, 'requests', { type, requests: [{ ...this.pending, request, answer }] });
+    });
+  }
 }

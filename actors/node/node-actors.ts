@@ -63,6 +63,7 @@ export function nodeActorsMachine(ports: NodePorts, raft: Raft, change: Change) 
       beat: tickerActor,
     },
   }).createMachine({
+    // The inspection feed shows this id, so it keeps its released spelling.
     id: 'rooms',
     context: ({ input }) => input,
     // Raft emits effects as it starts, so their receivers start before it. The ticker starts last.

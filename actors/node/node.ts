@@ -2,7 +2,6 @@
 import { createActor, fromPromise } from 'xstate';
 import { invariant, LostDataError } from '../../common/base/invariant.js';
 import { lifecycleMachine, type Ending } from '../../machines/node-lifecycle.machine.js';
-import { index, bootCount, type ClusterId } from '../../common/raft-types.js';
 import { withDirectSteps } from '../../machines/direct-steps.js';
 import { DamagedStateError } from '../../store/errors.js';
 import type { PendingRequest } from '../../transport/ports/client-api.js';
@@ -12,15 +11,12 @@ import { inspectionsNow } from '../shared/views/inspector.js';
 import { type NodeStats, statusNow } from '../shared/views/status.js';
 import { clientHandlers } from './client-handlers.js';
 import type { NodeServices } from '../shared/services/services.js';
-import { join, openTransports } from './bootstrap.js';
-import { clusterToReplace, forceNewCluster } from './succession/force.js';
-import { serveUnderName } from './succession/name-search.js';
-import { foundOnRestored } from './succession/restored.js';
+import { enterCluster } from './enter-cluster.js';
 import { post, type System } from '../shared/messages/dispatch.js';
-import { SupersededError } from '../shared/peer-warnings.js';
+import { SupersededError } from '../shared/errors.js';
 import type { NodePorts, NodeSettings, Owner } from '../shared/ports.js';
 import { raftActor } from '../raft/raft.js';
-import { lostState, recover, type Recovered } from './recovery.js';
+import { recover, type Recovered } from './recovery.js';
 import { nodeActorsMachine, type NodeActorsInput } from './node-actors.js';
 import type { ClusterTime } from '../shared/services/cluster-time.js';
 import { changeMachine } from '../../machines/members/change.machine.js';
@@ -40,7 +36,7 @@ export interface RunningNode {
   readonly time: Pick<ClusterTime, 'wall_ms'>;
   /** Submits the process's own requests, such as health checks. They may stay unanswered if the node ends. */
   request(requests: readonly PendingRequest[]): void;
-  /** The way in for the node's etcd API. */
+  /** The entry point for the node's etcd API. */
   readonly own: OwnNode;
   /** Shuts down gracefully: transfers leadership, answers the accepted requests, then closes. */
   stop(): Promise<Ending>;
@@ -58,11 +54,14 @@ export interface NodeParts {
 /** Starts a node. Only tests replace the charts: `raft`, with its effects wired, and that of a membership `change`. */
 export function startNode(parts: NodeParts, raft: typeof raftActor = raftActor, change = changeMachine): RunningNode {
   const { ports, services, settings } = parts;
+
+  // What the actors report to this function's caller.
   let leaderKnown = (): void => undefined;
   const serving = new Promise<void>((resolve) => (leaderKnown = resolve));
   let steppedDown = (): void => undefined;
   const lastWork: LastWork[] = [];
   const owner: Owner = { leaderKnown, steppedDown: () => steppedDown(), atClose: (work) => lastWork.push(work) };
+
   const consensus = withDirectSteps(raft, () => inspectionsNow(system) > 0);
   const actors = nodeActorsMachine(ports, consensus, change);
   const lifecycle = lifecycleMachine<Recovered, NodeActorsInput>(actors).provide({
@@ -74,7 +73,7 @@ export function startNode(parts: NodeParts, raft: typeof raftActor = raftActor, 
       join: fromPromise(({ input, signal }) => {
         const { recovered } = input;
         invariant(recovered !== null, 'recovery finishes before a node joins');
-        return joinCluster({ ...parts, owner, system }, recovered, signal);
+        return enterCluster({ ...parts, owner, system }, recovered, signal);
       }),
       close: fromPromise(({ input }) => close(ports, lastWork.splice(0), input.error, input.retired)),
     },
@@ -86,6 +85,7 @@ export function startNode(parts: NodeParts, raft: typeof raftActor = raftActor, 
       },
     },
   });
+
   const actor = createActor(lifecycle, { systemId: 'node', clock: ports.clock });
   const system: System = actor.system;
   const closed = new Promise<Ending>((resolve) => {
@@ -118,57 +118,6 @@ export function startNode(parts: NodeParts, raft: typeof raftActor = raftActor, 
     },
   };
 }
-
-async function joinCluster(
-  { ports, services, settings, owner, system }: NodeParts & { readonly owner: Owner; readonly system: System },
-  recovered: Recovered,
-  signal: AbortSignal,
-): Promise<NodeActorsInput> {
-  const input = { ports, services, settings, system, inbox: { receive: null }, ...recovered };
-  const { restored } = recovered;
-  if (recovered.state.cluster !== null && !restored) await recordCluster(ports, recovered.state.cluster);
-  const old = restored ? null : clusterToReplace(input);
-  await openTransports(input, signal);
-  const { state, applied: opened } = old === null ? recovered : await forceNewCluster(input, old, signal);
-  const joined = await join({ ...input, state }, signal);
-  const { self } = joined;
-  const applied = restored ? await foundOnRestored(ports, joined, opened, signal) : opened;
-  await recordCluster(ports, joined.cluster);
-  await serveUnderName(input, joined.cluster, signal);
-  const behind = applied < ports.log.start.index;
-  const configurations = joined.configurations;
-  const latest = configurations.at(-1)?.configuration ?? { voters: [], learners: [] };
-  if (behind && latest.voters.length === 1 && latest.voters[0]?.id === self.member.id) {
-    throw lostState(`it ends at entry ${String(applied)}, before the log begins`, state.stateDirectory);
-  }
-  const hardState = { ...joined.hardState, commitIndex: index(Math.max(joined.hardState.commitIndex, applied)) };
-  services.tokens.join(joined.cluster);
-  return {
-    ports,
-    services,
-    owner,
-    settings,
-    self,
-    cluster: joined.cluster,
-    configuration: latest,
-    raft: {
-      self: self.member.id,
-      hardState,
-      log: ports.log,
-      configurations,
-      flushedIndex: applied,
-      seed: ports.random.below(1, 0x7fffffff),
-      needsSnapshot: behind,
-      // [safety] No campaign of an earlier boot has this number. An answer to one may still be in flight.
-      campaign: bootCount(self.epoch) * 2 ** 20,
-      settings: { ...settings, pipelines: true },
-    },
-  };
-}
-
-/** A longer log whose cluster is not recorded yet was written by an earlier version, at an unknown time. */
-const recordCluster = ({ identity, log, clock }: NodePorts, cluster: ClusterId): Promise<void> =>
-  identity.join(cluster, log.last <= 1 ? Math.floor(clock.wall_ms()) : 0);
 
 /** Closes the transports first, so that nothing more is acknowledged, then the stores. A failure skips none. */
 async function close(ports: NodePorts, lastWork: readonly LastWork[], cause: unknown, retired: boolean): Promise<void> {

@@ -25,7 +25,7 @@ export function peerHandlers(
   return {
     message: (message) => {
       const members = membersNow(system);
-      // [safety] A removed member disturbs nobody, whatever its term.
+      // [safety] A removed member's messages are dropped, so its term cannot depose a leader.
       if (members === undefined || members.isRemoved(message.from)) return;
       toPeers({ type: 'heard', message });
       // Not through the peers actor: Raft's replies would queue there, and be lost if this step stops the node.
@@ -57,13 +57,14 @@ export function linkChanged(
 ): void {
   nats.linkChanged(link, state);
   postIfOpen(system, 'requests', { type: 'linkChanged', isSilent: state === 'silent' });
+  // A leader sends entries over `bulk`, and serves clients over `door`.
   if (link !== 'bulk' && link !== 'door') return;
   const type = state === 'silent' ? 'link.down' : 'link.up';
   postIfOpen(system, 'raft', { type, link: link === 'door' ? 'client' : link });
 }
 
 /**
- * Returns a check that refuses entries while the log is full; the leader sends them again. The log fills up when the
+ * Returns a check that rejects entries while the log is full; the leader sends them again. The log fills up when the
  * state lags, because it cannot be trimmed then.
  */
 export function spaceInLog(
@@ -75,10 +76,10 @@ export function spaceInLog(
     if (message.type !== 'appendEntries') return true;
     // An empty append beyond the log would be rejected, and the leader would send the entries again in vain.
     if (message.entries.length === 0 && message.prevLog.index <= log.last) return true;
-    const before = full;
+    const wasFull = full;
     // Only a flush leads to a trim. With nothing to flush, the log would stay full for ever.
     full = isLogFull(log, settings) && kv.unflushed_bytes > 0;
-    if (full && !before) {
+    if (full && !wasFull) {
       const fields = { log_bytes: log.bytes };
       logger.warn('Raft log is full: accepting no more entries until the store has applied its backlog', fields);
     }

@@ -11,12 +11,12 @@ export interface Recovered {
   readonly self: Self;
   readonly state: LogState;
   readonly applied: Index;
-  /** Set until a cluster is founded on it. */
+  /** The state that `quorate restore` has left, until a cluster is founded on it. */
   readonly restored?: RestoredState | undefined;
 }
 
 /** Damage that recurs within this time points to faulty hardware. */
-const MENDED_AGAIN_AFTER_MS = 24 * 3_600_000;
+const REPEATED_DAMAGE_MS = 24 * 3_600_000;
 
 /** `damage` is the error that has just stopped the member's actors, if any. */
 export async function recover(ports: NodePorts, settings: NodeSettings, damage: unknown): Promise<Recovered> {
@@ -25,11 +25,11 @@ export async function recover(ports: NodePorts, settings: NodeSettings, damage: 
   if (log.cluster === null && identity.cluster !== null) {
     throw new DamagedError('the Raft log is empty, but identity.json says that this node is a member of a cluster');
   }
-  const { member_id: own, restored } = identity;
+  const { member_id: self, restored } = identity;
   const open = async (): Promise<Opened> => {
     if (restored) return { applied: await openRestored(ports, log, restored), state: log };
-    if (damage instanceof DamagedStateError) return replaceState(ports, own, log, damage.message);
-    return openState(ports, own, log);
+    if (damage instanceof DamagedStateError) return replaceState(ports, self, log, damage.message);
+    return openState(ports, self, log);
   };
   const { applied, state } = await open();
   if (applied > ports.log.last) {
@@ -47,14 +47,14 @@ interface Opened {
   readonly state: LogState;
 }
 
-async function openState(ports: NodePorts, own: MemberId, state: LogState): Promise<Opened> {
+async function openState(ports: NodePorts, self: MemberId, state: LogState): Promise<Opened> {
   const { kv, snapshots } = ports;
   const directory = state.stateDirectory;
   const known = await snapshots.damage();
   if (known?.directory === directory) {
     // Discard any replacement that an earlier start left unfinished.
     await snapshots.sweep(directory);
-    return replaceState(ports, own, state, known.reason);
+    return replaceState(ports, self, state, known.reason);
   }
   try {
     const { applied } = await kv.open(directory);
@@ -62,7 +62,7 @@ async function openState(ports: NodePorts, own: MemberId, state: LogState): Prom
     return { applied, state };
   } catch (error) {
     if (!(error instanceof DamagedStateError)) throw error;
-    return (await repairState(ports, state, error)) ?? replaceState(ports, own, state, error.message);
+    return (await repairState(ports, state, error)) ?? replaceState(ports, self, state, error.message);
   }
 }
 
@@ -96,14 +96,15 @@ async function repairState(ports: NodePorts, state: LogState, reason: Error): Pr
  * [safety] A damaged state is not patched: the member begins with an empty one, and builds it anew from its log or
  * fetches it from another member. Until a whole state has taken its place, the damaged one stays where it is.
  */
-async function replaceState(ports: NodePorts, own: MemberId, state: LogState, reason: string): Promise<Opened> {
+async function replaceState(ports: NodePorts, self: MemberId, state: LogState, reason: string): Promise<Opened> {
   const { kv, log, snapshots, logger } = ports;
   const { cluster, stateDirectory: damaged } = state;
   // A node that is in no cluster yet has no data to lose.
   if (cluster === null) return { ...(await kv.reset(damaged)), state };
   const isWholeInLog = log.start.index === 0;
   const voters = state.configurations.at(-1)?.configuration.voters ?? [];
-  if (!isWholeInLog && voters.length === 1 && voters[0]?.id === own) throw lostState(reason, damaged);
+  const isOnlyVoter = voters.length === 1 && voters[0]?.id === self;
+  if (isOnlyVoter && !isWholeInLog) throw lostState(reason, damaged);
   await markDamaged(ports, damaged, reason);
   const directory = await snapshots.unused();
   const source = isWholeInLog ? 'its own log' : 'another member';
@@ -118,7 +119,7 @@ async function markDamaged({ snapshots, clock }: NodePorts, directory: string, r
   const last = await snapshots.damage();
   if (last?.directory === directory) return;
   const now_ms = clock.wall_ms();
-  if (last !== null && now_ms - Date.parse(last.found) < MENDED_AGAIN_AFTER_MS) {
+  if (last !== null && now_ms - Date.parse(last.found) < REPEATED_DAMAGE_MS) {
     throw new DamagedError(
       `the database is damaged again (${reason}); it was last found damaged at ${last.found} (${last.reason}). ` +
         "This machine's disk or memory may be faulty: replace it, or move the node. To rebuild the database here " +

@@ -3,7 +3,7 @@ import type { Clock } from '../../common/base/clock.js';
 import type { MemberReport } from '../../common/operations/status.js';
 import type { EffectOf, MemberId, Term } from '../../common/raft-types.js';
 import type { RaftContext } from '../../machines/raft/context.js';
-import { nameOf } from '../shared/member-list.js';
+import { nameOf } from '../shared/responses/member-list.js';
 
 const KEPT_MS = 3_600_000;
 const KEPT_MAX = 32;

@@ -4,7 +4,7 @@ import { hex16 } from '../../common/base/bytes.js';
 import type { MemberReport } from '../../common/operations/status.js';
 import type { EffectOf, Member, MemberId, PeerMessage, Round } from '../../common/raft-types.js';
 import type { RaftContext } from '../../machines/raft/context.js';
-import { stateOf } from '../shared/member-list.js';
+import { stateOf } from '../shared/responses/member-list.js';
 import type { NodePorts } from '../shared/ports.js';
 
 /** A member is logged as silent after this many election timeouts. */

@@ -1,7 +1,7 @@
 /** Logs each change of role, with its term and its cause. */
 import type { Cause, EffectOf, Role } from '../../common/raft-types.js';
 import type { NodePorts } from '../shared/ports.js';
-import { nameOf } from '../shared/member-list.js';
+import { nameOf } from '../shared/responses/member-list.js';
 
 /** The text for each cause. `by` is the member that brought it about. */
 const reasons: Readonly<Record<Cause['why'], (by: string) => string>> = {

@@ -4,7 +4,7 @@ import { invariant } from '../../common/base/invariant.js';
 import type { ClusterId, MemberId, RejectionReason } from '../../common/raft-types.js';
 import type { AppliedEntry, KvStore } from '../../store/ports.js';
 import type { Answer, Operation, Result } from '../../transport/ports/client-api.js';
-import { headerOf } from '../shared/header.js';
+import { headerOf } from '../shared/responses/header.js';
 
 /** `op` is the operation that proposed the entry. */
 export function toAnswer(

@@ -148,9 +148,9 @@ export interface Counts {
   last_backup: { readonly bytes: number; readonly took_ms: number } | null;
 }
 
-/** The log for operators, one line a call. server/ writes it as JSON. */
 type LogFields = Record<string, unknown> & { readonly code?: LogCode };
 
+/** The log for operators, one line a call. server/ writes it as JSON. */
 export interface Logger {
   info(what: string, fields?: LogFields): void;
   warn(what: string, fields?: LogFields): void;

@@ -4,7 +4,7 @@ import type { KvStore, StoreMark } from '../../store/ports.js';
 import { index } from '../../common/raft-types.js';
 import { post, postIfOpen } from '../shared/messages/dispatch.js';
 import type { RuntimeStats } from '../shared/ports.js';
-import { timed } from '../shared/metric-counters.js';
+import { timed } from '../shared/services/metric-counters.js';
 
 export const stateWriterActor = (kv: KvStore, vitals: RuntimeStats) =>
   writeBehindMachine<StoreMark>().provide({

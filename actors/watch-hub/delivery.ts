@@ -2,7 +2,7 @@
 import type { RevisionEvents } from '../../common/api/watch-types.js';
 import { limits } from '../../common/limits.js';
 import type { AppliedChanges } from '../../store/ports.js';
-import { Backlog, type Job } from '../shared/backlog.js';
+import { Backlog, type Job } from '../shared/queues/backlog.js';
 import type { Channels } from './channels.js';
 import { type FanOut, slicesOf } from './fan-out.js';
 import type { Pace } from './pace.js';

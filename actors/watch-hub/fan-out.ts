@@ -5,7 +5,7 @@ import { type RevisionEvents, type WatchEvent, watchResponse } from '../../commo
 import type { Clock } from '../../common/base/clock.js';
 import { limits } from '../../common/limits.js';
 import { advance } from '../../machines/watchers.js';
-import type { Job } from '../shared/backlog.js';
+import type { Job } from '../shared/queues/backlog.js';
 import type { Rates } from '../shared/services/rates.js';
 import type { CatchUpQueue } from './catch-up-queue.js';
 import type { Channel, Channels } from './channels.js';

@@ -5,7 +5,7 @@ import type { Position } from '../../common/operations/timeline.js';
 import { makeRangeIndex } from '../../machines/range-index.js';
 import type { AppliedChanges } from '../../store/ports.js';
 import type { RatedWatcher, Rates } from '../shared/services/rates.js';
-import { Backlog, type Job } from '../shared/backlog.js';
+import { Backlog, type Job } from '../shared/queues/backlog.js';
 import { VISITS_PER_EVENT } from './fan-out.js';
 import type { WatcherMemory } from './watcher-memory.js';
 import type { Poll } from '../shared/messages/watch-hub.js';

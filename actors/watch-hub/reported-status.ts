@@ -1,7 +1,7 @@
 /** What the hub's messages say about this member: the header, and whether there is a leader. */
 import type { Header } from '../../common/api/store-types.js';
 import type { EffectOf, Index, Term } from '../../common/raft-types.js';
-import { headerOf } from '../shared/header.js';
+import { headerOf } from '../shared/responses/header.js';
 import type { WatchHubInput } from './input.js';
 
 export class ReportedStatus {

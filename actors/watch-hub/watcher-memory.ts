@@ -7,7 +7,7 @@ import type { Origin } from '../../common/api/origin.js';
 import type { WatchCreate } from '../../common/api/watch-types.js';
 import { MEMORY_WARNING_SHARE } from '../../common/operations/status.js';
 import type { Logger, NodePorts } from '../shared/ports.js';
-import { lastingWarning } from '../shared/logging/ongoing-warning.js';
+import { ongoingWarning } from '../shared/logging/ongoing-warning.js';
 import type { WatcherMemoryUse } from '../shared/views/watch-hub.js';
 
 /** New watchers get the memory that data leaves free, within these bounds. */
@@ -32,13 +32,13 @@ export class WatcherMemory {
     private readonly kv: Pick<NodePorts['kv'], 'memory'>,
     logger: Logger,
   ) {
-    this.#warnLow = lastingWarning(
+    this.#warnLow = ongoingWarning(
       logger,
       'memory-for-watchers-low',
       'memory for watchers is nearly full: cancel watchers, or add memory',
       'memory for watchers is no longer nearly full',
     );
-    this.#warnFull = lastingWarning(
+    this.#warnFull = ongoingWarning(
       logger,
       'memory-for-watchers-full',
       'memory for watchers is full: rejecting watchers',

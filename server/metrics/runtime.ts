@@ -1,6 +1,6 @@
 /** Measures a node's event loop delay and write latency. */
 import { createHistogram } from 'node:perf_hooks';
-import { newCounts } from '../../actors/shared/metric-counters.js';
+import { newCounts } from '../../actors/shared/services/metric-counters.js';
 import type { Counts, RuntimeStats } from '../../actors/shared/ports.js';
 import { count, type Buckets } from '../../common/base/histogram.js';
 import { every } from '../process/clock.js';

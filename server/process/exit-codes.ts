@@ -1,5 +1,5 @@
 /** The exit codes of `quorate serve`, and which error leads to which. */
-import { SupersededError } from '../../actors/shared/peer-warnings.js';
+import { SupersededError } from '../../actors/shared/errors.js';
 import { InvariantError, LostDataError } from '../../common/base/invariant.js';
 import { DamagedError, DirectoryError, DiskError, isDiskFull, RemovedError } from '../../store/errors.js';
 import { LinkError } from '../../transport/ports/link.js';

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { createHash, randomBytes } from 'node:crypto';
 import { test, type TestContext } from 'node:test';
 import { createActor } from 'xstate';
-import { callBackup } from '../../actors/shared/messages/backup-calls.js';
+import { callBackup } from '../../actors/shared/calls/backup.js';
 import { backupActor } from '../../actors/backup/backup.js';
 import type { CopyPorts } from '../../actors/backup/copy.js';
 import { createPace } from '../../actors/backup/pace.js';

@@ -1,7 +1,8 @@
 /** Coming into a cluster: which answers a founder counts. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { join, type JoinInput } from '../../actors/node/bootstrap.js';
+import { join } from '../../actors/node/enter-cluster.js';
+import type { JoinInput } from '../../actors/node/join-input.js';
 import type { ClusterId } from '../../common/raft-types.js';
 import type { LogState } from '../../store/ports.js';
 import type { BootstrapMessage } from '../../transport/ports/peers.js';

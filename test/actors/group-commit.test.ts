@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { createActor } from 'xstate';
-import { groupCommitActor } from '../../actors/shared/group-commit.js';
+import { groupCommitActor } from '../../actors/shared/queues/group-commit.js';
 
 /** An actor whose writes end when the test says so. */
 function gather(items_max = 10, group_max = Infinity) {

@@ -1,7 +1,7 @@
 /** The warnings about dropped peer frames. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { logDroppedFrames } from '../../actors/shared/peer-warnings.js';
+import { logDroppedFrames } from '../../actors/shared/logging/peer-warnings.js';
 import type { Logger } from '../../actors/shared/ports.js';
 import { manualClock } from '../client/manual-clock.js';
 

@@ -2,7 +2,7 @@
  * A node without Raft, in this process: the real client, wire format, client API and revision store, with each request
  * applied at once. What the cases show of it holds whatever replication does.
  */
-import { headerOf } from '../../actors/shared/header.js';
+import { headerOf } from '../../actors/shared/responses/header.js';
 import { toAnswer } from '../../actors/requests/responses.js';
 import { clientOver } from '../client/client-of.js';
 import type { Client } from '../../client/types.js';

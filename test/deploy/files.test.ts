@@ -5,7 +5,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import { parse } from 'yaml';
-import { newCounts } from '../../actors/shared/metric-counters.js';
+import { newCounts } from '../../actors/shared/services/metric-counters.js';
 import type { NodeSettings } from '../../actors/shared/ports.js';
 import { resolveOptions } from '../../server/config/config.js';
 import { etcdApiListeners } from '../../server/options/listeners.js';

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { createServer } from 'node:http';
 import { after, before, beforeEach, describe, test } from 'node:test';
-import { newCounts } from '../../actors/shared/metric-counters.js';
+import { newCounts } from '../../actors/shared/services/metric-counters.js';
 import type { NodeStats } from '../../actors/shared/views/status.js';
 import { createExposition, allMetrics } from '../../server/metrics/exposition.js';
 import { createHealth } from '../../server/metrics/health.js';

@@ -4,9 +4,9 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { logDroppedFrames } from '../../actors/shared/peer-warnings.js';
+import { logDroppedFrames } from '../../actors/shared/logging/peer-warnings.js';
 import { Departures } from '../../actors/peers/departures.js';
-import { NatsTrouble } from '../../actors/shared/services/nats-problems.js';
+import { NatsProblems } from '../../actors/shared/services/nats-problems.js';
 import { Observer } from '../../actors/peers/observer.js';
 import { logStorageTroubles } from '../../actors/compactor/storage-problems.js';
 import { openRuntimeStats } from '../../server/metrics/runtime.js';
@@ -31,7 +31,7 @@ const LINKS = ['control', 'bulk', 'snapshot', 'door'] as const;
 
 test('a lost NATS is one line for all connections and dials, and no refusal', () => {
   const { lines, clock, logger } = recorder();
-  const nats = new NatsTrouble(clock, logger);
+  const nats = new NatsProblems(clock, logger);
   for (const link of LINKS) nats.linkChanged(link, 'silent');
   for (let dial = 0; dial < 50; dial++)
     reportFailedDial(new LinkError('disconnected', 'CONNECTION_REFUSED'), nats.refused);
@@ -42,7 +42,7 @@ test('a lost NATS is one line for all connections and dials, and no refusal', ()
 
 test('a refusal is reported while it repeats; silence without one is an outage', () => {
   const { lines, time, clock, logger } = recorder();
-  const nats = new NatsTrouble(clock, logger);
+  const nats = new NatsProblems(clock, logger);
   nats.linkChanged('door', 'silent');
   reportFailedDial(new LinkError('disconnected', 'maximum connections exceeded'), nats.refused);
   time.now_ms += 5_000;

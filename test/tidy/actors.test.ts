@@ -16,7 +16,7 @@ function fieldsOf(path: string, name: string): readonly string[] {
 
 /** The names by which an actor reaches an object that others have too. */
 const shared = new Set([
-  ...['input', 'ports', 'services', 'owner', 'statusNow', 'raftNow', 'viewOf'],
+  ...['input', 'ports', 'services', 'owner', 'statusNow', 'raftNow', 'membersNow', 'archiveNow', 'viewOf'],
   ...fieldsOf('shared/ports.ts', 'NodePorts'),
   ...fieldsOf('shared/services/services.ts', 'NodeServices'),
 ]);

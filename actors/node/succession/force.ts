@@ -4,7 +4,7 @@ import { successorOf } from '../../../common/lineage.js';
 import { findMember, membersOf, removedIds } from '../../../common/api/members.js';
 import { type ClusterId, type Configuration, index, term } from '../../../common/raft-types.js';
 import { DirectoryError } from '../../../store/errors.js';
-import type { JoinInput } from '../bootstrap.js';
+import type { JoinInput } from '../join-input.js';
 import type { NodePorts } from '../../shared/ports.js';
 import type { Recovered } from '../recovery.js';
 import { findRunningMember } from './name-search.js';
@@ -14,10 +14,10 @@ type ForceInput = JoinInput & Recovered;
 
 const APPLY_BYTES = 4 * 1024 * 1024;
 
-const refusal = (reason: string): DirectoryError =>
+const rejection = (reason: string): DirectoryError =>
   new DirectoryError(`--force-new-cluster: ${reason}. Nothing was changed`);
 
-/** Logs and identity.json show an id in hexadecimal, answers to clients in decimal. */
+/** Logs and identity.json show an id in hexadecimal, responses to clients in decimal. */
 const namesCluster = (text: string, cluster: ClusterId): boolean =>
   text === cluster.toString() || text.toLowerCase().replace(/^(0x)?0*/, '') === cluster.toString(16);
 
@@ -31,7 +31,7 @@ export function clusterToReplace({ ports, settings, state: { cluster }, applied 
   if (cluster === null) {
     // A node that cannot found a cluster on its own may share its flags with the forced member.
     if (settings.initial_members.length === 0 || (settings.join && settings.initial_members.length > 1)) return null;
-    throw refusal("this data directory belongs to no cluster: give a surviving member's --data-dir, or use --join");
+    throw rejection("this data directory belongs to no cluster: give a surviving member's --data-dir, or use --join");
   }
   if (ports.identity.lineage.predecessors.some((each) => namesCluster(given, each))) {
     ports.logger.info('ignoring --force-new-cluster: that cluster was already replaced', { cluster: hex16(cluster) });
@@ -41,13 +41,13 @@ export function clusterToReplace({ ports, settings, state: { cluster }, applied 
     const wrong =
       given === '' ? "the old cluster's id is missing" : `${JSON.stringify(given)} is not this cluster's id`;
     const { last } = ports.log;
-    throw refusal(
+    throw rejection(
       `${wrong}. If a majority of its members is lost for good, use --force-new-cluster ${hex16(cluster)} on the ` +
         `survivor with the newest log; this one ends in term ${String(ports.log.termAt(last))} at entry ${last}`,
     );
   }
   if (ports.log.last === 0 || applied < ports.log.start.index) {
-    throw refusal("this member's state is damaged, or it has not received one yet: use another survivor");
+    throw rejection("this member's state is damaged, or it has not received one yet: use another survivor");
   }
   return cluster;
 }
@@ -82,18 +82,18 @@ export async function forceNewCluster(input: ForceInput, old: ClusterId, signal:
   return { self, state: founded, applied: mark.index };
 }
 
-/** [safety] Any running member is a reason to refuse: it may have a leader, or be about to elect one. */
+/** [safety] Any running member is a reason to reject the flag: it may have a leader, or be about to elect one. */
 async function requireAllStopped(input: ForceInput, signal: AbortSignal): Promise<void> {
   const running = await findRunningMember(input, signal);
   if (running === null) return;
   const { member, cluster } = running;
   if (cluster !== null && cluster !== input.state.cluster) {
-    throw refusal(
+    throw rejection(
       `${member} runs in another cluster of this name, ${hex16(cluster)}: stop that one, or join it with --join on ` +
         'an empty directory',
     );
   }
-  throw refusal(
+  throw rejection(
     `${member} of the old cluster is running. If that cluster has a leader, or a majority with this member, start ` +
       'without the flag and use `quoratectl member replace` for the lost ones. Otherwise stop all its members first',
   );
@@ -103,9 +103,9 @@ async function copyState({ ports, self }: ForceInput, cluster: ClusterId, signal
   const sink = await ports.snapshots.receive();
   const source = await ports.kv.snapshot(cluster, self.cluster_name);
   try {
-    for (let piece = await source.next(); piece !== null; piece = await source.next()) {
+    for (let chunk = await source.next(); chunk !== null; chunk = await source.next()) {
       signal.throwIfAborted();
-      await sink.add(piece);
+      await sink.add(chunk);
     }
     return (await sink.finish()).stateDirectory;
   } finally {

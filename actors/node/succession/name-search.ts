@@ -2,7 +2,7 @@
 import { type NameClaim, reasonToYield } from '../../../common/lineage.js';
 import type { ClusterId } from '../../../common/raft-types.js';
 import { NameInUseError } from '../../../transport/ports/peers.js';
-import type { JoinInput } from '../bootstrap.js';
+import type { JoinInput } from '../join-input.js';
 import type { PeerEvent } from '../../shared/messages/peer-events.js';
 import { IDLE_AFTER_TIMEOUTS, yieldError } from '../../members/name-conflicts.js';
 
@@ -54,27 +54,27 @@ export async function findRunningMember(input: SearchInput, signal: AbortSignal)
 /** Begins to serve. If another cluster has the name, it gets this one's claim, and time to stop if it must. */
 export async function serveUnderName(input: SearchInput, cluster: ClusterId, signal: AbortSignal): Promise<void> {
   const { clientApi, peers, identity, logger } = input.ports;
-  // Not `lone`: a node that does not serve yet is refused anyway unless the other cluster stops.
-  const own: NameClaim = { cluster, lineage: identity.lineage, has_leader: false, lone: false };
-  const verdicts: Error[] = [];
+  // This node need not yield as `lone`: it cannot serve anyway unless the other cluster stops.
+  const claim: NameClaim = { cluster, lineage: identity.lineage, has_leader: false, lone: false };
+  const reasonsToStop: Error[] = [];
   const receive = (event: PeerEvent): void => {
     if (event.type !== 'membership' || event.message.type !== 'name.claimed') return;
     const { from, message: other } = event;
-    const reason = reasonToYield(own, other, true);
-    if (reason !== null) verdicts.push(yieldError(reason, cluster, other.cluster, from));
+    const reason = reasonToYield(claim, other, true);
+    if (reason !== null) reasonsToStop.push(yieldError(reason, cluster, other.cluster, from));
   };
-  let refusal: unknown;
-  const timeouts = 2 + (own.lineage.restored ? IDLE_AFTER_TIMEOUTS : 0);
+  let nameInUse: unknown;
+  const timeouts = 2 + (claim.lineage.restored ? IDLE_AFTER_TIMEOUTS : 0);
   for await (const _ of rounds(input, timeouts, receive, signal)) {
-    if (verdicts[0] !== undefined) throw verdicts[0];
+    if (reasonsToStop[0] !== undefined) throw reasonsToStop[0];
     try {
       return await clientApi.serve(cluster);
     } catch (error) {
       if (!(error instanceof NameInUseError)) throw error;
-      if (refusal === undefined) logger.warn('another cluster has this name: waiting for it to stop');
-      refusal = error;
+      if (nameInUse === undefined) logger.warn('another cluster has this name: waiting for it to stop');
+      nameInUse = error;
     }
-    peers.sendMembership({ type: 'name.claimed', ...own, is_answer: false });
+    peers.sendMembership({ type: 'name.claimed', ...claim, is_answer: false });
   }
-  throw verdicts[0] ?? refusal;
+  throw reasonsToStop[0] ?? nameInUse;
 }

@@ -11,14 +11,14 @@ const FIRST = { index: index(1), term: term(1) };
 
 /** [safety] The member vouches for this state at the bootstrap, so an empty one must never take its place. */
 export async function openRestored({ kv }: NodePorts, log: LogState, restored: RestoredState): Promise<Index> {
-  const refusal = (reason: string): DamagedError =>
+  const damaged = (reason: string): DamagedError =>
     new DamagedError(`the restored state is damaged (${reason}): run \`quorate restore\` again, into a new directory`);
   const { applied } = await kv.open(log.stateDirectory).catch((error: unknown) => {
-    throw error instanceof DamagedStateError ? refusal(error.message) : error;
+    throw error instanceof DamagedStateError ? damaged(error.message) : error;
   });
   const { revision, keys } = kv.status;
   if (revision === restored.revision && keys === restored.keys) return applied;
-  throw refusal(`it has ${keys} keys at revision ${revision}, not ${restored.keys} at ${restored.revision}`);
+  throw damaged(`it has ${keys} keys at revision ${revision}, not ${restored.keys} at ${restored.revision}`);
 }
 
 /**

@@ -6,7 +6,7 @@ import type { AdmissionState } from '../../../machines/admission.js';
 import type { Meter } from '../../../machines/limits/meter.js';
 import type { Answer, PendingRequest } from '../../../transport/ports/client-api.js';
 import { postIfOpen } from '../../shared/messages/dispatch.js';
-import { quotaUsed } from '../../shared/quota.js';
+import { quotaUsed } from '../../shared/limits/quota.js';
 import { isCorruptNow } from '../../shared/views/hash-check.js';
 import type { Context } from '../context.js';
 import { type Exits, RateGate } from '../limits/rate-gate.js';

@@ -17,7 +17,7 @@
  *  6. The token. It comes before every check whose error says something about the cluster's data.
  *  7. A write that was first sent to an earlier cluster. This state may have its effect without a record of its id.
  *  8. A new password. Hashing is expensive, so only root gets that far. The write then starts again with the hash.
- *  9. What the request alone shows to be forbidden: a password, another user's lease, a write beyond the quota.
+ *  9. A forbidden write: a password that is not set by root, a lease without permission, or a full quota.
  * 10. The command, which every member must be able to read. This also holds for one that will be refused.
  * 11. The limits. They come last because they reserve space, which a later rejection would have to free.
  *

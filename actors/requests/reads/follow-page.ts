@@ -62,10 +62,8 @@ export async function readFollowed(store: FollowedStore, request: FollowRequest,
   const event_bytes_max = Math.max(EVENT_BYTES, request.max_bytes - ENVELOPE_BYTES);
   const page_bytes = Math.min(event_bytes_max, limits.follow_page_bytes);
   const reading = { kv, ranges, tally, page_bytes, event_bytes_max };
-  const { revision, rest } = cursor ?? { revision: store.latest().revision, rest: ALL_KEYS };
-  const { events, ...reached } = await (rest?.type === 'keys'
-    ? readKeys(reading, revision, rest)
-    : readEvents(reading, rest === null ? revision + 1 : revision, rest?.sub ?? 0, numbering));
+  const start = cursor ?? { revision: store.latest().revision, rest: ALL_KEYS };
+  const { events, ...reached } = await readPage(reading, start, numbering);
   // Taken after the read, because an earlier timeline may end before the page does.
   const latest = store.latest();
   return {
@@ -77,7 +75,14 @@ export async function readFollowed(store: FollowedStore, request: FollowRequest,
   };
 }
 
-/** Only the end of a long key counts, so that the cost stays small. */
+/** A cursor's `rest` says what is left of its revision: more keys, more events, or with null nothing. */
+function readPage(reading: Reading, { revision, rest }: Omit<Page, 'events'>, numbering: bigint): Promise<Page> {
+  if (rest === null) return readEvents(reading, revision + 1, 0, numbering);
+  if (rest.type === 'events') return readEvents(reading, revision, rest.sub, numbering);
+  return readKeys(reading, revision, rest);
+}
+
+/** A digest that ties a cursor to its ranges. Only the end of a long key counts, so that the cost stays small. */
 function selectionOf(ranges: readonly KeyRange[]): bigint {
   const bounds = ranges.flatMap(({ key, range_end }) => [key, range_end]);
   return digest64(bounds.map((bound) => bound.subarray(-CURSOR_KEY_BYTES)));
@@ -121,6 +126,7 @@ async function readKeys(reading: Reading, revision: number, rest: RestOfKeys): P
   return { events, revision, rest: isComplete ? null : restAfter(rest, found.kvs.slice(0, events.length)) };
 }
 
+/** Reads the keys after `rest.after`, without the first `rest.skip` of them, which were sent already. */
 async function readAfterSkipped({ kv, ranges, tally, page_bytes }: Reading, revision: number, rest: RestOfKeys) {
   let { after, skip } = rest;
   for (;;) {
@@ -153,7 +159,7 @@ function fitted({ event_bytes_max }: Reading, event: StoreEvent): FollowedEvent 
 
 const sizeOf = ({ kv }: StoreEvent): number => EVENT_BYTES + sizeInJson(kv.key) + sizeInJson(kv.value);
 
-/** `\u0001` */
+/** JSON writes a control character as `\u0001`. */
 const ESCAPED_BYTES_MAX = 6;
 const SHORT_ESCAPES = '"\\\b\f\n\r\t';
 const JSON_BYTES = Uint8Array.from({ length: 256 }, (_, byte) => {
@@ -161,7 +167,7 @@ const JSON_BYTES = Uint8Array.from({ length: 256 }, (_, byte) => {
   return byte < 0x20 ? ESCAPED_BYTES_MAX : 1;
 });
 
-/** MessagePack never takes more. */
+/** The size in JSON, which is never less than that in MessagePack. */
 function sizeInJson(bytes: Uint8Array): number {
   if (toText(bytes) === undefined) return '{"base64":""}'.length + 4 * Math.ceil(bytes.length / 3);
   let size = 0;

@@ -16,7 +16,7 @@ export class RunningReads {
     return this.#reads.size;
   }
 
-  /** `tally` is the one in which the read's handler counts. */
+  /** The read's handler counts the bytes that it examines in `tally`. */
   track<Result>(pending: PendingRequest, tally: Tally, result: Promise<Result>): Promise<Result> {
     this.#reads.set(tally, { pending, noticed_bytes: 0 });
     return result.finally(() => this.#reads.delete(tally));

@@ -1,5 +1,5 @@
 /** Tells from the keys below a name who holds the lock and who waits, or that they are no lock. */
-import { type LockOwner, readLockKey, type SeenQueue } from '../../../common/api/lock-keys.js';
+import { type LockKey, type LockOwner, readLockKey, type SeenQueue } from '../../../common/api/lock-keys.js';
 import { fromName, toName } from '../../../common/api/ranges.js';
 import type { KeyValue } from '../../../common/api/store-types.js';
 import { EMPTY, toText } from '../../../common/base/bytes.js';
@@ -16,6 +16,16 @@ export interface KnownLeases extends LeaseTimes {
   readonly waiting: ReadonlySet<bigint>;
 }
 
+/** A key that is named like that of a lock, with what the leader has seen of it. */
+interface Contender extends LockKey {
+  readonly kv: KeyValue;
+  readonly queued_ms?: number;
+  readonly is_loaded?: boolean;
+}
+
+type Kind = ListedLock['kind'];
+
+/** `page` has the keys below the name. Undefined if they are no lock and no election. */
 export function describeLock(
   name: string,
   seen: SeenQueue,
@@ -24,26 +34,17 @@ export function describeLock(
   now_ms: number,
 ): ListedLock | undefined {
   const kvs = page.kvs.toSorted((a, b) => a.create_revision - b.create_revision);
-  const queue = kvs.flatMap((kv) => {
-    const key = toName(kv.key);
-    const found = readLockKey(key, kv.lease);
-    return found?.name === name ? [{ kv, ...found, ...seen.keys.get(key) }] : [];
-  });
+  const queue = contendersAmong(kvs, name, seen);
   const [oldest] = kvs;
   const [first] = queue;
   const hasContender = queue.some(({ kv, is_certain }) => is_certain || leases.waiting.has(kv.lease));
   if (!oldest || !first || !hasContender || isEndpoint(first.kv)) return undefined;
-  const isBlocked = oldest.create_revision < first.kv.create_revision && first.mode !== 'read';
-  // The client's candidates ignore an ordinary key, but those in the lock service wait for it.
-  const isBlockedInService = isBlocked && leases.waiting.has(first.kv.lease);
-  const isElection = first.kv.value.length > 0 && ownerOf(first.kv) === undefined && !isBlockedInService;
-  const kind = isElection ? 'election' : isBlocked ? 'blocked' : first.mode;
+
+  const kind = kindOf(first, oldest, leases);
   const holder = kind === 'blocked' ? oldest : first.kv;
-  const writer = queue.findIndex(({ mode }) => mode !== 'read');
-  const holders = kind === 'blocked' ? 0 : writer < 0 ? queue.length : Math.max(1, writer);
-  // A standby means to wait for a holder, but not for a key that no release will delete.
-  const waiting = queue.slice(holders).filter(({ kv }) => kind === 'blocked' || ownerOf(kv)?.standby !== true);
-  const waiter = isElection ? undefined : waiting[0];
+  const holders = countHolders(kind, queue);
+  const waiter = firstWaiter(kind, queue.slice(holders));
+  const contenders = Math.max(queue.length, page.more ? seen.keys.size : 0);
   const since_ms = Math.max(seen.passed_ms, first.queued_ms ?? -Infinity);
   // A follower may apply a change long after it was made. A reader may have shared the lock before it came first.
   const isExact = first.is_loaded === false && since_ms >= leases.since_ms && kind !== 'read' && kind !== 'blocked';
@@ -53,7 +54,7 @@ export function describeLock(
     kind,
     key: holder.key,
     rev: holder.create_revision,
-    value: isElection ? holder.value.slice(0, SHOWN_BYTES) : EMPTY,
+    value: kind === 'election' ? holder.value.slice(0, SHOWN_BYTES) : EMPTY,
     host,
     pid,
     holders,
@@ -61,10 +62,41 @@ export function describeLock(
     is_lower_bound: !isExact,
     lease: holder.lease,
     ttl_ms: Math.floor(leases.remaining_ms(holder.lease) ?? -1),
-    waiters: Math.max(queue.length, page.more ? seen.keys.size : 0) - holders,
+    waiters: contenders - holders,
     waited_ms: Math.floor(now_ms - (waiter?.queued_ms ?? now_ms)),
     is_partial: page.more,
   };
+}
+
+function contendersAmong(kvs: readonly KeyValue[], name: string, seen: SeenQueue): readonly Contender[] {
+  return kvs.flatMap((kv) => {
+    const key = toName(kv.key);
+    const lockKey = readLockKey(key, kv.lease);
+    return lockKey?.name === name ? [{ kv, ...lockKey, ...seen.keys.get(key) }] : [];
+  });
+}
+
+/** A lock is blocked if an ordinary key below its name is older than its first contender. */
+function kindOf(first: Contender, oldest: KeyValue, leases: KnownLeases): Kind {
+  const isBlocked = oldest.create_revision < first.kv.create_revision && first.mode !== 'read';
+  // The client's candidates ignore an ordinary key, but those in the lock service wait for it.
+  if (isBlocked && leases.waiting.has(first.kv.lease)) return 'blocked';
+  const isCandidate = first.kv.value.length > 0 && ownerOf(first.kv) === undefined;
+  if (isCandidate) return 'election';
+  return isBlocked ? 'blocked' : first.mode;
+}
+
+/** The readers at the head of the queue share the lock. Any other contender holds it alone. */
+function countHolders(kind: Kind, queue: readonly Contender[]): number {
+  if (kind === 'blocked') return 0;
+  const firstWriter = queue.findIndex(({ mode }) => mode !== 'read');
+  return firstWriter < 0 ? queue.length : Math.max(1, firstWriter);
+}
+
+/** The first whose wait is worth reporting. A standby means to wait, but not for a key that no release will delete. */
+function firstWaiter(kind: Kind, waiters: readonly Contender[]): Contender | undefined {
+  if (kind === 'election') return undefined;
+  return waiters.find(({ kv }) => kind === 'blocked' || ownerOf(kv)?.standby !== true);
 }
 
 /** The record of a service registry, etcd's or ours. Its key is often named after its lease too. */

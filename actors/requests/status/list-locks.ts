@@ -15,12 +15,15 @@ import type { LeaseTimes } from '../../shared/messages/lease-ticker.js';
 import type { NodePorts } from '../../shared/ports.js';
 import { describeLock } from './describe-lock.js';
 
+/** One listing looks at so many names, and returns so many locks. */
 const NAMES_MAX = 100_000;
 const LOCKS_MAX = 1_000;
+/** It reads so much below one name, and so much in all. */
 const LOCK_BYTES_MAX = 256 * 1024;
 const READ_BYTES_MAX = 8 * 1024 * 1024;
 /** Among more keys than this, the oldest is not searched for. */
 const SEARCHED_KEYS_MAX = 10_000;
+/** A member's report names a few locks with so long a wait, and shortens their names. */
 const LONG_WAIT_MS = 60_000;
 const REPORTED_MAX = 5;
 const REPORTED_BYTES = 512;
@@ -31,8 +34,11 @@ interface Node {
 }
 
 /** [safety] A lock is listed only for a caller that may read every key below its name. */
-export const listLocks = (node: Node, prefix: Uint8Array, principal: Principal): Promise<LockList> =>
-  list(node, toName(prefix), (name) => deny(node.ports.kv, principal, mayRead, contenders(fromName(name))) === null);
+export function listLocks(node: Node, prefix: Uint8Array, principal: Principal): Promise<LockList> {
+  const isReadable = (name: string): boolean =>
+    deny(node.ports.kv, principal, mayRead, contenders(fromName(name))) === null;
+  return list(node, toName(prefix), isReadable);
+}
 
 /** The locks that others have long waited for, the longest wait first. None at a member that does not lead. */
 export async function awaitedLocks(node: Node): Promise<readonly ListedLock[]> {
@@ -44,7 +50,7 @@ export async function awaitedLocks(node: Node): Promise<readonly ListedLock[]> {
     // The first contender waits too, if an older key below the name is no contender's.
     return node.ports.kv.countKeys(`${name}/`) > keys.size;
   };
-  // The rest of a report is needed most when this fails.
+  // A failure here must not fail the whole report.
   const found = await list(node, '', mayHaveOldWaiter, LONG_WAIT_MS).catch(() => undefined);
   return (found?.locks ?? [])
     .toSorted((a, b) => b.waited_ms - a.waited_ms)
@@ -90,7 +96,8 @@ async function readQueue(kv: KvStore, name: string, seen: SeenQueue): Promise<Pa
   if (!page.more) return page;
   const [first = '', second = ''] = seen.keys.keys();
   const wanted = new Set([first, second, await oldestKey(kv, name)]);
-  const unread = [...wanted].map(fromName).filter((key) => compareBytes(key, page.kvs.at(-1)?.key ?? EMPTY) > 0);
+  const lastRead = page.kvs.at(-1)?.key ?? EMPTY;
+  const unread = [...wanted].map(fromName).filter((key) => compareBytes(key, lastRead) > 0);
   const found = await Promise.all(unread.map(async (key) => kv.range(defaultRange(key))));
   return { kvs: [page, ...found].flatMap(({ kvs }) => kvs), more: true };
 }

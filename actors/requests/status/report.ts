@@ -8,9 +8,9 @@ import { archiveNow, type ArchiveState, scheduledBackupNow } from '../../shared/
 import type { NodeSettings, NodePorts } from '../../shared/ports.js';
 import type { Context } from '../context.js';
 import { postIfOpen, type System } from '../../shared/messages/dispatch.js';
-import { flushNow } from '../../shared/flush-now.js';
+import { flushNow } from '../../shared/calls/flush-now.js';
 import { awaitedLocks } from './list-locks.js';
-import { quotaUsed } from '../../shared/quota.js';
+import { quotaUsed } from '../../shared/limits/quota.js';
 import type { WatchStats } from '../../shared/views/watch-hub.js';
 import { viewOf } from '../../shared/views/with-view.js';
 

@@ -12,7 +12,7 @@ import type { NodeSettings } from '../../shared/ports.js';
 import { scheduledBackupNow } from '../../shared/views/backup-schedule.js';
 import { isCorruptNow } from '../../shared/views/hash-check.js';
 import type { Context } from '../context.js';
-import { quotaUsed } from '../../shared/quota.js';
+import { quotaUsed } from '../../shared/limits/quota.js';
 
 const WITHOUT_NATS =
   'quorate: this member lost its NATS connection for clients, or NATS refuses its subscriptions; see its log';

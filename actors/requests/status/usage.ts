@@ -8,7 +8,7 @@ import { fullestFirst, joinRows } from '../../../common/traffic/usage-rows.js';
 import type { Context } from '../context.js';
 import { idOf, type Rejections } from '../limits/size-limits.js';
 import type { WriteLimits } from '../limits/write-limits.js';
-import { idleRules } from '../../shared/idle-rules.js';
+import { idleRules } from '../../shared/limits/idle-rules.js';
 import { fromName } from '../../../common/api/ranges.js';
 
 export interface UsageSources extends Pick<Context, 'ports' | 'settings' | 'services' | 'status'> {

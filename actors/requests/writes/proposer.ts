@@ -5,7 +5,7 @@ import { limits } from '../../../common/limits.js';
 import type { CommandBody } from '../../../common/operations/commands.js';
 import type { AppliedEntry } from '../../../store/ports.js';
 import type { Answer, PendingRequest } from '../../../transport/ports/client-api.js';
-import { flushNow } from '../../shared/flush-now.js';
+import { flushNow } from '../../shared/calls/flush-now.js';
 import { failIn } from '../../shared/messages/dispatch.js';
 import type { InternalProposal, ProposalResult } from '../../shared/messages/proposals.js';
 import type { Permissions } from '../auth/permissions.js';

@@ -2,10 +2,11 @@
 import type { LogCode } from '../../../common/log-codes.js';
 import type { Logger } from '../ports.js';
 
-/** A problem has ended once it was absent for so long, or a figure near its limit would fill the log. */
+/** A problem has ended once it was absent for so long. Otherwise a figure near its limit would fill the log. */
 const CALM_MS = 5_000;
 
-export function lastingWarning(logger: Logger, code: LogCode, begins: string, ends: string) {
+/** Returns the function to call at each check of the problem. `begins` and `ends` are the texts of the two lines. */
+export function ongoingWarning(logger: Logger, code: LogCode, begins: string, ends: string) {
   let span: { readonly first_ms: number; readonly last_ms: number } | null = null;
   return (now_ms: number, isPresent: boolean, figures: Record<string, number>): void => {
     if (isPresent) {

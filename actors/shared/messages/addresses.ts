@@ -1,7 +1,10 @@
 /** The address table: the messages that each of a node's actors accepts, by system id. */
 import type { RaftEvent } from '../../../common/raft-types.js';
-import type { ApplyMessage, CompactorMessage, HashCheckMessage, StateWriterMessage } from './apply.js';
-import type { BackupMessage, BackupScheduleMessage } from './backup.js';
+import type { ApplyMessage } from './apply.js';
+import type { BackupScheduleMessage } from './backup-schedule.js';
+import type { BackupMessage } from './backup.js';
+import type { CompactorMessage } from './compactor.js';
+import type { HashCheckMessage } from './hash-check.js';
 import type { InspectorMessage } from './inspector.js';
 import type { LeaseTickerMessage } from './lease-ticker.js';
 import type { LockServiceMessage } from './coordination.js';
@@ -9,6 +12,7 @@ import type { LogJob } from './log.js';
 import type { MembersMessage } from './members.js';
 import type { PeersMessage } from './peers.js';
 import type { SnapshotMessage } from './snapshot.js';
+import type { StateWriterMessage } from './state.js';
 import type { RequestsMessage } from './requests.js';
 import type { BeatMessage } from './tick.js';
 import type { EventFeedMessage, WatchHubMessage } from './watch-hub.js';

@@ -1,7 +1,5 @@
-/** The messages that the actors of the state machine accept. */
-import type { StateHash } from '../../../common/operations/status.js';
-import type { EffectOf, MemberId, SnapshotMark } from '../../../common/raft-types.js';
-import type { Tick } from './tick.js';
+/** The messages that the apply actor accepts. */
+import type { EffectOf, SnapshotMark } from '../../../common/raft-types.js';
 
 /** Work for the apply actor, done in order. */
 export type ApplyJob =
@@ -13,16 +11,3 @@ export type ApplyJob =
 export type FlushProgress = { readonly type: 'flushStarted' } | { readonly type: 'flushed'; readonly batches: number };
 
 export type ApplyMessage = { readonly type: 'add'; readonly items: readonly ApplyJob[] } | FlushProgress;
-
-export type StateWriterMessage =
-  /** A batch was applied and awaits a flush. `unflushed_bytes` is the total over all such batches. */
-  | { readonly type: 'applied'; readonly unflushed_bytes: number }
-  /** A backup, a hash or a snapshot is waiting for the next flush. */
-  | { readonly type: 'flushRequested' }
-  | Tick;
-
-export type CompactorMessage = EffectOf<'reportStatus'> | Tick;
-
-export type HashCheckMessage =
-  /** Another member's state hash. */
-  { readonly type: 'hashed'; readonly from: MemberId; readonly report: StateHash } | EffectOf<'reportStatus'> | Tick;

@@ -1,8 +1,5 @@
-/** The messages that the backup actors accept. */
+/** The messages that the backup actor accepts. */
 import type { RequestBody, ResultBody } from '../../../common/operations/registry.js';
-import type { BackupReport } from '../../../common/operations/status.js';
-import type { EffectOf, MemberId } from '../../../common/raft-types.js';
-import type { Tick } from './tick.js';
 import type { ExportResult } from '../../../store/ports.js';
 
 export type Reply<T> = (outcome: Promise<T>) => void;
@@ -22,9 +19,3 @@ export interface WrittenBackup extends ExportResult {
   /** The wall clock just after the copy began. The file has no later change. */
   readonly taken_ms: number;
 }
-
-export type BackupScheduleMessage =
-  | { readonly type: 'compared'; readonly corrupt: boolean }
-  | { readonly type: 'reported'; readonly from: MemberId; readonly report: BackupReport }
-  | EffectOf<'reportStatus'>
-  | Tick;

@@ -13,7 +13,7 @@ export interface DrillOrder {
   answer(effect: Promise<string>): void;
 }
 
-/** The sender has checked the client's rights. */
+/** The sender has checked the client's permissions. */
 export type InspectorMessage =
   | DrillOrder
   | {

@@ -15,6 +15,7 @@ type PairLists = readonly (readonly KeyValue[])[];
 /** The tokens that a request has taken from each meter of bytes, until its real cost is known. */
 export type Reservations = ReadonlyMap<Meter, number>;
 
+/** Charges the costs that are known in advance. For the bytes that a read will send, it takes an estimate. */
 export function reserve(costs: Costs, now_ms: number): Reservations {
   const reservations = new Map<Meter, number>();
   for (const [meter, amount] of costs) {
@@ -31,7 +32,7 @@ export function reserve(costs: Costs, now_ms: number): Reservations {
   return reservations;
 }
 
-/** What was sent counts as read. What was only examined counts at every meter, so also for a write. */
+/** Replaces the estimates by the real cost. Sent bytes count as read; bytes only examined count for a write too. */
 export function settle(
   rules: LimitRules,
   reservations: Reservations,
@@ -45,13 +46,13 @@ export function settle(
   const byKey = [...reservations.keys()].filter(
     (meter) => meter.name === 'read-bytes-per-second' && paysByKey(meter, result?.op === 'kv.range'),
   );
-  const own = result === null || byKey.length === 0 ? null : costsByKey(rules, byKey, listsOf(result));
+  const bytesByMeter = result === null || byKey.length === 0 ? null : costsByKey(rules, byKey, listsOf(result));
   for (const [meter, estimate] of reservations) {
     if (meter.name === 'write-bytes-per-second') {
       meter.charge(unsent_bytes, now_ms);
       continue;
     }
-    const bytes = unsent_bytes + (own?.get(meter) ?? sent_bytes);
+    const bytes = unsent_bytes + (bytesByMeter?.get(meter) ?? sent_bytes);
     meter.open--;
     meter.last_answer_bytes = bytes;
     meter.take(bytes - estimate, now_ms);

@@ -14,17 +14,20 @@ export class ClusterTime {
 
   constructor(private readonly clock: Pick<Clock, 'now_ms' | 'wall_ms'>) {}
 
-  /** [safety] Between two clocks in the middle, the one nearer to its own counts: no single member moves it. */
+  /**
+   * The median, or this member's clock if that is close to it. [safety] An even number of clocks has two in the middle.
+   * The one nearer to this member's counts, so that no single other member can move the time.
+   */
   wall_ms(): number {
-    const own_ms = this.clock.wall_ms();
+    const local_ms = this.clock.wall_ms();
     const now_ms = this.clock.now_ms();
-    const times = [own_ms];
+    const times = [local_ms];
     for (const offset_ms of this.#offsets_ms.values()) times.push(now_ms + offset_ms);
     times.sort((a, b) => a - b);
     const earlier_ms = times[Math.floor((times.length - 1) / 2)] as number;
     const later_ms = times[Math.floor(times.length / 2)] as number;
-    const median_ms = Math.min(Math.max(own_ms, earlier_ms), later_ms);
-    return Math.abs(median_ms - own_ms) < TOLERANCE_MS ? own_ms : median_ms;
+    const median_ms = Math.min(Math.max(local_ms, earlier_ms), later_ms);
+    return Math.abs(median_ms - local_ms) < TOLERANCE_MS ? local_ms : median_ms;
   }
 
   receive(from: MemberId, wall_ms: number): void {

@@ -19,6 +19,7 @@ export class FlowTable {
   /** The load to add to. It is valid until the next call. */
   loadOf(source: Source): Load {
     const { origin, user, prefix } = source;
+    // The lengths keep the parts apart, whatever characters they contain.
     const name = `${user.length} ${origin.length} ${user}${origin}${prefix}`;
     let flow = this.flows.get(name);
     if (flow === undefined) {
@@ -39,17 +40,18 @@ export class FlowTable {
     const loads = Array.from(this.flows.values(), ({ load }) => load);
     const total = totalOf(loads);
     const scale = size / loads.reduce((sum, load) => sum + shareOf(load, total), 0);
-    let due = 0;
-    let at = this.draw();
+    // The light flows' chances are laid end to end on a line. A flow stays if a random point falls into its stretch.
+    let stretchEnd = 0;
+    let point = this.draw();
     for (const [name, { load }] of this.flows) {
       const chance = scale * shareOf(load, total);
       if (chance >= 1) continue;
-      // One draw in each unit of chance: fixed steps could always miss one of two clients that take turns.
+      // One point in each unit of the line. Fixed steps could always miss one of two clients that take turns.
       let hits = 0;
-      due += chance;
-      while (at < due) {
+      stretchEnd += chance;
+      while (point < stretchEnd) {
         hits++;
-        at = Math.floor(at) + 1 + this.draw();
+        point = Math.floor(point) + 1 + this.draw();
       }
       if (hits === 0) this.flows.delete(name);
       else addLoad(load, load, hits / chance - 1);

@@ -1,4 +1,4 @@
-/** Logs a node's trouble with NATS for all its connections together, and remembers what NATS refuses it. */
+/** Logs a node's problems with NATS for all its connections together, and remembers what NATS refuses it. */
 import type { Clock } from '../../../common/base/clock.js';
 import type { LogCode } from '../../../common/log-codes.js';
 import type { LinkMeters, Refused } from '../../../transport/ports/peers.js';
@@ -13,7 +13,7 @@ const SILENT_MAX_MS = 3_000;
 
 type Link = LinkMeters['link'];
 
-export class NatsTrouble {
+export class NatsProblems {
   /** The silent connections, and since when. */
   readonly #silent = new Map<Link, number>();
   /** Set while an outage is logged as begun. */
@@ -32,9 +32,9 @@ export class NatsTrouble {
     this.#slowLog = throttled('nats-slow-consumer', 'NATS has dropped a slow connection');
   }
 
-  readonly refused: Refused = (kind, reason, trouble) => {
-    if (trouble === 'unreachable') return this.#beginOutage(reason);
-    if (trouble === 'slow') return this.#slowLog.note(kind, reason);
+  readonly refused: Refused = (kind, reason, problem) => {
+    if (problem === 'unreachable') return this.#beginOutage(reason);
+    if (problem === 'slow') return this.#slowLog.note(kind, reason);
     this.#refusalLog.note(kind, reason);
     if (!this.#refusals.has(kind) && this.refusals().length >= REFUSALS_MAX) return;
     this.#refusals.set(kind, { reason, at_ms: this.clock.now_ms() });

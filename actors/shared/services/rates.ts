@@ -1,7 +1,9 @@
 /**
  * A member's meters for the rules in force, and what its watchers use of them. Requests and the watch hub share it.
- * The read rates pace only the past that a watcher has requested. The limits of writes and of watchers bound new
- * events, and a watcher that got those more slowly than they are written would fall behind for ever.
+ *
+ * A watcher's *past* is its initial state, and the events up to the revision at which it was created. Only the past is
+ * paced by the read rates: a watcher that got new events more slowly than they are written would fall behind for ever.
+ * New events are bounded by the limits on writes and on watchers instead.
  */
 import { eventsCost } from '../../../common/api/cost.js';
 import type { QuorateError } from '../../../common/api/errors.js';
@@ -80,7 +82,7 @@ export class Rates {
     return error;
   }
 
-  /** A rate of 0 would hold back the past for ever, so it refuses a watcher that begins there. */
+  /** A rate of 0 would hold back the past for ever, so it rejects a watcher that begins there. */
   refusalOfWatcher(principal: Principal, ranges: readonly KeyRange[], beginsInPast: boolean): QuorateError | null {
     const meters = this.#metersOf(principal, ranges, beginsInPast);
     if (meters === null) return null;
@@ -162,9 +164,10 @@ export class Rates {
     if (times.size === 0) return;
     const isOneRange = receivers[0]?.bundle.ranges.length === 1;
     const byKey = [...times.keys()].filter((meter) => paysByKey(meter, isOneRange));
-    const own = byKey.length === 0 ? null : costsByKey(rulesOf(this.ports), byKey, [pairsOf(events)]);
+    const bytesByMeter = byKey.length === 0 ? null : costsByKey(rulesOf(this.ports), byKey, [pairsOf(events)]);
     const all = eventsCost(events);
-    for (const [meter, count] of times) meter.charge(count * (own?.get(meter) ?? all), this.ports.clock.now_ms());
+    const now_ms = this.ports.clock.now_ms();
+    for (const [meter, count] of times) meter.charge(count * (bytesByMeter?.get(meter) ?? all), now_ms);
   }
 
   #blockersOf(watcher: RatedWatcher): readonly Meter[] {

@@ -3,7 +3,7 @@ import { Tokens } from './tokens.js';
 import { ClusterTime } from './cluster-time.js';
 import { Rates } from './rates.js';
 import type { NodePorts, NodeSettings } from '../ports.js';
-import { NatsTrouble } from './nats-problems.js';
+import { NatsProblems } from './nats-problems.js';
 import { createLogThrottle, type LogThrottle } from '../logging/log-throttle.js';
 import { TrafficCounter } from './traffic-counter.js';
 
@@ -13,7 +13,7 @@ export interface NodeServices {
   readonly tokens: Tokens;
   readonly rates: Rates;
   readonly traffic: TrafficCounter;
-  readonly nats: NatsTrouble;
+  readonly nats: NatsProblems;
   readonly logs: RequestLogs;
 }
 
@@ -25,7 +25,7 @@ interface RequestLogs {
   readonly failed: LogThrottle<unknown>;
   /** A request was dropped for its reply subject. */
   readonly misdirected: LogThrottle<Fields>;
-  /** A large write is refused before the quota counts as full. */
+  /** A write does not fit in the quota. That can happen before the quota counts as full. */
   readonly overQuota: LogThrottle<Fields>;
   readonly prefixFull: LogThrottle<Fields>;
   readonly leasesFull: LogThrottle<Fields>;
@@ -45,7 +45,7 @@ export function createServices(ports: NodePorts, settings: Pick<NodeSettings, 't
     tokens: new Tokens({ secrets, kv, clock: time }, settings.token_ttl_ms),
     rates: new Rates(ports, eachMinute('request rejected by a rule in the limits file', 16)),
     traffic: new TrafficCounter(clock),
-    nats: new NatsTrouble(clock, logger),
+    nats: new NatsProblems(clock, logger),
     logs: {
       failed: createLogThrottle<unknown>(clock, (error, times) => logger.error('request failed', { error, times })),
       misdirected: eachMinute('requests dropped: their reply subject is not allowed'),

@@ -21,7 +21,7 @@ const continuesDownload = (op?: Operation): boolean => op === 'snapshot.read' ||
 export class Tokens {
   /** The tokens in use here. */
   readonly #used = new Map<string, { readonly user: UserPrincipal; expires_ms: number }>();
-  /** The last token of each user of a certificate. */
+  /** The last token that `vouchFor` has issued for each user that a certificate identifies. */
   #vouched = new WeakMap<UserPrincipal, { readonly token: string; readonly issued_ms: number }>();
   /** Null without a peer key, and until the node is in a cluster. */
   #sign: Sign | null = null;
@@ -62,7 +62,7 @@ export class Tokens {
     return { token, ttl_ms, jwt: sign && withJwt ? sign({ username: user.name, revision, exp, quorate: token }) : '' };
   }
 
-  /** A token is signed again at half of its TTL, also if the time has jumped that far. */
+  /** A token for the user of a certificate. It is reused for half of its TTL, unless the time jumps that far. */
   readonly vouchFor: OwnNode['vouchFor'] = (user) => {
     if (!this.canSign || !this.ports.kv.auth.isInUse) return null;
     const now_ms = this.ports.clock.wall_ms();
@@ -91,6 +91,7 @@ export class Tokens {
   #readJwt(token: string, sign: Sign): Claims | null {
     const { username, revision, exp = Infinity, quorate } = this.ports.secrets.jwt?.verify(token) ?? {};
     if (typeof username !== 'string' || typeof revision !== 'number' || typeof exp !== 'number') return null;
+    // A JWT that Quorate has issued contains its token. Any other names a user as a certificate does.
     const user =
       typeof quorate === 'string'
         ? readToken(quorate, sign)?.user
@@ -99,7 +100,7 @@ export class Tokens {
     return user?.name === username && !/\p{Cs}/u.test(username) ? { user, expires_ms: exp * 1_000 } : null;
   }
 
-  /** When the table is full, the half that ends last stays. */
+  /** When the table is full, the half of its tokens that expires first is forgotten. */
   #remember(token: string, use: { readonly user: UserPrincipal; expires_ms: number }): void {
     if (this.#used.size >= limits.tokens_remembered_max) {
       const byExpiry = [...this.#used].sort(([, a], [, b]) => a.expires_ms - b.expires_ms);

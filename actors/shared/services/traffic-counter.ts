@@ -13,7 +13,7 @@ import { FlowTable, type Source } from './flow-table.js';
 const PERIOD_MS = 5_000;
 /** So many requests of a period are all counted. Of the next as many every second one is, then every third. */
 const EXACT_MAX = 1_000;
-/** The chance to be in the sample grows with each of these, so that one huge answer is never missed. */
+/** A request's chance to be sampled grows with each multiple of this size, so a huge response is never missed. */
 const LARGE_BYTES = 8 * 1024;
 
 interface Client {
@@ -35,7 +35,7 @@ export type WatcherSample = readonly (readonly [source: Source, weight: number])
 
 export class TrafficCounter {
   #seed = 1;
-  /** A number from 0 to 1. The node's source of randomness is too slow to ask for each request. */
+  /** A number from 0 to 1, from a linear congruential generator. The node's `random` is too slow for each request. */
   readonly draw = (): number => {
     this.#seed = (Math.imul(this.#seed, 1_664_525) + 1_013_904_223) | 0;
     return this.#seed / 2 ** 32 + 0.5;
@@ -49,7 +49,7 @@ export class TrafficCounter {
     this.#began_ms = clock.now_ms();
   }
 
-  /** For how many of its like a request or response of this size is to be counted. 0: it is not in the sample. */
+  /** The number of requests that one of this size stands for, or 0 if it is not in the sample. */
   sample(bytes: number): number {
     this.#advance();
     this.#seen++;
@@ -75,8 +75,9 @@ export class TrafficCounter {
     const sum = new FlowTable(this.draw);
     for (const table of this.#previous === null ? [this.#current] : [this.#previous, this.#current]) {
       sum.isEstimated ||= table.isEstimated;
-      for (const { source, load } of table.flows.values())
+      for (const { source, load } of table.flows.values()) {
         if (shows(source)) addLoad(sum.loadOf(source), load, 1_000 / window_ms);
+      }
     }
     for (const [source, weight] of watchers) {
       sum.isEstimated ||= weight > 1;
@@ -92,7 +93,7 @@ export class TrafficCounter {
     return { window_ms, estimated: sum.isEstimated, own_only: user !== null, flows };
   }
 
-  /** Returns the age of the current period. */
+  /** Starts a new period if the current one is over. Returns the age of the current period. */
   #advance(): number {
     const age_ms = this.clock.now_ms() - this.#began_ms;
     if (age_ms < PERIOD_MS) return age_ms;

@@ -21,5 +21,6 @@ export function isFetchingState(system: System): boolean {
 export const committedConfiguration = (raft: RaftContext): Configuration | null =>
   configurationAt(raft.configurations, raft.hardState.commitIndex)?.configuration ?? null;
 
+/** Whether that follower has responded to this leader within the last election timeout. */
 export const isResponsive = ({ ticks, settings }: RaftContext, { round, active_tick }: Progress): boolean =>
   round > 0 && ticks - active_tick < settings.election_ticks;

@@ -1,5 +1,5 @@
 /** Runtime measurements for nodes in virtual time, where no work takes any time. */
-import { newCounts } from '../../../actors/shared/metric-counters.js';
+import { newCounts } from '../../../actors/shared/services/metric-counters.js';
 import type { RuntimeStats } from '../../../actors/shared/ports.js';
 import type { VitalSigns } from '../../../common/operations/status.js';
 

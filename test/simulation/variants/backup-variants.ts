@@ -1,5 +1,5 @@
 /** Backups at a member that is cut off, and the variants that take them without a linearizable read. */
-import { callBackup, writeBackup } from '../../../actors/shared/messages/backup-calls.js';
+import { callBackup, writeBackup } from '../../../actors/shared/calls/backup.js';
 import type { System } from '../../../actors/shared/messages/dispatch.js';
 import { clientOver } from '../../client/client-of.js';
 import { MemoryLink } from '../../../transport/memory/link.js';

@@ -1,9 +1,8 @@
 /** Throttled warnings that explain dropped peer frames and unknown members to the operator. */
-import { hex16 } from '../../common/base/bytes.js';
-import type { Configuration, Member, MemberId } from '../../common/raft-types.js';
-import { DirectoryError } from '../../store/errors.js';
-import type { NodePorts } from './ports.js';
-import { createLogThrottle, type LogThrottleBounds } from './logging/log-throttle.js';
+import { hex16 } from '../../../common/base/bytes.js';
+import type { Configuration, Member, MemberId } from '../../../common/raft-types.js';
+import type { NodePorts } from '../ports.js';
+import { createLogThrottle, type LogThrottleBounds } from './log-throttle.js';
 
 /** A publisher can use any number of names, so only this many are tracked separately. */
 const KINDS_MAX = 64;
@@ -62,35 +61,21 @@ function meaning(reason: string, from: string | undefined, self: string): Record
   }
 }
 
-/** Calls for no automatic restart: this process would then count as the later one, and end the other. */
-export class SupersededError extends DirectoryError {}
-
-/** The error that ends a process whose frames the other members now ignore. */
-export const supersededError = (name: string): SupersededError =>
-  new SupersededError(
-    `another process was started as ${name} after this one, on a copy of this data directory, so the members ` +
-      `ignore this one. Run only one process as ${name}, on one directory. If no other is running, this directory ` +
-      'is an outdated copy: restart on it only if the newer copy is permanently lost',
-  );
-
-export const newerFormatError = (): DirectoryError =>
-  new DirectoryError('the cluster uses a log format that this version does not support: upgrade this node');
-
 /** Warns once for each new identity that claims the name of an existing member. */
 export function logUnknownMembers({ logger }: Pick<NodePorts, 'logger'>) {
   const warned = new Set<MemberId>();
   return (configuration: Configuration, from: Member): void => {
-    if (!isStranger(configuration, from) || warned.has(from.id) || warned.size >= KINDS_MAX) return;
+    if (!isImpostor(configuration, from) || warned.has(from.id) || warned.size >= KINDS_MAX) return;
     warned.add(from.id);
-    logger.warn(strangerText(from), { code: 'name-claimed', member: from.name });
+    logger.warn(impostorText(from), { code: 'name-claimed', member: from.name });
   };
 }
 
-/** Known by name, and with another identity. */
-const isStranger = ({ voters, learners }: Configuration, from: Member): boolean =>
+/** The sender has the name of a member, but another id. */
+const isImpostor = ({ voters, learners }: Configuration, from: Member): boolean =>
   [...voters, ...learners].some(({ name, id }) => name === from.name && id !== from.id);
 
-const strangerText = (from: Member): string =>
+const impostorText = (from: Member): string =>
   `a process with an empty data directory asks to be ${from.name}; its ID ${hex16(from.id)} is ` +
   `unknown to this cluster. If it is a second process, stop it. If ${from.name} has lost its data ` +
   `directory, run: quoratectl member replace ${from.name}`;

@@ -3,8 +3,8 @@ import { QuorateError } from '../../../common/api/errors.js';
 import { MEMBER } from '../../../common/api/principal.js';
 import { limits } from '../../../common/limits.js';
 import type { PendingRequest } from '../../../transport/ports/client-api.js';
-import type { BackupMessage, Reply, WrittenBackup } from './backup.js';
-import { post, type System } from './dispatch.js';
+import type { BackupMessage, Reply, WrittenBackup } from '../messages/backup.js';
+import { post, type System } from '../messages/dispatch.js';
 
 /** Not `Unavailable`, which a client would retry at this member. */
 export const stoppingError = (): QuorateError =>

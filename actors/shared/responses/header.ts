@@ -1,7 +1,7 @@
 /** The header of a response: which member answers, and from which state. */
-import type { Header } from '../../common/api/store-types.js';
-import type { ClusterId, Index, MemberId, Term } from '../../common/raft-types.js';
-import type { KvStore } from '../../store/ports.js';
+import type { Header } from '../../../common/api/store-types.js';
+import type { ClusterId, Index, MemberId, Term } from '../../../common/raft-types.js';
+import type { KvStore } from '../../../store/ports.js';
 
 export function headerOf(
   cluster: ClusterId,

@@ -1,10 +1,10 @@
 /** The counters and timings that the actors record for metrics. */
-import type { TxnResult } from '../../common/api/store-types.js';
-import { type QuorateError, withoutDetail } from '../../common/api/errors.js';
-import { count, doubling } from '../../common/base/histogram.js';
-import type { AppliedEntry } from '../../store/ports.js';
-import type { Result } from '../../transport/ports/client-api.js';
-import type { Counts, RuntimeStats, Work } from './ports.js';
+import type { TxnResult } from '../../../common/api/store-types.js';
+import { type QuorateError, withoutDetail } from '../../../common/api/errors.js';
+import { count, doubling } from '../../../common/base/histogram.js';
+import type { AppliedEntry } from '../../../store/ports.js';
+import type { Result } from '../../../transport/ports/client-api.js';
+import type { Counts, RuntimeStats, Work } from '../ports.js';
 
 export const newCounts = (): Counts => ({
   leader_changes: 0,

@@ -1,19 +1,21 @@
 /** Finds the rules of `--limits-file` that are valid, but limit nothing or not what they seem to. */
-import { type LimitRule, type PrefixSizeView, rulesOf } from '../../common/api/limit-rules.js';
-import { toName } from '../../common/api/ranges.js';
-import { type Accounts, ROOT } from '../../common/auth/accounts.js';
-import { fromText } from '../../common/base/bytes.js';
-import type { NodePorts } from './ports.js';
+import { type LimitRule, type PrefixSizeView, rulesOf } from '../../../common/api/limit-rules.js';
+import { toName } from '../../../common/api/ranges.js';
+import { type Accounts, ROOT } from '../../../common/auth/accounts.js';
+import { fromText } from '../../../common/base/bytes.js';
+import type { NodePorts } from '../ports.js';
 
 type Ports = Pick<NodePorts, 'kv' | 'limits'>;
 
 const LOG_CHECK_MS = 5_000;
+const PATH_WITHOUT_TRAILING_SLASH = /\/.*[\p{L}\p{N}]$/u;
 
-/** A sentence for each, with the remedy. */
+/** One sentence for each such rule, with the remedy. */
 export function idleRules(ports: Ports): readonly string[] {
   const rules = rulesOf(ports);
   const sizes = ports.kv.prefixSizes(rules);
   const ofUsers = faultsOfUsers(ports.kv.auth, [...rules.users.keys()]);
+  // While the prefixes are still being counted, an unused rule means nothing.
   return sizes.counting ? ofUsers : [...ofUsers, ...faultsOfPrefixes(ports, sizes)];
 }
 
@@ -40,7 +42,7 @@ function faultsOfPrefixes(ports: Ports, view: PrefixSizeView): readonly string[]
     const subject = `the rule for prefix ${JSON.stringify(pattern)}`;
     const meant = used.has(rule) ? null : withOtherStart(ports, view, rule);
     if (meant !== null) return `${subject} matches no key; check the leading slash, and write ${JSON.stringify(meant)}`;
-    if (!/\/.*[\p{L}\p{N}]$/u.test(pattern) || namingKeys.has(rule)) return [];
+    if (!PATH_WITHOUT_TRAILING_SLASH.test(pattern) || namingKeys.has(rule)) return [];
     return (
       `${subject} has no trailing slash, so it also matches longer names and does not override a rule with *; ` +
       `write ${JSON.stringify(`${pattern}/`)}`
@@ -48,13 +50,14 @@ function faultsOfPrefixes(ports: Ports, view: PrefixSizeView): readonly string[]
   });
 }
 
-/** The pattern with its first slash added or removed, if the keys suggest that. Most keys begin with a slash. */
+/** The pattern with its first slash added or removed, if the keys suggest that. */
 function withOtherStart({ kv }: Ports, view: PrefixSizeView, { pattern }: LimitRule): string | null {
   const other = pattern.startsWith('/') ? pattern.slice(1) : `/${pattern}`;
-  const head = toName(fromText(other.replace(/\*.*/s, '')));
-  if (head === '' || pattern === '') return null;
-  const isLikely = kv.status.keys === 0 ? other.startsWith('/') && pattern.includes('/') : view.hasKeysBelow(head);
-  return isLikely ? other : null;
+  const beforeStar = toName(fromText(other.replace(/\*.*/s, '')));
+  if (beforeStar === '' || pattern === '') return null;
+  if (kv.status.keys > 0) return view.hasKeysBelow(beforeStar) ? other : null;
+  // In an empty store, only a path without its leading slash looks like a mistake.
+  return other.startsWith('/') && pattern.includes('/') ? other : null;
 }
 
 /** Returns the function to call at each tick. It logs each fault once, when it begins. */

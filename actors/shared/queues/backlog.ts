@@ -1,5 +1,5 @@
 /** A queue of jobs that process the events of writes. They run in order, one slice per event loop turn. */
-import { limits } from '../../common/limits.js';
+import { limits } from '../../../common/limits.js';
 
 /** Each step yields the number of events that it has handled. */
 export type Job = Generator<number, void>;
@@ -10,34 +10,38 @@ const WAITING_PER_EVENT = 100;
 const JOB_EVENTS_MAX = 20_000;
 
 export class Backlog {
-  private readonly jobs: { readonly job: Job; readonly events: number }[] = [];
-  private events = 0;
+  readonly #jobs: { readonly job: Job; readonly events: number }[] = [];
+  /** The events of all queued jobs. */
+  #events = 0;
 
   /** `later` must call `work` in a later turn of the event loop. */
   constructor(private readonly later: () => void) {}
 
   get isEmpty(): boolean {
-    return this.jobs.length === 0;
+    return this.#jobs.length === 0;
   }
 
   /** Starts the job immediately, unless others are queued. */
   add(job: Job, writes: readonly { readonly events: readonly unknown[] }[]): void {
     const count = writes.reduce((sum, { events }) => sum + events.length, 0);
     const events = Math.min(count, JOB_EVENTS_MAX);
-    this.events += events;
-    this.jobs.push({ job, events });
-    if (this.jobs.length === 1) this.work();
+    this.#events += events;
+    this.#jobs.push({ job, events });
+    if (this.#jobs.length === 1) this.work();
   }
 
+  /** Runs one slice, and asks for another turn if jobs remain. */
   work(): void {
-    let left = limits.watch_slice_events + this.events / WAITING_PER_EVENT;
-    for (let [first] = this.jobs; first !== undefined; [first] = this.jobs) {
-      if (left <= 0) return this.later();
+    let budget = limits.watch_slice_events + this.#events / WAITING_PER_EVENT;
+    for (let first = this.#jobs[0]; first !== undefined; first = this.#jobs[0]) {
+      if (budget <= 0) return this.later();
       const step = first.job.next();
       if (step.done === true) {
-        this.jobs.shift();
-        this.events -= first.events;
-      } else left -= step.value;
+        this.#jobs.shift();
+        this.#events -= first.events;
+      } else {
+        budget -= step.value;
+      }
     }
   }
 }

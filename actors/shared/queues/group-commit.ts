@@ -1,6 +1,6 @@
 /** Group commit: items that arrive during a write go into the next one, in order. */
 import { type CallbackActorLogic, type EventObject, fromCallback } from 'xstate';
-import type { System } from './messages/dispatch.js';
+import type { System } from '../messages/dispatch.js';
 
 /** More than Raft's bound on uncommitted bytes allows, so only a bug in a sender reaches it. */
 const ITEMS_MAX = 1_000_000;

@@ -1,9 +1,9 @@
 /** Describes the members of a configuration to clients. */
-import { type CatchUp, type ClientAddresses, findMember, hasVoter, membersOf } from '../../common/api/members.js';
-import type { ResultBody } from '../../common/operations/registry.js';
-import { type Configuration, type Member, type MemberId, memberId } from '../../common/raft-types.js';
-import { peerUrlsOf } from '../../machines/members/peer-urls.js';
-import { hex16 } from '../../common/base/bytes.js';
+import { type CatchUp, type ClientAddresses, findMember, hasVoter, membersOf } from '../../../common/api/members.js';
+import type { ResultBody } from '../../../common/operations/registry.js';
+import { type Configuration, type Member, type MemberId, memberId } from '../../../common/raft-types.js';
+import { peerUrlsOf } from '../../../machines/members/peer-urls.js';
+import { hex16 } from '../../../common/base/bytes.js';
 
 type Listed = ResultBody<'cluster.list'>['members'][number];
 
@@ -36,8 +36,10 @@ export function stateOf(configuration: Configuration, member: Member): Listed['s
   return member.auto_promote ? 'joining' : 'learner';
 }
 
+/** The peer URLs that the members have reported, by member. */
 export const advertisedUrls = (reports: readonly ClientAddresses[]): ReadonlyMap<MemberId, readonly string[]> =>
   new Map(reports.flatMap(({ member, peer_urls }) => (peer_urls === undefined ? [] : [[member, peer_urls]])));
 
+/** The member's name, or its id if it has none or is unknown. */
 export const nameOf = (member: MemberId, { voters, learners }: Configuration): string =>
   [...voters, ...learners].find(({ id }) => id === member)?.name || hex16(member);
