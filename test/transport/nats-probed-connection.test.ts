@@ -122,9 +122,10 @@ test('a refused connection reports the server’s reason, at the first dial and 
       /second cannot connect to NATS at \S+: maximum account active connections exceeded$/,
     ],
   ] as const) {
-    const options = { servers: [server.url], ...access, dial_timeout_ms: 500 };
-    open.push(await connectLink({ ...options, dial_timeout_ms: 30_000 }, realClock, 'first'));
-    await assert.rejects(connectLink(options, realClock, 'second'), expected);
+    const options = { servers: [server.url], ...access, dial_timeout_ms: 30_000 };
+    open.push(await connectLink(options, realClock, 'first'));
+    // The server's close races with the login.
+    for (let count = 0; count < 150; count++) await assert.rejects(connectLink(options, realClock, 'second'), expected);
   }
   const shrinking = await start({});
   const both = [await openProbed(shrinking, 'one'), await openProbed(shrinking, 'other')];

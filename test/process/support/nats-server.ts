@@ -2,7 +2,6 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { rmSync } from 'node:fs';
 import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { findNatsServer } from '../../../server/nats-server/program.js';
@@ -76,7 +75,7 @@ async function start(directory: string, port: number, options: NatsServerOptions
   const endedByRunner = () => process.exit(143);
   process.once('exit', endWithTest).once('SIGTERM', endedByRunner);
   child.once('exit', () => process.removeListener('exit', endWithTest).removeListener('SIGTERM', endedByRunner));
-  await untilAccepts(child, port);
+  await untilReady(child);
   return child;
 }
 
@@ -91,28 +90,20 @@ async function configure(directory: string, port: number, options: NatsServerOpt
   return file;
 }
 
-async function untilAccepts(child: ChildProcess, port: number): Promise<void> {
-  for (let attempt = 0; attempt < 500; attempt++) {
-    if (child.exitCode !== null) throw new Error(`nats-server ended with exit code ${child.exitCode}`);
-    if (await greets(port)) return;
-    await pause(20);
-  }
-  child.kill('SIGKILL');
-  throw new Error(`nats-server does not accept connections on port ${port}`);
-}
-
-/** A NATS server speaks first. */
-const greets = (port: number): Promise<boolean> =>
-  new Promise((resolve) => {
-    const socket = connect({ port, host: '127.0.0.1' });
-    const finish = (answer: boolean) => {
-      socket.destroy();
-      resolve(answer);
+/** It reads the log, because a trial connection would count against `max_connections` for a moment. */
+function untilReady(child: ChildProcess): Promise<void> {
+  let log = '';
+  return new Promise((resolve, reject) => {
+    const onData = (bytes: Buffer): void => {
+      log += bytes.toString();
+      if (!log.includes('Server is ready')) return;
+      child.stderr?.off('data', onData);
+      resolve();
     };
-    socket.once('data', () => finish(true));
-    socket.once('error', () => finish(false));
-    socket.once('close', () => resolve(false));
+    child.stderr?.on('data', onData);
+    child.once('close', (code) => reject(new Error(`nats-server ended with exit code ${code}: ${log}`)));
   });
+}
 
 async function end(child: ChildProcess): Promise<void> {
   if (child.exitCode !== null || child.signalCode !== null) return;

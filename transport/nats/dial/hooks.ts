@@ -125,7 +125,12 @@ async function openTransport(transport: NodeTransport, dials: Dials, options: Co
     if (!transport.connected) abandoned.abort();
     return close(error);
   };
-  useSocket(transport, await dials.openSocket(abandoned.signal));
+  const greeted = await dials.openSocket(abandoned.signal);
+  // nats.js writes CONNECT and PING separately. If a full server has closed by then, the second write would fail, and
+  // Node.js would discard the server's reason unread.
+  greeted.socket.cork();
+  void nextTurn().then(() => greeted.socket.uncork());
+  useSocket(transport, greeted);
 }
 
 /** The result's greeting includes the answer to the login. nats.js takes that greeting for an update. */
