@@ -175,7 +175,10 @@ describe('content is taken in place of a path', () => {
     'as a JSON string': (content) => JSON.stringify(content),
     'with spaces for line ends': (content) => content.replaceAll('\n', ' '),
     'without line ends': (content) => content.replaceAll('\n', ''),
-    'in base64': (content) => (content.includes('BEGIN') ? Buffer.from(content).toString('base64') : content),
+    'in base64': (content) => btoa(content),
+    'in base64, after a comment': (content) => btoa(`# Production\n${content}`),
+    'in base64, after a byte order mark': (content) => Buffer.from(`\ufeff${content}`).toString('base64'),
+    'in base64, with its own line ends written out': (content) => btoa(content).replace(/.{76}/g, '$&\\n'),
   };
   const login = (access: ConnectionOptions) => [accessOptions(access).authenticator].flat()[0]?.('nonce');
   for (const [how, form] of Object.entries(forms)) {
@@ -187,15 +190,21 @@ describe('content is taken in place of a path', () => {
       const access = accessOf({ cacert: bundle, cert: form(one.certificate), key: form(one.key) });
       const tls = accessOptions(access).tls as Record<'ca' | 'cert' | 'key', string>;
       createSecureContext({ ...tls });
-      const authorities = tls.ca.split(/(?=-----BEGIN)/).map((pem) => new X509Certificate(pem).toString());
+      const authorities = tls.ca.match(/-----BEGIN[^]*?-----END.*/g)?.map((pem) => new X509Certificate(pem).toString());
       assert.deepEqual(authorities, [other.certificate, authority.certificate]);
     });
   }
+
+  test('as bytes', () => {
+    const bytes = new TextEncoder().encode(text(creds)) as unknown as string;
+    assert.deepEqual(login({ servers: [], credentials_file: bytes }), login(accessOf({ 'nats-creds': creds })));
+  });
 
   test('damaged content is rejected, and neither the error nor a shown setting has any of it', () => {
     const damages: readonly ((content: string) => string)[] = [
       (content) => content.slice(0, 50),
       (content) => content.slice(12),
+      (content) => btoa(content).slice(2).replace(/.{76}/g, '$& '),
       (content) => content.split('\n').slice(1, 3).join('\\n').slice(0, -1),
     ];
     const files = { 'nats-creds': creds, 'nats-nkey': seed, cacert: ca, cert, key };

@@ -1,9 +1,9 @@
 /** Converts certificates, keys and credentials, as files or as content, to what Node.js and nats.js accept. */
 import { X509Certificate } from 'node:crypto';
-import { isUrl } from '../../common/base/realms.js';
 import { readFileSync } from 'node:fs';
+import { isUrl } from '../../common/base/realms.js';
 import { textOfFile } from '../../common/base/file-text.js';
-import { ENCODED, isContent, mayBeSecret, withLines } from './given-content.js';
+import { contentIn, mayBeSecret, withLines } from './given-content.js';
 
 const trimmedLines = (bytes: Uint8Array): readonly string[] =>
   textOfFile(bytes)
@@ -38,9 +38,8 @@ export const seedIn = (text: string): string => /^\s*(SU\w+)\s*$/m.exec(withLine
 
 /** The bytes of a setting that is a path or the content itself. Throws if the file cannot be read. */
 export function readPathOrContent(value: string): Uint8Array {
-  if (!isContent(value)) return readFileSync(value);
-  const text = String(value);
-  return Buffer.from(withLines(ENCODED.test(text) ? textOfFile(Buffer.from(text, 'base64')) : text));
+  const content = contentIn(value);
+  return content === undefined ? readFileSync(value) : Buffer.from(content);
 }
 
 export const PATH_OR_CONTENT = 'give the path of the file, or its whole content';
