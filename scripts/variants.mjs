@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { bundle, natsPackages } from './bundler.mjs';
 import { copyImported } from './copy-imported.mjs';
 
-/** Its default export differs between `import`, `require`, Bun and Turbopack, so both variants contain it. */
+/** Its default export differs between `import`, `require`, Bun and Turbopack, so each variant contains it. */
 const DIFF_PACKAGE = '@jest/diff-sequences';
 
 const BUILTIN = '/builtin/';
@@ -31,6 +31,7 @@ const importBuiltins = {
 export async function buildVariants(built, folder, entries) {
   await buildCommonJs(built, join(folder, 'commonjs'), entries);
   await buildForBundlers(built, join(folder, 'for-bundlers'), entries.client);
+  await buildForBrowsers(built, join(folder, 'for-browsers'));
 }
 
 /** For Jest, which has a `require` of its own, and for TypeScript's `module: commonjs` and `node16`. */
@@ -62,6 +63,15 @@ function buildForBundlers(built, outDir, client) {
     input: { client: join(built, `${client}.js`) },
     packages: [...natsPackages, DIFF_PACKAGE],
     plugins: [importBuiltins],
+    output: { entryFileNames: '[name].js' },
+  });
+}
+
+/** `browser` in package.json puts this in place of the one module that imports the diff package. */
+function buildForBrowsers(built, outDir) {
+  return bundle(outDir, {
+    input: { edits: join(built, 'client/history/edits.js') },
+    packages: [DIFF_PACKAGE],
     output: { entryFileNames: '[name].js' },
   });
 }

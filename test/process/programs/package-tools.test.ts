@@ -97,6 +97,14 @@ describe('in a CommonJS project', { skip }, async () => {
     }
   });
 
+  test("a browser's bundle does not import the diff package, whose default export Turbopack loses", async () => {
+    for (const name of ['quorate-client', 'quorate']) {
+      write('page.mjs', `export { diffValues } from '${name}';`);
+      const { stdout } = await tool('esbuild', 'page.mjs', '--bundle', '--format=esm', '--external:@jest/*');
+      assert.doesNotMatch(stdout, /from "@jest/, name);
+    }
+  });
+
   test('require gives the same copy as import, where Node.js can require ES modules', async () => {
     const compare = `import('quorate-client').then(({ op }) => console.log(op === require('quorate-client').op))`;
     assert.equal(await node('-e', compare), 'true');
