@@ -3,16 +3,19 @@
  * message in plain code, and passes to its chart only those that can change the mode. The chart runs in the actor's own
  * scope, so the inspection feed reports its definition, state and microsteps under the actor's id.
  */
-import type { AnyActorScope, AnyStateMachine, EventFromLogic, EventObject, SnapshotFrom } from 'xstate';
+import type { AnyStateMachine, EventFromLogic, EventObject, SnapshotFrom } from 'xstate';
 import type { System } from '../messages/dispatch.js';
 import { type LogicWithView, withView } from './with-view.js';
+
+/** What XState gives an actor's logic: the actor itself, its system, and the means to run actions. */
+type Scope = Parameters<AnyStateMachine['transition']>[2];
 
 export class RunningChart<Chart extends AnyStateMachine> {
   #snapshot: SnapshotFrom<Chart>;
 
   constructor(
     private readonly chart: Chart,
-    private readonly scope: AnyActorScope,
+    private readonly scope: Scope,
   ) {
     this.#snapshot = chart.getInitialSnapshot(scope) as SnapshotFrom<Chart>;
   }
@@ -49,8 +52,10 @@ export function withChart<Chart extends AnyStateMachine, Input, Message extends 
     handle: (actor, message: Message) => actor.handle(message),
     close: (actor) => actor.close?.(),
   });
-  const getInitialSnapshot = (scope: AnyActorScope, input: Input) => {
-    const actor = open(input, scope.system as System, (provided) => new RunningChart(provided, scope));
+  const getInitialSnapshot = (scope: Parameters<typeof logic.getInitialSnapshot>[0], input: Input) => {
+    // The scope's type names the actor's own snapshot, which these charts never read.
+    const start: StartChart<Chart> = (provided) => new RunningChart(provided, scope as unknown as Scope);
+    const actor = open(input, scope.system, start);
     const current = (): { readonly value: unknown; readonly context: unknown } => actor.chart.snapshot;
     return {
       ...logic.getInitialSnapshot(scope, actor),
@@ -62,5 +67,6 @@ export function withChart<Chart extends AnyStateMachine, Input, Message extends 
       },
     };
   };
-  return { ...logic, config: chart.config, getInitialSnapshot } as unknown as LogicWithView<Input, Message, View>;
+  // The inspection feed takes an actor's definition from `config`.
+  return { ...logic, config: chart.config, getInitialSnapshot };
 }
