@@ -5,11 +5,10 @@ import { badRequest } from '../common/api/errors.js';
 import type { ClientLink } from '../transport/ports/link.js';
 import { authOf } from './auth.js';
 import { clientClock, clientRandom, keepClockOf } from './clock.js';
-import { keepHistoryOf } from './connection/timelines.js';
+import { attachHistory } from './connection/timelines.js';
 import { clusterOf } from './cluster.js';
 import { type Connection, openConnection } from './connection/connection.js';
 import type { ServerOptions } from './connection/server-options.js';
-import { roundTripTimeout } from './connection/state.js';
 import { credentialsOf, replicaOf, subjectRootOf } from './convert/connect-options.js';
 import { toBytes } from './convert/requests.js';
 import { type Closing, disposable } from './disposable.js';
@@ -31,8 +30,11 @@ export function connectionOver(
   dial: (clock: Clock) => Promise<ClientLink>,
   server: ServerOptions = {},
 ): Promise<Connection> {
-  const timeout_ms = positive('timeoutMs', options.timeoutMs ?? DEFAULT_TIMEOUT_MS);
-  const watch_buffer_bytes = positive('watchBufferBytes', options.watchBufferBytes ?? DEFAULT_WATCH_BUFFER_BYTES);
+  const timeout_ms = requirePositive('timeoutMs', options.timeoutMs ?? DEFAULT_TIMEOUT_MS);
+  const watch_buffer_bytes = requirePositive(
+    'watchBufferBytes',
+    options.watchBufferBytes ?? DEFAULT_WATCH_BUFFER_BYTES,
+  );
   const clock = options.clock ?? clientClock;
   const { link } = options;
   return openConnection({
@@ -59,7 +61,7 @@ export function clientOn(
   canWait = (): boolean => true,
 ): Client {
   const { state } = connection;
-  const shutdown = new Shutdown(state.clock, () => roundTripTimeout(state));
+  const shutdown = new Shutdown(state.clock, () => state.queues.round_trip_timeout_ms);
   const { leases: plain, close: closeLeases } = leasesOf(connection, background);
   const leases: Client['lease'] = { ...plain, revoke: (id, options) => shutdown.waitFor(plain.revoke(id, options)) };
   const calls: Omit<Client, keyof Closing> = {
@@ -68,9 +70,9 @@ export function clientOn(
     cluster: clusterOf(connection),
     maintenance: maintenanceOf(connection),
     auth: authOf(connection),
-    namespace: (prefix) => within(toBytes('the prefix', prefix)),
+    namespace: (prefix) => createNamespaced(toBytes('the prefix', prefix)),
     close: async () => {
-      const cleaningUp = !state.closed && canWait() ? shutdown.begin() : undefined;
+      const cleaningUp = !state.lifecycle.isClosed && canWait() ? shutdown.begin() : undefined;
       if (cleaningUp !== undefined) await cleaningUp;
       watches.close();
       closeLeases();
@@ -79,26 +81,26 @@ export function clientOn(
   };
   const client: Client = disposable(calls, () => client.close());
   /** The client of a namespace. It shares the connection, so closing it does nothing. */
-  const within = (prefix: Uint8Array): Client => {
+  const createNamespaced = (prefix: Uint8Array): Client => {
     const namespace = namespaceOf(prefix);
     const inside = connectionWithin(connection, namespace);
     const confined: Client = {
       ...client,
       ...withValues({ kv: kvOf(inside), watch: (key, options) => watches.watch(key, options, namespace) }),
       lease: { ...leases, timeToLive: timeToLiveOf(inside) },
-      namespace: (more) => within(concatBytes([prefix, toBytes('the prefix', more)])),
+      namespace: (more) => createNamespaced(concatBytes([prefix, toBytes('the prefix', more)])),
       close: () => Promise.resolve(),
     };
     keepNamespacePrefixOf(confined, prefix);
     return disposable(confined, () => confined.close());
   };
   keepClockOf(client, state.clock);
-  keepHistoryOf(client, state);
+  attachHistory(client, state.history);
   keepShutdownOf(client, shutdown);
   return client;
 }
 
-function positive(option: string, value: number): number {
+function requirePositive(option: string, value: number): number {
   if (!(value > 0)) throw badRequest(`client: ${option} is ${String(value)}; it must be above 0`);
   return value;
 }

@@ -28,7 +28,7 @@ export async function connect(target?: unknown, more?: ConnectOptions): Promise<
     const options = connectOptionsOf(target, more);
     const connection = await connectionOver(options, (clock) => dial(options, clock));
     const name = options.clusterName ?? DEFAULT_CLUSTER;
-    if (options.link === undefined) connection.state.search = { name, found: new Set() };
+    if (options.link === undefined) connection.state.search.enable(name);
     return clientOn(connection);
   } catch (error) {
     throw error instanceof LinkError ? new ConnectError(error) : asQuorateError(error, 'InvalidArgument');

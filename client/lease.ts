@@ -42,7 +42,7 @@ export function leasesOf(
   const renew = (ids: readonly bigint[], options?: CallOptions, over = background) =>
     send(over, { op: 'lease.keepalive', body: { ids } }, options, readKept);
   const keeper = openKeeper(connection.state.clock, renew);
-  connection.state.onCutOff.add(keeper.loseAll);
+  connection.state.lifecycle.onCutOff(keeper.loseAll);
   const leases: Leases = {
     grant: (ttl, options) =>
       rejecting(() => {

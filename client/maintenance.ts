@@ -9,7 +9,7 @@ import { CALL_OPTIONS } from './arguments/option-names.js';
 import { type OptionNames, optionsOf } from './arguments/options.js';
 import { toHashKv, toStatus } from './convert/responses.js';
 import type { Connection } from './connection/connection.js';
-import { requestLeaderlessStatus } from './connection/leaderless.js';
+import { requestLeaderlessStatus } from './connection/checks/leaderless.js';
 import { clusterOf } from './cluster.js';
 import { call, reading, rejecting, send } from './operation-call.js';
 import type { Snapshot, SnapshotOptions } from './snapshot-types.js';

@@ -2,14 +2,14 @@
 import type { QuorateError } from '../common/api/errors.js';
 import { rangeBytes } from '../common/api/sizes.js';
 import type { Connection } from './connection/connection.js';
-import { wholeBytes } from './connection/large-request.js';
+import { wholeBytes } from './connection/send/large-request.js';
 import { toCreate } from './convert/requests.js';
 import type { Namespace } from './namespace.js';
 import type { Bytes } from './types.js';
 import type { Watcher, WatchOptions } from './watch-types.js';
 import { openWatchStream } from './watch/stream.js';
 import type { StreamSource, WatchStream } from './watch/subscription.js';
-import { makeWatcher } from './watch/watcher.js';
+import { createWatcher } from './watch/watcher.js';
 import type { Origin } from '../common/api/origin.js';
 
 export interface WatchApi {
@@ -29,7 +29,7 @@ export function streamPool({ state }: Connection): StreamPool {
   const endAll: StreamPool['endAll'] = (error) => {
     for (const stream of streams) stream.endAll(error);
   };
-  state.onCutOff.add(endAll);
+  state.lifecycle.onCutOff(endAll);
   const pool: StreamPool = {
     endAll,
     /** Watchers that require a leader get their own streams, which end without one while the others wait. */
@@ -69,7 +69,7 @@ export function watchesOf(
       const within = namespace === undefined ? create : { ...create, ranges: create.ranges.map(namespace.range) };
       const takeStream = () => streams.take(within, options.requireLeader === true);
       const parts = { create: { ...within, origin }, takeStream, connection: connection.state, principal };
-      return makeWatcher({ ...parts, view: namespace?.response }, options);
+      return createWatcher({ ...parts, view: namespace?.response }, options);
     },
     close: () => streams.close(),
   };

@@ -1,5 +1,4 @@
 /** The inspector's user, for the requests that it sends without the client: inspections, drills and its put. */
-import { logIn } from '../client/connection/login.js';
 import type { ConnectionState } from '../client/connection/state.js';
 import { refusalByText } from '../common/api/errors.js';
 import type { ClientLink } from '../transport/ports/link.js';
@@ -44,7 +43,7 @@ export function userLink(state: ConnectionState, natsUser: string | undefined): 
         };
       }
       if (clock.now_ms() - failure.at_ms > LOGIN_PAUSE_MS) {
-        void logIn(state, login).then((refusal) => {
+        void login.logIn().then((refusal) => {
           failure = { message: refusal?.message ?? '', at_ms: refusal === null ? -Infinity : clock.now_ms() };
         });
       }

@@ -8,7 +8,20 @@ import type { CallOptions } from '../base-types.js';
 import type { Destination } from './destination.js';
 import type { Origin } from '../../common/api/origin.js';
 import type { RoundTrip } from '../../common/network/round-trip.js';
-import type { Upload } from './uplink.js';
+import type { Upload } from './send/uplink.js';
+
+export const MiB = 1024 * 1024;
+
+/** Limits on open and in-flight calls. */
+export const bounds = {
+  /** Bytes of calls that have no outcome yet; beyond, a call is rejected. */
+  held_bytes_max: 256 * MiB,
+  /** Bytes and calls that are sent and have no response; beyond, calls wait. */
+  in_flight_bytes_max: 16 * MiB,
+  in_flight_max: 16_384,
+  /** Kept free in a message for its headers. */
+  headers_bytes: 1024,
+} as const;
 
 /** A symbol, so that recipes of either package can pass it with the public options. */
 export const UNTIL_OUTCOME = Symbol.for('quorate.untilOutcome');
@@ -16,15 +29,31 @@ export const UNTIL_OUTCOME = Symbol.for('quorate.untilOutcome');
 export interface RequestOptions extends CallOptions {
   /** Once the write may have reached a node, it is resent under its id through an outage of any length. */
   readonly [UNTIL_OUTCOME]?: boolean | undefined;
-  /** Whose token goes with the call, read anew for each attempt. The default is the connection's own. */
+  /** Whose token goes with the call, read anew for each attempt. The default is the connection's. */
   readonly principal?: Principal | undefined;
   /** The client of an etcd API server for which the call is made. */
   readonly origin?: Origin | undefined;
-  /** [safety] A write that is passed on keeps the id that its own client gave it, so a retry is applied once. */
+  /** [safety] A write that is passed on keeps the id that its first client gave it, so a retry is applied once. */
   readonly passedId?: RequestId | undefined;
 }
 
 export type Succeeded = Extract<Answer, { readonly ok: true }>;
+
+/** What a call is created from. */
+export interface Submission {
+  readonly request: Request;
+  readonly write: boolean;
+  readonly destination: Destination;
+  readonly options: RequestOptions | undefined;
+  /** The request id of an earlier attempt that did not use this connection. */
+  readonly attempted?: RequestId | undefined;
+  /** The client makes this small call for itself. Other work depends on it, so `held_bytes_max` does not apply. */
+  readonly isInternal?: boolean;
+  readonly succeed: (answer: Succeeded) => void;
+  readonly fail: (error: QuorateError) => void;
+}
+
+export type Submit = (submission: Submission) => Call;
 
 export interface Call {
   /** Identifies the call across attempts. Together with the client's id, it forms a write's request id. */
@@ -35,7 +64,7 @@ export interface Call {
   readonly write: boolean;
   readonly principal: Principal;
   readonly origin?: Origin | undefined;
-  /** `Login.completed` when it was first refused for its token. -1: it was not. */
+  /** `Login.completed` when it was first rejected for its token. -1: it was not. */
   loginsBefore: number;
   queue: SendQueue;
   /** Size counted against `bounds`: at least the size on the wire. */
@@ -43,7 +72,7 @@ export interface Call {
   readonly budget_ms: number;
   deadline_ms: number;
   readonly untilOutcome: boolean;
-  /** When to resend it, if the newest attempt has not been answered. */
+  /** When to resend it, if the newest attempt has no response. */
   overdue_ms: number;
   /** [safety] The highest log index seen when this was first sent; the same in every attempt. -1: not sent yet. */
   since: number;
@@ -52,10 +81,10 @@ export interface Call {
   /** The newest attempt, while it is under way. */
   attempt: Attempt | null;
   /** The member holds that attempt back for a rate limit. It is not late, and does not count as in flight. */
-  isHeld?: boolean;
+  isHeld: boolean;
   /** Each attempt doubles the time for which the next may be silent. A lost connection resets the count. */
   attempts: number;
-  /** [safety] Attempts that may have reached a node: published, and not answered with NATS's "no responders". */
+  /** [safety] Attempts that may have reached a node: published, and not known to be undelivered. */
   possibleDeliveries: number;
   /** The last error that did not settle the call. */
   lastError: Error | undefined;
@@ -67,7 +96,7 @@ export interface Call {
   unhook: (() => void) | undefined;
 }
 
-/** One message that carried calls. A late answer still counts, even when a newer attempt is under way. */
+/** One message that carried calls. A late response still counts, even when a newer attempt is under way. */
 export interface Attempt {
   readonly queue: SendQueue;
   readonly calls: readonly Call[];
@@ -85,24 +114,24 @@ export interface Attempt {
   overdue_ms: number;
   /** It has given its queue a sample of the round trip. */
   isMeasured: boolean;
-  /** At least one answer has arrived. */
-  answered: boolean;
-  /** The messages that have arrived for it, pieces included. */
+  /** The messages that have arrived for it, chunks included. */
   responses: number;
-  isAnsweredInPieces: boolean;
+  hasChunkedResponse: boolean;
   /** It has one call, and asks the member for a single response. */
   readonly requestsOneResponse: boolean;
   /** A test has shown that it will get no further response. */
   isTested: boolean;
-  over: boolean;
+  /** The link passes on no further response to it. */
+  isEnded: boolean;
   /** One of its calls has failed. The queue backs off once for all of them. */
   failureNoted: boolean;
 }
 
+/** Asks a member to take a large request in chunks. */
 interface Announcement {
-  /** That of its call. */
+  /** The number of its call. */
   readonly number: number;
-  readonly answer: Promise<LinkMessage>;
+  readonly response: Promise<LinkMessage>;
   readonly bytes: number;
   readonly term: number;
   readonly sent_ms: number;
@@ -113,18 +142,19 @@ export interface SendQueue {
   /** Calls that are not in an attempt; sorted by number when they leave. */
   waiting: Call[];
   sorted: boolean;
-  /** Attempts without any answer yet. Empty for unbatched calls, which gain nothing by waiting. */
-  unanswered: readonly Attempt[];
-  /** The attempt whose last piece is not sent yet. */
-  inPieces: Attempt | undefined;
-  /** The announcement for the next request in pieces. */
+  /** Attempts without any response yet. Empty for unbatched calls, which gain nothing by waiting. */
+  awaited: readonly Attempt[];
+  /** The attempt whose last chunk is not sent yet. */
+  inChunks: Attempt | undefined;
+  /** The announcement for the next request in chunks. */
   ahead: Announcement | undefined;
-  /** The time to a message's first answer. For a write, that includes its commit. */
+  /** The time to a message's first response. For a write, that includes its commit. */
   readonly roundTrip: RoundTrip;
   /** Calls were left waiting for the window, and not to fill a batch. */
   isThrottled: boolean;
-  /** A timer runs until the next message may overlap the unanswered ones. */
+  /** A timer runs until the next message may overlap the awaited ones. */
   hasGapTimer: boolean;
+  /** The end of the backoff. */
   not_before_ms: number;
   /** Consecutive failed attempts. */
   failures: number;

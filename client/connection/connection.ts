@@ -1,41 +1,64 @@
-/** A client's connection: runs its chart, takes calls, and checks their deadlines with one timer. */
-import { createActor } from 'xstate';
-import { connectionMachine } from '../../machines/client/connection.machine.js';
-import { type Clock, type Random, stallMeter } from '../../common/base/clock.js';
+/**
+ * A client's connection: puts its parts together, dials, and takes calls.
+ *
+ * A *call* is one request of the program, from `submit` until it is *settled* with a result or an error. An *attempt*
+ * is one message that carries calls; a call may need several. An *outcome* is a response that settles a call: its
+ * result, or an error that a retry would not change (retry-policy.ts). A call goes this way:
+ *
+ * 1. submit.ts gives it a number and a deadline, and puts it into the queue for its destination.
+ * 2. send/ takes the waiting calls at the end of the turn, in the order of their numbers, and sends them as attempts. A
+ *    call waits while its queue backs off, the in-flight window is full, or its user is logging in. A new write also
+ *    waits for a recent log index, its `since` (send/primer.ts).
+ * 3. receive.ts settles it with an outcome. After any other response, a failed attempt or too long a silence, resend.ts
+ *    puts it back into its queue, and it goes on at step 2.
+ * 4. The sweep in scheduler.ts fails it at its deadline. The checks in checks/ end a useless wait earlier.
+ *
+ * Invariants:
+ * - Every attempt of a write has the same request id: the client's id, the call's number and `since`. The cluster
+ *   applies an id once, and responds to a copy with the first outcome. Only a write that was certainly not applied gets
+ *   a new `since`.
+ * - A call belongs to at most one attempt, its newest. An outcome counts from any attempt, but only a failure of the
+ *   newest causes a resend.
+ * - `Call.possibleDeliveries` counts the attempts that may have reached a node. It falls only when NATS or the
+ *   responder rules a delivery out. If a write ends without an outcome while the count is above 0, its error has
+ *   `maybe_applied`.
+ *
+ * Example: the leader commits put 7 and dies before it responds. The call is resent, and NATS reports "no responders",
+ * so the count goes from 1 to 2 and back to 1. The queue backs off and tries again, until the new leader finds the
+ * request id and responds with the first outcome. Had the deadline come first, the put would have failed with a timeout
+ * and `maybe_applied`.
+ */
 import { asQuorateError, QuorateError } from '../../common/api/errors.js';
-import type { ClientLink } from '../../transport/ports/link.js';
+import { ANONYMOUS } from '../../common/api/principal.js';
+import { TransientMap } from '../../common/base/transient-map.js';
 import type { Request } from '../../transport/ports/client-api.js';
+import { type ClientLink, LinkError } from '../../transport/ports/link.js';
+import type { RequestOptions, Submission, Submit, Succeeded } from './call.js';
 import { rejectAtCaller } from './caller-stack.js';
-import type { RequestOptions, Succeeded } from './call.js';
-import { resetIfReplaced } from './lost-history.js';
-import { clusterSearch, explainAbsence } from './cluster-search.js';
-import { type Destination, permittedDestination } from './destination.js';
-import { lateAnswerCheck } from './late-answers.js';
-import { leaderLossCheck } from './leaderless.js';
-import { logIn } from './login.js';
+import { ClusterSearch } from './checks/cluster-search.js';
+import { ClusterIdentity } from './cluster-identity.js';
+import type { Destination } from './destination.js';
+import { Lifecycle } from './lifecycle.js';
+import { type Credentials, Login } from './login.js';
+import { forgetHistory } from './lost-history.js';
+import { MemberDiscovery } from './members/discovery.js';
+import { KnownMembers } from './members/known.js';
 import { nearDestination } from './members/nearby.js';
-import { oneResponseCheck } from './one-response.js';
-import { resendOverdue } from './receive.js';
-import { awaitsOutcome, closedError, deadlineError } from './retry-policy.js';
-import { sendWaiting } from './send.js';
-import type { ServerOptions } from './server-options.js';
-import { clearTimers, type ConnectionState, type Credentials, fail, newConnectionState, setTimer } from './state.js';
-import { type Submission, submit } from './submit.js';
+import { InFlightWindow, OpenCalls } from './open-calls.js';
+import { closedError } from './retry-policy.js';
+import { Scheduler } from './scheduler.js';
+import { SeenLog } from './seen-log.js';
+import { SendQueues } from './send/send-queue.js';
+import { Uplink } from './send/uplink.js';
+import type { ConnectionSettings, ConnectionState } from './state.js';
+import { submit } from './submit.js';
+import { judgePosition } from './timeline-check.js';
+import { HistoryTracker } from './timelines.js';
 
-const SWEEP_MS = 10;
-/** After a longer wait for a sweep, the answers that have arrived are read before their calls count as overdue. */
-const STALL_MS = 100;
-
-export interface ConnectionParts extends ServerOptions {
-  /** Makes the first connection to a server; rejects when none lets us in. */
+export interface ConnectionParts extends ConnectionSettings {
+  /** Makes the first connection to a server. Rejects if none accepts it. */
   readonly dial: () => Promise<ClientLink>;
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly cluster: string;
-  readonly replica?: string | undefined;
   readonly credentials?: Credentials | undefined;
-  readonly timeout_ms: number;
-  readonly watch_buffer_bytes: number;
 }
 
 export interface Connection {
@@ -53,128 +76,119 @@ export interface Connection {
   close(): Promise<void>;
 }
 
-/** Rejects also if the cluster refuses the login. */
+const notConnected = (): LinkError => new LinkError('disconnected', 'quorate: not connected yet');
+
+/** The link of a connection before its first dial. */
+export const undialled: ClientLink = {
+  max_payload: 0,
+  connected: false,
+  request: () => Promise.reject(notConnected()),
+  requestMany: () => Promise.reject(notConnected()),
+  stream: () => {
+    throw notConnected();
+  },
+  publish: () => false,
+  close: () => Promise.resolve(),
+};
+
+/** Dials and logs in. Rejects also if the cluster rejects the login. */
 export async function openConnection(parts: ConnectionParts): Promise<Connection> {
-  const connection = await dialled(parts);
-  const { state } = connection;
-  const refusal = state.login === null ? null : await logIn(state, state.login);
-  if (refusal === null) return connection;
+  const connection = await dialConnection(parts);
+  const { login } = connection.state;
+  const rejection = login === null ? null : await login.logIn();
+  if (rejection === null) return connection;
   await connection.close();
-  throw refusal;
+  throw rejection;
 }
 
 /** Needs no cluster: the login waits until a member asks for it. */
-export async function dialled(parts: ConnectionParts): Promise<Connection> {
-  let sending = false;
-  let sweepScheduled = false;
-  const wake = (): void => {
-    if (sending || state.closed) return;
-    sending = true;
-    state.clock.soon(() => {
-      sending = false;
-      observe();
-      if (state.publishing) sendWaiting(state);
-    });
-  };
-  const scheduleSweep = (): void => {
-    if (sweepScheduled || state.closed || state.calls.size === 0) return;
-    sweepScheduled = true;
-    const stalled_ms = stallMeter(state.clock, STALL_MS);
-    setTimer(state, () => (stalled_ms() > 0 ? state.clock.soon(sweepNow) : sweepNow()), SWEEP_MS);
-  };
-  const sweepNow = (): void => {
-    sweepScheduled = false;
-    observe();
-    sweep(state);
-    if (state.publishing) for (const check of checks) check(state.clock.now_ms());
-    scheduleSweep();
-  };
-  const state = newConnectionState({ ...parts, wake, scheduleSweep });
-  // A replica makes these checks for its clients.
-  const clusterChecks =
-    state.replica === undefined ? [lateAnswerCheck(state), leaderLossCheck(state), clusterSearch(state)] : [];
-  const checks = [...clusterChecks, oneResponseCheck(state)];
-  const actor = createActor(
-    connectionMachine.provide({
-      actions: {
-        sendWaiting: wake,
-        forgetSilence: () => state.members.silent_until_ms.clear(),
-        endCalls: () => endCalls(state),
-      },
-    }),
-  );
-  actor.subscribe((snapshot) => (state.publishing = snapshot.hasTag('publishing')));
-  /** The link has only a `connected` flag; this turns its changes into events for the chart. */
-  const observe = (): void => {
-    if (state.publishing === state.link.connected || state.closed) return;
-    actor.send({ type: state.link.connected ? 'restored' : 'lost' });
-  };
-  actor.start();
+export async function dialConnection({ dial, credentials, ...settings }: ConnectionParts): Promise<Connection> {
+  const state = createState(settings, credentials);
+  const { lifecycle } = state;
   try {
-    state.link = await parts.dial();
+    state.link = await dial();
   } catch (error) {
-    actor.send({ type: 'refused' });
+    lifecycle.noteDial('refused');
     throw error;
   }
-  actor.send({ type: 'opened' });
+  lifecycle.noteDial('opened');
   const close = async (): Promise<void> => {
-    if (!state.closed) actor.send({ type: 'closed' });
+    lifecycle.close();
     await state.link.close();
   };
-  closeWithLink(state, close);
-  return { state, request: requestsOf(state), close };
+  void state.link.ended?.then((cause) => {
+    if (lifecycle.isClosed) return;
+    const error = new QuorateError('Canceled', cause.message, false, { cause });
+    lifecycle.close(error);
+    void close();
+    lifecycle.cutOff(() => error);
+  });
+  return { state, request: createRequester(state), close };
 }
 
-const requestsOf =
-  (state: ConnectionState): Connection['request'] =>
-  (request, write, requested, options, read, attempted) =>
-    new Promise((resolve, forward) => {
-      const reject = (error: QuorateError): void =>
-        state.forwardsErrors ? forward(error) : resolve(rejectAtCaller(error));
-      const near = requested.type === 'leader' ? nearDestination(state, request) : undefined;
-      const destination = near ?? permittedDestination(state, request.op, requested);
+function createState(settings: ConnectionSettings, credentials: Credentials | undefined): ConnectionState {
+  const { clock, random, localMember } = settings;
+  const wake = (): void => scheduler.scheduleSend();
+  const submitCall: Submit = (submission) => submit(state, submission);
+  const inFlight = new InFlightWindow();
+  const calls = new OpenCalls(random.bytes(16), inFlight, wake);
+  const queues = new SendQueues(clock);
+  const identity = new ClusterIdentity();
+  const members = new KnownMembers(random.below(0, 1024), localMember?.name);
+  const login = credentials ? new Login(credentials, { ...settings, calls, submit: submitCall, wake }) : null;
+  const lifecycle: Lifecycle = new Lifecycle(clock, {
+    sendWaiting: wake,
+    forgetSilence: () => members.forgetSilence(),
+    endCalls: () => {
+      for (const call of calls.values()) calls.fail(call, closedError(call, lifecycle.closedBy));
+    },
+  });
+  const state: ConnectionState = {
+    ...settings,
+    link: undialled,
+    lifecycle,
+    login,
+    principal: login?.principal ?? ANONYMOUS,
+    calls,
+    queues,
+    inFlight,
+    attempts: new TransientMap(),
+    uplink: new Uplink(clock, wake),
+    wake,
+    scheduleSweep: () => scheduler.scheduleSweep(),
+    identity,
+    log: new SeenLog(clock, settings.ignoresSeenIndex === true),
+    history: new HistoryTracker({
+      clock,
+      isInsideMember: localMember !== undefined,
+      judge: (position) => judgePosition(state, position),
+      onLost: (reason) => forgetHistory(state, reason),
+    }),
+    members,
+    discovery: new MemberDiscovery({ ...settings, members, lifecycle, submit: submitCall, link: () => state.link }),
+    search: new ClusterSearch(identity, queues, settings.replica),
+    oneResponseUntil: { calls_ms: -Infinity, watches_ms: -Infinity },
+  };
+  const scheduler = new Scheduler(state);
+  return state;
+}
+
+function createRequester(state: ConnectionState): Connection['request'] {
+  return (request, write, requested, options, read, attempted) =>
+    new Promise((resolve, reject) => {
+      const fail = (error: QuorateError): void => {
+        if (state.forwardsErrors) reject(error);
+        else resolve(rejectAtCaller(error));
+      };
       const succeed = (answer: Succeeded): void => {
         try {
           resolve(read(answer));
         } catch (error) {
-          reject(asQuorateError(error, 'Internal'));
+          fail(asQuorateError(error, 'Internal'));
         }
       };
-      submit(state, { request, write, destination, options, attempted, succeed, fail: reject });
+      const near = requested.type === 'leader' ? nearDestination(state, request) : undefined;
+      const destination = near ?? state.queues.permitted(request.op, requested);
+      submit(state, { request, write, destination, options, attempted, succeed, fail });
     });
-
-function closeWithLink(state: ConnectionState, close: () => Promise<void>): void {
-  void state.link.ended?.then((cause) => {
-    if (state.closed) return;
-    state.closedBy = new QuorateError('Canceled', cause.message, false, { cause });
-    void close();
-    for (const listener of state.onCutOff) listener(state.closedBy);
-  });
-}
-
-function endCalls(state: ConnectionState): void {
-  state.closed = true;
-  clearTimers(state);
-  for (const call of state.calls.values()) fail(state, call, closedError(call, state.closedBy));
-}
-
-/** Checks deadlines, unanswered attempts, and queues whose backoff is over. */
-function sweep(state: ConnectionState): void {
-  const now = state.clock.now_ms();
-  resetIfReplaced(state, now);
-  if (state.earliest_ms <= now) endOverdueCalls(state, now);
-  for (const attempt of state.attempts.values()) if (attempt.overdue_ms <= now) resendOverdue(state, attempt, now);
-  if (!state.publishing) return;
-  for (const queue of state.queues.values()) {
-    if (queue.waiting.length > 0 && queue.not_before_ms <= now) return state.wake();
-  }
-}
-
-function endOverdueCalls(state: ConnectionState, now_ms: number): void {
-  state.earliest_ms = Infinity;
-  for (const call of state.calls.values()) {
-    if (call.deadline_ms <= now_ms && awaitsOutcome(call)) call.deadline_ms = now_ms + call.budget_ms;
-    if (call.deadline_ms > now_ms) state.earliest_ms = Math.min(state.earliest_ms, call.deadline_ms);
-    else fail(state, call, explainAbsence(state, deadlineError(call, state.publishing, state.link.trouble)));
-  }
 }

@@ -34,7 +34,7 @@ export function forwardingDestination(request: Request, member: string | undefin
   return destinationOf(request, needsLeader ? undefined : member);
 }
 
-/** True for writes. A read-only transaction is not replicated, so it needs no request id (B-17). */
+/** True for writes. A read-only transaction is not replicated, so it needs no request id. */
 export function needsRequestId(request: Request): boolean {
   const route = routeOf(request);
   return isWrite(request) && route !== 'local' && route !== 'readIndex';
@@ -42,23 +42,19 @@ export function needsRequestId(request: Request): boolean {
 
 /** The destination of a linearizable read when batches are not allowed. Other requests keep theirs. */
 export function unbatchedDestination(op: Operation, destination: Destination): Destination {
-  const batched = destination.type === 'leader' || (destination.type === 'member' && !destination.serializable);
-  if (batched && (op === 'kv.history' || op === 'kv.revision' || op === 'kv.timeline')) {
-    // `batch.read` keeps it linearizable and needs no further permission. An older node refuses it there, where on the
+  const isLinearizableBatch =
+    destination.type === 'leader' || (destination.type === 'member' && !destination.serializable);
+  if (!isLinearizableBatch) return destination;
+  if (op === 'kv.history' || op === 'kv.revision' || op === 'kv.timeline') {
+    // `batch.read` keeps it linearizable and needs no further permission. An older node rejects it there, where on the
     // operation's own subject it would be silent.
     return destination.type === 'leader' ? { type: 'anyMember' } : { ...destination, serializable: true };
   }
-  if (op !== 'kv.range' || !batched) return destination;
+  if (op !== 'kv.range') return destination;
   return { type: 'single', op, member: destination.type === 'leader' ? undefined : destination.member };
 }
 
-export const permittedDestination = (
-  { unbatchedReads }: { readonly unbatchedReads: boolean },
-  op: Operation,
-  destination: Destination,
-): Destination => (unbatchedReads ? unbatchedDestination(op, destination) : destination);
-
-/** The key of a destination's queue in `ConnectionState.queues`. */
+/** The key of a destination's queue in `SendQueues`. */
 export function sendQueueName(destination: Destination): string {
   switch (destination.type) {
     case 'leader':
@@ -67,19 +63,21 @@ export function sendQueueName(destination: Destination): string {
     case 'near':
       return `near ${destination.member}`;
     case 'member':
-      return `${destination.serializable ? 'read' : 'ask'} ${destination.member}`;
+      return `${destination.serializable ? 'read' : 'batch'} ${destination.member}`;
     case 'single':
       return `${destination.op} ${destination.member ?? ''}`;
   }
 }
+
+export const namesMember = (destination: Destination): boolean =>
+  'member' in destination && destination.member !== undefined;
 
 /** The prefix of the cluster, or of the client's replica if it has one. A request for a named member bypasses that. */
 export function subjectPrefixOf(
   { cluster, replica }: { readonly cluster: string; readonly replica?: string | undefined },
   destination: Destination,
 ): string {
-  const namesMember = 'member' in destination && destination.member !== undefined;
-  return replica === undefined || namesMember ? cluster : replicaRoot(cluster, replica);
+  return replica === undefined || namesMember(destination) ? cluster : replicaRoot(cluster, replica);
 }
 
 /** `chosen` is the member picked for this attempt at `anyMember`. Without one, NATS picks. */

@@ -1,91 +1,145 @@
-/** Logs a client in with its name and password: when it connects, and whenever a member refuses its token. */
+/** Logs a client in with its name and password: when it connects, and whenever a member rejects its token. */
 import { errorOf, isError, type QuorateError } from '../../common/api/errors.js';
 import { ANONYMOUS, type Principal } from '../../common/api/principal.js';
-import type { Succeeded } from './call.js';
-import { isForeign, isOutcome, refusedUnsent } from './retry-policy.js';
-import { type ConnectionState, fail, type Login } from './state.js';
-import { submit } from './submit.js';
 import { isJwt, isOwnToken } from '../../common/auth/tokens.js';
+import type { Call, Submit, Succeeded } from './call.js';
+import type { OpenCalls } from './open-calls.js';
+import { isForeign, isOutcome, unsentError } from './retry-policy.js';
+import type { ServerOptions } from './server-options.js';
 
 /** The calls' timeout may be shorter than bcrypt takes. */
 const LOGIN_TIMEOUT_MS_MIN = 5_000;
-/** A call or a watcher that is still refused after so many logins gets the refusal. */
+/** A call or a watcher that is still rejected after so many logins fails. */
 const LOGINS_MAX = 3;
 
+export interface Credentials {
+  readonly name: string;
+  readonly password: string;
+}
+
+interface LoginParts extends Pick<ServerOptions, 'currentPassword'> {
+  readonly timeout_ms: number;
+  readonly calls: OpenCalls;
+  readonly submit: Submit;
+  readonly wake: () => void;
+}
+
 /** A call or a watcher. */
-interface Refusable {
-  /** How many logins were completed when its token was first refused; -1 until then. */
+interface TokenUser {
+  /** How many logins were completed when its token was first rejected; -1 until then. */
   loginsBefore: number;
 }
 
-export function noteRefusedToken(login: Login, refused: Refusable): void {
-  if (refused.loginsBefore < 0) refused.loginsBefore = login.completed;
-}
+export class Login {
+  readonly #credentials: Credentials;
+  readonly #parts: LoginParts;
+  readonly #principal = { type: 'token' as const, token: '' };
+  #pending: Promise<QuorateError | null> | null = null;
+  #call: Call | undefined;
+  #completed = 0;
 
-/** False: so many logins have not helped this call or watcher that a further one would not either. */
-export const mayLogInAgain = (login: Login, refused: Refusable): boolean =>
-  login.completed - refused.loginsBefore < LOGINS_MAX;
-
-/**
- * Starts a login, unless one is under way. Resolves with the cluster's refusal, which has also failed the calls that
- * waited. Null: they go on, with a new token or, if auth is disabled or the cluster is away, without one.
- */
-export function logIn(state: ConnectionState, login: Login): Promise<QuorateError | null> {
-  login.pending ??= fetchToken(state, login).then((refusal) => {
-    login.pending = null;
-    if (refusal !== null) failWaiting(state, login, refusal);
-    state.wake();
-    return refusal;
-  });
-  return login.pending;
-}
-
-async function fetchToken(state: ConnectionState, login: Login): Promise<QuorateError | null> {
-  try {
-    const answer = await authenticate(state, login);
-    if (!('result' in answer) || answer.result.op !== 'auth.authenticate') return null;
-    login.principal.token = answer.result.body.token;
-  } catch (thrown) {
-    const error = thrown as QuorateError;
-    if (!isError(error, 'AuthNotEnabled')) return isOutcome(error) && !isForeign(error) ? error : null;
-    login.principal.token = '';
+  constructor(credentials: Credentials, parts: LoginParts) {
+    this.#credentials = credentials;
+    this.#parts = parts;
   }
-  login.completed++;
-  return null;
-}
 
-const authenticate = (state: ConnectionState, login: Login): Promise<Succeeded> =>
-  new Promise((succeed, fail) => {
-    login.call = submit(state, {
-      request: {
-        op: 'auth.authenticate',
-        body: { name: login.name, password: state.currentPassword?.() ?? login.password },
-      },
-      write: false,
-      isInternal: true,
-      destination: { type: 'single', op: 'auth.authenticate', member: undefined },
-      options: { timeoutMs: Math.max(LOGIN_TIMEOUT_MS_MIN, state.timeout_ms), principal: ANONYMOUS },
-      succeed,
-      fail,
+  get name(): string {
+    return this.#credentials.name;
+  }
+
+  /** Always the same object. Its token is empty before the first login, and while auth is disabled. */
+  get principal(): { readonly type: 'token'; readonly token: string } {
+    return this.#principal;
+  }
+
+  /** While a login is under way, the calls of `principal` wait. */
+  get isPending(): boolean {
+    return this.#pending !== null;
+  }
+
+  /** The call of the latest login. */
+  get call(): Call | undefined {
+    return this.#call;
+  }
+
+  /** The number of logins that gave a token, or showed that none is needed. */
+  get completed(): number {
+    return this.#completed;
+  }
+
+  /**
+   * Starts a login, unless one is under way. Resolves with the cluster's rejection, which has also failed the calls
+   * that waited. Null: they go on, with a new token or, if auth is disabled or the cluster is away, without one.
+   */
+  logIn(): Promise<QuorateError | null> {
+    this.#pending ??= this.#fetchToken().then((rejection) => {
+      this.#pending = null;
+      if (rejection !== null) this.#failWaiting(rejection);
+      this.#parts.wake();
+      return rejection;
     });
-  });
+    return this.#pending;
+  }
 
-function failWaiting(state: ConnectionState, login: Login, refusal: QuorateError): void {
-  for (const call of state.calls.values()) {
-    if (call.principal === login.principal && call.attempt === null) fail(state, call, refusedUnsent(call, refusal));
+  /** Records that a member has rejected the token. Returns whether a further login may still help. */
+  noteRejectedToken(user: TokenUser): boolean {
+    if (user.loginsBefore < 0) user.loginsBefore = this.#completed;
+    return this.#completed - user.loginsBefore < LOGINS_MAX;
+  }
+
+  forgetToken(): void {
+    this.#principal.token = '';
+  }
+
+  async #fetchToken(): Promise<QuorateError | null> {
+    try {
+      const answer = await this.#authenticate();
+      if (!('result' in answer) || answer.result.op !== 'auth.authenticate') return null;
+      this.#principal.token = answer.result.body.token;
+    } catch (thrown) {
+      const error = thrown as QuorateError;
+      if (!isError(error, 'AuthNotEnabled')) return isOutcome(error) && !isForeign(error) ? error : null;
+      this.forgetToken();
+    }
+    this.#completed++;
+    return null;
+  }
+
+  #authenticate(): Promise<Succeeded> {
+    const { submit, currentPassword, timeout_ms } = this.#parts;
+    return new Promise((succeed, fail) => {
+      const password = currentPassword?.() ?? this.#credentials.password;
+      this.#call = submit({
+        request: { op: 'auth.authenticate', body: { name: this.name, password } },
+        write: false,
+        isInternal: true,
+        destination: { type: 'single', op: 'auth.authenticate', member: undefined },
+        options: { timeoutMs: Math.max(LOGIN_TIMEOUT_MS_MIN, timeout_ms), principal: ANONYMOUS },
+        succeed,
+        fail,
+      });
+    });
+  }
+
+  #failWaiting(rejection: QuorateError): void {
+    const { calls } = this.#parts;
+    for (const call of calls.values()) {
+      if (call.principal === this.#principal && call.attempt === null) calls.fail(call, unsentError(call, rejection));
+    }
   }
 }
 
 /* ---- tokens ------------------------------------------------------------------------------------------------------ */
 
-/** Empty if there is none. A malformed token is not sent, because versions without users refuse the field. */
+/** Empty if there is none. A malformed token is not sent, because versions without users reject the field. */
 export function tokenToSend(principal: Principal): string {
   const token = principal.type === 'token' ? principal.token : '';
   return token !== '' && (isOwnToken(token) || isJwt(token)) ? token : '';
 }
 
+const hasMalformedToken = (principal: Principal): boolean =>
+  principal.type === 'token' && principal.token !== '' && tokenToSend(principal) === '';
+
 /** The error for the caller. A malformed token was not sent, so the member took its caller for anonymous. */
 export const errorFor = (principal: Principal, error: QuorateError): QuorateError =>
-  isError(error, 'UserEmpty') && principal.type === 'token' && principal.token !== '' && tokenToSend(principal) === ''
-    ? errorOf('InvalidAuthToken')
-    : error;
+  isError(error, 'UserEmpty') && hasMalformedToken(principal) ? errorOf('InvalidAuthToken') : error;

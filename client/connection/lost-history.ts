@@ -1,62 +1,53 @@
 /**
  * Ends the work that rests on a history that is lost. Either another cluster of the same name has replaced the
- * client's, or the client's own cluster went back to older data, which timelines.ts notices.
+ * client's (cluster-identity.ts), or the client's cluster went back to older data (timelines.ts).
  */
 import { errors, QuorateError } from '../../common/api/errors.js';
-import { forgetMembers } from './members/known.js';
 import { replacedError } from './retry-policy.js';
-import { type ConnectionState, fail, newSeenHistory } from './state.js';
-
-/** Longer than an election takes: a cluster that is only without a leader is waited for. */
-const REPLACED_AFTER_MS = 3_000;
+import type { ConnectionState } from './state.js';
 
 /**
- * Records that another cluster refused a request meant for ours. Returns true if ours has been silent long enough to
+ * Records that another cluster rejected a request meant for ours. Returns true if ours has been silent long enough to
  * count as replaced: then all open work has failed, and new requests go to the other cluster.
  */
 export function followReplacement(state: ConnectionState): boolean {
-  if (state.own !== undefined) return false;
-  const now = state.clock.now_ms();
-  state.refused = { since_ms: state.refused?.since_ms ?? now, last_ms: now };
-  return resetIfReplaced(state, now);
+  if (state.localMember !== undefined) return false;
+  const now_ms = state.clock.now_ms();
+  state.identity.noteRejection(now_ms);
+  return resetIfReplaced(state, now_ms);
 }
 
-/**
- * Resets the connection if another cluster has refused it for long enough, and returns whether it did. This also runs
- * between refusals, so that open calls need not wait for the next one.
- */
+/** Returns whether it has reset the connection. Each sweep calls this, so open calls need no further rejection. */
 export function resetIfReplaced(state: ConnectionState, now_ms: number): boolean {
-  const { refused } = state;
-  if (refused === null || now_ms - refused.since_ms < REPLACED_AFTER_MS) return false;
-  if (now_ms - refused.last_ms >= REPLACED_AFTER_MS) return false;
+  if (!state.identity.isReplaced(now_ms)) return false;
   resetConnection(state);
   return true;
 }
 
 /** For a server that has learned by itself which cluster serves under the name. */
 export function adoptCluster(state: ConnectionState, cluster: bigint): void {
-  if ((state.clusterId ?? cluster) !== cluster) resetConnection(state);
+  const { id } = state.identity;
+  if (id !== null && id !== cluster) resetConnection(state);
 }
 
 /** [safety] No request, revision, log index, lease or token of the old cluster reaches the new one. */
 function resetConnection(state: ConnectionState): void {
-  state.refused = null;
-  state.clusterId = null;
-  state.clusterHeader = '';
-  if (state.login !== null) state.login.principal.token = '';
-  for (const call of state.calls.values()) fail(state, call, replacedError(call));
-  forgetMembers(state.members);
+  const { identity, login, calls, members } = state;
+  identity.forget();
+  login?.forgetToken();
+  for (const call of calls.values()) calls.fail(call, replacedError(call));
+  members.forget();
   forgetHistory(state);
 }
 
-/** Ends all watchers and leases. `divergence` says how the history went back, if the cluster itself is the same. */
-export function forgetHistory(state: ConnectionState, divergence?: string): void {
-  state.replacements++;
-  state.highestIndex = 0;
-  state.history = newSeenHistory();
-  state.term = 0;
-  state.index_seen_ms = -Infinity;
+/** Ends all watchers and leases. `reason` says how the history went back, if the cluster itself is the same. */
+export function forgetHistory(
+  { history, log, lifecycle }: Pick<ConnectionState, 'history' | 'log' | 'lifecycle'>,
+  reason?: string,
+): void {
+  history.forget();
+  log.forget();
   const { code, message } = errors.ClusterIDMismatch;
-  const options = divergence === undefined ? undefined : { cause: new QuorateError(code, `quorate: ${divergence}`) };
-  for (const listener of state.onCutOff) listener(new QuorateError(code, message, false, options));
+  const options = reason === undefined ? undefined : { cause: new QuorateError(code, `quorate: ${reason}`) };
+  lifecycle.cutOff(() => new QuorateError(code, message, false, options));
 }

@@ -24,10 +24,10 @@ const transient: ReadonlySet<string> = new Set([
  * not the leader cannot know what became of a request: another may have received it too.
  */
 export const isOutcome = (error: QuorateError): boolean =>
-  (error.code !== 'Unavailable' && !transient.has(error.message)) || isRefusedChange(error);
+  (error.code !== 'Unavailable' && !transient.has(error.message)) || isRejectedChange(error);
 
-/** The leader refused a membership change because members are missing. Its caller needs to see which. */
-const isRefusedChange = ({ message }: QuorateError): boolean => message.startsWith(`${errors.Unhealthy.message};`);
+/** The leader rejected a membership change because members are missing. Its caller needs to see which. */
+const isRejectedChange = ({ message }: QuorateError): boolean => message.startsWith(`${errors.Unhealthy.message};`);
 
 /** Codes of decisions and of checks of the request alone; after any other a sent write may have been applied. */
 const decided: ReadonlySet<string> = new Set([
@@ -41,7 +41,7 @@ const decided: ReadonlySet<string> = new Set([
   'Unimplemented',
 ]);
 
-/** Errors about the member that answered: another member may have accepted this attempt or an earlier one. */
+/** Errors about the member that responded: another member may have accepted this attempt or an earlier one. */
 const memberSpecific: ReadonlySet<string> = new Set([
   errors.ClusterIDMismatch.message,
   errors.NotSupportedForLearner.message,
@@ -58,27 +58,34 @@ export const isContested = (error: Error): error is QuorateError => isError(erro
 
 /** The error that the caller gets for an outcome. */
 export function outcomeError(call: Call, error: QuorateError): QuorateError {
-  if (isRefusedChange(error)) return withDoubt(call, error, call.possibleDeliveries > 1);
+  if (isRejectedChange(error)) return withMaybeApplied(call, error, call.possibleDeliveries > 1);
   if (isOverRate(error)) {
     // [safety] `too many requests` promises that nothing was applied, but another attempt may still be.
     const isOpen = call.write && call.possibleDeliveries > 1;
-    return isOpen ? withDoubt(call, errorOf('Timeout'), true, error) : stacklessError(error.code, error.message, false);
+    return isOpen
+      ? withMaybeApplied(call, errorOf('Timeout'), true, error)
+      : stacklessError(error.code, error.message, false);
   }
-  const unsure = error.maybe_applied || !decided.has(error.code) || memberSpecific.has(error.message);
+  const isUndecided = error.maybe_applied || !decided.has(error.code) || memberSpecific.has(error.message);
   // An earlier attempt may have come while its token was valid, or while auth was disabled.
-  const earlier = (memberLimits.has(error.message) || needsLogin(error)) && call.possibleDeliveries > 1;
-  return withDoubt(call, error, earlier || (unsure && call.possibleDeliveries > 0));
+  const hadEarlierChance = (memberLimits.has(error.message) || needsLogin(error)) && call.possibleDeliveries > 1;
+  return withMaybeApplied(call, error, hadEarlierChance || (isUndecided && call.possibleDeliveries > 0));
 }
 
 /**
- * [safety] The client refused the call, not a node. An earlier attempt, sent while the NATS server allowed larger
+ * [safety] The client rejected the call, not a node. An earlier attempt, sent while the NATS server allowed larger
  * messages, may still have been applied.
  */
-export const refusedUnsent = (call: Call, error: QuorateError): QuorateError =>
-  withDoubt(call, error, call.possibleDeliveries > 0);
+export const unsentError = (call: Call, error: QuorateError): QuorateError =>
+  withMaybeApplied(call, error, call.possibleDeliveries > 0);
 
-function withDoubt(call: Call, error: QuorateError, doubt: boolean, cause: unknown = error.cause): QuorateError {
-  const maybe_applied = call.write && doubt;
+function withMaybeApplied(
+  call: Call,
+  error: QuorateError,
+  mayBeDelivered: boolean,
+  cause: unknown = error.cause,
+): QuorateError {
+  const maybe_applied = call.write && mayBeDelivered;
   if (maybe_applied === error.maybe_applied && cause === error.cause) return error;
   return new QuorateError(error.code, error.message, maybe_applied, cause === undefined ? undefined : { cause });
 }
@@ -95,17 +102,20 @@ export const denialIn = ({ cause }: QuorateError): LinkError | undefined =>
 export const awaitsOutcome = (call: Call): boolean =>
   call.untilOutcome && call.possibleDeliveries > 0 && !isForeign(call.lastError);
 
-/** The timeout error. [safety] A write is certainly unapplied only if it was never sent, or always got NATS's 503. */
-export function deadlineError(call: Call, connected: boolean, link: LinkError | undefined): QuorateError {
+/**
+ * The timeout error. [safety] A write is certainly unapplied only if it was never sent, or always got "no responders".
+ */
+export function deadlineError(call: Call, connected: boolean, linkError: LinkError | undefined): QuorateError {
   // A write that waits for its queue's primer reports the primer's error.
-  const cause = call.lastError ?? call.queue.primer?.lastError ?? link;
+  const cause = call.lastError ?? call.queue.primer?.lastError ?? linkError;
   if (isForeign(cause)) return replacedError(call);
-  if (call.possibleDeliveries > 0 && !isUnservedRead(call)) return withDoubt(call, errorOf('Timeout'), true, cause);
-  if (!connected) return withDoubt(call, errorOf('TimeoutDueToConnectionLost'), false, cause);
-  if (!call.queue.unserved) return withDoubt(call, errorOf('Timeout'), false, cause);
+  if (call.possibleDeliveries > 0 && !isUnservedRead(call))
+    return withMaybeApplied(call, errorOf('Timeout'), true, cause);
+  if (!connected) return withMaybeApplied(call, errorOf('TimeoutDueToConnectionLost'), false, cause);
+  if (!call.queue.unserved) return withMaybeApplied(call, errorOf('Timeout'), false, cause);
   const { destination } = call.queue;
   const member = destination.type === 'member' || destination.type === 'single' ? destination.member : undefined;
-  if (member === undefined) return withDoubt(call, errorOf('NoLeader'), false, cause);
+  if (member === undefined) return withMaybeApplied(call, errorOf('NoLeader'), false, cause);
   return silentMember(member);
 }
 
@@ -115,12 +125,12 @@ const isUnservedRead = ({ write, queue, attempts, possibleDeliveries }: Call): b
 
 /** The call's cluster was replaced. */
 export const replacedError = (call: Call): QuorateError =>
-  withDoubt(call, errorOf('ClusterIDMismatch'), call.possibleDeliveries > 0);
+  withMaybeApplied(call, errorOf('ClusterIDMismatch'), call.possibleDeliveries > 0);
 
 export const abortError = (call: Call, reason: unknown): QuorateError =>
-  withDoubt(call, errorOf('Canceled'), call.possibleDeliveries > 0, reason);
+  withMaybeApplied(call, errorOf('Canceled'), call.possibleDeliveries > 0, reason);
 
 export const closedClient = (): QuorateError => new QuorateError('Canceled', 'quorate: the client is closed');
 
 export const closedError = (call: Call, reason = closedClient()): QuorateError =>
-  withDoubt(call, reason, call.possibleDeliveries > 0);
+  withMaybeApplied(call, reason, call.possibleDeliveries > 0);

@@ -1,4 +1,4 @@
-/** The options of a connection inside a node, a gateway or a replica. A program's own client has none of them. */
+/** The options of a connection inside a node, a gateway or a replica. A program's client has none of them. */
 import type { QuorateError } from '../../common/api/errors.js';
 import type { Principal } from '../../common/api/principal.js';
 import type { WatchMessage, WatchRequest } from '../../common/api/watch-types.js';
@@ -15,17 +15,17 @@ export interface ServerOptions {
    * The member in this process, which gets the watchers while it serves.
    * [safety] The connection belongs to that member's cluster, and never follows a replacement.
    */
-  readonly own?: OwnMember;
+  readonly localMember?: LocalMember;
   /** That member's cluster and commit index, while it knows a leader. A write then needs no read to learn them. */
-  readonly ownCommit?: () => Pick<NodeStatus, 'cluster' | 'commit'> | null;
-  /** A call is sent without waiting for earlier answers to fill a batch. The caller shares its calls itself. */
+  readonly localCommit?: () => Pick<NodeStatus, 'cluster' | 'commit'> | null;
+  /** A call is sent without waiting for earlier responses to fill a batch. The caller shares its calls itself. */
   readonly sendsAtOnce?: boolean;
   /**
    * Reads and watchers do not wait for the highest log index that was seen, which a cluster that went back may never
    * reach. [safety] Only for a connection that makes no write and no serializable read.
    */
   readonly ignoresSeenIndex?: boolean;
-  /** How much longer answers and heartbeats may take now, on a slow link. */
+  /** How much longer responses and heartbeats may take now, on a slow link. */
   readonly slack_ms?: () => number;
   /** Gives the password for each login, in place of the one in the credentials. */
   readonly currentPassword?: () => string;
@@ -36,25 +36,25 @@ export const FORWARDING: ServerOptions = { unordered: true, forwardsErrors: true
 
 /** A member's end of a watch stream. */
 export interface WatchSession {
-  /** Null at the own member. */
+  /** Null at the local member. */
   readonly subject: string | null;
   readonly member: string | undefined;
   /** False: it was not sent. Only a `create` needs a principal. */
   send(request: WatchRequest, principal: Principal): boolean;
 }
 
-export interface OwnStreamHandlers {
+export interface LocalStreamHandlers {
   readonly message: (message: WatchMessage, bytes: number, session: WatchSession) => void;
-  readonly refused: (error: QuorateError) => void;
+  readonly rejected: (error: QuorateError) => void;
   readonly ended: (error: LinkError) => void;
 }
 
 /** The member in whose process a client runs. Watch streams to it need no NATS. */
-export interface OwnMember {
+export interface LocalMember {
   readonly name: string;
   isReady(): boolean;
   /** The term of its leader, while it has one. */
   leaderTerm(): number | undefined;
   /** No handler is called before this returns. */
-  openStream(opening: WatchOpening, principal: Principal, handlers: OwnStreamHandlers): LinkStream;
+  openStream(opening: WatchOpening, principal: Principal, handlers: LocalStreamHandlers): LinkStream;
 }

@@ -1,6 +1,6 @@
 /**
  * Asks the cluster whether a position is still part of its history. NATS may pass only a client's watch subjects on,
- * and drop its other requests without a word. So a client that watches also asks there, in a probe.
+ * and drop its other requests silently. So a client that watches also asks there, in a probe.
  */
 import { defaultRange } from '../../common/api/default-requests.js';
 import { QuorateError } from '../../common/api/errors.js';
@@ -12,74 +12,77 @@ import { clusterSubject } from '../../transport/subjects.js';
 import { decodeAnswer, headerNames } from '../../transport/wire/codec.js';
 import { PROBE_BODY, PROBE_HEADERS } from '../../transport/wire/probe.js';
 import type { Succeeded } from './call.js';
-import { subjectPrefixOf, TO_LEADER, unbatchedDestination } from './destination.js';
-import { isForeign } from './retry-policy.js';
+import { subjectPrefixOf, TO_LEADER } from './destination.js';
 import type { ConnectionState } from './state.js';
 import { submit } from './submit.js';
-import { isTemporary, pause } from './wait.js';
+import { isFinal, pause } from './wait.js';
 
-/** On a narrow link, the answer may wait behind a whole window of events. */
+/** On a narrow link, the response may wait behind a whole window of events. */
 const CHECK_MS = 40_000;
 /** The pause before each probe. Most checks are over by then. */
 const PROBE_AFTER_MS = 250;
 const PROBE_TIMEOUT_MS = 5_000;
-/** Members of 0.4.0 answer a probe without a verdict. If so many in a row overtake the request, it cannot arrive. */
-const EMPTY_ANSWERS_MAX = 16;
+/**
+ * Members of 0.4.0 respond to a probe without a verdict. If so many in a row overtake the request, it cannot arrive.
+ */
+const EMPTY_RESPONSES_MAX = 16;
 
 const HEADER_PROBE: Request = { op: 'kv.range', body: { ...defaultRange(NUL), keys_only: true, limit: 1 } };
 
-/** Whether asking again is of no use. */
-export const isFinal = (error: unknown): boolean => !isTemporary(error) && !isForeign(error);
-
 /** Asks linearizably. Without timelines, only a lower revision shows that the history went back. */
 export async function judgePosition(state: ConnectionState, position: Position): Promise<Verdict> {
-  const { highestIndex } = state;
+  const seenIndex = state.log.index;
   const answer = await firstAnswer(state, position);
   // Only the result of a write can be truncated.
   const { result } = answer as { result: Result };
   if (result.op !== 'kv.timeline') return answer.header.revision < position.revision ? 'lost' : 'valid';
   // The log may have lost only entries without a revision, such as grants. A replica's log indexes are not in order.
-  if (state.replica === undefined && answer.header.raft_index < highestIndex) return 'lost';
+  if (state.replica === undefined && answer.header.raft_index < seenIndex) return 'lost';
   return result.body.verdict;
 }
 
+/** Races the ordinary request against the probes. */
 async function firstAnswer(state: ConnectionState, position: Position): Promise<Succeeded> {
-  const over = new AbortController();
+  const loser = new AbortController();
   try {
-    return await Promise.race([request(state, position, over.signal), keepProbing(state, position, over.signal)]);
+    return await Promise.race([
+      requestVerdict(state, position, loser.signal),
+      keepProbing(state, position, loser.signal),
+    ]);
   } finally {
-    over.abort();
+    loser.abort();
   }
 }
 
-async function request(state: ConnectionState, position: Position, signal: AbortSignal): Promise<Succeeded> {
+async function requestVerdict(state: ConnectionState, position: Position, signal: AbortSignal): Promise<Succeeded> {
   if (position.timeline === 0) return read(state, HEADER_PROBE, signal);
   try {
     return await read(state, { op: 'kv.timeline', body: position }, signal);
   } catch (error) {
     if (!isFinal(error) || signal.aborted) throw error;
-    // NATS has denied the subject, or a member or replica of an earlier version has refused the operation.
+    // NATS has denied the subject, or a member or replica of an earlier version has rejected the operation.
     const answer = await probe(state, position);
     return typeof answer === 'string' ? read(state, HEADER_PROBE, signal) : answer;
   }
 }
 
 async function keepProbing(state: ConnectionState, position: Position, signal: AbortSignal): Promise<Succeeded> {
-  let emptyAnswers = 0;
-  while (emptyAnswers < EMPTY_ANSWERS_MAX) {
+  let emptyResponses = 0;
+  while (emptyResponses < EMPTY_RESPONSES_MAX) {
     await pause(state.clock, PROBE_AFTER_MS, signal, 'background');
     const answer = await probe(state, position);
     if (typeof answer !== 'string') return answer;
-    emptyAnswers = answer === 'empty' ? emptyAnswers + 1 : 0;
+    emptyResponses = answer === 'empty' ? emptyResponses + 1 : 0;
   }
   throw new QuorateError('Unimplemented', 'quorate: the members are too old to check a timeline on the watch subjects');
 }
 
+/** `empty`: the member is too old to give a verdict. */
 async function probe(state: ConnectionState, position: Position): Promise<Succeeded | 'empty' | 'failed'> {
   if (!state.history.isWatched) return 'failed';
   const subject = clusterSubject(subjectPrefixOf(state, { type: 'anyMember' }), 'watch.create');
   const headers = new Map([...PROBE_HEADERS, [headerNames.timeline, JSON.stringify(position)]]);
-  if (state.clusterHeader !== '') headers.set(headerNames.clusterId, state.clusterHeader);
+  state.identity.addTo(headers);
   try {
     const { body } = await state.link.request(subject, PROBE_BODY, headers, PROBE_TIMEOUT_MS);
     if (body.length === 0) return 'empty';
@@ -96,7 +99,7 @@ const read = (state: ConnectionState, request: Request, signal: AbortSignal): Pr
       request,
       write: false,
       isInternal: true,
-      destination: state.unbatchedReads ? unbatchedDestination(request.op, TO_LEADER) : TO_LEADER,
+      destination: state.queues.permitted(request.op, TO_LEADER),
       options: { principal: ANONYMOUS, timeoutMs: CHECK_MS, signal },
       succeed,
       fail,

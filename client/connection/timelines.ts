@@ -1,103 +1,178 @@
 /**
- * Follows the timelines in the headers that a client receives. Within one timeline the history cannot go back, so a
- * reconnect needs no check. At another timeline, the client asks once whether the furthest position that it has seen
- * is still part of the history.
+ * Notices when the cluster's history goes back, as when its data directories are restored from an older copy. Revisions
+ * are then used again for other writes, so a watcher that resumed by its revision would miss events without an error.
+ *
+ * A *timeline* is a random id that each leader logs before its first write. Headers carry it beside the revision, and
+ * the two form a *position*, which names one state for good. Within a timeline the history only grows, so a header of
+ * the known timeline needs no check. Another timeline usually means an election, but the header cannot show that. So
+ * the client makes a *check*: it asks the cluster whether its furthest position is still part of the history.
+ *
+ * - `furthest` is the latest position that the client has accepted.
+ * - `unchecked` is the position with the highest revision among the headers that wait for a check. After a check that
+ *   finds no loss it becomes `furthest`, unless it is older.
+ * - `earlier` has the timelines that were found to precede `furthest`. Members that lag still show them, and need no
+ *   new check up to the furthest revision.
+ * - `verify` starts a check. Callers also use it to cast doubt on the history without a new timeline, when a member
+ *   seems to be behind. After a check without a response, the next header starts another.
+ *
+ * Invariants:
+ * - The revision of `furthest` never falls, until `forget` starts over.
+ * - `furthest` leaves its timeline only after a check. Timeline 0 is the exception: it stands for headers without one,
+ *   from members of earlier versions, and there only a lower revision shows a loss.
+ * - One check runs at a time. The verdict of a check that began before `forget` is dropped.
+ * - Watch messages wait for the check. Results of calls do not, because they rest on no earlier revision.
+ *
+ * Example: a watcher has seen revision 90 of timeline A. The cluster is restored to revision 70, its leader begins
+ * timeline B, and other clients write up to 95. The watcher resumes at 91, and its first message has the position (B,
+ * 95). That becomes `unchecked`, and the message waits. The cluster knows that A ended at 70, so its verdict on (A, 90)
+ * is `lost`, and all watchers and leases end with an error. After a mere election A would have ended at 90 or later:
+ * then (B, 95) becomes `furthest`, A joins `earlier`, and the message is delivered.
  */
 import type { Header } from '../../common/api/store-types.js';
-import type { WatchMessage } from '../../common/api/watch-types.js';
+import type { Clock } from '../../common/base/clock.js';
 import type { Position, Verdict } from '../../common/operations/timeline.js';
-import { forgetHistory } from './lost-history.js';
-import type { ConnectionState, SeenHistory } from './state.js';
-import { isFinal, judgePosition } from './timeline-check.js';
+import { isFinal } from './wait.js';
 
-/** The pause after a check that got no answer. */
+/** The pause after a check that got no response. */
 const RETRY_MS = 500;
-/** Members that lag show earlier timelines. One that is forgotten costs another check. */
+/** A timeline that is dropped from `earlier` costs another check. */
 const EARLIER_MAX = 16;
 
-/** Changes whenever the revisions that the client has seen lose their meaning. */
-export const historyNumber = ({ replacements, expiries }: ConnectionState): number => replacements + expiries;
-
-/** A property survives a copy or proxy of a client, and both packages find it under the same symbol. */
-const HISTORY = Symbol.for('quorate.history');
-
-export function keepHistoryOf(client: object, state: ConnectionState): void {
-  Object.assign(client, { [HISTORY]: () => historyNumber(state) });
+interface HistoryParts {
+  readonly clock: Clock;
+  /** A client inside a member ends with that member, so it checks nothing. */
+  readonly isInsideMember: boolean;
+  /** Asks the cluster whether the position is part of its history. */
+  readonly judge: (position: Position) => Promise<Verdict>;
+  /** Must call `forget`. */
+  readonly onLost: (reason: string) => void;
 }
 
-/** The `historyNumber` of a client's connection. */
-export const historyOf = (client: object): number => (client as { [HISTORY]?: () => number })[HISTORY]?.() ?? 0;
+/** What the client knows of one history. `forget` replaces it as a whole. */
+interface SeenHistory {
+  /** Changed in place, because every response moves it. */
+  readonly furthest: { timeline: number; revision: number };
+  readonly earlier: Set<number>;
+  unchecked: Position | null;
+  check: Promise<void> | null;
+  /** When the last check failed, or -Infinity if it did not. */
+  failed_ms: number;
+  isWatched: boolean;
+}
 
-/** Records a header. Returns false, and begins a check, unless it is known to continue what the client has seen. */
-export function continuesHistory(state: ConnectionState, { timeline = 0, revision }: Header): boolean {
-  // A client inside a member ends with that member.
-  if (state.own !== undefined) return true;
-  const { history } = state;
-  const { furthest } = history;
-  if (history.failed_ms > -Infinity) doubtHistory(state);
-  if (timeline === furthest.timeline || (furthest.timeline === 0 && revision >= furthest.revision)) {
-    furthest.timeline = timeline;
-    furthest.revision = Math.max(furthest.revision, revision);
-    return true;
+const newSeenHistory = (): SeenHistory => ({
+  furthest: { timeline: 0, revision: 0 },
+  earlier: new Set(),
+  unchecked: null,
+  check: null,
+  failed_ms: -Infinity,
+  isWatched: false,
+});
+
+export class HistoryTracker {
+  readonly #parts: HistoryParts;
+  #seen = newSeenHistory();
+  #losses = 0;
+  #expiries = 0;
+
+  constructor(parts: HistoryParts) {
+    this.#parts = parts;
   }
-  if (history.earlier.has(timeline) && (timeline === 0 || revision <= furthest.revision)) return true;
-  if (revision > (history.unchecked?.revision ?? -1)) history.unchecked = { timeline, revision };
-  doubtHistory(state);
-  return false;
-}
 
-/** Begins a check, unless one is under way or has just failed. Also called when a member seems to be behind. */
-export function doubtHistory(state: ConnectionState): void {
-  const { history, clock } = state;
-  if (state.own !== undefined || history.furthest.revision === 0) return;
-  if (history.check !== null || clock.now_ms() < history.failed_ms + RETRY_MS) return;
-  history.check = check(state, history).finally(() => {
-    history.check = null;
-  });
-}
+  get furthest(): Position {
+    return this.#seen.furthest;
+  }
 
-/**
- * A replica that is cut off cannot answer a check, and its watchers must go on. A later check may end them.
- * [safety] The replica may have been reset, and have copied another history. So events pass only if its last
- * heartbeat, `beat`, vouches for what the client has seen. A replica of 0.4.0 or earlier cannot, and is trusted.
- */
-export function goesOnUnchecked(state: ConnectionState, message: WatchMessage, beat: WatchMessage | null): boolean {
-  if (state.replica === undefined || beat?.heartbeat?.leader !== false) return false;
-  if (message.responses.every(({ events }) => events.length === 0)) return true;
-  const { positions } = beat.heartbeat;
-  const isOfCopy = message.header.timeline === beat.header.timeline;
-  if (positions === undefined) return isOfCopy;
-  const has = ({ timeline, revision }: Position | Header): boolean =>
-    positions.some((each) => each.timeline === timeline && each.revision >= revision);
-  return has(state.history.furthest) && (isOfCopy || has(message.header));
-}
+  /** The check that is under way. */
+  get check(): Promise<void> | null {
+    return this.#seen.check;
+  }
 
-async function check(state: ConnectionState, history: SeenHistory): Promise<void> {
-  const position = { ...history.furthest };
-  let verdict: Verdict = 'valid';
-  try {
-    verdict = await judgePosition(state, position);
-    history.failed_ms = -Infinity;
-  } catch (error) {
-    // Where no member can be asked, the client goes on unchecked.
-    if (!isFinal(error)) {
-      history.failed_ms = state.clock.now_ms();
-      return;
+  /** A watch stream was opened, so a check may use the watch subjects. */
+  get isWatched(): boolean {
+    return this.#seen.isWatched;
+  }
+
+  /** How often the cluster was replaced, or its history went back. Work that began before must end. */
+  get losses(): number {
+    return this.#losses;
+  }
+
+  /** How often the furthest position was too old to be checked. Watchers from before cannot resume. */
+  get expiries(): number {
+    return this.#expiries;
+  }
+
+  /** Changes whenever the revisions that the client has seen lose their meaning. */
+  get generation(): number {
+    return this.#losses + this.#expiries;
+  }
+
+  /** Records a header. Returns false, and begins a check, unless it is known to continue what the client has seen. */
+  accepts({ timeline = 0, revision }: Header): boolean {
+    if (this.#parts.isInsideMember) return true;
+    const seen = this.#seen;
+    const { furthest } = seen;
+    if (seen.failed_ms > -Infinity) this.verify();
+    if (timeline === furthest.timeline || (furthest.timeline === 0 && revision >= furthest.revision)) {
+      furthest.timeline = timeline;
+      furthest.revision = Math.max(furthest.revision, revision);
+      return true;
     }
+    if (seen.earlier.has(timeline) && (timeline === 0 || revision <= furthest.revision)) return true;
+    if (revision > (seen.unchecked?.revision ?? -1)) seen.unchecked = { timeline, revision };
+    this.verify();
+    return false;
   }
-  if (state.history !== history) return;
-  if (verdict === 'lost') return forgetHistory(state, lossOf(position));
-  if (verdict === 'compacted') state.expiries++;
-  acceptUnchecked(history);
+
+  /** Records the first header of a watch stream. */
+  noteStreamOpened({ timeline, revision }: Header): void {
+    this.#seen.isWatched = true;
+    if (timeline === undefined && revision < this.furthest.revision) this.verify();
+  }
+
+  /** Begins a check, unless one is under way or has just failed. */
+  verify(): void {
+    const { clock, isInsideMember } = this.#parts;
+    const seen = this.#seen;
+    if (isInsideMember || seen.furthest.revision === 0) return;
+    if (seen.check !== null || clock.now_ms() < seen.failed_ms + RETRY_MS) return;
+    seen.check = this.#runCheck(seen).finally(() => {
+      seen.check = null;
+    });
+  }
+
+  /** Starts over, because the history that the client has seen is lost. */
+  forget(): void {
+    this.#losses++;
+    this.#seen = newSeenHistory();
+  }
+
+  async #runCheck(seen: SeenHistory): Promise<void> {
+    const { clock, judge, onLost } = this.#parts;
+    const position = { ...seen.furthest };
+    // Where no member can ever be asked, the client goes on as if the position were valid.
+    let verdict: Verdict = 'valid';
+    try {
+      verdict = await judge(position);
+      seen.failed_ms = -Infinity;
+    } catch (error) {
+      if (!isFinal(error)) {
+        seen.failed_ms = clock.now_ms();
+        return;
+      }
+    }
+    if (this.#seen !== seen) return;
+    if (verdict === 'lost') return onLost(describeLoss(position));
+    if (verdict === 'compacted') this.#expiries++;
+    acceptUnchecked(seen);
+  }
 }
 
-export const lossOf = ({ revision }: Position): string =>
-  `the cluster's history went back: it has lost what was seen at revision ${revision}`;
-
-function acceptUnchecked(history: SeenHistory): void {
-  const { furthest, earlier, unchecked } = history;
+function acceptUnchecked(seen: SeenHistory): void {
+  const { furthest, earlier, unchecked } = seen;
   if (unchecked === null) return;
-  history.unchecked = null;
+  seen.unchecked = null;
   if (earlier.size >= EARLIER_MAX) earlier.clear();
   if (unchecked.timeline === 0 || unchecked.revision < furthest.revision) {
     earlier.add(unchecked.timeline);
@@ -106,3 +181,16 @@ function acceptUnchecked(history: SeenHistory): void {
   if (furthest.timeline !== 0) earlier.add(furthest.timeline);
   Object.assign(furthest, unchecked);
 }
+
+export const describeLoss = ({ revision }: Position): string =>
+  `the cluster's history went back: it has lost what was seen at revision ${revision}`;
+
+/** A property survives a copy or proxy of a client, and both packages find it under the same symbol. */
+const HISTORY = Symbol.for('quorate.history');
+
+export function attachHistory(client: object, history: HistoryTracker): void {
+  Object.assign(client, { [HISTORY]: () => history.generation });
+}
+
+/** The `generation` of a client's history. */
+export const historyOf = (client: object): number => (client as { [HISTORY]?: () => number })[HISTORY]?.() ?? 0;

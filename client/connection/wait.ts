@@ -11,7 +11,7 @@ import { isForeign } from './retry-policy.js';
 
 /** A signal has one listener, however many calls share it: a thousand on one signal are nothing unusual. */
 interface Listening {
-  readonly calls: Set<() => void>;
+  readonly callbacks: Set<() => void>;
   readonly listener: () => void;
 }
 
@@ -19,20 +19,20 @@ const listening = new WeakMap<AbortSignal, Listening>();
 
 /** Runs `callback` when the signal aborts. Returns a function that unregisters it. */
 export function onAbort(signal: AbortSignal, callback: () => void): () => void {
-  const { calls } = listening.get(signal) ?? listenTo(signal);
-  calls.add(callback);
+  const { callbacks } = listening.get(signal) ?? listenTo(signal);
+  callbacks.add(callback);
   return () => {
-    calls.delete(callback);
-    if (calls.size === 0) forget(signal);
+    callbacks.delete(callback);
+    if (callbacks.size === 0) forget(signal);
   };
 }
 
 function listenTo(signal: AbortSignal): Listening {
-  const calls = new Set<() => void>();
+  const callbacks = new Set<() => void>();
   const listener = (): void => {
-    for (const callback of [...calls]) callback();
+    for (const callback of [...callbacks]) callback();
   };
-  const made = { calls, listener };
+  const made = { callbacks, listener };
   signal.addEventListener('abort', listener, { once: true });
   listening.set(signal, made);
   return made;
@@ -40,7 +40,7 @@ function listenTo(signal: AbortSignal): Listening {
 
 function forget(signal: AbortSignal): void {
   const known = listening.get(signal);
-  if (known === undefined || known.calls.size > 0) return;
+  if (known === undefined || known.callbacks.size > 0) return;
   signal.removeEventListener('abort', known.listener);
   listening.delete(signal);
 }
@@ -108,11 +108,11 @@ export function unlessAborted<T>(promise: Promise<T>, signal: AbortSignal): Prom
   });
 }
 
-/** Whether a limit that will free up has refused the request: a rate or a number of watchers, unless it is 0. */
+/** Whether a limit that will free up has rejected the request: a rate or a number of watchers, unless it is 0. */
 export const isLimitedForNow = (error: unknown): boolean =>
   isOverRate(error) && !/" allows 0 /.test((error as Error).message);
 
-/** Repeats a request for as long as a limit of the cluster refuses it, or until its options end the wait. */
+/** Repeats a request for as long as a limit of the cluster rejects it, or until its options end the wait. */
 export async function withinLimits<T>(client: object, request: () => Promise<T>, options?: WaitOptions): Promise<T> {
   const clock = clockOf(client);
   const deadline_ms = clock.now_ms() + (options?.timeoutMs ?? Infinity);
@@ -136,8 +136,11 @@ export const POLL_MS = 500;
 const transient: ReadonlySet<string> = new Set(['Unavailable', 'Aborted']);
 
 /** Whether the same request may succeed later. */
-export const isTemporary = (error: unknown): boolean =>
+const isTemporary = (error: unknown): boolean =>
   (error instanceof QuorateError && transient.has(error.code)) || isLimitedForNow(error);
+
+/** Whether asking again is of no use, even in a cluster that replaces this one. */
+export const isFinal = (error: unknown): boolean => !isTemporary(error) && !isForeign(error);
 
 /** Retries until there is an outcome. `request` must be idempotent. */
 export async function retryUntilDone<T>(clock: Clock, signal: AbortSignal, request: () => Promise<T>): Promise<T> {
@@ -174,18 +177,20 @@ export async function withTimeout<T>(
   run: (signal: AbortSignal) => Promise<T>,
 ): Promise<T> {
   const controller = new AbortController();
-  let over: QuorateError | undefined;
+  let reason: QuorateError | undefined;
   const unhook = onTimeoutOrAbort(clock, what, options, (error) => {
-    over = error;
+    reason = error;
     controller.abort(error);
   });
   try {
     return await run(controller.signal);
   } catch (error) {
-    if (over === undefined) throw error;
-    // [safety] A write that was under way, such as a commit, stays in doubt.
-    const isInDoubt = error instanceof QuorateError && error.maybe_applied;
-    return rejectAtCaller(isInDoubt ? new QuorateError(over.code, over.message, true, { cause: over.cause }) : over);
+    if (reason === undefined) throw error;
+    // [safety] A write that was under way, such as a commit, may have been applied.
+    const mayBeApplied = error instanceof QuorateError && error.maybe_applied;
+    return rejectAtCaller(
+      mayBeApplied ? new QuorateError(reason.code, reason.message, true, { cause: reason.cause }) : reason,
+    );
   } finally {
     unhook();
   }

@@ -4,7 +4,6 @@ import { badRequest, isRefusal, noArchive, QuorateError } from '../../common/api
 import { MomentError, parseMoment } from '../../common/text/moments.js';
 import { describe } from '../arguments/kinds.js';
 import type { Connection } from '../connection/connection.js';
-import { roundTripTimeout } from '../connection/state.js';
 import type { KeyChange, Moment, RevisionAtResponse } from '../history-types.js';
 import { call } from '../operation-call.js';
 import type { CallOptions, Kv } from '../types.js';
@@ -40,7 +39,7 @@ function timeOf(moment: Moment, now_ms: number): Date {
 /** The options for one call to each member. Empty if the caller chose a member, or the members cannot be listed. */
 async function atEachMember(connection: Connection, given: CallOptions, timeout_ms: number, except?: bigint) {
   if (given.member !== undefined) return [];
-  const allowed_ms = timeout_ms + roundTripTimeout(connection.state);
+  const allowed_ms = timeout_ms + connection.state.queues.round_trip_timeout_ms;
   const options = { ...given, timeoutMs: Math.min(given.timeoutMs || Infinity, allowed_ms) };
   const list = await call(connection, 'cluster.list', { linearizable: false }, options).catch(() => undefined);
   const members = list?.members.filter(({ id, name, isLearner }) => id !== except && name !== '' && !isLearner) ?? [];

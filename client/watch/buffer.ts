@@ -32,7 +32,8 @@ export class WatchBuffer implements AsyncIterator<WatchResponse, undefined> {
   private lastReader: Reader | null = null;
   private bytes = 0;
   private held: Held[] = [];
-  private over: { error: Error | null } | null = null;
+  /** Set at the end of the watcher. */
+  private ending: { error: Error | null } | null = null;
 
   constructor(
     private readonly bytes_max: number,
@@ -76,8 +77,8 @@ export class WatchBuffer implements AsyncIterator<WatchResponse, undefined> {
 
   /** Buffered responses can still be read. Then the iteration ends, or throws the error once. */
   end(error: Error | null): void {
-    this.over = { error };
-    for (let reader = this.firstReader; reader !== null; reader = reader.next) endOf(this.over, reader);
+    this.ending = { error };
+    for (let reader = this.firstReader; reader !== null; reader = reader.next) endReader(this.ending, reader);
     this.firstReader = null;
   }
 
@@ -88,7 +89,7 @@ export class WatchBuffer implements AsyncIterator<WatchResponse, undefined> {
   }
 
   private wait(reader: Reader): void {
-    if (this.over !== null) return endOf(this.over, reader);
+    if (this.ending !== null) return endReader(this.ending, reader);
     if (this.firstReader === null || this.lastReader === null) this.firstReader = reader;
     else this.lastReader.next = reader;
     this.lastReader = reader;
@@ -103,11 +104,11 @@ export class WatchBuffer implements AsyncIterator<WatchResponse, undefined> {
 }
 
 /** Only the first reader gets the error: it ends the iteration. */
-function endOf(over: { error: Error | null }, reader: Reader): void {
-  const { error } = over;
-  over.error = null;
+function endReader(ending: { error: Error | null }, reader: Reader): void {
+  const { error } = ending;
+  ending.error = null;
   if (error === null) reader.resolve({ done: true, value: undefined });
-  // Getting the caller's stack is asynchronous, so a later reader would be answered first.
+  // Getting the caller's stack is asynchronous, so a later reader would be settled first.
   else if (reader.next === null) reader.resolve(rejectAtCaller(error));
   else reader.reject(error);
 }

@@ -3,7 +3,7 @@
  * members are full, a new watcher fails, and one that was accepted before waits, unless its owner can poll.
  */
 import { noMemoryForWatcher } from '../../common/api/errors.js';
-import { isSilent, nextMember } from '../connection/members/known.js';
+import type { KnownMembers } from '../connection/members/known.js';
 import type { ConnectionState } from '../connection/state.js';
 import type { StreamState } from './stream-state.js';
 import type { Subscription } from './subscription.js';
@@ -27,17 +27,20 @@ export function retryWaiting(stream: StreamState, count: number): void {
 }
 
 /** The member for a stream that opens with this watcher. */
-export const memberFor = ({ members }: ConnectionState, { fullMembers }: Subscription, now_ms: number) =>
-  nextMember(members, now_ms, fullMembers ?? []) ?? nextMember(members, now_ms);
+export const memberFor = (members: KnownMembers, { fullMembers }: Subscription, now_ms: number) =>
+  members.next(now_ms, fullMembers ?? []) ?? members.next(now_ms);
 
-function hasOtherMember({ members, own, replica, clock }: ConnectionState, full: readonly string[]): boolean {
+function hasOtherMember(
+  { members, localMember, replica, clock }: Pick<ConnectionState, 'members' | 'localMember' | 'replica' | 'clock'>,
+  full: readonly string[],
+): boolean {
   // A watcher of a node's etcd API takes memory on that node, whichever member serves it.
-  if (own !== undefined || replica !== undefined) return false;
+  if (localMember !== undefined || replica !== undefined) return false;
   const { names } = members;
   if (names.length === 0) return full.length < BLIND_TRIES;
   // A shared stream may end up at a member that was tried already.
   if (full.length >= 2 * names.length) return false;
-  return names.some((name) => !full.includes(name) && !isSilent(members, name, clock.now_ms()));
+  return names.some((name) => !full.includes(name) && !members.isSilent(name, clock.now_ms()));
 }
 
 function move({ pool, requireLeader }: StreamState, subscription: Subscription, full: readonly string[]): void {

@@ -7,8 +7,7 @@ import { LinkError, type LinkStream } from '../../transport/ports/link.js';
 import { memberSubject } from '../../transport/subjects.js';
 import { headerNames } from '../../transport/wire/codec.js';
 import { PROBE_BODY, PROBE_HEADERS } from '../../transport/wire/probe.js';
-import { isSilent } from '../connection/members/known.js';
-import { PROBE_TIMEOUT_MS } from '../connection/late-answers.js';
+import { PROBE_TIMEOUT_MS } from '../connection/checks/late-responses.js';
 import { loseMember } from './protocol.js';
 import type { StreamState } from './stream-state.js';
 
@@ -21,7 +20,7 @@ export function checkMember(stream: StreamState, now_ms: number, isLate: boolean
   const { connection, leaderWait } = stream;
   // Without the members' names the client may have no permission for their subjects.
   if (!stream.session?.subject || connection.members.names.length === 0) return;
-  if (isLate || connection.term > stream.term) void probeMember(stream);
+  if (isLate || connection.log.term > stream.term) void probeMember(stream);
   // The member that was asked may have been the leader of the earlier term.
   if (now_ms >= leaderWait.renew_ms || stream.term > leaderWait.term) awaitNextLeader(stream, now_ms);
 }
@@ -38,11 +37,11 @@ async function probeMember(stream: StreamState): Promise<void> {
   }
 }
 
-/** Asks another member to answer when it has a new leader. An older member answers at once instead. */
+/** Asks another member to respond when it has a new leader. An older member responds at once instead. */
 function awaitNextLeader(stream: StreamState, now_ms: number): void {
   const { connection, leaderWait } = stream;
   const { members } = connection;
-  const others = members.names.filter((name) => name !== stream.member && !isSilent(members, name, now_ms));
+  const others = members.names.filter((name) => name !== stream.member && !members.isSilent(name, now_ms));
   if (others.length === 0) return;
   // Clients begin at different members, so that the requests are spread.
   leaderWait.turn ??= members.turn;

@@ -5,17 +5,17 @@ import { endAll } from './protocol.js';
 import type { StreamState } from './stream-state.js';
 
 /** A member sends a mark right behind the first message. */
-const SEQUEL_MS = 200;
-/** New watchers fail at once for this time, which spares recipes that poll a test for each poll. */
-const BELIEVED_MS = 10_000;
+const SECOND_MESSAGE_MS = 200;
+/** New watchers fail at once for this time, so that a recipe that polls does not cause a test with each poll. */
+const FINDING_KEPT_MS = 10_000;
 
 /** Runs a few times a second while the stream is open, and tests each opening once at most. */
-export async function checkSequel(stream: StreamState, now_ms: number): Promise<void> {
+export async function checkSecondMessage(stream: StreamState, now_ms: number): Promise<void> {
   const { connection, link, unprovenSubject } = stream;
-  if (unprovenSubject === null || stream.session === null || now_ms - stream.received_ms < SEQUEL_MS) return;
+  if (unprovenSubject === null || stream.session === null || now_ms - stream.received_ms < SECOND_MESSAGE_MS) return;
   stream.unprovenSubject = null;
   if (!(await passesOneResponse(connection.link, unprovenSubject))) return;
-  connection.oneResponseUntil.watches_ms = connection.clock.now_ms() + BELIEVED_MS;
+  connection.oneResponseUntil.watches_ms = connection.clock.now_ms() + FINDING_KEPT_MS;
   if (stream.link === link) rejectWatchers(stream);
 }
 

@@ -1,4 +1,27 @@
-/** The protocol of a watch stream: requests to the member, and dispatch of the member's messages. */
+/**
+ * The protocol of a watch stream: requests to the member, and dispatch of the member's messages.
+ *
+ * A *subscription* is one watcher's position in the history. A *stream* carries many subscriptions, and outlives its
+ * members. A *link* is one opening of the stream at a member: its request creates the first watcher, and its responses
+ * are all later messages. The first of them names the *session*, which takes the stream's further requests: create,
+ * cancel, progress, acknowledge and end. The member numbers its messages from 1. A *heartbeat* repeats the last number,
+ * and marks the revision that all watchers have reached, except those that it lists as behind.
+ *
+ * Invariants:
+ * - Messages are handled once and in order. A lost one is not requested again: the stream drops the link, and creates
+ *   each watcher anew from its position. So a member keeps nothing that a client needs to resume.
+ * - A position advances only by whole revisions and progress marks, and only while the member has accepted the watcher.
+ * - A message from another timeline waits until the history is checked (connection/timelines.ts).
+ * - No message of one link acts on the next. This is why `stream.link` is compared again after each step that may run
+ *   the program's listeners or end a watcher, and in each callback and after each `await`. A listener that cancels the
+ *   last watcher drops the link at once, and one that then creates a watcher opens a new link, all before the step
+ *   returns. The rest of the old message would then mark, acknowledge or end the wrong link.
+ *
+ * Example: a watcher has revision 40. Message 8 has the first fragment of revision 41, and message 9 with the rest is
+ * lost. The next heartbeat has the number 9 where 8 was expected, so `loseMember` drops the fragment and the link, and
+ * skips that member for a while. After a pause the stream opens at another, and creates the watcher from revision 41.
+ * The program sees `disconnected`, `connected`, and revision 41 once and whole.
+ */
 import { messageOf } from '../../common/base/realms.js';
 import {
   errorOf,
@@ -10,17 +33,16 @@ import {
   refusalByText,
 } from '../../common/api/errors.js';
 import { ANONYMOUS } from '../../common/api/principal.js';
+import type { Header } from '../../common/api/store-types.js';
 import { NO_WATCH_ID, type WatchMessage, type WatchRequest, type WatchResponse } from '../../common/api/watch-types.js';
 import type { LinkMessage } from '../../transport/ports/link.js';
 import { memberOfWatch } from '../../transport/subjects.js';
 import { encodeWatchRequest } from '../../transport/wire/watch-requests.js';
 import { decodeWatchMessage } from '../../transport/wire/watch-responses.js';
 import { followReplacement } from '../connection/lost-history.js';
-import { isSilent, markSilent } from '../connection/members/known.js';
 import { isForeign } from '../connection/retry-policy.js';
 import type { WatchSession } from '../connection/server-options.js';
-import { errorFor, logIn, mayLogInAgain, noteRefusedToken, tokenToSend } from '../connection/login.js';
-import { continuesHistory, doubtHistory, goesOnUnchecked } from '../connection/timelines.js';
+import { errorFor, tokenToSend } from '../connection/login.js';
 import { isLimitedForNow } from '../connection/wait.js';
 import { handleFullMember, retryWaiting } from './full-member.js';
 import { hasNearerMember, moveNearer } from './near-member.js';
@@ -28,7 +50,6 @@ import type { StreamState } from './stream-state.js';
 import { SharedResponse, type Subscription } from './subscription.js';
 import { writeOrigins } from '../../transport/wire/origins.js';
 import { headerNames } from '../../transport/wire/codec.js';
-import { setTimer } from '../connection/state.js';
 import { CompactedWatchError } from './watcher.js';
 
 /** How long a watcher that requires a leader waits for one. */
@@ -63,7 +84,7 @@ function resumeUnsent(stream: StreamState): void {
 export function loseMember(stream: StreamState, reason: string): void {
   const { connection, member } = stream;
   const now = connection.clock.now_ms();
-  if (member !== undefined) markSilent(connection.members, member, now);
+  if (member !== undefined) connection.members.markSilent(member, now);
   const affected = stream.isMoving ? stream.subscriptions : stream.accepted;
   stream.isMoving = false;
   for (const subscription of [...affected.values()]) if (subscription.wasAccepted) subscription.disconnected(reason);
@@ -75,11 +96,13 @@ export function endAll(stream: StreamState, error: QuorateError | null): void {
   for (const subscription of [...stream.subscriptions.values()]) subscription.end(error);
 }
 
+/** Tells the previous member to drop its watchers. Without a connection, the next opening tries again. */
 export function endAbandoned(stream: StreamState): void {
   const isSent = stream.abandoned?.send({ type: 'end' }, ANONYMOUS);
   if (isSent) stream.abandoned = null;
 }
 
+/** Drops the link, and all that belongs to it. The subscriptions stay. */
 export function detach(stream: StreamState): void {
   stream.abandoned = stream.session ?? stream.abandoned;
   endAbandoned(stream);
@@ -101,7 +124,8 @@ export function detach(stream: StreamState): void {
 
 /* ---- messages from the member ----------------------------------------------------------------------------------- */
 
-const FINAL: ReadonlySet<string> = new Set(['InvalidArgument', 'PermissionDenied', 'Unauthenticated']);
+/** Codes of errors about the watcher itself, which every member would give. */
+const FINAL_CODES: ReadonlySet<string> = new Set(['InvalidArgument', 'PermissionDenied', 'Unauthenticated']);
 /** Messages are acknowledged after this many bytes, and on every heartbeat. */
 const ACKNOWLEDGE_BYTES = 1024 * 1024;
 /** After this many consecutive heartbeats without a leader, the stream tries another member. */
@@ -116,6 +140,7 @@ export function receiveEncoded(stream: StreamState, { reply, body, headers }: Li
     sessionAt(stream, reply).send({ type: 'end' }, ANONYMOUS);
     return;
   }
+  // A mark is the member's flow control: it is sent back, to show that all earlier messages have arrived.
   const mark = headers.get(headerNames.mark);
   if (mark !== undefined && reply !== undefined) {
     stream.connection.link.publish(reply, body, new Map([[headerNames.mark, mark]]));
@@ -127,11 +152,12 @@ export function receiveEncoded(stream: StreamState, { reply, body, headers }: Li
   try {
     message = decodeWatchMessage(body);
   } catch (error) {
-    // Without the error header, the message came from another program and is not a refusal.
-    if (headers.has(headerNames.error)) refused(stream, error);
+    // Without the error header, the message came from another program and is not a rejection.
+    if (headers.has(headerNames.error)) handleRejectedOpening(stream, error);
     return;
   }
-  receive(stream, message, body.length, session ?? (reply === undefined ? null : sessionAt(stream, reply)));
+  const sender = session ?? (reply === undefined ? null : sessionAt(stream, reply));
+  receive(stream, message, body.length, sender);
 }
 
 const sessionAt = ({ connection }: StreamState, subject: string): WatchSession => ({
@@ -144,6 +170,7 @@ const sessionAt = ({ connection }: StreamState, subject: string): WatchSession =
   },
 });
 
+/** Handles a message from NATS or from the local member. */
 export function receive(stream: StreamState, message: WatchMessage, bytes: number, session: WatchSession | null): void {
   stream.received_ms = stream.connection.clock.now_ms();
   if (message.ended !== '') return loseMember(stream, message.ended);
@@ -156,28 +183,47 @@ export function receive(stream: StreamState, message: WatchMessage, bytes: numbe
   stream.number = message.number;
   stream.term = message.header.raft_term;
   const { link } = stream;
-  if (stream.session === null && session !== null) opened(stream, session, message.header);
+  if (stream.session === null && session !== null) handleOpened(stream, session, message.header);
   if (stream.link !== link) return;
   if (message.heartbeat !== null) stream.lastHeartbeat = message;
   stream.unchecked.push({ message, bytes });
   deliverChecked(stream);
+  if (stream.link !== link) return;
   // This includes heartbeats that wait for the history check, because that check needs a leader.
-  if (stream.link === link && message.heartbeat !== null) noteLeader(stream, message.heartbeat.leader);
-  if (stream.link === link && isAtRest(stream, message) && hasNearerMember(stream, message.header)) moveNearer(stream);
+  if (message.heartbeat !== null) noteLeader(stream, message.heartbeat.leader);
+  if (stream.link !== link) return;
+  if (isAtRest(stream, message) && hasNearerMember(stream, message.header)) moveNearer(stream);
 }
 
+/** The message is a heartbeat that has brought every watcher up to date. */
 const isAtRest = ({ unchecked }: StreamState, { heartbeat }: WatchMessage): boolean =>
   heartbeat?.leader === true && heartbeat.behind.length === 0 && unchecked.length === 0;
 
 /** [safety] A message from another timeline waits until that timeline is known to continue the client's history. */
 function deliverChecked(stream: StreamState): void {
-  const { connection } = stream;
-  for (let [next] = stream.unchecked; next !== undefined; [next] = stream.unchecked) {
-    const isChecked = continuesHistory(connection, next.message.header);
-    if (!isChecked && !goesOnUnchecked(connection, next.message, stream.lastHeartbeat)) return awaitCheck(stream);
+  const { history } = stream.connection;
+  // `detach` replaces the list, so the loop ends with the link.
+  for (let next = stream.unchecked[0]; next !== undefined; next = stream.unchecked[0]) {
+    if (!history.accepts(next.message.header) && !mayPassUnchecked(stream, next.message)) return awaitCheck(stream);
     stream.unchecked.shift();
     deliver(stream, next.message, next.bytes);
   }
+}
+
+/**
+ * A replica that is cut off cannot respond to a check, and its watchers must go on. A later check may end them.
+ * [safety] The replica may have been reset, and have copied another history. So events pass only if its last heartbeat
+ * lists a position that includes what the client has seen. A replica of 0.4.0 or earlier lists none, and is trusted.
+ */
+function mayPassUnchecked({ connection, lastHeartbeat }: StreamState, message: WatchMessage): boolean {
+  if (connection.replica === undefined || lastHeartbeat?.heartbeat?.leader !== false) return false;
+  if (message.responses.every(({ events }) => events.length === 0)) return true;
+  const { positions } = lastHeartbeat.heartbeat;
+  const isOfReplicaTimeline = message.header.timeline === lastHeartbeat.header.timeline;
+  if (positions === undefined) return isOfReplicaTimeline;
+  const replicaHas = ({ timeline, revision }: Pick<Header, 'timeline' | 'revision'>): boolean =>
+    positions.some((each) => each.timeline === timeline && each.revision >= revision);
+  return replicaHas(connection.history.furthest) && (isOfReplicaTimeline || replicaHas(message.header));
 }
 
 /** If the history check fails, the member's next heartbeat starts a new one. */
@@ -200,24 +246,26 @@ function deliver(stream: StreamState, message: WatchMessage, bytes: number): voi
   else if (stream.unacknowledged_bytes >= ACKNOWLEDGE_BYTES) acknowledge(stream);
 }
 
-/** An error about the watcher itself ends it, since every member would refuse it. */
-export function refused(stream: StreamState, error: unknown): void {
+/**
+ * The member has rejected the opening request. The stream tries another, without its first watcher if that was at
+ * fault.
+ */
+export function handleRejectedOpening(stream: StreamState, error: unknown): void {
   if (isForeign(error)) {
     const isReplaced = followReplacement(stream.connection);
     if (isReplaced) return;
   }
-  const final = error instanceof QuorateError && FINAL.has(error.code);
+  const isFinal = error instanceof QuorateError && FINAL_CODES.has(error.code);
   const [first] = stream.creating.values();
-  if (final) first?.subscription.end(error);
+  if (isFinal) first?.subscription.end(error);
   loseMember(stream, messageOf(error));
 }
 
-function opened(stream: StreamState, session: WatchSession, { timeline, revision }: WatchMessage['header']): void {
-  stream.connection.history.isWatched = true;
-  if (timeline === undefined && revision < stream.connection.history.furthest.revision) doubtHistory(stream.connection);
+function handleOpened(stream: StreamState, session: WatchSession, header: Header): void {
+  stream.connection.history.noteStreamOpened(header);
   stream.session = session;
   stream.failures = 0;
-  stream.leaderless = 0;
+  stream.leaderlessHeartbeats = 0;
   stream.member = session.member;
   stream.send({ type: 'opened' });
 }
@@ -226,28 +274,29 @@ function receiveResponse(stream: StreamState, { header }: WatchMessage, response
   if (response.created || response.asked_id !== 0) return receiveCreated(stream, header, response);
   const shared = new SharedResponse(header, response);
   for (const id of response.watch_ids) {
+    // A negative id stands for all watchers, in the response to a progress request.
     if (id < 0) return markAll(stream, header, response.revision, [], true);
     const subscription = stream.accepted.get(id);
     if (subscription === undefined) continue;
-    if (response.canceled) cancelled(stream, subscription, response);
+    if (response.canceled) handleCancel(stream, subscription, response);
     else subscription.response(shared);
   }
 }
 
-function receiveCreated(stream: StreamState, header: WatchMessage['header'], response: WatchResponse): void {
-  // [safety] Matched by id, so that a watcher takes neither another's answer nor the refusal of a duplicate request.
+function receiveCreated(stream: StreamState, header: Header, response: WatchResponse): void {
+  // [safety] Matched by id, so a watcher takes neither another's response nor the rejection of a duplicate request.
   const [given = NO_WATCH_ID] = response.watch_ids;
   const id = given === NO_WATCH_ID ? response.asked_id : given;
   const subscription = stream.creating.get(id)?.subscription;
   const [oldest] = stream.creating.keys();
-  if (id === oldest) stream.answered_ms = stream.connection.clock.now_ms();
+  if (id === oldest) stream.responded_ms = stream.connection.clock.now_ms();
   stream.creating.delete(id);
   if (subscription === undefined) return;
   if (stream.subscriptions.get(id) !== subscription) {
     sendRequest(stream, { type: 'cancel', watch_id: id });
     return;
   }
-  if (response.canceled) return cancelled(stream, subscription, response);
+  if (response.canceled) return handleCancel(stream, subscription, response);
   if (subscription.isExpired) return subscription.end(new CompactedWatchError(response.revision));
   stream.accepted.set(id, subscription);
   const wasRejected = subscription.fullMembers !== null;
@@ -258,7 +307,7 @@ function receiveCreated(stream: StreamState, header: WatchMessage['header'], res
 
 function markAll(
   stream: StreamState,
-  header: WatchMessage['header'],
+  header: Header,
   revision: number,
   behind: readonly number[],
   requested: boolean,
@@ -273,8 +322,8 @@ function receiveHeartbeat(
   { header }: WatchMessage,
   heartbeat: NonNullable<WatchMessage['heartbeat']>,
 ): void {
-  // A member answers a request for progress only when no watcher of the stream is behind, and a limit may hold one
-  // back for long. Until then the heartbeat answers for the others.
+  // A member responds to a request for progress only when no watcher of the stream is behind, and a limit may hold one
+  // back for long. Until then the heartbeat stands in for that response.
   markAll(stream, header, header.revision, heartbeat.behind, heartbeat.behind.length > 0);
   if (stream.unacknowledged_bytes > 0) acknowledge(stream);
   if (stream.creating.size === 0) stream.isMoving = false;
@@ -282,13 +331,15 @@ function receiveHeartbeat(
 }
 
 function noteLeader(stream: StreamState, hasLeader: boolean): void {
-  const { own, members, replica } = stream.connection;
+  const { localMember, members, replica } = stream.connection;
   if (replica !== undefined && !stream.requireLeader)
     return stream.accepted.forEach((subscription) => subscription.noteReplica(replica, !hasLeader));
-  stream.leaderless = hasLeader ? 0 : stream.leaderless + 1;
+  stream.leaderlessHeartbeats = hasLeader ? 0 : stream.leaderlessHeartbeats + 1;
   if (hasLeader) stream.leader_seen_ms = stream.received_ms;
-  if (stream.leaderless >= LEADERLESS_MAX) loseMember(stream, 'the member has no leader');
-  else if (stream.session?.subject && own?.isReady() && !isSilent(members, own.name, stream.received_ms)) {
+  if (stream.leaderlessHeartbeats >= LEADERLESS_MAX) return loseMember(stream, 'the member has no leader');
+  const isOverNats = Boolean(stream.session?.subject);
+  if (isOverNats && localMember?.isReady() && !members.isSilent(localMember.name, stream.received_ms)) {
+    // Without its name, the member that the stream leaves is not marked as silent.
     stream.member = undefined;
     loseMember(stream, 'switching back to the local member');
   }
@@ -299,18 +350,18 @@ function acknowledge(stream: StreamState): void {
   sendRequest(stream, { type: 'acknowledge', number: stream.number });
 }
 
-/* ---- watchers that a member has refused or cancelled ------------------------------------------------------------- */
+/* ---- watchers that a member has rejected or cancelled ------------------------------------------------------------ */
 
-/** The pause after a login that no member has answered, and after a replica could not pass the watcher on. */
+/** The pause after a login that no member has responded to, and after a replica could not pass the watcher on. */
 const RETRY_MS = 200;
 
 /** The watcher ends, or is created again after a login, after a pause or at another member. */
-function cancelled(stream: StreamState, subscription: Subscription, response: WatchResponse): void {
+function handleCancel(stream: StreamState, subscription: Subscription, response: WatchResponse): void {
   const { connection, session } = stream;
   const { id, principal } = subscription;
   stream.accepted.delete(id);
   const isDisplaced = subscription.wasAccepted && (stream.isMoving || subscription.fullMembers !== null);
-  // The client's own choice of member must not cost a watcher its place under a limit.
+  // A watcher that the client itself has moved must not lose its place under a limit.
   if (isNoMemoryForWatcher(response.cancel_reason) || (isDisplaced && isLimitedForNow(errorIn(response)))) {
     if (isDisplaced && stream.isMoving) subscription.disconnected(response.cancel_reason);
     return handleFullMember(stream, subscription);
@@ -322,18 +373,17 @@ function cancelled(stream: StreamState, subscription: Subscription, response: Wa
   const error = errorFor(principal, errorIn(response));
   if (connection.replica !== undefined && response.cancel_reason === errors.NoLeader.message) {
     if (!response.created) subscription.disconnected(error.message);
-    return setTimer(connection, createAgain, RETRY_MS);
+    return connection.lifecycle.setTimer(createAgain, RETRY_MS);
   }
   const { login } = connection;
   if (login?.principal !== principal || !needsLogin(error)) return subscription.end(error);
-  noteRefusedToken(login, subscription);
-  if (!mayLogInAgain(login, subscription)) return subscription.end(error);
+  if (!login.noteRejectedToken(subscription)) return subscription.end(error);
   if (!response.created) subscription.disconnected(error.message);
   const { completed } = login;
-  void logIn(connection, login).then((refusal) => {
-    if (refusal !== null) subscription.end(refusal);
+  void login.logIn().then((rejection) => {
+    if (rejection !== null) subscription.end(rejection);
     else if (login.completed > completed) createAgain();
-    else setTimer(connection, createAgain, RETRY_MS);
+    else connection.lifecycle.setTimer(createAgain, RETRY_MS);
   });
 }
 

@@ -1,4 +1,4 @@
-/** The state of a watch stream. */
+/** The state of a watch stream. protocol.ts explains the terms. */
 import type { WatchSessionEvent } from '../../machines/client/watch-session.machine.js';
 import type { WatchMessage } from '../../common/api/watch-types.js';
 import type { LinkStream } from '../../transport/ports/link.js';
@@ -10,19 +10,27 @@ export interface StreamState {
   readonly connection: ConnectionState;
   readonly requireLeader: boolean;
   readonly pool: StreamSource;
+
+  /* ---- the watchers ---- */
+
+  /** All of them, by id. */
   readonly subscriptions: Map<number, Subscription>;
   /** The subscriptions that the member has accepted. */
   readonly accepted: Map<number, Subscription>;
-  /** Unanswered create requests, by id, oldest first. */
+  /** Create requests without a response, by id, oldest first. */
   readonly creating: Map<number, { readonly subscription: Subscription; readonly sent_ms: number }>;
-  /** When the member last answered the oldest of them. */
-  answered_ms: number;
-  /** The subscriptions that resume once fewer requests are unanswered. */
+  /** When the member last responded to the oldest of them. */
+  responded_ms: number;
+  /** The subscriptions that resume once fewer of those requests are open. */
   readonly unsent: Set<Subscription>;
   /** The subscriptions for which no member had memory, oldest first. Each heartbeat retries one. */
   readonly waiting: Set<Subscription>;
+
+  /* ---- the current link ---- */
+
+  /** Null while the stream is at no member. Each opening has a new object. */
   link: LinkStream | null;
-  /** Null before the member's first answer. */
+  /** Null before the member's first response. */
   session: WatchSession | null;
   /** The previous session, if its `end` could not be sent. The member still counts its watchers. */
   abandoned: WatchSession | null;
@@ -35,18 +43,24 @@ export interface StreamState {
   /** Messages that wait for a check of the history. They are not acknowledged, so the window limits them. */
   unchecked: { readonly message: WatchMessage; readonly bytes: number }[];
   lastHeartbeat: WatchMessage | null;
-  /** Heartbeats that wait at the member for a slow link. The answer to a request waits as long. */
+  /** Heartbeats that wait at the member for a slow link. The response to a request waits as long. */
   delayedHeartbeats: number;
+  /** The check after which they are tried again. */
   awaitedCheck: Promise<void> | null;
   /** How many heartbeats in a row have reported no leader. */
-  leaderless: number;
+  leaderlessHeartbeats: number;
+  /** When the last message came, or the link was opened. */
   received_ms: number;
   /** When a member last reported having a leader. */
   leader_seen_ms: number;
   /** The term in the member's last message. */
   term: number;
-  /** The request that another member answers when it has a new leader. */
+
+  /* ---- changing the member ---- */
+
+  /** The request that another member responds to when it has a new leader (member-check.ts). */
   readonly leaderWait: { request?: LinkStream; turn?: number; term: number; renew_ms: number };
+  /** Links in a row that were lost or did not open. */
   failures: number;
   /** False for a stream that avoids a full member, or that may not name one. */
   mayMove: boolean;
@@ -59,10 +73,15 @@ export interface StreamState {
   isMoving: boolean;
   /** When the stream last ended with the connection to NATS. */
   disconnected_ms: number;
+
+  /* ---- bookkeeping ---- */
+
+  /** The last id that a subscription got. */
   lastId: number;
   checkScheduled: boolean;
   /** A progress request is scheduled for this turn of the event loop. */
   progressScheduled: boolean;
+  /** Sends an event to the stream's chart. */
   send(event: WatchSessionEvent): void;
 }
 
@@ -78,7 +97,7 @@ export const newStream = (
   subscriptions: new Map(),
   accepted: new Map(),
   creating: new Map(),
-  answered_ms: -Infinity,
+  responded_ms: -Infinity,
   unsent: new Set(),
   waiting: new Set(),
   link: null,
@@ -92,7 +111,7 @@ export const newStream = (
   lastHeartbeat: null,
   delayedHeartbeats: 0,
   awaitedCheck: null,
-  leaderless: 0,
+  leaderlessHeartbeats: 0,
   received_ms: 0,
   leader_seen_ms: connection.clock.now_ms(),
   term: 0,

@@ -14,20 +14,18 @@ import { clusterSubject, memberSubject } from '../../transport/subjects.js';
 import { headerNames } from '../../transport/wire/codec.js';
 import { encodeOpening } from '../../transport/wire/watch-requests.js';
 import { subjectPrefixOf } from '../connection/destination.js';
-import { openStream, refusalIn } from '../connection/large-request.js';
-import { refreshMembers } from '../connection/members/discovery.js';
-import { backoffPause } from '../connection/send-queue.js';
-import type { OwnMember } from '../connection/server-options.js';
-import { type ConnectionState, roundTripTimeout, setTimer } from '../connection/state.js';
+import { openStream, rejectionIn } from '../connection/send/large-request.js';
+import { backoffPause } from '../connection/send/send-queue.js';
+import type { LocalMember } from '../connection/server-options.js';
+import type { ConnectionState } from '../connection/state.js';
 import { tokenToSend } from '../connection/login.js';
-import { doubtHistory } from '../connection/timelines.js';
 import { memberFor, retryWaiting } from './full-member.js';
 import { checkMember } from './member-check.js';
-import { checkSequel, rejectWatchers } from './one-response.js';
+import { checkSecondMessage, rejectWatchers } from './one-response.js';
 import {
   receive,
   receiveEncoded,
-  refused,
+  handleRejectedOpening,
   sendCreate,
   endAbandoned,
   endAll,
@@ -39,17 +37,20 @@ import { newStream, type StreamState } from './stream-state.js';
 import type { StreamSource, WatchStream } from './subscription.js';
 import { writeOrigins } from '../../transport/wire/origins.js';
 
+/** The member sends at most this much beyond the last acknowledgement. */
 const WINDOW_BYTES = 8 * 1024 * 1024;
+/** The time for a member to respond to an opening, or to a request that creates a watcher. */
 const OPENING_MS = 1_500;
 /** A replica may have to pass a watcher on over a slow link. */
 const REPLICA_CREATING_MS = 15_000;
+/** See `openingTimeout`. */
 const QUICK_OPENING_MS = 400;
 const QUICK_OPENINGS = 4;
 /** A heartbeat this late suggests that the NATS server may be frozen. */
 const LATE_MS = 50;
 const SILENCE_MS = 3 * limits.watch_heartbeat_ms;
 const CHECK_MS = 250;
-const WAIT_LAST_MS = 500;
+const BACKOFF_MAX_MS = 500;
 
 export function openWatchStream(connection: ConnectionState, requireLeader: boolean, pool: StreamSource): WatchStream {
   const stream = newStream(connection, requireLeader, pool, (event) => {
@@ -61,7 +62,7 @@ export function openWatchStream(connection: ConnectionState, requireLeader: bool
       actions: {
         request: () => open(stream),
         createWatchers: () => createRemaining(stream),
-        wait: () => wait(stream),
+        wait: () => backOff(stream),
         detach: () => detach(stream),
       },
     }),
@@ -122,30 +123,35 @@ function open(stream: StreamState): void {
   const [first] = stream.subscriptions.values();
   if (first === undefined) return;
   const now = connection.clock.now_ms();
-  const { own } = connection;
+  const { localMember } = connection;
   const { principal } = first;
   const opening = { create: first.request(), window_bytes: WINDOW_BYTES };
   endAbandoned(stream);
-  stream.member = stream.isNameDenied ? undefined : memberFor(connection, first, now);
+  stream.member = stream.isNameDenied ? undefined : memberFor(connection.members, first, now);
   stream.mayMove = !stream.isNameDenied && first.fullMembers === null;
   stream.creating.clear();
   stream.creating.set(first.id, { subscription: first, sent_ms: now });
   stream.number = 0;
   stream.received_ms = now;
   stream.link =
-    own && own.name === stream.member
-      ? openAtOwn(stream, own, opening, principal)
+    localMember && localMember.name === stream.member
+      ? openLocally(stream, localMember, opening, principal)
       : openOverNats(stream, opening, principal);
   scheduleCheck(stream);
 }
 
-function openAtOwn(stream: StreamState, own: OwnMember, opening: WatchOpening, principal: Principal): LinkStream {
-  const link: LinkStream = own.openStream(opening, principal, {
+function openLocally(
+  stream: StreamState,
+  member: LocalMember,
+  opening: WatchOpening,
+  principal: Principal,
+): LinkStream {
+  const link: LinkStream = member.openStream(opening, principal, {
     message: (...received) => {
       if (stream.link === link) receive(stream, ...received);
     },
-    refused: (error) => {
-      if (stream.link === link) refused(stream, error);
+    rejected: (error) => {
+      if (stream.link === link) handleRejectedOpening(stream, error);
     },
     ended: (error) => {
       if (stream.link === link) handleLinkError(stream, error);
@@ -158,7 +164,7 @@ function openOverNats(stream: StreamState, opening: WatchOpening, principal: Pri
   const { connection, member } = stream;
   const now_ms = connection.clock.now_ms();
   if (now_ms < connection.oneResponseUntil.watches_ms) return rejectSoon(stream);
-  refreshMembers(connection, now_ms, principal);
+  connection.discovery.refresh(now_ms, principal);
   const subject =
     member === undefined
       ? clusterSubject(subjectPrefixOf(connection, { type: 'anyMember' }), 'watch.create')
@@ -169,7 +175,7 @@ function openOverNats(stream: StreamState, opening: WatchOpening, principal: Pri
     [headerNames.answersHeartbeats, 'yes'],
     [headerNames.marks, 'yes'],
   ]);
-  if (connection.clusterHeader !== '') headers.set(headerNames.clusterId, connection.clusterHeader);
+  connection.identity.addTo(headers);
   if (opening.create.origin !== undefined) headers.set(headerNames.origins, writeOrigins([opening.create]));
   const body = encodeOpening(opening, 'msgpack', tokenToSend(principal));
   const link: LinkStream = openStream(connection, { subject, body, headers }, OPENING_MS, {
@@ -178,13 +184,14 @@ function openOverNats(stream: StreamState, opening: WatchOpening, principal: Pri
     },
     ended: (error) => {
       if (error.reason === 'noResponders' && member === undefined)
-        connection.link.unserved?.(subject, connection.clusterHeader);
+        connection.link.unserved?.(subject, connection.identity.header);
       if (stream.link === link) handleLinkError(stream, error);
     },
   });
   return link;
 }
 
+/** Stands in for a link while NATS is known to pass on only one response. */
 function rejectSoon(stream: StreamState): LinkStream {
   const link: LinkStream = { close: () => undefined };
   stream.connection.clock.soon(() => {
@@ -204,13 +211,13 @@ function scheduleCheck(stream: StreamState): void {
     if (stream.link === null) return;
     discountStall(stream, stalled_ms());
     if (untilLate(stream) <= 0) stream.connection.link.suspect?.();
-    void checkSequel(stream, clock.now_ms());
+    void checkSecondMessage(stream, clock.now_ms());
     // Messages may be waiting: read them before giving up on the member.
     if (timeoutReason(stream) !== null) clock.soon(() => checkTimeout(stream));
     else checkMember(stream, clock.now_ms(), untilLate(stream) <= 0);
     scheduleCheck(stream);
   };
-  setTimer(stream.connection, check, checkDelay(stream));
+  stream.connection.lifecycle.setTimer(check, checkDelay(stream));
 }
 
 /** A stall of this process does not count as the member's silence: the member may run in the same process. */
@@ -219,18 +226,22 @@ function discountStall(stream: StreamState, stalled_ms: number): void {
   const later = (at_ms: number): number => Math.min(stream.connection.clock.now_ms(), at_ms + stalled_ms);
   stream.received_ms = later(stream.received_ms);
   stream.leader_seen_ms = later(stream.leader_seen_ms);
-  stream.answered_ms = later(stream.answered_ms);
+  stream.responded_ms = later(stream.responded_ms);
   for (const [id, each] of stream.creating) stream.creating.set(id, { ...each, sent_ms: later(each.sent_ms) });
 }
 
 /** Negative once the member's next message is late. */
-const untilLate = ({ connection, session, received_ms }: StreamState): number =>
-  received_ms + (session === null ? CHECK_MS : limits.watch_heartbeat_ms + LATE_MS) - connection.clock.now_ms();
+function untilLate({ connection, session, received_ms }: StreamState): number {
+  const allowed_ms = session === null ? CHECK_MS : limits.watch_heartbeat_ms + LATE_MS;
+  return received_ms + allowed_ms - connection.clock.now_ms();
+}
 
 /** About CHECK_MS, and such that a check falls on the moment at which the next message is late. */
 function checkDelay(stream: StreamState): number {
   const left_ms = untilLate(stream);
-  return left_ms <= 0 ? CHECK_MS : Math.ceil(left_ms / Math.max(1, Math.round(left_ms / CHECK_MS)));
+  if (left_ms <= 0) return CHECK_MS;
+  const checks = Math.max(1, Math.round(left_ms / CHECK_MS));
+  return Math.ceil(left_ms / checks);
 }
 
 /**
@@ -238,56 +249,57 @@ function checkDelay(stream: StreamState): number {
  * has just left, and the members' queue group keeps its subscriptions there for longer.
  */
 function openingTimeout({ connection, member, failures, received_ms, disconnected_ms }: StreamState): number {
-  const mayNameOne = member === undefined && connection.members.names.length > 0 && failures < QUICK_OPENINGS;
-  return mayNameOne || received_ms - disconnected_ms < OPENING_MS ? QUICK_OPENING_MS : OPENING_MS;
+  const wentToQueueGroup = member === undefined && connection.members.names.length > 0 && failures < QUICK_OPENINGS;
+  const followsDisconnect = received_ms - disconnected_ms < OPENING_MS;
+  return wentToQueueGroup || followsDisconnect ? QUICK_OPENING_MS : OPENING_MS;
 }
 
 function timeoutReason(stream: StreamState): string | null {
   if (stream.link === null) return null;
   const { connection } = stream;
   // The estimate includes slow commits, so only a part of it may delay the move to another member.
-  const slack_ms = connection.slack_ms?.() ?? Math.min(OPENING_MS, roundTripTimeout(connection));
+  const slack_ms = connection.slack_ms?.() ?? Math.min(OPENING_MS, connection.queues.round_trip_timeout_ms);
   const now = connection.clock.now_ms() - slack_ms;
   const silence_ms = stream.session === null ? openingTimeout(stream) : SILENCE_MS;
   if (now - stream.received_ms > silence_ms) return 'the member is not responding';
-  // The member's answers may be among the messages that wait for a check of the history.
+  // The member's responses may be among the messages that wait for a check of the history.
   if (stream.unchecked.length > 0) return null;
   const [first] = stream.creating.values();
-  const creating_ms = stream.connection.replica === undefined ? OPENING_MS : REPLICA_CREATING_MS;
+  if (first === undefined) return null;
+  const creating_ms = connection.replica === undefined ? OPENING_MS : REPLICA_CREATING_MS;
   const backlog_ms = stream.delayedHeartbeats * limits.watch_heartbeat_ms;
-  // A busy member takes longer than that for many watchers, so the time counts from the previous answer.
-  return first !== undefined && now - Math.max(first.sent_ms, stream.answered_ms) > creating_ms + backlog_ms
-    ? 'timed out waiting for the member to create a watcher'
-    : null;
+  // A busy member takes longer than that for many watchers, so the time counts from the previous response.
+  const waited_ms = now - Math.max(first.sent_ms, stream.responded_ms);
+  return waited_ms > creating_ms + backlog_ms ? 'timed out waiting for the member to create a watcher' : null;
 }
 
 function checkTimeout(stream: StreamState): void {
   const reason = timeoutReason(stream);
   if (reason === null) return;
   // A member holds a new watcher back until it has the client's log index, which may be of an abandoned history.
-  if (stream.creating.size > 0 && stream.connection.replica === undefined) doubtHistory(stream.connection);
+  if (stream.creating.size > 0 && stream.connection.replica === undefined) stream.connection.history.verify();
   loseMember(stream, reason);
 }
 
 function handleLinkError(stream: StreamState, error: LinkError): void {
   if (error.reason === 'denied') return handleDenial(stream, error);
-  if (error.reason === 'tooLarge') return endAll(stream, refusalIn(error) ?? errorOf('RequestTooLarge'));
+  if (error.reason === 'tooLarge') return endAll(stream, rejectionIn(error) ?? errorOf('RequestTooLarge'));
   if (error.reason === 'disconnected') stream.disconnected_ms = stream.connection.clock.now_ms();
   loseMember(stream, error.message);
 }
 
 /** Without permission for the member's own subject, NATS chooses the member from now on. */
 function handleDenial(stream: StreamState, error: LinkError): void {
-  if (stream.member === undefined || stream.session !== null || stream.connection.own !== undefined)
+  if (stream.member === undefined || stream.session !== null || stream.connection.localMember !== undefined)
     return endAll(stream, new QuorateError('PermissionDenied', error.message));
   stream.isNameDenied = true;
   stream.send({ type: 'lost' });
 }
 
-function wait(stream: StreamState): void {
-  const delay_ms = backoffPause(stream.failures, WAIT_LAST_MS, stream.connection.random);
+function backOff(stream: StreamState): void {
+  const delay_ms = backoffPause(stream.failures, BACKOFF_MAX_MS, stream.connection.random);
   stream.failures++;
-  setTimer(stream.connection, () => stream.send({ type: 'due' }), delay_ms);
+  stream.connection.lifecycle.setTimer(() => stream.send({ type: 'due' }), delay_ms);
 }
 
 /** Creates all watchers but the first, which was part of the opening request. */

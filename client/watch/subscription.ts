@@ -58,7 +58,7 @@ export interface Subscriber {
   dropFragments(): void;
   /** A response, or the last part of one. */
   received(response: SharedResponse): void;
-  /** Everything up to `revision` was delivered, with no new events. `requested`: this answers `requestProgress`. */
+  /** Everything up to `revision` was delivered, with no new events. `requested`: this responds to `requestProgress`. */
   progress(header: Header, revision: number, requested: boolean): void;
   connected(member: string): void;
   disconnected(reason: string): void;
@@ -70,7 +70,7 @@ export class Subscription {
   position: ResumePosition = firstPosition;
   /** Assigned by the stream on each `attach`. */
   id = 0;
-  /** `Login.completed` when it was first refused for its token. -1: not since it was last accepted. */
+  /** `Login.completed` when it was first rejected for its token. -1: not since it was last accepted. */
   loginsBefore = -1;
   /** While it looks for a member with free memory: the members that it has tried. */
   fullMembers: readonly string[] | null = null;
@@ -78,27 +78,28 @@ export class Subscription {
   canPoll = false;
   /** Null while detached. */
   private stream: WatchStream | null = null;
-  private begun = false;
+  private isAcceptedOnce = false;
   private hasFragments = false;
-  /** `due`: the member has answered, but the position cannot be reported yet. */
+  /** `due`: the member has responded, but the position cannot be reported yet. */
   private progress: 'none' | 'requested' | 'due' = 'none';
+  /** No progress below this revision is reported. */
   private progressFrom: number;
-  private over = false;
+  private isEnded = false;
   private isCutOff = false;
-  /** [safety] The position belongs to this cluster's history, and means nothing to a replacement. */
-  private readonly replacements: number;
-  /** `ConnectionState.expiries` when a member first accepted the watcher. */
+  /** [safety] The position means nothing once `HistoryTracker.losses` differs from this. */
+  private readonly losses: number;
+  /** `HistoryTracker.expiries` when a member first accepted the watcher. */
   private expiries = 0;
 
   constructor(
     private readonly subscriber: Subscriber,
     private readonly create: WatchCreate,
     private readonly takeStream: (create: WatchCreate) => WatchStream,
-    private readonly connection: ConnectionState,
+    private readonly connection: Pick<ConnectionState, 'lifecycle' | 'history' | 'log'>,
     /** The principal's token is read anew whenever the watcher is created at a member. */
     readonly principal: Principal,
   ) {
-    this.replacements = connection.replacements;
+    this.losses = connection.history.losses;
     this.progressFrom = create.start_revision;
   }
 
@@ -106,10 +107,10 @@ export class Subscription {
 
   /** Joins a stream, unless it is on one or has ended. */
   attach(takeStream = this.takeStream): void {
-    if (this.stream !== null || this.over) return;
+    if (this.stream !== null || this.isEnded) return;
     // Work that was under way when the connection closed may still get here.
-    if (this.connection.closed) return this.end(closedClient());
-    if (this.connection.replacements !== this.replacements) return this.end(errorOf('ClusterIDMismatch'));
+    if (this.connection.lifecycle.isClosed) return this.end(closedClient());
+    if (this.connection.history.losses !== this.losses) return this.end(errorOf('ClusterIDMismatch'));
     this.stream = takeStream(this.create);
     this.stream.add(this);
   }
@@ -140,8 +141,8 @@ export class Subscription {
   }
 
   end(error: Error | null): void {
-    if (this.over) return;
-    this.over = true;
+    if (this.isEnded) return;
+    this.isEnded = true;
     this.detach();
     this.subscriber.ended(error);
   }
@@ -150,16 +151,16 @@ export class Subscription {
 
   /** The create request for the current position. */
   request(): WatchCreate {
-    return { ...resume(this.create, this.position, this.id, this.connection.highestIndex), fragment: true };
+    return { ...resume(this.create, this.position, this.id, this.connection.log.index), fragment: true };
   }
 
   get wasAccepted(): boolean {
-    return this.begun;
+    return this.isAcceptedOnce;
   }
 
   /** Its position is too old to tell whether it is part of the cluster's history. */
   get isExpired(): boolean {
-    return this.begun && this.expiries !== this.connection.expiries;
+    return this.isAcceptedOnce && this.expiries !== this.connection.history.expiries;
   }
 
   created(header: Header, revision: number): void {
@@ -167,9 +168,9 @@ export class Subscription {
     this.loginsBefore = -1;
     this.fullMembers = null;
     this.position = afterCreated(this.create, this.position, revision);
-    if (this.begun) return;
-    this.begun = true;
-    this.expiries = this.connection.expiries;
+    if (this.isAcceptedOnce) return;
+    this.isAcceptedOnce = true;
+    this.expiries = this.connection.history.expiries;
     this.subscriber.created(header, revision);
   }
 
@@ -183,7 +184,7 @@ export class Subscription {
     else if (this.hasProgress) this.reportProgress(response.header, false);
   }
 
-  /** Everything up to `revision` was delivered. `requested`: this answers a progress request. */
+  /** Everything up to `revision` was delivered. `requested`: this responds to a progress request. */
   mark(header: Header, revision: number, requested: boolean): void {
     this.position = afterMark(this.position, revision);
     if (requested && this.progress === 'requested') this.progress = 'due';
@@ -198,8 +199,8 @@ export class Subscription {
   }
 
   /**
-   * [safety] Reports its own position, which never goes back. This member may be behind the previous one, and a client
-   * that resumed from the member's revision would see old events again.
+   * [safety] Reports the watcher's position, which never goes back. This member may be behind the previous one, and a
+   * client that resumed from the member's revision would see old events again.
    */
   private reportProgress(header: Header, requested: boolean): void {
     this.subscriber.progress(header, this.position.upTo ?? 0, requested);
@@ -258,12 +259,12 @@ function afterCreated(create: WatchCreate, position: ResumePosition, revision: n
 
 /** The position after the member reported that everything up to `revision` was delivered. */
 const afterMark = (position: ResumePosition, revision: number): ResumePosition =>
-  position.upTo === null || position.initial !== null || revision <= position.upTo ? position : after(revision);
+  position.upTo === null || position.initial !== null || revision <= position.upTo ? position : positionAt(revision);
 
 /** The last position made. The watchers of a stream mostly reach the same one, and share the object. */
 let latest: ResumePosition = { upTo: 0, initial: null };
 
-function after(revision: number): ResumePosition {
+function positionAt(revision: number): ResumePosition {
   if (latest.upTo !== revision) latest = { upTo: revision, initial: null };
   return latest;
 }

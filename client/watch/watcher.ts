@@ -30,7 +30,9 @@ export class CompactedWatchError extends QuorateError implements CompactedError 
 /** Registered, because a recipe and its client may come from different copies of the package. */
 const CAN_POLL = Symbol.for('quorate.watch.canPoll');
 
-/** For a caller that polls after a refusal: the watcher fails when no member has memory for it, instead of waiting. */
+/**
+ * For a caller that polls after a rejection: the watcher fails when no member has memory for it, instead of waiting.
+ */
 export const orPolling = (options: WatchOptions): WatchOptions & { readonly [CAN_POLL]: true } => ({
   ...options,
   [CAN_POLL]: true,
@@ -45,22 +47,24 @@ interface WatcherParts {
   readonly view: ((response: WatchResponse) => WatchResponse) | undefined;
 }
 
-const DATA = ['response', 'put', 'delete'] as const;
+const DATA_EVENTS = ['response', 'put', 'delete'] as const;
 
 /** Passes a subscription's responses to the listeners, or buffers them for the iterator. */
 class WatcherState implements Subscriber, BufferOwner {
   readonly buffer: WatchBuffer;
-  /** One of the `DATA` events has a listener. */
-  private listened = false;
+  /** One of the `DATA_EVENTS` events has a listener. */
+  private hasDataListener = false;
   private fragments: WatchResponse[] | null = null;
-  iterated = false;
+  isIterated = false;
   /** Detached while the buffer is full. */
   readonly subscription: Subscription;
-  over = false;
-  readonly emitter: Emitter<WatcherEvents> = makeEmitter();
-  readonly begun: Promise<ResponseHeader>;
-  private begin: (header: ResponseHeader) => void = () => undefined;
-  private refuse: (error: Error) => void = () => undefined;
+  isEnded = false;
+  readonly emitter: Emitter<WatcherEvents> = createEmitter();
+  /** Resolves when a member has first accepted the watcher. */
+  readonly accepted: Promise<ResponseHeader>;
+  private resolveAccepted: (header: ResponseHeader) => void = () => undefined;
+  private rejectAccepted: (error: Error) => void = () => undefined;
+  /** Stops listening to the caller's abort signal. */
   unhook: (() => void) | undefined;
   private readonly view: WatcherParts['view'];
 
@@ -68,16 +72,16 @@ class WatcherState implements Subscriber, BufferOwner {
     this.view = view;
     this.subscription = new Subscription(this, create, takeStream, connection, principal);
     this.buffer = new WatchBuffer(connection.watch_buffer_bytes, this);
-    this.begun = new Promise((resolve, reject) => {
-      this.begin = resolve;
-      this.refuse = reject;
+    this.accepted = new Promise((resolve, reject) => {
+      this.resolveAccepted = resolve;
+      this.rejectAccepted = reject;
     });
     // A caller that does not await it gets the failure from the iterator or the `error` event.
-    this.begun.catch(() => undefined);
+    this.accepted.catch(() => undefined);
   }
 
   created(header: Header, revision: number): void {
-    this.begin(toHeader({ ...header, revision }));
+    this.resolveAccepted(toHeader({ ...header, revision }));
   }
 
   fragment(response: SharedResponse): void {
@@ -110,9 +114,9 @@ class WatcherState implements Subscriber, BufferOwner {
   }
 
   ended(error: Error | null): void {
-    this.over = true;
+    this.isEnded = true;
     this.unhook?.();
-    this.refuse(error ?? errorOf('WatchCanceled'));
+    this.rejectAccepted(error ?? errorOf('WatchCanceled'));
     this.buffer.end(error);
     if (error !== null) this.emitter.emit('error', error);
     this.emitter.emit('end');
@@ -120,9 +124,9 @@ class WatcherState implements Subscriber, BufferOwner {
 
   private deliver(whole: WatchResponse): void {
     const response = this.view === undefined ? whole : this.view(whole);
-    if (this.listened) {
+    if (this.hasDataListener) {
       emitResponse(this.emitter, response);
-      if (!this.iterated) {
+      if (!this.isIterated) {
         this.buffer.delivered = response.header.revision;
         return;
       }
@@ -140,9 +144,9 @@ class WatcherState implements Subscriber, BufferOwner {
   }
 
   listenersChanged(): void {
-    this.listened = this.emitter.hasListener(DATA);
+    this.hasDataListener = this.emitter.hasListener(DATA_EVENTS);
     // Emit the responses that were buffered before there was a listener.
-    while (this.listened && !this.iterated) {
+    while (this.hasDataListener && !this.isIterated) {
       const held = this.buffer.take();
       if (held === undefined) return;
       emitResponse(this.emitter, held);
@@ -155,25 +159,29 @@ function emitResponse(emitter: Emitter<WatcherEvents>, response: WatchResponse):
   for (const event of response.events) emitter.emit(event.type, event);
 }
 
-export function makeWatcher(parts: WatcherParts, options: WatchOptions): Watcher {
+export function createWatcher(parts: WatcherParts, options: WatchOptions): Watcher {
   const { signal } = options;
-  const { connection } = parts;
+  const { lifecycle, clock } = parts.connection;
   const state = new WatcherState(parts);
   state.subscription.canPoll = Object.hasOwn(options, CAN_POLL);
-  const abort = (): void => state.subscription.end(connection.closed ? (connection.closedBy ?? closedClient()) : null);
-  if (connection.closed || signal?.aborted === true) connection.clock.soon(abort);
-  else {
+  const abort = (): void => {
+    const error = lifecycle.isClosed ? (lifecycle.closedBy ?? closedClient()) : null;
+    state.subscription.end(error);
+  };
+  if (lifecycle.isClosed || signal?.aborted === true) {
+    clock.soon(abort);
+  } else {
     if (signal !== undefined) state.unhook = onAbort(signal, abort);
     state.subscription.attach();
   }
-  return watcherOf(state);
+  return createPublicWatcher(state);
 }
 
-function watcherOf(state: WatcherState): Watcher {
+function createPublicWatcher(state: WatcherState): Watcher {
   const { buffer, emitter, subscription } = state;
   const cancel = async (): Promise<void> => subscription.end(null);
   const methods: Omit<Watcher, keyof Closing> = {
-    created: state.begun,
+    created: state.accepted,
     get revision() {
       const { upTo, initial } = subscription.position;
       return buffer.isEmpty && initial === null ? Math.max(buffer.delivered, upTo ?? 0) : buffer.delivered;
@@ -189,12 +197,12 @@ function watcherOf(state: WatcherState): Watcher {
       return watcher;
     },
     requestProgress: async () => {
-      if (state.over) throw errorOf('WatchCanceled');
+      if (state.isEnded) throw errorOf('WatchCanceled');
       subscription.requestProgress();
     },
     cancel,
     [Symbol.asyncIterator]: () => {
-      state.iterated = true;
+      state.isIterated = true;
       return buffer;
     },
   };
@@ -214,7 +222,7 @@ interface Emitter<Events> {
   hasListener(events: readonly (keyof Events)[]): boolean;
 }
 
-function makeEmitter<Events>(): Emitter<Events> {
+function createEmitter<Events>(): Emitter<Events> {
   const listeners = new Map<keyof Events, Set<Events[keyof Events]>>();
   return {
     on: (event, listener) => {

@@ -1,5 +1,5 @@
 /** The tables of docs/reference/limits.md: the limits, what each bounds, and what happens when it is reached. */
-import { bounds } from '../../client/connection/state.js';
+import { bounds } from '../../client/connection/call.js';
 import { limits } from '../../common/limits.js';
 import { authRows } from './auth-limits.js';
 import { backupRows } from './backup-limits.js';

@@ -49,11 +49,11 @@ export async function openClusterClient(
 ): Promise<ClusterClient> {
   const checkPermission = permissionsOf({ link, clock });
   const member = own && ownWatches({ clock, cluster: clusterName }, own.node, own.name, checkPermission);
-  const ownCommit = () => {
+  const localCommit = () => {
     const status = own?.node.status();
     return status?.isReady ? status : null;
   };
-  const options = { ...FORWARDING, ...(member && { own: member, ownCommit }) };
+  const options = { ...FORWARDING, ...(member && { localMember: member, localCommit }) };
   const connection = await connectionOver({ link, clusterName, clock }, () => Promise.resolve(link), options);
   const client = clientOn(connection);
   const streams = streamPool(connection);
@@ -118,8 +118,8 @@ export function clusterClientOn(connection: Connection, client: Client, options:
     contend: (name, lease, value, by) => contend(clientOf(by), name, lease, value, by.signal),
     adopt: (cluster) => adoptCluster(state, cluster),
     onReplaced: (listener) => {
-      state.onCutOff.add(() => {
-        if (!state.closed) listener();
+      state.lifecycle.onCutOff(() => {
+        if (!state.lifecycle.isClosed) listener();
       });
     },
     close: () => {

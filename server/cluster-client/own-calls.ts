@@ -16,9 +16,7 @@ import {
   forwardingDestination,
   isOutcome,
   needsRequestId,
-  newRequestId,
-  noteAnswer,
-  pinCluster,
+  noteHeader,
   subjectOf,
   UNTIL_OUTCOME,
 } from '../../client/internal.js';
@@ -93,8 +91,8 @@ async function callLeader(router: Router, call: Call): Promise<Answered> {
   const status = node.status();
   if (refusal !== null || !status?.isLeader) return forward(router, call);
 
-  pinCluster(connection.state, status.cluster);
-  const id = newRequestId(connection.state, status.commit);
+  connection.state.identity.pin(status.cluster);
+  const id = connection.state.calls.newRequestId(status.commit);
   const { principal, origin, timeout_ms } = options;
   const result = await new Promise<Answer>((answer) => {
     openAtLeader.set(id.number, answer);
@@ -115,7 +113,7 @@ async function callMember(router: Router, call: Call): Promise<Answered> {
   const timeout_ms = route === 'transfer' ? options.timeout_ms : READ_TIMEOUT_MS;
   const result = await (route === 'local'
     ? readSerializably(router, call)
-    : requestAtNode(router, call, connection.state.highestIndex, timeout_ms));
+    : requestAtNode(router, call, connection.state.log.index, timeout_ms));
   return settleOrForward(router, call, result);
 }
 
@@ -153,7 +151,7 @@ function requestAtNode(
 /** Settles the call with the node's answer, unless that is an error and another member may do better. */
 function settleOrForward(router: Router, call: Call, answer: Answer, id?: RequestId): Answered | Promise<Answered> {
   if (answer.ok) {
-    noteAnswer(router.connection.state, answer.header, call.route !== 'local');
+    noteHeader(router.connection.state, answer.header, call.route !== 'local');
     return answer;
   }
   const isFinal = isOutcome(answer.error) && !isError(answer.error, 'NotSupportedForLearner');

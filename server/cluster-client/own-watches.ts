@@ -7,7 +7,7 @@ import { InvariantError } from '../../common/base/invariant.js';
 import type { WatchListener, WatchStream } from '../../transport/ports/client-api.js';
 import type { OwnNode } from '../../transport/ports/own-node.js';
 import { memberSubject } from '../../transport/subjects.js';
-import type { ConnectionState, OwnMember, WatchSession } from '../../client/internal.js';
+import type { ConnectionState, LocalMember, WatchSession } from '../../client/internal.js';
 import { atOwnNode } from './certified-callers.js';
 import type { CheckPermission } from './permissions.js';
 
@@ -23,7 +23,7 @@ export function ownWatches(
   node: Watched,
   name: string,
   check: CheckPermission,
-): OwnMember {
+): LocalMember {
   return {
     name,
     isReady: () => node.status()?.isReady === true,
@@ -41,11 +41,11 @@ export function ownWatches(
           return true;
         },
       };
-      const stream = streamTo(clock, (message, bytes) => to.message(message, bytes, session), to.refused);
+      const stream = streamTo(clock, (message, bytes) => to.message(message, bytes, session), to.rejected);
       void Promise.resolve(check(memberSubject(cluster, name, 'watch.create'))).then((refusal) => {
         if (!stream.isOpen) return;
         if (refusal !== null) to.ended(refusal);
-        else if (node.status() === null) to.refused(errorOf('NoLeader'));
+        else if (node.status() === null) to.rejected(errorOf('NoLeader'));
         else listener = node.watch(stream, opening, atOwnNode(principal));
       });
       return {

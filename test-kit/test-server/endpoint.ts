@@ -2,7 +2,6 @@
 import { FORWARDING } from '../../client/connection/server-options.js';
 import type { Connection } from '../../client/connection/connection.js';
 import { awaitsOutcome, deadlineError } from '../../client/connection/retry-policy.js';
-import { fail } from '../../client/connection/state.js';
 import { type ClusterClient, clusterClientOn } from '../../server/cluster-client/cluster-client.js';
 import { leasesOf } from '../../client/lease.js';
 import { limits } from '../../common/limits.js';
@@ -89,13 +88,14 @@ const atLivingMember = (cluster: MemoryCluster, client: ClusterClient): ClusterC
 const withRealDeadlines = (connection: Connection): Connection => ({
   ...connection,
   request: (...given) => {
-    const { state } = connection;
-    const number = state.lastNumber + 1;
+    const { calls, lifecycle } = connection.state;
+    const number = calls.nextNumber;
     const outcome = connection.request(...given);
-    const call = state.calls.get(number);
+    const call = calls.get(number);
     if (call === undefined) return outcome;
     const timer = realClock.setTimeout(() => {
-      if (!call.settled && !awaitsOutcome(call)) fail(state, call, deadlineError(call, state.publishing, undefined));
+      if (!call.settled && !awaitsOutcome(call))
+        calls.fail(call, deadlineError(call, lifecycle.isPublishing, undefined));
     }, call.budget_ms);
     return outcome.finally(() => realClock.clearTimeout(timer));
   },

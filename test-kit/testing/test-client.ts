@@ -90,7 +90,7 @@ function withAwaitedCalls(
   return {
     ...connection,
     request: async (request, write, destination, options, read) => {
-      if (connection.state.closed) closedCalls++;
+      if (connection.state.lifecycle.isClosed) closedCalls++;
       if (closedCalls > CLOSED_CALLS_MAX) return new Promise(() => undefined);
       const wait = callers.begin(host, request.op);
       let succeeded = false;

@@ -43,7 +43,7 @@ test('calls of different turns go in different messages', async () => {
   assert.equal((await sent()).length, 1);
 });
 
-test('with two messages on their way, what is called meanwhile goes together in the third', async () => {
+test('calls made while two messages are in flight share the third', async () => {
   const { client, sent, clock } = await benchOf();
   void client.kv.put('a', '1');
   const [first] = await sent();
@@ -66,7 +66,7 @@ test('with two messages on their way, what is called meanwhile goes together in 
   assert.equal((await sent()).length, 1);
 });
 
-test('calls that travel alone do not wait for one another', async () => {
+test('unbatched calls do not wait for one another', async () => {
   const { client, sent } = await benchOf();
   for (let call = 0; call < 5; call++) {
     void client.maintenance.status('n1');
@@ -74,7 +74,7 @@ test('calls that travel alone do not wait for one another', async () => {
   }
 });
 
-test('answers may come in pieces, out of order and in several messages', async () => {
+test('the calls of a batch settle when their responses come out of order and in several messages', async () => {
   const bench = await benchOf();
   const calls = ['a', 'b', 'c'].map((key) => follow(bench.client.kv.put(key, 'v')));
   const [batch] = await bench.sent();
@@ -127,7 +127,7 @@ test('a batch holds at most limits.batch_requests_max requests', async () => {
   await Promise.all(calls);
 });
 
-test('a request above max_payload to a member that takes no pieces is refused, and was not applied', async () => {
+test('a request above max_payload to a member that takes no chunks is rejected, and was not applied', async () => {
   const { client, link, sent } = await benchOf();
   link.max_payload = 10_000;
   const good = follow(client.kv.put('good', 'v'));
@@ -139,7 +139,7 @@ test('a request above max_payload to a member that takes no pieces is refused, a
   assert.equal(good.state, 'ok');
 });
 
-test('a member that takes no pieces gets a large request whole where the server allows, and in order', async () => {
+test('a member that takes no chunks gets a large request whole where the server allows, and in order', async () => {
   const { client, link, sent } = await benchOf();
   link.max_payload = 4 * 1024 * 1024;
   const calls = [client.kv.put('1', new Uint8Array(1_400_000)), client.kv.put('2', 'small')];
@@ -152,7 +152,7 @@ test('a member that takes no pieces gets a large request whole where the server 
   await Promise.all(calls);
 });
 
-test('what is in flight is bounded: the rest waits, in order, and nothing is lost', async () => {
+test('calls beyond the in-flight limit wait, and are all sent in order', async () => {
   const { client, sent } = await benchOf();
   const value = new Uint8Array(1022 * 1024);
   let answered = 0;
@@ -172,7 +172,7 @@ test('what is in flight is bounded: the rest waits, in order, and nothing is los
   await Promise.all(calls);
 });
 
-test('what a client holds is bounded: a call beyond is refused, with a text that says so', async () => {
+test('a call beyond the limit on held bytes is rejected with an error that names the limit', async () => {
   const { client } = await benchOf();
   const value = new Uint8Array(1536 * 1024);
   const held = Array.from({ length: 170 }, () => client.kv.put('k', value));
@@ -239,7 +239,7 @@ test('an unreachable member is replaced at once', async () => {
   await call;
 });
 
-test('the option `member` asks that member', async () => {
+test('a call with the option `member` goes to that member', async () => {
   const { client, sent } = await benchOf();
   const calls = [
     client.kv.get('a', { member: 'n3' }),

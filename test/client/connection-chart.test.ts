@@ -11,7 +11,7 @@ function after(...events: ConnectionEvent['type'][]): [state: unknown, actions: 
   return [snapshot.value, actions.map((action) => action.type)];
 }
 
-test('connecting → connected: what waits leaves', () => {
+test('a connection that opens sends its waiting calls', () => {
   assert.deepEqual(after(), ['connecting', []]);
   assert.deepEqual(after('opened'), ['connected', ['sendWaiting']]);
 });
@@ -22,7 +22,7 @@ test('a connection that was lost publishes nothing until it is restored', () => 
   assert.deepEqual(after('opened', 'lost', 'opened'), ['reconnecting', []]);
 });
 
-test('closed, from every state, ends every call, and nothing follows', () => {
+test('closing in any state ends every call, and later events change nothing', () => {
   assert.deepEqual(after('refused'), ['closed', ['endCalls']]);
   assert.deepEqual(after('closed'), ['closed', ['endCalls']]);
   assert.deepEqual(after('opened', 'closed'), ['closed', ['endCalls']]);
@@ -30,7 +30,7 @@ test('closed, from every state, ends every call, and nothing follows', () => {
   assert.deepEqual(after('closed', 'opened'), ['closed', []]);
 });
 
-test('events that mean nothing in a state change nothing', () => {
+test('an event that a state does not handle changes nothing', () => {
   assert.deepEqual(after('lost'), ['connecting', []]);
   assert.deepEqual(after('restored'), ['connecting', []]);
   assert.deepEqual(after('opened', 'restored'), ['connected', []]);

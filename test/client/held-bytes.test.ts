@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Client } from '../../client/index.js';
-import { bounds } from '../../client/connection/state.js';
+import { bounds } from '../../client/connection/call.js';
 import { benchOf, errorOfCall } from './client-of.js';
 
 const VALUE = new Uint8Array(512 * 1024);

@@ -37,7 +37,7 @@ async function loggedIn(...replies: (ErrorName | 'noResponders' | 'ok')[]) {
 
 const idsOf = ({ client, requests }: Sent) => [client, requests.map(({ number, since }) => [number, since])];
 
-test('refused calls share one login, and are sent again with their ids and the new token', async () => {
+test('calls whose token is rejected share one login, and are sent again with their ids and the new token', async () => {
   const { client, next, logins } = await loggedIn();
   const puts = ['a', 'b'].map((key) => client.kv.put(key, '1'));
   const first = await next();
@@ -50,7 +50,7 @@ test('refused calls share one login, and are sent again with their ids and the n
 });
 
 for (const reply of ['AuthNotEnabled', 'noResponders'] as const) {
-  test(`after ${reply} it goes on without a token, and logs in once a user is asked for`, async () => {
+  test(`after ${reply} a client goes on without a token, and logs in once a user is asked for`, async () => {
     const { client, next } = await loggedIn(reply);
     const put = client.kv.put('a', '1');
     const first = await next();
@@ -79,7 +79,7 @@ test('[safety] after a failed login a write is in doubt exactly if an earlier at
   }
 });
 
-test('a call whose tokens are all refused ends after three logins', async () => {
+test('a call whose tokens are all rejected ends after three logins', async () => {
   const { client, next, logins } = await loggedIn();
   const put = errorOfCall(client.kv.put('a', '1'));
   for (let attempt = 0; attempt < 4; attempt++) (await next()).answerAll(() => noAnswer('InvalidAuthToken'));
@@ -110,7 +110,7 @@ test('calls of several callers carry a token each, and a foreign one is not sent
   );
 });
 
-test('a watcher whose tokens are all refused is created again with each, and ends after three logins', async () => {
+test('a watcher whose tokens are all rejected is created again with each, and ends after three logins', async () => {
   const { client, link, pass } = await loggedIn();
   const created = errorOfCall(client.watch('a').created);
   const cancel_reason = errors.InvalidAuthToken.message;
@@ -126,14 +126,14 @@ test('a watcher whose tokens are all refused is created again with each, and end
   assert.deepEqual(tokens, [2, 3, 4].map(tokenNumber));
 });
 
-test('a leader without users is named as the reason', async () => {
+test('an auth call to a leader of a version without users fails with that reason', async () => {
   const { client, sent } = await benchOf();
   const status = errorOfCall(client.auth.status());
   for (const each of await sent()) each.answerAll(() => noAnswer(badRequest('batch: unknown op "auth.status"')));
   assert.match((await status).message, /has no users and roles: upgrade every member/);
 });
 
-test('options that do not go together are refused before anything is sent', async () => {
+test('options that do not go together are rejected before anything is sent', async () => {
   for (const [options, text] of [
     [{ username: 'a' }, /needs both username and userPassword/],
     [{ username: 'a', userPassword: 'b', natsUser: 'a' }, /natsUser cannot be used with username/],

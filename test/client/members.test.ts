@@ -1,26 +1,31 @@
 /** Which member a client chooses when any would do. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { markSilent, newKnownMembers, nextMember, noteProgress } from '../../client/connection/members/known.js';
+import { KnownMembers } from '../../client/connection/members/known.js';
 
-const three = () => Object.assign(newKnownMembers(0), { names: ['n1', 'n2', 'n3'] });
-const choose = (members: ReturnType<typeof three>, count: number, now_ms = 0) =>
-  Array.from({ length: count }, () => nextMember(members, now_ms));
+function three(preferred?: string): KnownMembers {
+  const members = new KnownMembers(0, preferred);
+  members.setVoters([1n, 2n, 3n].map((id) => ({ id, name: `n${id}` })));
+  return members;
+}
 
-test('all in turn, and the silent are left out for a while', () => {
+const choose = (members: KnownMembers, count: number, now_ms = 0) =>
+  Array.from({ length: count }, () => members.next(now_ms));
+
+test('members are chosen in turn, and a silent one is skipped for a while', () => {
   const members = three();
   assert.deepEqual(choose(members, 4), ['n1', 'n2', 'n3', 'n1']);
-  markSilent(members, 'n2', 0);
+  members.markSilent('n2', 0);
   assert.deepEqual(choose(members, 3), ['n3', 'n1', 'n3']);
   assert.deepEqual(choose(members, 3, 3_000), ['n1', 'n2', 'n3']);
 });
 
-test('one that is preferred goes before all others, also before they are known, unless it is silent', () => {
-  const unknown = Object.assign(newKnownMembers(0), { preferred: 'n2' });
-  assert.equal(nextMember(unknown, 0), 'n2');
-  const members = Object.assign(three(), { preferred: 'n2' });
+test('a preferred member is chosen unless it is silent, also before the others are known', () => {
+  const unknown = new KnownMembers(0, 'n2');
+  assert.equal(unknown.next(0), 'n2');
+  const members = three('n2');
   assert.deepEqual(choose(members, 2), ['n2', 'n2']);
-  markSilent(members, 'n2', 0);
+  members.markSilent('n2', 0);
   assert.deepEqual(choose(members, 2), ['n1', 'n3']);
   assert.deepEqual(choose(members, 2, 3_000), ['n2', 'n2']);
 });
@@ -31,7 +36,7 @@ function measured(distances_ms: Record<string, number>) {
   return members;
 }
 
-test('the nearest is chosen, also among zones, and equally near ones take turns', () => {
+test('the nearest member is chosen, also among zones, and equally near ones take turns', () => {
   assert.deepEqual(choose(measured({ n1: 1.3, n2: 0.3, n3: 1.4 }), 3), ['n2', 'n2', 'n2']);
   assert.deepEqual(choose(measured({ n1: 0.2, n2: 0.3, n3: 0.6 }), 3), ['n1', 'n2', 'n3']);
   assert.deepEqual(choose(measured({ n1: 40, n2: 90, n3: 44 }), 3), ['n1', 'n3', 'n1']);
@@ -39,16 +44,16 @@ test('the nearest is chosen, also among zones, and equally near ones take turns'
 
 test('a near member that is silent or full gives way to the next nearest', () => {
   const members = measured({ n1: 80, n2: 1, n3: 40 });
-  assert.equal(nextMember(members, 0, ['n2']), 'n3');
-  markSilent(members, 'n2', 0);
+  assert.equal(members.next(0, ['n2']), 'n3');
+  members.markSilent('n2', 0);
   assert.deepEqual(choose(members, 2), ['n3', 'n3']);
 });
 
 test('a near member is left if it lacks an index that was seen a second ago', () => {
   const members = measured({ n1: 40, n2: 1, n3: 40 });
   const chosenAfter = (shown: number, highest: number, now_ms: number) => {
-    noteProgress(members, 'n2', shown, highest, now_ms);
-    return nextMember(members, now_ms);
+    members.noteProgress('n2', shown, highest, now_ms);
+    return members.next(now_ms);
   };
   assert.equal(chosenAfter(90, 100, 0), 'n2');
   assert.equal(chosenAfter(95, 200, 500), 'n2');

@@ -26,7 +26,7 @@ function actAsNext(message: Sent): void {
   else message.refuse('ClusterIDMismatch');
 }
 
-test('[safety] what was under way fails and stays away from the new cluster, which is asked from then on', async () => {
+test('[safety] when the cluster is replaced, open calls fail, and only new calls go to the new cluster', async () => {
   const { client, link, clock } = await benchOf();
   link.onSent = actAsNext;
   const [put, get] = [client.kv.put('old', '1'), client.kv.get('old')].map(errorOfCall);
@@ -45,7 +45,7 @@ test('[safety] what was under way fails and stays away from the new cluster, whi
   await client.close();
 });
 
-test('[safety] its watches and leases end with an error that says why, also a watch that nobody reads', async () => {
+test('[safety] when the cluster is replaced, leases and even unread watches end with that reason', async () => {
   const { client, link, clock } = await benchOf({ watchBufferBytes: 1 });
   const [idle, full] = [client.watch('idle'), client.watch('full')];
   await turn();

@@ -27,7 +27,7 @@ test('[safety] a retry repeats number, client and since, whatever was learned in
   await call;
 });
 
-test('an answer that arrived during a stall of the client is read before its call times out', async () => {
+test('a response that arrived during a stall of the client is read before its call times out', async () => {
   const { client, sent, clock } = await benchOf();
   const call = client.kv.put('k', 'v');
   const [first] = await sent();
@@ -37,7 +37,7 @@ test('an answer that arrived during a stall of the client is read before its cal
   await call;
 });
 
-test('a retry resends only what is unanswered', async () => {
+test('a retry resends only the calls that have no response', async () => {
   const { client, sent, clock } = await benchOf();
   const calls = [client.kv.put('a', '1'), client.kv.put('b', '2')];
   const [first] = await sent();
@@ -54,7 +54,7 @@ test('a retry resends only what is unanswered', async () => {
   await Promise.all(calls);
 });
 
-test('a late answer to an earlier attempt still counts', async () => {
+test('a late response to an earlier attempt still counts', async () => {
   const { client, sent, clock } = await benchOf();
   const call = follow(client.kv.put('k', 'v'));
   const [first] = await sent();
@@ -65,7 +65,7 @@ test('a late answer to an earlier attempt still counts', async () => {
   assert.equal(call.state, 'ok');
 });
 
-test('503: waits a little and asks again; an answer then is the answer', async () => {
+test('a call that gets "no responders" is resent after a pause, and the next response settles it', async () => {
   const { client, sent, clock } = await benchOf();
   const call = client.kv.put('k', 'v');
   for (let i = 0; i < 5; i++) {
@@ -80,7 +80,7 @@ test('503: waits a little and asks again; an answer then is the answer', async (
   await call;
 });
 
-test('[safety] 503 until the deadline: no leader, and surely not applied', async () => {
+test('[safety] a write that gets only "no responders" fails with no leader, and is not applied', async () => {
   const { client, link, clock } = await benchOf();
   link.onSent = (message) => message.fail('noResponders');
   const call = errorOfCall(client.kv.put('k', 'v', { timeoutMs: 800 }));
@@ -94,7 +94,7 @@ test('[safety] 503 until the deadline: no leader, and surely not applied', async
   assert.ok(link.sent.length >= 20 && link.sent.length < 80, `${link.sent.length} attempts`);
 });
 
-test('[safety] 503, and one attempt open at the deadline: a read says no leader, a write is in doubt', async () => {
+test('[safety] if a retry after "no responders" stays open, a read has no leader, a write is in doubt', async () => {
   const { client, link, clock } = await benchOf();
   link.onSent = (message) => message.fail('noResponders');
   const call = errorOfCall(client.kv.put('k', 'v', { timeoutMs: 800 }));
@@ -106,7 +106,7 @@ test('[safety] 503, and one attempt open at the deadline: a read says no leader,
   assert.deepEqual([(await call).message, (await call).maybe_applied], ['etcdserver: request timed out', true]);
 });
 
-test('503, and a last attempt that the deadline cuts short: a read and an unsent write say no leader', async () => {
+test('if the deadline ends a retry after "no responders", a read and an unsent write have no leader', async () => {
   const { client, link, clock } = await benchOf({ unprimed: true });
   link.onSent = (message) => message.fail('noResponders');
   const calls = [client.kv.put('k', 'v', { timeoutMs: 800 }), client.kv.get('k', { timeoutMs: 800 })].map(errorOfCall);
@@ -118,7 +118,7 @@ test('503, and a last attempt that the deadline cuts short: a read and an unsent
   for (const call of calls) assert.equal((await call).message, 'etcdserver: no leader');
 });
 
-test('503 is waited out like an election, until a member says that it takes longer than one', async () => {
+test('a call is retried after "no responders" until a member reports a long time without a leader', async () => {
   const { client, link, clock } = await benchOf();
   link.onSent = (message) => message.fail('noResponders');
   const calls = [client.kv.put('k', 'v', { timeoutMs: 60_000 }), client.kv.get('k', { timeoutMs: Infinity })];
@@ -146,7 +146,7 @@ test('503 is waited out like an election, until a member says that it takes long
   assert.equal(late.state, 'ok');
 });
 
-test('[safety] sent once into silence and then without a leader for long: maybe applied', async () => {
+test('[safety] a write without a response may be applied if the cluster then stays without a leader', async () => {
   const { client, link, clock } = await benchOf();
   let attempts = 0;
   link.onSent = (message) => void (attempts++ > 0 && message.fail('noResponders'));
@@ -157,7 +157,7 @@ test('[safety] sent once into silence and then without a leader for long: maybe 
   assert.deepEqual([error.message, error.maybe_applied], ['etcdserver: no leader', true]);
 });
 
-test('where nobody serves, the first calls ask again; once they are answered all follow in order', async () => {
+test('after "no responders" only the first calls are resent, and the rest follow their response in order', async () => {
   const bench = await benchOf();
   const { client, sent, clock } = bench;
   await widenWindow(bench);
@@ -178,7 +178,7 @@ test('where nobody serves, the first calls ask again; once they are answered all
   await Promise.all(calls);
 });
 
-test('[safety] sent once into silence and then 503: timed out, and maybe applied', async () => {
+test('[safety] a write without a response stays in doubt when its retries get "no responders"', async () => {
   const { client, link, clock } = await benchOf();
   let attempts = 0;
   link.onSent = (message) => void (attempts++ > 0 && message.fail('noResponders'));
@@ -209,7 +209,7 @@ test('[safety] "not leader" is a hint: the write is sent again, and stays in dou
   assert.match(String(error.cause), /not leader/);
 });
 
-test('an answer that says "unavailable" is no outcome: the write is sent again', async () => {
+test('a write that gets "unavailable" is sent again', async () => {
   const { client, sent, clock } = await benchOf();
   const call = client.kv.put('k', 'v');
   const [first] = await sent();
@@ -241,7 +241,7 @@ test('an expired request id is final, and leaves the write in doubt', async () =
   assert.deepEqual([error.code, error.maybe_applied], ['Aborted', true]);
 });
 
-test('a message refused as a whole gives its error to every call in it', async () => {
+test('a message rejected as a whole gives its error to every call in it', async () => {
   const { client, sent } = await benchOf();
   const calls = [client.kv.put('a', '1'), client.kv.get('b')].map(errorOfCall);
   const [message] = await sent();
@@ -252,7 +252,7 @@ test('a message refused as a whole gives its error to every call in it', async (
   }
 });
 
-test('another cluster of the same name that receives the request too is no answer: ours still counts', async () => {
+test('a call that another cluster of the same name rejects still gets the response of its cluster', async () => {
   const { client, sent } = await benchOf();
   const call = client.kv.put('k', 'v');
   const [message] = await sent();
@@ -261,7 +261,7 @@ test('another cluster of the same name that receives the request too is no answe
   assert.equal((await call).header.revision, 5);
 });
 
-test('where only another cluster answers, the error says so when time is up, and a write is in doubt', async () => {
+test('where only another cluster responds, the error says so when time is up, and a write is in doubt', async () => {
   const { client, link, clock } = await benchOf();
   link.onSent = (message) => message.refuse('ClusterIDMismatch');
   const calls = [client.kv.put('a', '1', { timeoutMs: 500 }), client.kv.get('b', { timeoutMs: 500 })].map(errorOfCall);
@@ -271,7 +271,7 @@ test('where only another cluster answers, the error says so when time is up, and
   assert.deepEqual([get?.message, get?.maybe_applied], ['etcdserver: cluster ID mismatch', false]);
 });
 
-test('[safety] an answer that cannot be read says nothing: asked again, and in doubt when time is up', async () => {
+test('[safety] a write whose response cannot be decoded is resent, and is in doubt at its deadline', async () => {
   const { client, link, clock } = await benchOf();
   link.onSent = (message) => message.garble();
   const call = errorOfCall(client.kv.put('k', 'v', { timeoutMs: 500 }));
@@ -282,7 +282,7 @@ test('[safety] an answer that cannot be read says nothing: asked again, and in d
   assert.match(String(error.cause), /MessagePack/);
 });
 
-test('an answer without a result to keep: a put is answered by its header, a delete says what happened', async () => {
+test('without a kept result, a put succeeds by its header and a delete says what happened', async () => {
   const { client, sent } = await benchOf();
   const calls = [follow(client.kv.put('a', '1')), follow(client.kv.delete('b'))];
   const [message] = await sent();
@@ -333,7 +333,7 @@ test('a client that was idle learns the log index anew before it writes', async 
   await call;
 });
 
-test('no leader from the start: the first write was never sent, and says no leader', async () => {
+test('without a leader from the start, the first write is never sent and fails with no leader', async () => {
   const { client, link, clock } = await benchOf({ unprimed: true });
   link.onSent = (message) => message.fail('noResponders');
   const call = errorOfCall(client.kv.put('k', 'v', { timeoutMs: 600 }));
@@ -343,7 +343,7 @@ test('no leader from the start: the first write was never sent, and says no lead
   assert.ok(link.sent.every((message) => message.requests.every((one) => one.request.op === 'kv.range')));
 });
 
-test('[safety] an answer of another cluster is no answer', async () => {
+test('[safety] a result from another cluster does not settle a call', async () => {
   const { client, link, clock } = await benchOf();
   link.onSent = (message) => message.answerAll((request) => okAnswer(request, 99n as ClusterId));
   const call = errorOfCall(client.kv.put('k', 'v', { timeoutMs: 500 }));
@@ -354,7 +354,7 @@ test('[safety] an answer of another cluster is no answer', async () => {
 
 /* ---- connection, abort, close ---------------------------------------------------------------------------------- */
 
-test('[safety] nothing is published while disconnected; what waited leaves when the connection is back', async () => {
+test('[safety] nothing is published while disconnected; waiting calls leave when the connection is back', async () => {
   const { client, link, sent, clock } = await benchOf();
   link.connected = false;
   const call = client.kv.get('k');
@@ -367,7 +367,7 @@ test('[safety] nothing is published while disconnected; what waited leaves when 
   await call;
 });
 
-test('disconnected until the deadline: surely not applied', async () => {
+test('a write that is disconnected until its deadline fails as not applied', async () => {
   const { client, link, clock } = await benchOf();
   link.connected = false;
   const call = errorOfCall(client.kv.put('k', 'v', { timeoutMs: 300 }));
@@ -404,7 +404,7 @@ test('[safety] a connection that breaks under a write and stays away leaves it i
   assert.deepEqual([error.message, error.maybe_applied], ['etcdserver: request timed out', true]);
 });
 
-test('what comes back from several attempts is sent again in the order issued', async () => {
+test('calls from several failed attempts are resent in the order issued', async () => {
   const { client, sent, clock } = await benchOf();
   const early = [client.kv.put('a', '1'), client.kv.put('b', '2')];
   const [first] = await sent();
@@ -455,7 +455,7 @@ test('many calls on one signal listen once, and stop listening when they are don
   assert.equal(getEventListeners(signal, 'abort').length, 0);
 });
 
-test('closing ends every call, closes the link, and refuses new ones', async () => {
+test('closing ends every call, closes the link, and rejects new calls', async () => {
   const { client, link, sent } = await benchOf();
   const flying = errorOfCall(client.kv.put('k', 'v'));
   await sent();
@@ -489,7 +489,7 @@ test('[safety] a retry too large for a smaller server may have been applied when
   assert.equal((await never).maybe_applied, false);
 });
 
-test('[safety] a retry refused for its size: a member with larger bounds may have taken it before', async () => {
+test('[safety] a retry rejected for its size may have been applied by a member with higher limits', async () => {
   const { client, sent, clock } = await benchOf();
   const retried = errorOfCall(client.kv.put('k', 'v'));
   assert.equal((await sent()).length, 1);
@@ -498,7 +498,7 @@ test('[safety] a retry refused for its size: a member with larger bounds may hav
   assert.equal((await retried).maybe_applied, true);
 });
 
-test('a write refused for its size at its first attempt was not applied', async () => {
+test('a write rejected for its size at its first attempt was not applied', async () => {
   const { client, sent } = await benchOf();
   const call = errorOfCall(client.kv.put('k', 'v'));
   for (const message of await sent()) message.answerAll(() => noAnswer('RequestTooLarge'));

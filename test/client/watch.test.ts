@@ -25,7 +25,7 @@ async function next(reader: AsyncIterator<WatchResponse>): Promise<WatchResponse
   return value;
 }
 
-test('[safety] while a watcher is full, what its member says of the others moves nothing', async () => {
+test('[safety] while a watcher is full, the progress of the others does not move its position', async () => {
   const { client, link } = await benchOf({ watchBufferBytes: 3_000 });
   const slow = client.watch('k');
   const other = client.watch('other');
@@ -61,7 +61,7 @@ test('[safety] while a watcher is full, what its member says of the others moves
   await client.close();
 });
 
-test('[safety] what a member says of one watcher is not taken for another’s, however it orders them', async () => {
+test('[safety] responses to create requests reach the right watchers in any order', async () => {
   const { client, link } = await benchOf();
   const first = client.watch('k', { startRevision: 2 });
   await turn();
@@ -79,7 +79,7 @@ test('[safety] what a member says of one watcher is not taken for another’s, h
   await client.close();
 });
 
-test('[safety] a refusal ends the watcher that it is about: not one whose question is still out', async () => {
+test('[safety] a rejection ends only its watcher, and not one whose request is still open', async () => {
   const { client, link } = await benchOf();
   const first = client.watch('k');
   await turn();
@@ -160,7 +160,7 @@ test('[safety] an opening that a member receives twice makes no event come twice
   await client.close();
 });
 
-test('[safety] B-43 a response in parts is one; where the last of them is lost, all of it comes again', async () => {
+test('[safety] B-43 a response in fragments comes whole, and comes again if the last one is lost', async () => {
   const { client, link, clock } = await benchOf();
   const watcher = client.watch('k', { startRevision: 2 });
   const reader = watcher[Symbol.asyncIterator]();
@@ -269,7 +269,7 @@ test('a watcher of a client that is closed ends at once, and says why', async ()
   await assert.rejects(next(late[Symbol.asyncIterator]()), /the client is closed/);
 });
 
-test('what is held stays when its first listener leaves', async () => {
+test('buffered responses stay when the first listener is removed', async () => {
   const { client, link } = await benchOf();
   const watcher = client.watch('k');
   await turn();
@@ -289,7 +289,7 @@ test('what is held stays when its first listener leaves', async () => {
   assert.deepEqual([...seen, rest?.header.revision], [2, 3]);
 });
 
-test('a stream stays at a member that takes long for many watchers, until one gets no answer', async () => {
+test('a stream stays at a member that takes long for many watchers, until one gets no response', async () => {
   const { client, link, clock } = await benchOf();
   for (let n = 0; n < 8; n++) client.watch('k');
   await turn();

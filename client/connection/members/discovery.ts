@@ -1,89 +1,138 @@
 /** Fetches the names of the cluster's voters in the background, and measures how far they are. */
-import { LinkError } from '../../../transport/ports/link.js';
+import type { QuorateError } from '../../../common/api/errors.js';
+import type { Principal } from '../../../common/api/principal.js';
+import type { Clock } from '../../../common/base/clock.js';
+import { type ClientLink, LinkError } from '../../../transport/ports/link.js';
 import { memberSubject } from '../../../transport/subjects.js';
 import { PROBE_BODY, PROBE_HEADERS } from '../../../transport/wire/probe.js';
+import type { Call, Submit, Succeeded } from '../call.js';
+import type { Lifecycle } from '../lifecycle.js';
 import { denialIn } from '../retry-policy.js';
-import type { ConnectionState } from '../state.js';
-import { submit } from '../submit.js';
-import { DENIED_MS } from './known.js';
+import type { ServerOptions } from '../server-options.js';
+import { DENIED_MS, type KnownMembers } from './known.js';
 
 const REQUEST_TIMEOUT_MS = 2_000;
 const RETRY_MS = 1_000;
 const STALE_AFTER_MS = 30_000;
-/** The member that is missing may be the nearest. */
+/** The pause after a member has missed a probe. It is short, because that member may be the nearest. */
 const ABSENT_MS = 10_000;
 /** A busy machine delays some probes, so the quickest of these counts. */
 const PROBES = 5;
 /** A program is busy while it starts, which can hide the distance between zones. So it measures again soon. */
 const EARLY_PAUSES_MS = [1_000, 4_000];
 
-/** With a single NATS server, the client has no site. A server's own connections choose their member otherwise. */
-export const seeksNearest = ({ link, own, replica, sendsAtOnce }: ConnectionState): boolean =>
-  link.isClustered === true && own === undefined && replica === undefined && sendsAtOnce !== true;
-
-/**
- * Refreshes the members periodically, after one fell silent, and at another NATS server. Until they are known, NATS
- * chooses the member. Only users may list the members, so it asks as the `principal` who needs them.
- */
-export function refreshMembers(state: ConnectionState, now_ms: number, principal = state.principal): void {
-  const { members, link } = state;
-  if (state.closed || state.replica !== undefined || members.refresh !== undefined) return;
-  if (members.server !== link.server) {
-    members.server = link.server;
-    members.distances.clear();
-    members.stale_from_ms = 0;
-  }
-  if (members.stale_from_ms > now_ms) return;
-  const refreshAfter = (next_ms: number): void => {
-    members.refresh = undefined;
-    members.stale_from_ms = state.clock.now_ms() + next_ms;
-  };
-  members.refresh = submit(state, {
-    request: { op: 'cluster.list', body: { linearizable: false } },
-    write: false,
-    isInternal: true,
-    destination: { type: 'single', op: 'cluster.list', member: undefined },
-    options: { timeoutMs: REQUEST_TIMEOUT_MS, principal },
-    succeed: (answer) => {
-      members.failures = 0;
-      refreshAfter(STALE_AFTER_MS);
-      if ('truncated' in answer || answer.result.op !== 'cluster.list') return;
-      const voters = answer.result.body.members.filter(({ name, is_learner }) => name !== '' && !is_learner);
-      for (const name of members.names)
-        if (!voters.some((voter) => voter.name === name)) members.distances.forget(name);
-      members.names = voters.map(({ name }) => name);
-      members.namesById = new Map(voters.map(({ id, name }) => [id, name]));
-      if (!seeksNearest(state) || voters.length === 1) return;
-      refreshAfter(EARLY_PAUSES_MS[members.measurements] ?? STALE_AFTER_MS);
-      members.measurements++;
-      for (const name of members.names) void measure(state, name);
-    },
-    // No call waits for the names: without them NATS chooses.
-    fail: (error) => {
-      refreshAfter(denialIn(error) ? DENIED_MS : Math.min(STALE_AFTER_MS, RETRY_MS * 2 ** members.failures));
-      members.failures++;
-    },
-  });
+interface DiscoveryParts extends Pick<ServerOptions, 'localMember' | 'sendsAtOnce'> {
+  readonly clock: Clock;
+  readonly cluster: string;
+  readonly replica?: string | undefined;
+  readonly members: KnownMembers;
+  readonly lifecycle: Lifecycle;
+  readonly submit: Submit;
+  readonly link: () => ClientLink;
 }
 
-/** Probes the subject for the member's reads, so one that this client may not use gets no distance. */
-async function measure({ link, clock, cluster, members }: ConnectionState, member: string): Promise<void> {
-  const subject = memberSubject(cluster, member, 'batch.read');
-  const { distances, server } = members;
-  const isNew = !distances.has(member);
-  let least_ms = Infinity;
-  try {
-    for (let count = 1; count <= PROBES; count++) {
-      const sent_ms = clock.now_ms();
-      await link.request(subject, PROBE_BODY, PROBE_HEADERS, REQUEST_TIMEOUT_MS);
-      if (members.server !== server) return;
-      least_ms = Math.min(least_ms, clock.now_ms() - sent_ms);
-      if (isNew) distances.set(member, least_ms);
+export class MemberDiscovery {
+  readonly #parts: DiscoveryParts;
+  /** The NATS server from which the distances were measured. */
+  #server: string | undefined;
+  #call: Call | undefined;
+  /** How many lists in a row have failed. */
+  #failures = 0;
+  /** How often the distances were measured. */
+  #measurements = 0;
+
+  constructor(parts: DiscoveryParts) {
+    this.#parts = parts;
+  }
+
+  /** With a single NATS server, the client has no site. A server's connections choose their member otherwise. */
+  get seeksNearest(): boolean {
+    const { link, localMember, replica, sendsAtOnce } = this.#parts;
+    return link().isClustered === true && localMember === undefined && replica === undefined && sendsAtOnce !== true;
+  }
+
+  /** The client has moved to another NATS server since it measured the distances. */
+  get isAtOtherServer(): boolean {
+    return this.#server !== this.#parts.link().server;
+  }
+
+  /** The call that lists the members, while it is open. */
+  get call(): Call | undefined {
+    return this.#call;
+  }
+
+  /**
+   * Refreshes the members periodically, after one fell silent, and at another NATS server. Until they are known, NATS
+   * chooses the member. Only users may list the members, so it asks as the `principal` that needs them.
+   */
+  refresh(now_ms: number, principal: Principal | undefined): void {
+    const { members, lifecycle, replica, link, submit } = this.#parts;
+    if (lifecycle.isClosed || replica !== undefined || this.#call !== undefined) return;
+    if (this.isAtOtherServer) {
+      this.#server = link().server;
+      members.distances.clear();
+      members.markStaleFrom(0);
     }
-    distances.renew(member, least_ms);
-  } catch (error) {
-    distances.forget(member);
-    const isForbidden = error instanceof LinkError && error.reason === 'denied';
-    members.stale_from_ms = clock.now_ms() + (isForbidden ? DENIED_MS : ABSENT_MS);
+    if (!members.isStale(now_ms)) return;
+    this.#call = submit({
+      request: { op: 'cluster.list', body: { linearizable: false } },
+      write: false,
+      isInternal: true,
+      destination: { type: 'single', op: 'cluster.list', member: undefined },
+      options: { timeoutMs: REQUEST_TIMEOUT_MS, principal },
+      succeed: (answer) => this.#handleList(answer),
+      fail: (error) => this.#handleFailure(error),
+    });
+  }
+
+  #handleList(answer: Succeeded): void {
+    const { members } = this.#parts;
+    this.#call = undefined;
+    this.#failures = 0;
+    this.#refreshAfter(STALE_AFTER_MS);
+    if ('truncated' in answer || answer.result.op !== 'cluster.list') return;
+    const voters = answer.result.body.members.filter(({ name, is_learner }) => name !== '' && !is_learner);
+    members.setVoters(voters);
+    if (!this.seeksNearest || voters.length === 1) return;
+    this.#refreshAfter(EARLY_PAUSES_MS[this.#measurements] ?? STALE_AFTER_MS);
+    this.#measurements++;
+    for (const name of members.names) void this.#measure(name);
+  }
+
+  /** No call waits for the names: without them NATS chooses. */
+  #handleFailure(error: QuorateError): void {
+    const backoff_ms = Math.min(STALE_AFTER_MS, RETRY_MS * 2 ** this.#failures);
+    this.#call = undefined;
+    this.#failures++;
+    this.#refreshAfter(denialIn(error) ? DENIED_MS : backoff_ms);
+  }
+
+  #refreshAfter(pause_ms: number): void {
+    const { members, clock } = this.#parts;
+    members.markStaleFrom(clock.now_ms() + pause_ms);
+  }
+
+  /** Probes the subject for the member's reads, so one that this client may not use gets no distance. */
+  async #measure(member: string): Promise<void> {
+    const { link, clock, cluster, members } = this.#parts;
+    const { distances } = members;
+    const subject = memberSubject(cluster, member, 'batch.read');
+    const server = this.#server;
+    const isNew = !distances.has(member);
+    let least_ms = Infinity;
+    try {
+      for (let count = 1; count <= PROBES; count++) {
+        const sent_ms = clock.now_ms();
+        await link().request(subject, PROBE_BODY, PROBE_HEADERS, REQUEST_TIMEOUT_MS);
+        if (this.#server !== server) return;
+        least_ms = Math.min(least_ms, clock.now_ms() - sent_ms);
+        if (isNew) distances.set(member, least_ms);
+      }
+      distances.renew(member, least_ms);
+    } catch (error) {
+      distances.forget(member);
+      const isDenied = error instanceof LinkError && error.reason === 'denied';
+      this.#refreshAfter(isDenied ? DENIED_MS : ABSENT_MS);
+    }
   }
 }

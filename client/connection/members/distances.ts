@@ -6,12 +6,13 @@ const MARGIN_MS = 0.6;
 /** A member lags if it lacks a log index that the client has known for so long. */
 const LAG_MS = 1_000;
 
-const asNearAs = (least_ms: number): number => least_ms + Math.max(MARGIN_MS, MARGIN_SHARE * least_ms);
+/** The longest round trip that counts as equal to this one. */
+const withMargin = (least_ms: number): number => least_ms + Math.max(MARGIN_MS, MARGIN_SHARE * least_ms);
 
 export class Distances {
-  /** The shortest round trip to each member that has answered its last probes. */
+  /** The shortest round trip to each member that has responded to its last probes. */
   readonly #least_ms = new Map<string, number>();
-  /** The same of the last measurement alone. */
+  /** The round trip in the last measurement alone. */
   readonly #last_ms = new Map<string, number>();
   /** Two log indexes that the client has seen. `#settled` is older than LAG_MS. */
   #settled = 0;
@@ -49,7 +50,7 @@ export class Distances {
     if (this.#least_ms.size === 0) return members;
     const distance_ms = (member: string): number => this.#least_ms.get(member) ?? Infinity;
     const least_ms = Math.min(...members.map(distance_ms));
-    const bound_ms = asNearAs(least_ms);
+    const bound_ms = withMargin(least_ms);
     return members.filter((member) => distance_ms(member) <= bound_ms);
   }
 
@@ -61,7 +62,7 @@ export class Distances {
       least_ms = Math.min(least_ms, distance_ms);
       most_ms = Math.max(most_ms, distance_ms);
     }
-    return most_ms > asNearAs(least_ms);
+    return most_ms > withMargin(least_ms);
   }
 
   /** Judges a member that has just shown `index`, and records `highest`, the highest index that any has shown. */

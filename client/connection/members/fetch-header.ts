@@ -7,29 +7,28 @@ import { decodeAnswer, encodeRequest, headerNames } from '../../../transport/wir
 import { rangeRequest } from '../../convert/requests.js';
 import type { ConnectionState } from '../state.js';
 
-/** Every version answers this read from memory, to any user, and counts it against no limit. */
+/** Every version serves this read from memory, to any user, and counts it against no limit. */
 const HEADER_READ: Request = {
   op: 'kv.range',
   body: rangeRequest(NUL, { limit: 1, keysOnly: true, serializable: true }),
 };
 
-/** Undefined if the member refuses, or belongs to another cluster. Rejects without a response that can be decoded. */
+/** Undefined if the member rejects, or belongs to another cluster. Rejects without a response that can be decoded. */
 export async function fetchHeader(
-  state: ConnectionState,
+  { link, calls, identity }: Pick<ConnectionState, 'link' | 'calls' | 'identity'>,
   subject: string,
   timeout_ms: number,
 ): Promise<Header | undefined> {
-  const { link, client, clusterHeader } = state;
   const isBatched = !subject.endsWith('.kv.range');
   const request = isBatched
-    ? encodeBatch({ client, requests: [{ number: 0, since: 0, request: HEADER_READ }] }, 'msgpack')
+    ? encodeBatch({ client: calls.clientId, requests: [{ number: 0, since: 0, request: HEADER_READ }] }, 'msgpack')
     : encodeRequest(HEADER_READ, 'msgpack');
   const headers = new Map<string, string>([[headerNames.timeoutMs, String(timeout_ms)]]);
-  if (clusterHeader !== '') headers.set(headerNames.clusterId, clusterHeader);
+  identity.addTo(headers);
   const { body } = await link.request(subject, request, headers, timeout_ms);
   const answer = isBatched
     ? decodeBatchAnswers(body, () => 'kv.range').answers[0]?.answer
     : decodeAnswer('kv.range', body);
   if (!answer?.ok) return undefined;
-  return state.clusterId === null || answer.header.cluster_id === state.clusterId ? answer.header : undefined;
+  return identity.id === null || answer.header.cluster_id === identity.id ? answer.header : undefined;
 }

@@ -1,105 +1,135 @@
 /** Chooses a member for requests that any can serve: the nearest in turn, skipping silent members for a while. */
-import type { Call } from '../call.js';
 import { Distances } from './distances.js';
 
 const SILENT_MS = 3_000;
 /** The NATS server logs every request that it forbids, so those are repeated only this often. */
 export const DENIED_MS = 600_000;
 
-export interface KnownMembers {
-  /** Chosen before all others unless it is silent: the member that an etcd API server runs on. */
-  readonly preferred: string | undefined;
-  names: readonly string[];
-  namesById: ReadonlyMap<bigint, string>;
-  /** The member that last answered as the leader. */
-  leader: bigint | undefined;
-  readonly distances: Distances;
-  /** The NATS server from which the distances were measured. */
-  server: string | undefined;
-  /** When to refresh `names` and `distances`. */
-  stale_from_ms: number;
-  /** The call that fetches them, and how many in a row have failed. */
-  refresh: Call | undefined;
-  failures: number;
-  /** How often the distances were measured. */
-  measurements: number;
-  readonly silent_until_ms: Map<string, number>;
-  turn: number;
-}
+export class KnownMembers {
+  readonly distances = new Distances();
+  readonly #preferred: string | undefined;
+  readonly #silent_until_ms = new Map<string, number>();
+  #names: readonly string[] = [];
+  #namesById: ReadonlyMap<bigint, string> = new Map();
+  /** The member that last responded as the leader. */
+  #leaderId: bigint | undefined;
+  #turn: number;
+  /** When to refresh the names and distances. */
+  #stale_from_ms = 0;
 
-export const newKnownMembers = (firstTurn: number, preferred?: string): KnownMembers => ({
-  preferred,
-  names: [],
-  namesById: new Map(),
-  leader: undefined,
-  distances: new Distances(),
-  server: undefined,
-  stale_from_ms: 0,
-  refresh: undefined,
-  failures: 0,
-  measurements: 0,
-  silent_until_ms: new Map(),
-  turn: firstTurn,
-});
-
-/** The nearest of the members that are neither silent nor `avoided`. */
-export function nearestMembers(members: KnownMembers, now_ms: number, avoided?: readonly string[]): readonly string[] {
-  const usable = members.names.filter((name) => !isSilent(members, name, now_ms) && !avoided?.includes(name));
-  return members.distances.nearest(usable);
-}
-
-/** Undefined when no member is known, or none is usable. */
-export function nextMember(members: KnownMembers, now_ms: number, avoided?: readonly string[]): string | undefined {
-  const { preferred } = members;
-  if (preferred !== undefined && !isSilent(members, preferred, now_ms)) return preferred;
-  return nextAmong(members, nearestMembers(members, now_ms, avoided));
-}
-
-/** Takes the members in turn. */
-export function nextAmong(members: KnownMembers, nearest: readonly string[]): string | undefined {
-  const { names } = members;
-  for (let i = 0; i < names.length; i++) {
-    const name = names[members.turn % names.length];
-    members.turn++;
-    if (name !== undefined && nearest.includes(name)) return name;
+  /** `preferred` is chosen before all others unless it is silent: the member that an etcd API server runs on. */
+  constructor(firstTurn: number, preferred?: string) {
+    this.#turn = firstTurn;
+    this.#preferred = preferred;
   }
-  return undefined;
-}
 
-export const isSilent = ({ silent_until_ms }: KnownMembers, name: string, now_ms: number): boolean =>
-  (silent_until_ms.get(name) ?? -Infinity) > now_ms;
+  /** The voters. Empty until they are listed. */
+  get names(): readonly string[] {
+    return this.#names;
+  }
 
-/** Skips a member whose subject NATS forbids. */
-export function markDenied(members: KnownMembers, name: string, now_ms: number): void {
-  members.silent_until_ms.set(name, now_ms + DENIED_MS);
-  members.distances.forget(name);
-}
+  /** Counts the choices. It begins at random, so that clients begin at different members. */
+  get turn(): number {
+    return this.#turn;
+  }
 
-/** Skips for a while a member that did not answer in time, has no subscriber, or lags. */
-export function markSilent(members: KnownMembers, name: string, now_ms: number): void {
-  if (isSilent(members, name, now_ms + SILENT_MS)) return;
-  members.silent_until_ms.set(name, now_ms + SILENT_MS);
-  members.stale_from_ms = Math.min(members.stale_from_ms, now_ms + SILENT_MS);
-}
+  get hasReachedLeader(): boolean {
+    return this.#leaderId !== undefined;
+  }
 
-/** Skips a member that lags, so that being near does not keep a client at it. Returns whether it lags. */
-export function noteProgress(
-  members: KnownMembers,
-  name: string,
-  shown: number,
-  highest: number,
-  now_ms: number,
-): boolean {
-  const { distances } = members;
-  const lags = distances.differ && distances.checkLag(shown, highest, now_ms) === 'lags';
-  if (lags) markSilent(members, name, now_ms);
-  return lags;
-}
+  get leaderName(): string | undefined {
+    return this.#namesById.get(this.#leaderId ?? 0n);
+  }
 
-/** Called when the cluster was replaced. */
-export function forgetMembers(members: KnownMembers): void {
-  members.names = [];
-  members.stale_from_ms = 0;
-  members.silent_until_ms.clear();
-  members.distances.clear();
+  /* ---- choosing ------------------------------------------------------------------------------------------------- */
+
+  /** Undefined when no member is known, or none is usable. */
+  next(now_ms: number, avoided?: readonly string[]): string | undefined {
+    const preferred = this.#preferred;
+    if (preferred !== undefined && !this.isSilent(preferred, now_ms)) return preferred;
+    return this.nextAmong(this.nearest(now_ms, avoided));
+  }
+
+  /** The nearest of the members that are neither silent nor `avoided`. */
+  nearest(now_ms: number, avoided?: readonly string[]): readonly string[] {
+    const usable = this.#names.filter((name) => !this.isSilent(name, now_ms) && !avoided?.includes(name));
+    return this.distances.nearest(usable);
+  }
+
+  /** Takes the candidates in turn. */
+  nextAmong(candidates: readonly string[]): string | undefined {
+    const names = this.#names;
+    for (let i = 0; i < names.length; i++) {
+      const name = names[this.#turn % names.length];
+      this.#turn++;
+      if (name !== undefined && candidates.includes(name)) return name;
+    }
+    return undefined;
+  }
+
+  /* ---- skipping ------------------------------------------------------------------------------------------------- */
+
+  isSilent(name: string, now_ms: number): boolean {
+    return (this.#silent_until_ms.get(name) ?? -Infinity) > now_ms;
+  }
+
+  /** Skips for a while a member that did not respond in time, has no subscriber, or lags. */
+  markSilent(name: string, now_ms: number): void {
+    const until_ms = now_ms + SILENT_MS;
+    if (this.isSilent(name, until_ms)) return;
+    this.#silent_until_ms.set(name, until_ms);
+    this.#stale_from_ms = Math.min(this.#stale_from_ms, until_ms);
+  }
+
+  /** Skips a member whose subject NATS forbids. */
+  markDenied(name: string, now_ms: number): void {
+    this.#silent_until_ms.set(name, now_ms + DENIED_MS);
+    this.distances.forget(name);
+  }
+
+  /** Skips a member that lags, so that being near does not keep a client at it. Returns whether it lags. */
+  noteProgress(name: string, shownIndex: number, highestIndex: number, now_ms: number): boolean {
+    const { distances } = this;
+    const lags = distances.differ && distances.checkLag(shownIndex, highestIndex, now_ms) === 'lags';
+    if (lags) this.markSilent(name, now_ms);
+    return lags;
+  }
+
+  forgetSilence(): void {
+    this.#silent_until_ms.clear();
+  }
+
+  /* ---- learning the members ------------------------------------------------------------------------------------- */
+
+  setVoters(voters: readonly { readonly id: bigint; readonly name: string }[]): void {
+    const names = voters.map(({ name }) => name);
+    for (const name of this.#names) if (!names.includes(name)) this.distances.forget(name);
+    this.#names = names;
+    this.#namesById = new Map(voters.map(({ id, name }) => [id, name]));
+  }
+
+  /** Uses this member while no others are known. */
+  noteRunning(name: string): void {
+    if (this.#names.length === 0) this.#names = [name];
+  }
+
+  noteLeader(id: bigint): void {
+    this.#leaderId = id;
+  }
+
+  isStale(now_ms: number): boolean {
+    return this.#stale_from_ms <= now_ms;
+  }
+
+  markStaleFrom(at_ms: number): void {
+    this.#stale_from_ms = at_ms;
+  }
+
+  /** Called when the cluster was replaced. */
+  forget(): void {
+    this.#names = [];
+    this.#stale_from_ms = 0;
+    this.forgetSilence();
+    this.distances.clear();
+  }
 }

@@ -10,7 +10,7 @@ import {
   clientRandom,
   CompactedWatchError,
   type Connection,
-  dialled,
+  dialConnection,
   type StreamPool,
   streamPool,
   subjectRootOf,
@@ -82,7 +82,7 @@ export class Replica {
       timeout_ms: REQUEST_TIMEOUT_MS,
       watch_buffer_bytes: limits.watch_window_bytes_max,
     };
-    const remote = await dialled({
+    const remote = await dialConnection({
       ...parts,
       ...(login && { credentials: { name: login.username, password: '' }, currentPassword: login.password }),
       dial: () => Promise.resolve(link),
@@ -95,11 +95,11 @@ export class Replica {
       status: () => ({ isReady: true }),
       watch: (stream, opening) => replica.#watches.open(stream, opening),
     };
-    const own = ownWatches(parts, hub, options.name, () => null);
-    const local = await dialled({ ...parts, own, dial: () => Promise.resolve(undialled) });
+    const localMember = ownWatches(parts, hub, options.name, () => null);
+    const local = await dialConnection({ ...parts, localMember, dial: () => Promise.resolve(undialled) });
     const replica: Replica = new Replica(options, remote, local);
     // A replica begins as cut off. Its first reads must not be answered so if the cluster can be reached.
-    const isDown = (): boolean => !link.connected || [...remote.state.queues.values()].some(({ unserved }) => unserved);
+    const isDown = (): boolean => !link.connected || remote.state.queues.isAnyUnserved;
     const isKnown = (): boolean => replica.#tracker.state !== 'cutOff' || isDown();
     await replica.#waiters.until(isKnown, { timeout_ms: FIRST_CONTACT_MS }).catch(() => undefined);
     return replica;

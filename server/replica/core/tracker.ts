@@ -2,7 +2,7 @@
 import { type Actor, createActor, fromCallback } from 'xstate';
 import type { Logger } from '../../../actors/shared/ports.js';
 import { REVISION_JUMP } from '../../../actors/node/succession/successor.js';
-import { type Connection, isCompacted, judgePosition, lossOf, pause } from '../../../client/internal.js';
+import { type Connection, isCompacted, judgePosition, describeLoss, pause } from '../../../client/internal.js';
 import { errorOf, isAboutRights, isError, QuorateError } from '../../../common/api/errors.js';
 import type { CopyProgress, ReplicaState } from '../../../common/api/replica-status.js';
 import type { Header } from '../../../common/api/store-types.js';
@@ -238,7 +238,7 @@ export class Tracker {
     if (upstream.history !== history) throw errorOf('NoLeader');
     // Probes overlap, so another one may have come first.
     if (this.#checkedHistory === history) return;
-    if (verdict === 'lost') return this.#haltForGood(lossOf(position));
+    if (verdict === 'lost') return this.#haltForGood(describeLoss(position));
     if (verdict === 'compacted') this.#send({ type: 'outdated' });
     this.#checkedHistory = history;
   }

@@ -3,9 +3,7 @@ import type { Logger } from '../../../actors/shared/ports.js';
 import {
   CompactedWatchError,
   type Connection,
-  continuesHistory,
   destinationOf,
-  historyNumber,
   pause,
   type StreamPool,
   streamPool,
@@ -79,15 +77,15 @@ export class Upstream {
 
   /** Changes whenever the revisions that the cluster has shown so far lose their meaning. */
   get history(): number {
-    return historyNumber(this.connection.state);
+    return this.connection.state.history.generation;
   }
 
   /** Resolves when `history` accounts for this header. Throws if the cluster does not answer the check for that. */
   async confirm(header: Header): Promise<void> {
-    const { state } = this.connection;
-    while (!continuesHistory(state, header)) {
-      if (state.history.check === null) throw errorOf('NoLeader');
-      await state.history.check;
+    const { history } = this.connection.state;
+    while (!history.accepts(header)) {
+      if (history.check === null) throw errorOf('NoLeader');
+      await history.check;
     }
   }
 

@@ -63,7 +63,7 @@ test('the retry of an applied write gets its outcome, and any other refused retr
   const { header } = await run(client.kv.put('/b', 'v'));
   const request = { op: 'kv.put', body: defaultPut(fromText('/a/k')) } as const;
   const retry = (number: number) => {
-    const first = { client: state.client, number, since: 1 };
+    const first = { client: state.calls.clientId, number, since: 1 };
     return run(
       client.connection.request(request, true, { type: 'leader' }, {}, (answer) => answer.header.revision, first),
     );

@@ -95,7 +95,7 @@ test('every attempt of a large write has the outcome of the first, whatever the 
       op: 'kv.put',
       body: { ...defaultPut(fromText('/t/red/k')), value: new Uint8Array(bytes) },
     } as const;
-    const id = { client: connection.state.client, number, since: 1 };
+    const id = { client: connection.state.calls.clientId, number, since: 1 };
     return run(connection.request(request, true, { type: 'leader' }, {}, ({ header }) => header.revision, id));
   };
   const revision = await attempt(100);

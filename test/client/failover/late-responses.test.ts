@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { benchOf, follow } from '../client-of.js';
 import { TERM } from '../scripted-link.js';
 
-test('quick answers and an idle client cost no probe', async () => {
+test('quick responses and an idle client cost no probe', async () => {
   const { client, link, clock } = await benchOf();
   link.onSent = (message) => void clock.setTimeout(() => message.answerAll(), 9);
   for (let i = 0; i < 20; i++) await Promise.all([client.kv.put('k', 'v'), clock.pass(9)]);
@@ -48,7 +48,7 @@ test('a slow first call is not repeated for the first term that the client sees'
   assert.equal((await sent()).length, 1);
 });
 
-test('while nobody serves, a call is retried every 10 ms at first', async () => {
+test('after "no responders", a call is retried every 10 ms at first', async () => {
   const { client, link, clock, sent } = await benchOf();
   link.onSent = (message) => message.fail('noResponders');
   follow(client.kv.put('k', 'v'));
@@ -64,14 +64,14 @@ test('a user who may not send batches is probed for on the subject of its reads'
   assert.deepEqual([...new Set(link.probed)], ['quorate.kv.range']);
 });
 
-test('a call that waits by nature is not probed for', async () => {
+test('a blocking call is not probed for', async () => {
   const { client, link, clock } = await benchOf();
   follow(client.maintenance.defragment());
   await clock.pass(900);
   assert.deepEqual(link.probed, []);
 });
 
-test('a probe without an answer has the server checked', async () => {
+test('a probe without a response has the server checked', async () => {
   const { client, link, clock } = await benchOf();
   let suspected = false;
   link.suspect = () => void (suspected = true);

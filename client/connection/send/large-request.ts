@@ -1,20 +1,24 @@
-/** Sends a request that exceeds one message or the window: an announcement, then pieces to the member that answers. */
-import { isAnyError } from '../../common/base/realms.js';
-import { fromText } from '../../common/base/bytes.js';
-import { detailedError, errors, QuorateError } from '../../common/api/errors.js';
+/**
+ * Sends a request that exceeds one message or the window. An announcement goes to the request's subject. The member
+ * that gets it responds with a subject of its own, a *session*, and the request follows there in chunks ("pieces" on
+ * the wire).
+ */
+import { isAnyError } from '../../../common/base/realms.js';
+import { fromText } from '../../../common/base/bytes.js';
+import { detailedError, errors, QuorateError } from '../../../common/api/errors.js';
 import {
   type ClientLink,
   LinkError,
   type LinkMessage,
   type LinkStream,
   type StreamHandlers,
-} from '../../transport/ports/link.js';
-import { headerNames, messageBytes } from '../../transport/wire/codec.js';
-import { PIECE_BYTES_MIN, partsOf, pieceHeaders } from '../../transport/wire/piece-headers.js';
-import { bounds, type ConnectionState } from './state.js';
-import { Upload } from './uplink.js';
+} from '../../../transport/ports/link.js';
+import { headerNames, messageBytes } from '../../../transport/wire/codec.js';
+import { PIECE_BYTES_MIN, partsOf, pieceHeaders } from '../../../transport/wire/piece-headers.js';
+import { bounds } from '../call.js';
+import { type Uplink, Upload } from './uplink.js';
 
-/** [safety] A member of a version without pieces refuses the unknown field, and does nothing. */
+/** [safety] A member of a version without chunks rejects the unknown field, and does nothing. */
 const UNKNOWN_FIELD = 'in_pieces';
 const ANNOUNCEMENT = fromText(`{"${UNKNOWN_FIELD}":true}`);
 
@@ -22,16 +26,16 @@ export type Outgoing = Omit<LinkMessage, 'reply'>;
 
 export interface Sender {
   readonly upload: Upload;
-  /** The answer to an announcement that was sent ahead. */
+  /** The response to an announcement that was sent ahead. */
   readonly announced?: Promise<LinkMessage> | undefined;
-  /** The member has answered the announcement or a piece. */
+  /** The member has responded to the announcement or a chunk. */
   progressed?(): void;
-  /** Sends the message to which the answers come. Settles when they have ended. */
+  /** Sends the message to which the responses come. Settles when they have ended. */
   send(last: Outgoing): Promise<void>;
-  /** Called before each piece. False: the request is no longer wanted. */
-  goesOn(): boolean;
-  /** The member has refused the announcement or a piece. */
-  refused(answer: LinkMessage): void;
+  /** Called before each chunk. False: the request is no longer wanted. */
+  isWanted(): boolean;
+  /** The member has rejected the announcement or a chunk. */
+  rejected(response: LinkMessage): void;
 }
 
 /** The largest body that is sent whole. */
@@ -59,21 +63,21 @@ export async function sendLarge(
 ): Promise<void> {
   const { body } = request;
   const fitsWhole = (): boolean => body.length <= link.max_payload - bounds.headers_bytes;
-  const answer = await (sender.announced ?? announce(link, request, body.length, timeout_ms));
+  const response = await (sender.announced ?? announce(link, request, body.length, timeout_ms));
   if (sender.upload.isEnded) return;
-  const session = answer.reply;
+  const session = response.reply;
   if (!session) {
-    const refusal = answer.headers.get(headerNames.error) ?? '';
-    const isOldMember = refusal.includes(UNKNOWN_FIELD);
-    // Another cluster of the same name may always be the first to answer.
-    if ((isOldMember || refusal === errors.ClusterIDMismatch.message) && fitsWhole()) return sender.send(request);
-    if (!isOldMember) return sender.refused(answer);
+    const rejection = response.headers.get(headerNames.error) ?? '';
+    const isOldMember = rejection.includes(UNKNOWN_FIELD);
+    // Another cluster of the same name may always be the first to respond.
+    if ((isOldMember || rejection === errors.ClusterIDMismatch.message) && fitsWhole()) return sender.send(request);
+    if (!isOldMember) return sender.rejected(response);
     const cause = aboveMaxPayload(link, body.length);
     throw new LinkError('tooLarge', cause.message, { cause });
   }
   sender.progressed?.();
   try {
-    await sendPieces(link, { ...request, subject: session }, timeout_ms, sender);
+    await sendChunks(link, { ...request, subject: session }, timeout_ms, sender);
   } catch (error) {
     // A NATS user may be allowed the request and no sessions.
     if (!(error instanceof LinkError && error.reason === 'denied' && fitsWhole())) throw error;
@@ -82,19 +86,20 @@ export async function sendLarge(
   }
 }
 
-/** [safety] Once the last piece has left, only its own failure counts: the request may have been applied. */
-async function sendPieces(link: ClientLink, request: Outgoing, timeout_ms: number, sender: Sender): Promise<void> {
+/** [safety] Once the last chunk has left, only its own failure counts: the request may have been applied. */
+async function sendChunks(link: ClientLink, request: Outgoing, timeout_ms: number, sender: Sender): Promise<void> {
   const { subject } = request;
   const { upload } = sender;
   const { uplink } = upload;
   if (!link.connected || wholeBytes(link) <= 0) throw new LinkError('disconnected', 'not connected to a NATS server');
-  const parts = partsOf(request.body, Math.min(wholeBytes(link), Math.max(PIECE_BYTES_MIN, uplink.window.chunk_bytes)));
+  const chunk_bytes = Math.min(wholeBytes(link), Math.max(PIECE_BYTES_MIN, uplink.window.chunk_bytes));
+  const chunks = partsOf(request.body, chunk_bytes);
   const failures: (LinkMessage | Error)[] = [];
-  const sendPiece = async (body: Uint8Array, headers: Outgoing['headers']): Promise<void> => {
+  const sendChunk = async (body: Uint8Array, headers: Outgoing['headers']): Promise<void> => {
     const flight = upload.sent(body.length);
-    const answer = await link.request(subject, body, headers, timeout_ms).catch((error: Error) => error);
-    if (isAnyError(answer) || answer.headers.has(headerNames.error)) {
-      failures.push(answer);
+    const response = await link.request(subject, body, headers, timeout_ms).catch((error: Error) => error);
+    if (isAnyError(response) || response.headers.has(headerNames.error)) {
+      failures.push(response);
       return uplink.notify();
     }
     uplink.noteSessionReached();
@@ -102,47 +107,48 @@ async function sendPieces(link: ClientLink, request: Outgoing, timeout_ms: numbe
     if (!upload.isEnded) sender.progressed?.();
   };
   const isStopped = (): boolean => failures.length > 0 || upload.isEnded;
-  for (const [index, body] of parts.entries()) {
-    // The last piece must not leave before any has arrived, or a silent session would pass for a slow request.
-    const isLast = index === parts.length - 1;
+  for (const [index, body] of chunks.entries()) {
+    // The last chunk must not leave before any has arrived, or a silent session would pass for a slow request.
+    const isLast = index === chunks.length - 1;
     const awaitsSession = (): boolean => isLast && index > 0 && !uplink.hasReachedSession;
     while (!isStopped() && (!uplink.window.isOpen || awaitsSession())) await uplink.changed();
     if (isStopped()) break;
-    if (!sender.goesOn()) return;
-    const headers = pieceHeaders(index + 1, parts.length, body);
+    if (!sender.isWanted()) return;
+    const headers = pieceHeaders(index + 1, chunks.length, body);
     if (isLast) return sender.send({ subject, body, headers: new Map([...request.headers, ...headers]) });
-    void sendPiece(body, headers);
+    void sendChunk(body, headers);
   }
   // A leaf node or an import may not pass on the messages to sessions.
   if (!uplink.hasReachedSession) uplink.avoidSessions();
   const [failure] = failures;
   if (isAnyError(failure)) throw failure;
-  if (failure !== undefined) sender.refused(failure);
+  if (failure !== undefined) sender.rejected(failure);
 }
 
 /** Like `link.stream`, for an opening request of any size. */
 export function openStream(
-  { link, uplink }: ConnectionState,
+  { link, uplink }: { readonly link: ClientLink; readonly uplink: Uplink },
   request: Outgoing,
   timeout_ms: number,
-  to: StreamHandlers,
+  handlers: StreamHandlers,
 ): LinkStream {
-  if (request.body.length <= wholeBytes(link)) return link.stream(request.subject, request.body, request.headers, to);
+  if (request.body.length <= wholeBytes(link))
+    return link.stream(request.subject, request.body, request.headers, handlers);
   let stream: LinkStream | undefined;
   let isOpen = true;
   const upload = new Upload(uplink);
   const message = (received: LinkMessage): void => {
     upload.end();
-    if (isOpen) to.message(received);
+    if (isOpen) handlers.message(received);
   };
   const send = ({ subject, body, headers }: Outgoing): Promise<void> =>
     new Promise((_, ended) => {
       if (isOpen) stream = link.stream(subject, body, headers, { message, ended });
     });
-  sendLarge(link, request, timeout_ms, { upload, send, refused: message, goesOn: () => isOpen }).catch(
+  sendLarge(link, request, timeout_ms, { upload, send, rejected: message, isWanted: () => isOpen }).catch(
     (error: unknown) => {
       upload.end();
-      if (isOpen) to.ended(error as LinkError);
+      if (isOpen) handlers.ended(error as LinkError);
     },
   );
   return {
@@ -155,7 +161,7 @@ export function openStream(
 }
 
 /** The caller's error, if `sendLarge` has found no way to send the request. */
-export const refusalIn = (error: unknown): QuorateError | undefined =>
+export const rejectionIn = (error: unknown): QuorateError | undefined =>
   error instanceof LinkError && error.cause instanceof QuorateError ? error.cause : undefined;
 
 const aboveMaxPayload = (link: ClientLink, bytes: number): QuorateError =>

@@ -1,25 +1,26 @@
 /**
  * Flow control for requests. All calls of a connection share one window, so that they do not fill a NATS route on which
- * the members' heartbeats travel. A member acknowledges each piece of a request. A whole message is acknowledged by a
- * probe that follows it, because its own response also waits for the commit.
+ * the members' heartbeats travel. A member acknowledges each chunk of a request. A whole message is acknowledged by a
+ * probe that follows it, because its response also waits for the commit.
  */
-import type { Clock } from '../../common/base/clock.js';
-import { type Flight, FlowWindow } from '../../common/network/flow-window.js';
-import { PIECE_BYTES_MIN } from '../../transport/wire/piece-headers.js';
+import type { Clock } from '../../../common/base/clock.js';
+import { type Flight, FlowWindow } from '../../../common/network/flow-window.js';
+import { PIECE_BYTES_MIN } from '../../../transport/wire/piece-headers.js';
 
-/** After pieces have failed to reach a session, requests go whole for this long. NATS logs each denied message. */
+/** After chunks have failed to reach a session, requests go whole for this long. NATS logs each denied message. */
 const WITHOUT_SESSIONS_MS = 60_000;
 
 export class Uplink {
+  readonly #clock: Clock;
+  readonly #wake: () => void;
   #window: FlowWindow;
   #sessions_from_ms = -Infinity;
   #hasReachedSession = false;
   readonly #waiting: (() => void)[] = [];
 
-  constructor(
-    private readonly clock: Clock,
-    private readonly wake: () => void,
-  ) {
+  constructor(clock: Clock, wake: () => void) {
+    this.#clock = clock;
+    this.#wake = wake;
     this.#window = new FlowWindow(clock);
   }
 
@@ -32,13 +33,13 @@ export class Uplink {
     return Math.max(PIECE_BYTES_MIN, this.#window.size_bytes / 2);
   }
 
-  prefersPieces(bytes: number): boolean {
-    return bytes > PIECE_BYTES_MIN && bytes > this.#window.size_bytes && this.clock.now_ms() >= this.#sessions_from_ms;
+  prefersChunks(bytes: number): boolean {
+    return bytes > PIECE_BYTES_MIN && bytes > this.#window.size_bytes && this.#clock.now_ms() >= this.#sessions_from_ms;
   }
 
   /** A new leader may be at another distance. */
   forgetPath(): void {
-    this.#window = new FlowWindow(this.clock);
+    this.#window = new FlowWindow(this.#clock);
     this.notify();
   }
 
@@ -51,7 +52,7 @@ export class Uplink {
   }
 
   avoidSessions(): void {
-    this.#sessions_from_ms = this.clock.now_ms() + WITHOUT_SESSIONS_MS;
+    this.#sessions_from_ms = this.#clock.now_ms() + WITHOUT_SESSIONS_MS;
   }
 
   /** Resolves at the next `notify`. */
@@ -62,7 +63,7 @@ export class Uplink {
   /** The window may have opened. */
   notify(): void {
     for (const resolve of this.#waiting.splice(0)) resolve();
-    this.wake();
+    this.#wake();
   }
 }
 

@@ -1,0 +1,80 @@
+/**
+ * Fails calls early when the cluster has lost its leader. Calls are retried through an election or a restart, but not
+ * once a member reports that there has been no leader for longer than an election takes.
+ */
+import { errorOf } from '../../../common/api/errors.js';
+import type { StatusResult } from '../../../common/operations/status.js';
+import { leaderlessSubject } from '../../../transport/subjects.js';
+import { decodeAnswer, encodeRequest } from '../../../transport/wire/codec.js';
+import type { Call, SendQueue } from '../call.js';
+import { awaitsOutcome, outcomeError } from '../retry-policy.js';
+import type { ConnectionState } from '../state.js';
+
+const REQUEST_TIMEOUT_MS = 500;
+/** Pause after a request without a response, which means an ordinary election, or that no member is running. */
+const RETRY_MS = 200;
+
+type StatusParts = Pick<ConnectionState, 'link' | 'cluster' | 'identity' | 'queues'>;
+type LeaderLossParts = StatusParts & Pick<ConnectionState, 'clock' | 'calls' | 'members'>;
+
+/**
+ * The status of a member that has had no leader for longer than an election takes. Null or rejects if there is none.
+ */
+export async function requestLeaderlessStatus({
+  link,
+  cluster,
+  identity,
+  queues,
+}: StatusParts): Promise<StatusResult | null> {
+  const body = encodeRequest({ op: 'maintenance.status', body: {} }, 'msgpack');
+  const headers = new Map<string, string>();
+  identity.addTo(headers);
+  const timeout_ms = REQUEST_TIMEOUT_MS + queues.round_trip_timeout_ms;
+  const response = await link.request(leaderlessSubject(cluster), body, headers, timeout_ms);
+  const status = decodeAnswer('maintenance.status', response.body);
+  if (!status.ok || 'truncated' in status || status.result.op !== 'maintenance.status') return null;
+  return status.result.body;
+}
+
+export class LeaderLossCheck {
+  readonly #parts: LeaderLossParts;
+  /** Infinity while a request for the status is open. */
+  #next_ms = 0;
+
+  constructor(parts: LeaderLossParts) {
+    this.#parts = parts;
+  }
+
+  run(now_ms: number): void {
+    const { queues, clock } = this.#parts;
+    if (this.#next_ms > now_ms || ![...queues.values()].some(waitsForLeader)) return;
+    this.#next_ms = Infinity;
+    const allowNext = (): void => {
+      this.#next_ms = Math.min(this.#next_ms, clock.now_ms() + RETRY_MS);
+    };
+    // Without a responder, or without permission for the request, the calls keep waiting.
+    this.#failCallsIfLeaderless().then(allowNext, allowNext);
+  }
+
+  async #failCallsIfLeaderless(): Promise<void> {
+    const { members, queues, calls } = this.#parts;
+    const status = await requestLeaderlessStatus(this.#parts);
+    if (status === null) return;
+    // This member can still serve requests that need no leader.
+    members.noteRunning(status.name);
+    for (const queue of queues.values()) {
+      if (!waitsForLeader(queue)) continue;
+      for (const call of [...queue.waiting])
+        if (mayEnd(call)) calls.fail(call, outcomeError(call, errorOf('NoLeader')));
+    }
+    this.#next_ms = 0;
+  }
+}
+
+const mayEnd = (call: Call): boolean => !call.settled && !awaitsOutcome(call);
+
+/** Whether the queue's calls wait for a leader, and the NATS server says that there is none. */
+const waitsForLeader = ({ destination, unserved, waiting }: SendQueue): boolean =>
+  unserved &&
+  waiting.some(mayEnd) &&
+  (destination.type === 'leader' || (destination.type === 'single' && destination.member === undefined));

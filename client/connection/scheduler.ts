@@ -1,0 +1,88 @@
+/**
+ * Decides when a connection works. It sends once at the end of a turn of the event loop, so that the calls of that turn
+ * share a message. While calls are open, one timer runs a sweep over all of them, so that no call needs its own.
+ */
+import type { QuorateError } from '../../common/api/errors.js';
+import { stallMeter } from '../../common/base/clock.js';
+import type { Call } from './call.js';
+import { LateResponseCheck } from './checks/late-responses.js';
+import { LeaderLossCheck } from './checks/leaderless.js';
+import { OneResponseCheck } from './checks/one-response.js';
+import { resetIfReplaced } from './lost-history.js';
+import { resendOverdue } from './resend.js';
+import { deadlineError } from './retry-policy.js';
+import { sendWaiting } from './send/send.js';
+import type { ConnectionState } from './state.js';
+
+const SWEEP_MS = 10;
+/** After a longer wait for a sweep, the responses that have arrived are read before their calls count as overdue. */
+const STALL_MS = 100;
+
+/** Looks for one reason why calls get no response. It runs with each sweep while the connection is up. */
+interface Check {
+  run(now_ms: number): void;
+}
+
+export class Scheduler {
+  readonly #state: ConnectionState;
+  readonly #checks: readonly Check[];
+  #isSendScheduled = false;
+  #isSweepScheduled = false;
+
+  constructor(state: ConnectionState) {
+    this.#state = state;
+    const search: Check = { run: (now_ms) => state.search.run(state.link, now_ms) };
+    // A replica makes these checks for its clients.
+    const clusterChecks =
+      state.replica === undefined ? [new LateResponseCheck(state), new LeaderLossCheck(state), search] : [];
+    this.#checks = [...clusterChecks, new OneResponseCheck(state)];
+  }
+
+  scheduleSend(): void {
+    const { lifecycle, clock } = this.#state;
+    if (this.#isSendScheduled || lifecycle.isClosed) return;
+    this.#isSendScheduled = true;
+    clock.soon(this.#send);
+  }
+
+  scheduleSweep(): void {
+    const { lifecycle, calls, clock } = this.#state;
+    if (this.#isSweepScheduled || lifecycle.isClosed || calls.size === 0) return;
+    this.#isSweepScheduled = true;
+    const stalled_ms = stallMeter(clock, STALL_MS);
+    lifecycle.setTimer(() => {
+      if (stalled_ms() > 0) clock.soon(this.#sweep);
+      else this.#sweep();
+    }, SWEEP_MS);
+  }
+
+  readonly #send = (): void => {
+    const { lifecycle, link } = this.#state;
+    this.#isSendScheduled = false;
+    lifecycle.noteLink(link.connected);
+    if (lifecycle.isPublishing) sendWaiting(this.#state);
+  };
+
+  readonly #sweep = (): void => {
+    const state = this.#state;
+    const { lifecycle, clock } = state;
+    this.#isSweepScheduled = false;
+    lifecycle.noteLink(state.link.connected);
+    const now_ms = clock.now_ms();
+    resetIfReplaced(state, now_ms);
+    state.calls.failExpired(now_ms, this.#timeoutError);
+    for (const attempt of state.attempts.values()) {
+      if (attempt.overdue_ms <= now_ms) resendOverdue(state, attempt, now_ms);
+    }
+    if (lifecycle.isPublishing) {
+      if (state.queues.isAnyDue(now_ms)) this.scheduleSend();
+      for (const check of this.#checks) check.run(clock.now_ms());
+    }
+    this.scheduleSweep();
+  };
+
+  readonly #timeoutError = (call: Call): QuorateError => {
+    const { lifecycle, link, search } = this.#state;
+    return search.explain(deadlineError(call, lifecycle.isPublishing, link.trouble));
+  };
+}

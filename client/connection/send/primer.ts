@@ -1,0 +1,110 @@
+/**
+ * Gives new writes their `since`: a recent log index, because members remember request ids only for a limited number of
+ * entries. It comes from a recent response of the leader, else from a member nearby, else from a read at the leader.
+ * That read is the *primer* of the writes' queue.
+ */
+import { isError, type QuorateError } from '../../../common/api/errors.js';
+import { ANONYMOUS } from '../../../common/api/principal.js';
+import type { Header } from '../../../common/api/store-types.js';
+import { NUL } from '../../../common/base/bytes.js';
+import type { ClusterId } from '../../../common/raft-types.js';
+import { rangeRequest } from '../../convert/requests.js';
+import type { Call, SendQueue } from '../call.js';
+import { fetchAnyHeaders, fetchNearHeader } from '../members/nearby.js';
+import { denialIn, deniedError, isContested, unsentError } from '../retry-policy.js';
+import { backOff } from './send-queue.js';
+import type { ConnectionState } from '../state.js';
+import { submit } from '../submit.js';
+
+const INDEX_FRESH_MS = 1_000;
+
+const isNewWrite = (call: Call): boolean => call.write && call.since < 0 && !call.settled;
+
+/** Writes that wait for the window get their primer early, so that the link is not idle while they wait for that. */
+export function refreshIndex(state: ConnectionState, queue: SendQueue, now_ms: number): 'awaited' | 'usable' {
+  const age_ms = state.log.indexAge(now_ms);
+  if (age_ms <= (queue.isThrottled ? INDEX_FRESH_MS / 4 : INDEX_FRESH_MS)) return 'usable';
+  const local = state.localCommit?.();
+  if (local) useNearIndex(state, queue, local.cluster, local.commit);
+  if (!queue.waiting.some(isNewWrite)) return 'usable';
+  if (queue.primer === undefined && !queue.awaitsNearIndex) requestIndex(state, queue);
+  return age_ms > INDEX_FRESH_MS ? 'awaited' : 'usable';
+}
+
+/**
+ * [safety] New writes are logged after any index that a member has committed. If that member lags so far that the
+ * leader rejects one, its retry gets a primer.
+ */
+function useNearIndex(
+  { identity, log }: Pick<ConnectionState, 'identity' | 'log'>,
+  { waiting }: SendQueue,
+  cluster: ClusterId,
+  index: number,
+): void {
+  if (!identity.pin(cluster)) return;
+  for (const call of waiting) {
+    if (!isNewWrite(call) || call.attempts !== 0) continue;
+    call.since = Math.max(index, log.index);
+    call.hasNearIndex = true;
+  }
+}
+
+function requestIndex(state: ConnectionState, queue: SendQueue): void {
+  const use = (header: Header | undefined): void => {
+    if (header !== undefined) useNearIndex(state, queue, header.cluster_id, header.raft_index);
+    state.wake();
+  };
+  // The first primer also shows whether NATS permits writes. A denied write could not be called unapplied.
+  const { hasReachedLeader } = state.members;
+  const isRetry = queue.waiting.some((call) => isNewWrite(call) && call.attempts !== 0);
+  const nearHeader = hasReachedLeader && !isRetry ? fetchNearHeader(state) : undefined;
+  if (nearHeader === undefined) {
+    queue.primer = submitPrimer(state, queue);
+    // After the primer has left, so that a denial of that comes first.
+    state.clock.soon(() => fetchAnyHeaders(state, use));
+    return;
+  }
+  queue.awaitsNearIndex = true;
+  void nearHeader.then((header) => {
+    queue.awaitsNearIndex = false;
+    use(header);
+  });
+}
+
+/** Submits a read to learn the log index and the cluster's id, both of which a write must name. */
+function submitPrimer(state: ConnectionState, queue: SendQueue): Call {
+  const done = (): void => {
+    queue.primer = undefined;
+    state.wake();
+  };
+  return submit(state, {
+    request: { op: 'kv.range', body: rangeRequest(NUL, { limit: 1, keysOnly: true }) },
+    write: false,
+    isInternal: true,
+    destination: queue.destination,
+    // Only the response's header is needed, and every user may read that.
+    options: { principal: ANONYMOUS },
+    succeed: done,
+    fail: (error) => {
+      handlePrimerFailure(state, queue, error);
+      done();
+    },
+  });
+}
+
+/** Fails the waiting calls that another primer would not help. The others wait for the next one. */
+function handlePrimerFailure(
+  { calls, replica, clock, random }: Pick<ConnectionState, 'calls' | 'replica' | 'clock' | 'random'>,
+  queue: SendQueue,
+  error: QuorateError,
+): void {
+  const denial = denialIn(error);
+  const isReplicaCutOff = replica !== undefined && !queue.unserved && isError(error, 'NoLeader');
+  for (const call of [...queue.waiting]) {
+    call.lastError = error;
+    if (call.settled) continue;
+    if (denial !== undefined) calls.fail(call, deniedError(call, denial));
+    else if (isContested(error) || (isReplicaCutOff && isNewWrite(call))) calls.fail(call, unsentError(call, error));
+  }
+  if (!isReplicaCutOff) backOff(queue, clock.now_ms(), random);
+}
