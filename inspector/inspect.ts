@@ -21,7 +21,7 @@ import { warnOfVariables } from '../server/options/startup-warnings.js';
 import { Examiner } from './examiner.js';
 import type { FeedMessage } from './feed.js';
 import { KEY_MODES, keyAccess } from './keys/access.js';
-import { Readable } from './keys/readable.js';
+import { Readable } from '../client/listing/readable.js';
 import { keyRoutes } from './keys/routes.js';
 import { userLink } from './login.js';
 import { withOwnServer } from './own-server.js';

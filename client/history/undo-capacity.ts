@@ -1,5 +1,5 @@
-/** Finds out, before the first write, whether an undo fits the quota and the limits of its prefixes. */
-import { detailedError, QuorateError } from '../../common/api/errors.js';
+/** Finds out, before the first write, whether an undo or an import fits the quota and the limits of its prefixes. */
+import { detailedError, type QuorateError } from '../../common/api/errors.js';
 import { type LimitRule, LimitRules } from '../../common/api/limit-rules.js';
 import { pairBytes } from '../../common/api/sizes.js';
 import { concatBytes } from '../../common/base/bytes.js';
@@ -13,9 +13,11 @@ export type CapacityClient = Pick<Client, 'cluster' | 'maintenance'>;
 /** What the store takes for a put beyond its key and value. A deletion takes less. */
 export const WRITE_OVERHEAD_BYTES = 51;
 
+export type Write = Pick<Step, 'action' | 'key' | 'value'>;
+
 const SIZE_LIMITS = ['bytes', 'keys'] as const;
 
-/** What an undo adds below one prefix of a rule. */
+/** What the writes add below one prefix of a rule. */
 interface Growth {
   readonly rule: LimitRule;
   readonly prefix: string;
@@ -26,17 +28,26 @@ interface Growth {
 export const noSpaceError = (cause: string): QuorateError =>
   detailedError('NoSpace', `${cause}; raise that limit, and keep the history: the old values are read from it`);
 
-const bytesOf = (step: Step): number => WRITE_OVERHEAD_BYTES + pairBytes(step);
+const bytesOf = (step: Write): number => WRITE_OVERHEAD_BYTES + pairBytes(step);
 const nameOf = (prefix: Uint8Array): string => new TextDecoder().decode(prefix);
 
-/** Undefined if the writes fit. The leader enforces the limits, so its figures count. */
+/**
+ * Describes what is lacking: "adds 9 bytes, …". Undefined if the writes fit. The leader enforces the limits, so its
+ * figures count. `writes` is called for each pass over them.
+ */
 export async function findShortage(
   client: CapacityClient,
-  writes: readonly Step[],
+  writes: () => Iterable<Write>,
   options: CallOptions,
-): Promise<QuorateError | undefined> {
+): Promise<string | undefined> {
+  let bytes = 0;
+  let hasPuts = false;
+  for (const write of writes()) {
+    bytes += bytesOf(write);
+    hasPuts ||= write.action !== 'delete';
+  }
   // Deletions are never refused for their size.
-  if (writes.every(({ action }) => action === 'delete')) return undefined;
+  if (!hasPuts) return undefined;
   // A replica, an old member or a NATS permission may withhold the figures. The leader still checks each write.
   const leader = await leaderName(client, options).catch(() => undefined);
   if (leader === undefined) return undefined;
@@ -45,12 +56,11 @@ export async function findShortage(
     client.maintenance.usage(leader, options).catch(() => undefined),
   ]);
 
-  const bytes = writes.reduce((sum, step) => sum + bytesOf(step), 0);
   if (status !== undefined && status.dbSizeQuota > 0 && status.dbSizeInUse + bytes > status.dbSizeQuota) {
     return shortage(`${grouped(bytes)} bytes`, '--quota-backend-bytes', status.dbSizeQuota, status.dbSizeInUse);
   }
   const rows = usage?.rows.filter(({ kind }) => kind === 'prefix') ?? [];
-  for (const growth of growthsOf(writes, rows, namespacePrefixOf(client))) {
+  for (const growth of growthsOf(writes(), rows, namespacePrefixOf(client))) {
     const { rule, prefix } = growth;
     const row = rows.find((each) => each.rule === rule.pattern && nameOf(each.scope) === prefix);
     for (const name of SIZE_LIMITS) {
@@ -64,10 +74,8 @@ export async function findShortage(
   return undefined;
 }
 
-function shortage(needed: string, setting: string, limit: number, used: number): QuorateError {
-  const allowed = `${grouped(used)} are in use, and ${setting} allows ${grouped(limit)}`;
-  return noSpaceError(`nothing was written: the undo adds ${needed}, ${allowed}`);
-}
+const shortage = (needed: string, setting: string, limit: number, used: number): string =>
+  `adds ${needed}, ${grouped(used)} are in use, and ${setting} allows ${grouped(limit)}`;
 
 async function leaderName({ cluster, maintenance }: CapacityClient, options: CallOptions): Promise<string | undefined> {
   const [{ leader }, { members }] = await Promise.all([
@@ -77,7 +85,7 @@ async function leaderName({ cluster, maintenance }: CapacityClient, options: Cal
   return members.find(({ id }) => id === leader)?.name;
 }
 
-function growthsOf(writes: readonly Step[], rows: readonly RuleUsage[], namespace: Uint8Array): Iterable<Growth> {
+function growthsOf(writes: Iterable<Write>, rows: readonly RuleUsage[], namespace: Uint8Array): Iterable<Growth> {
   const rules = new LimitRules([...new Map(rows.map((row) => [row.rule, ruleOf(row)])).values()]);
   const growths = new Map<string, Growth>();
   for (const step of writes) {

@@ -1,7 +1,6 @@
 /** Plans an undo: compares a key or a prefix with its past, and lists the writes that put it back. */
 import { errors, QuorateError } from '../../common/api/errors.js';
-import { pairBytes } from '../../common/api/sizes.js';
-import { compareBytes, concatBytes, EMPTY, NUL } from '../../common/base/bytes.js';
+import { compareBytes, EMPTY } from '../../common/base/bytes.js';
 import { counted } from '../../common/text/amounts.js';
 import type { OldPair, UndoAction, UndoPlanOptions } from '../history-types.js';
 import type { CallOptions, GetResponse, KeyValue, Kv } from '../types.js';
@@ -9,6 +8,7 @@ import { pairAt } from './reads.js';
 import { clockOf } from '../clock.js';
 import { isLimitedForNow, pause } from '../connection/wait.js';
 import { withJson } from '../convert/to-json.js';
+import { PAGE_KEYS_MIN, pagesFrom } from '../listing/pages.js';
 import type { Leases } from '../lease-types.js';
 
 const RETRY_MS = 250;
@@ -54,10 +54,6 @@ export interface Step extends OldPair {
 }
 
 type Past = AsyncIterable<OldPair> | Iterable<OldPair>;
-
-const PAGE_KEYS_MIN = 16;
-const PAGE_KEYS_MAX = 4_096;
-const PAGE_BYTES = 4 * 1024 * 1024;
 
 export const isWrite = ({ action }: Pick<Step, 'action'>): boolean =>
   action === 'put_back' || action === 'change' || action === 'delete';
@@ -136,25 +132,11 @@ const stepOf = (action: UndoAction, { key, value, lease }: OldPair, now: KeyValu
 /** The scope's pairs in key order. With revision 0, each page is read at the latest, so a compaction does no harm. */
 async function* pairsAt(scope: Scope, revision: number): AsyncGenerator<KeyValue, undefined> {
   const { client, rangeEnd, options } = scope;
-  let key = scope.key;
-  let limit = PAGE_KEYS_MIN;
-  for (;;) {
-    let page: GetResponse;
-    try {
-      page = await paced(scope, () => client.kv.get(key, { ...options, rangeEnd, revision, limit }));
-    } catch (error) {
-      const isTooLarge = error instanceof QuorateError && error.code === 'ResourceExhausted';
-      if (!isTooLarge || limit === 1 || rangeEnd === undefined) throw error;
-      limit = Math.ceil(limit / 16);
-      continue;
-    }
-    yield* page.kvs;
-    const last = page.kvs.at(-1);
-    if (!page.more || last === undefined) return;
-    key = concatBytes([last.key, NUL]);
-    const bytes = page.kvs.reduce((sum, pair) => sum + pairBytes(pair), 0);
-    limit = Math.min(PAGE_KEYS_MAX, limit * 4, Math.ceil((limit * PAGE_BYTES) / bytes));
-  }
+  const read = (key: Uint8Array, limit: number): Promise<GetResponse> =>
+    paced(scope, () => client.kv.get(key, { ...options, rangeEnd, revision, limit }));
+  // A smaller page does not help a single key.
+  const pages = rangeEnd === undefined ? [await read(scope.key, PAGE_KEYS_MIN)] : pagesFrom(scope.key, read);
+  for await (const { kvs } of pages) yield* kvs;
 }
 
 /** Each key once, with its old and its present pair. Both lists are sorted by key. */

@@ -10,7 +10,7 @@ import type { UndoOptions, UndoPlan, UndoPlanOptions, UndoResponse } from '../hi
 import type { Bytes, CallOptions, Client, GetOptions } from '../types.js';
 import { atLeast } from './reads.js';
 import { toRevision } from './times.js';
-import { findShortage } from './undo-capacity.js';
+import { findShortage, noSpaceError } from './undo-capacity.js';
 import { isAlive, isWrite, paced, planSteps, type Scope, type UndoClient } from './undo-plan.js';
 import { UndoWriter } from './undo-write.js';
 
@@ -33,7 +33,8 @@ export async function planUndo(
   const { scope, to, header, steps } = await plan(client, key, options);
   // One key is one write, which is refused whole.
   const isPrefix = scope.rangeEnd !== undefined;
-  const shortage = isPrefix ? await findShortage(client, steps.filter(isWrite), scope.options) : undefined;
+  const lack = isPrefix ? await findShortage(client, () => steps.filter(isWrite), scope.options) : undefined;
+  const shortage = lack === undefined ? undefined : noSpaceError(`nothing was written: the undo ${lack}`);
   const writer = new UndoWriter(scope);
   let writing: Promise<void> | undefined;
   return {

@@ -7,7 +7,7 @@ import { shownDifference } from './diff-lines.js';
 import { keyIn, revisionIn, textIn } from './fields.js';
 import { listFolder } from './listing.js';
 import type { Change, LeaseFacts, ResultOf, StoredValue, StoreStatus } from './protocol.js';
-import type { GetRange, Readable } from './readable.js';
+import type { GetRange, Readable } from '../../client/listing/readable.js';
 import { momentText } from '../../common/text/moments.js';
 
 const LEADER_WITHIN_MS = 2_000;

@@ -7,7 +7,7 @@ import type { Examiner } from '../examiner.js';
 import { type JsonBody, readJson, respond } from '../json-http.js';
 import { type KeyAccess, refusalOf } from './access.js';
 import type { CallName, ResultOf, StoreStatus } from './protocol.js';
-import type { Readable } from './readable.js';
+import type { Readable } from '../../client/listing/readable.js';
 import { readDifference, readFacts, readHistory, readListing, readOldValue, readStatus, readValue } from './reads.js';
 import { tableReads } from './tables.js';
 import { deleteKey, putKey, undoKey } from './writes.js';

@@ -1,8 +1,10 @@
 /** Completion candidates: commands, flags and their values, and names from the cluster. */
 import type { Command, Option } from 'commander';
+import { scanChildren } from '../../../client/listing/children.js';
+import type { GetRange } from '../../../client/listing/readable.js';
 import type { Client } from '../../../client/types.js';
 import { PERMISSION_TYPES } from '../../../common/auth/accounts.js';
-import { fromText, NUL, prefixEnd } from '../../../common/base/bytes.js';
+import { fromText } from '../../../common/base/bytes.js';
 import { actionOf } from '../output/format-change.js';
 import { pathOf } from '../command-line/command-names.js';
 import { savedContexts } from '../settings/context-files.js';
@@ -182,18 +184,12 @@ async function keysBelow(client: Client, typed: string): Promise<readonly string
   const all = await client.kv.get(prefix, { ...options, prefix: true, limit: KEYS_MAX });
   if (!all.more) return all.kvs.flatMap(({ key }) => typeable(key));
   const found: string[] = [];
-  const end = prefixEnd(prefix);
-  let from = prefix.length === 0 ? NUL : prefix;
-  while (found.length < KEYS_MAX) {
-    const { kvs } = await client.kv.get(from, { ...options, rangeEnd: end, limit: 1 });
-    const [kv] = kvs;
-    if (kv === undefined) break;
-    const slash = kv.key.indexOf(0x2f, prefix.length);
-    const folder = kv.key.slice(0, slash + 1);
-    found.push(...typeable(slash < 0 ? kv.key : folder));
-    from = slash < 0 ? Uint8Array.of(...kv.key, 0) : prefixEnd(folder);
+  const get: GetRange = (key, range) => client.kv.get(key, { ...range, ...options });
+  for await (const children of scanChildren(get, prefix, { keys_max: KEYS_MAX })) {
+    found.push(...children.flatMap(({ start }) => typeable(start)));
+    if (found.length >= KEYS_MAX) break;
   }
-  return found;
+  return found.slice(0, KEYS_MAX);
 }
 
 /** Keys that are no text, or have characters that no keyboard writes, are left out. */

@@ -1,7 +1,7 @@
-/** Narrows the key browser's range reads to what its user may read. A cluster refuses a range that is partly denied. */
-import type { CallOptions, Client, GetOptions, GetResponse, KeyValue } from '../../client/index.js';
+/** Narrows the range reads of a listing to what its user may read. A cluster refuses a range that is partly denied. */
+import type { CallOptions, Client, GetOptions, GetResponse, KeyValue } from '../types.js';
 import { isError } from '../../common/api/errors.js';
-import { normalize, type Span, spanOf } from '../../common/api/ranges.js';
+import { fromName, normalize, type Span, spanOf } from '../../common/api/ranges.js';
 import { ROOT } from '../../common/auth/accounts.js';
 import { NUL } from '../../common/base/bytes.js';
 
@@ -18,7 +18,7 @@ export class Readable {
 
   /** `user` gives the name that the client is logged in with, if it is. */
   constructor(
-    private readonly client: Client,
+    private readonly client: Pick<Client, 'auth' | 'kv'>,
     private readonly user: () => string | undefined,
   ) {}
 
@@ -87,4 +87,4 @@ const within = (spans: readonly Span[], wanted: Span): Span[] =>
     .filter(({ from, to }) => from < to);
 
 /** The end of a span that has none is no byte. */
-const bytesOf = (bound: string): Uint8Array => (bound.charCodeAt(0) > 0xff ? NUL : Buffer.from(bound, 'latin1'));
+const bytesOf = (bound: string): Uint8Array => (bound.charCodeAt(0) > 0xff ? NUL : fromName(bound));
