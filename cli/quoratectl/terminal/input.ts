@@ -5,6 +5,8 @@ import { CommandFailure, exitCodes } from '../command-error.js';
 export interface Input {
   /** All that is left, as it is. */
   readAll(): Promise<Uint8Array>;
+  /** The same in pieces, and of any length. */
+  readChunks(): AsyncIterable<Uint8Array>;
   /**
    * The next line with its line end, a latin-1 character for each byte, so that every byte survives; undefined when
    * there is no whole one left.
@@ -71,6 +73,13 @@ export function createInput(next: () => Promise<Buffer | undefined>): Input {
       const all = pending();
       keep(Buffer.alloc(0));
       return all;
+    },
+    async *readChunks() {
+      do {
+        const chunk = pending();
+        keep(Buffer.alloc(0));
+        yield chunk;
+      } while (await readMore());
     },
     async readLine() {
       if (!isBegun) await begin();

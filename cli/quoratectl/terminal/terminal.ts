@@ -1,4 +1,5 @@
 /** A command's standard streams, signals and child programs. */
+import { fstatSync, writeFileSync } from 'node:fs';
 import { runChild } from './child-process.js';
 import type { ChildEnd, ChildRun } from './child-process.js';
 import { exitCodes } from '../command-error.js';
@@ -8,11 +9,13 @@ import type { Input } from './input.js';
 
 export interface Terminal extends Input {
   out(chunk: string | Uint8Array): void;
-  complain(text: string): void;
+  readonly complain: (text: string) => void;
   /** Reads a line, which a terminal does not show. A prompt goes to the output, as in etcdctl; it may be empty. */
   readSecret(prompt: string): Promise<string>;
   /** Writes everything that was passed to `out`. */
   flush(): void;
+  /** Flushes, and waits until the reader has taken it, so that a long output does not gather in memory. */
+  drain(): Promise<void>;
   /** In characters; undefined where the output is no terminal. */
   readonly columns: number | undefined;
   /** A person can see the output, and answer a question. */
@@ -39,17 +42,22 @@ export function processTerminal(): Terminal & { close(): void } {
   };
   const input = createInput(next);
   let readHidden: ReturnType<typeof hiddenInput> | undefined;
+  const output = standardOutput();
   let chunks: (string | Uint8Array)[] = [];
   const flush = (): void => {
-    if (chunks.length > 0) process.stdout.write(Buffer.concat(chunks.map((chunk) => Buffer.from(chunk as string))));
+    if (chunks.length > 0) output.write(Buffer.concat(chunks.map((chunk) => Buffer.from(chunk as string))));
     chunks = [];
   };
   return {
     out: (chunk) => void chunks.push(chunk),
     flush,
+    drain: () => {
+      flush();
+      return output.written();
+    },
     columns: process.stdout.columns,
     isInteractive: () => process.stdin.isTTY && process.stdout.isTTY && process.stderr.isTTY,
-    exitWhenOutputCloses: watchOutput(),
+    exitWhenOutputCloses: output.exitWhenClosed,
     interruption: interruptions(),
     run: (child) => {
       flush();
@@ -80,6 +88,7 @@ export function processTerminal(): Terminal & { close(): void } {
       }
     },
     readAll: () => input.readAll(),
+    readChunks: () => input.readChunks(),
     readLine: () => {
       flush();
       return input.readLine();
@@ -87,15 +96,37 @@ export function processTerminal(): Terminal & { close(): void } {
   };
 }
 
-function watchOutput(): Terminal['exitWhenOutputCloses'] {
+function standardOutput() {
+  const { stdout, stderr } = process;
+  const isFile = fstatSync(stdout.fd).isFile();
   let exitCodeWhenClosed: number | undefined;
-  process.stdout.on('error', (error: NodeJS.ErrnoException) => {
-    if (error.code !== 'EPIPE') process.exit(exitCodes.io);
+  let written = Promise.resolve();
+  const fail = (error: NodeJS.ErrnoException): void => {
+    if (error.code !== 'EPIPE') {
+      stderr.write(`Error: cannot write the output: ${error.message}\n`);
+      process.exit(exitCodes.io);
+    }
     if (exitCodeWhenClosed !== undefined) process.exit(exitCodeWhenClosed);
-  });
-  process.stderr.on('error', () => undefined);
-  return (exitCode) => {
-    exitCodeWhenClosed = exitCode;
+  };
+  stdout.on('error', fail);
+  stderr.on('error', () => undefined);
+  return {
+    write: (bytes: Uint8Array): void => {
+      if (!isFile) {
+        written = new Promise((resolve) => stdout.write(bytes, () => resolve()));
+        return;
+      }
+      // [safety] process.stdout ignores it when a full disk takes only a part of a write.
+      try {
+        writeFileSync(stdout.fd, bytes);
+      } catch (error) {
+        fail(error as NodeJS.ErrnoException);
+      }
+    },
+    written: () => written,
+    exitWhenClosed: (exitCode: number): void => {
+      exitCodeWhenClosed = exitCode;
+    },
   };
 }
 

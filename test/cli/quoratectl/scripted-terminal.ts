@@ -29,6 +29,7 @@ export function scriptedTerminal(stdin: string | Buffer = ''): ScriptedTerminal 
     interrupt: (signal) => interruption.abort(signal),
     run: (child) => runChild(child, { out: notify, complain }),
     flush: () => undefined,
+    drain: () => Promise.resolve(),
     ...input,
     readSecret: (prompt) => {
       if (prompt !== '') notify(`${prompt}\n`);
