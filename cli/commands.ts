@@ -137,3 +137,13 @@ export const commands: Readonly<Record<string, Subcommand>> = {
     },
   },
 };
+
+const STARTS = 'up, which starts a local cluster, or serve, which runs one node';
+
+/** Words that people try as a command, and what to suggest instead. */
+export const otherNames: ReadonlyMap<string, string> = new Map([
+  ...['start', 'run', 'dev'].map((word) => [word, STARTS] as const),
+  ...['get', 'put', 'del', 'ls', 'watch', 'export', 'import', 'doctor'].map(
+    (word) => [word, `quoratectl ${word}`] as const,
+  ),
+]);

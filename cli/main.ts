@@ -7,7 +7,7 @@ import { errorText } from '../server/process/error-text.js';
 import { exitCodeOf, exitCodes, failureText } from '../server/process/exit-codes.js';
 import { growHeap } from '../server/process/heap.js';
 import { version } from '../server/process/version.js';
-import { commands, type Program, type Subcommand } from './commands.js';
+import { commands, otherNames, type Program, type Subcommand } from './commands.js';
 
 async function runProgram(given: readonly string[]): Promise<void> {
   let words = given;
@@ -25,6 +25,8 @@ async function runProgram(given: readonly string[]): Promise<void> {
   quorate
     .command('version')
     .action(() => void process.stdout.write(`quorate version: ${version}\nNode.js: ${process.versions.node}\n`));
+  const meant = otherNames.get(words[0] ?? '');
+  if (meant !== undefined) quorate.error(`error: unknown command '${words[0]}'\n(Did you mean ${meant}?)`);
   await quorate.parseAsync(words, { from: 'user' });
 }
 

@@ -74,7 +74,7 @@ export function searchCluster({
     }
     suspicion =
       others.length === 0
-        ? `${absent}; start its nodes, or check --cluster-name and --servers`
+        ? `${absent}; start its nodes (quorate up starts a local cluster), or check --cluster-name and --servers`
         : `${absent}; clusters found there: ${others.join(', ')}`;
     if (others.length === 0) return;
     suspect(suspicion);

@@ -8,6 +8,28 @@ const laterCommands = ['alarm', 'downgrade'];
 /** Commands that only their whole name selects, so that `lo` is `lock`, as in etcdctl. */
 const wholeNames = ['log', 'locks', 'replica', 'top', 'usage'];
 
+/** What other tools call our commands. These names run nothing, but get a suggestion. */
+const otherNames = new Map([
+  ['set', 'put'],
+  ['write', 'put'],
+  ['read', 'get'],
+  ['cat', 'get'],
+  ['rm', 'del'],
+  ['delete', 'del'],
+  ['remove', 'del'],
+  ['list', 'ls'],
+  ['keys', 'ls'],
+  ['dump', 'export'],
+  ['load', 'import'],
+  ['history', 'log'],
+  ['status', 'endpoint status'],
+  ['health', 'endpoint health'],
+  ['backup', 'snapshot save'],
+  ['restore', 'quorate restore'],
+  ['start', 'quorate up'],
+  ['up', 'quorate up'],
+]);
+
 export function findSubcommand(parent: Command, word: string): Command | undefined {
   const exact = parent.commands.find((command) => command.name() === word || command.aliases().includes(word));
   if (exact !== undefined) return exact;
@@ -34,6 +56,8 @@ export function unknownCommandText(parent: Command, word: string): string {
   const unknown = `unknown command "${word}" for "${lineOf(parent)}"`;
   const later = parent.parent === null ? laterCommands : [];
   if (later.includes(word)) return `${unknown}; Quorate does not support this etcdctl command`;
+  const ours = parent.parent === null ? otherNames.get(word.toLowerCase()) : undefined;
+  if (ours !== undefined) return `${unknown}; did you mean ${ours}?`;
   const names = parent.commands.map((command) => command.name());
   const meant = didYouMean(word, names);
   if (meant !== '') return `${unknown}${meant}`;

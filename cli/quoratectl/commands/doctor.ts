@@ -12,7 +12,11 @@ waiting for. With authentication enabled, you need the root role to see all find
 It takes up to 3 s, or 11 s if the leader is very busy or paused. A distant NATS server gets more
 time. To choose the times, set --dial-timeout and --command-timeout.
 
-Exit codes: 0 healthy, 1 warnings, 2 down or unreachable.`;
+Exit codes: 0 healthy, 1 warnings, 2 down or unreachable.
+
+Examples:
+  quoratectl doctor
+  quoratectl doctor --data-dir n1.quorate`;
 
 const exitCodeOf = { healthy: 0, warning: 1, down: 2 } as const;
 

@@ -29,11 +29,16 @@ import { badArguments, CommandFailure, exitCodes, wrongWords } from '../command-
 import { boolFlag, timeFlag } from '../command-line/flags.js';
 import type { Terminal } from '../terminal/terminal.js';
 
+const grantExamples = `Examples:
+  quoratectl lease grant 60
+  quoratectl put /workers/1 up --lease 326963a02758b527`;
+
 export const leaseCommand = (): Command =>
   defineGroup('lease', 'Manage leases, which make keys expire')
     .addCommand(
       defineCommand('grant', 'Create a lease with a TTL in seconds', grant)
         .usage('<ttl>')
+        .summary(grantExamples)
         .addOption(timeFlag('--ttl-ms', 1, 'TTL in milliseconds, instead of <ttl>')),
     )
     .addCommand(defineCommand('revoke', 'End a lease, and delete its keys', revoke, ['leases']).usage('<lease-id>'))

@@ -13,7 +13,11 @@ const description = `Without a command, this prints the lock's key and holds the
 
 With a command, it holds the lock while the command runs, and exits with the command's exit code.
 The command gets the key in ETCD_LOCK_KEY and a fencing token in ETCD_LOCK_REV. Before the lock is
-released, the command and its children are stopped with SIGTERM, then SIGKILL.`;
+released, the command and its children are stopped with SIGTERM, then SIGKILL.
+
+Examples:
+  quoratectl lock migration -- ./migrate.sh
+  quoratectl lock nightly --ttl 30 -- ./backup.sh`;
 
 const DEFAULT_TTL_SECONDS = 10;
 /** Used when no TTL is given. */

@@ -31,7 +31,11 @@ This input creates a key, or reads it if it already exists:
 
   put owner alice
 
-  get owner`;
+  get owner
+
+Examples:
+  quoratectl txn < requests.txt
+  quoratectl txn --interactive`;
 
 export const txnCommand = (): Command =>
   defineCommand('txn', 'Run a transaction read from standard input', txn)

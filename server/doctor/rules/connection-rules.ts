@@ -53,7 +53,7 @@ export const noConnection: Rule = ({ no_connection, servers, local }) => {
     ...(/ENOTFOUND|EAI_AGAIN/.test(reason) ? ['The host name does not resolve. Check its spelling and your DNS.'] : []),
     local?.has_own_nats
       ? `${local.name} restarts its NATS server automatically. Check that it is not paused, and try again.`
-      : 'Start a NATS server there, or correct --servers.',
+      : 'Start a NATS server there, or correct --servers. `quorate up` starts a local cluster.',
     ...(local === undefined ? ['If the node runs its own NATS server, start the node and pass --data-dir.'] : []),
     ...(/no answer/.test(reason)
       ? ['If the server is running, check that it is not paused or behind a firewall.', LONGER_TIMEOUTS]

@@ -38,6 +38,8 @@ const mistakes: Readonly<Record<string, readonly Mistake[]>> = {
   ],
   commands: [
     ['gte foo', 'unknown command "gte" for "quoratectl"; did you mean get?'],
+    ['set a b', 'unknown command "set" for "quoratectl"; did you mean put?'],
+    ['start', 'unknown command "start" for "quoratectl"; did you mean quorate up?'],
     ['m list', 'unknown command "m" for "quoratectl"; did you mean member, move-leader or make-mirror?'],
     ['frobnicate', 'unknown command "frobnicate" for "quoratectl"; quoratectl help lists them'],
     ['lease grnat 5', 'unknown command "grnat" for "quoratectl lease"; did you mean grant?'],

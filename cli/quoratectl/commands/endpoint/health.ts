@@ -30,8 +30,12 @@ interface Health {
   readonly warning: string;
 }
 
+const examples = `Examples:
+  quoratectl endpoint health
+  quoratectl endpoint health --members n1,n2`;
+
 export const healthCommand = (): Command =>
-  defineCommand('health', 'Check that each member can serve requests', health);
+  defineCommand('health', 'Check that each member can serve requests', health).summary(examples);
 
 const health: Run<unknown> = async (context) => {
   const names = await endpoints(context, 'health');

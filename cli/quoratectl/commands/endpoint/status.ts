@@ -16,7 +16,11 @@ import { requestEach } from './each-member.js';
 import type { MemberResponse } from './each-member.js';
 import { statusOf } from './without-quorum.js';
 
-const statusDescription = `Prints a line of comma-separated values per member; -w table names the columns.`;
+const statusDescription = `Prints a line of comma-separated values per member; -w table names the columns.
+
+Examples:
+  quoratectl endpoint status -w table
+  quoratectl endpoint status --members n1`;
 
 export const statusCommand = (): Command =>
   defineCommand('status', "Show each member's version, size and Raft state", status).summary(statusDescription);

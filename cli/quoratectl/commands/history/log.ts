@@ -21,9 +21,14 @@ interface LogFlags {
 /** The time to draw a table grows with the square of its rows. */
 const TABLE_ROWS_MAX = 3_000;
 
+const examples = `Examples:
+  quoratectl log /app/color
+  quoratectl log /app/settings --diff --limit 5`;
+
 export const logCommand = (): Command =>
   defineCommand('log', "List a key's changes since the last compaction, newest first", log, ['keys'])
     .usage('<key>')
+    .summary(examples)
     .addOption(revisionFlag('--rev', 'Start at a revision, or a time such as 14:05 or "2h ago"'))
     .addOption(countFlag('--limit', 'List at most this many changes; 0 lists all').default(20))
     .addOption(boolFlag('--diff', false, 'Show what each change did to the value'));

@@ -21,7 +21,10 @@ interface MemberListFlags {
   readonly consistency: string;
 }
 
-const description = `The default output has a line per member: ID, status, name, peer URLs, client URLs, is learner.`;
+const description = `The default output has a line per member: ID, status, name, peer URLs, client URLs, is learner.
+
+Examples:
+  quoratectl member list -w table`;
 
 export const listCommand = (): Command =>
   defineCommand('list', 'Show the members and their URLs', list).summary(description).addOption(consistencyFlag());

@@ -6,11 +6,15 @@ import type { Run } from '../../command-context.js';
 import { CommandFailure, exitCodes, wrongWords } from '../../command-error.js';
 import { boolFlag, fileFlag, nameFlag } from '../../command-line/flags.js';
 
+const saveExamples = `Examples:
+  quoratectl snapshot save backup.db`;
+
 export const snapshotCommand = (): Command =>
   defineGroup('snapshot', "Save and verify snapshot files, in etcd's format")
     .addCommand(
       defineCommand('save', 'Back up the cluster to a file', save, ['files'])
         .usage('<path>')
+        .summary(saveExamples)
         .addOption(boolFlag('--serializable', false, 'Save without a quorum; the latest writes may be missing'))
         .addOption(fileFlag('--peer-key-file', "Act as root using the members' peer key, which needs no quorum")),
     )
