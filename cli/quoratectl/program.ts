@@ -24,6 +24,7 @@ import { quoteText } from './go-format/quote.js';
 import { leaseCommand } from './commands/lease.js';
 import { lockCommand } from './commands/lock.js';
 import { locksCommand } from './commands/locks.js';
+import { lsCommand } from './commands/ls.js';
 import { makeMirrorCommand } from './commands/mirror/make-mirror.js';
 import { memberCommand } from './commands/member/member.js';
 import { moveLeaderCommand } from './commands/move-leader.js';
@@ -32,6 +33,7 @@ import { replicaCommand } from './commands/replica.js';
 import { defineCommand } from './command-context.js';
 import type { Run } from './command-context.js';
 import { snapshotCommand } from './commands/snapshot/snapshot.js';
+import { exportCommand, importCommand } from './commands/transfer/commands.js';
 import { txnCommand } from './commands/txn.js';
 import { usageOf } from './output/usage.js';
 import { usageCommand } from './commands/usage.js';
@@ -52,12 +54,12 @@ export function buildProgram(): Command {
   for (const flag of globalFlags()) program.addOption(flag);
   const help = defineCommand('help', 'Show the help for a command', showUsage, ['commands']).usage('[command]');
   const groups = {
-    Keys: [getCommand(), putCommand(), delCommand(), txnCommand(), watchCommand()],
+    Keys: [getCommand(), putCommand(), delCommand(), lsCommand(), txnCommand(), watchCommand()],
     History: [logCommand(), diffCommand(), undoCommand(), compactionCommand()],
     'Leases and locks': [leaseCommand(), lockCommand(), locksCommand(), electCommand()],
     Diagnostics: [doctorCommand(), topCommand(), usageCommand(), endpointCommand(), checkCommand()],
     Cluster: [memberCommand(), moveLeaderCommand(), replicaCommand(), defragCommand()],
-    Backups: [snapshotCommand(), archiveCommand(), makeMirrorCommand()],
+    'Backups and copies': [snapshotCommand(), archiveCommand(), exportCommand(), importCommand(), makeMirrorCommand()],
     'Access control': [authCommand(), userCommand(), roleCommand()],
     'This program': [contextCommand(), completionCommand(), versionCommand(), help],
   };

@@ -29,7 +29,7 @@ const flagsIn = (page: string): string[] =>
 
 /** The words of each example, after those of `program` and before a redirection. */
 const examplesIn = (page: string, program: string): string[][] =>
-  [...page.matchAll(new RegExp(`^ {2}${program}( .*?)?(?: < .*)?$`, 'gm'))].map(([, line = '']) =>
+  [...page.matchAll(new RegExp(`^ {2}${program}( .*?)?(?: [<>] .*)?$`, 'gm'))].map(([, line = '']) =>
     line.split(' ').slice(1),
   );
 
@@ -48,6 +48,10 @@ describe('quorate', () => {
     checkLayout(page);
     for (const name of [...Object.keys(commands), 'version'])
       assert.match(page, new RegExp(`^ {2}${name} +[A-Z]`, 'm'));
+  });
+
+  test('suggests up and serve for start', async () => {
+    await assert.rejects(quorate('start'), /unknown command 'start'\n\(Did you mean up, .* or serve, /);
   });
 
   for (const [name, { load, argument, essential }] of Object.entries(commands)) {
@@ -87,5 +91,14 @@ test('quoratectl', () => {
     for (const option of command.options)
       assert.equal(flagsIn(page).includes(option.name()), !option.hidden, option.flags);
     for (const words of examplesIn(page, 'quoratectl')) readCommandLine(program, words);
+  }
+});
+
+test('the most used commands of quoratectl show an example of their own', () => {
+  const program = buildProgram();
+  const names = 'get,put,del,ls,watch,txn,lock,lease grant,member list,endpoint status,snapshot save,doctor';
+  for (const name of names.split(',')) {
+    const { command } = readCommandLine(program, name.split(' '));
+    assert.notDeepEqual(examplesIn(usageOf(command, program), `quoratectl ${name}`), [], name);
   }
 });

@@ -150,7 +150,7 @@ export const layers: readonly Layer[] = [
   {
     prefix: 'cli/',
     imports: ['cli/', 'inspector/', 'test-kit/', ...serverAndBelow],
-    packages: { 'node:': all, commander: all, yaml: all, 'cli-table3': all },
+    packages: { 'node:': all, commander: all, yaml: all, 'cli-table3': all, 'stream-json': all, 'stream-chain': all },
   },
   { prefix: 'scripts/', imports: ['scripts/', ...serverAndBelow], packages: { 'node:': all } },
   { prefix: 'examples/11-raft.ts', imports: ['machines/index.ts'], packages: { xstate: all } },

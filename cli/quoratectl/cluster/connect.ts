@@ -43,6 +43,8 @@ export interface Connection extends Client {
   /** Whether NATS says that no member of this name is connected. */
   isGone(member: string): Promise<boolean>;
   clusterWithoutLogin(): Cluster;
+  /** A plain request to another service, on the same NATS connection. */
+  requestNats(subject: string, body: Uint8Array): Promise<Uint8Array>;
   top(members: readonly string[], timeout_ms: number): Promise<Top>;
   /** Resolves when the lock is held. */
   lock(name: string, options: HoldOptions): Promise<Held>;
@@ -84,6 +86,8 @@ export async function connectCluster(globals: Globals): Promise<Connection> {
     isGone: (member) => isGone(connection.state.link, connection.state.cluster, member),
     top: (members, timeout_ms) => fetchTop(connection, members, timeout_ms),
     clusterWithoutLogin: () => clusterOf(withToken(connection, '')),
+    requestNats: async (subject, body) =>
+      (await connection.state.link.request(subject, body, new Map(), globals.commandTimeout)).body,
     lock: (name, options) => lock(client, name, options),
     listLocks: (prefix) => listLocks(connection, prefix),
     campaign: (name, proposal, options) => campaign(client, name, proposal, options),
@@ -179,7 +183,7 @@ function helpFor(why: unknown, globals: Globals): string {
   if (globals.dataDir !== '') return `; start the node of ${globals.dataDir}, or connect to another member`;
   if (globals.context !== '') return inContext(globals);
   if (!(why instanceof LinkError) || why.reason !== 'refused') {
-    return '; start a NATS server there, or check --servers';
+    return '; start a local cluster with quorate up, or check --servers';
   }
   if (!why.message.includes('Authorization')) return '; for TLS, check --cacert, --cert and --key';
   return '; pass credentials with --nats-creds, --nats-nkey, --nats-token, --nats-user or --context';

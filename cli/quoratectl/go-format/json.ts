@@ -37,8 +37,8 @@ function isEmpty(value: Json): boolean {
  * allows are escaped too, because a terminal acts on them.
  */
 function quoteJson(text: string): string {
-  return JSON.stringify(text).replace(
-    /[<>&\u2028\u2029\p{Cc}\p{Bidi_Control}]/gu,
-    (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`,
-  );
+  return JSON.stringify(text).replace(/[<>&\u2028\u2029\p{Cc}\p{Bidi_Control}]/gu, escapeInJson);
 }
+
+export const escapeInJson = (character: string): string =>
+  `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;

@@ -1,0 +1,51 @@
+/** `ls`: the keys and folders of one level. */
+import type { Command } from 'commander';
+import { bytesAsJson, fromText, toHex } from '../../../common/base/bytes.js';
+import { counted } from '../../../common/text/amounts.js';
+import { shownBytes } from '../../../common/text/escaping.js';
+import type { FolderEntry } from '../cluster/list-folder.js';
+import { defineCommand, type Run } from '../command-context.js';
+import { exitCodes, wrongWords } from '../command-error.js';
+import type { Output } from '../output/printer.js';
+
+const description = `A folder is the part of a key up to the next slash. Its count includes the keys at every depth.
+
+Examples:
+  quoratectl ls
+  quoratectl ls /app/`;
+
+export const lsCommand = (): Command =>
+  defineCommand('ls', 'List the keys and folders of one level', ls, ['keys']).usage('[prefix]').summary(description);
+
+const ls: Run<unknown> = async (context, [prefix = '', ...rest]) => {
+  if (rest.length > 0) throw wrongWords('too many arguments for ls', 'at most a prefix', 'ls /app/');
+  const { terminal } = context;
+  const { listFolder } = await import('../cluster/list-folder.js');
+  const print = await context.printer(entriesOutput);
+  terminal.exitWhenOutputCloses(exitCodes.success);
+  // A table and a JSON document are printed whole.
+  const gathered: FolderEntry[] = [];
+  for await (const entries of listFolder(context, fromText(prefix))) {
+    if (context.format() === 'simple') print(entries);
+    else gathered.push(...entries);
+    await terminal.drain();
+  }
+  print(gathered);
+};
+
+const entriesOutput: Output<readonly FolderEntry[]> = {
+  simple: (entries, hex) =>
+    entries.map(({ path, count }) => {
+      const name = hex ? toHex(path).replace(/../g, '\\x$&') : shownBytes(path, Infinity);
+      return count === undefined ? name : `${name}  (${counted(count, 'key')})`;
+    }),
+  table: (entries) => ({
+    titles: ['PATH', 'KEYS'],
+    rows: entries.map(({ path, count }) => [shownBytes(path, Infinity), String(count ?? '')]),
+  }),
+  json: (entries) => ({
+    entries: entries.map(({ path, count }) =>
+      count === undefined ? { key: bytesAsJson(path) } : { folder: bytesAsJson(path), count },
+    ),
+  }),
+};

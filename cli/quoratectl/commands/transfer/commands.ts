@@ -1,0 +1,65 @@
+/** The command lines of `export` and `import`. Their work is loaded on demand. */
+import type { Command } from 'commander';
+import { defineCommand, type Run } from '../../command-context.js';
+import { wrongWords } from '../../command-error.js';
+import { boolFlag, nameFlag } from '../../command-line/flags.js';
+import { type Format, unsupportedFormat } from '../../output/printer.js';
+import type { ImportFlags } from './import.js';
+
+const exportDescription = `Writes the keys of one revision to standard output, sorted, one on each line.
+The file holds no history, leases or users. For a backup, use quoratectl snapshot save.
+
+Examples:
+  quoratectl export > keys.json
+  quoratectl export /app/ > app.json`;
+
+export const exportCommand = (): Command =>
+  defineCommand('export', 'Write all keys, or those with a prefix, as JSON', runExport, ['keys'])
+    .usage('[prefix]')
+    .summary(exportDescription)
+    .addOption(boolFlag('--include-leased', false, 'Also export the keys that have a lease'));
+
+const runExport: Run<{ readonly includeLeased: boolean }> = async (context, [prefix = '', ...rest], flags) => {
+  if (rest.length > 0) throw wrongWords('too many arguments for export', 'at most a prefix', 'export /app/ > app.json');
+  refuseOtherFormats(context.format());
+  const { exportKeys } = await import('./export.js');
+  await exportKeys(context, prefix, flags.includeLeased);
+};
+
+const importDescription = `Reads the output of quoratectl export, etcdctl get -w json or consul kv export. The file - is
+standard input. The whole file is checked before the first write.
+
+Equal values are not written again, so you can repeat an import that was interrupted. If a key has a
+different value, it keeps that value and the exit code is 1, unless you give --overwrite.
+
+Examples:
+  quoratectl import app.json --dry-run
+  quoratectl import app.json --overwrite
+  quoratectl import --from-jetstream settings`;
+
+export const importCommand = (): Command =>
+  defineCommand('import', 'Copy keys from an export or a JetStream bucket', runImport, ['files'])
+    .usage('<file>')
+    .summary(importDescription)
+    .addOption(nameFlag('--from-jetstream <bucket>', '', 'Copy this key-value bucket instead of a file'))
+    .addOption(boolFlag('--dry-run', false, 'Show the changes without writing them'))
+    .addOption(boolFlag('--overwrite', false, 'Replace values that are different'))
+    .addOption(boolFlag('--include-leased', false, 'Also import the keys that had a lease; they will never expire'));
+
+const runImport: Run<ImportFlags> = async (context, words, flags) => {
+  const sources = words.length + (flags.fromJetstream === '' ? 0 : 1);
+  if (sources !== 1) {
+    throw wrongWords('import needs one source', 'a file, - or --from-jetstream BUCKET', 'import keys.json');
+  }
+  // An empty value, as from an unset variable, must not turn a dry run into a real one.
+  if (context.settings.get('dry-run')?.trim() === '') {
+    throw wrongWords('--dry-run has an empty value', 'true or false', 'import keys.json --dry-run');
+  }
+  refuseOtherFormats(context.format());
+  const { importKeys } = await import('./import.js');
+  await importKeys(context, words[0], flags);
+};
+
+function refuseOtherFormats(format: Format): void {
+  if (format !== 'simple' && format !== 'json') throw unsupportedFormat(format);
+}

@@ -1,0 +1,14 @@
+/** What the sources of an import deliver. */
+
+/** The field `format` of an export. A change that older versions would misread needs a new name. */
+export const EXPORT_FORMAT = 'quorate-export-1';
+
+export interface Entry {
+  readonly key: Uint8Array;
+  readonly value: Uint8Array;
+  /** The key had a lease at the source. */
+  readonly isLeased: boolean;
+}
+
+/** Passes each entry to `add`. Resolves with warnings about what the entries do not hold. */
+export type Source = (add: (entry: Entry) => void) => Promise<readonly string[]>;

@@ -1,0 +1,141 @@
+/** Reads the exports of Quorate, etcd and Consul. Where a file has its list of keys shows which of them it is. */
+import { listed } from '../../../../common/base/suggestions.js';
+import { counted, grouped } from '../../../../common/text/amounts.js';
+import { printable } from '../../../../common/text/escaping.js';
+import { CommandFailure, exitCodes } from '../../command-error.js';
+import { type Entry, EXPORT_FORMAT, type Source } from './entries.js';
+import { BadFile, parseJsonList } from './json-list.js';
+
+type Fields = Readonly<Record<string, unknown>>;
+
+/** Reads one file in one format. */
+interface FormatReader {
+  entryOf(item: Fields): Entry;
+  /** Checks the rest of the document, and returns warnings. */
+  finish(document: Fields): readonly string[];
+}
+
+const UNKNOWN_FORMAT = 'it is not the output of quoratectl export, etcdctl get -w json or consul kv export';
+
+export const fileSource =
+  (name: string, chunks: AsyncIterable<Uint8Array>): Source =>
+  (add) =>
+    readEntries(chunks, add).catch((error: unknown) => {
+      if (!(error instanceof BadFile)) throw error;
+      throw new CommandFailure(exitCodes.invalidInput, `cannot import ${name}: ${printable(error.message)}`);
+    });
+
+async function readEntries(chunks: AsyncIterable<Uint8Array>, add: (entry: Entry) => void) {
+  const readers = new Map([
+    ['keys', quorateReader()],
+    ['kvs', etcdReader()],
+    ['', consulReader()],
+  ]);
+  let usedList: string | undefined;
+  let count = 0;
+  const document = await parseJsonList(chunks, (list, item) => {
+    usedList ??= list;
+    count += 1;
+    const reader = readers.get(list);
+    if (reader === undefined || list !== usedList || !isObject(item)) throw new BadFile(UNKNOWN_FORMAT);
+    try {
+      const entry = reader.entryOf(item);
+      if (entry.key.length === 0) throw new BadFile('"key" is empty');
+      add(entry);
+    } catch (error) {
+      throw error instanceof BadFile ? new BadFile(`entry ${grouped(count)}: ${error.message}`) : error;
+    }
+  });
+  const reader = readers.get(usedList ?? listOfEmpty(document));
+  if (reader === undefined) throw new BadFile(UNKNOWN_FORMAT);
+  return reader.finish(document as Fields);
+}
+
+/** The list that a document without entries would have. etcdctl leaves out an empty list. */
+function listOfEmpty(document: unknown): string {
+  if (Array.isArray(document)) return '';
+  if (!isObject(document)) throw new BadFile(UNKNOWN_FORMAT);
+  if (Array.isArray(document['keys'])) return 'keys';
+  if (Array.isArray(document['kvs']) || Object.keys(document).join() === 'header') return 'kvs';
+  throw new BadFile(UNKNOWN_FORMAT);
+}
+
+function quorateReader(): FormatReader {
+  const known = ['key', 'value', 'leased'];
+  return {
+    entryOf(item) {
+      const unknown = Object.keys(item).find((name) => !known.includes(name));
+      if (unknown !== undefined) throw new BadFile(`unknown field ${shown(unknown)}; expected ${listed(known)}`);
+      const { leased = false } = item;
+      if (typeof leased !== 'boolean') throw new BadFile('"leased" must be true or false');
+      return { key: bytesOf(item, 'key'), value: bytesOf(item, 'value'), isLeased: leased };
+    },
+    finish({ format }) {
+      if (format === EXPORT_FORMAT) return [];
+      const given = format === undefined ? 'missing' : shown(format);
+      throw new BadFile(`"format" is ${given}; this version of quoratectl reads "${EXPORT_FORMAT}"`);
+    },
+  };
+}
+
+/** etcdctl leaves out empty values. A lease ID may lose digits as a number, but only zero or not matters. */
+function etcdReader(): FormatReader {
+  let count = 0;
+  let hasValues = false;
+  return {
+    entryOf(item) {
+      count += 1;
+      hasValues ||= 'value' in item;
+      return { key: base64Of(item, 'key'), value: valueOf(item), isLeased: Number(item['lease'] ?? 0) !== 0 };
+    },
+    finish(document) {
+      if (count > 0 && !hasValues) {
+        const advice = 'if all values really are empty, add "value": "" to one entry';
+        throw new BadFile(`it has no values, as if it was written with --keys-only; ${advice}`);
+      }
+      return document['more'] === true ? ['the file has only some of the keys: etcdctl was run with --limit'] : [];
+    },
+  };
+}
+
+/** A folder of Consul is a key that ends with a slash and has no value. It is imported like any other key. */
+function consulReader(): FormatReader {
+  let flagged = 0;
+  return {
+    entryOf(item) {
+      // [safety] Without this, a bare list of plain keys and values could pass for base64.
+      if (typeof item['flags'] !== 'number') throw new BadFile(`"flags" is missing, so ${UNKNOWN_FORMAT}`);
+      if (item['flags'] !== 0) flagged += 1;
+      return { key: bytesOf(item, 'key'), value: valueOf(item), isLeased: false };
+    },
+    finish: () => (flagged === 0 ? [] : [`Consul's flags of ${counted(flagged, 'key')} are not imported`]),
+  };
+}
+
+/** Text, or bytes as Quorate's export writes them. */
+function bytesOf(item: Fields, name: string): Uint8Array {
+  const given = item[name];
+  if (isObject(given) && Object.keys(given).join() === 'base64') return base64Of(given, 'base64');
+  if (given === undefined) throw new BadFile(`"${name}" is missing`);
+  if (typeof given !== 'string') throw new BadFile(`"${name}" must be text in quotes, or {"base64": "…"}`);
+  if (/\p{Surrogate}/u.test(given)) throw new BadFile(`"${name}" has half of a surrogate pair, which is no text`);
+  return Buffer.from(given);
+}
+
+/** Base64, or nothing for an empty value. */
+const valueOf = (item: Fields): Uint8Array =>
+  (item['value'] ?? null) === null ? Buffer.alloc(0) : base64Of(item, 'value');
+
+/** [safety] Node.js skips the characters that are not base64, so the bytes are encoded again and compared. */
+function base64Of(item: Fields, name: string): Uint8Array {
+  const given = item[name];
+  if (given === undefined) throw new BadFile(`"${name}" is missing`);
+  const bytes = typeof given === 'string' ? Buffer.from(given, 'base64') : undefined;
+  if (bytes === undefined || bytes.toString('base64') !== given) throw new BadFile(`"${name}" is not base64`);
+  return bytes;
+}
+
+const isObject = (value: unknown): value is Fields =>
+  typeof value === 'object' && value !== null && !Array.isArray(value);
+
+const shown = (value: unknown): string => JSON.stringify(value).slice(0, 100);

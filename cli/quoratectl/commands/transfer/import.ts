@@ -1,0 +1,202 @@
+/**
+ * An import in three steps: it reads the whole source, compares it with the cluster and checks the writes, and only
+ * then writes. The source is read once, so it may be a pipe, and a file that changes meanwhile does no harm.
+ */
+import { createReadStream } from 'node:fs';
+import { findShortage, type Write } from '../../../../client/history/undo-capacity.js';
+import { counted, grouped, plural } from '../../../../common/text/amounts.js';
+import { shownBytes } from '../../../../common/text/escaping.js';
+import { errorOf } from '../../../../common/api/errors.js';
+import { loginOf } from '../../../../server/config/client-settings.js';
+import type { CommandContext } from '../../command-context.js';
+import { CommandFailure, exitCodes } from '../../command-error.js';
+import type { Output } from '../../output/printer.js';
+import { progressLines } from '../../output/progress.js';
+import { type Change, Destination } from './destination.js';
+import { findDuplicate } from './duplicates.js';
+import type { Source } from './entries.js';
+import { fileSource } from './file-source.js';
+import { jetStreamSource } from './jetstream-source.js';
+import { type Pair, Spool } from './spool.js';
+
+export interface ImportFlags {
+  readonly fromJetstream: string;
+  readonly dryRun: boolean;
+  readonly overwrite: boolean;
+  readonly includeLeased: boolean;
+}
+
+/** Each key of the source is counted once. */
+interface Counts {
+  created: number;
+  replaced: number;
+  unchanged: number;
+  /** Kept, for lack of --overwrite. */
+  different: number;
+  changed_meanwhile: number;
+  /** Left out. */
+  leased: number;
+}
+
+/** A real import names only this many of the keys that it skips. */
+const SKIPPED_SHOWN_MAX = 10;
+/** Formatting a report for every key would be slow. */
+const REPORT_KEYS = 64;
+
+export async function importKeys(context: CommandContext, path: string | undefined, flags: ImportFlags): Promise<void> {
+  const source =
+    path === undefined
+      ? jetStreamSource(flags.fromJetstream, () => context.client())
+      : fileSource(path === '-' ? 'standard input' : path, chunksOf(context, path));
+  const job = new Import(context, flags);
+  try {
+    await job.run(source);
+  } finally {
+    job.close();
+  }
+}
+
+async function* chunksOf({ terminal }: CommandContext, path: string): AsyncGenerator<Uint8Array> {
+  try {
+    yield* path === '-' ? terminal.readChunks() : createReadStream(path);
+  } catch (error) {
+    throw new CommandFailure(exitCodes.error, `cannot read ${path}: ${(error as Error).message}`);
+  }
+}
+
+class Import {
+  readonly #pairs = new Spool<Pair>();
+  readonly #changes = new Spool<Change>();
+  readonly #counts: Counts = { created: 0, replaced: 0, unchanged: 0, different: 0, changed_meanwhile: 0, leased: 0 };
+  readonly #report: (progress: string) => void;
+
+  constructor(
+    private readonly context: CommandContext,
+    private readonly flags: ImportFlags,
+  ) {
+    this.#report = progressLines(context.terminal.complain);
+  }
+
+  async run(source: Source): Promise<void> {
+    const { context, flags } = this;
+    await this.#read(source);
+    const destination = new Destination(await context.client(), this.#report);
+    try {
+      await this.#compare(destination);
+      await this.#check(destination);
+    } catch (error) {
+      throw withOutcome(error, 'nothing was written');
+    }
+    if (!flags.dryRun) await this.#write(destination);
+    await context.print(countsOutput, { dry_run: flags.dryRun, ...this.#counts });
+    if (!flags.dryRun) refuseSkipped(this.#counts);
+  }
+
+  close(): void {
+    this.#pairs.close();
+    this.#changes.close();
+  }
+
+  async #read(source: Source): Promise<void> {
+    const warnings = await source(({ key, value, isLeased }) => {
+      if (isLeased && !this.flags.includeLeased) this.#counts.leased += 1;
+      else this.#pairs.add({ key, value });
+      if (this.#pairs.length % REPORT_KEYS === 0) this.#report(`read ${counted(this.#pairs.length, 'key')}`);
+    });
+    const duplicate = findDuplicate(this.#pairs);
+    if (duplicate !== undefined) {
+      const problem = `cannot import: the key "${shownBytes(duplicate)}" appears more than once`;
+      throw new CommandFailure(exitCodes.invalidInput, `${problem}; keep only one of its entries`);
+    }
+    for (const warning of warnings) this.context.terminal.complain(`Warning: ${warning}\n`);
+  }
+
+  async #compare(destination: Destination): Promise<void> {
+    const counts = this.#counts;
+    for await (const changes of destination.differences(this.#pairs)) {
+      for (const change of changes) this.#plan(change);
+      await this.context.terminal.drain();
+    }
+    counts.unchanged = this.#pairs.length - this.#changes.length - counts.different;
+  }
+
+  #plan(change: Change): void {
+    const isNew = change.seen === 0;
+    if (!isNew && !this.flags.overwrite) return this.#skip('different', change);
+    this.#changes.add(change);
+    this.#counts[isNew ? 'created' : 'replaced'] += 1;
+    if (this.flags.dryRun) this.#list(isNew ? 'create' : 'replace', change);
+  }
+
+  /** Finds out what would stop the writes halfway. */
+  async #check(destination: Destination): Promise<void> {
+    const { globals } = this.context;
+    const shortage = await findShortage(await this.context.client(), () => writesOf(this.#changes), {});
+    if (shortage !== undefined) {
+      throw new CommandFailure(exitCodes.error, `${errorOf('NoSpace').message}; the import ${shortage}`);
+    }
+    await destination.checkSize(this.#changes);
+    const isLoggedIn = Boolean(loginOf(globals).name || globals.asNatsUser || globals.authJwtToken);
+    if (isLoggedIn) await destination.checkPermissions(this.#changes);
+  }
+
+  async #write(destination: Destination): Promise<void> {
+    try {
+      for await (const skipped of destination.write(this.#changes)) {
+        for (const change of skipped) {
+          this.#counts[change.seen === 0 ? 'created' : 'replaced'] -= 1;
+          this.#skip('changed_meanwhile', change);
+        }
+      }
+    } catch (error) {
+      const written = `${grouped(destination.written)} of ${counted(this.#changes.length, 'key')}`;
+      throw withOutcome(error, `the import stopped after ${written}: run it again to continue`);
+    }
+  }
+
+  #skip(reason: 'different' | 'changed_meanwhile', change: Change): void {
+    this.#counts[reason] += 1;
+    if (!this.flags.dryRun && this.#counts[reason] > SKIPPED_SHOWN_MAX) return;
+    this.#list(reason === 'different' ? 'skip (different value)' : 'skip (changed meanwhile)', change);
+  }
+
+  #list(action: string, { key }: Change): void {
+    if (this.context.format() === 'simple') this.context.terminal.out(`${action} "${shownBytes(key, Infinity)}"\n`);
+  }
+}
+
+function* writesOf(changes: Iterable<Change>): Generator<Write> {
+  for (const { key, value, seen } of changes) yield { key, value, action: seen === 0 ? 'put_back' : 'change' };
+}
+
+function withOutcome(error: unknown, outcome: string): CommandFailure {
+  const exitCode = error instanceof CommandFailure ? error.exitCode : exitCodes.error;
+  return new CommandFailure(exitCode, `${(error as Error).message}; ${outcome}`, { cause: error });
+}
+
+function refuseSkipped({ different, changed_meanwhile }: Counts): void {
+  const skipped = different + changed_meanwhile;
+  if (skipped === 0) return;
+  const problem = `${counted(skipped, 'key')} ${plural(skipped, 'was', 'were')} not imported`;
+  throw new CommandFailure(
+    exitCodes.error,
+    `${problem}; --dry-run lists different values, and --overwrite replaces them`,
+  );
+}
+
+const countsOutput: Output<Counts & { readonly dry_run: boolean }> = {
+  json: (counts) => ({ ...counts }),
+  simple: ({ dry_run, created, replaced, unchanged, different, changed_meanwhile, leased }) => {
+    const written = dry_run
+      ? `Would create ${counted(created, 'key')} and replace ${grouped(replaced)}`
+      : `Created ${counted(created, 'key')} and replaced ${grouped(replaced)}`;
+    const lines = [`${written}; ${grouped(unchanged)} already had the same value.`];
+    const skip = (count: number, reason: string): void => {
+      if (count > 0) lines.push(`${dry_run ? 'Would skip' : 'Skipped'} ${counted(count, 'key')} ${reason}.`);
+    };
+    skip(different, 'with a different value in the cluster');
+    skip(changed_meanwhile, 'that changed during the import');
+    skip(leased, 'with a lease; --include-leased imports such keys without their lease');
+    return lines;
+  },
+};

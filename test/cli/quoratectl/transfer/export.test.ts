@@ -1,0 +1,79 @@
+/** `export` against a real store, and what happens when the output cannot be written. */
+import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { fileURLToPath } from 'node:url';
+import { numbered, pass, withStore } from './store.js';
+
+test('an export has a line for each key, and leaves out the keys with a lease', async (t) => {
+  const { kv, ctl } = await withStore(t);
+  await kv.put('a/text', '<é>\n\u009b');
+  await kv.put('a/bytes', Uint8Array.of(0xff));
+  await kv.put('a/leased', 'v', { ttlMs: 600_000 });
+  await kv.put('b', 'v');
+  assert.deepEqual(await ctl('export a/'), {
+    stdout: String.raw`{
+  "format": "quorate-export-1",
+  "prefix": "a/",
+  "revision": 5,
+  "keys": [
+    {"key": "a/bytes", "value": {"base64":"/w=="}},
+    {"key": "a/text", "value": "<é>\n\u009b"}
+  ]
+}
+`,
+    stderr: 'Exported 2 keys at revision 5.\nLeft out 1 key with a lease; --include-leased adds them.\n',
+  });
+  assert.match((await ctl('export a/ --include-leased')).stdout, /"a\/leased", "value": "v", "leased": true/);
+});
+
+test('every byte survives an export and an import, also above the size that stays in memory', async (t) => {
+  const [from, to] = [await withStore(t), await withStore(t)];
+  await to.ctl('import -', (await from.ctl('export')).stdout);
+  for (let byte = 0; byte < 256; byte++) await from.kv.put(Uint8Array.of(byte), Uint8Array.of(byte));
+  for (const text of ['\ufeff', 'a\ufeff\r\n', '😀\u2028', '__proto__', '{"base64":"YQ=="}'])
+    await from.kv.put(text, text);
+  await from.fill(['empty'], '');
+  await from.fill(numbered('large/', 3), 'é'.repeat(600_000));
+  await to.ctl('import -', (await from.ctl('export')).stdout);
+  assert.deepEqual(await to.state(), await from.state());
+});
+
+test('[safety] writes and a compaction during an export do not change it, or else it fails', async (t) => {
+  const { kv, ctl, fill, beforeGet, revision } = await withStore(t);
+  await fill(numbered('a/', 100));
+  const keysOf = async (): Promise<unknown> => (JSON.parse((await ctl('export a/')).stdout) as { keys: unknown }).keys;
+  const compactAfter = (change: () => Promise<unknown>) => () =>
+    change().then(async () => kv.compact(await revision()));
+  const expected = await keysOf();
+  beforeGet.push(
+    pass,
+    compactAfter(() => kv.put('b', '')),
+  );
+  assert.deepEqual(await keysOf(), expected);
+  beforeGet.push(pass, () => kv.put('a/1099', 'new'));
+  assert.deepEqual(await keysOf(), expected);
+
+  for (const change of [() => kv.put('a/1098', 'new'), () => kv.delete('a/1097'), () => kv.put('a/z', '')]) {
+    beforeGet.push(
+      pass,
+      compactAfter(() => change().then(() => kv.put('b', ''))),
+    );
+    const { stdout, stderr } = await ctl('export a/', '', 1);
+    assert.match(stderr, /was compacted during the export.*the output is incomplete/);
+    assert.match((await ctl('import -', stdout, 3)).stderr, /the JSON ends too early/);
+  }
+});
+
+test('[safety] output that a file takes only in part gives exit code 6', (t) => {
+  const directory = mkdtempSync(join(tmpdir(), 'quorate-output-'));
+  t.after(() => rmSync(directory, { recursive: true }));
+  const main = fileURLToPath(new URL('../../../../cli/quoratectl/main.js', import.meta.url));
+  const script = 'ulimit -f 1; exec "$0" "$1" help > help.txt';
+  const { status, stderr } = spawnSync('sh', ['-c', script, process.execPath, main], { cwd: directory });
+  assert.match(stderr.toString(), /^Error: cannot write the output: EFBIG/);
+  assert.equal(status, 6);
+});

@@ -1,0 +1,148 @@
+/** `import` of files against a real store. The samples were written by etcdctl and Consul. */
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { test } from 'node:test';
+import { fileURLToPath } from 'node:url';
+import { detailedError, errorOf } from '../../../../common/api/errors.js';
+import { fakeCluster, status } from '../fake-cluster.js';
+import { numbered, pass, withStore } from './store.js';
+
+const sample = (name: string): Buffer =>
+  readFileSync(fileURLToPath(new URL(`../../../../../test/cli/quoratectl/transfer/samples/${name}`, import.meta.url)));
+const fileWith = (entries: string): string => `{"format": "quorate-export-1", "keys": [\n${entries}\n]}`;
+const fileOf = (keys: readonly string[], value = 'v'): string =>
+  fileWith(keys.map((key) => JSON.stringify({ key, value })).join(',\n'));
+const utf8 = (text: string): string => Buffer.from(text).toString('latin1');
+
+test("etcdctl's output is imported without its leased keys, unless they are asked for", async (t) => {
+  const { kv, ctl, state } = await withStore(t);
+  assert.match(
+    (await ctl('import -', sample('etcd-3.4.json'))).stdout,
+    /^Created 4 keys.*\nSkipped 1 key with a lease/,
+  );
+  assert.deepEqual(await state(), {
+    '/app/color': 'blue',
+    '/app/empty': '',
+    [utf8('/app/grüße')]: utf8('héllo ☃'),
+    '/bin/\xff': '\x00\xff\xfe\n',
+  });
+  await ctl('import - --include-leased', sample('etcd-3.4.json'));
+  assert.equal((await kv.get('/workers/1')).kvs[0]?.lease, 0n);
+  assert.match((await ctl('import -', '{"header":{"revision":6}}')).stdout, /^Created 0 keys/);
+  const limited = '{"header":{},"kvs":[{"key":"YQ==","value":"YQ=="}],"more":true,"count":5}';
+  assert.match((await ctl('import -', limited)).stderr, /only some of the keys/);
+});
+
+test("Consul's export is imported with its folders and null values, and a warning about flags", async (t) => {
+  const { ctl, state } = await withStore(t);
+  assert.match((await ctl('import -', sample('consul-1.7.json'))).stderr, /flags of 1 key are not imported/);
+  await ctl('import -', '[{"key": "null", "flags": 0, "value": null}]');
+  await ctl('import -', '[]');
+  assert.deepEqual(await state(), {
+    'app/': '',
+    'app/color': 'blue',
+    'app/empty': '',
+    [utf8('app/grüße')]: utf8('héllo ☃'),
+    bin: '\x00\xff\xfe\n',
+    null: '',
+  });
+});
+
+test('files in UTF-16, or with a byte order mark and CRLF, give the same keys', async (t) => {
+  const { ctl, state } = await withStore(t);
+  const text = fileOf(['é😀']).replaceAll('\n', '\r\n');
+  for (const marked of [text, `\ufeff${text}`]) {
+    const littleEndian = (): Buffer => Buffer.from(marked, 'utf16le');
+    for (const file of [Buffer.from(marked), littleEndian(), littleEndian().swap16()]) await ctl('import -', file);
+  }
+  assert.deepEqual(await state(), { [utf8('é😀')]: 'v' });
+});
+
+test('[safety] a bad file changes nothing, and the error says where it is bad', async (t) => {
+  const { ctl, state } = await withStore(t);
+  const good = '{"key": "a", "value": "v"},\n';
+  const files: readonly (readonly [string | Buffer, RegExp])[] = [
+    ['', /ends too early, or is empty/],
+    [fileOf(['a', 'b']).slice(0, -1), /ends too early/],
+    [fileOf(['a']).repeat(2), /line 3: invalid JSON/],
+    [fileWith(`${good}{"key": "b" "value": "v"}`), /line 3: invalid JSON: expected ','/],
+    [fileWith(`${good}{"key": "b"}`), /line 3: entry 2: "value" is missing/],
+    [fileWith(`${good}{"key": "", "value": ""}`), /"key" is empty/],
+    [fileWith(`${good}{"key": "b", "value": 5}`), /"value" must be text/],
+    [fileWith(`${good}{"key": "b", "value": "\\ud800"}`), /surrogate/],
+    [fileWith(`${good}{"key": "b", "value": {"base64": "a b!"}}`), /is not base64/],
+    [fileWith(`${good}{"key": "b", "value": "", "value": "v"}`), /"value" appears twice/],
+    [fileWith(`${good}{"key": "b", "value": "", "ttl": 5}`), /unknown field "ttl"/],
+    [fileOf(['a']).replace('-1', '-2'), /"format" is "quorate-export-2"/],
+    [fileOf(['a', 'a']), /"a" appears more than once/],
+    [fileOf([...numbered('k', 9000), 'k1001']), /"k1001" appears more than once/],
+    [Buffer.from(fileOf(['é']), 'latin1'), /not text in UTF-8/],
+    ['{"header":{},"kvs":[{"key":"YQ==","version":1}],"count":1}', /--keys-only/],
+    ['{"header":{},"deleted":1}', /not the output of/],
+    ['[{"key": "color", "value": "blue"}]', /"flags" is missing/],
+    ['{"color": "blue"}', /not the output of/],
+    ['['.repeat(1001), /too many fields/],
+  ];
+  for (const [file, error] of files) assert.match((await ctl('import -', file, 3)).stderr, error);
+  for (const line of ['import', 'import a b', 'import - --from-jetstream b', 'import - --dry-run=']) {
+    await ctl(line, fileOf(['a']), 128);
+  }
+  await ctl('import - -w table', fileOf(['a']), 4);
+  assert.match((await ctl('import /no/such/file', '', 1)).stderr, /cannot read \/no\/such\/file: ENOENT/);
+  assert.deepEqual(await state(), {});
+});
+
+test('equal values are not written, different ones only with --overwrite, and a dry run writes none', async (t) => {
+  const { kv, ctl, state, revision } = await withStore(t);
+  await kv.put('same', '');
+  await kv.put('other', 'old');
+  const file = fileOf(['same', 'other', 'new'], '');
+  assert.equal(
+    (await ctl('import - --dry-run --overwrite', file)).stdout,
+    'replace "other"\ncreate "new"\nWould create 1 key and replace 1; 1 already had the same value.\n',
+  );
+  assert.equal(await revision(), 3);
+  assert.match((await ctl('import -', file, 1)).stdout, /^skip \(different value\) "other"\nCreated 1 key/);
+  assert.deepEqual(await state(), { new: '', other: 'old', same: '' });
+  assert.match((await ctl('import - --overwrite -w json', file)).stdout, /"created":0,"replaced":1,"unchanged":2/);
+  assert.match((await ctl('import - --overwrite', file)).stdout, /3 already had the same value/);
+  assert.deepEqual([await state(), await revision()], [{ new: '', other: '', same: '' }, 5]);
+});
+
+test('[safety] a key that changes between the comparison and the write keeps its new value', async (t) => {
+  const { kv, ctl, state, beforeTxn, fill } = await withStore(t);
+  await kv.put('b', 'old');
+  beforeTxn.push(pass, () => fill(['a', 'b'], 'theirs'));
+  const { stdout } = await ctl('import - --overwrite', fileOf(['a', 'b', 'c']), 1);
+  assert.match(stdout, /meanwhile\) "a"\n.*meanwhile\) "b"\nCreated 1 key and replaced 0/);
+  assert.deepEqual(await state(), { a: 'theirs', b: 'theirs', c: 'v' });
+});
+
+test('an import continues after a break, and outlasts the limits of requests and rates', async (t) => {
+  const { ctl, state, beforeTxn } = await withStore(t);
+  const keys = numbered('k', 200);
+  const refusing = (error: Error) => () => Promise.reject(error);
+  // Two comparisons, the check of the size, and the first write.
+  beforeTxn.push(pass, pass, pass, pass, refusing(errorOf('NoLeader')));
+  assert.match((await ctl('import -', fileOf(keys), 1)).stderr, /no leader; the import stopped after 120 of 200 keys/);
+  const refusals = [
+    errorOf('TooManyOps'),
+    errorOf('RequestTooLarge'),
+    detailedError('RequestTooManyRequests', 'a rule'),
+  ];
+  beforeTxn.push(...refusals.map(refusing));
+  assert.match((await ctl('import -', fileOf(keys))).stdout, /^Created 80 keys.*120 already/);
+  assert.deepEqual(Object.keys(await state()), keys);
+});
+
+test('a value above the request limit, or an import above the quota, is refused before the first write', async (t) => {
+  const { maintenance } = fakeCluster({ status: async () => ({ ...status, dbSizeQuota: 3_000_000 }) });
+  const members = [{ id: status.leader, name: 'n1', peerUrls: [], clientUrls: [], isLearner: false }];
+  const { cluster } = fakeCluster({ memberList: async () => ({ header: status.header, members }) });
+  const { ctl, state } = await withStore(t, { maintenance, cluster });
+  const large = fileWith(`{"key": "a", "value": ""}, {"key": "z", "value": "${'x'.repeat(1_600_000)}"}`);
+  assert.match((await ctl('import -', large, 1)).stderr, /too large \(key "z" with a value of 1.5 MiB\); nothing was/);
+  const many = fileOf(numbered('k', 4), 'x'.repeat(800_000));
+  assert.match((await ctl('import -', many, 1)).stderr, /space exceeded; the import adds 3,200,224 bytes.*nothing was/);
+  assert.deepEqual(await state(), {});
+});
