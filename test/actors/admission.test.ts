@@ -13,7 +13,7 @@ import { type Epoch, index, memberId, term } from '../../common/raft-types.js';
 import { Driver, memberOf, put, putRequest, rangeRequest } from '../store/kv-steps.js';
 import { revokeRole } from '../../common/auth/changes.js';
 import { enableAuth, OWNER, STRANGER } from '../auth/accounts.js';
-import { statusReport, testInput, testPorts } from './test-ports.js';
+import { statusReport, testInput, testPorts, testSettings } from './test-ports.js';
 import { create, openHub } from './watch/hub-fixture.js';
 import type { Answer } from '../../transport/ports/client-api.js';
 import type { ProposalResult } from '../../actors/shared/messages/proposals.js';
@@ -83,6 +83,19 @@ test('[safety] a command of a newer format is rejected until every member has re
 
   leader.report({ format: 3 }, { format: 4 }, { format: 3 });
   assert.equal(leader.send(putA)(), 'waiting');
+});
+
+test('a request that fails several checks gets the error of the first', async (t) => {
+  const leader = await startLeader(t);
+  enableAuth(leader.ports.kv.auth);
+  const tooLarge = { ...putRequest('a'), value: new Uint8Array(testSettings().request_bytes_max) };
+  const badToken = { type: 'token', token: 'forged' } as const;
+  assert.equal(leader.send({ op: 'kv.put', body: tooLarge }, OWNER)(), 'etcdserver: request is too large');
+  assert.equal(leader.send({ op: 'kv.put', body: tooLarge }, badToken)(), 'etcdserver: invalid auth token');
+  leader.actor.send({ type: 'drain' });
+  assert.equal(leader.send({ op: 'kv.put', body: tooLarge }, badToken)(), 'etcdserver: not leader');
+  const withoutKey = { ...tooLarge, key: EMPTY };
+  assert.equal(leader.send({ op: 'kv.put', body: withoutKey }, badToken)(), 'etcdserver: key is not provided');
 });
 
 test('[safety] if permissions change while a read waits, the new ones decide', async (t) => {

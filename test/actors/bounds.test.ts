@@ -94,7 +94,7 @@ test('a put of the largest size that exceeds the quota is refused in the log, no
   actor.stop();
 });
 
-test('a log that its state does not keep up with takes no more entries, says so once, and goes on when it can', () => {
+test('if the state lags, a full log rejects entries, warns once, and accepts them again when it has space', () => {
   const warned: string[] = [];
   const log_bytes_max = 1_000_000;
   const log = { start: { index: 0 }, last: 10, bytes: log_bytes_max };

@@ -224,3 +224,18 @@ test('the lease ticker and the watch hub report their charts, and frequent messa
   root.stop();
   await ports.kv.close();
 });
+
+test('renamed messages to the requests actor appear in the feed under their released types', () => {
+  const requests = fromCallback(() => undefined);
+  const machine = setup({ actors: { requests } }).createMachine({ invoke: { src: 'requests', systemId: 'requests' } });
+  const root = createActor(machine, { systemId: 'node' }).start();
+  const inspection = inspect(root);
+  post(root.system, 'requests', { type: 'admitWithinRates', requests: [] });
+  post(root.system, 'requests', { type: 'admit', requests: [] });
+  post(root.system, 'requests', { type: 'startRound' });
+  const { events } = inspection.frame();
+  const types = ofType(events, '@xstate.event').map(({ event }) => event.type);
+  const counted = ofType(events, 'quorate.mailboxes').flatMap(({ boxes }) => boxes.map(({ letter }) => letter));
+  assert.deepEqual(types, ['arrived', 'received', 'flush']);
+  assert.deepEqual(counted, types);
+});
