@@ -9,7 +9,7 @@ import type { CallOptions } from './types.js';
 
 const explain = explainOldLeader('has no users and roles');
 
-export function authOf(connection: Connection): Auth {
+export function createAuthApi(connection: Connection): Auth {
   const read = <Op extends Operation>(op: Op, body: RequestBody<Op>, options?: CallOptions) =>
     call(connection, op, body, options).catch(explain);
   const change = <Op extends Operation>(op: Op, body: RequestBody<Op>, options?: CallOptions) =>

@@ -3,29 +3,29 @@ import { concatBytes } from '../common/base/bytes.js';
 import type { Clock } from '../common/base/clock.js';
 import { badRequest } from '../common/api/errors.js';
 import type { ClientLink } from '../transport/ports/link.js';
-import { authOf } from './auth.js';
-import { clientClock, clientRandom, keepClockOf } from './clock.js';
+import { createAuthApi } from './auth.js';
+import { clientClock, clientRandom, attachClock } from './clock.js';
 import { attachHistory } from './connection/timelines.js';
-import { clusterOf } from './cluster.js';
-import { type Connection, openConnection } from './connection/connection.js';
+import { createClusterApi } from './cluster.js';
+import { type Connection, dialAndLogIn } from './connection/connection.js';
 import type { ServerOptions } from './connection/server-options.js';
 import { credentialsOf, replicaOf, subjectRootOf } from './convert/connect-options.js';
 import { toBytes } from './convert/requests.js';
 import { type Closing, disposable } from './disposable.js';
-import { kvOf } from './kv.js';
-import { leasesOf, timeToLiveOf } from './lease.js';
-import { maintenanceOf } from './maintenance.js';
-import { connectionWithin, keepNamespacePrefixOf, namespaceOf } from './namespace.js';
-import { keepShutdownOf, Shutdown } from './recipes/shutdown.js';
+import { createKvApi } from './kv.js';
+import { createLeaseApi, createTimeToLive } from './lease.js';
+import { createMaintenanceApi } from './maintenance.js';
+import { confineConnection, attachNamespacePrefix, createNamespace } from './namespace.js';
+import { attachShutdown, Shutdown } from './recipes/shutdown.js';
 import type { Client, ConnectOptions } from './types.js';
 import { withValues } from './values/values.js';
-import { watchesOf } from './watch.js';
+import { createWatchApi } from './watch.js';
 
 const DEFAULT_TIMEOUT_MS = 5_000;
 const DEFAULT_WATCH_BUFFER_BYTES = 4 * 1024 * 1024;
 
 /** `dial` opens the link, unless `options` provide one. */
-export function connectionOver(
+export function openConnection(
   options: ConnectOptions,
   dial: (clock: Clock) => Promise<ClientLink>,
   server: ServerOptions = {},
@@ -37,7 +37,7 @@ export function connectionOver(
   );
   const clock = options.clock ?? clientClock;
   const { link } = options;
-  return openConnection({
+  return dialAndLogIn({
     ...server,
     dial: () => (link === undefined ? dial(clock) : Promise.resolve(link)),
     clock,
@@ -54,22 +54,22 @@ export function connectionOver(
  * `background` carries the calls that no caller waits for. A test cluster observes the others, and the watches. Its
  * clients cannot wait for their recipes to clean up while their time stands still, which `canWait` tells.
  */
-export function clientOn(
+export function createClient(
   connection: Connection,
   background = connection,
-  watches = watchesOf(connection),
+  watches = createWatchApi(connection),
   canWait = (): boolean => true,
 ): Client {
   const { state } = connection;
   const shutdown = new Shutdown(state.clock, () => state.queues.round_trip_timeout_ms);
-  const { leases: plain, close: closeLeases } = leasesOf(connection, background);
+  const { leases: plain, close: closeLeases } = createLeaseApi(connection, background);
   const leases: Client['lease'] = { ...plain, revoke: (id, options) => shutdown.waitFor(plain.revoke(id, options)) };
   const calls: Omit<Client, keyof Closing> = {
-    ...withValues({ kv: kvOf(connection), watch: (key, options) => watches.watch(key, options) }),
+    ...withValues({ kv: createKvApi(connection), watch: (key, options) => watches.watch(key, options) }),
     lease: leases,
-    cluster: clusterOf(connection),
-    maintenance: maintenanceOf(connection),
-    auth: authOf(connection),
+    cluster: createClusterApi(connection),
+    maintenance: createMaintenanceApi(connection),
+    auth: createAuthApi(connection),
     namespace: (prefix) => createNamespaced(toBytes('the prefix', prefix)),
     close: async () => {
       const cleaningUp = !state.lifecycle.isClosed && canWait() ? shutdown.begin() : undefined;
@@ -82,21 +82,21 @@ export function clientOn(
   const client: Client = disposable(calls, () => client.close());
   /** The client of a namespace. It shares the connection, so closing it does nothing. */
   const createNamespaced = (prefix: Uint8Array): Client => {
-    const namespace = namespaceOf(prefix);
-    const inside = connectionWithin(connection, namespace);
+    const namespace = createNamespace(prefix);
+    const inside = confineConnection(connection, namespace);
     const confined: Client = {
       ...client,
-      ...withValues({ kv: kvOf(inside), watch: (key, options) => watches.watch(key, options, namespace) }),
-      lease: { ...leases, timeToLive: timeToLiveOf(inside) },
+      ...withValues({ kv: createKvApi(inside), watch: (key, options) => watches.watch(key, options, namespace) }),
+      lease: { ...leases, timeToLive: createTimeToLive(inside) },
       namespace: (more) => createNamespaced(concatBytes([prefix, toBytes('the prefix', more)])),
       close: () => Promise.resolve(),
     };
-    keepNamespacePrefixOf(confined, prefix);
+    attachNamespacePrefix(confined, prefix);
     return disposable(confined, () => confined.close());
   };
-  keepClockOf(client, state.clock);
+  attachClock(client, state.clock);
   attachHistory(client, state.history);
-  keepShutdownOf(client, shutdown);
+  attachShutdown(client, shutdown);
   return client;
 }
 

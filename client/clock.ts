@@ -78,7 +78,7 @@ function timestampsOf(clock: Clock): Timestamps {
 }
 
 /** Registers a client's clock, so that recipes built on the client use it too. */
-export function keepClockOf(client: object, clock: Clock): void {
+export function attachClock(client: object, clock: Clock): void {
   Object.assign(client, { [CLOCK]: clock, [TIMESTAMPS]: timestampsOf(clock) });
 }
 

@@ -20,7 +20,7 @@ const announced = ({ name = '', peerUrls = [], isLearner = false }: NewMember) =
 
 const explain = explainOldLeader('cannot change members');
 
-export const clusterOf = (connection: Connection): Cluster => ({
+export const createClusterApi = (connection: Connection): Cluster => ({
   memberList: (options) => call(connection, 'cluster.list', { linearizable: options?.linearizable !== false }, options),
   memberAdd: async (member, options) =>
     call(

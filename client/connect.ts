@@ -6,7 +6,7 @@ import { connectLink } from '../transport/nats/link.js';
 import { type ClientLink, LinkError } from '../transport/ports/link.js';
 import type { NatsConnectionLike } from '../transport/ports/nats-connection.js';
 import { connectOptionsOf } from './arguments/connect.js';
-import { clientOn, connectionOver } from './client.js';
+import { createClient, openConnection } from './client.js';
 import { accessOf, DEFAULT_CLUSTER } from './convert/connect-options.js';
 import { linkOver } from './convert/given-connection.js';
 import type { Client, ConnectOptions } from './types.js';
@@ -26,10 +26,10 @@ export function connect(options?: ConnectOptions): Promise<Client>;
 export async function connect(target?: unknown, more?: ConnectOptions): Promise<Client> {
   try {
     const options = connectOptionsOf(target, more);
-    const connection = await connectionOver(options, (clock) => dial(options, clock));
+    const connection = await openConnection(options, (clock) => dial(options, clock));
     const name = options.clusterName ?? DEFAULT_CLUSTER;
     if (options.link === undefined) connection.state.search.enable(name);
-    return clientOn(connection);
+    return createClient(connection);
   } catch (error) {
     throw error instanceof LinkError ? new ConnectError(error) : asQuorateError(error, 'InvalidArgument');
   }

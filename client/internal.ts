@@ -1,5 +1,5 @@
 /** All that `server/` uses of the client. It is no part of the packages' API. */
-export { clientOn, connectionOver } from './client.js';
+export { createClient, openConnection } from './client.js';
 export { clientClock, clientRandom, clockOf, countingSleep } from './clock.js';
 export { canceledError, onAbort, onTimeoutOrAbort, pause, retryUntilDone, unlessAborted } from './connection/wait.js';
 export { UNTIL_OUTCOME } from './connection/call.js';
@@ -14,11 +14,11 @@ export type { ConnectionState } from './connection/state.js';
 export { judgePosition } from './connection/timeline-check.js';
 export { describeLoss } from './connection/timelines.js';
 export { subjectRootOf } from './convert/connect-options.js';
-export { kvOf } from './kv.js';
+export { createKvApi } from './kv.js';
 export { awaitTurn, claim, stillHolds, takeBack } from './recipes/locks/lock-queue.js';
 export type { Client, ResponseHeader } from './types.js';
 export { type Changes, type CopyEnds, type Page, PagedCopy, type PageRequest } from './values/paged-copy.js';
 export type { Watcher } from './watch-types.js';
-export { type StreamPool, streamPool, watchesOf } from './watch.js';
+export { type StreamPool, createStreamPool, createWatchApi } from './watch.js';
 export { type SharedResponse, type Subscriber, Subscription, type WatchStream } from './watch/subscription.js';
 export { CompactedWatchError, isCompacted } from './watch/watcher.js';

@@ -7,7 +7,7 @@ import { deleteRequest, putRequest, rangeRequest } from './convert/requests.js';
 import { BARE_PAIRS } from './convert/to-json.js';
 import { readDiff, readHistory } from './history/reads.js';
 import { undo } from './history/undo.js';
-import { timeToLiveOf } from './lease.js';
+import { createTimeToLive } from './lease.js';
 import { txnBuilder } from './txn.js';
 import type { CallOptions, Kv } from './types.js';
 import { readHeader, reading, rejecting, send } from './operation-call.js';
@@ -19,7 +19,7 @@ const readPut = reading('kv.put', toPut);
 const readDelete = reading('kv.delete', toDelete);
 const readTxn = reading('kv.txn', toTxn);
 
-export function kvOf(connection: Connection): Kv {
+export function createKvApi(connection: Connection): Kv {
   const commit = (body: TxnRequest, options: CallOptions | undefined) =>
     send(connection, { op: 'kv.txn', body }, options, readTxn);
   const kv: Kv = {
@@ -49,7 +49,7 @@ export function kvOf(connection: Connection): Kv {
     history: (key, options) => readHistory(connection, key, options),
     revisionAt: (time, options) => revisionAt(connection, time, options),
     diff: (key, options) => readDiff(kv, key, options),
-    undo: (key, options) => undo({ kv, lease: { timeToLive: timeToLiveOf(connection) } }, key, options),
+    undo: (key, options) => undo({ kv, lease: { timeToLive: createTimeToLive(connection) } }, key, options),
   };
   return kv;
 }

@@ -26,7 +26,7 @@ function idOf(id: bigint): bigint {
   return leaseId(id);
 }
 
-export const timeToLiveOf =
+export const createTimeToLive =
   (connection: Connection): Leases['timeToLive'] =>
   (id, options) =>
     rejecting(() => {
@@ -35,7 +35,7 @@ export const timeToLiveOf =
     });
 
 /** The lease API, and a `close` that ends all keepalives. These are sent over `background`. */
-export function leasesOf(
+export function createLeaseApi(
   connection: Connection,
   background: Connection,
 ): { readonly leases: Leases; readonly close: () => void } {
@@ -65,7 +65,7 @@ export function leasesOf(
       checkOptions('lease.keepAlive', options, KEEP_ALIVE_OPTIONS);
       return keeper.keep(idOf(id), options);
     },
-    timeToLive: timeToLiveOf(connection),
+    timeToLive: createTimeToLive(connection),
     list: (options) =>
       rejecting(() => {
         checkCallOptions('lease.list', options);

@@ -10,7 +10,7 @@ import { type OptionNames, optionsOf } from './arguments/options.js';
 import { toHashKv, toStatus } from './convert/responses.js';
 import type { Connection } from './connection/connection.js';
 import { requestLeaderlessStatus } from './connection/checks/leaderless.js';
-import { clusterOf } from './cluster.js';
+import { createClusterApi } from './cluster.js';
 import { call, reading, rejecting, send } from './operation-call.js';
 import type { Snapshot, SnapshotOptions } from './snapshot-types.js';
 import type { MoveLeaderResponse, CallOptions, Maintenance } from './types.js';
@@ -25,7 +25,7 @@ const at = (member: string | undefined, options: CallOptions | undefined): CallO
   member: member ?? options?.member,
 });
 
-export const maintenanceOf = (connection: Connection): Maintenance => ({
+export const createMaintenanceApi = (connection: Connection): Maintenance => ({
   status: (member, options) =>
     rejecting(() => send(connection, { op: 'maintenance.status', body: {} }, at(member, options), readStatus)),
   hashKv: (member, revision = 0, options) =>
@@ -70,7 +70,7 @@ async function moveToName(connection: Connection, name: string, options?: CallOp
   checkName('member name', name);
   const { clock, timeout_ms } = connection.state;
   const deadline_ms = clock.now_ms() + (options?.timeoutMs ?? timeout_ms);
-  const { members } = await clusterOf(connection).memberList({ ...options });
+  const { members } = await createClusterApi(connection).memberList({ ...options });
   const found = members.find((member) => member.name === name);
   if (found === undefined) {
     const known = members.map((member) => member.name).join(', ');

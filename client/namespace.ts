@@ -21,12 +21,15 @@ export interface Namespace {
   readonly response: (response: WatchResponse) => WatchResponse;
 }
 
-export const namespaceOf = (prefix: Uint8Array): Namespace => ({ ...addingPrefix(prefix), ...removingPrefix(prefix) });
+export const createNamespace = (prefix: Uint8Array): Namespace => ({
+  ...addingPrefix(prefix),
+  ...removingPrefix(prefix),
+});
 
 /** On a namespace's client, where both packages find it. */
 const PREFIX = Symbol.for('quorate.namespace');
 
-export function keepNamespacePrefixOf(client: object, prefix: Uint8Array): void {
+export function attachNamespacePrefix(client: object, prefix: Uint8Array): void {
   Object.assign(client, { [PREFIX]: prefix });
 }
 
@@ -34,7 +37,7 @@ export function keepNamespacePrefixOf(client: object, prefix: Uint8Array): void 
 export const namespacePrefixOf = (client: object): Uint8Array => (client as { [PREFIX]?: Uint8Array })[PREFIX] ?? EMPTY;
 
 /** Wraps a connection so that its requests stay inside the namespace. */
-export const connectionWithin = (connection: Connection, { request, result }: Namespace): Connection => ({
+export const confineConnection = (connection: Connection, { request, result }: Namespace): Connection => ({
   state: connection.state,
   request: (inner, write, destination, options, read) =>
     connection.request(request(inner), write, destination, options, (answer) =>

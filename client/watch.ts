@@ -24,7 +24,7 @@ export interface StreamPool extends StreamSource {
   close(): void;
 }
 
-export function streamPool({ state }: Connection): StreamPool {
+export function createStreamPool({ state }: Connection): StreamPool {
   const streams = new Set<WatchStream>();
   const endAll: StreamPool['endAll'] = (error) => {
     for (const stream of streams) stream.endAll(error);
@@ -56,9 +56,9 @@ export function streamPool({ state }: Connection): StreamPool {
   return pool;
 }
 
-export function watchesOf(
+export function createWatchApi(
   connection: Connection,
-  streams = streamPool(connection),
+  streams = createStreamPool(connection),
   principal = connection.state.principal,
   origin?: Origin,
 ): WatchApi {

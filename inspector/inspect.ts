@@ -1,7 +1,7 @@
 /** `quorate inspect`: the inspector of a running cluster, as a web page on this machine, until Ctrl-C. */
 import { resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { clientOn, connectionOver } from '../client/client.js';
+import { createClient, openConnection } from '../client/client.js';
 import { isError } from '../common/api/errors.js';
 import { connectLink } from '../transport/nats/link.js';
 import { isContent } from '../transport/nats/given-content.js';
@@ -62,10 +62,10 @@ export async function inspect(given: Given): Promise<number> {
   warnOfVariables(given.environment, known, logger);
   const access = { ...natsAccess(values, values.servers), inbox_prefix: values['inbox-prefix'] };
   const options = { clusterName: values['cluster-name'], ...credentialsIn(values) };
-  const connection = await connectionOver(options, () => connectLink(access, realClock)).catch((error: unknown) => {
+  const connection = await openConnection(options, () => connectLink(access, realClock)).catch((error: unknown) => {
     throw isError(error, 'AuthFailed') ? new ConfigError(`--user: ${(error as Error).message}`) : error;
   });
-  const client = clientOn(connection);
+  const client = createClient(connection);
   const { login } = connection.state;
   const readable = new Readable(client, () => (login?.principal.token ? login.name : undefined));
   const onLoopback = isLoopback(values.host);

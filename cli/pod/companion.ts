@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import type { RunningNode } from '../../actors/node/node.js';
 import { raftNow } from '../../actors/shared/views/raft.js';
-import { authOf } from '../../client/auth.js';
+import { createAuthApi } from '../../client/auth.js';
 import { MEMBER } from '../../common/api/principal.js';
 import { hex16 } from '../../common/base/bytes.js';
 import type { MemberId } from '../../common/raft-types.js';
@@ -41,7 +41,7 @@ export function companionOf(pod: Pod, values: PodValues, credentials: Credential
     await node.serving;
     const accounts = await untilDone(pod.logger, 'failed to set up the users; retrying', () =>
       asRoot(node, setup, async (connection) => {
-        const auth = authOf(connection);
+        const auth = createAuthApi(connection);
         // A member that restarts while the API server is down must become ready all the same.
         const { enabled } = await auth.status();
         if (enabled && !isGuarded) {

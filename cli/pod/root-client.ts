@@ -1,7 +1,7 @@
 /** Calls the cluster as root from a node's own process, whichever member leads. */
 import { randomBytes } from 'node:crypto';
 import type { RunningNode } from '../../actors/node/node.js';
-import { connectionOver } from '../../client/client.js';
+import { openConnection } from '../../client/client.js';
 import type { Connection } from '../../client/connection/connection.js';
 import { ROOT_TOKEN_MS, rootToken, withToken } from '../../server/auth/as-root.js';
 import { signerOf } from '../../server/auth/secrets.js';
@@ -18,7 +18,7 @@ export async function asRoot<T>(
   const status = node.own.status();
   if (status === null) throw new Error('this member is not in its cluster');
   const inbox_prefix = `${etcdApiInbox(clusterName)}.${randomBytes(12).toString('hex')}`;
-  const connection = await connectionOver({ clusterName }, (clock) => connectLink({ ...access, inbox_prefix }, clock));
+  const connection = await openConnection({ clusterName }, (clock) => connectLink({ ...access, inbox_prefix }, clock));
   const token = rootToken(signerOf(peerKey)(status.cluster), node.time.wall_ms() + ROOT_TOKEN_MS);
   return use(withToken(connection, token)).finally(() => connection.close());
 }

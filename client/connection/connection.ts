@@ -19,7 +19,7 @@
  *   a new `since`.
  * - A call belongs to at most one attempt, its newest. An outcome counts from any attempt, but only a failure of the
  *   newest causes a resend.
- * - `Call.possibleDeliveries` counts the attempts that may have reached a node. It falls only when NATS or the
+ * - `Call.possibleDeliveries` counts the attempts that may have reached a node. It falls only when the link or the
  *   responder rules a delivery out. If a write ends without an outcome while the count is above 0, its error has
  *   `maybe_applied`.
  *
@@ -92,7 +92,7 @@ export const undialled: ClientLink = {
 };
 
 /** Dials and logs in. Rejects also if the cluster rejects the login. */
-export async function openConnection(parts: ConnectionParts): Promise<Connection> {
+export async function dialAndLogIn(parts: ConnectionParts): Promise<Connection> {
   const connection = await dialConnection(parts);
   const { login } = connection.state;
   const rejection = login === null ? null : await login.logIn();

@@ -87,7 +87,7 @@ export class Shutdown {
 
 const SHUTDOWN = Symbol.for('quorate.shutdown');
 
-export function keepShutdownOf(client: object, shutdown: Shutdown): void {
+export function attachShutdown(client: object, shutdown: Shutdown): void {
   Object.assign(client, { [SHUTDOWN]: shutdown });
 }
 

@@ -1,11 +1,12 @@
 /**
  * The protocol of a watch stream: requests to the member, and dispatch of the member's messages.
  *
- * A *subscription* is one watcher's position in the history. A *stream* carries many subscriptions, and outlives its
- * members. A *link* is one opening of the stream at a member: its request creates the first watcher, and its responses
- * are all later messages. The first of them names the *session*, which takes the stream's further requests: create,
- * cancel, progress, acknowledge and end. The member numbers its messages from 1. A *heartbeat* repeats the last number,
- * and marks the revision that all watchers have reached, except those that it lists as behind.
+ * A *subscription* holds the revision that one watcher has reached, its position. A *stream* carries many
+ * subscriptions, and outlives its members. A *link* is one opening of the stream at a member: its request creates the
+ * first watcher, and its responses are all later messages. The first of them names the *session*, which takes the
+ * stream's further requests: create, cancel, progress, acknowledge and end. The member numbers its messages from 1. A
+ * *heartbeat* repeats the last number, and marks the revision that all watchers have reached, except those that it
+ * lists as behind.
  *
  * Invariants:
  * - Messages are handled once and in order. A lost one is not requested again: the stream drops the link, and creates

@@ -7,19 +7,19 @@ import {
   adoptCluster,
   type Client,
   clientClock,
-  clientOn,
+  createClient,
   type Connection,
-  connectionOver,
+  openConnection,
   FORWARDING,
   forwardingDestination,
-  kvOf,
+  createKvApi,
   needsRequestId,
   requestLeaderlessStatus,
   type StreamPool,
-  streamPool,
+  createStreamPool,
   UNTIL_OUTCOME,
   type Watcher,
-  watchesOf,
+  createWatchApi,
 } from '../../client/internal.js';
 import type { OwnNode } from '../../transport/ports/own-node.js';
 import { certifiedCallers } from './certified-callers.js';
@@ -54,9 +54,9 @@ export async function openClusterClient(
     return status?.isReady ? status : null;
   };
   const options = { ...FORWARDING, ...(member && { localMember: member, localCommit }) };
-  const connection = await connectionOver({ link, clusterName, clock }, () => Promise.resolve(link), options);
-  const client = clientOn(connection);
-  const streams = streamPool(connection);
+  const connection = await openConnection({ link, clusterName, clock }, () => Promise.resolve(link), options);
+  const client = createClient(connection);
+  const streams = createStreamPool(connection);
   const remote = clusterClientOn(connection, client, { streams });
   if (own === null) return remote;
   const { state } = connection;
@@ -72,8 +72,8 @@ export async function openClusterClient(
         signal: options?.signal,
         untilOutcome: options?.[UNTIL_OUTCOME],
       }).then(read);
-    const { watch } = watchesOf(connection, streams, overNats(principal), origin);
-    return { ...client, kv: kvOf({ ...connection, request: direct }), watch };
+    const { watch } = createWatchApi(connection, streams, overNats(principal), origin);
+    return { ...client, kv: createKvApi({ ...connection, request: direct }), watch };
   };
   return {
     ...remote,
@@ -93,14 +93,18 @@ interface ClusterClientOptions {
 
 /** `connection` has the options `FORWARDING`. `client` must use it, and is closed with the result. */
 export function clusterClientOn(connection: Connection, client: Client, options: ClusterClientOptions): ClusterClient {
-  const { streams = streamPool(connection), observe, observeWatcher = (watcher) => watcher } = options;
+  const { streams = createStreamPool(connection), observe, observeWatcher = (watcher) => watcher } = options;
   const { state } = connection;
   const takeStream = (create: WatchCreate) => streams.take(create, false);
   const clientOf = ({ principal, origin }: Contender): Client => {
     const request: Connection['request'] = (given, write, destination, how, read) =>
       connection.request(given, write, destination, { ...how, principal, origin }, read);
-    const { watch } = watchesOf(connection, streams, principal, origin);
-    return { ...client, kv: kvOf({ ...connection, request }), watch: (key, how) => observeWatcher(watch(key, how)) };
+    const { watch } = createWatchApi(connection, streams, principal, origin);
+    return {
+      ...client,
+      kv: createKvApi({ ...connection, request }),
+      watch: (key, how) => observeWatcher(watch(key, how)),
+    };
   };
   return {
     request: async (request, how) => {

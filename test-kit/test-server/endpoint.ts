@@ -3,7 +3,7 @@ import { FORWARDING } from '../../client/connection/server-options.js';
 import type { Connection } from '../../client/connection/connection.js';
 import { awaitsOutcome, deadlineError } from '../../client/connection/retry-policy.js';
 import { type ClusterClient, clusterClientOn } from '../../server/cluster-client/cluster-client.js';
-import { leasesOf } from '../../client/lease.js';
+import { createLeaseApi } from '../../client/lease.js';
 import { limits } from '../../common/limits.js';
 import { openEtcdServer } from '../../transport/etcd-api/server.js';
 import { withToken } from '../../server/auth/as-root.js';
@@ -43,7 +43,7 @@ export async function openEndpoint(
   const remote = atLivingMember(cluster, clusterClientOn(withRealDeadlines(awaited), client, observers));
   // A lease is kept only once its client's own renewal has passed the check of rights, or the test has asked for it.
   const asRoot = withToken(background, rootToken);
-  const own = leasesOf(asRoot, asRoot);
+  const own = createLeaseApi(asRoot, asRoot);
   const leases = new KeptLeases(own.leases);
   const api = openEtcdServer({
     cluster: nameGateway(remote, { urls: [port.url], given: true }),

@@ -1,5 +1,5 @@
 /** A cluster in memory with its endpoints, from one reset to the next. Decides when its time moves. */
-import { clientOn, connectionOver } from '../../client/client.js';
+import { createClient, openConnection } from '../../client/client.js';
 import { destinationOf } from '../../client/connection/destination.js';
 import type { Client } from '../../client/types.js';
 import { rootToken, withToken } from '../../server/auth/as-root.js';
@@ -101,11 +101,11 @@ export class ServedCluster {
     if (leader === undefined) return null;
     // A new client each time: one whose last call failed would wait before its next attempt.
     const connection = withToken(
-      await connectionOver(this.#own, () => Promise.resolve(this.#own.link)),
+      await openConnection(this.#own, () => Promise.resolve(this.#own.link)),
       this.#rootToken,
     );
     // By name, since a former leader that is paused or cut off still takes its share of the requests.
-    const client = clientOn({
+    const client = createClient({
       ...connection,
       request: (request, write, _to, ...rest) =>
         connection.request(request, write, destinationOf(request, leader), ...rest),

@@ -1,10 +1,10 @@
 /** The real client on a cluster in memory, with all that its caller can wait for reported to `Callers`. */
-import { clientOn, connectionOver } from '../../client/client.js';
+import { createClient, openConnection } from '../../client/client.js';
 import type { ClientClock } from '../../client/clock.js';
 import type { ServerOptions } from '../../client/connection/server-options.js';
 import type { Connection } from '../../client/connection/connection.js';
 import type { Client } from '../../client/types.js';
-import { watchesOf } from '../../client/watch.js';
+import { createWatchApi } from '../../client/watch.js';
 import type { Clock } from '../../common/base/clock.js';
 import type { Callers, Wait } from './callers.js';
 import type { Host } from './host.js';
@@ -37,7 +37,7 @@ export async function openTestClient(
   const login = options.username === undefined ? undefined : callers.begin(host, 'auth.authenticate');
   let connection: Connection;
   try {
-    connection = await connectionOver({ ...options, clock, random }, () => Promise.resolve(link), server);
+    connection = await openConnection({ ...options, clock, random }, () => Promise.resolve(link), server);
   } catch (error) {
     cluster.disconnect(host);
     throw error;
@@ -47,11 +47,11 @@ export async function openTestClient(
   const recovery = new WatchRecovery(cluster, host);
   recovery.observeLink(link);
   callers.watches.add(() => recovery.needsTime());
-  const watches = watchesOf(connection);
+  const watches = createWatchApi(connection);
   const awaited = withAwaitedCalls(connection, clock, host, callers);
   const watch: typeof watches.watch = (...given) => recovery.observeWatcher(watches.watch(...given));
   const canWait = (): boolean => host.incarnation.state === 'running' && !cluster.isClosed;
-  const client = clientOn(awaited, connection, { ...watches, watch }, canWait);
+  const client = createClient(awaited, connection, { ...watches, watch }, canWait);
   return { client, host, awaited, background: connection, recovery };
 }
 

@@ -6,7 +6,7 @@ import { userBy } from '../../common/api/principal.js';
 import { limits } from '../../common/limits.js';
 import { memberId } from '../../common/raft-types.js';
 import { withToken } from '../../server/auth/as-root.js';
-import { clientOn } from '../../client/client.js';
+import { createClient } from '../../client/client.js';
 import type { MorePorts } from '../../test-kit/testing/member.js';
 import { start } from '../actors/limits/limited-cluster.js';
 
@@ -26,7 +26,7 @@ for (const days of [-2, 2]) {
     const root = userBy('certificate', 'root');
     const issue = () => cluster.members.map(({ node }) => node?.own.vouchFor(root) ?? '');
     const countAccepted = async (tokens: readonly string[]): Promise<number> => {
-      const clients = tokens.map((token) => clientOn(withToken(client.connection, token)));
+      const clients = tokens.map((token) => createClient(withToken(client.connection, token)));
       const reads = clients.flatMap(({ kv }) => cluster.members.map(({ name }) => kv.get('k', { member: name })));
       return (await run(Promise.allSettled(reads))).filter(({ status }) => status === 'fulfilled').length;
     };

@@ -1,13 +1,13 @@
 /** Clients for tests, over any link or on a scripted one with a manual clock, and ways to check their calls. */
 import assert from 'node:assert/strict';
 import { QuorateError } from '../../common/api/errors.js';
-import { clientOn, connectionOver } from '../../client/client.js';
+import { createClient, openConnection } from '../../client/client.js';
 import type { Client, ConnectOptions } from '../../client/types.js';
 import { type ManualClock, manualClock, sameChance, turn } from './manual-clock.js';
 import { type ScriptedLink, scriptedLink, type Sent } from './scripted-link.js';
 
-export const clientOver = async (...given: Parameters<typeof connectionOver>): Promise<Client> =>
-  clientOn(await connectionOver(...given));
+export const clientOver = async (...given: Parameters<typeof openConnection>): Promise<Client> =>
+  createClient(await openConnection(...given));
 
 export interface Bench {
   readonly client: Client;

@@ -6,7 +6,7 @@ import { WRITE_OVERHEAD_BYTES } from '../../client/history/undo-capacity.js';
 import { planUndo, undo } from '../../client/history/undo.js';
 import { PUT_RECORD_BYTES } from '../../store/state/prefix-sizes.js';
 import type { Client, KeyValue, Kv } from '../../client/index.js';
-import { kvOf } from '../../client/kv.js';
+import { createKvApi } from '../../client/kv.js';
 import { toText } from '../../common/base/bytes.js';
 import { badRequest, errorOf } from '../../common/api/errors.js';
 import { openStoreNode } from '../conformance/store-node.js';
@@ -185,7 +185,7 @@ test('wrong arguments are rejected with their value', async (t) => {
 test('a node without kv.history is named as too old, but a compacted revision stays that error', async () => {
   const request: Connection['request'] = ({ op }) =>
     Promise.reject(op === 'kv.range' ? errorOf('Compacted') : badRequest(`batch: unknown op "${op}"; known: kv.range`));
-  const kv = kvOf({ request } as Connection);
+  const kv = createKvApi({ request } as Connection);
   await assert.rejects(kv.history('k'), { code: 'Unimplemented', message: /too old/ });
   await assert.rejects(kv.diff('k', { from: 2 }), /has been compacted$/);
 });

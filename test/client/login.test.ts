@@ -1,7 +1,7 @@
 /** Logins and tokens at a scripted link: what is sent, what is sent again, and what the caller is told. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { clientOn, connectionOver } from '../../client/client.js';
+import { createClient, openConnection } from '../../client/client.js';
 import { rangeRequest } from '../../client/convert/requests.js';
 import { badRequest, type ErrorName, errors } from '../../common/api/errors.js';
 import { principalOf } from '../../common/api/principal.js';
@@ -30,9 +30,9 @@ async function loggedIn(...replies: (ErrorName | 'noResponders' | 'ok')[]) {
   };
   const pass = (ms = 200): Promise<void> => clock.pass(ms);
   const options = { link, clock, random: sameChance, username: 'anna', userPassword: 'pw' };
-  const [connection] = await Promise.all([connectionOver(options, () => assert.fail()), pass()]);
+  const [connection] = await Promise.all([openConnection(options, () => assert.fail()), pass()]);
   const next = async (): Promise<Sent> => (await pass(), calls.shift() ?? assert.fail('nothing was sent'));
-  return { client: clientOn(connection), connection, link, next, pass, logins: () => logins };
+  return { client: createClient(connection), connection, link, next, pass, logins: () => logins };
 }
 
 const idsOf = ({ client, requests }: Sent) => [client, requests.map(({ number, since }) => [number, since])];
@@ -147,7 +147,7 @@ test('a login waits as long as the calls may', async () => {
   const [link, clock] = [scriptedLink(), manualClock()];
   const options = { link, clock, random: sameChance, username: 'anna', userPassword: 'pw', timeoutMs: 30_000 };
   link.onSent = (sent) => sent.answerAll(() => noAnswer('RequestTooManyRequests'));
-  const connecting = follow(connectionOver(options, () => assert.fail()));
+  const connecting = follow(openConnection(options, () => assert.fail()));
   await clock.pass(10_000);
   link.onSent = (sent) => sent.answerAll(() => noAnswer('AuthFailed'));
   await clock.pass(5_000);

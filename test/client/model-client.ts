@@ -2,9 +2,9 @@
  * A client on the model of the store, with leases that end when the test says so: for what recipes do when something
  * happens between two of their steps.
  */
-import { keepClockOf } from '../../client/clock.js';
+import { attachClock } from '../../client/clock.js';
 import type { Connection } from '../../client/connection/connection.js';
-import { kvOf } from '../../client/kv.js';
+import { createKvApi } from '../../client/kv.js';
 import type { KeepAlive } from '../../client/lease-types.js';
 import type { Client, KeyValue, ResponseHeader } from '../../client/types.js';
 import type { EventCause, Watcher, WatchEvent, WatchOptions, WatchResponse } from '../../client/watch-types.js';
@@ -144,7 +144,7 @@ export function modelCluster(): ModelCluster {
     };
   };
   const client: Client = only({
-    kv: kvOf(connection as Connection),
+    kv: createKvApi(connection as Connection),
     lease: only({
       grant: (ttlMs) => {
         leases.set(++lastLease, { ttl_ms: ttlMs, keepers: new Set() });
@@ -164,7 +164,7 @@ export function modelCluster(): ModelCluster {
     watch: (key, options = {}) => watcherOn({ modelNow: () => model, header, watchers, causes }, key, options),
     close: () => Promise.resolve(),
   });
-  keepClockOf(client, clock);
+  attachClock(client, clock);
   return Object.assign(cluster, {
     clock,
     client,

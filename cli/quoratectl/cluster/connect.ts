@@ -1,7 +1,7 @@
 /** Connects to a cluster by the global flags. Loaded on demand; `version` and `help` do without it. */
 import { accessOf } from '../../../client/convert/connect-options.js';
-import { clientOn, connectionOver } from '../../../client/client.js';
-import { clusterOf } from '../../../client/cluster.js';
+import { createClient, openConnection } from '../../../client/client.js';
+import { createClusterApi } from '../../../client/cluster.js';
 import { listLocks } from '../../../client/recipes/locks/list-locks.js';
 import type { LockList } from '../../../common/fields/lock-fields.js';
 import { observeLeader } from '../../../client/index.js';
@@ -58,7 +58,7 @@ export interface Connection extends Client {
 export async function connectCluster(globals: Globals): Promise<Connection> {
   const options = checkedOptions(globals);
   let link: ClientLink | undefined;
-  const connection = await connectionOver(options, async (clock) => {
+  const connection = await openConnection(options, async (clock) => {
     link = await dial(options, globals.dialTimeout, clock);
     return link;
   }).catch((error: unknown) => {
@@ -66,7 +66,7 @@ export async function connectCluster(globals: Globals): Promise<Connection> {
     throw link === undefined ? noConnection(globals, error) : error;
   });
   if (globals.authJwtToken) connection.state.principal = principalOf(globals.authJwtToken);
-  const client = clientOn(connection);
+  const client = createClient(connection);
   // A replica also serves while no member answers.
   const absence =
     options.replica !== undefined
@@ -85,7 +85,7 @@ export async function connectCluster(globals: Globals): Promise<Connection> {
     runningMembers: () => runningMembers(connection.state.link, globals.clusterName, connection.state.cluster),
     isGone: (member) => isGone(connection.state.link, connection.state.cluster, member),
     top: (members, timeout_ms) => fetchTop(connection, members, timeout_ms),
-    clusterWithoutLogin: () => clusterOf(withToken(connection, '')),
+    clusterWithoutLogin: () => createClusterApi(withToken(connection, '')),
     requestNats: async (subject, body) =>
       (await connection.state.link.request(subject, body, new Map(), globals.commandTimeout)).body,
     lock: (name, options) => lock(client, name, options),

@@ -12,7 +12,7 @@ import {
   type Connection,
   dialConnection,
   type StreamPool,
-  streamPool,
+  createStreamPool,
   subjectRootOf,
   undialled,
 } from '../../../client/internal.js';
@@ -132,7 +132,7 @@ export class Replica {
       },
     });
     this.#readParts = { store, clock, stale_reads_ms, header, tracker: this.#tracker, waiters: this.#waiters };
-    this.#streams = streamPool(local);
+    this.#streams = createStreamPool(local);
     this.#tick();
   }
 

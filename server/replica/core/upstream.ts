@@ -6,8 +6,8 @@ import {
   destinationOf,
   pause,
   type StreamPool,
-  streamPool,
-  watchesOf,
+  createStreamPool,
+  createWatchApi,
 } from '../../../client/internal.js';
 import { defaultRange } from '../../../common/api/default-requests.js';
 import { errorOf, isError, isOverRate, type QuorateError } from '../../../common/api/errors.js';
@@ -37,7 +37,7 @@ export class Upstream {
     readonly probes: Probes,
     private readonly logger: Logger,
   ) {
-    this.streams = streamPool(connection);
+    this.streams = createStreamPool(connection);
     this.clock = connection.state.clock;
   }
 
@@ -130,7 +130,7 @@ export class Upstream {
     const key = this.#firstKey;
     const answer = await this.range({ key, revision, count_only: true }, signal).catch((error: unknown) => error);
     if (!isError(answer, 'Compacted')) return 0;
-    const { watch } = watchesOf(this.connection, this.streams);
+    const { watch } = createWatchApi(this.connection, this.streams);
     const watcher = watch(key, { startRevision: revision, filters: WATCH_FILTERS, signal });
     try {
       // A member that has not compacted yet answers with its progress.

@@ -1,7 +1,7 @@
 /** A cluster in memory with the rules of a limits file, which runs in its own time. */
 import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
-import { clientOn, connectionOver } from '../../../client/client.js';
+import { createClient, openConnection } from '../../../client/client.js';
 import type { ServerOptions } from '../../../client/connection/server-options.js';
 import { LimitRules, type LimitValues } from '../../../common/api/limit-rules.js';
 import { startMemoryCluster } from '../../../test-kit/testing/memory-cluster.js';
@@ -35,8 +35,8 @@ export async function start(
   const open = async (username?: string, server?: ServerOptions) => {
     const { link, clock, random } = cluster.connect(`client${clients++}`);
     const login = username === undefined ? {} : { username, userPassword: 'secret' };
-    const connection = await run(connectionOver({ clock, random, ...login }, () => Promise.resolve(link), server));
-    return { ...clientOn(connection), connection, link };
+    const connection = await run(openConnection({ clock, random, ...login }, () => Promise.resolve(link), server));
+    return { ...createClient(connection), connection, link };
   };
   /** Makes the calls at once, and counts those that succeed. */
   const served = async (count: number, call: (n: number) => Promise<unknown>): Promise<number> => {

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { failIn } from '../../../actors/shared/messages/dispatch.js';
 import { statusNow } from '../../../actors/shared/views/status.js';
-import { clientOn } from '../../../client/client.js';
+import { createClient } from '../../../client/client.js';
 import { userBy } from '../../../common/api/principal.js';
 import { withToken } from '../../../server/auth/as-root.js';
 import { DamagedStateError } from '../../../store/errors.js';
@@ -17,7 +17,7 @@ for (const finder of ['requests', 'watchHub'] as const) {
     await run(client.auth.userGrantRole('root', 'root'));
     await run(client.auth.enable());
     const token = node.own.vouchFor(userBy('certificate', 'root')) ?? assert.fail('no token');
-    const tokenHolder = clientOn(withToken(client.connection, token));
+    const tokenHolder = createClient(withToken(client.connection, token));
     const root = await open('root');
     const first = root.watch('/a/first');
     await run(first.created);

@@ -4,7 +4,7 @@ import { EventEmitter, once } from 'node:events';
 import type { TestContext } from 'node:test';
 import type { Connection } from '../../../cli/quoratectl/cluster/connect.js';
 import { runCommandLine } from '../../../cli/quoratectl/run.js';
-import { clientOn, connectionOver } from '../../../client/client.js';
+import { createClient, openConnection } from '../../../client/client.js';
 import type { ConnectOptions } from '../../../client/types.js';
 import { diagnose } from '../../../server/doctor/rules/diagnose.js';
 import type { Finding } from '../../../server/doctor/rules/examination.js';
@@ -46,7 +46,7 @@ export async function doctorAt(cluster: MemoryCluster, usually = (link: ClientLi
 
   const open = async (more: ConnectOptions = {}) => {
     const { link, clock, random } = connect();
-    return clientOn(await run(connectionOver({ clock, random, ...more }, () => Promise.resolve(link))));
+    return createClient(await run(openConnection({ clock, random, ...more }, () => Promise.resolve(link))));
   };
 
   /** `through` may put something between the doctor and the members. */

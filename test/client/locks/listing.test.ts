@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { hostname } from 'node:os';
 import { test, type TestContext } from 'node:test';
-import { clientOn, connectionOver } from '../../../client/client.js';
+import { createClient, openConnection } from '../../../client/client.js';
 import { createElection, createMutex, createRwMutex, exclusively, op, openSession } from '../../../client/index.js';
 import { listLocks } from '../../../client/recipes/locks/list-locks.js';
 import { reading, send } from '../../../client/operation-call.js';
@@ -18,8 +18,8 @@ const ME = `${hostname()} (pid ${process.pid})`;
 async function start(t: TestContext) {
   const cluster = await startMemoryCluster({ members: 1, seed: 1 });
   const { link, clock, random } = cluster.connect('app');
-  const connection = await connectionOver({ clock, random }, () => Promise.resolve(link));
-  const client = clientOn(connection);
+  const connection = await openConnection({ clock, random }, () => Promise.resolve(link));
+  const client = createClient(connection);
   t.after(() => cluster.close());
   const done = async <T>(work: Promise<T>): Promise<T> => {
     let isSettled = false;

@@ -1,6 +1,6 @@
 /** A real client and a member's request handler, joined by a simulated link with one queue in each direction. */
 import assert from 'node:assert/strict';
-import { clientOn, connectionOver } from '../../../client/client.js';
+import { createClient, openConnection } from '../../../client/client.js';
 import type { ServerOptions } from '../../../client/connection/server-options.js';
 import { term } from '../../../common/raft-types.js';
 import { createRequestHandler } from '../../../transport/client-api/request-handler.js';
@@ -125,7 +125,7 @@ export async function overSlowLink(path: Path, options: ServerOptions = {}) {
   const clock = manualClock();
   const link = new SlowLink(clock, path);
   const given = { random: sameChance, clock, link, timeoutMs: 30_000 };
-  const client = clientOn(await connectionOver(given, () => assert.fail('a link is given'), options));
+  const client = createClient(await openConnection(given, () => assert.fail('a link is given'), options));
   /** Returns the simulated time until all calls have succeeded. */
   const finish = async (...calls: Promise<unknown>[]): Promise<number> => {
     const began_ms = clock.now_ms();
