@@ -54,6 +54,24 @@ describe('where NATS passes on only one response', { concurrency: true }, () => 
     });
   }
 
+  test("quoratectl lock ends its command when the lock's key is deleted", async (t) => {
+    const { url } = await start(t, exported('singleton'));
+    const login = [`--servers=${url}`, '--nats-user=app', '--nats-password=p'];
+    const deleteKey = [process.execPath, 'deploy/bin/quoratectl', ...login, 'del', '--prefix', 'job/'];
+    const { stderr } = await ctl([
+      ...login,
+      'lock',
+      'job',
+      '--',
+      'sh',
+      '-c',
+      '"$@" && exec sleep 30',
+      'sh',
+      ...deleteKey,
+    ]);
+    assert.equal(stderr, 'Error: session expired\n');
+  });
+
   test('a member that was denied a piece sends later responses whole, for clients that cannot adapt', async (t) => {
     const { connect, url } = await start(t, permitted);
     await (await connect()).kv.put('key', Buffer.alloc(200_000, 'x'));

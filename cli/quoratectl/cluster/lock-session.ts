@@ -1,6 +1,7 @@
 /** Holds a lock or an election's leadership on its own session, for `lock` and `elect`. */
 import { createElection, createMutex, openSession } from '../../../client/index.js';
 import type { Session } from '../../../client/index.js';
+import { awaitGone } from '../../../client/recipes/locks/lock-queue.js';
 import type { Client } from '../../../client/types.js';
 
 /** A held lock or election leadership, with its own session. */
@@ -54,7 +55,7 @@ async function hold(
     return {
       key,
       revision: fencingToken,
-      lost: Promise.race([session.lost, deletionOf(key, session)]),
+      lost: Promise.race([session.lost, deletionOf(key, fencingToken, session)]),
       renew: async () => (await client.lease.keepAliveOnce(session.lease, { signal: session.signal })).ttlMs,
       release: () => session.close(),
     };
@@ -65,17 +66,10 @@ async function hold(
 }
 
 /** The next holder begins when the key goes, while the session notices a revocation only at its next renewal. */
-async function deletionOf(key: string, { client, signal }: Session): Promise<Error> {
-  const deleted = new Error(`${key} was deleted`);
-  try {
-    // After a long wait, the revision that made the key may be compacted.
-    const { header, count } = await client.kv.get(key, { signal });
-    if (count === 0) return deleted;
-    for await (const { events } of client.watch(key, { startRevision: header.revision + 1, signal })) {
-      if (events.some(({ type }) => type === 'delete')) return deleted;
-    }
-  } catch {
-    // Without the watch, the session's end still counts.
-  }
-  return new Promise(() => undefined);
+function deletionOf(key: string, revision: number, { client, signal }: Session): Promise<Error> {
+  return awaitGone(client, { key, revision }, signal).then(
+    () => new Error(`${key} was deleted`),
+    // The session's end still counts.
+    () => new Promise(() => undefined),
+  );
 }
