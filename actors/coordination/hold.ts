@@ -9,10 +9,9 @@
  * in the queue. The lease lasts for its TTL from a moment after the request was sent, and no older key can appear. So
  * nobody else holds the lock for `valid_ms`, even if this leader is deposed or the response is late.
  */
-import { errorOf, isError } from '../../common/api/errors.js';
+import { errorOf, isError, QuorateError } from '../../common/api/errors.js';
 import type { LockOwner } from '../../common/api/lock-keys.js';
-import { MEMBER } from '../../common/api/principal.js';
-import { compareBytes, fromText, toHex, toText } from '../../common/base/bytes.js';
+import { compareBytes, EMPTY, fromText, toHex, toText } from '../../common/base/bytes.js';
 import { limits } from '../../common/limits.js';
 import { join, type NamedContender, type Place, placeOf, untake } from '../../common/operations/lock-queue.js';
 import type { Request } from '../../common/operations/registry.js';
@@ -28,7 +27,8 @@ const WAIT_SHARE_OF_TTL = 1 / 3;
 
 export async function hold(context: LockContext, caller: PendingRequest, request: HoldRequest): Promise<Answer> {
   const { contenders, client } = context;
-  if (contenders.active >= limits.contenders_max) throw errorOf('RequestTooManyRequests');
+  // [safety] The limit only forbids waiting. Otherwise the waiters of one lock would make all holders lose theirs.
+  const mayWait = contenders.active < limits.contenders_max;
   const arrived_ms = context.ports.clock.now_ms();
   const place = placeOf(request.body);
   contenders.begin();
@@ -38,8 +38,10 @@ export async function hold(context: LockContext, caller: PendingRequest, request
       const { response } = await client.readKey(caller, place.key);
       return responseOf(request, place, response, null);
     }
-    const deadline_ms = arrived_ms + Math.min(request.body.wait_ms, WAIT_SHARE_OF_TTL * kept.ttl_ms);
+    const wait_ms = Math.min(request.body.wait_ms, WAIT_SHARE_OF_TTL * kept.ttl_ms);
+    const deadline_ms = mayWait ? arrived_ms + wait_ms : arrived_ms;
     const turn = await awaitTurn(context, caller, { ...place, rev: kept.rev, deadline_ms, waiting_lease: null });
+    if (turn.outcome === 'late' && wait_ms > 0 && !mayWait) throw errorOf('RequestTooManyRequests');
     return responseOf(request, place, turn.response, turn.outcome === 'first' ? kept : null);
   } finally {
     contenders.end();
@@ -81,7 +83,7 @@ async function keepPlace(
   try {
     const joined = resultOf(await client.performWithinRates(caller, { op: 'kv.txn', body }), 'kv.txn');
     if (joined.succeeded) return { rev: existing?.create_revision ?? joined.revision, ttl_ms };
-    await removeIfForeign(client, caller, place);
+    await checkForeignKey(client, caller, place);
   } catch (error) {
     if (!isError(error, 'LeaseNotFound') && !isError(error, 'LeaseExist')) throw error;
   }
@@ -90,17 +92,22 @@ async function keepPlace(
 
 /**
  * [safety] A restore gives leases new ids, which ends all tenures: the lost history may have issued higher fencing
- * tokens. So the contender's restored key is deleted, and its next request queues again.
+ * tokens. The restored key is left to expire, because its contender may still act on an earlier response.
  */
-async function removeIfForeign(client: LocalClient, caller: PendingRequest, { key, lease }: Place): Promise<void> {
+async function checkForeignKey(client: LocalClient, caller: PendingRequest, { key, lease }: Place): Promise<void> {
   const { kv } = await client.readKey(caller, key);
-  if (kv !== undefined && kv.lease !== lease) await client.transact(caller, untake(key, kv.mod_revision));
+  if (kv === undefined || kv.lease === lease) return;
+  if (kv.lease !== 0n) {
+    throw new QuorateError('Unavailable', "quorate: this holder's place predates a restore; retry until it expires");
+  }
+  // A put without a lease has overwritten the key, which would now never expire.
+  await client.transact(caller, untake(key, kv.mod_revision));
 }
 
-/** The value by which `lock.list` and `election.leader` show the contender. */
+/** The value by which `lock.list` and `election.leader` show the contender. `doctor` lets a standby wait for ever. */
 function valueOf({ op, body }: HoldRequest): Uint8Array {
   if (op === 'election.hold') return body.value.length > 0 ? body.value : body.holder;
-  const lock_owner: LockOwner = { host: toText(body.holder) ?? toHex(body.holder), pid: 0, standby: false };
+  const lock_owner: LockOwner = { host: toText(body.holder) ?? toHex(body.holder), pid: 0, standby: true };
   return fromText(JSON.stringify({ lock_owner }));
 }
 
@@ -115,6 +122,7 @@ export async function leaveQueue(
     return await client.perform(caller, { op: 'lease.revoke', body: { id: lease } });
   } catch (error) {
     if (!isError(error, 'LeaseNotFound')) throw error;
-    return (await client.readKey({ ...caller, principal: MEMBER }, key)).response;
+    // After a restore, the key has another lease.
+    return client.perform(caller, { op: 'kv.delete', body: { key, range_end: EMPTY, prev_kv: false } });
   }
 }

@@ -90,7 +90,7 @@ function identified(
     answer: (answer) => {
       countRequest(traffic, pending, answer);
       if (answer.ok) given.answer(answer);
-      else given.answer({ ok: false, error: statusNow(system)?.explain(answer.error, given.request) ?? answer.error });
+      else given.answer({ ok: false, error: statusNow(system)?.explain(answer.error, given) ?? answer.error });
     },
   };
   return pending;

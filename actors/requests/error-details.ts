@@ -1,7 +1,7 @@
 /** Adds a plain `detail` to the errors whose text misleads. The text stays, because programs match it. */
-import { isError, type QuorateError, withDetail } from '../../common/api/errors.js';
+import { isError, PermanentError, type QuorateError, withDetail } from '../../common/api/errors.js';
 import type { StoreMark } from '../../store/ports.js';
-import type { Request } from '../../transport/ports/client-api.js';
+import type { PendingRequest, Request } from '../../transport/ports/client-api.js';
 
 /** What the member knows when it answers. */
 export interface Circumstances {
@@ -12,7 +12,9 @@ export interface Circumstances {
   leaderName(): string | undefined;
 }
 
-export function explained(error: QuorateError, request: Request, known: Circumstances): QuorateError {
+export function explained(error: QuorateError, { request, term }: PendingRequest, known: Circumstances): QuorateError {
+  // Only a request to the leader's subjects has a term.
+  if (isError(error, 'NotLeader')) return explainedNotLeader(error, term === null, known);
   const detail = detailOf(error, request, known);
   return detail === null ? error : withDetail(error, detail);
 }
@@ -24,7 +26,7 @@ function detailOf(error: QuorateError, request: Request, known: Circumstances): 
   if (isError(error, 'LeaseNotFound')) {
     return 'the lease has expired, was revoked or never existed; note that ids are decimal here, but hex in quoratectl';
   }
-  return isError(error, 'NotLeader') ? aboutLeader(known) : null;
+  return null;
 }
 
 function aboutWait({ op }: Request): string | null {
@@ -40,12 +42,13 @@ function aboutRevisions({ op }: Request, { revision, compact_revision }: StoreMa
   return `the valid revisions to compact at are ${Math.max(1, compact_revision + 1)} to ${revision}`;
 }
 
-function aboutLeader(known: Circumstances): string {
+function explainedNotLeader(error: QuorateError, namesMember: boolean, known: Circumstances): QuorateError {
   const { name, cluster_name } = known;
   const leader = known.leaderName();
-  if (leader === undefined || leader === name) return 'the leadership is changing, and nothing was applied';
-  return (
+  const isAtFollower = namesMember && leader !== undefined && leader !== name;
+  if (!isAtFollower) return withDetail(error, 'the leadership is changing, and nothing was applied');
+  const cause =
     `${name} is a follower, and ${leader} leads; nothing was applied. ` +
-    `A subject without "member.NAME", such as ${cluster_name}.kv.put, always reaches the leader`
-  );
+    `A subject without "member.NAME", such as ${cluster_name}.kv.put, always reaches the leader`;
+  return new PermanentError(error.code, error.message, error.maybe_applied, { cause });
 }

@@ -20,7 +20,7 @@ export function statusViewOf(parts: Parts): StatusView {
     },
     formatNeeded: () => logFormat.neededToJoin(reads.applied, timeline.isProposed),
     routing: () => routingOf(context),
-    explain: (error, request) => explained(error, request, circumstancesOf(context)),
+    explain: (error, pending) => explained(error, pending, circumstancesOf(context)),
     stats: () => nodeStatsOf({ ...context, writeLimits }, reads.applied, writes.size),
   };
 }

@@ -20,7 +20,7 @@ interface Parts {
 }
 
 /** A woken poll reads and sends its response at once, which costs about as much as delivering this many events. */
-const EVENTS_PER_WAKE = 20;
+const EVENTS_PER_WAKE = 100;
 /** Polls outlast an ordinary election. After this time without a leader, their callers should try another member. */
 const LEADERLESS_MS_MAX = 1_000;
 

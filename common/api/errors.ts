@@ -188,6 +188,10 @@ export const isError = (error: unknown, name: ErrorName): boolean =>
 export const isOverRate = (error: unknown): boolean =>
   error instanceof QuorateError && error.message.startsWith(`${errors.RequestTooManyRequests.message}; `);
 
+/** A rule of the limits file allows none of it, so waiting does not help. */
+const isForbiddenByRule = (error: unknown): boolean =>
+  isOverRate(error) && (error as Error).message.includes('" allows 0 ');
+
 /** A member is at a limit that frees itself. `reason` must advise to "retry" or to "try another member". */
 export const busyError = (reason: string): QuorateError => new QuorateError('ResourceExhausted', `quorate: ${reason}`);
 
@@ -203,8 +207,13 @@ const PASSING: readonly ErrorName[] = [
   'TimeoutLeaderTransfer',
 ];
 
+/** An error whose text would be retryable, but which this request will get each time. */
+export class PermanentError extends QuorateError {}
+
 /** Whether the same request may succeed after a pause. It goes by code and text, which a replica passes on. */
-export function isRetryable({ code, message }: QuorateError): boolean {
+export function isRetryable(error: QuorateError): boolean {
+  const { code, message } = error;
+  if (error instanceof PermanentError || isForbiddenByRule(error)) return false;
   if (code === 'Unavailable' || (code === 'ResourceExhausted' && BUSY.test(message))) return true;
   return PASSING.some((name) => message === errors[name].message || message.startsWith(`${errors[name].message}; `));
 }

@@ -4,9 +4,11 @@
  * their meaning. A field that the older operation refuses selects the variant.
  */
 import { badRequest, errorOf } from '../api/errors.js';
+import { isSingle } from '../api/ranges.js';
 import { validateKey, validateTtl } from '../api/validation.js';
 import { mayReadAll, single } from '../auth/key-rules.js';
 import type { Rights } from '../auth/rights.js';
+import { isNul } from '../base/bytes.js';
 import { always, checked, field } from '../fields/field.js';
 import { cursor, followedEvent, optionalCursor } from '../fields/follow-fields.js';
 import { grantedTtl, requestedTtl } from '../fields/lease-fields.js';
@@ -18,21 +20,26 @@ import { operation } from './operation.js';
 
 const revision = field.headerRevision;
 
-/** A longer wait is cut short. The caller just gets an earlier response. */
-const wait_ms: Field<number> = {
+const count: Field<number> = {
   ...field.integer,
   read: (scope, fields, name) => {
     const given = field.integer.read(scope, fields, name);
     if (given < 0) throw badRequest(`${scope.what}: field "${name}": ${given} given; it must be 0 or more`);
-    return Math.min(given, limits.loop_wait_ms_max);
+    return given;
   },
+};
+
+/** A longer wait is cut short. The caller just gets an earlier response. */
+const wait_ms: Field<number> = {
+  ...count,
+  read: (scope, fields, name) => Math.min(count.read(scope, fields, name), limits.loop_wait_ms_max),
 };
 
 const ttl_ms: Field<number> = {
   ...requestedTtl,
   read: (scope, fields, name) => {
     const given = requestedTtl.read(scope, fields, name);
-    if (given === 0) throw badRequest(`${scope.what}: a TTL is required; give "ttl" in seconds, or "ttl_ms"`);
+    if (given === 0) throw badRequest(`${scope.what}: a TTL above 0 is required; give "ttl" in seconds, or "ttl_ms"`);
     return given;
   },
 };
@@ -47,7 +54,7 @@ const contender = {
     checkLength('name', bytes, limits.held_name_bytes_max);
   }),
   holder: checked(field.bytes, (bytes) => {
-    if (bytes.length === 0) throw badRequest('"holder" is empty; it must be a name that only this process uses');
+    if (bytes.length === 0) throw badRequest('"holder" is required; it must be a name that only this process uses');
     checkLength('holder', bytes, limits.holder_bytes_max);
   }),
 };
@@ -90,7 +97,7 @@ export const loopOperations = [
       cursor: optionalCursor,
       wait_ms,
       /** The size of the largest response. The client API lowers it to what NATS carries in one message. */
-      max_bytes: field.integer,
+      max_bytes: count,
     },
     response: {
       revision,
@@ -99,6 +106,8 @@ export const loopOperations = [
       events: field.list(followedEvent),
       /** With these events, the caller has the keys of one whole revision. */
       complete: field.flag,
+      /** That revision. It is below the header's while the caller catches up. */
+      cursor_revision: field.integer,
       cursor,
     },
     servedBy: 'member',
@@ -106,25 +115,27 @@ export const loopOperations = [
     route: (request) => (request.cursor === null ? 'readIndex' : 'local'),
     effect: 'read',
     needs: mayReadAll,
+    // A missing key is read as the single key \0.
+    validate: ({ ranges }) => (ranges.some((range) => isSingle(range) && isNul(range.key)) ? 'EmptyKey' : null),
   }),
   operation('kv.register', {
     variantOf: { name: 'kv.put', selectedBy: ['renew'] },
-    request: { key: field.bytes, value: field.bytes, ttl_ms, renew: always(renew) },
+    request: { renew: always(renew), key: field.bytes, value: field.bytes, ttl_ms },
     response: { revision, lease: field.leaseId, ttl_ms: grantedTtl },
     ...atLeader,
     needs: ({ key }, { has }) => has('read', single(key)) && has('write', single(key)),
     validate: (request) => validateKey(request) ?? validateTtl(request),
   }),
   operation('lock.hold', {
-    variantOf: { name: 'lock.lock', selectedBy: ['holder'] },
+    variantOf: { name: 'lock.lock', selectedBy: ['holder', 'wait_ms'] },
     request: { ...contender, ttl_ms, wait_ms },
     ...holding,
   }),
   operation('election.hold', {
-    variantOf: { name: 'election.campaign', selectedBy: ['holder'] },
+    variantOf: { name: 'election.campaign', selectedBy: ['holder', 'wait_ms'] },
     request: { ...contender, value: field.bytes, ttl_ms, wait_ms },
     ...holding,
   }),
-  operation('lock.leave', { variantOf: { name: 'lock.unlock', selectedBy: ['holder'] }, ...leaving }),
-  operation('election.leave', { variantOf: { name: 'election.resign', selectedBy: ['holder'] }, ...leaving }),
+  operation('lock.leave', { variantOf: { name: 'lock.unlock', selectedBy: ['holder', 'name'] }, ...leaving }),
+  operation('election.leave', { variantOf: { name: 'election.resign', selectedBy: ['holder', 'name'] }, ...leaving }),
 ] as const;

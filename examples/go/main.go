@@ -17,10 +17,7 @@ import (
 type fields map[string]any
 
 type response struct {
-	Error *struct {
-		Message string
-		Retry   bool
-	}
+	Error  map[string]any
 	Events []struct {
 		Type, Omitted string
 		KV            struct{ Key, Value any }
@@ -41,8 +38,8 @@ func call(ctx context.Context, nc *nats.Conn, subject string, request fields) (r
 			continue
 		} else if r.Error == nil {
 			return r, sent
-		} else if !r.Error.Retry {
-			log.Fatal(r.Error.Message)
+		} else if r.Error["retry"] != true {
+			log.Fatal(r.Error)
 		}
 	}
 	return response{}, time.Time{}
@@ -83,8 +80,7 @@ func lead(ctx context.Context, nc *nats.Conn, name string) {
 			time.Sleep(time.Second) // one step of work, which must end within valid_ms
 		}
 	}
-	leaving, cancel := context.WithTimeout(context.Background(), 2*time.Second)
-	defer cancel()
+	leaving, _ := context.WithTimeout(context.Background(), 2*time.Second)
 	call(leaving, nc, "election.resign", fields{"name": "boss", "holder": holder})
 }
 

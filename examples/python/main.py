@@ -19,8 +19,8 @@ async def call(nc, subject, **request):
             response = json.loads(message.data)
             if "error" not in response:
                 return response, sent
-            if not response["error"]["retry"]:
-                raise RuntimeError(response["error"]["message"])
+            if not response["error"].get("retry"):
+                raise RuntimeError(response["error"])
         except nats.errors.Error:  # a timeout, no responders, or no connection
             pass
         await asyncio.sleep(0.25)

@@ -87,7 +87,7 @@ export function decodeRequest(
   strict = false,
 ): { readonly request: Request; readonly encoding: Encoding } {
   const value = parse(shortName(op), body);
-  const meant = selectedOperation(op, (name) => isMap(value) && (value[name] ?? null) !== null);
+  const meant = selectedOperation(op, (name) => isMap(value) && value[name] !== undefined);
   return { request: readRequest(meant, value, strict), encoding: encodingOf(body) };
 }
 

@@ -71,6 +71,7 @@ export async function readFollowed(store: FollowedStore, request: FollowRequest,
     reset: cursor === null,
     events,
     complete: reached.rest === null,
+    cursor_revision: reached.revision,
     cursor: { cluster, timeline: latest.timeline, selection, ...reached },
   };
 }

@@ -1,6 +1,6 @@
 /** The member's status, for code that cannot wait for a reply. The requests actor owns it; the others only read it. */
 import type { QuorateError } from '../../../common/api/errors.js';
-import type { Request } from '../../../common/operations/registry.js';
+import type { PendingRequest } from '../../../transport/ports/client-api.js';
 import type { Index, MemberId } from '../../../common/raft-types.js';
 import type { NodeStatus } from '../../../transport/ports/own-node.js';
 import type { System } from '../messages/dispatch.js';
@@ -44,7 +44,7 @@ export interface StatusView {
   /** What the node's etcd API needs to route a call. */
   routing(): NodeStatus | null;
   /** The error with a `detail`, if its text alone misleads. */
-  explain(error: QuorateError, request: Request): QuorateError;
+  explain(error: QuorateError, pending: PendingRequest): QuorateError;
   stats(): NodeStats;
 }
 

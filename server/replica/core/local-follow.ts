@@ -1,11 +1,11 @@
-/** Reads a page of `watch.follow` from a replica's copy. Like a watch, it does so even while the replica is cut off. */
+/** Reads a page of `watch.follow` from a replica's copy. Like a watch, a cursor goes on while it is cut off. */
 import type { Followed } from '../../../actors/node/follow.js';
 import { type FollowedStore, type FollowRequest, readFollowed } from '../../../actors/requests/reads/follow-page.js';
 import { isError, QuorateError } from '../../../common/api/errors.js';
 import { fromText } from '../../../common/base/bytes.js';
 import { digest64 } from '../../../common/base/digest.js';
 import type { ReplicaStore } from '../../../store/replica/replica-store.js';
-import { catchUp, cutOff, type ReadParts } from './local-reads.js';
+import { catchUp, cutOff, type ReadParts, requireStaleReads } from './local-reads.js';
 import type { WaitLimit } from './waiters.js';
 
 /** The copy must hold all keys of the request. Returns null if the cluster has to answer. */
@@ -20,6 +20,7 @@ export async function followLocally(
   const isCurrent = cursor === null ? await catchUp(parts, false, limit) : tracker.state === 'following';
   if (tracker.isConnected && !isCurrent) return null;
   if (!store.hasCopy) throw cutOff('has no copy');
+  if (cursor === null && !isCurrent) requireStaleReads(parts);
   try {
     const body = await readFollowed(followedCopy(store, name), request);
     return { ok: true, header: parts.header(body.revision), result: { op: 'watch.follow', body } };

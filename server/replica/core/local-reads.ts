@@ -43,15 +43,14 @@ export function readsOnlyHeldKeys({ op, body }: Read, holds: (range: KeyRange) =
 
 /** The copy must hold all keys of the read. Returns null if the cluster has to answer. */
 export async function readLocally(parts: ReadParts, request: Read, limit: WaitLimit): Promise<LocalAnswer | null> {
-  const { store, tracker, stale_reads_ms } = parts;
+  const { store, tracker } = parts;
   const serializable = request.op === 'kv.range' ? request.body.serializable : isSerializable(request.body);
   const needsNoWait = serializable && tracker.revision > 0 && tracker.revision >= tracker.floor;
   const isCurrent = needsNoWait || (await catchUp(parts, serializable, limit));
   if (tracker.isConnected && !isCurrent) return null;
   if (!store.hasCopy) throw cutOff('has no copy');
   const age_ms = tracker.age.ms;
-  const isTooOld = !isCurrent && !serializable && (age_ms ?? Infinity) >= stale_reads_ms;
-  if (isTooOld) throw cutOff('refuses linearizable reads unless --stale-reads covers its age');
+  if (!isCurrent && !serializable) requireStaleReads(parts);
   try {
     const result = await readStore(store.kv, request);
     return { ok: true, header: parts.header(result.body.revision), result, age_ms };
@@ -62,6 +61,12 @@ export async function readLocally(parts: ReadParts, request: Read, limit: WaitLi
     if (tracker.isConnected) return null;
     throw cutOff('cannot read this revision');
   }
+}
+
+/** Throws unless the copy may stand in for a linearizable read. */
+export function requireStaleReads({ tracker, stale_reads_ms }: ReadParts): void {
+  const isTooOld = (tracker.age.ms ?? Infinity) >= stale_reads_ms;
+  if (isTooOld) throw cutOff('refuses linearizable reads unless --stale-reads covers its age');
 }
 
 /** Waits for the revision that the read must see. Returns false if the replica does not follow, or is far behind. */

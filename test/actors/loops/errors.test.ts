@@ -17,7 +17,7 @@ test('a misleading text keeps its wording, and gets a detail', async (t) => {
     ['election.leader', { name: 'vacant' }, /^election: no leader$/, true, /no candidates/],
     ['lease.revoke', { id: 'ff' }, /decimal string/, false, /in decimal it is "255"/],
     ['lease.revoke', { id: '1234' }, /lease not found$/, false, /decimal/],
-    [`member.${follower}.kv.put`, { key: 'k' }, /not leader$/, true, new RegExp(`${leader} leads.*quorate.kv.put`)],
+    [`member.${follower}.kv.put`, { key: 'k' }, /not leader$/, false, new RegExp(`${leader} leads.*quorate.kv.put`)],
     ['lock.lock', { name: 'job' }, /context deadline exceeded$/, true, /another client held the lock/],
   ] as const;
   for (const [endpoint, body, message, retry, detail] of cases) {

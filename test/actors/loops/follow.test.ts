@@ -25,7 +25,7 @@ test('without a cursor it returns the current keys, and with one the changes sin
   const { call } = await plainCluster(t);
   await call('kv.put', { key: 'config/a', value: '1' });
   await call('kv.put', { key: 'other', value: '1' });
-  const first = await call('watch.history', { ...CONFIG, wait_ms: 5_000 });
+  const first = await call('watch.history', { ...CONFIG, cursor: null });
   assert.deepEqual([first.reset, first.complete, changesOf(first)], [true, true, ['put config/a']]);
   await call('kv.put', { key: 'config/b', value: '2' });
   await call('kv.delete', { key: 'config/a' });
@@ -207,6 +207,7 @@ test('a malformed cursor is refused for good, and an invented one ends no member
   const cursor = await cursorNow(plain);
   const { error } = await attempt('watch.history', { ...CONFIG, cursor: `${cursor}!` });
   assert.deepEqual([error?.code, error?.retry], ['InvalidArgument', false]);
+  assert.match((await attempt('watch.history', { cursor: '' })).error?.message ?? '', /key is not provided/);
   await plain.cluster.advance(5_000);
   for (const rest of ['e.999999999.0', 'e.0.0', 'k..999999999', 'k.ff.0']) {
     await call('watch.history', { ...CONFIG, cursor: `${cursor}.${rest}` });

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createMutex, openSession } from '../../../client/index.js';
 import { fromText, toText } from '../../../common/base/bytes.js';
+import { limits } from '../../../common/limits.js';
 import { placeOf } from '../../../common/operations/lock-queue.js';
 import { plainCluster } from './plain-client.js';
 
@@ -111,12 +112,32 @@ test("named contenders share one queue with the client's mutex", async (t) => {
   await run(session.close());
 });
 
-test('a key that a restore has moved to another lease does not keep its token', async (t) => {
-  const { call } = await plainCluster(t);
+test('a key that a restore has moved to another lease stays until it expires, and loses its token', async (t) => {
+  const { call, attempt, repeat } = await plainCluster(t);
   const key = toText(placeOf({ name: fromText('job'), holder: fromText('a') }).key);
-  const { header } = await call('kv.put', { key, ttl: 600 });
-  assert.equal((await call('lock.lock', as('a'))).held, false);
-  assert.ok((await call('lock.lock', as('a'))).rev > header.revision);
+  const { header } = await call('kv.put', { key, ttl: 5 });
+  assert.equal((await attempt('lock.lock', as('a'))).error?.retry, true);
+  assert.equal((await call('lock.lock', as('b', { ttl: 2 }))).held, false);
+  assert.ok((await repeat('lock.lock', as('a'))).rev > header.revision);
+});
+
+test('leaving removes a key that a restore has moved to another lease', async (t) => {
+  const { call } = await plainCluster(t);
+  await call('kv.put', { key: toText(placeOf({ name: fromText('job'), holder: fromText('a') }).key), ttl: 600 });
+  await call('lock.unlock', { name: 'job', holder: 'a' });
+  assert.equal((await call('lock.lock', as('b'))).held, true);
+});
+
+test('at the limit of waiting requests, a holder still renews and a waiter keeps its place', async (t) => {
+  const { call, attempt, send, cluster } = await plainCluster(t);
+  for (const holder of ['a', 'b']) await call('lock.lock', as(holder));
+  const wait = () => send('lock.lock', as('b', { wait_ms: 9_000 })).catch(() => undefined);
+  for (let n = 0; n < limits.contenders_max; n++) void wait();
+  await cluster.advance(500);
+  assert.equal((await call('lock.lock', as('a', { wait_ms: 1_000 }))).held, true);
+  const { error } = await attempt('lock.lock', as('c', { wait_ms: 1_000 }));
+  assert.deepEqual([error?.code, error?.retry], ['ResourceExhausted', true]);
+  assert.equal((await call('kv.range', { key: 'job/', prefix: true })).kvs.length, 3);
 });
 
 test('a rate limit refuses to queue a contender, but never a renewal', async (t) => {
@@ -124,7 +145,8 @@ test('a rate limit refuses to queue a contender, but never a renewal', async (t)
   await call('lock.lock', as('a'));
   setRules({ 'job/': { 'writes-per-second': 0, 'reads-per-second': 0 } });
   assert.equal((await call('lock.lock', as('a'))).held, true);
-  assert.equal((await attempt('lock.lock', as('b'))).error?.code, 'ResourceExhausted');
+  const { error } = await attempt('lock.lock', as('b'));
+  assert.deepEqual([error?.code, error?.retry], ['ResourceExhausted', false]);
 });
 
 test('members of all versions derive the same place from a name', () => {
@@ -145,6 +167,7 @@ test("unlocking by a lock's name deletes no data, and does not claim success", a
   for (const [name, data] of [
     ['report', {}],
     ['reports/2024', { ttl: 60 }],
+    ['orders/100000000042', { ttl: 60 }],
     ['no-data', null],
   ] as const) {
     if (data !== null) await call('kv.put', { key: name, ...data });
@@ -157,5 +180,16 @@ test("unlocking by a lock's name deletes no data, and does not claim success", a
       left.kvs.map((kv) => kv.key),
       data === null ? [] : [name],
     );
+  }
+});
+
+test("a holder's key is unlocked also after it has lost or changed its lease", async (t) => {
+  const { call } = await plainCluster(t);
+  for (const id of ['7', '9']) await call('lease.grant', { id, ttl: 60 });
+  for (const lease of ['0', '9']) {
+    const { key } = await call('lock.lock', { name: 'report', lease: '7' });
+    await call('kv.put', { key, lease });
+    await call('lock.unlock', { key });
+    assert.deepEqual((await call('kv.range', { key })).kvs, []);
   }
 });

@@ -33,6 +33,7 @@ interface Response {
   readonly events: readonly { readonly type: 'put' | 'delete'; readonly kv: Pair }[];
   readonly kvs: readonly Pair[];
   readonly cursor: string;
+  readonly cursor_revision: number;
   readonly reset: boolean;
   readonly complete: boolean;
   readonly held: boolean;
@@ -114,9 +115,6 @@ const modelOf = ({ key, value, create_revision, mod_revision, version }: Pair): 
   version,
 });
 
-/** The checks need the revision, which a real program has no reason to read from its cursor. */
-const revisionOf = (cursor: string): number => Number(cursor.split('.')[3]);
-
 /** Returns a step that sends one request. It records the keys after a reset as a view, and the rest as a watch. */
 function following({ record }: Round, caller: PlainCaller): () => Promise<void> {
   const watcher = `${DOCUMENTS} in a loop at ${caller.place}`;
@@ -130,7 +128,7 @@ function following({ record }: Round, caller: PlainCaller): () => Promise<void> 
     if (response.reset) [watch, gathered] = [null, []];
     gathered.push(...response.events.map(({ type, kv }) => changeOf(type, modelOf(kv))));
     if (!response.complete) return;
-    const revision = revisionOf(cursor);
+    const revision = response.cursor_revision;
     const changes = gathered.splice(0);
     if (watch !== null) {
       watch.changes.push(...changes);
