@@ -104,8 +104,8 @@ function consulReader(): FormatReader {
   return {
     entryOf(item) {
       // [safety] Without this, a bare list of plain keys and values could pass for base64.
-      if (typeof item['flags'] !== 'number') throw new BadFile(`"flags" is missing, so ${UNKNOWN_FORMAT}`);
-      if (item['flags'] !== 0) flagged += 1;
+      if (!('flags' in item)) throw new BadFile(`"flags" is missing, so ${UNKNOWN_FORMAT}`);
+      if (Number(item['flags']) !== 0) flagged += 1;
       return { key: bytesOf(item, 'key'), value: valueOf(item), isLeased: false };
     },
     finish: () => (flagged === 0 ? [] : [`Consul's flags of ${counted(flagged, 'key')} are not imported`]),

@@ -4,9 +4,9 @@
  */
 import { createReadStream } from 'node:fs';
 import { findShortage, type Write } from '../../../../client/history/undo-capacity.js';
+import { errors } from '../../../../common/api/errors.js';
 import { counted, grouped, plural } from '../../../../common/text/amounts.js';
 import { shownBytes } from '../../../../common/text/escaping.js';
-import { errorOf } from '../../../../common/api/errors.js';
 import { loginOf } from '../../../../server/config/client-settings.js';
 import type { CommandContext } from '../../command-context.js';
 import { CommandFailure, exitCodes } from '../../command-error.js';
@@ -133,7 +133,7 @@ class Import {
     const { globals } = this.context;
     const shortage = await findShortage(await this.context.client(), () => writesOf(this.#changes), {});
     if (shortage !== undefined) {
-      throw new CommandFailure(exitCodes.error, `${errorOf('NoSpace').message}; the import ${shortage}`);
+      throw new CommandFailure(exitCodes.error, `${errors.NoSpace.message}; the import ${shortage}`);
     }
     await destination.checkSize(this.#changes);
     const isLoggedIn = Boolean(loginOf(globals).name || globals.asNatsUser || globals.authJwtToken);
