@@ -18,7 +18,8 @@ import { besides } from '../../../server/config/client-settings.js';
 
 const saveDescription = `Saves the global flags of this command line, and their environment variables, under a name. An
 existing context keeps its other settings; an empty flag removes one. Files are saved as paths.
-Passwords, tokens and credentials given as content are saved in plain text, in a file that only you can read.`;
+Passwords, tokens and credentials given as content are saved in plain text, in a file that only you
+can read.`;
 
 interface SaveFlags {
   readonly description: string;
