@@ -69,6 +69,27 @@ function headlineTable(records: Records): string {
   return `${table(['', 'Quorate', 'etcd'], 1, rows)}\n\n${OWN_CLIENT} ${versionsOf(records, shown)}`;
 }
 
+/** The README's rows of the part `three-sites`, and their names there. */
+const callsAcrossSites = new Map([
+  ['put, 100 a second', 'put'],
+  ['linearizable get', 'linearizable get'],
+  ['lock and unlock', 'lock and unlock'],
+]);
+
+/** The milliseconds of the last table of that part, which is for the farthest sites. */
+function sitesTable(records: Records): string {
+  const { details, versions } = recordOf(records, 'three-sites');
+  const rows = [...callsAcrossSites].map(([call, name]) => {
+    const row = details.findLast((line) => line.startsWith(`| ${call} |`)) ?? '';
+    const [etcd = '', , quorate = ''] = Array.from(row.matchAll(/\((\S+) \/ (\S+)\)/g), ([, near, far]) =>
+      [near, far].map((ms) => Number(ms).toFixed(0)).join(' / '),
+    );
+    return [name, quorate, etcd];
+  });
+  const head = ["median ms at the leader's site / at another", 'Quorate †', 'etcd'];
+  return `${table(head, 1, rows)}\n\nMeasured over simulated links with ${versions}.`;
+}
+
 /** Drops the lines and the columns in which a part's report compares its figures with the goals. */
 function withoutGoals(lines: readonly string[]): readonly string[] {
   let head: readonly string[] | null = null;
@@ -122,7 +143,7 @@ function appendix(records: Records): string {
 export function figurePages(records: Records): readonly { page: string; is: string; shouldBe: string }[] {
   const warm = recordedGoals(records).filter((goal) => !isEveryday(goal) && hasBound(goal));
   const pages: Record<string, Record<string, string>> = {
-    'README.md': { headlines: headlineTable(records) },
+    'README.md': { headlines: headlineTable(records), sites: sitesTable(records) },
     'docs/performance.md': {
       everyday: goalTable(records, recordedGoals(records).filter(isEveryday)),
       warm: goalTable(records, warm),
