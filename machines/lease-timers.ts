@@ -202,3 +202,49 @@ export function remainingOf(timers: LeaseTimers, id: bigint, now_ms: number): nu
 }
 
 export const ttlOf = (timers: LeaseTimers, id: bigint): number => timers.rows.get(id)?.ttl_ms ?? 0;
+
+/** The most timers that `nextToExpire` looks at, and the most turns of the wheel. */
+const EXAMINED_MAX = 2_000;
+
+export interface Expiring {
+  /** The soonest first. */
+  readonly timers: readonly Readonly<Pick<LeaseTimer, 'id' | 'ttl_ms' | 'deadline_ms'>>[];
+  /** Not all timers that could be among them were looked at. */
+  readonly isSample: boolean;
+}
+
+/**
+ * The leases that expire next, at a bounded cost. No timer is on the wheel later than its deadline, so the search goes
+ * through the turns in order, and is complete once a turn is later than the deadlines that it has found.
+ */
+export function nextToExpire(timers: LeaseTimers, count: number): Expiring {
+  const soonest: LeaseTimer[] = [];
+  const examine = (timer: LeaseTimer): void => {
+    const position = soonest.findLastIndex(({ deadline_ms }) => deadline_ms <= timer.deadline_ms) + 1;
+    if (position >= count || soonest.includes(timer)) return;
+    soonest.splice(position, 0, timer);
+    if (soonest.length > count) soonest.pop();
+  };
+  // This is all of them if they are few. Otherwise it finds some even if all are very distant.
+  const isAll = examineSome(timers.rows.values(), EXAMINED_MAX / 2, examine) === timers.rows.size;
+  if (isAll) return { timers: soonest, isSample: false };
+  let left = EXAMINED_MAX / 2;
+  let turn = timers.turn;
+  for (let turns = 0; turns < EXAMINED_MAX && left > 0; turns++) {
+    turn += turn - timers.turn < DISTANT_TURNS ? 1 : DISTANT_TURNS - (turn % DISTANT_TURNS);
+    if (turn > turnOf(soonest[count - 1]?.deadline_ms ?? Infinity)) return { timers: soonest, isSample: false };
+    left -= examineSome(timers.wheel.get(turn) ?? [], left, examine);
+  }
+  return { timers: soonest, isSample: true };
+}
+
+/** Returns how many it has examined. */
+function examineSome(timers: Iterable<LeaseTimer>, most: number, examine: (timer: LeaseTimer) => void): number {
+  let examined = 0;
+  for (const timer of timers) {
+    if (examined === most) break;
+    examine(timer);
+    examined++;
+  }
+  return examined;
+}

@@ -9,6 +9,8 @@ import { statusNow } from '../shared/views/status.js';
 import { FlushTracker } from './flush-tracker.js';
 import type { ApplyJob, FlushProgress } from '../shared/messages/apply.js';
 import type { NodePorts } from '../shared/ports.js';
+import { offerSummary } from '../shared/views/summaries.js';
+import { ApplySummarizer } from './apply-summary.js';
 
 /** The result of one group of jobs. */
 export interface Applied {
@@ -48,14 +50,18 @@ type ApplyPorts = Pick<NodePorts, 'kv' | 'snapshots' | 'vitals'>;
 interface ApplyState extends ApplyPorts {
   readonly system: System;
   readonly flushes: FlushTracker;
+  readonly summarizer: ApplySummarizer;
   /** The term of the last applied entry. */
   lastTerm: number;
 }
 
 /** [safety] Entries arrive committed and durable in this node's own log, so the state never runs ahead of it. */
 export const applyActor = ({ kv, snapshots, vitals }: ApplyPorts) =>
-  groupCommitActor<ApplyJob, Applied, FlushProgress>((system) => {
-    const state: ApplyState = { kv, snapshots, vitals, system, flushes: new FlushTracker(system), lastTerm: 0 };
+  groupCommitActor<ApplyJob, Applied, FlushProgress>((system, queue) => {
+    const flushes = new FlushTracker(system);
+    const summarizer = new ApplySummarizer(kv, system, queue, flushes);
+    const state: ApplyState = { kv, snapshots, vitals, system, flushes, summarizer, lastTerm: 0 };
+    offerSummary(system, 'apply', () => summarizer.summary());
     return {
       groupSize,
       write: (jobs) => applyGroup(state, jobs),
@@ -84,6 +90,7 @@ async function applyGroup(state: ApplyState, jobs: readonly ApplyJob[]): Promise
     kv.unflushed_bytes > unflushed_max || kv.applied.index - kv.flushed.index > limits.unflushed_entries_max;
   while (isFlushBehind()) await flushes.nextFlush();
   const applied = await timed(vitals, 'apply', () => kv.apply(entries, statusNow(system)?.isAwaited));
+  state.summarizer.noteApplied(entries, applied);
   return { applied, switched: null, left: entries.slice(applied.length) };
 }
 

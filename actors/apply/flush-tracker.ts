@@ -12,6 +12,11 @@ export class FlushTracker {
 
   constructor(private readonly system: System) {}
 
+  /** Whether the apply actor waits for a flush before it goes on. */
+  get isAwaited(): boolean {
+    return this.#waiting.length > 0;
+  }
+
   /** A flush writes everything applied. So only the first batch since it began is reported, or any at the limit. */
   applied(unflushed_bytes: number): void {
     if (this.#isScheduled && unflushed_bytes < limits.unflushed_bytes_before_flush) return;

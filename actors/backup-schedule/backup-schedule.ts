@@ -13,6 +13,9 @@ import { catchUp, writeBackup } from '../shared/calls/backup.js';
 import type { ArchiveReader, BackupScheduleView, BackupState } from '../shared/views/backup-schedule.js';
 import { withView } from '../shared/views/with-view.js';
 import { ScheduleRunner } from './runner.js';
+import { offerSummary } from '../shared/views/summaries.js';
+import type { BriefSummary } from '../../common/api/actor-summaries.js';
+import { durationText } from '../../common/text/durations.js';
 
 export interface BackupScheduleInput {
   readonly ports: Pick<
@@ -58,6 +61,7 @@ class BackupSchedule {
   }
 
   start(): void {
+    offerSummary(this.system, 'backupSchedule', () => this.#summary());
     const { ports, settings, self, cluster } = this.input;
     if (settings.backup_schedule === undefined || ports.backupDirectory === undefined) return;
     const { archive, ...schedule } = settings.backup_schedule;
@@ -103,6 +107,19 @@ class BackupSchedule {
   stop(): void {
     this.#stopped.abort();
     this.#archive?.archiver.stop();
+  }
+
+  #summary(): BriefSummary {
+    const { error = '', age_ms = Infinity } = this.#backup ?? {};
+    const running = error === '' ? 'scheduled' : 'failing';
+    return {
+      state: this.#runner === null ? 'off' : running,
+      queued: 0,
+      facts: {
+        'newest backup': age_ms === Infinity ? 'none' : `${durationText(age_ms)} old`,
+        archive: this.#archive === undefined ? 'off' : 'on',
+      },
+    };
   }
 
   #statusChanged({ configuration, leader }: EffectOf<'reportStatus'>): void {

@@ -9,6 +9,8 @@ import { withView } from '../shared/views/with-view.js';
 import { CopyQueue } from './copy-queue.js';
 import { asCopyError, type CopyPorts, copyState } from './copy.js';
 import { Downloads } from './downloads.js';
+import { offerSummary } from '../shared/views/summaries.js';
+import type { BriefSummary } from '../../common/api/actor-summaries.js';
 
 export const backupActor = withView({
   open: ({ ports }: { readonly ports: CopyPorts }, system) => new Backups(ports, system),
@@ -28,10 +30,21 @@ class Backups {
   ) {
     this.#queue = new CopyQueue(ports.clock);
     this.#downloads = new Downloads(ports, this.#queue);
+    offerSummary(system, 'backup', () => this.#summary());
   }
 
   get lastDownload_ms(): number {
     return this.#lastDownload_ms;
+  }
+
+  #summary(): BriefSummary {
+    const copies = this.#queue.size;
+    const serving = this.#downloads.size > 0 ? 'serving' : 'idle';
+    return {
+      state: copies > 0 ? 'copying' : serving,
+      queued: copies,
+      facts: { 'copies under way': copies, 'open downloads': this.#downloads.size },
+    };
   }
 
   handle(message: BackupMessage): void {

@@ -12,6 +12,11 @@ export class CopyQueue {
 
   constructor(private readonly clock: Clock) {}
 
+  /** The copies that run or wait. */
+  get size(): number {
+    return this.#open.size;
+  }
+
   /**
    * Rejects with a QuorateError, at once if `cancel` aborts or the time is up. The next copy still waits for `copy` to
    * return: copies that hang on a disk would otherwise take all the threads that write the log.

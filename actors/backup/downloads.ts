@@ -28,6 +28,10 @@ export class Downloads {
     private readonly queue: CopyQueue,
   ) {}
 
+  get size(): number {
+    return this.#byId.size;
+  }
+
   /** Returns the id of a new download. Its file will hold at least what is flushed now. */
   begin(): string {
     if (this.#byId.size >= limits.backup_downloads_max) throw tooMany(`${this.#byId.size} snapshot downloads`);

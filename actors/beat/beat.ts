@@ -1,9 +1,11 @@
 /** The actor that sends a periodic tick to the actors that keep time. */
 import { fromCallback } from 'xstate';
 import type { Clock } from '../../common/base/clock.js';
+import { durationText } from '../../common/text/durations.js';
 import { post } from '../shared/messages/dispatch.js';
 import type { BeatMessage, Tick } from '../shared/messages/tick.js';
 import type { NodeSettings, RuntimeStats } from '../shared/ports.js';
+import { offerSummary } from '../shared/views/summaries.js';
 
 export interface TickerInput {
   readonly clock: Clock;
@@ -68,6 +70,14 @@ export const tickerActor = fromCallback<BeatMessage, TickerInput>(({ input, syst
   receive(({ batches }) => {
     hasUnflushed = batches > 0;
   });
+  offerSummary(system, 'beat', () => ({
+    state: 'ticking',
+    queued: 0,
+    facts: {
+      'tick every': durationText(settings.tick_ms),
+      'ticks sent': ticks,
+    },
+  }));
   arm();
   return () => {
     stopped = true;

@@ -3,7 +3,7 @@
  * its files have the size of the quota, and logs a full quota and a slow disk.
  */
 import { fromCallback } from 'xstate';
-import { beginRetention, retain } from '../../machines/auto-compaction.js';
+import { type AutoCompaction, beginRetention, retain } from '../../machines/auto-compaction.js';
 import { errorOf, isError } from '../../common/api/errors.js';
 import { fillsQuota } from '../../common/operations/status.js';
 import type { Term } from '../../common/raft-types.js';
@@ -14,10 +14,18 @@ import type { CompactorMessage } from '../shared/messages/compactor.js';
 import type { NodePorts, NodeSettings } from '../shared/ports.js';
 import { rulesOf } from '../../common/api/limit-rules.js';
 import { logIdleRules } from '../shared/limits/idle-rules.js';
+import { offerSummary } from '../shared/views/summaries.js';
+import { counted, percent } from '../../common/text/amounts.js';
+import { durationText } from '../../common/text/durations.js';
 
 export interface CompactorInput {
   readonly ports: Pick<NodePorts, 'kv' | 'clock' | 'logger' | 'vitals' | 'limits'>;
   readonly settings: NodeSettings;
+}
+
+function retentionText(mode: AutoCompaction): string {
+  if (mode.mode === 'off') return 'all';
+  return mode.mode === 'periodic' ? durationText(mode.retention_ms) : counted(mode.retention, 'revision');
 }
 
 export const compactorActor = fromCallback<CompactorMessage, CompactorInput>(({ receive, input, system }) => {
@@ -46,6 +54,17 @@ export const compactorActor = fromCallback<CompactorMessage, CompactorInput>(({ 
       proposals: [{ operation: { type: 'compact', revision }, term, done }],
     });
   };
+
+  offerSummary(system, 'compactor', () => ({
+    state: mode.mode === 'off' ? 'off' : leading === null ? 'standing by' : 'scheduled',
+    queued: due === null ? 0 : 1,
+    facts: {
+      'history kept': retentionText(mode),
+      'compacted up to': kv.status.compact_revision > 0 ? kv.status.compact_revision : 'never',
+      revision: kv.status.revision,
+      'quota used': percent(kv.status.db_size, quota_bytes),
+    },
+  }));
 
   receive((message) => {
     if (message.type === 'reportStatus') {

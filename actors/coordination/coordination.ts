@@ -20,6 +20,8 @@ import { leaderOf, observe } from './election-observer.js';
 import { hold, leaveQueue } from './hold.js';
 import { register } from './register.js';
 import { unlock } from './unlock.js';
+import { offerSummary } from '../shared/views/summaries.js';
+import type { BriefSummary } from '../../common/api/actor-summaries.js';
 
 export const lockServiceActor = fromCallback<LockServiceMessage, LockServiceInput>(({ input, system, receive }) => {
   const { ports, settings } = input;
@@ -27,7 +29,17 @@ export const lockServiceActor = fromCallback<LockServiceMessage, LockServiceInpu
   const waits = new Waits(ports, client);
   const context = { ports, settings, client, waits, contenders: new Contenders(), queuedKeys: new QueuedKeys() };
   receive((message) => handle(context, message));
+  offerSummary(system, 'coordination', () => summaryOf(context));
 });
+
+function summaryOf({ contenders, waits }: LockContext): BriefSummary {
+  const queued = contenders.active + waits.observers;
+  return {
+    state: queued > 0 ? 'serving' : 'idle',
+    queued,
+    facts: { 'waiting for a lock': contenders.active, 'election observers': waits.observers },
+  };
+}
 
 function handle(context: LockContext, message: LockServiceMessage): void {
   switch (message.type) {

@@ -41,6 +41,10 @@ export class Publisher {
     this.#sendHeartbeat(ports.clock.now_ms());
   }
 
+  get revision(): Revision {
+    return this.#revision;
+  }
+
   add(changes: AppliedChanges): void {
     this.#backlog.add(this.#publishAll(changes), changes.events);
   }

@@ -14,6 +14,9 @@ import type { HashCheckMessage } from '../shared/messages/hash-check.js';
 import type { NodePorts, NodeSettings } from '../shared/ports.js';
 import type { HashCheckView } from '../shared/views/hash-check.js';
 import { withView } from '../shared/views/with-view.js';
+import { offerSummary } from '../shared/views/summaries.js';
+import type { BriefSummary } from '../../common/api/actor-summaries.js';
+import { durationText } from '../../common/text/durations.js';
 
 export interface HashCheckInput {
   readonly ports: Pick<NodePorts, 'kv' | 'peers' | 'clock' | 'logger'>;
@@ -43,8 +46,22 @@ type Part = 'keys' | 'auth';
 export const hashCheckActor = withView({
   open,
   view: (state): HashCheckView => ({ isCorrupt: () => isCorrupt(state) }),
+  start: (state) => offerSummary(state.system, 'hashCheck', () => summaryOf(state)),
   handle,
 });
+
+function summaryOf(state: HashCheckState): BriefSummary {
+  const { hash_check_ms } = state.settings;
+  const usual = hash_check_ms === 0 ? 'off' : 'scheduled';
+  return {
+    state: isCorrupt(state) ? 'stores differ' : usual,
+    queued: 0,
+    facts: {
+      'compares every': hash_check_ms === 0 ? 'never' : durationText(hash_check_ms),
+      'last hashed revision': state.report.revision || 'none yet',
+    },
+  };
+}
 
 function open(input: HashCheckInput, system: System): HashCheckState {
   const now_ms = input.ports.clock.now_ms();

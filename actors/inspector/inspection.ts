@@ -1,6 +1,7 @@
 /** One inspection of a running actor system: turns XState's inspection events into frames of bounded size. */
 import type { ActorRefLike, InspectionEvent } from 'xstate';
 import { actionName, guardName } from '../../machines/chart-labels.js';
+import type { ActorSummaries } from '../../common/api/actor-summaries.js';
 import { inReleasedWords, withReleasedType } from '../../common/compat/feed-names.js';
 import type {
   Inspected,
@@ -61,6 +62,7 @@ export interface InspectionParts {
   readonly self: MemberId;
   nameOf(member: MemberId): string;
   summary(requests: number): Omit<MemberSummaryReport, 'type' | 'createdAt'> | null;
+  actorSummaries(isWanted: (actor: string) => boolean): Partial<ActorSummaries>;
   wall_ms(): number;
 }
 
@@ -90,6 +92,8 @@ interface View {
   /** The receiver of the message just reported. Its microsteps are reported too. */
   following: InspectedActor | null;
   requests: number;
+  /** Messages to other members, by type. */
+  readonly sent: Record<string, number>;
   frames: number;
 }
 
@@ -110,6 +114,7 @@ export function openInspection(parts: InspectionParts): Inspection {
     events: [],
     following: null,
     requests: 0,
+    sent: {},
     frames: 0,
   };
   announce(view, parts.root);
@@ -135,7 +140,11 @@ function frame(view: View): ReturnType<Inspection['frame']> {
   if (boxes.length > 0) events.push({ type: 'quorate.mailboxes', createdAt: createdAt(view), boxes });
   const summary = view.frames % SUMMARY_EVERY_FRAMES === 0 ? parts.summary(view.requests) : null;
   view.frames++;
-  if (summary !== null) events.push({ type: 'quorate.standing', createdAt: createdAt(view), ...summary });
+  if (summary !== null) {
+    // They are a field and no event of their own, because released pages fail on an event that they do not know.
+    const actors = parts.actorSummaries((name) => wantsNamed(view, name, 'snapshot'));
+    events.push({ type: 'quorate.standing', createdAt: createdAt(view), ...summary, sent: { ...view.sent }, actors });
+  }
   view.events = [];
   return { events, untold: view.budget.renew() };
 }
@@ -144,9 +153,12 @@ const SUMMARY_EVERY_FRAMES = 2;
 
 const createdAt = ({ parts }: View): string => String(parts.wall_ms());
 
-function wants({ parts }: View, actor: InspectedActor, kind: InspectionKind): boolean {
+const wants = (view: View, actor: InspectedActor, kind: InspectionKind): boolean =>
+  wantsNamed(view, actor.systemId ?? actor.id, kind);
+
+function wantsNamed({ parts }: View, name: string, kind: InspectionKind): boolean {
   const { kinds, actors } = parts.request.filter;
-  return kinds.includes(kind) && (actors.length === 0 || actors.includes(actor.systemId ?? actor.id));
+  return kinds.includes(kind) && (actors.length === 0 || actors.includes(name));
 }
 
 /** Reports the actor and its descendants. */
@@ -182,8 +194,9 @@ function observeMessage(
       view.inspector.event(target, redact(event), source === null ? {} : { source });
     }
   }
-  if (!parts.request.filter.kinds.includes('letter')) return;
   for (const { way, peer, message } of peerMessagesOf(parts.self, target.systemId, event)) {
+    if (way === 'sent') view.sent[message.type] = (view.sent[message.type] ?? 0) + 1;
+    if (!parts.request.filter.kinds.includes('letter')) continue;
     const isInBudget = budget.take(`${way} ${peer} ${message.type}`);
     if (!isInBudget) continue;
     view.events.push({

@@ -16,6 +16,7 @@ import type { NodePorts } from '../shared/ports.js';
 import type { InspectorView } from '../shared/views/inspector.js';
 import { withView } from '../shared/views/with-view.js';
 import { memberName, memberSummaryOf } from './member-summary.js';
+import { offerSummary, summariesNow } from '../shared/views/summaries.js';
 
 export interface InspectorInput {
   readonly ports: Pick<NodePorts, 'kv' | 'peers' | 'drill' | 'clock' | 'logger'>;
@@ -42,6 +43,12 @@ export const inspectorActor = withView({
     open: new Map(),
   }),
   view: ({ open }): InspectorView => ({ inspections: () => open.size }),
+  start: ({ system, open, ports }) =>
+    offerSummary(system, 'inspector', () => ({
+      state: 'reporting',
+      queued: 0,
+      facts: { 'open inspections': open.size, drills: ports.drill === null ? 'off' : 'allowed' },
+    })),
   handle,
   close: (state) => endAll(state, CLOSING),
 });
@@ -90,6 +97,7 @@ function begin(
     self: self.member.id,
     nameOf: (id) => memberName(system, id),
     summary: (requests) => memberSummaryOf(system, ports, state.cluster, requests),
+    actorSummaries: (isWanted) => summariesNow(system, isWanted),
     wall_ms: () => clock.wall_ms(),
   });
   const subscription = system.inspect((event) => inspection.observe(event));

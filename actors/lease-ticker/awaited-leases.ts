@@ -10,6 +10,10 @@ export class AwaitedLeases {
 
   constructor(private readonly propose: Propose) {}
 
+  get size(): number {
+    return this.#requests.size;
+  }
+
   has(id: bigint): boolean {
     return this.#requests.has(id);
   }

@@ -12,6 +12,8 @@ import type { NodePorts, NodeSettings } from '../shared/ports.js';
 import { type RunningChart, type StartChart, withChart } from '../shared/views/with-chart.js';
 import { AwaitedLeases } from './awaited-leases.js';
 import { type Propose, TimedLeases } from './timed-leases.js';
+import { offerSummary } from '../shared/views/summaries.js';
+import { tickerSummary } from './ticker-summary.js';
 
 export interface LeaseTickerInput {
   readonly ports: Pick<NodePorts, 'kv' | 'clock' | 'vitals'>;
@@ -39,6 +41,7 @@ class LeaseTicker {
     this.#tick_ms = settings.tick_ms;
     const actions = { startTimers: () => this.#leases.start(), discardTimers: () => this.#leases.discard() };
     this.chart = start(leaseTickerMachine.provide({ actions }));
+    offerSummary(system, 'leaseTicker', () => tickerSummary(ports, this.#leases.expiring(), this.#awaited.size));
   }
 
   handle(message: LeaseTickerMessage): void {

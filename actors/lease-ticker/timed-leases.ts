@@ -2,6 +2,7 @@
  * The leases that this leader times. machines/lease-timers.ts decides what is due; this class proposes the checkpoints
  * and revocations, and holds the renewals that wait for one of them.
  */
+import { SUMMARY_ROWS_MAX } from '../../common/api/actor-summaries.js';
 import { errorOf, type QuorateError } from '../../common/api/errors.js';
 import type { LeaseCheckpoint } from '../../common/api/leases.js';
 import type { ResultBody } from '../../common/operations/registry.js';
@@ -9,6 +10,8 @@ import {
   addLease,
   confirmCleared,
   dropLease,
+  type Expiring,
+  nextToExpire,
   remainingOf,
   renewLease,
   reviveLease,
@@ -65,6 +68,10 @@ export class TimedLeases {
   timeToLive(id: bigint): ResultBody<'lease.timetolive'> {
     const ttl_ms = Math.floor(remainingOf(this.#timers, id, this.ports.clock.now_ms()) ?? -1);
     return { id, ttl_ms, granted_ttl_ms: ttlOf(this.#timers, id), keys: [] };
+  }
+
+  expiring(): Expiring {
+    return nextToExpire(this.#timers, SUMMARY_ROWS_MAX);
   }
 
   times(): LeaseTimes {

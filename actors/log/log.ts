@@ -2,30 +2,44 @@
 import type { EffectOf, Entry, Envelope } from '../../common/raft-types.js';
 import type { LogStore } from '../../store/ports.js';
 import { groupCommitActor } from '../shared/queues/group-commit.js';
-import { deliver, post } from '../shared/messages/dispatch.js';
+import { deliver, post, type System } from '../shared/messages/dispatch.js';
 import type { LogJob } from '../shared/messages/log.js';
-import type { RuntimeStats } from '../shared/ports.js';
+import type { NodePorts } from '../shared/ports.js';
 import { timed } from '../shared/services/metric-counters.js';
+import { offerSummary } from '../shared/views/summaries.js';
+import { LogSummarizer } from './log-summary.js';
 
 type Persist = EffectOf<'persist'>;
 
-export const logWriterActor = (log: LogStore, vitals: RuntimeStats) =>
-  groupCommitActor<LogJob, void>((system) => ({
-    groupSize,
-    write: (jobs) => timed(vitals, 'log', () => run(log, jobs)),
-    written: (jobs) => {
-      // [safety] Messages that depend on the write are sent only here, after it is durable.
-      const envelopes = jobs.flatMap((job): readonly Envelope[] => (job.type === 'persist' ? job.messages : []));
-      deliver(system, envelopes);
-      for (const job of jobs) {
-        if (job.type !== 'install') continue;
-        const { mark, stateDirectory } = job;
-        post(system, 'apply', { type: 'add', items: [{ type: 'switch', mark, stateDirectory }] });
-        // The old state must be flushed before the switch.
-        post(system, 'state', { type: 'flushRequested' });
-      }
-    },
-  }));
+export const logWriterActor = (ports: Pick<NodePorts, 'log' | 'clock' | 'vitals'>) =>
+  groupCommitActor<LogJob, void>((system, queue) => {
+    const summarizer = new LogSummarizer(ports, system, queue);
+    offerSummary(system, 'log', () => summarizer.summary());
+    return {
+      groupSize,
+      write: (jobs) => {
+        summarizer.noteWriting();
+        return timed(ports.vitals, 'log', () => run(ports.log, jobs));
+      },
+      written: (jobs) => {
+        summarizer.noteWritten(jobs);
+        announce(system, jobs);
+      },
+    };
+  });
+
+/** [safety] Messages that depend on the write are sent only here, after it is durable. */
+function announce(system: System, jobs: readonly LogJob[]): void {
+  const envelopes = jobs.flatMap((job): readonly Envelope[] => (job.type === 'persist' ? job.messages : []));
+  deliver(system, envelopes);
+  for (const job of jobs) {
+    if (job.type !== 'install') continue;
+    const { mark, stateDirectory } = job;
+    post(system, 'apply', { type: 'add', items: [{ type: 'switch', mark, stateDirectory }] });
+    // The old state must be flushed before the switch.
+    post(system, 'state', { type: 'flushRequested' });
+  }
+}
 
 /** Neighbouring `persist` jobs are one group. Any other job is a group of its own. */
 function groupSize(waiting: readonly LogJob[]): number {

@@ -37,6 +37,8 @@ import {
 import { joinRequest } from '../shared/messages/join-request.js';
 import { stateOf } from '../shared/responses/member-list.js';
 import { type MembersInput, type MembersState } from './state.js';
+import { offerSummary } from '../shared/views/summaries.js';
+import type { BriefSummary } from '../../common/api/actor-summaries.js';
 
 /** Progress reports and other repeated messages are sent once in this many ticks. */
 const REPEAT_TICKS = 6;
@@ -45,8 +47,15 @@ export const membersActor = (machine: typeof changeMachine) =>
   withView({
     open: (input: MembersInput, system, self) => open(input, system, self, machine),
     view: (state): MembersView => ({ isRemoved: (member) => state.removed.has(member), catchUp: () => state.catchUp }),
+    start: (state) => offerSummary(state.system, 'members', () => summaryOf(state)),
     handle,
   });
+
+const summaryOf = ({ current, jobs, committed, removed }: MembersState): BriefSummary => ({
+  state: current === null ? 'idle' : 'changing',
+  queued: jobs.length,
+  facts: { voters: committed?.voters.length ?? 0, learners: committed?.learners.length ?? 0, removed: removed.size },
+});
 
 function open(input: MembersInput, system: System, self: AnyActorRef, machine: typeof changeMachine): MembersState {
   const { clock, logger } = input.ports;

@@ -44,7 +44,7 @@ export function nodeActorsMachine(ports: NodePorts, raft: Raft, change: Change) 
     types: { context: {} as NodeActorsInput, input: {} as NodeActorsInput },
     actors: {
       raft,
-      log: logWriterActor(ports.log, ports.vitals),
+      log: logWriterActor(ports),
       apply: applyActor(ports),
       state: stateWriterActor(ports.kv, ports.vitals),
       backup: backupActor,

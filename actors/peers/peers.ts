@@ -1,7 +1,7 @@
 /** The actor that sends Raft's messages to the other members, and tracks the messages that it receives. */
 import { unreachable } from '../../common/base/invariant.js';
 import type { ClusterId, Configuration, EffectOf, Member, MemberId } from '../../common/raft-types.js';
-import type { Outgoing, Self } from '../../transport/ports/peers.js';
+import type { Outgoing, Self, PeerMeters } from '../../transport/ports/peers.js';
 import { gossipClientUrls } from './client-urls.js';
 import { newerFormatError, supersededError } from '../shared/errors.js';
 import { logDroppedFrames, logUnknownMembers } from '../shared/logging/peer-warnings.js';
@@ -18,6 +18,9 @@ import type { PeersView } from '../shared/views/peers.js';
 import { withView } from '../shared/views/with-view.js';
 import { Observer } from './observer.js';
 import { findMember } from '../../common/api/members.js';
+import { offerSummary } from '../shared/views/summaries.js';
+import type { BriefSummary } from '../../common/api/actor-summaries.js';
+import { sizeText } from '../../common/text/amounts.js';
 
 export interface PeersInput {
   readonly ports: Pick<NodePorts, 'peers' | 'log' | 'identity' | 'secrets' | 'clock' | 'logger'>;
@@ -52,13 +55,30 @@ type PeersState = ReturnType<typeof openPeers>;
 export const peersActor = withView({
   open: openPeers,
   view: ({ clientUrls }): PeersView => ({ reports: () => clientUrls.reports() }),
-  start: ({ ports, cluster, configuration }) => ports.peers.join(cluster, configuration),
+  start: ({ ports, cluster, configuration, system }) => {
+    ports.peers.join(cluster, configuration);
+    offerSummary(system, 'peers', () => summaryOf(ports.peers.meters));
+  },
   handle,
   close: ({ notices, leaderProbe }) => {
     notices.close();
     leaderProbe.close();
   },
 });
+
+/** Messages go to the transport at once, so none waits here. */
+function summaryOf({ members, heartbeats_unsent }: PeerMeters): BriefSummary {
+  const all = [...members.values()];
+  return {
+    state: 'sending',
+    queued: 0,
+    facts: {
+      sent: sizeText(all.reduce((sum, { sent_bytes }) => sum + sent_bytes, 0)),
+      received: sizeText(all.reduce((sum, { received_bytes }) => sum + received_bytes, 0)),
+      'unsent heartbeats': heartbeats_unsent,
+    },
+  };
+}
 
 function handle(state: PeersState, message: PeersMessage): void {
   switch (message.type) {

@@ -16,8 +16,23 @@ import { withView } from '../shared/views/with-view.js';
 import { createParts, type Parts } from './parts.js';
 import { errorOfRejection } from './responses.js';
 import { statusViewOf } from './view.js';
+import { offerSummary } from '../shared/views/summaries.js';
+import type { BriefSummary } from '../../common/api/actor-summaries.js';
 
-export const requestsActor = withView({ open: createParts, view: statusViewOf, handle, close });
+export const requestsActor = withView({ open: createParts, view: statusViewOf, start, handle, close });
+
+function start(parts: Parts): void {
+  offerSummary(parts.context.system, 'requests', () => summaryOf(parts));
+}
+
+function summaryOf({ status, writes, reads, admission }: Parts): BriefSummary {
+  const serving = status.serving === null ? 'serving reads' : 'serving';
+  return {
+    state: status.draining ? 'draining' : serving,
+    queued: admission.waiting,
+    facts: { 'pending writes': writes.size, 'pending reads': reads.size },
+  };
+}
 
 function handle(parts: Parts, message: RequestsMessage): void {
   const { admission, rounds, writes, reads, status } = parts;

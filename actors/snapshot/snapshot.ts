@@ -1,5 +1,6 @@
 /** The actor that streams this member's state to followers, and fetches the leader's for the log writer to install. */
 import { fromCallback } from 'xstate';
+import type { BriefSummary } from '../../common/api/actor-summaries.js';
 import { unreachable } from '../../common/base/invariant.js';
 import { limits } from '../../common/limits.js';
 import type { ClusterId, EffectOf, Index, MemberId } from '../../common/raft-types.js';
@@ -10,6 +11,7 @@ import type { SnapshotMessage } from '../shared/messages/snapshot.js';
 import type { NodePorts } from '../shared/ports.js';
 import { paced } from './pace.js';
 import { OfferedPieces, offerId, pullAhead } from './chunks.js';
+import { offerSummary } from '../shared/views/summaries.js';
 
 export interface SnapshotInput {
   readonly ports: Pick<NodePorts, 'kv' | 'snapshots' | 'log' | 'peers' | 'clock' | 'random' | 'logger'>;
@@ -47,6 +49,7 @@ const PULL_TRIES = 5;
 export const snapshotActor = fromCallback<SnapshotMessage, SnapshotInput>(({ receive, input, system }) => {
   const state: SnapshotsState = { ...input, system, streams: new Map(), fetching: null, ended: Promise.resolve() };
   receive((message) => handle(state, message));
+  offerSummary(system, 'snapshot', () => summaryOf(state));
   return () => {
     state.fetching?.giveUp();
     state.fetching = null;
@@ -55,6 +58,19 @@ export const snapshotActor = fromCallback<SnapshotMessage, SnapshotInput>(({ rec
     });
   };
 });
+
+function summaryOf({ streams, fetching, ports }: SnapshotsState): BriefSummary {
+  const sending = streams.size > 0 ? 'sending' : 'idle';
+  return {
+    state: fetching === null ? sending : 'fetching',
+    queued: streams.size + (fetching === null ? 0 : 1),
+    facts: {
+      'offered to others': streams.size,
+      'fetching up to index': fetching?.index ?? 'none',
+      'log begins after index': ports.log.start.index,
+    },
+  };
+}
 
 function handle(state: SnapshotsState, message: SnapshotMessage): void {
   switch (message.type) {

@@ -16,6 +16,10 @@ export class CatchUpQueue {
     return this.#ready;
   }
 
+  get throttled(): ReadonlySet<WatcherRecord> {
+    return this.#throttled;
+  }
+
   /** Does nothing unless the watcher needs a read. */
   add(watcher: WatcherRecord): void {
     if (this.#mayRead(watcher)) this.#ready.add(watcher);

@@ -31,6 +31,10 @@ export class CatchUp {
 
   constructor(private readonly parts: Parts) {}
 
+  get reading(): ReadonlySet<Group> {
+    return this.#reading;
+  }
+
   /** Continues the transfers, and starts reads for queued watchers, up to the limit on concurrent reads. */
   startReads(): void {
     const { transfers, queue } = this.parts;

@@ -45,6 +45,10 @@ export class Delivery {
     return this.#applied.index;
   }
 
+  get appliedRevision(): number {
+    return this.#applied.revision;
+  }
+
   gather({ index, revision, events }: AppliedChanges): void {
     // [safety] A snapshot skips revisions. The next delivery must start with that gap, so that all watchers catch up.
     const first = events[0]?.revision ?? revision + 1;

@@ -9,6 +9,7 @@ import { HistoryReads } from './history-reads.js';
 import type { WatchHubInput } from './input.js';
 import { postToHub } from './messages.js';
 import { Pace } from './pace.js';
+import { PausedWatchers } from './paused-watchers.js';
 import { Polls } from './polls.js';
 import { PreviousValues } from './previous-values.js';
 import { Progress } from './progress.js';
@@ -56,6 +57,7 @@ export function buildParts(input: WatchHubInput, system: System, isLearner: () =
 
   // What clients ask for.
   const progress = new Progress({ kv, watch_progress_ms, status, channels, sessions });
+  const paused = new PausedWatchers(clock);
   const requests = new StreamRequests({
     kv,
     system,
@@ -67,6 +69,7 @@ export function buildParts(input: WatchHubInput, system: System, isLearner: () =
     catchUp,
     progress,
     delivery,
+    paused,
     committedAtStart,
     isLearner,
   });
@@ -77,6 +80,7 @@ export function buildParts(input: WatchHubInput, system: System, isLearner: () =
     status,
     memory,
     traffic,
+    channels,
     queue,
     pace,
     sessions,
@@ -85,6 +89,7 @@ export function buildParts(input: WatchHubInput, system: System, isLearner: () =
     previousValues,
     delivery,
     progress,
+    paused,
     requests,
     polls,
   };

@@ -14,6 +14,7 @@ import type { CatchUpQueue } from './catch-up-queue.js';
 import type { CatchUp } from './catch-up.js';
 import type { Delivery } from './delivery.js';
 import type { WatchedStore } from './input.js';
+import type { PausedWatchers } from './paused-watchers.js';
 import type { Progress } from './progress.js';
 import { acknowledge, enqueue, rejectionByStream, rejectionOf } from './served-stream.js';
 import { beginsInPast, type Session, type WaitingRequest } from './session.js';
@@ -29,9 +30,10 @@ interface Parts {
   readonly traffic: WatchTraffic;
   readonly sessions: Sessions;
   readonly queue: CatchUpQueue;
+  readonly paused: PausedWatchers;
   readonly catchUp: CatchUp;
   readonly progress: Progress;
-  readonly delivery: Pick<Delivery, 'appliedIndex'>;
+  readonly delivery: Pick<Delivery, 'appliedIndex' | 'appliedRevision'>;
   readonly committedAtStart: number;
   readonly isLearner: () => boolean;
 }
@@ -89,9 +91,10 @@ export class StreamRequests {
   }
 
   #handle(session: Session, request: WaitingRequest['request'], principal: Principal): void {
-    const { sessions, progress, queue, catchUp } = this.parts;
+    const { sessions, progress, queue, catchUp, paused, delivery } = this.parts;
     switch (request.type) {
       case 'create':
+        paused.noteCreated(request.create, principal);
         this.#create(session, request.create, principal);
         break;
       case 'noMemory':
@@ -100,7 +103,9 @@ export class StreamRequests {
       case 'cancel': {
         // As in etcd, an unknown id gets no response.
         const watcher = session.watchers.get(request.watch_id);
-        if (watcher !== undefined) sessions.cancel(watcher);
+        if (watcher === undefined) break;
+        if (request.paused === true) paused.add(watcher, delivery.appliedRevision);
+        sessions.cancel(watcher);
         break;
       }
       case 'progress':

@@ -43,6 +43,10 @@ export class Transfers {
 
   constructor(private readonly parts: Parts) {}
 
+  get all(): ReadonlySet<Group> {
+    return this.#all;
+  }
+
   /** Queues the transfer of revision `next` to the group, or adds its watchers to the same one in the queue. */
   add(group: Group): void {
     const { watchers, next: revision } = group;

@@ -44,6 +44,8 @@ import type { Poll } from '../shared/messages/watch-hub.js';
 import { isFetchingState } from '../shared/views/raft.js';
 import type { WatchStats } from '../shared/views/watch-hub.js';
 import { type RunningChart, type StartChart, withChart } from '../shared/views/with-chart.js';
+import { offerSummary } from '../shared/views/summaries.js';
+import { hubSummary } from './hub-summary.js';
 import type { WatchHubInput } from './input.js';
 import type { HubMessage } from './messages.js';
 import { buildParts, type HubParts } from './parts.js';
@@ -65,6 +67,7 @@ class WatchHub {
     this.chart = start(watchHubMachine.provide({ actions: { endStreams: () => this.#endStreams() } }));
     this.#parts = buildParts(input, system, () => this.chart.snapshot.hasTag('learner'));
     this.#ticked_ms = input.ports.clock.now_ms();
+    offerSummary(system, 'watchHub', () => hubSummary(this.#parts));
   }
 
   handle(message: HubMessage): void {

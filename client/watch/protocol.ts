@@ -165,11 +165,16 @@ const sessionAt = ({ connection }: StreamState, subject: string): WatchSession =
   subject,
   member: memberOfWatch(subject),
   send: (request, principal) => {
-    const origins = request.type === 'create' ? writeOrigins([request.create]) : '';
-    const headers = origins === '' ? undefined : new Map([[headerNames.origins, origins]]);
-    return connection.link.publish(subject, encodeWatchRequest(request, 'msgpack', tokenToSend(principal)), headers);
+    const body = encodeWatchRequest(request, 'msgpack', tokenToSend(principal));
+    return connection.link.publish(subject, body, headersOf(request));
   },
 });
+
+function headersOf(request: WatchRequest): ReadonlyMap<string, string> | undefined {
+  if (request.type === 'cancel' && request.paused === true) return new Map([[headerNames.paused, 'yes']]);
+  const origins = request.type === 'create' ? writeOrigins([request.create]) : '';
+  return origins === '' ? undefined : new Map([[headerNames.origins, origins]]);
+}
 
 /** Handles a message from NATS or from the local member. */
 export function receive(stream: StreamState, message: WatchMessage, bytes: number, session: WatchSession | null): void {

@@ -87,14 +87,14 @@ export function openWatchStream(connection: ConnectionState, requireLeader: bool
       if (stream.session !== null) sendCreate(stream, subscription);
       else stream.send({ type: 'wanted' });
     },
-    remove: (subscription) => {
+    remove: (subscription, paused) => {
       const isAtMember = stream.accepted.has(subscription.id) || stream.creating.has(subscription.id);
       stream.subscriptions.delete(subscription.id);
       // [safety] Later progress marks for the whole stream must not advance this watcher.
       stream.accepted.delete(subscription.id);
       stream.unsent.delete(subscription);
       stream.waiting.delete(subscription);
-      if (isAtMember) sendRequest(stream, { type: 'cancel', watch_id: subscription.id });
+      if (isAtMember) sendRequest(stream, { type: 'cancel', watch_id: subscription.id, paused });
       if (stream.subscriptions.size > 0) return;
       stream.send({ type: 'emptied' });
     },

@@ -17,7 +17,8 @@ export interface WatchStream {
   /** The member that it is connected or connecting to, if that is known. */
   readonly member: string | undefined;
   add(subscription: Subscription): void;
-  remove(subscription: Subscription): void;
+  /** `paused`: it leaves because its buffer is full. */
+  remove(subscription: Subscription, paused: boolean): void;
   requestProgress(): void;
   /** Retries up to `count` of the watchers for which no member had memory. */
   retryWaiting(count: number): void;
@@ -116,11 +117,11 @@ export class Subscription {
   }
 
   /** Leaves the stream. The member keeps nothing for it; `attach` resumes from its position. */
-  detach(): void {
+  detach({ paused = false } = {}): void {
     const { stream } = this;
     if (stream === null) return;
     this.stream = null;
-    stream.remove(this);
+    stream.remove(this, paused);
     this.dropFragments();
   }
 

@@ -132,7 +132,7 @@ class WatcherState implements Subscriber, BufferOwner {
       }
     }
     this.buffer.add(response);
-    if (this.buffer.isFull) this.subscription.detach();
+    if (this.buffer.isFull) this.subscription.detach({ paused: true });
   }
 
   taken(): void {

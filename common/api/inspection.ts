@@ -2,6 +2,7 @@
  * The types of the inspection feed, all plain JSON. XState's events have the shape that `@statelyai/inspect` gives
  * them; Quorate's additions have types that begin with `quorate.`.
  */
+import type { ActorSummaries } from './actor-summaries.js';
 
 interface ActorEvent {
   /** The actor's id. Ids are counted per process, so they are unique only together with the frame's `life`. */
@@ -109,6 +110,10 @@ export interface MemberSummaryReport {
   readonly membership?: ReportedMembership;
   /** As in the member's status. Absent in older versions, and null while it has none. */
   readonly nats_server?: { readonly address: string; readonly name: string; readonly round_trip_ms: number } | null;
+  /** Raft's messages to other members since the inspection began, by type. Absent in older versions. */
+  readonly sent?: Readonly<Record<string, number>>;
+  /** Those that the filter selects. Absent in older versions. */
+  readonly actors?: Partial<ActorSummaries>;
 }
 
 /** The latest configuration that a member knows to be committed. */

@@ -34,7 +34,8 @@ export interface WatchCreate {
 
 export type WatchRequest =
   | { readonly type: 'create'; readonly create: WatchCreate }
-  | { readonly type: 'cancel'; readonly watch_id: number }
+  /** `paused`: the client's buffer is full, and it will create the watcher again. Only the inspector shows this. */
+  | { readonly type: 'cancel'; readonly watch_id: number; readonly paused?: boolean }
   | { readonly type: 'progress' }
   /** Every message up to this number has been received and processed. */
   | { readonly type: 'acknowledge'; readonly number: number }

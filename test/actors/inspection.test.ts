@@ -65,6 +65,7 @@ function inspect(root: AnyActor, filter: Partial<InspectionRequest['filter']> = 
     self: memberId(1n),
     nameOf: (id) => `n${id}`,
     summary: () => null,
+    actorSummaries: () => ({}),
     wall_ms: () => 1_000,
   });
   root.system.inspect((event) => inspection.observe(event));

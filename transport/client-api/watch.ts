@@ -55,6 +55,7 @@ export function openWatch(
         const { token: own, ...request } = decodeWatchRequest(body);
         liveness.received(request);
         if (request.type === 'create') request.create = { ...request.create, origin: originsIn(later, message)(0) };
+        if (request.type === 'cancel' && later.header(headerNames.paused) === 'yes') request.paused = true;
         // [safety] The first watcher's token is its own: one stream carries the watchers of many users.
         listener.received(request, principalIn(message, own));
       } catch (error) {

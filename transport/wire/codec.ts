@@ -37,6 +37,8 @@ export const headerNames = {
   mark: 'Quorate-Mark',
   /** `yes`, with a mark: a heartbeat waits at the member. */
   delayed: 'Quorate-Delayed',
+  /** `yes`, with the request to cancel a watcher: its program is not reading. Released members refuse a new field. */
+  paused: 'Quorate-Paused',
   /** The `max_payload` of the client's server, where that is below 1 MiB. */
   maxPayload: 'Quorate-Max-Payload',
   /** Names the client's connection, which the reply subject does not show through an import. */

@@ -21,6 +21,12 @@ export interface GroupCommitOptions<Item, Written, Other = never> {
   readonly other?: (message: Other) => void;
 }
 
+/** A read-only view of the items that are not written yet. */
+export interface GroupQueue<Item> {
+  writing(): readonly Item[];
+  waiting(): readonly Item[];
+}
+
 type GroupCommitMessage<Item, Written> =
   | { readonly type: 'add'; readonly items: readonly Item[] }
   | { readonly type: 'written'; readonly outcome: Written }
@@ -28,9 +34,11 @@ type GroupCommitMessage<Item, Written> =
 
 /** A failed write is not retried: the actor ends with its error. */
 export const groupCommitActor = <Item, Written, Other extends EventObject = never>(
-  start: (system: System) => GroupCommitOptions<Item, Written, Other>,
+  start: (system: System, queue: GroupQueue<Item>) => GroupCommitOptions<Item, Written, Other>,
 ): CallbackActorLogic<GroupCommitMessage<Item, Written> | Other> =>
   fromCallback(({ receive, self, system }) => {
+    let writing: readonly Item[] | null = null;
+    let waiting: readonly Item[] = [];
     const {
       items_max = ITEMS_MAX,
       groupSize = (waiting) => waiting.length,
@@ -38,9 +46,7 @@ export const groupCommitActor = <Item, Written, Other extends EventObject = neve
       written,
       leftOver,
       other,
-    } = start(system);
-    let writing: readonly Item[] | null = null;
-    let waiting: readonly Item[] = [];
+    } = start(system, { writing: () => writing ?? [], waiting: () => waiting });
 
     const begin = (ready: readonly Item[]): void => {
       const size = groupSize(ready);

@@ -38,6 +38,7 @@ const ofRequests: Record<RequestHeader, object> = {
   client: text('How `quoratectl top` shows the client: `NAME` or `NAME|ADDRESS`.'),
   origins: text('Set by gateways: the clients whose requests the message carries.'),
   answersHeartbeats: yes('The client acknowledges each heartbeat of its watch stream.'),
+  paused: yes('With a cancel on a watch stream: the client is not reading, and will create the watcher again.'),
   marks: yes('The client returns the marks of its watch stream.'),
   connection: text("A name for the client's connection, for requests through an import."),
   unordered: yes('A request of this batch may pass earlier requests that wait for a rate limit.'),

@@ -7,6 +7,7 @@ import type { WatchCreate, WatchEvent, WatchMessage, WatchRequest } from '../../
 import { clientHandlers } from '../../../actors/node/client-handlers.js';
 import { post, type System } from '../../../actors/shared/messages/dispatch.js';
 import type { WatchHubMessage } from '../../../actors/shared/messages/watch-hub.js';
+import { summariesNow } from '../../../actors/shared/views/summaries.js';
 import { watchHubActor } from '../../../actors/watch-hub/watch-hub.js';
 import { defaultWatch } from '../../../common/api/default-requests.js';
 import { ANONYMOUS } from '../../../common/api/principal.js';
@@ -125,6 +126,7 @@ export async function openHub(commit = 0) {
     write,
     deliver,
     open,
+    summary: () => summariesNow(system, () => true).watchHub ?? assert.fail('the hub offers no summary'),
     /** Ends the node's actors, as a full disk does. */
     fail: () => {
       actor.subscribe({ error: () => undefined });

@@ -1,0 +1,56 @@
+/** The apply actor's summary for the inspection feed: its backlog, and the last commands with their revisions. */
+import { type AppliedSummary, type ApplySummary, SUMMARY_ROWS_MAX } from '../../common/api/actor-summaries.js';
+import type { Entry } from '../../common/raft-types.js';
+import type { AppliedEntry, KvStore } from '../../store/ports.js';
+import { entrySummary } from '../shared/entry-summary.js';
+import type { GroupQueue } from '../shared/queues/group-commit.js';
+import type { ApplyJob } from '../shared/messages/apply.js';
+import type { System } from '../shared/messages/dispatch.js';
+import { isInspected } from '../shared/views/summaries.js';
+import type { FlushTracker } from './flush-tracker.js';
+
+/** An entry with its outcome. It is decoded only if a summary shows it. */
+interface Noted extends Pick<AppliedSummary, 'revision' | 'events' | 'error'> {
+  readonly entry: Entry;
+}
+
+export class ApplySummarizer {
+  readonly #last: Noted[] = [];
+
+  constructor(
+    private readonly kv: KvStore,
+    private readonly system: System,
+    private readonly queue: GroupQueue<ApplyJob>,
+    private readonly flushes: FlushTracker,
+  ) {}
+
+  /** `applied` has the results of the first of `entries`. */
+  noteApplied(entries: readonly Entry[], applied: readonly AppliedEntry[]): void {
+    const last = this.#last;
+    if (!isInspected(this.system)) {
+      // The next inspection must not take older commands for the last ones.
+      last.length = 0;
+      return;
+    }
+    for (let at = Math.max(0, applied.length - SUMMARY_ROWS_MAX); at < applied.length; at++) {
+      const { revision, events, result } = applied[at] as AppliedEntry;
+      const error = result?.type === 'error' ? result.error : '';
+      last.push({ entry: entries[at] as Entry, revision, events: events.length, error });
+    }
+    last.splice(0, last.length - SUMMARY_ROWS_MAX);
+  }
+
+  summary(): ApplySummary {
+    const { kv, queue, flushes } = this;
+    const jobs = [...queue.writing(), ...queue.waiting()];
+    const work = flushes.isAwaited ? 'waiting for a flush' : 'applying';
+    return {
+      state: jobs.length > 0 ? work : 'idle',
+      queued: jobs.reduce((sum, job) => sum + (job.type === 'apply' ? job.entries.length : 0), 0),
+      flushed: kv.flushed.index,
+      unflushed_bytes: kv.unflushed_bytes,
+      awaits_flush: flushes.isAwaited,
+      commands: this.#last.map(({ entry, ...outcome }) => ({ ...entrySummary(entry), ...outcome })),
+    };
+  }
+}
