@@ -27,6 +27,7 @@ import { userLink } from './login.js';
 import { withOwnServer } from './own-server.js';
 import { openRelay } from './relay.js';
 import { servePage } from './server.js';
+import { ClientAliases } from './client-aliases.js';
 
 export const inspectOptions = {
   'cluster-name': clusterOptions['cluster-name'],
@@ -93,14 +94,15 @@ export async function inspect(given: Given): Promise<number> {
     );
   const examiner = new Examiner(examineNow, realClock, broadcast);
   const link = userLink(connection.state, values['nats-user']);
+  const aliases = new ClientAliases();
   const page = await servePage({
     host: values.host,
     port: values.port,
     directory: fileURLToPath(new URL('page', import.meta.url)),
     framed: values.stately === undefined ? [] : [new URL(values.stately).origin],
-    keys: keyRoutes(client, connection, readable, { cluster, caller: link.caller }, keys, examiner),
+    keys: keyRoutes(client, connection, readable, { cluster, caller: link.caller }, keys, examiner, aliases),
   });
-  const relay = openRelay(link, cluster, realClock, examiner, broadcast);
+  const relay = openRelay(link, cluster, realClock, examiner, aliases, broadcast);
   page.open(relay);
   const address = keys.token === undefined ? page.url : `${page.url}/#cluster?token=${keys.token}`;
   const purpose = keys.mode === 'off' ? '' : ' to watch it and browse its keys';

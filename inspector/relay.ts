@@ -9,6 +9,7 @@ import { LinkError } from '../transport/ports/link.js';
 import { discoverMembers, DISCOVERY_SUBJECT, type MemberInfo } from '../transport/wire/member-info.js';
 import { memberSubject } from '../transport/subjects.js';
 import { errorText } from '../server/process/error-text.js';
+import type { ClientAliases } from './client-aliases.js';
 import type { Examiner } from './examiner.js';
 import type { FeedMessage, PutAnswer, Trouble } from './feed.js';
 import { frameOf, type Known, remember } from './known-actors.js';
@@ -51,6 +52,7 @@ interface Watch {
   readonly link: UserLink;
   readonly cluster: string;
   readonly clock: Clock;
+  readonly aliases: ClientAliases;
   readonly trackedMembers: Map<string, TrackedMember>;
   readonly broadcast: (message: FeedMessage) => void;
   trouble: Trouble;
@@ -63,12 +65,14 @@ export function openRelay(
   cluster: string,
   clock: Clock,
   examiner: Examiner,
+  aliases: ClientAliases,
   broadcast: (message: FeedMessage) => void,
 ): Relay {
   const watch: Watch = {
     link,
     cluster,
     clock,
+    aliases,
     trackedMembers: new Map(),
     broadcast,
     trouble: NO_TROUBLE,
@@ -222,8 +226,9 @@ function receiveFrame(watch: Watch, tracked: TrackedMember, body: Uint8Array): v
   const changed = now_ms - tracked.reported_ms > SILENT_AFTER_MS || tracked.drill !== frame.drill;
   tracked.reported_ms = now_ms;
   tracked.drill = frame.drill;
-  tracked.known = remember(tracked.known, frame);
+  const shown = watch.aliases.hide(frame);
+  tracked.known = remember(tracked.known, shown);
   if (changed) watch.broadcast(membersOf(watch));
-  watch.broadcast({ kind: 'frame', frame });
+  watch.broadcast({ kind: 'frame', frame: shown });
   if (frame.ended !== '') tracked.stop?.();
 }

@@ -8,6 +8,8 @@ import type { Caller } from '../feed.js';
 export interface KeyCalls {
   /** Those of the last diagnosis, with the key prefixes that the feed leaves out. */
   findings(request: object): readonly Finding[];
+  /** The names behind the aliases by which the feed calls the watchers' clients. */
+  clientNames(request: object): readonly (readonly [alias: string, name: string])[];
   /** The Clients view's tables name keys too, so the same access rules hold for them. */
   top(request: object): ShownTables;
   usage(request: object): ShownTables;

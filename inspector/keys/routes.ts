@@ -3,6 +3,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Connection } from '../../client/connection/connection.js';
 import { type Client, QuorateError } from '../../client/index.js';
 import { isError, needsLogin } from '../../common/api/errors.js';
+import type { ClientAliases } from '../client-aliases.js';
 import type { Examiner } from '../examiner.js';
 import { type JsonBody, readJson, respond } from '../json-http.js';
 import { type KeyAccess, refusalOf } from './access.js';
@@ -29,10 +30,12 @@ export function keyRoutes(
   names: Pick<StoreStatus, 'cluster' | 'caller'>,
   access: KeyAccess,
   examiner: Examiner,
+  aliases: ClientAliases,
 ): KeyRoutes {
   const handlers: Handlers = {
     status: async () => ({ ...(await readStatus(readable)), ...names, editable: access.mode === 'edit' }),
     findings: () => Promise.resolve(examiner.unredactedFindings()),
+    clientNames: () => Promise.resolve(aliases.names()),
     list: (_, body) => readListing(readable, body),
     facts: readFacts,
     value: readValue,

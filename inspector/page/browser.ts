@@ -4,7 +4,7 @@ import layoutWorker from 'elkjs/lib/elk-worker.min.js?url';
 import type { PageStore } from './store.js';
 import { type Chart, readChart } from './model/chart.js';
 import { readMessage } from './model/feed.js';
-import { type Drawing, drawingOf, type ElkBox, layoutInput } from './model/layout.js';
+import { type Drawing, drawingOf, type ElkBox, labelledLayoutInput, layoutInput } from './model/layout.js';
 import { createLineCutter } from './model/lines.js';
 
 /** A page that receives nothing still shows how long that has been so. */
@@ -38,9 +38,13 @@ export interface DrawnChart {
 let engine: InstanceType<typeof ELK> | undefined;
 const drawn = new Map<string, Promise<DrawnChart | null>>();
 
-/** Laid out once for each text of a definition, and each state that is unfolded alone. */
-export function drawChart(definition: string, unfolded: string | undefined): Promise<DrawnChart | null> {
-  const key = `${unfolded} ${definition}`;
+/** Laid out once for each text of a definition, and each way to draw it. A labelled chart is drawn whole. */
+export function drawChart(
+  definition: string,
+  unfolded: string | undefined,
+  isLabelled: boolean,
+): Promise<DrawnChart | null> {
+  const key = `${unfolded} ${isLabelled} ${definition}`;
   const known = drawn.get(key);
   if (known !== undefined) return known;
   engine ??= new ELK({ workerUrl: layoutWorker });
@@ -49,7 +53,11 @@ export function drawChart(definition: string, unfolded: string | undefined): Pro
     chart === null
       ? Promise.resolve(null)
       : engine
-          .layout(layoutInput(chart, unfolded) as Parameters<typeof engine.layout>[0])
+          .layout(
+            (isLabelled ? labelledLayoutInput(chart) : layoutInput(chart, unfolded)) as Parameters<
+              typeof engine.layout
+            >[0],
+          )
           .then((laid) => ({ chart, drawing: drawingOf(chart, laid as ElkBox) }));
   drawn.set(key, drawing);
   return drawing;

@@ -3,8 +3,9 @@ import { StrictMode } from 'react';
 import { createRoot } from 'react-dom/client';
 import { themeNow, applyTheme } from './browser.js';
 import { createPageStore } from './store.js';
-import { Views } from './parts/views.js';
+import { Views } from './views.js';
 import './style.css';
+import './actors/actors.css';
 import './keys/keys.css';
 import './clients/clients.css';
 

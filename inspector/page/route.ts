@@ -1,33 +1,51 @@
 /** The part of the page's state that a link holds. It is in the fragment, so keys reach no proxy's log. */
 import { useSyncExternalStore } from 'react';
 
-export interface Route {
-  readonly view: 'cluster' | 'keys' | 'clients';
+interface KeysRoute {
   readonly prefix: string;
   /** Empty: none is selected. */
   readonly key: string;
 }
 
-const listeners = new Set<() => void>();
-let route: Route = { view: 'cluster', prefix: '', key: '' };
-
-export function linkTo({ prefix, key }: Omit<Route, 'view'>): string {
-  const query = new URLSearchParams(Object.entries({ prefix, key }).filter(([, text]) => text !== ''));
-  return query.size === 0 ? '#keys' : `#keys?${query.toString().replaceAll('%2F', '/')}`;
+interface ActorsRoute {
+  /** Empty: whichever member leads. */
+  readonly member: string;
+  readonly actor: string;
 }
+
+const views = ['cluster', 'actors', 'keys', 'clients'] as const;
+
+export interface Route extends KeysRoute, ActorsRoute {
+  readonly view: (typeof views)[number];
+}
+
+const listeners = new Set<() => void>();
+let route: Route = { view: 'cluster', prefix: '', key: '', member: '', actor: '' };
+
+function linkWith(view: Route['view'], fields: Readonly<Record<string, string>>): string {
+  const query = new URLSearchParams(Object.entries(fields).filter(([, text]) => text !== ''));
+  return query.size === 0 ? `#${view}` : `#${view}?${query.toString().replaceAll('%2F', '/')}`;
+}
+
+export const linkTo = ({ prefix, key }: KeysRoute): string => linkWith('keys', { prefix, key });
+
+export const linkToActor = ({ member, actor }: ActorsRoute): string => linkWith('actors', { member, actor });
 
 /** The token is moved out of the address, so that a copied link does not pass it on. */
 function readAddress(): void {
   const query = new URLSearchParams(location.hash.replace(/^[^?]*/, ''));
-  const [view] = location.hash.split('?');
-  route =
-    view === '#keys'
-      ? { view: 'keys', prefix: query.get('prefix') ?? '', key: query.get('key') ?? '' }
-      : { ...route, view: view === '#clients' ? 'clients' : 'cluster' };
-  const token = query.get('token');
-  if (token !== null && /^\w+$/.test(token)) {
-    localStorage.setItem('token', token);
-    history.replaceState(null, '', route.view === 'keys' ? linkTo(route) : `#${route.view}`);
+  const field = (name: string): string => query.get(name) ?? '';
+  const view = views.find((name) => location.hash.split('?')[0] === `#${name}`) ?? 'cluster';
+  route = {
+    ...route,
+    view,
+    ...(view === 'keys' && { prefix: field('prefix'), key: field('key') }),
+    ...(view === 'actors' && { member: field('member'), actor: field('actor') }),
+  };
+  if (/^\w+$/.test(field('token'))) {
+    localStorage.setItem('token', field('token'));
+    const links = { cluster: '#cluster', actors: linkToActor(route), keys: linkTo(route), clients: '#clients' };
+    history.replaceState(null, '', links[view]);
   }
   for (const listener of listeners) listener();
 }
@@ -37,7 +55,7 @@ addEventListener('hashchange', readAddress);
 export const savedToken = (): string => localStorage.getItem('token') ?? '';
 
 /** Only another key is a step for the browser's back button. */
-export function navigate(change: Partial<Omit<Route, 'view'>>): void {
+export function navigate(change: Partial<KeysRoute>): void {
   const next = { ...route, ...change };
   history[next.key === route.key ? 'replaceState' : 'pushState'](null, '', linkTo(next));
   readAddress();

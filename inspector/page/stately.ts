@@ -1,5 +1,5 @@
-/** Forwards the feed to the Stately inspector in a frame, adding only the member's name to ids and names. */
-import type { Inspected, InspectionFrame } from '../../common/api/inspection.js';
+/** Forwards the feed to the Stately inspector in a frame, with the member's name added to ids and names. */
+import type { ActorReport, Inspected, InspectionFrame } from '../../common/api/inspection.js';
 
 /** Events buffered until the inspector listens; actor events are always kept. */
 const WAITING_MAX = 2_000;
@@ -33,8 +33,31 @@ function handedOn(member: string, event: Inspected): object | null {
   return { ...event, ...(Object.fromEntries(ids) as object), ...name };
 }
 
+/** By member and system id: the actors that have no chart, with the summary that each was last given. */
+const chartless = new Map<string, { readonly actor: ActorReport; summary: string }>();
+
+/** Stately shows an actor's context, so the summary of an actor without a chart is sent as that. */
+function summariesAsSnapshots(member: string, event: Inspected): readonly Inspected[] {
+  if (event.type === '@xstate.actor' && event.snapshot.value === undefined) {
+    chartless.set(`${member} ${event.name}`, { actor: event, summary: '' });
+  }
+  if (event.type !== 'quorate.standing') return [];
+  return Object.entries(event.actors ?? {}).flatMap(([name, context]: [string, unknown]): Inspected[] => {
+    const known = chartless.get(`${member} ${name}`);
+    const summary = JSON.stringify(context);
+    if (known === undefined || known.summary === summary) return [];
+    known.summary = summary;
+    const { sessionId, rootId, _version } = known.actor;
+    const common = { sessionId, rootId, _version, id: null, createdAt: event.createdAt };
+    return [
+      { ...common, type: '@xstate.snapshot', event: { type: 'summary' }, snapshot: { status: 'active', context } },
+    ];
+  });
+}
+
 function receive({ member, events }: InspectionFrame): void {
-  const all = events.map((event) => handedOn(member, event)).filter((event) => event !== null);
+  const withSummaries = events.flatMap((event) => [event, ...summariesAsSnapshots(member, event)]);
+  const all = withSummaries.map((event) => handedOn(member, event)).filter((event) => event !== null);
   if (connected) all.forEach(post);
   else {
     waiting.push(...all);

@@ -2,7 +2,7 @@
 import { useEffect, useState } from 'react';
 import type { Caller } from '../feed.js';
 import { applyTheme, onSystemTheme, themeNow } from './browser.js';
-import { linkTo, type Route, useRoute } from './route.js';
+import { linkTo, linkToActor, type Route, useRoute } from './route.js';
 
 export function Title({ current }: { readonly current: Route['view'] }) {
   const route = useRoute();
@@ -14,6 +14,9 @@ export function Title({ current }: { readonly current: Route['view'] }) {
       <nav aria-label="Views">
         <a href="#cluster" aria-current={current === 'cluster' && 'page'}>
           Cluster
+        </a>
+        <a href={linkToActor(route)} aria-current={current === 'actors' && 'page'}>
+          Actors
         </a>
         <a href={linkTo(route)} aria-current={current === 'keys' && 'page'}>
           Keys

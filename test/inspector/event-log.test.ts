@@ -24,11 +24,11 @@ describe('what happened', () => {
     assert.deepEqual(
       eventLog.entries.map(({ at_ms, member, text }) => `${at_ms} ${member} ${text}`),
       [
-        '1000 n1 became a follower',
+        '1000 n1 is a follower',
         '1200 n1 started a pre-vote (preCandidate)',
         '1200 n1 started an election (candidate)',
         '1300 n1 became the leader',
-        '1400 n2 became a follower',
+        '1400 n2 is a follower',
         '1500 n2 became the leader',
       ],
     );
@@ -59,7 +59,7 @@ describe('what happened', () => {
     eventLog.add(frame('n1', 3, 5_000, []));
     assert.deepEqual(
       eventLog.entries.map(({ text }) => text),
-      ['became the leader', 'is unreachable: down, paused or partitioned', 'is reachable again'],
+      ['is the leader', 'is unreachable: down, paused or partitioned', 'is reachable again'],
     );
     const bands = bandsOf(eventLog.of('n1'), { from_ms: 1_000, to_ms: 5_000 });
     assert.deepEqual(
@@ -122,9 +122,9 @@ describe('messages', () => {
       peerMessage('sent', 'n2', 'append.sent'),
     ]),
   ];
-  const select = (filter: Partial<MessageFilter>, most = 100) =>
+  const select = (filter: Partial<MessageFilter>, most = 100, newestFirst = frames) =>
     selectMessages(
-      frames,
+      newestFirst,
       nameOf,
       { scope: { kind: 'between' }, words: '', withTicks: false, ...filter },
       { from_ms: 0, until_ms: 3_000, most },
@@ -156,6 +156,35 @@ describe('messages', () => {
       'n2/raft',
       'n2/peers',
     ]);
+  });
+
+  test('without ticks and heartbeats, what they cause is hidden too, but an append is not', () => {
+    const send = (type: string) => actorMessage('x:3', 'send', 'x:1', { messages: [{ to: 'n2', message: { type } }] });
+    const sent = [send('heartbeat'), actorMessage('x:3', 'waiting'), send('heartbeat.answered'), send('appendEntries')];
+    const count = (withTicks: boolean) =>
+      select({ scope: { kind: 'inside', member: 'n1' }, withTicks }, 100, [frame('n1', 1, 1_000, sent)]).messages
+        .length;
+    assert.deepEqual([count(false), count(true)], [1, 4]);
+  });
+
+  test('of the health checks are hidden, but a client’s read is not', () => {
+    const read = (key: string) => [
+      actorMessage('x:2', 'arrived', undefined, {
+        requests: [{ request: { op: 'kv.range', body: { key, range_end: '' } } }],
+      }),
+      actorMessage('x:1', 'clientRead', 'x:2'),
+    ];
+    const count = (key: string) =>
+      select({ scope: { kind: 'inside', member: 'n1' } }, 100, [frame('n1', 1, 1_000, read(key))]).messages.length;
+    assert.deepEqual([count('\0'), count('greeting')], [0, 2]);
+  });
+
+  test('of a put stay listed behind ten minutes of heartbeats', () => {
+    const idle = Array.from({ length: 18_000 }, () =>
+      frame('n1', 3, 2_500, [peerMessage('sent', 'n2', 'heartbeat.sent')]),
+    );
+    const { messages, isCut } = select({}, 100, [...idle, ...frames]);
+    assert.deepEqual([messages.map(({ type }) => type), isCut], [['appendEntries', 'appendEntriesResponse'], false]);
   });
 
   // Would be red if older messages disappeared without notice.

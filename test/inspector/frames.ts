@@ -41,13 +41,13 @@ export const snapshot =
   });
 
 export const actorMessage =
-  (sessionId: string, type: string, sourceId?: string): Timed =>
+  (sessionId: string, type: string, sourceId?: string, fields: object = {}): Timed =>
   (at_ms) => ({
     type: '@xstate.event',
     sessionId,
     createdAt: String(at_ms),
     _version: '',
-    event: { type },
+    event: { ...fields, type },
     ...(sourceId === undefined ? {} : { sourceId }),
   });
 

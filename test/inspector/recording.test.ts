@@ -1,7 +1,8 @@
 /** The page's recording of the feed, and the state that it gives for any time. */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { actorTree, rateAt, raftOf, roleOf } from '../../inspector/page/model/member.js';
+import { actorTree, raftOf, roleOf } from '../../inspector/page/model/member.js';
+import { rateAt } from '../../inspector/page/model/rate.js';
 import { createLineCutter } from '../../inspector/page/model/lines.js';
 import { createRecording } from '../../inspector/page/model/recording.js';
 import { readRecordedLine } from '../../inspector/page/model/feed.js';

@@ -109,6 +109,7 @@ export const layers: readonly Layer[] = [
       'common/base/file-text.ts',
       'common/text/',
       'common/api/inspection.ts',
+      'common/api/actor-summaries.ts',
       'common/compat/feed-names.ts',
       'server/doctor/rules/examination.ts',
       'machines/chart-labels.ts',

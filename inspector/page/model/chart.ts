@@ -219,6 +219,26 @@ export function labelText({ from, guard, events }: EdgeLabel): string {
   return from === '' ? when : `${from}: ${when}`;
 }
 
+/** A line of text on an arrow. */
+export interface LabelLine {
+  readonly events: string;
+  /** In brackets, as statecharts write it. */
+  readonly guard: string;
+}
+
+const line_characters_max = 30;
+
+/** "tick [shouldCampaign]". A long label has its guard on a second line. */
+export function labelLines({ from, guard, events }: EdgeLabel): readonly LabelLine[] {
+  const when = `${from === '' ? '' : `${from}: `}${eventsText(events) || 'always'}`;
+  if (guard === '') return [{ events: when, guard: '' }];
+  if (when.length + guard.length <= line_characters_max) return [{ events: when, guard: ` [${guard}]` }];
+  return [
+    { events: when, guard: '' },
+    { events: '', guard: `  [${guard}]` },
+  ];
+}
+
 const lastOf = (id: string): string => id.slice(id.lastIndexOf('.') + 1);
 const asList = (value: unknown): readonly unknown[] =>
   value === undefined || value === null ? [] : Array.isArray(value) ? (value as readonly unknown[]) : [value];

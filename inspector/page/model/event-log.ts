@@ -79,6 +79,13 @@ const became: Readonly<Record<string, string>> = {
   removed: 'is no longer a member',
 };
 
+/** The first role that the page sees is no change: the member may have had it for days. */
+const was: Readonly<Record<string, string>> = {
+  follower: 'is a follower',
+  learner: 'is a learner (no vote)',
+  leader: 'is the leader',
+};
+
 export function createEventLog(): EventLog {
   const members = new Map<string, TrackedHistory>();
   const memberships: Membership[] = [];
@@ -169,6 +176,7 @@ function addRole(history: TrackedHistory, role: string, at_ms: number, failover:
   const before = history.roles.findLast((span) => span.role !== '')?.role;
   history.roles.push({ at_ms, role, term: termOf(history) });
   if (before === role) return undefined;
+  if (before === undefined) return was[role] ?? became[role] ?? `is ${role}`;
   const delay = role === 'leader' ? failover.elected(at_ms) : '';
   if (role === 'leader' && before === 'candidate') history.wins.set(at_ms, delay);
   return (became[role] ?? `is ${role}`) + delay;

@@ -1,5 +1,5 @@
 /** Builds the layout engine's input for a chart, and turns its result into a drawing. */
-import type { Chart, ChartState, Edge } from './chart.js';
+import { type Chart, type ChartState, type Edge, labelLines } from './chart.js';
 
 /** As much of ELK's graphs as the page uses. */
 export interface ElkBox {
@@ -16,6 +16,7 @@ interface ElkEdge {
   readonly id: string;
   readonly sources: readonly string[];
   readonly targets: readonly string[];
+  readonly labels?: readonly (Omit<ElkBox, 'id'> & { readonly text: string })[];
   readonly sections?: readonly {
     readonly startPoint: Point;
     readonly endPoint: Point;
@@ -42,6 +43,8 @@ export interface DrawnEdge {
   readonly path: string;
   /** Where its label goes. */
   readonly middle: Point;
+  /** The space that was kept for its events and guards; only in a labelled drawing. */
+  readonly label?: Point & { readonly width: number; readonly height: number };
 }
 export interface Drawing {
   readonly width: number;
@@ -53,6 +56,8 @@ export interface Drawing {
 const character_px = 8.3;
 const state_height_px = 26;
 const title_px = 20;
+const label_character_px = 7.3;
+export const label_line_px = 15;
 
 /** The states follow each other in the order of `inOrder`: the first one is on top. */
 const options = {
@@ -80,6 +85,31 @@ export function layoutInput(chart: Chart, unfolded?: string): ElkBox {
   );
   const box = boxOf(chart, { ...chart.root, states }, true);
   return unfolded === allFolded ? { ...box, layoutOptions: { ...box.layoutOptions, 'elk.direction': 'RIGHT' } } : box;
+}
+
+/** The whole chart, with space for the events and guards of each arrow. */
+export const labelledLayoutInput = (chart: Chart): ElkBox => withLabels(chart, layoutInput(chart));
+
+function withLabels(chart: Chart, box: ElkBox): ElkBox {
+  if (box.children === undefined) return box;
+  return {
+    ...box,
+    layoutOptions: { ...box.layoutOptions, 'elk.layered.spacing.nodeNodeBetweenLayers': '10' },
+    children: box.children.map((inner) => withLabels(chart, inner)),
+    edges: (box.edges ?? []).map((edge) => ({ ...edge, labels: [labelBoxOf(chart, edge.id)] })),
+  };
+}
+
+function labelBoxOf(chart: Chart, edgeId: string): NonNullable<ElkEdge['labels']>[number] {
+  const lines = chart.edges.find(({ id }) => id === edgeId)?.labels.flatMap(labelLines) ?? [];
+  const characters = Math.max(...lines.map(({ events, guard }) => events.length + guard.length));
+  return {
+    // ELK ignores a label without text.
+    text: edgeId,
+    width: Math.ceil(characters * label_character_px) + 10,
+    height: lines.length * label_line_px + 6,
+    layoutOptions: { 'elk.edgeLabels.inline': 'true' },
+  };
 }
 
 function boxOf(chart: Chart, state: ChartState, isRoot: boolean): ElkBox {
@@ -134,7 +164,8 @@ export function drawingOf(chart: Chart, laid: ElkBox): Drawing {
         endPoint,
       ]);
       const moved = points.map(({ x, y }) => ({ x: x + at.x, y: y + at.y }));
-      if (moved.length > 1) edges.push({ id: edge.id, path: roundedPath(moved), middle: middleOf(moved) });
+      if (moved.length < 2) continue;
+      edges.push({ id: edge.id, path: roundedPath(moved), middle: middleOf(moved), ...labelOf(edge, at) });
     }
     for (const inner of box.children ?? []) {
       const corner = { x: at.x + (inner.x ?? 0), y: at.y + (inner.y ?? 0) };
@@ -147,6 +178,12 @@ export function drawingOf(chart: Chart, laid: ElkBox): Drawing {
   };
   walk(laid, { x: 0, y: 0 }, 0);
   return { width: laid.width ?? 0, height: laid.height ?? 0, states, edges };
+}
+
+function labelOf({ labels }: ElkEdge, corner: Point): Pick<DrawnEdge, 'label'> {
+  if (labels?.[0] === undefined) return {};
+  const { x = 0, y = 0, width = 0, height = 0 } = labels[0];
+  return { label: { x: corner.x + x, y: corner.y + y, width, height } };
 }
 
 const corner_px = 6;

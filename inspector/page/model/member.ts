@@ -9,7 +9,9 @@ import type {
   MemberSummaryReport,
   StateValue,
 } from '../../../common/api/inspection.js';
+import { type Activity, activityAfter, noActivity } from './activity.js';
 import { topOf } from './chart.js';
+import { added, type Rate } from './rate.js';
 
 /** An arrow that was taken. */
 export interface Taken {
@@ -21,15 +23,12 @@ export interface Taken {
 }
 
 /** Messages of one type from one sender. */
-export interface MessageCount {
+export interface MessageCount extends Rate {
   readonly sourceId: string | null;
   readonly letter: string;
   /** Since the page began to receive them. */
   readonly count: number;
-  /** When it was counted last; `rateAt` says what it is later. */
-  readonly per_second: number;
   readonly waiting_max: number;
-  readonly at_ms: number;
 }
 
 export interface Actor {
@@ -64,6 +63,7 @@ export interface Member {
   readonly ended: string;
   /** The past states of the Raft chart. */
   readonly trail: readonly PastState[];
+  readonly activity: Activity;
 }
 
 const taken_max = 12;
@@ -80,6 +80,7 @@ export const unheard = (name: string): Member => ({
   drill: false,
   ended: '',
   trail: [],
+  activity: noActivity,
 });
 
 /** The member after a frame, or after the frame's events up to a given time. */
@@ -126,7 +127,8 @@ function afterEvent(member: Member, actors: Map<string, Actor>, report: Inspecte
     case 'quorate.standing': {
       // A replacement does not inherit the past of its name.
       const trail = member.id === undefined || member.id === report.id ? member.trail : [];
-      return beenIn({ ...member, id: report.id, trail, summary: report }, report.role, at_ms);
+      const activity = activityAfter(member.activity, member.summary, report);
+      return beenIn({ ...member, id: report.id, trail, activity, summary: report }, report.role, at_ms);
     }
     case '@xstate.event':
     case 'quorate.letter':
@@ -187,20 +189,12 @@ function countMessages(actors: Map<string, Actor>, report: MailboxesReport, at_m
       sourceId,
       letter: messageType,
       count: (known?.count ?? 0) + count,
-      per_second: (known === undefined ? 0 : rateAt(known, at_ms)) + count / rate_over_s,
       waiting_max,
-      at_ms,
+      ...added(known, count, at_ms),
     };
     actors.set(sessionId, { ...actor, boxes: new Map(actor.boxes).set(key, box) });
   }
 }
-
-/** Rates are averaged over about this long; a faster one would be unreadable. */
-const rate_over_s = 1.5;
-
-/** It fades while nothing comes. */
-export const rateAt = ({ per_second, at_ms }: MessageCount, now_ms: number): number =>
-  per_second * Math.exp(-Math.max(0, now_ms - at_ms) / (rate_over_s * 1000));
 
 function dropOver(actors: Map<string, Actor>): void {
   const over = [...actors.values()].filter(({ status }) => status !== 'active');

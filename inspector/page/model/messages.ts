@@ -1,6 +1,7 @@
 /** Selects the messages for the sequence view: between the actors of a member, and between members. */
 import { inRaftWords } from '../../../common/compat/feed-names.js';
 import type { EventReport, InspectionFrame, PeerMessageReport } from '../../../common/api/inspection.js';
+import { eventfulIn, messagesIn } from './routine.js';
 
 /** One arrow of the sequence. */
 export interface Message {
@@ -23,12 +24,12 @@ export interface MessageFilter {
     | { readonly kind: 'all'; readonly onlyWrites?: boolean };
   /** Only kinds, senders and receivers with this in their name. */
   readonly words: string;
-  /** Ticks and heartbeats, which come all the time. */
+  /** Ticks, heartbeats, health checks and what they cause, which come all the time. */
   readonly withTicks: boolean;
 }
 
-/** How many frames are looked through at most, for a picture ten times a second. */
-const frames_max = 240;
+/** How many messages are examined at most, for a picture ten times a second. Hidden routine ones do not count. */
+const examined_max = 10_000;
 
 export interface Selection {
   readonly messages: readonly Message[];
@@ -44,26 +45,25 @@ export function selectMessages(
   window: { readonly from_ms: number; readonly until_ms: number; readonly most: number },
 ): Selection {
   const found: Message[] = [];
-  let looked = 0;
+  let examined = 0;
   let isCut = false;
   for (const frame of newestFirst) {
     if (frame.at_ms < window.from_ms) break;
-    if (looked >= frames_max || found.length >= window.most * 2) {
+    if (examined >= examined_max || found.length >= window.most * 2) {
       isCut = true;
       break;
     }
-    looked += 1;
-    frame.events.forEach((report, index) => {
+    for (const { report, position } of filter.withTicks ? messagesIn(frame) : eventfulIn(frame)) {
+      examined += 1;
       const at_ms = Number(report.createdAt);
-      if (at_ms > window.until_ms || at_ms < window.from_ms) return;
-      if (report.type !== '@xstate.event' && report.type !== 'quorate.letter') return;
-      const key = `${frame.member} ${frame.life} ${frame.number} ${index}`;
+      if (at_ms > window.until_ms || at_ms < window.from_ms) continue;
+      const key = `${frame.member} ${frame.life} ${frame.number} ${position}`;
       const message =
         report.type === 'quorate.letter'
           ? between(frame.member, report, key, filter.scope.kind === 'all')
           : inside(frame.member, report, key, nameOf);
       if (fits(message, report, filter)) found.push(message);
-    });
+    }
   }
   found.sort((a, b) => a.at_ms - b.at_ms);
   const messages = found.slice(-window.most);
@@ -103,23 +103,16 @@ function between(
   return { key, at_ms, from: `${from}/peers`, to: `${to}/raft`, type, fields, isBetweenMembers: true };
 }
 
-function fits(
-  message: Message,
-  report: EventReport | PeerMessageReport,
-  { scope, words, withTicks }: MessageFilter,
-): boolean {
+function fits(message: Message, report: EventReport | PeerMessageReport, { scope, words }: MessageFilter): boolean {
   // Both sender and receiver report a message between members; the sender's report is shown.
   if (report.type === 'quorate.letter' && (scope.kind === 'inside' || report.way === 'heard')) return false;
   if (report.type === '@xstate.event' && scope.kind === 'between') return false;
   if (report.type === '@xstate.event' && scope.kind === 'all' && isFromMember(message)) return false;
   if (scope.kind === 'all' && scope.onlyWrites === true && !isOfWrite(message)) return false;
   if (scope.kind === 'inside' && !message.to.startsWith(`${scope.member}/`)) return false;
-  if (!withTicks && isRoutine(message.type)) return false;
   const wanted = words.trim().toLowerCase();
   return wanted === '' || [message.type, message.from, message.to].some((name) => name.toLowerCase().includes(wanted));
 }
-
-const isRoutine = (type: string): boolean => type === 'tick' || /^(heartbeat|xstate\.|link\.)/.test(type);
 
 /** A message that Raft receives from another member is already drawn from its sender. */
 const isFromMember = ({ from, to, fields }: Message): boolean =>

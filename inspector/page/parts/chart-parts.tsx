@@ -1,6 +1,7 @@
-/** The static parts of a chart's picture: states, arrowheads and an edge's label. */
+/** The static parts of a chart's picture: states, arrowheads and the edges' labels. */
 import { memo } from 'react';
-import type { Drawing, DrawnState, DrawnEdge } from '../model/layout.js';
+import { type Edge, labelLines } from '../model/chart.js';
+import { type Drawing, type DrawnState, type DrawnEdge, label_line_px } from '../model/layout.js';
 
 export const Heads = memo(function Heads({ id }: { readonly id: string }) {
   return (
@@ -52,6 +53,29 @@ export const States = memo(function States({
       </g>
     );
   });
+});
+
+interface EdgeTextProps {
+  readonly box: DrawnEdge['label'];
+  readonly edge: Edge | undefined;
+  readonly isLit: boolean;
+}
+
+/** The events and guards on an arrow. Its tooltip lists the events that the text only counts. */
+export const EdgeText = memo(function EdgeText({ box, edge, isLit }: EdgeTextProps) {
+  if (box === undefined || edge === undefined) return null;
+  return (
+    <g className={isLit ? 'edge-text lit' : 'edge-text'}>
+      <title>{[...new Set(edge.labels.flatMap(({ events }) => events))].join(', ')}</title>
+      <rect {...box} rx={4} />
+      {edge.labels.flatMap(labelLines).map(({ events, guard }, line) => (
+        <text key={line} x={box.x + 5} y={box.y + (line + 1) * label_line_px - 1}>
+          {events}
+          <tspan>{guard}</tspan>
+        </text>
+      ))}
+    </g>
+  );
 });
 
 const lines_max = 7;

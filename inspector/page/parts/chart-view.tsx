@@ -1,26 +1,30 @@
-/** Draws a chart. Active states and recent transitions are lit; hovering over an edge shows its events. */
+/**
+ * Draws a chart, with its active states and recent transitions lit. Hovering over an edge shows its events. The chart
+ * can be opened large, with the events and guards on all edges.
+ */
 import { useEffect, useId, useState } from 'react';
 import { drawChart, type DrawnChart } from '../browser.js';
 import { activeStates, type Chart, labelText, type Edge, edgeOf } from '../model/chart.js';
 import type { DrawnEdge } from '../model/layout.js';
 import type { Actor, Taken } from '../model/member.js';
 import { timeText } from '../model/format.js';
-import { Heads, Label, States } from './chart-parts.js';
+import { ChartDialog } from './chart-dialog.js';
+import { EdgeText, Heads, Label, States } from './chart-parts.js';
 
 interface Props {
   readonly actor: Pick<Actor, 'definition' | 'value' | 'taken'>;
   readonly at_ms: number;
+  /** Names the chart when it is opened large. */
+  readonly title?: string;
   /** Writes a moment; by default as a time of day. */
   readonly whenText?: typeof timeText;
   /** Arrows can be reached with the keyboard. */
   readonly isLarge?: boolean;
   /** The one outermost state whose inner states are drawn, where all would be too small to read. */
-  readonly unfolded?: string;
+  readonly unfolded?: string | undefined;
 }
 /** How long an edge stays lit. */
 const lit_ms = 2_500;
-/** Keeps the names of states at 12 px or more. A chart that is too wide then scrolls. */
-const scale_min = 0.8;
 
 interface Lit {
   readonly taken: Taken;
@@ -28,14 +32,40 @@ interface Lit {
   readonly strength: number;
 }
 
-export function ChartView({ actor, at_ms, isLarge = false, unfolded, whenText = timeText }: Props) {
-  const drawn = useDrawn(actor.definition, unfolded);
+export function ChartView({ title = 'Statechart', ...props }: Props) {
+  const [isOpen, setOpen] = useState(false);
+  return (
+    <>
+      <Figure {...props} enlarge={() => setOpen(true)} />
+      {isOpen && (
+        <ChartDialog title={title} close={() => setOpen(false)}>
+          <Figure {...props} isLarge isLabelled />
+        </ChartDialog>
+      )}
+    </>
+  );
+}
+
+interface FigureProps extends Props {
+  readonly isLabelled?: boolean;
+  readonly enlarge?: () => void;
+}
+
+function Figure(props: FigureProps) {
+  const { actor, at_ms, isLarge = false, isLabelled = false, unfolded, enlarge, whenText = timeText } = props;
+  const drawn = useDrawn(actor.definition, isLabelled ? undefined : unfolded, isLabelled);
   if (drawn === undefined) return <p className="quiet">Drawing…</p>;
   if (drawn === null) return <p className="quiet">This actor has no statechart.</p>;
   const active = activeStates(drawn.chart.root.id, actor.value);
   return (
     <figure className="chart">
-      <Picture drawn={drawn} active={active} lit={litEdges(drawn.chart, actor.taken, at_ms)} isLarge={isLarge} />
+      <Picture
+        drawn={drawn}
+        active={active}
+        lit={litEdges(drawn.chart, actor.taken, at_ms)}
+        isLarge={isLarge}
+        enlarge={enlarge}
+      />
       <figcaption>
         {active.slice(1).map((id) => {
           const state = drawn.chart.byId.get(id);
@@ -65,7 +95,11 @@ function LastStep({ taken, whenText }: { readonly taken: Taken | undefined; read
 
 const lastOf = (id: string): string => id.slice(id.lastIndexOf('.') + 1);
 
-function useDrawn(definition: string | undefined, unfolded: string | undefined): DrawnChart | null | undefined {
+function useDrawn(
+  definition: string | undefined,
+  unfolded: string | undefined,
+  isLabelled: boolean,
+): DrawnChart | null | undefined {
   const [drawn, setDrawn] = useState<{ readonly of: string; readonly chart: DrawnChart | null }>();
   useEffect(() => {
     if (definition === undefined) return undefined;
@@ -73,11 +107,11 @@ function useDrawn(definition: string | undefined, unfolded: string | undefined):
     const show = (chart: DrawnChart | null): void => {
       if (isWanted) setDrawn({ of: definition, chart });
     };
-    drawChart(definition, unfolded).then(show, () => show(null));
+    drawChart(definition, unfolded, isLabelled).then(show, () => show(null));
     return () => {
       isWanted = false;
     };
-  }, [definition, unfolded]);
+  }, [definition, unfolded, isLabelled]);
   if (definition === undefined) return null;
   return drawn?.of === definition ? drawn.chart : undefined;
 }
@@ -100,9 +134,10 @@ interface PictureProps {
   readonly active: readonly string[];
   readonly lit: ReadonlyMap<string, Lit>;
   readonly isLarge: boolean;
+  readonly enlarge: (() => void) | undefined;
 }
 
-function Picture({ drawn: { chart, drawing }, active, lit, isLarge }: PictureProps) {
+function Picture({ drawn: { chart, drawing }, active, lit, isLarge, enlarge }: PictureProps) {
   const [pointed, point] = useState<string | null>(null);
   const arrow = useId();
   const edge = chart.edges.find(({ id }) => id === pointed);
@@ -114,11 +149,7 @@ function Picture({ drawn: { chart, drawing }, active, lit, isLarge }: PicturePro
         <svg
           viewBox={`0 0 ${drawing.width} ${drawing.height}`}
           className="picture"
-          style={{
-            minWidth: drawing.width * scale_min,
-            maxWidth: drawing.width,
-            minHeight: drawing.height * scale_min,
-          }}
+          style={{ '--width': `${drawing.width}px`, '--height': `${drawing.height}px` } as React.CSSProperties}
           role="img"
           aria-label={`Statechart ${chart.root.key}; active: ${active
             .slice(1)
@@ -140,9 +171,29 @@ function Picture({ drawn: { chart, drawing }, active, lit, isLarge }: PicturePro
               isLarge={isLarge}
             />
           ))}
+          {drawing.edges.map(({ id, label }) => (
+            <EdgeText
+              key={id}
+              box={label}
+              edge={chart.edges.find((each) => each.id === id)}
+              isLit={lit.has(id) || id === pointed}
+            />
+          ))}
         </svg>
       </div>
-      {drawn !== undefined && lines !== undefined && <Label drawn={drawn} lines={lines} drawing={drawing} />}
+      {enlarge !== undefined && (
+        <button
+          type="button"
+          className="small enlarge"
+          title="Open the chart with its events and guards"
+          onClick={enlarge}
+        >
+          Enlarge
+        </button>
+      )}
+      {drawn !== undefined && drawn.label === undefined && lines !== undefined && (
+        <Label drawn={drawn} lines={lines} drawing={drawing} />
+      )}
     </div>
   );
 }

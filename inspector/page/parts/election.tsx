@@ -6,7 +6,14 @@ import type { PageStore } from '../store.js';
 import type { View } from '../view.js';
 import { canBeStarted, StartButton } from './drills.js';
 
-export function ElectionLine({ store, view }: { readonly store: PageStore; readonly view: View }) {
+interface Props {
+  readonly store: PageStore;
+  readonly view: View;
+  /** The view has the list of events below. */
+  readonly hasEventList: boolean;
+}
+
+export function ElectionLine({ store, view, hasEventList }: Props) {
   const { election } = view;
   if (election === undefined) return null;
   const leader = leaderOf(view.members, view.ages_ms);
@@ -22,9 +29,11 @@ export function ElectionLine({ store, view }: { readonly store: PageStore; reado
         <StartButton key={name} store={store} name={name} />
       ))}
       <span className="space" />
-      <button type="button" className="small" onClick={() => document.getElementById('happened')?.scrollIntoView()}>
-        Events ↓
-      </button>
+      {hasEventList && (
+        <button type="button" className="small" onClick={() => document.getElementById('happened')?.scrollIntoView()}>
+          Events ↓
+        </button>
+      )}
     </div>
   );
 }

@@ -15,11 +15,11 @@ interface Props {
   readonly view: View;
 }
 
-export function Header({ store, view }: Props) {
+export function Header({ store, view, current }: Props & { readonly current: 'cluster' | 'actors' }) {
   return (
     <header>
       <div className="head">
-        <Title current="cluster" />
+        <Title current={current} />
         {view.cluster !== '' && <Names cluster={view.file ?? view.cluster} caller={view.caller} />}
         <Moment store={store} view={view} />
         <span className="space" />
@@ -27,7 +27,7 @@ export function Header({ store, view }: Props) {
         <ThemeButton />
       </div>
       <Verdict view={view} />
-      <ElectionLine store={store} view={view} />
+      <ElectionLine store={store} view={view} hasEventList={current === 'cluster'} />
     </header>
   );
 }

@@ -1,6 +1,7 @@
 /** Which messages an actor receives, from which others, how often, and how many waited. */
 import { grouped } from '../../../common/text/amounts.js';
-import { type Actor, type Member, nameOf, rateAt } from '../model/member.js';
+import { type Actor, type Member, nameOf } from '../model/member.js';
+import { rateAt } from '../model/rate.js';
 import { rateText } from '../model/format.js';
 
 const shown_max = 40;

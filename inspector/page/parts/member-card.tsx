@@ -43,7 +43,9 @@ export function MemberCard({ store, view, name }: Props) {
       </h3>
       <p className="last-heard">{lastReportText(status)}</p>
       <Controls store={store} view={view} name={name} />
-      {raft !== undefined && <ChartView actor={raft} at_ms={view.at_ms} unfolded={status.role} />}
+      {raft !== undefined && (
+        <ChartView actor={raft} at_ms={view.at_ms} unfolded={status.role} title={`${name} / raft`} />
+      )}
       {member?.summary && <Numbers summary={member.summary} />}
       {member?.summary?.nats_server && <p className="nats-server">{natsServerText(member.summary.nats_server)}</p>}
       {member !== undefined &&
@@ -53,7 +55,7 @@ export function MemberCard({ store, view, name }: Props) {
   );
 }
 
-function Controls({ store, view, name }: Props) {
+export function Controls({ store, view, name }: Props) {
   if (canBeStarted(view, name)) return <StartButton store={store} name={name} />;
   const takesDrills = view.heard.find((each) => each.name === name)?.drill === true;
   return takesDrills && view.isLive && view.file === null && <Drills store={store} name={name} />;
@@ -62,7 +64,7 @@ function Controls({ store, view, name }: Props) {
 /** The card's label and colour. A role is shown only while it is known to hold. */
 const roleShown = ({ kind, role }: MemberStatus): string => (kind === 'reporting' ? role : kind);
 
-function Badge({ status }: { readonly status: MemberStatus }) {
+export function Badge({ status }: { readonly status: MemberStatus }) {
   const { kind, role } = status;
   return (
     <span className="badge" data-role={roleShown(status)}>

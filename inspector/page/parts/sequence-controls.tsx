@@ -50,7 +50,7 @@ export function Controls({ filter, setFilter, names }: ControlsProps) {
           checked={filter.withTicks}
           onChange={({ target }) => setFilter({ ...filter, withTicks: target.checked })}
         />{' '}
-        ticks and heartbeats
+        ticks and heartbeats, and health checks
       </label>
     </div>
   );

@@ -56,6 +56,7 @@ describe('quorate inspect --stately', { skip }, () => {
     assert.ok(frame !== null);
     const isThere = "['n1 raft', 'n2 raft'].every((name) => (window.told ?? []).some((each) => each.name === name))";
     await frame.waitForFunction(isThere);
+    await frame.waitForFunction('window.told.some((each) => each.snapshot?.context?.batches)');
     const reported = await frame.evaluate<readonly InspectionEvent[]>('window.told');
     assert.ok(
       reported.every(({ type, _version }) => /^@xstate\.(actor|event|snapshot)$/.test(type) && _version !== ''),

@@ -1,13 +1,15 @@
-/** A member's actors as a tree, with the chart, context and mailbox of the selected one. */
+/** A member's actors as a tree, with the panel, context and mailbox of the selected one. */
 import { counted } from '../../../common/text/amounts.js';
 import type { PageStore } from '../store.js';
 import type { View } from '../view.js';
-import { type Actor, actorTree, type Branch, type Member, raftOf, rateAt } from '../model/member.js';
-import { valueText } from '../model/chart.js';
+import { type Actor, actorTree, type Branch, type Member, raftOf } from '../model/member.js';
+import { rateAt } from '../model/rate.js';
 import { rateText } from '../model/format.js';
-import { ChartView } from './chart-view.js';
-import { ContextTree } from './context-tree.js';
-import { Mailbox } from './mailbox.js';
+import { ActorPanel } from './actor-panel.js';
+import { stateText } from './status.js';
+import type { PanelProps } from './widgets.js';
+import { ContextTree } from '../parts/context-tree.js';
+import { Mailbox } from '../parts/mailbox.js';
 
 interface Props {
   readonly store: PageStore;
@@ -24,7 +26,7 @@ export function ActorsPanel({ store, view, names }: Props) {
     <section className="panel" aria-label="Actors">
       <h2>Actors</h2>
       <p className="hint">
-        A member is made of actors that send each other messages. Select one to see its statechart, context and mailbox.
+        A member is made of actors that send each other messages. Select one to see its state, context and mailbox.
       </p>
       <div className="tabs" role="group" aria-label="Member">
         {names.map((each) => (
@@ -42,6 +44,7 @@ export function ActorsPanel({ store, view, names }: Props) {
               {actorTree(member).map((branch) => (
                 <Twig
                   key={branch.actor.sessionId}
+                  member={member}
                   branch={branch}
                   at_ms={view.at_ms}
                   chosen={chosen}
@@ -51,7 +54,7 @@ export function ActorsPanel({ store, view, names }: Props) {
             </ul>
           </nav>
           {chosen !== undefined && (
-            <Details key={`${member.name} ${chosen.sessionId}`} member={member} actor={chosen} at_ms={view.at_ms} />
+            <Details key={`${member.name} ${chosen.sessionId}`} view={view} member={member} actor={chosen} />
           )}
         </div>
       )}
@@ -60,13 +63,14 @@ export function ActorsPanel({ store, view, names }: Props) {
 }
 
 interface TwigProps {
+  readonly member: Member;
   readonly branch: Branch;
   readonly at_ms: number;
   readonly chosen: Actor | undefined;
   readonly choose: (actor: Actor) => void;
 }
 
-function Twig({ branch: { actor, children }, at_ms, chosen, choose }: TwigProps) {
+function Twig({ member, branch: { actor, children }, at_ms, chosen, choose }: TwigProps) {
   const rate = [...actor.boxes.values()].reduce((sum, box) => sum + rateAt(box, at_ms), 0);
   return (
     <li>
@@ -78,13 +82,20 @@ function Twig({ branch: { actor, children }, at_ms, chosen, choose }: TwigProps)
         onClick={() => choose(actor)}
       >
         <span className="twig-name">{actor.name}</span>
-        <span className="twig-state">{actor.status === 'active' ? valueText(actor.value) : actor.status}</span>
+        <span className="twig-state">{stateText(member, actor)}</span>
         <span className="twig-rate">{rate > 0.05 ? rateText(rate) : ''}</span>
       </button>
       {children.length > 0 && (
         <ul>
           {children.map((child) => (
-            <Twig key={child.actor.sessionId} branch={child} at_ms={at_ms} chosen={chosen} choose={choose} />
+            <Twig
+              key={child.actor.sessionId}
+              member={member}
+              branch={child}
+              at_ms={at_ms}
+              chosen={chosen}
+              choose={choose}
+            />
           ))}
         </ul>
       )}
@@ -92,7 +103,7 @@ function Twig({ branch: { actor, children }, at_ms, chosen, choose }: TwigProps)
   );
 }
 
-function Details({ member, actor, at_ms }: { readonly member: Member; readonly actor: Actor; readonly at_ms: number }) {
+function Details({ view, member, actor }: PanelProps) {
   const busiest = Math.max(0, ...[...actor.boxes.values()].map(({ waiting_max }) => waiting_max));
   return (
     <div className="details">
@@ -101,20 +112,24 @@ function Details({ member, actor, at_ms }: { readonly member: Member; readonly a
           {member.name} / {actor.name}
           {actor.status !== 'active' && <span className="badge">{actor.status}</span>}
         </h3>
-        <ChartView actor={actor} at_ms={at_ms} isLarge />
+        <ActorPanel view={view} member={member} actor={actor} isWhole />
       </div>
       <div className="details-side">
-        <h3>Context</h3>
-        <p className="hint">As of the last reported message.</p>
-        <div className="context">
-          <ContextTree value={actor.context} />
-        </div>
+        {actor.context !== undefined && (
+          <>
+            <h3>Context</h3>
+            <p className="hint">As of the last reported message.</p>
+            <div className="context">
+              <ContextTree value={actor.context} />
+            </div>
+          </>
+        )}
         <h3>Mailbox</h3>
         <p className="hint">
           The counts include skipped messages.{' '}
           {busiest > 1 ? `Longest queue: ${counted(busiest, 'message')}.` : 'No message was queued.'}
         </p>
-        <Mailbox member={member} actor={actor} at_ms={at_ms} />
+        <Mailbox member={member} actor={actor} at_ms={view.at_ms} />
       </div>
     </div>
   );

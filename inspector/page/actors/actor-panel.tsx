@@ -1,0 +1,64 @@
+/** What one actor is doing: its job, its chart if it has one, and its summary. */
+import type { BriefSummary } from '../../../common/api/actor-summaries.js';
+import { grouped } from '../../../common/text/amounts.js';
+import { topOf } from '../model/chart.js';
+import { allFolded } from '../model/layout.js';
+import { ChartView } from '../parts/chart-view.js';
+import { ApplyPanel } from './apply-panel.js';
+import { infoOf } from './catalog.js';
+import { LeasePanel } from './lease-panel.js';
+import { LogPanel } from './log-panel.js';
+import { summariesOf, summaryOf } from './status.js';
+import { WatchPanel } from './watch-panel.js';
+import { Figures, Idle, type PanelProps } from './widgets.js';
+
+/** These charts are drawn in one row, to leave space for the summary. */
+const flat_charts: ReadonlySet<string> = new Set(['leaseTicker', 'watchHub', 'state']);
+
+export function ActorPanel({ isWhole = false, ...props }: PanelProps & { readonly isWhole?: boolean }) {
+  const { view, member, actor } = props;
+  const unfolded = flat_charts.has(actor.name) ? allFolded : isWhole ? undefined : topOf(actor.value);
+  return (
+    <div className="actor-panel" data-panel={actor.name}>
+      <p className="job">{infoOf(actor.name).job}</p>
+      {topOf(actor.value) !== '' && (
+        <ChartView
+          actor={actor}
+          at_ms={view.at_ms}
+          unfolded={unfolded}
+          title={`${member.name} / ${actor.name}`}
+          isLarge
+        />
+      )}
+      <SummaryPanel {...props} />
+    </div>
+  );
+}
+
+function SummaryPanel(props: PanelProps) {
+  const { member, actor } = props;
+  const { log, apply, leaseTicker, watchHub } = summariesOf(member);
+  if (actor.name === 'log' && log) return <LogPanel {...props} log={log} />;
+  if (actor.name === 'apply' && apply) return <ApplyPanel {...props} apply={apply} />;
+  if (actor.name === 'leaseTicker' && leaseTicker) return <LeasePanel {...props} ticker={leaseTicker} />;
+  if (actor.name === 'watchHub' && watchHub) return <WatchPanel {...props} hub={watchHub} />;
+  const summary = summaryOf(member, actor);
+  if (summary !== undefined && 'facts' in summary) return <BriefPanel {...props} summary={summary as BriefSummary} />;
+  const isOlderVersion = member.summary !== null && member.summary.actors === undefined;
+  return isOlderVersion && <p className="idle">{member.name} runs an older version, which reports no summaries.</p>;
+}
+
+function BriefPanel({ actor, summary }: PanelProps & { readonly summary: BriefSummary }) {
+  // Its flag is set already, so naming the flag would not help.
+  const isSwitchedOn = infoOf(actor.name).trigger?.[1].startsWith('--') === true && summary.state !== 'off';
+  const figures = Object.entries(summary.facts).map(([label, value]) => ({
+    label,
+    value: typeof value === 'number' ? grouped(value) : value,
+  }));
+  return (
+    <>
+      <Figures figures={figures} />
+      {summary.queued === 0 && !isSwitchedOn && <Idle actor={actor}>Nothing is waiting.</Idle>}
+    </>
+  );
+}

@@ -1,0 +1,127 @@
+/** The Actors view: one member's actors as a live picture, and the panel of the selected one. */
+import { useRef, useSyncExternalStore } from 'react';
+import { agoText } from '../model/format.js';
+import { leaderOf, statusOf } from '../model/member-status.js';
+import type { Member } from '../model/member.js';
+import { hasLeft } from '../model/membership.js';
+import { Mailbox } from '../parts/mailbox.js';
+import { Frame, namesOf, Nobody } from '../parts/frame.js';
+import { linkToActor, useRoute } from '../route.js';
+import type { PageStore } from '../store.js';
+import type { View } from '../view.js';
+import { ActorPanel } from './actor-panel.js';
+import { useClientNames } from './client-names.js';
+import { FlowPanel } from './flow-panel.js';
+import { type Problem, problemsOf } from './problems.js';
+import { actorNamed, queueOf, queueText, stateText } from './status.js';
+import { Toolbar } from './toolbar.js';
+
+export function ActorsPage({ store }: { readonly store: PageStore }) {
+  const view = useSyncExternalStore(store.subscribe, store.view);
+  const route = useRoute();
+  const names = namesOf(view).filter((name) => !hasLeft(view.membership, name));
+  const member = useMember(view, route.member, names);
+  const reporting = [...view.members.values()].filter(({ name }) => !isSilent(view, name));
+  const problems = problemsOf(reporting, useClientNames(view));
+  const chosen = route.actor || 'log';
+  return (
+    <Frame store={store} view={view} current="actors">
+      <main className="actors-view">
+        {member === undefined ? (
+          <Nobody />
+        ) : (
+          <>
+            <Toolbar store={store} view={view} names={names} member={member} actor={chosen} />
+            <Problems view={view} member={member} problems={problems} />
+            <div className="actors-columns" data-silent={isSilent(view, member.name)}>
+              <FlowPanel view={view} member={member} names={names} chosen={chosen} problems={problems} />
+              <Chosen view={view} member={member} name={chosen} />
+            </div>
+          </>
+        )}
+      </main>
+    </Frame>
+  );
+}
+
+const isSilent = (view: View, name: string): boolean =>
+  statusOf(name, view.members, view.ages_ms.get(name)).kind === 'silent';
+
+/** The member in the address, or else the leader. During an election, the last leader stays. */
+function useMember(view: View, wanted: string, names: readonly string[]): Member | undefined {
+  const lastLeader = useRef('');
+  lastLeader.current = leaderOf(view.members, view.ages_ms)?.name ?? lastLeader.current;
+  const name = [wanted, lastLeader.current, ...names].find((each) => view.members.has(each));
+  return view.members.get(name ?? '');
+}
+
+/** More would push the picture off the screen. The troubled actors are marked in the picture too. */
+const problems_max = 2;
+
+interface ProblemsProps {
+  readonly view: View;
+  readonly member: Member;
+  readonly problems: readonly Problem[];
+}
+
+function Problems({ view, member, problems }: ProblemsProps) {
+  // One of each kind comes first, so that three slow disks do not hide a slow client.
+  const firsts = problems.filter((each) => each === problems.find(({ actor }) => actor === each.actor));
+  const shown = [...new Set([...firsts, ...problems])].slice(0, problems_max);
+  return (
+    <ul className="problems" aria-label="Problems">
+      {isSilent(view, member.name) && (
+        <li className="silent">
+          <b>{member.name} is unreachable.</b>
+          <span>This is its last report, from {agoText(view.ages_ms.get(member.name) ?? 0)}.</span>
+        </li>
+      )}
+      {shown.map((problem) => (
+        <li key={`${problem.member} ${problem.actor}`}>
+          <b>{problem.title}.</b>
+          <span title={problem.text}>{problem.text}</span>
+          <a href={linkToActor(problem)}>
+            Show {problem.member} / {problem.actor}
+          </a>
+        </li>
+      ))}
+    </ul>
+  );
+}
+
+function Chosen({ view, member, name }: { readonly view: View; readonly member: Member; readonly name: string }) {
+  const actor = actorNamed(member, name);
+  if (actor === undefined) {
+    return (
+      <section className="panel quiet" aria-label="Selected actor">
+        {member.name} has no actor “{name}” at this time. Select one in the picture.
+      </section>
+    );
+  }
+  const queued = queueOf(member, actor) ?? 0;
+  return (
+    <section key={`${member.name} ${name}`} className="panel chosen-actor" aria-label="Selected actor" tabIndex={0}>
+      <h2>
+        <span className="quiet">{member.name} /</span> {name}
+        <span className="badge">{stateText(member, actor)}</span>
+        {queued > 0 && <span className="hint">{queueText(name, queued)} waiting</span>}
+      </h2>
+      <ActorPanel view={view} member={member} actor={actor} />
+      <details open={!with_own_panel.has(name)}>
+        <summary>Messages that it receives</summary>
+        <Mailbox member={member} actor={actor} at_ms={view.at_ms} />
+      </details>
+    </section>
+  );
+}
+
+/** These fill the panel without their mailbox. */
+const with_own_panel: ReadonlySet<string> = new Set([
+  'log',
+  'apply',
+  'leaseTicker',
+  'watchHub',
+  'raft',
+  'state',
+  'node',
+]);

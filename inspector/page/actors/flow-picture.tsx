@@ -1,0 +1,147 @@
+/** Draws one member's main actors, the messages between them, and the write that is travelling through them. */
+import { useId } from 'react';
+import { grouped, listed } from '../../../common/text/amounts.js';
+import { clockText, rateText } from '../model/format.js';
+import type { Point } from '../model/layout.js';
+import { type Actor, type Member, roleOf } from '../model/member.js';
+import { Heads } from '../parts/chart-parts.js';
+import { actorBoxes, type Arrow, arrows, box, idOf, notesAt, outsideBoxes, picture, trafficOf } from './flow.js';
+import type { CurrentStep } from './journey.js';
+import { actorNamed, figureText, queueOf, queueText, stateText } from './status.js';
+
+interface Props {
+  readonly member: Member;
+  readonly others: readonly string[];
+  readonly at_ms: number;
+  readonly step: CurrentStep | undefined;
+  readonly chosen: string;
+  /** The names of the actors that have a problem. */
+  readonly troubled: readonly string[];
+  readonly choose: (actor: string) => void;
+}
+
+export function FlowPicture({ member, others, at_ms, step, chosen, troubled, choose }: Props) {
+  const heads = useId();
+  const receivers = Object.keys(step?.hops ?? {}).map((id) => id.split(' ')[1]);
+  return (
+    <svg
+      className="flow"
+      viewBox={`0 0 ${picture.width} ${picture.height}`}
+      role="group"
+      aria-label={`Main actors of ${member.name}`}
+    >
+      <Heads id={heads} />
+      {arrows.map((arrow) => (
+        <ArrowLine key={idOf(arrow)} arrow={arrow} member={member} at_ms={at_ms} step={step} heads={heads} />
+      ))}
+      <Outside at={outsideBoxes.clients} name="clients" note="NATS and etcd API" />
+      <Outside at={outsideBoxes.others} name="other members" note={othersText(others)} />
+      {Object.entries(actorBoxes).map(([name, at]) => (
+        <foreignObject key={name} x={at.x - 4} y={at.y - 4} width={box.width + 8} height={box.height + 8}>
+          <button
+            type="button"
+            className="actor-box"
+            aria-current={name === chosen}
+            data-actor={name}
+            data-role={name === 'raft' ? roleOf(member) : undefined}
+            data-troubled={troubled.includes(name)}
+            data-reached={receivers.includes(name)}
+            onClick={() => choose(name)}
+          >
+            <BoxText member={member} name={name} actor={actorNamed(member, name)} />
+          </button>
+        </foreignObject>
+      ))}
+      <Changes member={member} />
+    </svg>
+  );
+}
+
+const othersText = (names: readonly string[]): string =>
+  names.length > 3 ? `${names.length} members` : listed(names) || 'none';
+
+function Outside({ at, name, note }: { readonly at: Point; readonly name: string; readonly note: string }) {
+  return (
+    <foreignObject {...at} {...box}>
+      <div className="outside">
+        <b>{name}</b>
+        <span>{note}</span>
+      </div>
+    </foreignObject>
+  );
+}
+
+interface BoxProps {
+  readonly member: Member;
+  readonly name: string;
+  readonly actor: Actor | undefined;
+}
+
+function BoxText({ member, name, actor }: BoxProps) {
+  const queued = actor && queueOf(member, actor);
+  return (
+    <>
+      <b>{name}</b>
+      {queued !== undefined && (
+        <span className="queue" data-empty={queued === 0} title={`Waiting: ${queueText(name, queued)}`}>
+          queue {grouped(queued)}
+        </span>
+      )}
+      <span className="actor-state">{actor === undefined ? 'not started' : stateText(member, actor)}</span>
+      <span className="figure">{figureText(member, name)}</span>
+    </>
+  );
+}
+
+interface ArrowProps extends Pick<Props, 'member' | 'at_ms' | 'step'> {
+  readonly arrow: Arrow;
+  readonly heads: string;
+}
+
+/** An arrow names the message that carries the travelling write, or else its first, and counts the others. */
+function ArrowLine({ arrow, member, at_ms, step, heads }: ArrowProps) {
+  const traffic = trafficOf(member, arrow, at_ms);
+  const carried = step?.hops[idOf(arrow)];
+  const message = carried ?? traffic[0]?.message ?? arrow.usual;
+  const per_second = traffic.find((each) => each.message === message)?.per_second ?? 0;
+  const more = carried === undefined && traffic.length > 1 ? ` +${traffic.length - 1}` : '';
+  const kind = carried === undefined ? 'plain' : 'lit';
+  const { x, y, anchor } = arrow.label;
+  return (
+    <g className={`way ${kind}`} data-arrow={idOf(arrow)} data-flowing={traffic.length > 0}>
+      <title>{traffic.map((each) => `${each.message}: ${rateText(each.per_second)}`).join('\n')}</title>
+      <path className="line" d={arrow.path} markerEnd={`url(#${heads}${kind})`} />
+      {carried !== undefined && <path key={step?.title} className="spark" d={arrow.path} pathLength={100} />}
+      <text x={x} y={y} textAnchor={anchor}>
+        {message}
+        <tspan x={x} dy={14}>
+          {rateText(per_second)}
+          {more}
+        </tspan>
+      </text>
+    </g>
+  );
+}
+
+/** `state` changes with every flush, which would push the others out. */
+const charted = ['raft', 'leaseTicker', 'watchHub'];
+const changes_max = 5;
+
+function Changes({ member }: { readonly member: Member }) {
+  const changes = charted
+    .flatMap((name) => actorNamed(member, name)?.taken.map((taken) => ({ name, ...taken })) ?? [])
+    .sort((a, b) => a.at_ms - b.at_ms)
+    .slice(-changes_max);
+  if (changes.length === 0) return null;
+  return (
+    <foreignObject {...notesAt} width={picture.width - notesAt.x} height={picture.height - notesAt.y}>
+      <ol className="transitions" aria-label="Last changes of state">
+        {changes.map(({ name, at_ms, targets, event }, position) => (
+          <li key={position} title={`on ${event}`}>
+            <time>{clockText(at_ms)}</time> <b>{name}</b> → {targets[0]?.split('.').slice(1).join('.')}
+          </li>
+        ))}
+      </ol>
+    </foreignObject>
+  );
+}

@@ -1,0 +1,62 @@
+/** An actor in a few words: its state, its queue, and the one figure that matters most. */
+import type { ActorSummaries, Summary } from '../../../common/api/actor-summaries.js';
+import { counted, grouped } from '../../../common/text/amounts.js';
+import { roundTripText } from '../../../common/text/durations.js';
+import { valueText } from '../model/chart.js';
+import type { Actor, Member } from '../model/member.js';
+import { infoOf } from './catalog.js';
+import { syncTimeOf } from './problems.js';
+
+export const summariesOf = (member: Member): Partial<ActorSummaries> => member.summary?.actors ?? {};
+
+/** The running actor of that name. A repair starts all actors again, so stopped ones may have it too. */
+export const actorNamed = (member: Member, name: string): Actor | undefined =>
+  [...member.actors.values()].findLast((actor) => actor.name === name);
+
+export function summaryOf(member: Member, { name }: Actor): Summary | undefined {
+  const all: Readonly<Record<string, Summary | undefined>> = summariesOf(member);
+  return all[name === 'ticker' ? 'beat' : name];
+}
+
+export function stateText(member: Member, actor: Actor): string {
+  if (actor.status !== 'active') return actor.status;
+  return valueText(actor.value) || (summaryOf(member, actor)?.state ?? 'running');
+}
+
+/** Raft's queue is its entries that are not committed yet. Undefined for older versions. */
+export function queueOf(member: Member, actor: Actor): number | undefined {
+  const { summary } = member;
+  if (actor.name === 'raft' && summary !== null) return Math.max(0, summary.last - summary.commit);
+  return summaryOf(member, actor)?.queued;
+}
+
+export const queueText = (name: string, queued: number): string => counted(queued, ...infoOf(name).unit);
+
+/** The figure in the actor's box; '' if there is none. */
+export function figureText(member: Member, name: string): string {
+  const { summary } = member;
+  if (summary === null) return '';
+  const { log, apply, leaseTicker, watchHub } = summariesOf(member);
+  if (name === 'requests') return `${grouped(summary.requests)} received`;
+  if (name === 'raft') return `term ${summary.term} · commit ${grouped(summary.commit)}`;
+  if (name === 'peers') return peersText(member);
+  if (name === 'apply') return `revision ${grouped(summary.revision)}`;
+  if (name === 'state' && apply) return `flushed to ${grouped(apply.flushed)}`;
+  if (name === 'leaseTicker' && leaseTicker) return counted(leaseTicker.leases, 'lease');
+  if (name === 'log' && log) {
+    const sync_ms = syncTimeOf(log, member.at_ms);
+    return sync_ms > 0 ? `${roundTripText(sync_ms)} per sync` : `synced to ${grouped(log.synced)}`;
+  }
+  if (name !== 'watchHub' || !watchHub) return '';
+  const { live, lagging, catching_up } = watchHub;
+  const all = live + lagging + catching_up;
+  const paused = watchHub.slowest.filter(({ phase }) => phase === 'paused').length;
+  if (lagging === 0 && paused > 0) return `${counted(all, 'watcher')}, ${paused} paused`;
+  return lagging > 0 ? `${grouped(lagging)} of ${grouped(all)} lagging` : counted(all, 'watcher');
+}
+
+function peersText({ summary }: Member): string {
+  if (summary?.role !== 'leader') return summary?.leader ? `talks to ${summary.leader}` : 'knows no leader';
+  const responsive = summary.peers.filter((peer) => peer.responsive !== false);
+  return summary.peers.length === 0 ? 'no other member' : `${responsive.length} of ${summary.peers.length} respond`;
+}

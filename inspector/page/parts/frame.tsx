@@ -1,0 +1,47 @@
+/** What the Cluster view and the Actors view share: the header above, and the timeline below. */
+import type { PageStore } from '../store.js';
+import type { View } from '../view.js';
+import { Header } from './header.js';
+import { Timeline } from './timeline.js';
+
+interface Props {
+  readonly store: PageStore;
+  readonly view: View;
+  readonly current: 'cluster' | 'actors';
+  readonly children: React.ReactNode;
+}
+
+export function Frame({ store, view, current, children }: Props) {
+  return (
+    <div
+      className="cluster-view"
+      data-health={view.health.state}
+      data-feed={view.isLive ? view.freshness.state : 'past'}
+    >
+      <Header store={store} view={view} current={current} />
+      <div className="middle">{children}</div>
+      {view.bytes > 0 && <Timeline store={store} view={view} names={namesOf(view)} />}
+    </div>
+  );
+}
+
+/** All that have reported, and the other members of that time. The server's list also has past and later ones. */
+export function namesOf(view: View): readonly string[] {
+  const listed =
+    view.membership.length === 0
+      ? view.heard
+      : view.membership.filter(({ state }) => state !== 'unstarted' && state !== 'removed');
+  return [...new Set([...listed.map(({ name }) => name), ...view.members.keys()])].sort((a, b) =>
+    a.localeCompare(b, 'en', { numeric: true }),
+  );
+}
+
+/** Why that is so, and what to do, is for the verdict to say. */
+export function Nobody() {
+  return (
+    <section className="nobody quiet" aria-label="Nothing to show yet">
+      <p>No member has reported yet.</p>
+      <p>To view a saved session, click “Open a recording”.</p>
+    </section>
+  );
+}

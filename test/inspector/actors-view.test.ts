@@ -1,0 +1,112 @@
+/** What the Actors view concludes from the members' summaries: problems, rates, and the way of a write. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { ActorSummaries, WatcherSummary } from '../../common/api/actor-summaries.js';
+import type { MemberSummaryReport } from '../../common/api/inspection.js';
+import { ClientAliases } from '../../inspector/client-aliases.js';
+import { arrows, idOf, trafficOf } from '../../inspector/page/actors/flow.js';
+import { stepAt } from '../../inspector/page/actors/journey.js';
+import { problemsOf } from '../../inspector/page/actors/problems.js';
+import { afterFrame, type Member, unheard } from '../../inspector/page/model/member.js';
+import { actor, counted, frame, summary } from './frames.js';
+
+const peer = (name: string) => ({ name, state: 'streaming', match: 1, next: 2, voter: true });
+const leading = { role: 'leader', peers: [peer('n2'), peer('n3')] };
+
+/** After one report each 200 ms, from 1,000 ms on. */
+const memberAfter = (name: string, ...reports: Partial<MemberSummaryReport>[]): Member =>
+  reports.reduce(
+    (member, facts, n) => afterFrame(member, frame(name, n, 1_000 + n * 200, [summary(facts)])),
+    unheard(name),
+  );
+
+function syncing(...times_ms: number[]): { actors: Partial<ActorSummaries> } {
+  const batches = times_ms.map((sync_ms) => ({ at_ms: 900, entries: 1, sync_ms }));
+  return { actors: { log: { queued: 0, entries: [], synced: 0, batches, usual_sync_ms: 1, syncing_ms: 0 } } };
+}
+
+function watching(watcher: Partial<WatcherSummary>): { actors: Partial<ActorSummaries> } {
+  const slowest = [{ client: 'billing', keys: 'a*', phase: 'live', lag: 0, unread_bytes: 0, ...watcher } as const];
+  return {
+    actors: { watchHub: { queued: 0, streams: 1, live: 0, lagging: 0, catching_up: 0, events_sent: 0, slowest } },
+  };
+}
+
+const found = (...members: Member[]): string[] =>
+  problemsOf(members, (alias) => alias).map(({ member, title }) => `${member}: ${title}`);
+
+test('a slow disk is blamed for slow writes only if they wait for it', () => {
+  const cluster = (n1: number, n2: number, n3: number) =>
+    found(
+      memberAfter('n1', { ...leading, ...syncing(n1) }),
+      memberAfter('n2', syncing(n2)),
+      memberAfter('n3', syncing(n3)),
+    );
+  assert.deepEqual(cluster(400, 1, 1), ['n1: Writes are slow']);
+  assert.deepEqual(cluster(1, 400, 1), ['n2: A disk is slow']);
+  assert.deepEqual(cluster(1, 400, 400), ['n2: Writes are slow', 'n3: Writes are slow']);
+  assert.deepEqual(found(memberAfter('n1', syncing(1, 1, 400))), [], 'one slow sync is no slow disk');
+});
+
+test('a paused watcher is a problem until it is seen at another member', () => {
+  const paused = memberAfter('n1', watching({ phase: 'paused', paused_ms: 3_000 }));
+  assert.deepEqual(found(paused, memberAfter('n2', watching({ client: 'other' }))), [
+    'n1: A client is not reading its events',
+  ]);
+  assert.deepEqual(found(paused, memberAfter('n2', watching({}))), []);
+});
+
+function hopsOf(member: Member, from_ms: number): string[] {
+  const steps = Array.from({ length: 10 }, (_, n) => stepAt(member, from_ms + n * 600));
+  return steps.flatMap((step) => (step === undefined ? [] : [Object.keys(step.hops)[0] ?? '']));
+}
+
+function applying(index: number, kind: string): Partial<MemberSummaryReport> {
+  const commands = [{ index, term: 1, kind, subject: 'a', revision: 2, events: 1, error: '' }];
+  return {
+    applied: index,
+    actors: { apply: { queued: 0, flushed: 0, unflushed_bytes: 0, awaits_flush: false, commands } },
+  };
+}
+
+test('a write is replayed along the way that it took at that member, and an earlier one is not', () => {
+  const way = (role: object, kind: string) => hopsOf(memberAfter('n1', role, { ...role, ...applying(1, kind) }), 1_200);
+  const replicated = ['requests raft', 'raft log', 'log raft', 'others raft', 'raft apply', 'apply requests'];
+  assert.deepEqual(way(leading, 'put'), ['clients requests', ...replicated, 'requests clients']);
+  assert.deepEqual(way(leading, 'lease.expire'), ['leaseTicker requests', ...replicated]);
+  assert.deepEqual(way({}, 'put'), [
+    'others raft',
+    'raft log',
+    'log raft',
+    'peers others',
+    'raft apply',
+    'apply requests',
+  ]);
+  assert.deepEqual(hopsOf(memberAfter('n1', applying(1, 'put'), applying(1, 'put')), 1_000), []);
+});
+
+test('a write that comes during a replay is shown after it', () => {
+  const later = Array.from({ length: 24 }, () => applying(2, 'put'));
+  const member = memberAfter('n1', {}, applying(1, 'lease.grant'), ...later);
+  assert.equal(stepAt(member, member.at_ms)?.title, 'Entry 2: put a');
+});
+
+test('a put interrupts the replay of a lease checkpoint', () => {
+  const member = memberAfter('n1', {}, applying(1, 'lease.checkpoint'), applying(2, 'put'));
+  assert.equal(stepAt(member, member.at_ms)?.title, 'Entry 2: put a');
+});
+
+test('messages to other members have a rate, and ticks do not pass for messages from them', () => {
+  const sending = memberAfter('n1', { sent: { heartbeat: 2 } }, { sent: { heartbeat: 5 } });
+  const member = afterFrame(sending, frame('n1', 3, 1_200, [actor('x:1', 'raft'), counted('x:1', 4)]));
+  const flowing = arrows.flatMap((arrow) => trafficOf(member, arrow, 1_200).map((each) => [idOf(arrow), each]));
+  assert.deepEqual(flowing, [['peers others', { message: 'heartbeat', per_second: 2 }]]);
+});
+
+test('the server’s feed calls a client by an alias, the same at every member', () => {
+  const aliases = new ClientAliases();
+  const texts = ['n1', 'n2'].map((name) => JSON.stringify(aliases.hide(frame(name, 1, 0, [summary(watching({}))]))));
+  const [[alias, name] = ['', '']] = aliases.names();
+  assert.equal(name, 'billing');
+  assert.ok(texts.every((text) => text.includes(alias) && !text.includes('billing')));
+});
