@@ -2,6 +2,9 @@
  * Sends a request that exceeds one message or the window. An announcement goes to the request's subject. The member
  * that gets it responds with a subject of its own, a *session*, and the request follows there in chunks ("pieces" on
  * the wire).
+ *
+ * NATS may not let a client reach sessions, and says so only after it has read a whole chunk, if at all. So until a
+ * session has acknowledged a chunk on this connection, one small chunk goes alone. That costs one round trip, once.
  */
 import { isAnyError } from '../../../common/base/realms.js';
 import { fromText } from '../../../common/base/bytes.js';
@@ -21,6 +24,9 @@ import { type Uplink, Upload } from './uplink.js';
 /** [safety] A member of a version without chunks rejects the unknown field, and does nothing. */
 const UNKNOWN_FIELD = 'in_pieces';
 const ANNOUNCEMENT = fromText(`{"${UNKNOWN_FIELD}":true}`);
+
+/** The size of the first chunk, until a session has acknowledged one on this connection. */
+const TRIAL_CHUNK_BYTES = 1024;
 
 export type Outgoing = Omit<LinkMessage, 'reply'>;
 
@@ -92,8 +98,7 @@ async function sendChunks(link: ClientLink, request: Outgoing, timeout_ms: numbe
   const { upload } = sender;
   const { uplink } = upload;
   if (!link.connected || wholeBytes(link) <= 0) throw new LinkError('disconnected', 'not connected to a NATS server');
-  const chunk_bytes = Math.min(wholeBytes(link), Math.max(PIECE_BYTES_MIN, uplink.window.chunk_bytes));
-  const chunks = partsOf(request.body, chunk_bytes);
+  const chunks = cutIntoChunks(request.body, link, uplink);
   const failures: (LinkMessage | Error)[] = [];
   const sendChunk = async (body: Uint8Array, headers: Outgoing['headers']): Promise<void> => {
     const flight = upload.sent(body.length);
@@ -108,9 +113,8 @@ async function sendChunks(link: ClientLink, request: Outgoing, timeout_ms: numbe
   };
   const isStopped = (): boolean => failures.length > 0 || upload.isEnded;
   for (const [index, body] of chunks.entries()) {
-    // The last chunk must not leave before any has arrived, or a silent session would pass for a slow request.
     const isLast = index === chunks.length - 1;
-    const awaitsSession = (): boolean => isLast && index > 0 && !uplink.hasReachedSession;
+    const awaitsSession = (): boolean => index > 0 && !uplink.hasReachedSession;
     while (!isStopped() && (!uplink.window.isOpen || awaitsSession())) await uplink.changed();
     if (isStopped()) break;
     if (!sender.isWanted()) return;
@@ -123,6 +127,13 @@ async function sendChunks(link: ClientLink, request: Outgoing, timeout_ms: numbe
   const [failure] = failures;
   if (isAnyError(failure)) throw failure;
   if (failure !== undefined) sender.rejected(failure);
+}
+
+function cutIntoChunks(body: Uint8Array, link: ClientLink, uplink: Uplink): readonly Uint8Array[] {
+  const chunk_bytes = Math.min(wholeBytes(link), Math.max(PIECE_BYTES_MIN, uplink.window.chunk_bytes));
+  if (uplink.hasReachedSession) return partsOf(body, chunk_bytes);
+  const trial_bytes = Math.min(TRIAL_CHUNK_BYTES, chunk_bytes);
+  return [body.subarray(0, trial_bytes), ...partsOf(body.subarray(trial_bytes), chunk_bytes)];
 }
 
 /** Like `link.stream`, for an opening request of any size. */

@@ -142,6 +142,28 @@ for (const sessions of ['denied', 'noResponders', 'dropped'] as const)
     assert.equal(link.arrived.length, 2);
   });
 
+for (const sessions of ['denied', 'noResponders', 'dropped'] as const)
+  test(`where messages to sessions are ${sessions}, a large put wastes only a small chunk`, async () => {
+    const { client, link, finish } = await overSlowLink(NARROW);
+    link.sessions = sessions;
+    await finish(client.kv.put('k', large.subarray(0, 140_000)));
+    assert.ok(link.up.bytes < 145_000, `${link.up.bytes} bytes`);
+  });
+
+test('only the first large put of a connection waits a round trip for a small chunk', async () => {
+  const rtt_ms = 200;
+  const { client, clock, finish } = await overSlowLink({ mbit: 1_000, rtt_ms });
+  const putAfterPause = async (): Promise<number> => {
+    await clock.pass(5_000);
+    await finish(client.kv.get('k'));
+    return finish(client.kv.put('k', large.subarray(0, 100_000)));
+  };
+  const first_ms = await putAfterPause();
+  const second_ms = await putAfterPause();
+  assert.ok(first_ms < 4.5 * rtt_ms, `${first_ms} ms`);
+  assert.ok(second_ms < 3.5 * rtt_ms, `${second_ms} ms`);
+});
+
 test('a round trip of more than a second causes no resend', async () => {
   const { client, link, finish } = await overSlowLink({ mbit: 10, rtt_ms: 1_200 });
   await finish(client.kv.put('k', 'v'));

@@ -100,8 +100,15 @@ class SlowLink extends BaseLink {
     if (!subject.startsWith('session.'))
       this.up.carry(body, () => this.#handler.receive({ endpoint: 'batch', term: term(TERM), ...message }));
     else if (this.sessions === 'delivered') this.up.carry(body, () => this.#handler.receiveAtSession(subject, message));
-    else if (this.sessions !== 'dropped') return new LinkError(this.sessions, this.sessions);
+    else return this.#withhold(body);
     return undefined;
+  }
+
+  /** A message that does not reach its session has still crossed the link to the NATS server. */
+  #withhold(body: Uint8Array): LinkError | undefined {
+    this.up.carry(body, () => undefined);
+    const reason = this.sessions;
+    return reason === 'denied' || reason === 'noResponders' ? new LinkError(reason, reason) : undefined;
   }
 
   publish(subject: string, body: Uint8Array): boolean {
