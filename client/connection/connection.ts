@@ -8,7 +8,7 @@
  * 1. submit.ts gives it a number and a deadline, and puts it into the queue for its destination.
  * 2. send/ takes the waiting calls at the end of the turn, in the order of their numbers, and sends them as attempts. A
  *    call waits while its queue backs off, the in-flight window is full, or its user is logging in. A new write also
- *    waits for a recent log index, its `since` (send/primer.ts).
+ *    waits for a recent log index, its `since` (send/primer.ts), and the other new calls of its queue wait with it.
  * 3. receive.ts settles it with an outcome. After any other response, a failed attempt or too long a silence, resend.ts
  *    puts it back into its queue, and it goes on at step 2.
  * 4. The sweep in scheduler.ts fails it at its deadline. The checks in checks/ end a useless wait earlier.
@@ -45,6 +45,7 @@ import { MemberDiscovery } from './members/discovery.js';
 import { KnownMembers } from './members/known.js';
 import { nearDestination } from './members/nearby.js';
 import { InFlightWindow, OpenCalls } from './open-calls.js';
+import { CALL_LIMIT_KEPT_MS, ResponseLimit, WATCH_LIMIT_KEPT_MS } from './response-limit.js';
 import { closedError } from './retry-policy.js';
 import { Scheduler } from './scheduler.js';
 import { SeenLog } from './seen-log.js';
@@ -126,7 +127,12 @@ export async function dialConnection({ dial, credentials, ...settings }: Connect
   return { state, request: createRequester(state), close };
 }
 
-function createState(settings: ConnectionSettings, credentials: Credentials | undefined): ConnectionState {
+/** Only this file sets the link. */
+interface DiallingState extends Omit<ConnectionState, 'link'> {
+  link: ClientLink;
+}
+
+function createState(settings: ConnectionSettings, credentials: Credentials | undefined): DiallingState {
   const { clock, random, localMember } = settings;
   const wake = (): void => scheduler.scheduleSend();
   const submitCall: Submit = (submission) => submit(state, submission);
@@ -143,12 +149,12 @@ function createState(settings: ConnectionSettings, credentials: Credentials | un
       for (const call of calls.values()) calls.fail(call, closedError(call, lifecycle.closedBy));
     },
   });
-  const state: ConnectionState = {
+  const state: DiallingState = {
     ...settings,
     link: undialled,
     lifecycle,
     login,
-    principal: login?.principal ?? ANONYMOUS,
+    principal: settings.principal ?? login?.principal ?? ANONYMOUS,
     calls,
     queues,
     inFlight,
@@ -167,7 +173,8 @@ function createState(settings: ConnectionSettings, credentials: Credentials | un
     members,
     discovery: new MemberDiscovery({ ...settings, members, lifecycle, submit: submitCall, link: () => state.link }),
     search: new ClusterSearch(identity, queues, settings.replica),
-    oneResponseUntil: { calls_ms: -Infinity, watches_ms: -Infinity },
+    callResponseLimit: new ResponseLimit(CALL_LIMIT_KEPT_MS),
+    watchResponseLimit: new ResponseLimit(WATCH_LIMIT_KEPT_MS),
   };
   const scheduler = new Scheduler(state);
   return state;

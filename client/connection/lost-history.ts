@@ -6,45 +6,46 @@ import { errors, QuorateError } from '../../common/api/errors.js';
 import { replacedError } from './retry-policy.js';
 import type { ConnectionState } from './state.js';
 
+type HistoryParts = Pick<ConnectionState, 'history' | 'log' | 'lifecycle'>;
+/** The parts that remember something of the cluster. */
+type ClusterParts = HistoryParts & Pick<ConnectionState, 'identity' | 'login' | 'calls' | 'members'>;
+
 /**
  * Records that another cluster rejected a request meant for ours. Returns true if ours has been silent long enough to
  * count as replaced: then all open work has failed, and new requests go to the other cluster.
  */
-export function followReplacement(state: ConnectionState): boolean {
-  if (state.localMember !== undefined) return false;
-  const now_ms = state.clock.now_ms();
-  state.identity.noteRejection(now_ms);
-  return resetIfReplaced(state, now_ms);
+export function followReplacement(parts: ClusterParts & Pick<ConnectionState, 'localMember' | 'clock'>): boolean {
+  if (parts.localMember !== undefined) return false;
+  const now_ms = parts.clock.now_ms();
+  parts.identity.noteRejection(now_ms);
+  return resetIfReplaced(parts, now_ms);
 }
 
 /** Returns whether it has reset the connection. Each sweep calls this, so open calls need no further rejection. */
-export function resetIfReplaced(state: ConnectionState, now_ms: number): boolean {
-  if (!state.identity.isReplaced(now_ms)) return false;
-  resetConnection(state);
+export function resetIfReplaced(parts: ClusterParts, now_ms: number): boolean {
+  if (!parts.identity.isReplaced(now_ms)) return false;
+  resetConnection(parts);
   return true;
 }
 
 /** For a server that has learned by itself which cluster serves under the name. */
-export function adoptCluster(state: ConnectionState, cluster: bigint): void {
-  const { id } = state.identity;
-  if (id !== null && id !== cluster) resetConnection(state);
+export function adoptCluster(parts: ClusterParts, cluster: bigint): void {
+  const { id } = parts.identity;
+  if (id !== null && id !== cluster) resetConnection(parts);
 }
 
 /** [safety] No request, revision, log index, lease or token of the old cluster reaches the new one. */
-function resetConnection(state: ConnectionState): void {
-  const { identity, login, calls, members } = state;
+function resetConnection(parts: ClusterParts): void {
+  const { identity, login, calls, members } = parts;
   identity.forget();
   login?.forgetToken();
   for (const call of calls.values()) calls.fail(call, replacedError(call));
   members.forget();
-  forgetHistory(state);
+  forgetHistory(parts);
 }
 
 /** Ends all watchers and leases. `reason` says how the history went back, if the cluster itself is the same. */
-export function forgetHistory(
-  { history, log, lifecycle }: Pick<ConnectionState, 'history' | 'log' | 'lifecycle'>,
-  reason?: string,
-): void {
+export function forgetHistory({ history, log, lifecycle }: HistoryParts, reason?: string): void {
   history.forget();
   log.forget();
   const { code, message } = errors.ClusterIDMismatch;

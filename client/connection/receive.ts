@@ -17,7 +17,7 @@ import { subjectPrefixOf } from './destination.js';
 import { errorFor } from './login.js';
 import { followReplacement } from './lost-history.js';
 import type { OpenCalls } from './open-calls.js';
-import { postponeCall, postponeResend, requeue, retry } from './resend.js';
+import { postponeCall, postponeResend, requeue, type ResendParts, retry } from './resend.js';
 import { awaitsOutcome, isForeign, isOutcome, outcomeError } from './retry-policy.js';
 import { backOff, noteResponded, resetBackoff } from './send/send-queue.js';
 import type { ConnectionState } from './state.js';
@@ -177,12 +177,12 @@ const hadStaleIndex = (attempt: Attempt, call: Call, error: QuorateError): boole
   isError(error, 'RequestExpired') && call.hasNearIndex && call.attempt === attempt && call.possibleDeliveries === 1;
 
 /** [safety] Only a write that was certainly not applied may get a later `since`. */
-function resendAsNew(state: ConnectionState, call: Call): void {
+function resendAsNew(parts: ResendParts, call: Call): void {
   call.since = -1;
   call.hasNearIndex = false;
   call.possibleDeliveries = 0;
-  requeue(state, call);
-  state.wake();
+  requeue(parts, call);
+  parts.wake();
 }
 
 /** The near member is short of memory, or has become a learner. A rate limit is not evaded. */

@@ -17,7 +17,7 @@ const PROGRESS_MS = 1_000;
 /** Short reads that NATS gives to any member, which may have been the leader. */
 const SHORT_READS: ReadonlySet<string> = new Set(['maintenance.status', 'cluster.list', 'lease.list', 'auth.renew']);
 
-type ResendParts = Pick<ConnectionState, 'inFlight' | 'queues' | 'members' | 'clock' | 'random' | 'wake'>;
+export type ResendParts = Pick<ConnectionState, 'inFlight' | 'queues' | 'members' | 'clock' | 'random' | 'wake'>;
 
 /** Puts a call back into its queue, or into the leader's after an attempt at a near member. */
 export function requeue({ inFlight, queues }: Pick<ConnectionState, 'inFlight' | 'queues'>, call: Call): void {
@@ -84,11 +84,16 @@ export function repeatAttempt(parts: ResendParts, attempt: Attempt): void {
 }
 
 /** A message that left at `sent_ms` has shown that the member that received earlier ones may be gone. */
-export function repeatSentBefore(state: ConnectionState, subject: string, sent_ms: number): void {
-  for (const attempt of state.attempts.values()) {
-    if (attempt.sent_ms >= sent_ms || probeSubjectOf(state, attempt) !== subject) continue;
-    if (attempt.member !== undefined) state.members.markSilent(attempt.member, state.clock.now_ms());
-    repeatAttempt(state, attempt);
+export function repeatSentBefore(
+  parts: ResendParts & Pick<ConnectionState, 'attempts' | 'cluster'>,
+  subject: string,
+  sent_ms: number,
+): void {
+  const { attempts, members, clock } = parts;
+  for (const attempt of attempts.values()) {
+    if (attempt.sent_ms >= sent_ms || probeSubjectOf(parts, attempt) !== subject) continue;
+    if (attempt.member !== undefined) members.markSilent(attempt.member, clock.now_ms());
+    repeatAttempt(parts, attempt);
   }
 }
 

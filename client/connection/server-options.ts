@@ -1,4 +1,4 @@
-/** The options of a connection inside a node, a gateway or a replica. A program's client has none of them. */
+/** The options of a connection inside a node, a gateway, a replica or a command. A program's client has none. */
 import type { QuorateError } from '../../common/api/errors.js';
 import type { Principal } from '../../common/api/principal.js';
 import type { WatchMessage, WatchRequest } from '../../common/api/watch-types.js';
@@ -29,6 +29,8 @@ export interface ServerOptions {
   readonly slack_ms?: () => number;
   /** Gives the password for each login, in place of the one in the credentials. */
   readonly currentPassword?: () => string;
+  /** The principal of the calls that name none, in place of the login's. `quoratectl` gives its token this way. */
+  readonly principal?: Principal | undefined;
 }
 
 /** For a connection that carries the calls of an etcd API. */

@@ -11,6 +11,7 @@ import type { Login } from './login.js';
 import type { MemberDiscovery } from './members/discovery.js';
 import type { KnownMembers } from './members/known.js';
 import type { InFlightWindow, OpenCalls } from './open-calls.js';
+import type { ResponseLimit } from './response-limit.js';
 import type { SeenLog } from './seen-log.js';
 import type { SendQueues } from './send/send-queue.js';
 import type { Uplink } from './send/uplink.js';
@@ -31,13 +32,13 @@ export interface ConnectionSettings extends ServerOptions {
 }
 
 export interface ConnectionState extends ConnectionSettings {
-  /** `undialled` until the first connection is made. */
-  link: ClientLink;
+  /** `undialled` until `dialConnection` has made the first connection. */
+  readonly link: ClientLink;
   readonly lifecycle: Lifecycle;
   /** Null without a name and password. */
   readonly login: Login | null;
   /** The principal of the calls and watchers that name none. */
-  principal: Principal;
+  readonly principal: Principal;
 
   /* ---- the calls ---- */
 
@@ -60,6 +61,7 @@ export interface ConnectionState extends ConnectionSettings {
   readonly members: KnownMembers;
   readonly discovery: MemberDiscovery;
   readonly search: ClusterSearch;
-  /** Until when NATS is taken to pass on only one response for each request. */
-  readonly oneResponseUntil: { calls_ms: number; watches_ms: number };
+  /** Whether NATS passes on only one response to a call, and to the opening of a watch stream. */
+  readonly callResponseLimit: ResponseLimit;
+  readonly watchResponseLimit: ResponseLimit;
 }

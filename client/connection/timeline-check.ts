@@ -29,6 +29,8 @@ const EMPTY_RESPONSES_MAX = 16;
 
 const HEADER_PROBE: Request = { op: 'kv.range', body: { ...defaultRange(NUL), keys_only: true, limit: 1 } };
 
+type ProbeParts = Pick<ConnectionState, 'link' | 'identity' | 'history' | 'cluster' | 'replica'>;
+
 /** Asks linearizably. Without timelines, only a lower revision shows that the history went back. */
 export async function judgePosition(state: ConnectionState, position: Position): Promise<Verdict> {
   const seenIndex = state.log.index;
@@ -66,11 +68,15 @@ async function requestVerdict(state: ConnectionState, position: Position, signal
   }
 }
 
-async function keepProbing(state: ConnectionState, position: Position, signal: AbortSignal): Promise<Succeeded> {
+async function keepProbing(
+  parts: ProbeParts & Pick<ConnectionState, 'clock'>,
+  position: Position,
+  signal: AbortSignal,
+): Promise<Succeeded> {
   let emptyResponses = 0;
   while (emptyResponses < EMPTY_RESPONSES_MAX) {
-    await pause(state.clock, PROBE_AFTER_MS, signal, 'background');
-    const answer = await probe(state, position);
+    await pause(parts.clock, PROBE_AFTER_MS, signal, 'background');
+    const answer = await probe(parts, position);
     if (typeof answer !== 'string') return answer;
     emptyResponses = answer === 'empty' ? emptyResponses + 1 : 0;
   }
@@ -78,13 +84,14 @@ async function keepProbing(state: ConnectionState, position: Position, signal: A
 }
 
 /** `empty`: the member is too old to give a verdict. */
-async function probe(state: ConnectionState, position: Position): Promise<Succeeded | 'empty' | 'failed'> {
-  if (!state.history.isWatched) return 'failed';
-  const subject = clusterSubject(subjectPrefixOf(state, { type: 'anyMember' }), 'watch.create');
+async function probe(parts: ProbeParts, position: Position): Promise<Succeeded | 'empty' | 'failed'> {
+  const { history, identity, link } = parts;
+  if (!history.isWatched) return 'failed';
+  const subject = clusterSubject(subjectPrefixOf(parts, { type: 'anyMember' }), 'watch.create');
   const headers = new Map([...PROBE_HEADERS, [headerNames.timeline, JSON.stringify(position)]]);
-  state.identity.addTo(headers);
+  identity.addTo(headers);
   try {
-    const { body } = await state.link.request(subject, PROBE_BODY, headers, PROBE_TIMEOUT_MS);
+    const { body } = await link.request(subject, PROBE_BODY, headers, PROBE_TIMEOUT_MS);
     if (body.length === 0) return 'empty';
     const answer = decodeAnswer('kv.timeline', body);
     return answer.ok ? answer : 'failed';

@@ -9,11 +9,13 @@
  *
  * - `furthest` is the latest position that the client has accepted.
  * - `unchecked` is the position with the highest revision among the headers that wait for a check. After a check that
- *   finds no loss it becomes `furthest`, unless it is older.
+ *   finds no loss it becomes `furthest`, unless it is older or has no timeline.
  * - `earlier` has the timelines that were found to precede `furthest`. Members that lag still show them, and need no
  *   new check up to the furthest revision.
  * - `verify` starts a check. Callers also use it to cast doubt on the history without a new timeline, when a member
- *   seems to be behind. After a check without a response, the next header starts another.
+ *   seems to be behind. After a check without a response, the first header after a pause starts another.
+ * - A check ends with a verdict: `valid`, `lost`, or `compacted` if the position is too old to tell. After `compacted`
+ *   the client goes on, but its earlier watchers cannot resume.
  *
  * Invariants:
  * - The revision of `furthest` never falls, until `forget` starts over.

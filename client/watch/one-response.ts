@@ -6,8 +6,6 @@ import type { StreamState } from './stream-state.js';
 
 /** A member sends a mark right behind the first message. */
 const SECOND_MESSAGE_MS = 200;
-/** New watchers fail at once for this time, so that a recipe that polls does not cause a test with each poll. */
-const FINDING_KEPT_MS = 10_000;
 
 /** Runs a few times a second while the stream is open, and tests each opening once at most. */
 export async function checkSecondMessage(stream: StreamState, now_ms: number): Promise<void> {
@@ -15,7 +13,7 @@ export async function checkSecondMessage(stream: StreamState, now_ms: number): P
   if (unprovenSubject === null || stream.session === null || now_ms - stream.received_ms < SECOND_MESSAGE_MS) return;
   stream.unprovenSubject = null;
   if (!(await passesOneResponse(connection.link, unprovenSubject))) return;
-  connection.oneResponseUntil.watches_ms = connection.clock.now_ms() + FINDING_KEPT_MS;
+  connection.watchResponseLimit.noteFound(connection.clock.now_ms());
   if (stream.link === link) rejectWatchers(stream);
 }
 

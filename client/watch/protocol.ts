@@ -13,10 +13,11 @@
  *   each watcher anew from its position. So a member keeps nothing that a client needs to resume.
  * - A position advances only by whole revisions and progress marks, and only while the member has accepted the watcher.
  * - A message from another timeline waits until the history is checked (connection/timelines.ts).
- * - No message of one link acts on the next. This is why `stream.link` is compared again after each step that may run
- *   the program's listeners or end a watcher, and in each callback and after each `await`. A listener that cancels the
- *   last watcher drops the link at once, and one that then creates a watcher opens a new link, all before the step
- *   returns. The rest of the old message would then mark, acknowledge or end the wrong link.
+ * - No message of one link is delivered on the next. A listener that cancels the last watcher drops the link at once,
+ *   and one that then creates a watcher opens a new link, all before the listener returns. The rest of the old message
+ *   would then mark or acknowledge the wrong link. This is why `stream.link` is compared again between the responses of
+ *   a message, before its heartbeat is judged, and in each callback of a link. `loseMember` does not compare it:
+ *   losing the new link too costs a pause, but no event.
  *
  * Example: a watcher has revision 40. Message 8 has the first fragment of revision 41, and message 9 with the rest is
  * lost. The next heartbeat has the number 9 where 8 was expected, so `loseMember` drops the fragment and the link, and

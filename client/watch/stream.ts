@@ -163,7 +163,7 @@ function openLocally(
 function openOverNats(stream: StreamState, opening: WatchOpening, principal: Principal): LinkStream {
   const { connection, member } = stream;
   const now_ms = connection.clock.now_ms();
-  if (now_ms < connection.oneResponseUntil.watches_ms) return rejectSoon(stream);
+  if (connection.watchResponseLimit.applies(now_ms)) return rejectSoon(stream);
   connection.discovery.refresh(now_ms, principal);
   const subject =
     member === undefined

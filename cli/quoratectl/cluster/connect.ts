@@ -58,14 +58,15 @@ export interface Connection extends Client {
 export async function connectCluster(globals: Globals): Promise<Connection> {
   const options = checkedOptions(globals);
   let link: ClientLink | undefined;
-  const connection = await openConnection(options, async (clock) => {
+  const openLink = async (clock: Clock): Promise<ClientLink> => {
     link = await dial(options, globals.dialTimeout, clock);
     return link;
-  }).catch((error: unknown) => {
+  };
+  const principal = globals.authJwtToken ? principalOf(globals.authJwtToken) : undefined;
+  const connection = await openConnection(options, openLink, { principal }).catch((error: unknown) => {
     // Once the link is open, only the login can fail.
     throw link === undefined ? noConnection(globals, error) : error;
   });
-  if (globals.authJwtToken) connection.state.principal = principalOf(globals.authJwtToken);
   const client = createClient(connection);
   // A replica also serves while no member answers.
   const absence =

@@ -6,28 +6,28 @@
 import { oneResponseError } from '../../../common/api/one-response.js';
 import { passesOneResponse } from '../../../transport/wire/probe.js';
 import type { Attempt } from '../call.js';
-import { repeatAttempt } from '../resend.js';
+import { repeatAttempt, type ResendParts } from '../resend.js';
 import type { ConnectionState } from '../state.js';
 
 /** An attempt this old with a single response causes a test. */
 const SUSPECT_AFTER_MS = 250;
 /** The pause after a test that has found nothing. */
 const PAUSE_MS = 10_000;
-/** How long a finding is kept. A wrong one costs only speed, and each new test delays some calls. */
-const FINDING_KEPT_MS = 600_000;
+
+type OneResponseParts = ResendParts & Pick<ConnectionState, 'link' | 'attempts' | 'calls' | 'callResponseLimit'>;
 
 export class OneResponseCheck {
-  readonly #state: ConnectionState;
+  readonly #parts: OneResponseParts;
   /** Infinity while a test is under way. */
   #next_ms = -Infinity;
 
-  constructor(state: ConnectionState) {
-    this.#state = state;
+  constructor(parts: OneResponseParts) {
+    this.#parts = parts;
   }
 
   run(now_ms: number): void {
     if (now_ms < this.#next_ms) return;
-    for (const attempt of this.#state.attempts.values()) {
+    for (const attempt of this.#parts.attempts.values()) {
       if (now_ms - attempt.sent_ms < SUSPECT_AFTER_MS || !awaitsSecondResponse(attempt)) continue;
       void this.#test(attempt.subject);
       return;
@@ -35,12 +35,12 @@ export class OneResponseCheck {
   }
 
   async #test(subject: string): Promise<void> {
-    const { link, clock, attempts, oneResponseUntil } = this.#state;
+    const { link, clock, attempts, callResponseLimit } = this.#parts;
     this.#next_ms = Infinity;
     const isLimited = await passesOneResponse(link, subject);
     this.#next_ms = clock.now_ms() + (isLimited ? 0 : PAUSE_MS);
     if (!isLimited) return;
-    oneResponseUntil.calls_ms = clock.now_ms() + FINDING_KEPT_MS;
+    callResponseLimit.noteFound(clock.now_ms());
     for (const attempt of attempts.values()) {
       if (attempt.subject === subject && awaitsSecondResponse(attempt)) this.#giveUp(attempt);
     }
@@ -48,14 +48,14 @@ export class OneResponseCheck {
 
   #giveUp(attempt: Attempt): void {
     attempt.isTested = true;
-    if (!attempt.requestsOneResponse) return repeatAttempt(this.#state, attempt);
+    if (!attempt.requestsOneResponse) return repeatAttempt(this.#parts, attempt);
     const [call] = attempt.calls;
     if (call === undefined || !attempt.hasChunkedResponse) return;
     const error = oneResponseError('a response above the maximum message size');
     call.lastError = error;
     // [safety] A write has been applied. Its next attempt gets the short response that the cluster has kept.
-    if (call.write) repeatAttempt(this.#state, attempt);
-    else this.#state.calls.fail(call, error);
+    if (call.write) repeatAttempt(this.#parts, attempt);
+    else this.#parts.calls.fail(call, error);
   }
 }
 

@@ -13,9 +13,11 @@ const HEADER_READ: Request = {
   body: rangeRequest(NUL, { limit: 1, keysOnly: true, serializable: true }),
 };
 
+export type FetchParts = Pick<ConnectionState, 'link' | 'calls' | 'identity'>;
+
 /** Undefined if the member rejects, or belongs to another cluster. Rejects without a response that can be decoded. */
 export async function fetchHeader(
-  { link, calls, identity }: Pick<ConnectionState, 'link' | 'calls' | 'identity'>,
+  { link, calls, identity }: FetchParts,
   subject: string,
   timeout_ms: number,
 ): Promise<Header | undefined> {

@@ -5,7 +5,7 @@ import type { Request } from '../../../transport/ports/client-api.js';
 import { clusterSubject, memberSubject } from '../../../transport/subjects.js';
 import type { Destination } from '../destination.js';
 import type { ConnectionState } from '../state.js';
-import { fetchHeader } from './fetch-header.js';
+import { fetchHeader, type FetchParts } from './fetch-header.js';
 
 const TIMEOUT_MS = 250;
 /** NATS gives each copy to a random member. With this many, a given one of three gets one 24 times in 25. */
@@ -30,24 +30,29 @@ export function nearDestination(
 }
 
 /** Asks a near member for its log index, if one is known. Resolves without a header if it fails, and skips it then. */
-export function fetchNearHeader(state: ConnectionState): Promise<Header | undefined> | undefined {
-  const { members, clock } = state;
+export function fetchNearHeader(
+  parts: FetchParts & Pick<ConnectionState, 'members' | 'clock' | 'cluster'>,
+): Promise<Header | undefined> | undefined {
+  const { members, clock } = parts;
   const member = members.distances.differ ? members.next(clock.now_ms()) : undefined;
   if (member === undefined || !members.distances.has(member)) return undefined;
-  const subject = memberSubject(state.cluster, member, 'batch.read');
+  const subject = memberSubject(parts.cluster, member, 'batch.read');
   const skipIfFailed = (header?: Header): Header | undefined => {
     if (header === undefined) members.markSilent(member, clock.now_ms());
     return header;
   };
-  return fetchHeader(state, subject, TIMEOUT_MS).then(skipIfFailed, () => skipIfFailed());
+  return fetchHeader(parts, subject, TIMEOUT_MS).then(skipIfFailed, () => skipIfFailed());
 }
 
 /** A new client knows no member yet, so it asks at random. The nearest responds first. */
-export function fetchAnyHeaders(state: ConnectionState, found: (header: Header) => void): void {
-  if (!state.discovery.seeksNearest || state.identity.id !== null) return;
-  const subject = clusterSubject(state.cluster, 'batch.read');
+export function fetchAnyHeaders(
+  parts: FetchParts & Pick<ConnectionState, 'discovery' | 'cluster'>,
+  found: (header: Header) => void,
+): void {
+  if (!parts.discovery.seeksNearest || parts.identity.id !== null) return;
+  const subject = clusterSubject(parts.cluster, 'batch.read');
   for (let copy = 0; copy < BLIND_COPIES; copy++) {
-    fetchHeader(state, subject, TIMEOUT_MS).then(
+    fetchHeader(parts, subject, TIMEOUT_MS).then(
       (header) => header && found(header),
       () => undefined,
     );

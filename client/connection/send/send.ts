@@ -74,9 +74,6 @@ function sendAfterGap(state: ConnectionState, queue: SendQueue, now_ms: number):
 /** Bulk data is under way, so only a few small calls may leave. */
 const isBlocked = (uplink: Uplink, queue: SendQueue): boolean => isSendingChunks(queue) || !uplink.window.isOpen;
 
-const getsOneResponse = ({ oneResponseUntil }: Pick<ConnectionState, 'oneResponseUntil'>, now_ms: number): boolean =>
-  now_ms < oneResponseUntil.calls_ms;
-
 function needsMembers(discovery: MemberDiscovery, destination: Destination): boolean {
   if (destination.type === 'anyMember') return true;
   const gainsByNearMember =
@@ -90,7 +87,7 @@ function flushQueue(state: ConnectionState, queue: SendQueue, now_ms: number): v
   if (needsMembers(discovery, queue.destination)) discovery.refresh(now_ms, queue.waiting[0]?.principal);
   const lacksIndex = refreshIndex(state, queue, now_ms) === 'awaited';
   const bytes_max = Math.min(wholeBytes(state.link), uplink.batch_bytes);
-  const isUnbatched = queue.destination.type === 'single' || getsOneResponse(state, now_ms);
+  const isUnbatched = queue.destination.type === 'single' || state.callResponseLimit.applies(now_ms);
   const calls_max = isUnbatched ? 1 : limits.batch_requests_max;
   const loggingIn = login?.isPending ? login.principal : undefined;
   let batch: Call[] = [];
@@ -189,7 +186,7 @@ function sendBatch(state: ConnectionState, queue: SendQueue, calls: readonly Cal
     overdue_ms: Infinity,
     responses: 0,
     hasChunkedResponse: false,
-    requestsOneResponse: getsOneResponse(state, now_ms),
+    requestsOneResponse: state.callResponseLimit.applies(now_ms),
     isTested: false,
     isEnded: false,
     failureNoted: false,
