@@ -1,6 +1,8 @@
 /** The client's watch API, and the pool of streams that its watchers share. */
 import type { QuorateError } from '../common/api/errors.js';
 import { rangeBytes } from '../common/api/sizes.js';
+import type { WatchCreate } from '../common/api/watch-types.js';
+import type { ClientLink } from '../transport/ports/link.js';
 import type { Connection } from './connection/connection.js';
 import { wholeBytes } from './connection/send/large-request.js';
 import { toCreate } from './convert/requests.js';
@@ -24,6 +26,15 @@ export interface StreamPool extends StreamSource {
   close(): void;
 }
 
+/** Each accepted retry starts two more, so the retries double with each round trip until the members are full again. */
+const RETRIES_PER_ACCEPTED = 2;
+
+/** A large watcher must be the first of its stream, because only the opening request can be sent in chunks. */
+function isLarge({ ranges }: WatchCreate, link: ClientLink): boolean {
+  const bytes = ranges.reduce((sum, range) => sum + rangeBytes(range), 0);
+  return link.connected && bytes > wholeBytes(link) / 2;
+}
+
 export function createStreamPool({ state }: Connection): StreamPool {
   const streams = new Set<WatchStream>();
   const endAll: StreamPool['endAll'] = (error) => {
@@ -32,22 +43,20 @@ export function createStreamPool({ state }: Connection): StreamPool {
   state.lifecycle.onCutOff(endAll);
   const pool: StreamPool = {
     endAll,
-    /** Watchers that require a leader get their own streams, which end without one while the others wait. */
     take: (create, requireLeader, fullMembers) => {
-      // Only the request that opens a stream can go in pieces, and it has the stream's first watcher.
-      const bytes = create.ranges.reduce((sum, range) => sum + rangeBytes(range), 0);
-      const mustOpen = state.link.connected && bytes > wholeBytes(state.link) / 2;
+      const needsEmptyStream = isLarge(create, state.link);
       for (const stream of streams) {
+        // Without a leader, a stream that requires one ends its watchers, while the others wait.
+        if (stream.requireLeader !== requireLeader) continue;
         if (stream.member !== undefined && fullMembers?.includes(stream.member)) continue;
-        if (stream.requireLeader === requireLeader && (mustOpen ? stream.isEmpty : stream.hasCapacity)) return stream;
+        if (needsEmptyStream ? stream.isEmpty : stream.hasCapacity) return stream;
       }
       const stream = openWatchStream(state, requireLeader, pool);
       streams.add(stream);
       return stream;
     },
-    // Two for one: the retries double with each round trip, until the members are full again.
     noteFreeMemory: () => {
-      for (const stream of [...streams]) stream.retryWaiting(2);
+      for (const stream of [...streams]) stream.retryWaiting(RETRIES_PER_ACCEPTED);
     },
     close: () => {
       for (const stream of streams) stream.close();
@@ -66,9 +75,9 @@ export function createWatchApi(
     watch: (key, given, namespace) => {
       const options = given ?? {};
       const create = toCreate(key, options);
-      const within = namespace === undefined ? create : { ...create, ranges: create.ranges.map(namespace.range) };
-      const takeStream = () => streams.take(within, options.requireLeader === true);
-      const parts = { create: { ...within, origin }, takeStream, connection: connection.state, principal };
+      const prefixed = namespace === undefined ? create : { ...create, ranges: create.ranges.map(namespace.range) };
+      const takeStream = () => streams.take(prefixed, options.requireLeader === true);
+      const parts = { create: { ...prefixed, origin }, takeStream, connection: connection.state, principal };
       return createWatcher({ ...parts, view: namespace?.response }, options);
     },
     close: () => streams.close(),

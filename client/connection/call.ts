@@ -1,4 +1,7 @@
-/** The connection's records: a call, an attempt that carries several calls, and the queue in which calls wait. */
+/**
+ * The connection's records: a call, an attempt that carries several calls, and the queue in which calls wait.
+ * connection.ts explains these terms, and the path of a call.
+ */
 import type { QuorateError } from '../../common/api/errors.js';
 import type { RequestId } from '../../common/api/store-types.js';
 import type { Principal } from '../../common/api/principal.js';
@@ -64,13 +67,15 @@ export interface Call {
   readonly write: boolean;
   readonly principal: Principal;
   readonly origin?: Origin | undefined;
-  /** `Login.completed` when it was first rejected for its token. -1: it was not. */
+  /** The number of completed logins when a member first rejected its token, or -1 if none has. */
   loginsBefore: number;
   queue: SendQueue;
   /** Size counted against `bounds`: at least the size on the wire. */
   readonly bytes: number;
+  /** The call's timeout. */
   readonly budget_ms: number;
   deadline_ms: number;
+  /** See `RequestOptions[UNTIL_OUTCOME]`. */
   readonly untilOutcome: boolean;
   /** When to resend it, if the newest attempt has no response. */
   overdue_ms: number;
@@ -105,23 +110,23 @@ export interface Attempt {
   term: number;
   /** The member it was addressed to. */
   readonly member: string | undefined;
-  /** `Login.completed` when it was sent. */
+  /** The number of completed logins when it was sent, which shows whether its token is the newest. */
   readonly logins: number;
   readonly sent_ms: number;
-  /** Undefined for a small message. */
+  /** Its share of the uplink's window. A small message needs none. */
   readonly upload: Upload | undefined;
   /** When the first of its calls is overdue. */
   overdue_ms: number;
-  /** It has given its queue a sample of the round trip. */
+  /** Its round trip was added to `queue.roundTrip`. */
   isMeasured: boolean;
   /** The messages that have arrived for it, chunks included. */
   responses: number;
   hasChunkedResponse: boolean;
   /** It has one call, and asks the member for a single response. */
   readonly requestsOneResponse: boolean;
-  /** A test has shown that it will get no further response. */
+  /** NATS was found to drop all responses after its first (checks/one-response.ts). */
   isTested: boolean;
-  /** The link passes on no further response to it. */
+  /** The link has stopped listening for its responses. */
   isEnded: boolean;
   /** One of its calls has failed. The queue backs off once for all of them. */
   failureNoted: boolean;
@@ -141,18 +146,19 @@ export interface SendQueue {
   readonly destination: Destination;
   /** Calls that are not in an attempt; sorted by number when they leave. */
   waiting: Call[];
+  /** Whether `waiting` is in that order already. */
   sorted: boolean;
   /** Attempts without any response yet. Empty for unbatched calls, which gain nothing by waiting. */
   awaited: readonly Attempt[];
   /** The attempt whose last chunk is not sent yet. */
   inChunks: Attempt | undefined;
-  /** The announcement for the next request in chunks. */
+  /** The announcement of the next large request, sent early so that the link is not idle between the two. */
   ahead: Announcement | undefined;
   /** The time to a message's first response. For a write, that includes its commit. */
   readonly roundTrip: RoundTrip;
-  /** Calls were left waiting for the window, and not to fill a batch. */
+  /** Calls wait because bulk data fills the uplink's window. */
   isThrottled: boolean;
-  /** A timer runs until the next message may overlap the awaited ones. */
+  /** A timer will send the next message to a far destination, without waiting for the responses to `awaited`. */
   hasGapTimer: boolean;
   /** The end of the backoff. */
   not_before_ms: number;
@@ -162,6 +168,6 @@ export interface SendQueue {
   unserved: boolean;
   /** A read that fetches the cluster's id and log index before a write is sent. */
   primer: Call | undefined;
-  /** A near member is being asked for them instead. */
+  /** The id and index are being fetched from a nearby member, in place of a primer. */
   awaitsNearIndex: boolean;
 }

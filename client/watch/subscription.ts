@@ -1,4 +1,8 @@
-/** A watcher's subscription: tracks its position in the history, so that it can leave a stream and resume on any. */
+/**
+ * A watcher's subscription. It tracks the revision that the watcher has reached, its *position*, so that it can leave a
+ * stream and resume on any. The stream calls it with the member's responses, and it passes them on to its *subscriber*:
+ * the program's watcher, or a replica's feed. protocol.ts explains streams.
+ */
 import type { Header } from '../../common/api/store-types.js';
 import { type QuorateError, errorOf } from '../../common/api/errors.js';
 import type { Principal } from '../../common/api/principal.js';
@@ -71,7 +75,7 @@ export class Subscription {
   position: ResumePosition = firstPosition;
   /** Assigned by the stream on each `attach`. */
   id = 0;
-  /** `Login.completed` when it was first rejected for its token. -1: not since it was last accepted. */
+  /** The number of completed logins when its token was first rejected, or -1. Reset when a member accepts it. */
   loginsBefore = -1;
   /** While it looks for a member with free memory: the members that it has tried. */
   fullMembers: readonly string[] | null = null;
@@ -81,16 +85,17 @@ export class Subscription {
   private stream: WatchStream | null = null;
   private isAcceptedOnce = false;
   private hasFragments = false;
-  /** `due`: the member has responded, but the position cannot be reported yet. */
-  private progress: 'none' | 'requested' | 'due' = 'none';
+  /** The subscriber's request for progress. `due`: the member has responded, but the position is still too low. */
+  private progressRequest: 'none' | 'requested' | 'due' = 'none';
   /** No progress below this revision is reported. */
   private progressFrom: number;
   private isEnded = false;
+  /** It is at a replica that cannot reach the cluster. */
   private isCutOff = false;
-  /** [safety] The position means nothing once `HistoryTracker.losses` differs from this. */
-  private readonly losses: number;
-  /** `HistoryTracker.expiries` when a member first accepted the watcher. */
-  private expiries = 0;
+  /** [safety] How often the history had been lost at the start. After a further loss the position means nothing. */
+  private readonly lossesAtStart: number;
+  /** How often the history had been too old to check when a member first accepted the watcher. See `isExpired`. */
+  private expiriesAtAccept = 0;
 
   constructor(
     private readonly subscriber: Subscriber,
@@ -100,7 +105,7 @@ export class Subscription {
     /** The principal's token is read anew whenever the watcher is created at a member. */
     readonly principal: Principal,
   ) {
-    this.losses = connection.history.losses;
+    this.lossesAtStart = connection.history.losses;
     this.progressFrom = create.start_revision;
   }
 
@@ -111,7 +116,7 @@ export class Subscription {
     if (this.stream !== null || this.isEnded) return;
     // Work that was under way when the connection closed may still get here.
     if (this.connection.lifecycle.isClosed) return this.end(closedClient());
-    if (this.connection.history.losses !== this.losses) return this.end(errorOf('ClusterIDMismatch'));
+    if (this.connection.history.losses !== this.lossesAtStart) return this.end(errorOf('ClusterIDMismatch'));
     this.stream = takeStream(this.create);
     this.stream.add(this);
   }
@@ -132,7 +137,7 @@ export class Subscription {
 
   /** Requests the revision up to which everything was delivered. */
   requestProgress(): void {
-    this.progress = 'requested';
+    this.progressRequest = 'requested';
     this.stream?.requestProgress();
   }
 
@@ -161,7 +166,7 @@ export class Subscription {
 
   /** Its position is too old to tell whether it is part of the cluster's history. */
   get isExpired(): boolean {
-    return this.isAcceptedOnce && this.expiries !== this.connection.history.expiries;
+    return this.isAcceptedOnce && this.expiriesAtAccept !== this.connection.history.expiries;
   }
 
   created(header: Header, revision: number): void {
@@ -171,7 +176,7 @@ export class Subscription {
     this.position = afterCreated(this.create, this.position, revision);
     if (this.isAcceptedOnce) return;
     this.isAcceptedOnce = true;
-    this.expiries = this.connection.history.expiries;
+    this.expiriesAtAccept = this.connection.history.expiries;
     this.subscriber.created(header, revision);
   }
 
@@ -182,19 +187,19 @@ export class Subscription {
     if (wire.fragment) return this.subscriber.fragment(response);
     this.position = afterResponse(this.position, wire);
     if (wire.events.length > 0 || wire.initial || hasFragments) this.subscriber.received(response);
-    else if (this.hasProgress) this.reportProgress(response.header, false);
+    else if (this.canReportProgress) this.reportProgress(response.header, false);
   }
 
   /** Everything up to `revision` was delivered. `requested`: this responds to a progress request. */
   mark(header: Header, revision: number, requested: boolean): void {
     this.position = afterMark(this.position, revision);
-    if (requested && this.progress === 'requested') this.progress = 'due';
-    if (this.progress !== 'due' || !this.hasProgress) return;
-    this.progress = 'none';
+    if (requested && this.progressRequest === 'requested') this.progressRequest = 'due';
+    if (this.progressRequest !== 'due' || !this.canReportProgress) return;
+    this.progressRequest = 'none';
     this.reportProgress(header, true);
   }
 
-  private get hasProgress(): boolean {
+  private get canReportProgress(): boolean {
     const { upTo, initial } = this.position;
     return upTo !== null && initial === null && upTo >= this.progressFrom;
   }
@@ -218,7 +223,7 @@ export class Subscription {
   connected(member: string): void {
     this.isCutOff = false;
     this.subscriber.connected(member);
-    if (this.progress !== 'none') this.stream?.requestProgress();
+    if (this.progressRequest !== 'none') this.stream?.requestProgress();
   }
 
   disconnected(reason: string): void {
@@ -259,8 +264,10 @@ function afterCreated(create: WatchCreate, position: ResumePosition, revision: n
 }
 
 /** The position after the member reported that everything up to `revision` was delivered. */
-const afterMark = (position: ResumePosition, revision: number): ResumePosition =>
-  position.upTo === null || position.initial !== null || revision <= position.upTo ? position : positionAt(revision);
+function afterMark(position: ResumePosition, revision: number): ResumePosition {
+  if (position.upTo === null || position.initial !== null) return position;
+  return revision > position.upTo ? positionAt(revision) : position;
+}
 
 /** The last position made. The watchers of a stream mostly reach the same one, and share the object. */
 let latest: ResumePosition = { upTo: 0, initial: null };

@@ -1,6 +1,12 @@
 /**
- * Finds out why a response is late. A request that reached a member just before its process ended gets no "no
- * responders", but a probe that is sent a little later does, or reaches the next leader.
+ * Finds out why a response is late, so that a lost request is resent before its attempt times out. The client sends
+ * *probes*, which are cheap reads, to the subject of the late attempt. What becomes of a probe decides:
+ *
+ * - "No responders": the member is gone, and may have taken the request with it. Resend.
+ * - A response from a later term: the leader has changed. Resend.
+ * - A response, while a much older probe has none: messages were lost. Resend.
+ * - Any other response: the member is only slow. Keep waiting.
+ * - No response: the NATS server may be frozen, so the link is told to check it (`link.suspect`).
  */
 import { LinkError } from '../../../transport/ports/link.js';
 import type { Attempt } from '../call.js';
@@ -10,18 +16,18 @@ import { postponeResend, probeSubjectOf, repeatAttempt, repeatSentBefore } from 
 import type { LocalMember } from '../server-options.js';
 import type { ConnectionState } from '../state.js';
 
-/** A response counts as late after so many of the shortest round trips, within these bounds. */
+/** A response counts as late after so many of the shortest round trips, between LATE_MIN_MS and LATE_MAX_MS. */
 const LATE_ROUND_TRIPS = 1.5;
 const LATE_MAX_MS = 500;
-/** This is also the interval of the check. */
-const LATE_MS = 10;
+/** The lower bound, which is also the interval of the check. */
+const LATE_MIN_MS = 10;
 /** A node notices a dead leader itself. Its probes only have to find lost messages and a frozen NATS server. */
 const LATE_AT_NODE_MS = 50;
 /** The pause between two probes grows with the wait, up to this time. */
 const PAUSE_MAX_MS = 100;
-/** A probe without a response for this long, and for this many round trips, has the NATS server checked. */
+/** A probe times out after this long, or after PROBE_ROUND_TRIPS if those take longer. */
 export const PROBE_TIMEOUT_MS = 250;
-const ROUND_TRIPS = 2;
+const PROBE_ROUND_TRIPS = 2;
 /** A member responds to probes in order. One that is overtaken by a probe sent this much later was lost. */
 const OVERTAKEN_MS = 50;
 
@@ -37,7 +43,7 @@ interface Probes {
 export class LateResponseCheck {
   readonly #state: ConnectionState;
   readonly #probesBySubject = new Map<string, Probes>();
-  /** When this last had the NATS server checked in place of a probe. */
+  /** When `#suspectServer` last told the link to check its server. */
   #suspected_ms = -Infinity;
 
   constructor(state: ConnectionState) {
@@ -56,7 +62,7 @@ export class LateResponseCheck {
     }
   }
 
-  /** No probe can find out more about this attempt, so the NATS server is checked instead. */
+  /** For an attempt that has no subject to probe, such as a wait for a lock. */
   #suspectServer({ calls }: Attempt, waited_ms: number, now_ms: number): void {
     if (waited_ms < PROBE_TIMEOUT_MS || now_ms - this.#suspected_ms < PROBE_TIMEOUT_MS) return;
     if (calls.every((call) => call.settled)) return;
@@ -67,10 +73,10 @@ export class LateResponseCheck {
   #probeIfDue({ queue }: Attempt, subject: string, waited_ms: number, now_ms: number): void {
     const probes = this.#probesBySubject.get(subject) ?? { open: [], last_ms: -Infinity };
     this.#probesBySubject.set(subject, probes);
-    // A pause ends only at the next check, so the longest one is counted short by one interval.
-    const pause_ms = Math.min(PAUSE_MAX_MS - LATE_MS, waited_ms / 4);
+    // The probe leaves at the first check after the pause, which may be one interval later.
+    const pause_ms = Math.min(PAUSE_MAX_MS - LATE_MIN_MS, waited_ms / 4);
     if (now_ms - probes.last_ms < pause_ms) return;
-    const timeout_ms = Math.max(PROBE_TIMEOUT_MS, Math.ceil(ROUND_TRIPS * queue.roundTrip.least_ms));
+    const timeout_ms = Math.max(PROBE_TIMEOUT_MS, Math.ceil(PROBE_ROUND_TRIPS * queue.roundTrip.least_ms));
     void this.#probe(subject, probes, now_ms, timeout_ms);
   }
 
@@ -98,7 +104,7 @@ export class LateResponseCheck {
     }
   }
 
-  /** The leader that got the attempts of earlier terms may be gone. */
+  /** Resends the attempts of earlier terms, because their leader may be gone. */
   #repeatEarlierTerms(): void {
     const state = this.#state;
     for (const attempt of state.attempts.values()) {
@@ -106,7 +112,7 @@ export class LateResponseCheck {
     }
   }
 
-  /** While not even a probe reaches the leader, a copy of a large request would only queue up behind the first. */
+  /** A probe has timed out. Large requests are not resent for now: a copy would only queue up behind the first. */
   #handleSilence(subject: string): void {
     const { link, attempts, clock } = this.#state;
     link.suspect?.();
@@ -120,7 +126,7 @@ export class LateResponseCheck {
 
 function isLate(attempt: Attempt, waited_ms: number, localMember: LocalMember | undefined): boolean {
   const { roundTrip, destination } = attempt.queue;
-  const late_ms = Math.max(LATE_MS, Math.min(LATE_MAX_MS, LATE_ROUND_TRIPS * roundTrip.least_ms));
+  const late_ms = Math.max(LATE_MIN_MS, Math.min(LATE_MAX_MS, LATE_ROUND_TRIPS * roundTrip.least_ms));
   if (waited_ms < late_ms || isHeld(attempt)) return false;
   const hasSameLeader = destination.type === 'leader' && localMember?.leaderTerm() === attempt.term;
   return !hasSameLeader || waited_ms >= LATE_AT_NODE_MS;

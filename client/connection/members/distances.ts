@@ -14,16 +14,18 @@ export class Distances {
   readonly #least_ms = new Map<string, number>();
   /** The round trip in the last measurement alone. */
   readonly #last_ms = new Map<string, number>();
-  /** Two log indexes that the client has seen. `#settled` is older than LAG_MS. */
-  #settled = 0;
-  #recent = { index: 0, seen_ms: -Infinity };
+  /** The highest log index seen, sampled at most once in LAG_MS. */
+  #sample = { index: 0, taken_ms: -Infinity };
+  /** The index of the sample before. The client has known it for LAG_MS or longer, so every member should have it. */
+  #expectedIndex = 0;
 
+  /** Records the first measurement of a member. */
   set(member: string, round_trip_ms: number): void {
     this.#least_ms.set(member, round_trip_ms);
     this.#last_ms.set(member, round_trip_ms);
   }
 
-  /** A member counts as farther than before only after two such measurements, because load can spoil one. */
+  /** Records a later measurement. The shorter of the last two counts, because load can spoil one. */
   renew(member: string, round_trip_ms: number): void {
     this.#least_ms.set(member, Math.min(round_trip_ms, this.#last_ms.get(member) ?? Infinity));
     this.#last_ms.set(member, round_trip_ms);
@@ -41,8 +43,8 @@ export class Distances {
   clear(): void {
     this.#least_ms.clear();
     this.#last_ms.clear();
-    this.#settled = 0;
-    this.#recent = { index: 0, seen_ms: -Infinity };
+    this.#expectedIndex = 0;
+    this.#sample = { index: 0, taken_ms: -Infinity };
   }
 
   /** The members that are as near as the nearest of them. All of them if none is measured. */
@@ -65,13 +67,13 @@ export class Distances {
     return most_ms > withMargin(least_ms);
   }
 
-  /** Judges a member that has just shown `index`, and records `highest`, the highest index that any has shown. */
-  checkLag(index: number, highest: number, now_ms: number): 'lags' | 'current' {
-    if (now_ms - this.#recent.seen_ms >= LAG_MS) {
-      this.#settled = this.#recent.index;
-      this.#recent = { index: highest, seen_ms: now_ms };
+  /** Whether a member that has just shown `memberIndex` lags. `highestIndex` is the highest that any has shown. */
+  checkLag(memberIndex: number, highestIndex: number, now_ms: number): 'lags' | 'current' {
+    if (now_ms - this.#sample.taken_ms >= LAG_MS) {
+      this.#expectedIndex = this.#sample.index;
+      this.#sample = { index: highestIndex, taken_ms: now_ms };
     }
-    // `highest` falls when the cluster's history goes back.
-    return index < Math.min(this.#settled, highest) ? 'lags' : 'current';
+    // `highestIndex` falls when the cluster's history goes back.
+    return memberIndex < Math.min(this.#expectedIndex, highestIndex) ? 'lags' : 'current';
   }
 }

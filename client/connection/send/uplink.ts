@@ -2,6 +2,9 @@
  * Flow control for requests. All calls of a connection share one window, so that they do not fill a NATS route on which
  * the members' heartbeats travel. A member acknowledges each chunk of a request. A whole message is acknowledged by a
  * probe that follows it, because its response also waits for the commit.
+ *
+ * Chunks go to a *session*: a subject that a member opens for one large request (large-request.ts). NATS permissions or
+ * a leaf node may keep a client from sessions, so the uplink also remembers whether they can be reached.
  */
 import type { Clock } from '../../../common/base/clock.js';
 import { type Flight, FlowWindow } from '../../../common/network/flow-window.js';
@@ -14,7 +17,8 @@ export class Uplink {
   readonly #clock: Clock;
   readonly #wake: () => void;
   #window: FlowWindow;
-  #sessions_from_ms = -Infinity;
+  /** Until then, requests that fit into one message go whole. */
+  #avoid_sessions_until_ms = -Infinity;
   #hasReachedSession = false;
   readonly #waiting: (() => void)[] = [];
 
@@ -34,10 +38,11 @@ export class Uplink {
   }
 
   prefersChunks(bytes: number): boolean {
-    return bytes > PIECE_BYTES_MIN && bytes > this.#window.size_bytes && this.#clock.now_ms() >= this.#sessions_from_ms;
+    const exceedsWindow = bytes > PIECE_BYTES_MIN && bytes > this.#window.size_bytes;
+    return exceedsWindow && this.#clock.now_ms() >= this.#avoid_sessions_until_ms;
   }
 
-  /** A new leader may be at another distance. */
+  /** Starts with a new window, because a new leader may be at another distance. */
   forgetPath(): void {
     this.#window = new FlowWindow(this.#clock);
     this.notify();
@@ -52,7 +57,7 @@ export class Uplink {
   }
 
   avoidSessions(): void {
-    this.#sessions_from_ms = this.#clock.now_ms() + WITHOUT_SESSIONS_MS;
+    this.#avoid_sessions_until_ms = this.#clock.now_ms() + WITHOUT_SESSIONS_MS;
   }
 
   /** Resolves at the next `notify`. */
@@ -60,7 +65,7 @@ export class Uplink {
     return new Promise((resolve) => this.#waiting.push(resolve));
   }
 
-  /** The window may have opened. */
+  /** Wakes the chunks and calls that wait, because the window may have opened. */
   notify(): void {
     for (const resolve of this.#waiting.splice(0)) resolve();
     this.#wake();
@@ -69,6 +74,7 @@ export class Uplink {
 
 /** One request's share of the window. */
 export class Upload {
+  /** Its unacknowledged messages, each with the window that counts it: `forgetPath` may replace that meanwhile. */
   readonly #flights = new Map<Flight, FlowWindow>();
   #isEnded = false;
 
