@@ -15,7 +15,7 @@ export { judgePosition } from './connection/timeline-check.js';
 export { describeLoss } from './connection/timelines.js';
 export { subjectRootOf } from './convert/connect-options.js';
 export { createKvApi } from './kv.js';
-export { awaitTurn, claim, stillHolds, takeBack } from './recipes/locks/lock-queue.js';
+export { awaitTurn, claim, stillHolds, removeUnlessWon } from './recipes/locks/lock-queue.js';
 export type { Client, ResponseHeader } from './types.js';
 export { type Changes, type CopyEnds, type Page, PagedCopy, type PageRequest } from './values/paged-copy.js';
 export type { Watcher } from './watch-types.js';

@@ -10,36 +10,38 @@ import { undo } from './history/undo.js';
 import { createTimeToLive } from './lease.js';
 import { txnBuilder } from './txn.js';
 import type { CallOptions, Kv } from './types.js';
-import { readHeader, reading, rejecting, send } from './operation-call.js';
+import { readHeader, createReader, rejectOnThrow, send } from './operation-call.js';
 import { revisionAt } from './history/times.js';
 
-const readGet = reading('kv.range', toGet);
-const readBareGet = reading('kv.range', toBareGet);
-const readPut = reading('kv.put', toPut);
-const readDelete = reading('kv.delete', toDelete);
-const readTxn = reading('kv.txn', toTxn);
+const readGet = createReader('kv.range', toGet);
+const readBareGet = createReader('kv.range', toBareGet);
+const readPut = createReader('kv.put', toPut);
+const readDelete = createReader('kv.delete', toDelete);
+const readTxn = createReader('kv.txn', toTxn);
 
 export function createKvApi(connection: Connection): Kv {
   const commit = (body: TxnRequest, options: CallOptions | undefined) =>
     send(connection, { op: 'kv.txn', body }, options, readTxn);
   const kv: Kv = {
     get: (key, options) =>
-      rejecting(() => {
+      rejectOnThrow(() => {
         const body = rangeRequest(key, options);
         const read = Object.hasOwn(options ?? {}, BARE_PAIRS) ? readBareGet : readGet;
         return send(connection, { op: 'kv.range', body }, options, read);
       }),
     put: (key, value, options) =>
-      rejecting(() => {
+      rejectOnThrow(() => {
         const body = putRequest(key, value, options);
         const read = body.prev_kv || body.ttl_ms > 0 ? readPut : readHeader;
         return send(connection, { op: 'kv.put', body }, options, read);
       }),
     delete: (key, options) =>
-      rejecting(() => send(connection, { op: 'kv.delete', body: deleteRequest(key, options) }, options, readDelete)),
+      rejectOnThrow(() =>
+        send(connection, { op: 'kv.delete', body: deleteRequest(key, options) }, options, readDelete),
+      ),
     txn: () => txnBuilder(commit),
     compact: (revision, options) =>
-      rejecting(() => {
+      rejectOnThrow(() => {
         if (!Number.isSafeInteger(revision)) {
           throw badRequest(`client: the revision to compact is ${String(revision)}; it must be a whole number`);
         }

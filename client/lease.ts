@@ -12,64 +12,66 @@ import type { KeepAliveOptions, KeepAliveResponse, Leases } from './lease-types.
 import type { CallOptions } from './types.js';
 import { checkName } from '../transport/subjects.js';
 import type { Destination } from './connection/destination.js';
-import { readHeader, reading, rejecting, send } from './operation-call.js';
+import { readHeader, createReader, rejectOnThrow, send } from './operation-call.js';
 
-const readGrant = reading('lease.grant', toGrant);
-const readKept = reading('lease.keepalive', toKept);
-const readTimeToLive = reading('lease.timetolive', toTimeToLive);
-const readLeases = reading('lease.list', toLeases);
+const readGrant = createReader('lease.grant', toGrant);
+const readRenewals = createReader('lease.keepalive', toKept);
+const readTimeToLive = createReader('lease.timetolive', toTimeToLive);
+const readLeases = createReader('lease.list', toLeases);
 
 const KEEP_ALIVE_OPTIONS: OptionNames<KeepAliveOptions> = { ttlMs: true, signal: true };
 
-function idOf(id: bigint): bigint {
+/** Unlike in a put, 0 cannot stand for "no lease" here. */
+function requireLeaseId(id: bigint): bigint {
   if (id === 0n) throw badRequest('client: lease is 0; it must be the id of a lease');
   return leaseId(id);
 }
 
+const renew = (connection: Connection, ids: readonly bigint[], options?: CallOptions) =>
+  send(connection, { op: 'lease.keepalive', body: { ids } }, options, readRenewals);
+
 export const createTimeToLive =
   (connection: Connection): Leases['timeToLive'] =>
   (id, options) =>
-    rejecting(() => {
-      const body = { id: idOf(id), keys: options?.keys === true };
+    rejectOnThrow(() => {
+      const body = { id: requireLeaseId(id), keys: options?.keys === true };
       return send(connection, { op: 'lease.timetolive', body }, options, readTimeToLive);
     });
 
-/** The lease API, and a `close` that ends all keepalives. These are sent over `background`. */
+/** The lease API, and a `close` that ends all keepalives. Their periodic renewals are sent over `background`. */
 export function createLeaseApi(
   connection: Connection,
   background: Connection,
 ): { readonly leases: Leases; readonly close: () => void } {
-  const renew = (ids: readonly bigint[], options?: CallOptions, over = background) =>
-    send(over, { op: 'lease.keepalive', body: { ids } }, options, readKept);
-  const keeper = openKeeper(connection.state.clock, renew);
+  const keeper = openKeeper(connection.state.clock, (ids, options) => renew(background, ids, options));
   connection.state.lifecycle.onCutOff(keeper.loseAll);
   const leases: Leases = {
     grant: (ttl, options) =>
-      rejecting(() => {
+      rejectOnThrow(() => {
         const body = { id: leaseId(options?.id), ttl_ms: ttlMs(ttl) };
         return send(connection, { op: 'lease.grant', body }, options, readGrant);
       }),
     revoke: (id, options) =>
-      rejecting(() => {
-        const body = { id: idOf(id) };
+      rejectOnThrow(() => {
+        const body = { id: requireLeaseId(id) };
         return send(connection, { op: 'lease.revoke', body }, options, readHeader);
       }),
     keepAliveOnce: (id, options) =>
-      rejecting(async (): Promise<KeepAliveResponse> => {
-        const { header, leases } = await renew([idOf(id)], options, connection);
+      rejectOnThrow(async (): Promise<KeepAliveResponse> => {
+        const { header, leases } = await renew(connection, [requireLeaseId(id)], options);
         const [lease] = leases;
         if (lease === undefined || lease.ttlMs === 0) throw errorOf('LeaseNotFound');
         return withJson({ header, ...lease });
       }),
     keepAlive: (id, options) => {
       checkOptions('lease.keepAlive', options, KEEP_ALIVE_OPTIONS);
-      return keeper.keep(idOf(id), options);
+      return keeper.keep(requireLeaseId(id), options);
     },
     timeToLive: createTimeToLive(connection),
     list: (options) =>
-      rejecting(() => {
+      rejectOnThrow(() => {
         checkCallOptions('lease.list', options);
-        // A named member gets it in a batch, in order with the other calls to that member.
+        // To a named member it goes in a batch, which keeps it in order with the other calls to that member.
         const destination: Destination =
           options?.member === undefined
             ? { type: 'single', op: 'lease.list', member: undefined }

@@ -11,14 +11,14 @@ import { toHashKv, toStatus } from './convert/responses.js';
 import type { Connection } from './connection/connection.js';
 import { requestLeaderlessStatus } from './connection/checks/leaderless.js';
 import { createClusterApi } from './cluster.js';
-import { call, reading, rejecting, send } from './operation-call.js';
+import { call, createReader, rejectOnThrow, send } from './operation-call.js';
 import type { Snapshot, SnapshotOptions } from './snapshot-types.js';
 import type { MoveLeaderResponse, CallOptions, Maintenance } from './types.js';
 import { mergeTraffic, type Top, type TrafficAnswer } from '../common/traffic/top.js';
 
-const readStatus = reading('maintenance.status', toStatus);
-const readTraffic = reading('maintenance.traffic', (_header, body) => body);
-const readHash = reading('maintenance.hashkv', toHashKv);
+const readStatus = createReader('maintenance.status', toStatus);
+const readTraffic = createReader('maintenance.traffic', (_header, body) => body);
+const readHash = createReader('maintenance.hashkv', toHashKv);
 
 const at = (member: string | undefined, options: CallOptions | undefined): CallOptions => ({
   ...options,
@@ -27,9 +27,9 @@ const at = (member: string | undefined, options: CallOptions | undefined): CallO
 
 export const createMaintenanceApi = (connection: Connection): Maintenance => ({
   status: (member, options) =>
-    rejecting(() => send(connection, { op: 'maintenance.status', body: {} }, at(member, options), readStatus)),
+    rejectOnThrow(() => send(connection, { op: 'maintenance.status', body: {} }, at(member, options), readStatus)),
   hashKv: (member, revision = 0, options) =>
-    rejecting(() => {
+    rejectOnThrow(() => {
       if (!Number.isSafeInteger(revision)) {
         throw badRequest(`client: revision is ${String(revision)}; it must be a whole number`);
       }
@@ -92,8 +92,8 @@ async function openSnapshot(connection: Connection, options: SnapshotOptions = {
   const { serializable = false, avoid, signal, timeoutMs, onProgress } = options;
   const request: SendRequest = (op, body, member) => {
     const how = isOptional(op) ? { member, timeoutMs: OPTIONAL_MS } : { member, timeoutMs, signal };
-    const read = reading(op, (_, result) => result);
-    return rejecting(() => send(connection, { op, body } as Request, how, read));
+    const read = createReader(op, (_, result) => result);
+    return rejectOnThrow(() => send(connection, { op, body } as Request, how, read));
   };
   const { member, file, chunks, end } = await openDownload(request, {
     clock: connection.state.clock,

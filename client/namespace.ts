@@ -1,6 +1,6 @@
 /**
- * Key namespaces, as in etcd's client: a prefix is added to the keys of requests and removed from those of answers, so
- * that callers and recipes never see it.
+ * Key namespaces, as in etcd's client: a prefix is added to the keys of requests and removed from those of responses,
+ * so that callers and recipes never see it.
  */
 import { concatBytes, EMPTY, isNul, prefixEnd } from '../common/base/bytes.js';
 import type { KeyValue, OperationResult, TxnOperation, TxnRequest } from '../common/api/store-types.js';
@@ -10,7 +10,7 @@ import type { Request, Result } from '../transport/ports/client-api.js';
 import type { Connection } from './connection/connection.js';
 import { withJson } from './convert/to-json.js';
 import type { KeyValue as ShownKeyValue } from './types.js';
-import type { WatchResponse } from './watch-types.js';
+import type { WatchEvent, WatchResponse } from './watch-types.js';
 
 export interface Namespace {
   /** Adds the prefix. Throws on an empty key, which would stand for the prefix itself. */
@@ -47,73 +47,91 @@ export const confineConnection = (connection: Connection, { request, result }: N
 });
 
 function addingPrefix(prefix: Uint8Array): Pick<Namespace, 'range' | 'request'> {
-  const keyed = <Keyed extends { readonly key: Uint8Array }>(given: Keyed): Keyed => {
-    if (given.key.length === 0) throw errorOf('EmptyKey');
-    return { ...given, key: concatBytes([prefix, given.key]) };
+  const prefixKey = <Keyed extends { readonly key: Uint8Array }>(keyed: Keyed): Keyed => {
+    if (keyed.key.length === 0) throw errorOf('EmptyKey');
+    return { ...keyed, key: concatBytes([prefix, keyed.key]) };
   };
-  const endOf = (end: Uint8Array): Uint8Array => {
+  const prefixRangeEnd = (end: Uint8Array): Uint8Array => {
     if (end.length === 0) return EMPTY;
+    // NUL means "to the last key", which here is the last of the namespace.
     return isNul(end) ? prefixEnd(prefix) : concatBytes([prefix, end]);
   };
-  const range: Namespace['range'] = (given) => ({ ...keyed(given), range_end: endOf(given.range_end) });
-  const operation = (given: TxnOperation): TxnOperation => {
-    if ('range' in given) return { range: range(given.range) };
-    if ('put' in given) return { put: keyed(given.put) };
-    return 'delete' in given ? { delete: range(given.delete) } : { txn: txn(given.txn) };
-  };
-  const txn = ({ compare, success, failure }: TxnRequest): TxnRequest => ({
-    compare: compare.map(range),
-    success: success.map(operation),
-    failure: failure.map(operation),
+  const prefixRange: Namespace['range'] = (range) => ({
+    ...prefixKey(range),
+    range_end: prefixRangeEnd(range.range_end),
   });
-  const request = (given: Request): Request => {
-    if (given.op === 'kv.range') return { op: given.op, body: range(given.body) };
-    if (given.op === 'kv.put') return { op: given.op, body: keyed(given.body) };
-    if (given.op === 'kv.delete') return { op: given.op, body: range(given.body) };
-    if (given.op === 'kv.history') return { op: given.op, body: keyed(given.body) };
-    return given.op === 'kv.txn' ? { op: given.op, body: txn(given.body) } : given;
+  const prefixOperation = (operation: TxnOperation): TxnOperation => {
+    if ('range' in operation) return { range: prefixRange(operation.range) };
+    if ('put' in operation) return { put: prefixKey(operation.put) };
+    if ('delete' in operation) return { delete: prefixRange(operation.delete) };
+    return { txn: prefixTxn(operation.txn) };
   };
-  return { range, request };
+  const prefixTxn = ({ compare, success, failure }: TxnRequest): TxnRequest => ({
+    compare: compare.map(prefixRange),
+    success: success.map(prefixOperation),
+    failure: failure.map(prefixOperation),
+  });
+  const prefixRequest = (request: Request): Request => {
+    if (request.op === 'kv.range') return { op: request.op, body: prefixRange(request.body) };
+    if (request.op === 'kv.put') return { op: request.op, body: prefixKey(request.body) };
+    if (request.op === 'kv.delete') return { op: request.op, body: prefixRange(request.body) };
+    if (request.op === 'kv.history') return { op: request.op, body: prefixKey(request.body) };
+    if (request.op === 'kv.txn') return { op: request.op, body: prefixTxn(request.body) };
+    return request;
+  };
+  return { range: prefixRange, request: prefixRequest };
 }
 
 function removingPrefix(prefix: Uint8Array): Pick<Namespace, 'result' | 'response'> {
-  const inner = (key: Uint8Array): Uint8Array => key.subarray(prefix.length);
-  const isInside = (key: Uint8Array): boolean => prefix.every((byte, at) => key[at] === byte);
-  const pair = <Pair extends KeyValue | ShownKeyValue>(kv: Pair): Pair => ({ ...kv, key: inner(kv.key) });
-  const outcome = <Outcome extends OperationResult>(given: Outcome): Outcome => {
-    if ('range' in given) return { ...given, range: { ...given.range, kvs: given.range.kvs.map(pair) } };
-    if ('put' in given)
-      return { ...given, put: { ...given.put, prev_kv: given.put.prev_kv && pair(given.put.prev_kv) } };
-    if ('delete' in given) return { ...given, delete: { ...given.delete, prev_kvs: given.delete.prev_kvs.map(pair) } };
-    return { ...given, txn: { ...given.txn, responses: given.txn.responses.map(outcome) } };
+  const hasPrefix = (key: Uint8Array): boolean => prefix.every((byte, at) => key[at] === byte);
+  const stripKey = (key: Uint8Array): Uint8Array => key.subarray(prefix.length);
+  const stripPair = <Pair extends KeyValue | ShownKeyValue>(kv: Pair): Pair => ({ ...kv, key: stripKey(kv.key) });
+  const stripOperation = <Done extends OperationResult>(done: Done): Done => {
+    if ('range' in done) {
+      const kvs = done.range.kvs.map(stripPair);
+      return { ...done, range: { ...done.range, kvs } };
+    }
+    if ('put' in done) {
+      const prev_kv = done.put.prev_kv && stripPair(done.put.prev_kv);
+      return { ...done, put: { ...done.put, prev_kv } };
+    }
+    if ('delete' in done) {
+      const prev_kvs = done.delete.prev_kvs.map(stripPair);
+      return { ...done, delete: { ...done.delete, prev_kvs } };
+    }
+    const responses = done.txn.responses.map(stripOperation);
+    return { ...done, txn: { ...done.txn, responses } };
   };
-  const result = (given: Result): Result => {
-    switch (given.op) {
+  const stripResult = (result: Result): Result => {
+    switch (result.op) {
       case 'kv.range':
-        return { op: given.op, body: outcome({ range: given.body }).range };
+        return { op: result.op, body: stripOperation({ range: result.body }).range };
       case 'kv.put':
-        return { op: given.op, body: outcome({ put: given.body }).put };
+        return { op: result.op, body: stripOperation({ put: result.body }).put };
       case 'kv.delete':
-        return { op: given.op, body: outcome({ delete: given.body }).delete };
+        return { op: result.op, body: stripOperation({ delete: result.body }).delete };
       case 'kv.txn':
-        return { op: given.op, body: outcome({ txn: given.body }).txn };
+        return { op: result.op, body: stripOperation({ txn: result.body }).txn };
       case 'kv.history': {
-        const events = given.body.events.map((event) => ({ ...event, kv: pair(event.kv) }));
-        return { op: given.op, body: { ...given.body, events } };
+        const events = result.body.events.map((event) => ({ ...event, kv: stripPair(event.kv) }));
+        return { op: result.op, body: { ...result.body, events } };
       }
-      case 'lease.timetolive':
-        return { op: given.op, body: { ...given.body, keys: given.body.keys.filter(isInside).map(inner) } };
+      case 'lease.timetolive': {
+        // A lease may also have keys outside the namespace.
+        const keys = result.body.keys.filter(hasPrefix).map(stripKey);
+        return { op: result.op, body: { ...result.body, keys } };
+      }
       default:
-        return given;
+        return result;
     }
   };
-  const response = (given: WatchResponse): WatchResponse => ({
-    ...given,
-    events: given.events.map((event) => ({
-      ...event,
-      kv: withJson(pair(event.kv)),
-      ...(event.prevKv === undefined ? {} : { prevKv: withJson(pair(event.prevKv)) }),
-    })),
-  });
-  return { result, response };
+  const stripEvent = (event: WatchEvent): WatchEvent => {
+    const stripped = { ...event, kv: withJson(stripPair(event.kv)) };
+    if (event.prevKv === undefined) return stripped;
+    return { ...stripped, prevKv: withJson(stripPair(event.prevKv)) };
+  };
+  return {
+    result: stripResult,
+    response: (response) => ({ ...response, events: response.events.map(stripEvent) }),
+  };
 }

@@ -22,8 +22,8 @@ export const call = <Op extends Operation>(
   body: RequestBody<Op>,
   options: CallOptions | undefined,
 ): Promise<WithHeader & CamelCased<ResultBody<Op>>> =>
-  rejecting(() => {
-    const read = reading(op, (header, result) => withJson(Object.assign({ header }, camelCased(result))));
+  rejectOnThrow(() => {
+    const read = createReader(op, (header, result) => withJson(Object.assign({ header }, camelCased(result))));
     return send(connection, { op, body } as Request, options, read);
   });
 
@@ -39,8 +39,11 @@ export function send<T>(
   return connection.request(request, needsRequestId(request), destinationOf(request, member), options, read);
 }
 
-/** Makes a reader of answers to `op`. It throws if the node no longer keeps the result. */
-export function reading<Op extends Operation, T>(op: Op, make: (header: ResponseHeader, body: ResultBody<Op>) => T) {
+/** Creates a converter of responses to `op`. The converter throws if the node no longer keeps the result. */
+export function createReader<Op extends Operation, T>(
+  op: Op,
+  make: (header: ResponseHeader, body: ResultBody<Op>) => T,
+) {
   return (answer: Succeeded): T => {
     if ('truncated' in answer) throw truncatedError(answer.header.revision);
     if (answer.result.op !== op)
@@ -61,7 +64,7 @@ export const explainOldLeader =
   };
 
 /** Turns an error in a call's arguments into a rejection, like every other failure of the call. */
-export function rejecting<T>(start: () => Promise<T>): Promise<T> {
+export function rejectOnThrow<T>(start: () => Promise<T>): Promise<T> {
   try {
     return start();
   } catch (error) {

@@ -1,7 +1,7 @@
 /** Finds out whether a pod hears every member that runs. Only then may an upgrade stop the next pod. */
 import type { RunningNode } from '../../actors/node/node.js';
 import type { NodePorts } from '../../actors/shared/ports.js';
-import { call, reading, send } from '../../client/operation-call.js';
+import { call, createReader, send } from '../../client/operation-call.js';
 import type { NodeSetup } from '../../server/serve/container.js';
 import { Hindrance, untilDone } from './retry.js';
 import { asRoot } from './root-client.js';
@@ -9,7 +9,7 @@ import { asRoot } from './root-client.js';
 /** A member runs if its leader has heard it within this many election timeouts. */
 const RUNNING_TIMEOUTS = 3;
 
-const readReport = reading('maintenance.report', (_header, report) => report);
+const readReport = createReader('maintenance.report', (_header, report) => report);
 
 /**
  * The running members that this one has not heard since it started. NATS passes no message through a third server, and

@@ -32,9 +32,10 @@ const TLS_OPTIONS: OptionNames<TlsOptions> = { ca: true, cert: true, key: true }
 
 /** `more` goes with a `target` that is an address or a connection. */
 export function connectOptionsOf(target: unknown, more?: ConnectOptions): ConnectOptions {
-  const named = target === undefined ? {} : targetOf(target);
-  const options = named === undefined ? (target as ConnectOptions) : { ...more, ...named };
-  checkOptions('connect', named === undefined ? options : more, CONNECT_OPTIONS);
+  const fromTarget = target === undefined ? {} : targetOf(target);
+  const isTargetOptions = fromTarget === undefined;
+  const options = isTargetOptions ? (target as ConnectOptions) : { ...more, ...fromTarget };
+  checkOptions('connect', isTargetOptions ? options : more, CONNECT_OPTIONS);
   if (typeof options.tls === 'object') checkOptions("connect's tls", options.tls, TLS_OPTIONS);
   checkParts(options);
   const { servers } = options;
@@ -44,7 +45,7 @@ export function connectOptionsOf(target: unknown, more?: ConnectOptions): Connec
   return Object.create(options, { servers: { value: addresses, enumerable: true } }) as ConnectOptions;
 }
 
-/** Anything else in their place would fail only at the first call. */
+/** Checks the parts that a caller may replace. A wrong one would otherwise fail only at the first call. */
 function checkParts({ link, clock, random }: ConnectOptions): void {
   if (link !== undefined && (!hasMethods(link, 'requestMany') || !('connected' in link)))
     throw badRequest(
@@ -56,7 +57,7 @@ function checkParts({ link, clock, random }: ConnectOptions): void {
     throw badRequest(`client: random is ${describe(random)}; it must be an object with below() and bytes()`);
 }
 
-/** Undefined if `target` is the options. */
+/** The option that an address or a connection stands for. Undefined if `target` is itself the options. */
 function targetOf(target: unknown): ConnectOptions | undefined {
   if (isAddress(target) || (Array.isArray(target) && target.length > 0)) return { servers: addressesOf(target) };
   if (hasMethods(target, 'publish', 'subscribe')) return { nats: target as ConnectOptions['nats'] };

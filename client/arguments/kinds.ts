@@ -38,21 +38,21 @@ export function describe(given: unknown): string {
 }
 
 /** `name` is the key or prefix of a recipe that has one. */
-export function checkClient(of: string, client: unknown, ...name: [unknown?]): void {
+export function checkClient(callName: string, client: unknown, ...name: [unknown?]): void {
   if (!isClient(client)) {
     const source = isSession(client) ? 'session.client' : 'await connect()';
-    throw badRequest(`client: ${of} was given ${describe(client)}; it takes a client, from ${source}`);
+    throw badRequest(`client: ${callName} was given ${describe(client)}; it takes a client, from ${source}`);
   }
-  if (name.length > 0) checkName(of, name[0]);
+  if (name.length > 0) checkName(callName, name[0]);
 }
 
-export function checkSession(of: string, session: unknown, ...name: [unknown?]): void {
+export function checkSession(callName: string, session: unknown, ...name: [unknown?]): void {
   if (!isSession(session)) {
     throw badRequest(
-      `client: ${of} was given ${describe(session)}; it takes a session, from await openSession(client)`,
+      `client: ${callName} was given ${describe(session)}; it takes a session, from await openSession(client)`,
     );
   }
-  if (name.length > 0) checkName(of, name[0]);
+  if (name.length > 0) checkName(callName, name[0]);
 }
 
 export function checkFunction(what: string, given: unknown): void {
@@ -70,7 +70,7 @@ export function objectOf<T extends object>(what: string, given: T): T {
 }
 
 /** Keys would begin with `undefined` or `[object Object]`, and unrelated callers would share them. */
-function checkName(of: string, name: unknown): void {
+function checkName(callName: string, name: unknown): void {
   const isUsable = ['string', 'number', 'bigint'].includes(typeof name) || isBytes(name);
-  if (!isUsable) throw badRequest(`client: the name given to ${of} is ${describe(name)}; it must be a string`);
+  if (!isUsable) throw badRequest(`client: the name given to ${callName} is ${describe(name)}; it must be a string`);
 }

@@ -1,9 +1,9 @@
-/** Warns of options that a call does not know. Refusing them would stop programs that run today. */
+/** Warns of options that a call does not know. Rejecting them would stop programs that run today. */
 import { badRequest } from '../../common/api/errors.js';
 import { listed, nearest } from '../../common/base/suggestions.js';
 import { describe } from './kinds.js';
 
-/** Every name of an options type. The type checker refuses a list that lacks one. */
+/** Every name of an options type. The type checker rejects a list that lacks one. */
 export type OptionNames<Options> = Readonly<Record<keyof Options, true>>;
 
 /** Data that is passed as options by mistake may have any number of names. */
@@ -39,39 +39,42 @@ export function warnOnce(topic: string, text: string): void {
 
 /** The checked options, for a call that reads them. Null stands for none. */
 export function optionsOf<T extends object>(
-  of: string,
+  callName: string,
   given: T | undefined,
   known: Readonly<Record<string, true>>,
 ): T {
-  checkOptions(of, given, known);
+  checkOptions(callName, given, known);
   return given ?? ({} as T);
 }
 
-/** `of` names the call. Throws only for a `signal` that is none. Values are never shown: they may be secret. */
-export function checkOptions(of: string, options: unknown, known: Readonly<Record<string, true>>): void {
+/** Throws only for a `signal` that is no AbortSignal. Values are never shown: they may be secret. */
+export function checkOptions(callName: string, options: unknown, known: Readonly<Record<string, true>>): void {
   if (options === undefined || options === null) return;
   if (typeof options !== 'object' || isSignal(options)) {
     const given = typeof options === 'object' ? 'an AbortSignal' : `a ${typeof options}`;
-    return warnOnce(`options of ${of}`, `${of} ignores ${given} in place of its options; ${allOf(known)}`);
+    return warnOnce(
+      `options of ${callName}`,
+      `${callName} ignores ${given} in place of its options; ${describeKnown(known)}`,
+    );
   }
-  for (const name in options) if (known[name] !== true) warnOfUnknown(of, name, known);
+  for (const name in options) if (known[name] !== true) warnOfUnknown(callName, name, known);
   const { signal } = options as { readonly signal?: unknown };
   if (signal !== undefined && signal !== null && known['signal'] === true && !isSignal(signal)) {
     throw badRequest(
-      `client: the signal of ${of} is ${describe(signal)}; it must be an AbortSignal, such as controller.signal`,
+      `client: the signal of ${callName} is ${describe(signal)}; it must be an AbortSignal, such as controller.signal`,
     );
   }
 }
 
 const isSignal = (value: unknown): boolean => typeof (value as AbortSignal | null)?.addEventListener === 'function';
 
-const allOf = (known: object): string => `it takes an object with ${listed(Object.keys(known))}`;
+const describeKnown = (known: object): string => `it takes an object with ${listed(Object.keys(known))}`;
 
-function warnOfUnknown(of: string, name: string, known: Readonly<Record<string, true>>): void {
+function warnOfUnknown(callName: string, name: string, known: Readonly<Record<string, true>>): void {
   if (warned.has(name)) return;
   const word = name.toLowerCase().replace(/[_-]/g, '');
   const synonym = SYNONYMS.get(word) ?? '';
   const meant = known[synonym] === true ? [synonym] : nearest(word, Object.keys(known));
-  const advice = meant.length === 0 ? allOf(known) : `did you mean ${listed(meant)}?`;
-  warnOnce(name, `${of} ignores the unknown option "${name}"; ${advice}`);
+  const advice = meant.length === 0 ? describeKnown(known) : `did you mean ${listed(meant)}?`;
+  warnOnce(name, `${callName} ignores the unknown option "${name}"; ${advice}`);
 }

@@ -40,38 +40,38 @@ export function rangeOf(key: Bytes, span: RangeOptions): Range {
   return { key: from, range_end: span.fromKey ? NUL : prefixEnd(from) };
 }
 
-function whole(name: string, value: number | undefined): number {
+function wholeNumber(name: string, value: number | undefined): number {
   if (value === undefined) return 0;
   if (Number.isSafeInteger(value)) return value;
   throw badRequest(`client: ${name} is ${String(value)}; it must be a whole number`);
 }
 
-const NO_GET: GetOptions = {};
-const NO_PUT: PutOptions = {};
-const NO_DELETE: DeleteOptions = {};
+const NO_GET_OPTIONS: GetOptions = {};
+const NO_PUT_OPTIONS: PutOptions = {};
+const NO_DELETE_OPTIONS: DeleteOptions = {};
 
 export function rangeRequest(key: Bytes, given?: GetOptions): RangeRequest {
-  const options = given ?? NO_GET;
+  const options = given ?? NO_GET_OPTIONS;
   const range = rangeOf(key, options);
   return {
     key: range.key,
     range_end: range.range_end,
-    limit: whole('limit', options.limit),
-    revision: whole('revision', options.revision),
+    limit: wholeNumber('limit', options.limit),
+    revision: wholeNumber('revision', options.revision),
     sort_order: options.sortOrder ?? 'none',
     sort_target: options.sortTarget ?? 'key',
     serializable: options.serializable === true,
     keys_only: options.keysOnly === true,
     count_only: options.countOnly === true,
-    min_mod_revision: whole('minModRevision', options.minModRevision),
-    max_mod_revision: whole('maxModRevision', options.maxModRevision),
-    min_create_revision: whole('minCreateRevision', options.minCreateRevision),
-    max_create_revision: whole('maxCreateRevision', options.maxCreateRevision),
+    min_mod_revision: wholeNumber('minModRevision', options.minModRevision),
+    max_mod_revision: wholeNumber('maxModRevision', options.maxModRevision),
+    min_create_revision: wholeNumber('minCreateRevision', options.minCreateRevision),
+    max_create_revision: wholeNumber('maxCreateRevision', options.maxCreateRevision),
   };
 }
 
 export function putRequest(key: Bytes, value: Bytes, given?: PutOptions): PutRequest {
-  const options = given ?? NO_PUT;
+  const options = given ?? NO_PUT_OPTIONS;
   return {
     key: toBytes('the key', key),
     value: toBytes('the value', value),
@@ -104,7 +104,7 @@ export function leaseId(lease: bigint | undefined): bigint {
 }
 
 export function deleteRequest(key: Bytes, given?: DeleteOptions): DeleteRequest {
-  const options = given ?? NO_DELETE;
+  const options = given ?? NO_DELETE_OPTIONS;
   const range = rangeOf(key, options);
   return { key: range.key, range_end: range.range_end, prev_kv: options.prevKv === true };
 }
@@ -130,7 +130,7 @@ export function toCreate(key: Bytes, options: WatchOptions): WatchCreate {
   return {
     ...defaultWatch(first),
     ranges: [first, ...others.map((range) => rangeOf(range.key, range))],
-    start_revision: whole('startRevision', options.startRevision),
+    start_revision: wholeNumber('startRevision', options.startRevision),
     prev_kv: options.prevKv === true,
     filters,
     progress_notify: options.progressNotify === true,

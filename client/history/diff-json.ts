@@ -46,7 +46,9 @@ function compareItems(
     for (let n = 0; n < Math.max(edit.removed, edit.added); n++) {
       const removed = n < edit.removed ? before[edit.before + n] : undefined;
       const added = n < edit.added ? after[edit.after + n] : undefined;
-      compareNodes(comparison, `${path}[${(added === undefined ? edit.before : edit.after) + n}]`, removed, added);
+      // A removed item has only its old index.
+      const index = added === undefined ? edit.before + n : edit.after + n;
+      compareNodes(comparison, `${path}[${index}]`, removed, added);
     }
   }
 }

@@ -37,7 +37,7 @@ function timeOf(moment: Moment, now_ms: number): Date {
 }
 
 /** The options for one call to each member. Empty if the caller chose a member, or the members cannot be listed. */
-async function atEachMember(connection: Connection, given: CallOptions, timeout_ms: number, except?: bigint) {
+async function optionsForEachMember(connection: Connection, given: CallOptions, timeout_ms: number, except?: bigint) {
   if (given.member !== undefined) return [];
   const allowed_ms = timeout_ms + connection.state.queues.round_trip_timeout_ms;
   const options = { ...given, timeoutMs: Math.min(given.timeoutMs || Infinity, allowed_ms) };
@@ -62,7 +62,7 @@ export async function revisionAt(
   } catch (error) {
     const othersMayKnow = isUnknownOperation(error) || (error as QuorateError).code === 'FailedPrecondition';
     if (!othersMayKnow || isRefusal(error)) throw error;
-    const members = await atEachMember(connection, { ...given }, REVISION_TIMEOUT_MS);
+    const members = await optionsForEachMember(connection, { ...given }, REVISION_TIMEOUT_MS);
     return Promise.any(members.map(request)).catch(({ errors }: { errors: QuorateError[] }) => {
       // The error of a member that has an archive tells more than that of one without.
       const failures = [error as QuorateError, ...errors].filter((each) => !lacksArchive(each));
@@ -71,14 +71,14 @@ export async function revisionAt(
   }
 }
 
-/** Whether `at` names a time. A string of digits does not: it is a mistyped revision, and is refused as one. */
+/** Whether `at` names a time. A string of digits does not: it is a mistyped revision, and is rejected as one. */
 export const isMoment = (at: number | Moment | undefined): at is Moment =>
   isDate(at) || (typeof at === 'string' && /\D/.test(at));
 
 export const toRevision = async (kv: Kv, at: number | Moment, options: CallOptions): Promise<number> =>
   isMoment(at) ? (await kv.revisionAt(at, options)).revision : at;
 
-/** One page of a key's changes, with the stamps that the answering member has. */
+/** One page of a key's changes, with the stamps that the responding member has. */
 export async function readPage(
   connection: Connection,
   body: { readonly key: Uint8Array; readonly revision: number; readonly limit: number },
@@ -94,9 +94,9 @@ export async function readPage(
 const isExact = ({ time, late }: KeyChange): boolean => time !== undefined && late !== true;
 
 /** Of two members' records of one change, the one with the better stamp: exact, then late, then none. */
-function betterStamped(own: KeyChange, theirs: KeyChange | undefined): KeyChange {
-  if (isExact(own) || theirs?.kv.modRevision !== own.kv.modRevision) return own;
-  return isExact(theirs) || own.time === undefined ? theirs : own;
+function betterStamped(known: KeyChange, other: KeyChange | undefined): KeyChange {
+  if (isExact(known) || other?.kv.modRevision !== known.kv.modRevision) return known;
+  return isExact(other) || known.time === undefined ? other : known;
 }
 
 /** The page's changes, with the times and authors that only other members have. A member that fails is skipped. */
@@ -111,12 +111,12 @@ export async function completeStamps(
   const noneHasArchive = !archived && now_ms - (no_archive_ms.get(connection) ?? -Infinity) < NO_ARCHIVE_MS;
   if (noneHasArchive || events.every(isExact)) return events;
   const body = { key, revision: events[0]?.kv.modRevision ?? 0, limit: events.length };
-  const members = await atEachMember(connection, options, STAMPS_TIMEOUT_MS, page.header.memberId);
+  const members = await optionsForEachMember(connection, options, STAMPS_TIMEOUT_MS, page.header.memberId);
   const pages = await Promise.all(members.map((at) => readPage(connection, body, at).catch(() => undefined)));
   for (const other of pages) {
-    // A member that did not answer may have an archive.
+    // A member that did not respond may have an archive.
     archived ||= other?.archived ?? true;
-    events = events.map((own, n) => betterStamped(own, other?.events[n]));
+    events = events.map((known, at) => betterStamped(known, other?.events[at]));
   }
   if (!archived && pages.length > 0) no_archive_ms.set(connection, now_ms);
   return events;

@@ -46,7 +46,7 @@ export async function findShortage(
     bytes += bytesOf(write);
     hasPuts ||= write.action !== 'delete';
   }
-  // Deletions are never refused for their size.
+  // Deletions are never rejected for their size.
   if (!hasPuts) return undefined;
   // A replica, an old member or a NATS permission may withhold the figures. The leader still checks each write.
   const leader = await leaderName(client, options).catch(() => undefined);
@@ -86,7 +86,9 @@ async function leaderName({ cluster, maintenance }: CapacityClient, options: Cal
 }
 
 function growthsOf(writes: Iterable<Write>, rows: readonly RuleUsage[], namespace: Uint8Array): Iterable<Growth> {
-  const rules = new LimitRules([...new Map(rows.map((row) => [row.rule, ruleOf(row)])).values()]);
+  // A rule has a row for each prefix that it matches.
+  const rulesByPattern = new Map(rows.map((row) => [row.rule, ruleOf(row)]));
+  const rules = new LimitRules([...rulesByPattern.values()]);
   const growths = new Map<string, Growth>();
   for (const step of writes) {
     const key = concatBytes([namespace, step.key]);

@@ -30,8 +30,8 @@ export interface Scope {
 }
 
 /**
- * The undo of a prefix waits for rate limits, so that it does not stop halfway. A request that a rate limit has refused
- * was not applied, so it is safe to send it again.
+ * The undo of a prefix waits for rate limits, so that it does not stop halfway. A request that a rate limit has
+ * rejected was not applied, so it is safe to send it again.
  */
 export async function paced<T>(scope: Scope, request: () => Promise<T>, signal = scope.options.signal): Promise<T> {
   for (;;) {

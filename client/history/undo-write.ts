@@ -12,9 +12,9 @@ export class UndoWriter {
   /** One for each transaction that has succeeded. */
   readonly headers: ResponseHeader[] = [];
   written = 0;
-  // The limits of a transaction. Both shrink if the members refuse one of this size.
+  // The limits of a transaction. Both shrink if the members reject one of this size.
   #keys_max = 128;
-  #bytes_max = 512 << 10;
+  #bytes_max = 512 * 1024;
 
   constructor(private readonly scope: Scope) {}
 
@@ -37,7 +37,7 @@ export class UndoWriter {
     await this.#commit(batch, signal);
   }
 
-  /** A refused batch is halved until it fits, or until the key that is at fault stands alone. */
+  /** A rejected batch is halved until it fits, or until the key that is at fault stands alone. */
   async #commit(batch: readonly Step[], signal: AbortSignal | undefined): Promise<void> {
     const [first] = batch;
     if (first === undefined) return;
@@ -50,12 +50,16 @@ export class UndoWriter {
       if (isError(error, 'LeaseNotFound')) obstacle = 'lease_ended';
       else this.#shrinkOrThrow(batch, error);
     }
+    if (batch.length === 1) {
+      first.action = obstacle;
+      return;
+    }
     const half = Math.ceil(batch.length / 2);
-    if (batch.length === 1) first.action = obstacle;
-    else for (const part of [batch.slice(0, half), batch.slice(half)]) await this.#commit(part, signal);
+    await this.#commit(batch.slice(0, half), signal);
+    await this.#commit(batch.slice(half), signal);
   }
 
-  /** Throws, unless the halves of the refused batch may pass. */
+  /** Throws, unless the halves of the rejected batch may pass. */
   #shrinkOrThrow(batch: readonly Step[], error: unknown): void {
     if (isNoSpace(error)) {
       // A deletion frees capacity only for later transactions, so the halves may fit.
@@ -69,15 +73,13 @@ export class UndoWriter {
   }
 
   async #transact(batch: readonly Step[]): Promise<boolean> {
-    const { header, succeeded } = await this.scope.client.kv
+    const { client, options } = this.scope;
+    const unchanged = batch.map(({ key, seen }) => compare.modRevision(key).equals(seen));
+    const { header, succeeded } = await client.kv
       .txn()
-      .if(...batch.map(({ key, seen }) => compare.modRevision(key).equals(seen)))
-      .then(
-        ...batch.map(({ action, key, value, lease }) =>
-          action === 'delete' ? op.delete(key) : op.put(key, value, { lease }),
-        ),
-      )
-      .commit(this.scope.options);
+      .if(...unchanged)
+      .then(...batch.map(operationOf))
+      .commit(options);
     if (succeeded) {
       this.headers.push(header);
       this.written += batch.length;
@@ -85,6 +87,9 @@ export class UndoWriter {
     return succeeded;
   }
 }
+
+const operationOf = ({ action, key, value, lease }: Step) =>
+  action === 'delete' ? op.delete(key) : op.put(key, value, { lease });
 
 const bytesOf = (steps: readonly Step[]): number => steps.reduce((sum, step) => sum + pairBytes(step), 0);
 

@@ -31,7 +31,7 @@ export async function planUndo(
   checkClient('planUndo', client, key);
   checkOptions('planUndo', options, PLAN_OPTIONS);
   const { scope, to, header, steps } = await plan(client, key, options);
-  // One key is one write, which is refused whole.
+  // A single key needs no such check: its one write cannot stop halfway.
   const isPrefix = scope.rangeEnd !== undefined;
   const lack = isPrefix ? await findShortage(client, () => steps.filter(isWrite), scope.options) : undefined;
   const shortage = lack === undefined ? undefined : noSpaceError(`nothing was written: the undo ${lack}`);
@@ -98,7 +98,8 @@ async function plan(client: UndoClient, given: Bytes, planOptions: UndoPlanOptio
   if (lease !== undefined && !(await isAlive(scope, lease))) throw errorOf('LeaseNotFound');
   const steps = await planSteps(scope, to, { lease, readCompacted });
   // [safety] After the plan, so that a change that the plan has read cannot slip past the check.
-  if (seen !== undefined) await (prefix === true ? checkPrefixUnchanged : checkKeyUnchanged)(scope, seen);
+  const checkUnchanged = prefix === true ? checkPrefixUnchanged : checkKeyUnchanged;
+  if (seen !== undefined) await checkUnchanged(scope, seen);
   return { scope, to, header, steps };
 }
 
@@ -124,7 +125,10 @@ async function checkPrefixUnchanged(scope: Scope, seen: number): Promise<void> {
   const { client, key, rangeEnd, options } = scope;
   const get = (more: GetOptions) => paced(scope, () => client.kv.get(key, { ...options, rangeEnd, ...more }));
   const { kvs, count } = await get({ minModRevision: seen + 1, keysOnly: true, limit: 1 });
-  if (kvs.length === 0 && count === (await get({ revision: seen, countOnly: true })).count) return;
+  if (kvs.length === 0) {
+    const earlier = await get({ revision: seen, countOnly: true });
+    if (earlier.count === count) return;
+  }
   throw new QuorateError('Aborted', `${PREFIX_CHANGED} ${seen}; nothing was written`);
 }
 

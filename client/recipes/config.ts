@@ -80,54 +80,61 @@ export async function openConfig<T>(
   const { decode, encode } = isSchema(validator) ? jsonCodec(validator) : codecOf(validator);
   const ended = new AbortController();
   const signal = options.signal === undefined ? ended.signal : AbortSignal.any([options.signal, ended.signal]);
-  const { reject, passOver } = reportsOf(key, options);
+  const { reportError, reportUnusable } = createReporters(key, options);
+
   const steps = mirror(client, { key, prefix: false, decode, signal });
   const { value: start } = await steps.next();
-  const first = start?.changes[0]?.now;
-  let good = { value: options.initial as T, modRevision: 0 };
-  let clusterOfGood = start?.clusterId;
-  if (first !== undefined && !isInvalid(first)) good = first;
-  else if (options.initial === undefined) throw refusalOf(key, first);
-  else if (first !== undefined) passOver(first);
-  /** A saved configuration arrives twice, from `save` and from the watch, in either order. */
-  const accept = (next: typeof good, clusterId: bigint): void => {
-    if (clusterId === clusterOfGood && next.modRevision <= good.modRevision) return;
-    good = next;
-    clusterOfGood = clusterId;
+  const stored = start?.changes[0]?.now;
+  let current: Version<T> = { value: options.initial as T, modRevision: 0 };
+  /** The cluster whose revision `current` has. Undefined after its history went back. */
+  let currentCluster = start?.clusterId;
+  if (stored !== undefined && !isInvalid(stored)) current = stored;
+  else if (options.initial === undefined) throw unusableError(key, stored);
+  else if (stored !== undefined) reportUnusable(stored);
+
+  /** Only a newer version counts: a saved one arrives twice, from `save` and from the watch, in either order. */
+  const accept = (next: Version<T>, clusterId: bigint): void => {
+    if (clusterId === currentCluster && next.modRevision <= current.modRevision) return;
+    current = next;
+    currentCluster = clusterId;
     try {
       if (!signal.aborted) options.onChange?.(next.value);
     } catch (error) {
-      reject(error as Error);
+      reportError(error as Error);
     }
   };
+
   const follow = async (): Promise<void> => {
-    let clusterOfSteps = start?.clusterId;
+    let watchedCluster = start?.clusterId;
     for await (const { changes, clusterId, isNewHistory } of steps) {
       if (signal.aborted) return;
-      // A history that went back has kept its cluster id.
-      if (isNewHistory && clusterId === clusterOfSteps) clusterOfGood = undefined;
-      clusterOfSteps = clusterId;
-      // Each change counts: a good value may arrive together with the bad one that replaces it.
+      // The same cluster was restored to older data, so a lower revision may now be the newer one.
+      const wentBack = isNewHistory && clusterId === watchedCluster;
+      if (wentBack) currentCluster = undefined;
+      watchedCluster = clusterId;
+      // Each change counts: a valid value may arrive together with the invalid one that replaces it.
       for (const { now } of changes) {
-        if (now === undefined || isInvalid(now)) passOver(now);
+        if (now === undefined || isInvalid(now)) reportUnusable(now);
         else accept(now, clusterId);
       }
     }
   };
   follow().catch((error: unknown) => {
     // Closing the client is not an error to report.
-    if (!(error instanceof QuorateError) || error.code !== 'Canceled') reject(error as Error);
+    if (!(error instanceof QuorateError) || error.code !== 'Canceled') reportError(error as Error);
   });
+
   const config: Omit<Config<T, unknown>, keyof Closing> = {
     get current() {
-      return good.value;
+      return current.value;
     },
     get revision() {
-      return good.modRevision;
+      return current.modRevision;
     },
     save: async (given, call) => {
       const text = await encode(given);
       if (!('value' in text)) throw new InvalidValueError(key, 0, text);
+      // `current` gets what readers will decode, which a schema may have transformed.
       const read = await decode(fromText(text.value), key);
       if (!('value' in read)) throw new InvalidValueError(key, 0, read);
       const { header } = await withinLimits(client, () => client.kv.put(key, text.value, call), call);
@@ -139,26 +146,36 @@ export async function openConfig<T>(
   return disposable(config, async () => config.close());
 }
 
-function reportsOf<T>(key: string, { onInvalid, onRejected }: ConfigOptions<T>) {
-  const reject = onRejected ?? (() => undefined);
-  const passOver = (found: InvalidValueError | undefined): void => {
-    try {
-      if (found !== undefined) onInvalid?.(found);
-    } catch (error) {
-      reject(error as Error);
-    }
-    reject(refusalOf(key, found));
-  };
-  return { reject, passOver };
+/** A valid configuration, and the revision at which it was written. */
+interface Version<T> {
+  readonly value: T;
+  readonly modRevision: number;
 }
 
-/** Unlike a schema's, its `encode` rejects with the error that `validate` throws. */
+function createReporters<T>(key: string, { onInvalid, onRejected }: ConfigOptions<T>) {
+  const reportError = onRejected ?? (() => undefined);
+  /** `invalid` is undefined if the key was deleted. */
+  const reportUnusable = (invalid: InvalidValueError | undefined): void => {
+    try {
+      if (invalid !== undefined) onInvalid?.(invalid);
+    } catch (error) {
+      reportError(error as Error);
+    }
+    reportError(unusableError(key, invalid));
+  };
+  return { reportError, reportUnusable };
+}
+
+/** The codec for a validating function. Its `encode` rejects with the error that the function throws. */
 function codecOf<T>(validate: Validate<T | Promise<T>>): Codec<T> {
   if (typeof validate !== 'function') {
     throw badRequest(`client: the validator is ${typeof validate}; it must be a function or a Standard Schema`);
   }
+  const schema: Schema<unknown, T> = {
+    '~standard': { validate: async (value) => ({ value: await validate(value) }) },
+  };
   return {
-    decode: jsonCodec<T>({ '~standard': { validate: async (value) => ({ value: await validate(value) }) } }).decode,
+    decode: jsonCodec(schema).decode,
     encode: async (config) => {
       const value = toJson(await validate(config)) as string | undefined;
       return value === undefined ? { reason: 'the validator returned nothing; it must return the value' } : { value };
@@ -166,7 +183,7 @@ function codecOf<T>(validate: Validate<T | Promise<T>>): Codec<T> {
   };
 }
 
-function refusalOf(key: string, found: InvalidValueError | undefined): QuorateError {
+function unusableError(key: string, found: InvalidValueError | undefined): QuorateError {
   if (found === undefined) return new QuorateError('NotFound', `quorate: there is no configuration under ${key}`);
   const message = `quorate: the configuration ${key} is not usable: ${found.reason}`;
   return new QuorateError('InvalidArgument', message, false, { cause: found.cause ?? found });

@@ -3,11 +3,11 @@ import { errorOf, QuorateError } from '../../common/api/errors.js';
 import { checkSession } from '../arguments/kinds.js';
 import { optionsOf } from '../arguments/options.js';
 import { clockOf } from '../clock.js';
-import { isThere, remove } from './locks/lock-queue.js';
+import { stillExists, remove } from './locks/lock-queue.js';
 import { getWithRetry } from './reads.js';
 import type { Session } from './session.js';
 import { shutdownOf } from './shutdown.js';
-import { putUniqueOf, type UniqueKey } from './unique-key.js';
+import { putUniqueOnLease, type UniqueKey } from './unique-key.js';
 import { awaitDeletion, awaitPut } from './wait-for-event.js';
 import { withTimeout, retryUntilDone, unlessAborted, WAIT_OPTIONS, type WaitOptions } from '../connection/wait.js';
 
@@ -24,9 +24,11 @@ export function createDoubleBarrier(session: Session, key: string, count: number
   checkSession('createDoubleBarrier', session, key);
   const { client } = session;
   const shutdown = shutdownOf(client);
+  // Each participant puts a key below `waiters`. The last to enter puts `ready`, and the last to leave deletes it.
   const waiters = `${key}/waiters`;
   const ready = `${key}/ready`;
-  let own: UniqueKey | undefined;
+  /** This participant's key, once it has entered. */
+  let entered: UniqueKey | undefined;
   const listParticipants = async (signal: AbortSignal) => {
     const inOrder = { prefix: true, sortTarget: 'create', sortOrder: 'ascend' } as const;
     const { kvs, header } = await getWithRetry(client, `${waiters}/`, inOrder, signal);
@@ -35,29 +37,29 @@ export function createDoubleBarrier(session: Session, key: string, count: number
   };
 
   const enter = async (signal: AbortSignal): Promise<void> => {
-    if ((await listParticipants(signal)).participants.length >= count) throw tooMany();
+    if ((await listParticipants(signal)).participants.length >= count) throw tooManyError();
     // The caller's signal does not abort the put: a key left behind unnoticed would be counted.
-    const putting = putUniqueOf(session, waiters, '', session.signal);
+    const putting = putUniqueOnLease(session, waiters, '', session.signal);
     try {
-      const mine = await unlessAborted(putting, signal);
-      await awaitOthers(mine, signal);
-      own = mine;
+      const queued = await unlessAborted(putting, signal);
+      await awaitOthers(queued, signal);
+      entered = queued;
     } catch (error) {
-      const withdrawing = shutdown.waitFor(putting.then((mine) => withdraw(session, mine, session.signal)));
+      const withdrawing = shutdown.waitFor(putting.then((queued) => withdraw(session, queued, session.signal)));
       // A caller that gave up gets its error at once, without waiting for the cluster.
       if (signal.aborted) withdrawing.catch(() => undefined);
       else await withdrawing;
       throw error;
     }
   };
-  const awaitOthers = async (mine: UniqueKey, signal: AbortSignal): Promise<void> => {
+  const awaitOthers = async (queued: UniqueKey, signal: AbortSignal): Promise<void> => {
     const last = (await listParticipants(signal)).participants[count - 1];
-    if (last !== undefined && mine.revision > last.createRevision) throw tooMany();
-    if (last?.createRevision === mine.revision) {
+    if (last !== undefined && queued.revision > last.createRevision) throw tooManyError();
+    if (last?.createRevision === queued.revision) {
       await retryUntilDone(clockOf(client), signal, () => client.kv.put(ready, '', { signal }));
       return;
     }
-    await awaitReady(session, ready, mine, signal);
+    await awaitReady(session, ready, queued, signal);
   };
   const leave = async (signal: AbortSignal): Promise<void> => {
     for (;;) {
@@ -65,22 +67,22 @@ export function createDoubleBarrier(session: Session, key: string, count: number
       const [lowest] = participants;
       const highest = participants.at(-1);
       if (lowest === undefined || highest === undefined) return;
-      const isLowest = lowest.createRevision === own?.revision;
+      const isLowest = lowest.createRevision === entered?.revision;
       if (isLowest && participants.length === 1) {
         await retryUntilDone(clockOf(client), signal, () => client.kv.delete(ready, { signal }));
-        await withdraw(session, own, signal);
+        await withdraw(session, entered, signal);
         return;
       }
       // The lowest key waits for the highest, and all others for the lowest. A dead process's key expires.
       const other = isLowest ? highest : lowest;
-      if (!isLowest) await withdraw(session, own, signal);
+      if (!isLowest) await withdraw(session, entered, signal);
       await awaitDeletion(client, other.key, revision + 1, signal);
     }
   };
   const leaveOrWithdraw = (signal: AbortSignal): Promise<void> =>
     leave(signal).catch((error: unknown) => {
       // The others would wait for this key for as long as the session lasts.
-      shutdown.waitFor(withdraw(session, own, session.signal)).catch(() => undefined);
+      shutdown.waitFor(withdraw(session, entered, session.signal)).catch(() => undefined);
       throw error;
     });
   return {
@@ -88,39 +90,40 @@ export function createDoubleBarrier(session: Session, key: string, count: number
       withTimeout(
         clockOf(client),
         `fewer than ${count} participants entered the barrier ${key}`,
-        bounded(session, options),
+        untilSessionEnds(session, options),
         enter,
       ),
     leave: (options = {}) =>
       withTimeout(
         clockOf(client),
         `not all participants left the barrier ${key}`,
-        bounded(session, options),
+        untilSessionEnds(session, options),
         leaveOrWithdraw,
       ),
   };
 }
 
 /** The caller's options, with a signal that also aborts when the session ends or the client closes. */
-function bounded(session: Session, options: WaitOptions): WaitOptions {
+function untilSessionEnds(session: Session, options: WaitOptions): WaitOptions {
   const { signal, timeoutMs } = optionsOf('a double barrier', options, WAIT_OPTIONS);
   const ends = [session.signal, shutdownOf(session.client).signal];
   return { timeoutMs, signal: AbortSignal.any(signal === undefined ? ends : [...ends, signal]) };
 }
 
-async function awaitReady(session: Session, ready: string, own: UniqueKey, signal: AbortSignal): Promise<void> {
-  for (let since = own.revision + 1; ;) {
+async function awaitReady(session: Session, ready: string, entered: UniqueKey, signal: AbortSignal): Promise<void> {
+  let since = entered.revision + 1;
+  for (;;) {
     const { kvs, header } = await getWithRetry(session.client, ready, {}, signal);
-    if ((kvs[0]?.modRevision ?? 0) > own.revision) break;
+    if ((kvs[0]?.modRevision ?? 0) > entered.revision) break;
     since = Math.max(since, header.revision + 1);
     await awaitPut(session.client, ready, false, since, signal);
   }
-  if (!(await isThere(session.client, own, signal))) throw errorOf('SessionExpired');
+  if (!(await stillExists(session.client, entered, signal))) throw errorOf('SessionExpired');
 }
 
-async function withdraw(session: Session, own: UniqueKey | undefined, signal: AbortSignal): Promise<void> {
-  if (own === undefined || session.signal.aborted) return;
-  await retryUntilDone(clockOf(session.client), signal, () => remove(session.client, own));
+async function withdraw(session: Session, entered: UniqueKey | undefined, signal: AbortSignal): Promise<void> {
+  if (entered === undefined || session.signal.aborted) return;
+  await retryUntilDone(clockOf(session.client), signal, () => remove(session.client, entered));
 }
 
-const tooMany = (): QuorateError => new QuorateError('Unknown', 'too many clients');
+const tooManyError = (): QuorateError => new QuorateError('Unknown', 'too many clients');

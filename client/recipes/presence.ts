@@ -47,61 +47,62 @@ export async function openPresence(
 ): Promise<Presence> {
   const { ttlMs = DEFAULT_TTL_MS, inspect } = optionsOf('register, join or startWork', options, OPTIONS);
   const shutdown = shutdownOf(client);
-  const gone = new AbortController();
-  let now = value;
-  let tenure: Tenure;
-  const arrive = async (): Promise<void> => {
-    const session = await openSession(client, { ttlMs, inspect, signal: gone.signal });
-    const own: Tenure = { session, exists: false };
-    tenure = own;
+  const leaving = new AbortController();
+  let latestValue = value;
+  let registration: Registration;
+  const register = async (): Promise<void> => {
+    const session = await openSession(client, { ttlMs, inspect, signal: leaving.signal });
+    const registered: Registration = { session, exists: false };
+    registration = registered;
     try {
-      const put = () => client.kv.put(key, now, { lease: session.lease });
+      const put = () => client.kv.put(key, latestValue, { lease: session.lease });
       const { header } = await shutdown.waitFor(withinLimits(client, put));
-      void keepKey(own, key, () => now, header.revision);
+      void keepKey(registered, key, () => latestValue, header.revision);
     } catch (error) {
       // The put may have been applied.
       session.close().catch(() => undefined);
       throw error;
     }
-    void session.lost.then(comeBack);
+    void session.lost.then(registerAgain);
   };
-  const comeBack = async (): Promise<void> => {
-    while (!gone.signal.aborted) {
+  const registerAgain = async (): Promise<void> => {
+    while (!leaving.signal.aborted) {
       try {
-        return await arrive();
+        return await register();
       } catch (error) {
         if (isCanceled(error)) return;
-        await pause(clockOf(client), PAUSE_MS, gone.signal).catch(() => undefined);
+        await pause(clockOf(client), PAUSE_MS, leaving.signal).catch(() => undefined);
       }
     }
   };
-  await arrive();
+  await register();
   if (atClose === 'leaves') {
-    const unhook = shutdown.onBegin(() => gone.abort());
-    onAbort(gone.signal, unhook);
+    const unhook = shutdown.onBegin(() => leaving.abort());
+    onAbort(leaving.signal, unhook);
   }
   const presence: Omit<Presence, keyof Closing> = {
     get here() {
-      return tenure.exists && tenure.session.alive;
+      return registration.exists && registration.session.alive;
     },
     update: async (next) => {
-      now = next;
-      await withinLimits(client, () => client.kv.put(key, now, { lease: tenure.session.lease }));
+      latestValue = next;
+      await withinLimits(client, () => client.kv.put(key, latestValue, { lease: registration.session.lease }));
     },
     leave: async () => {
-      gone.abort();
-      await tenure.session.close();
+      leaving.abort();
+      await registration.session.close();
     },
   };
   return disposable(presence, async () => {
-    gone.abort();
-    await tenure.session[Symbol.asyncDispose]();
+    leaving.abort();
+    await registration.session[Symbol.asyncDispose]();
   });
 }
 
-/** The time of one lease. */
-interface Tenure {
+/** The key's state under one session. A lost session is replaced, together with this record. */
+interface Registration {
   readonly session: Session;
+  /** Whether the key exists, as far as this process knows. */
   exists: boolean;
 }
 
@@ -112,25 +113,26 @@ const isCanceled = (error: unknown): boolean => error instanceof QuorateError &&
  * Puts the key again whenever it is deleted after `revision`, until the session ends. It never replaces a value, so two
  * processes with one key do not take turns. Attempts are PAUSE_MS apart, in case another program keeps deleting it.
  */
-async function keepKey(tenure: Tenure, key: string, value: () => Bytes, revision: number): Promise<void> {
-  const { client, lease, signal } = tenure.session;
+async function keepKey(registration: Registration, key: string, value: () => Bytes, revision: number): Promise<void> {
+  const { client, lease, signal } = registration.session;
   const clock = clockOf(client);
   let due_ms = 0;
-  tenure.exists = true;
+  registration.exists = true;
   while (!signal.aborted) {
     try {
-      if (tenure.exists) await awaitDeletion(client, key, revision + 1, signal);
+      if (registration.exists) await awaitDeletion(client, key, revision + 1, signal);
     } catch (error) {
       if (isAboutRights(error)) return;
     }
-    tenure.exists = false;
+    registration.exists = false;
     try {
       if (clock.now_ms() < due_ms) await pause(clock, due_ms - clock.now_ms(), signal);
       if (signal.aborted) return;
       due_ms = clock.now_ms() + PAUSE_MS;
       const put = op.put(key, value(), { lease });
-      ({ revision } = (await client.kv.txn().if(keyMissing(key)).then(put).commit({ signal })).header);
-      tenure.exists = true;
+      const { header } = await client.kv.txn().if(keyMissing(key)).then(put).commit({ signal });
+      revision = header.revision;
+      registration.exists = true;
     } catch (error) {
       // Without the lease, the session reports its loss at the next renewal.
       if (isCanceled(error) || isError(error, 'LeaseNotFound')) return;

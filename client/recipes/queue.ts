@@ -34,6 +34,7 @@ export interface PriorityQueue extends Dequeuing {
   enqueue(value: Bytes, priority: number, options?: CallOptions): Promise<void>;
 }
 
+/** See `OldestItemReader`. */
 const FRONT_ITEMS = 128;
 const PRIORITY_MAX = 65_535;
 /** No queue counts this far, so a key with a higher number is another program's. */
@@ -42,7 +43,8 @@ const NUMBER_MAX = 1e15;
 /** A queue under `prefix`. */
 export function createQueue(client: Client, prefix: string): Queue {
   checkClient('createQueue', client, prefix);
-  const readFirst = oldestReader(client, `${prefix}/`);
+  const reader = new OldestItemReader(client, `${prefix}/`);
+  const readFirst: ReadFirst = (signal) => reader.read(signal);
   return {
     enqueue: async (value, options) => {
       await putUnique(client, prefix, value, options);
@@ -80,32 +82,56 @@ interface Front {
   readonly range: Pick<GetOptions, 'rangeEnd' | 'maxModRevision'>;
 }
 
+const OLDEST_FIRST: GetOptions = { sortTarget: 'mod', sortOrder: 'ascend', limit: 1 };
+
+const isLong = ({ count }: GetResponse): boolean => count > 2 * FRONT_ITEMS;
+
 /**
- * To find the oldest item, a member examines every key of the range. So a long queue is examined once for its
- * FRONT_ITEMS oldest items, and until these are taken only their range is.
+ * Reads a queue's oldest item. To find it, a member sorts every key of the range, which is slow for a long queue. So
+ * such a queue is sorted once for its FRONT_ITEMS oldest items, its *front*. Until those are taken, only their range is
+ * read.
  */
-function oldestReader(client: Client, keys: string): ReadFirst {
-  let isLong = false;
-  let front: Front | undefined;
-  return async (signal) => {
-    const oldest: GetOptions & CallOptions = { sortTarget: 'mod', sortOrder: 'ascend', limit: 1, signal };
+class OldestItemReader {
+  readonly #client: Client;
+  readonly #prefix: string;
+  #isLong = false;
+  #front: Front | undefined;
+
+  constructor(client: Client, prefix: string) {
+    this.#client = client;
+    this.#prefix = prefix;
+  }
+
+  async read(signal: AbortSignal): Promise<GetResponse> {
     for (;;) {
-      const known = front;
-      if (known !== undefined) {
-        const first = await client.kv.get(known.key, { ...oldest, ...known.range });
-        if (first.kvs.length > 0 && first.header.clusterId === known.clusterId) return first;
-        if (front === known) front = undefined;
-      } else if (isLong) {
-        const items = await client.kv.get(keys, { ...oldest, prefix: true, keysOnly: true, limit: FRONT_ITEMS });
-        isLong = items.count > 2 * FRONT_ITEMS;
-        front = frontOf(items);
+      if (this.#front !== undefined) {
+        const first = await this.#readFromFront(this.#front, signal);
+        if (first !== undefined) return first;
+      } else if (this.#isLong) {
+        await this.#findFront(signal);
       } else {
-        const first = await client.kv.get(keys, { ...oldest, prefix: true });
-        isLong = first.count > 2 * FRONT_ITEMS;
+        const first = await this.#client.kv.get(this.#prefix, { ...OLDEST_FIRST, prefix: true, signal });
+        this.#isLong = isLong(first);
         return first;
       }
     }
-  };
+  }
+
+  /** Undefined if the front is used up, or belongs to a cluster that was replaced. */
+  async #readFromFront(front: Front, signal: AbortSignal): Promise<GetResponse | undefined> {
+    const first = await this.#client.kv.get(front.key, { ...OLDEST_FIRST, ...front.range, signal });
+    if (first.kvs.length > 0 && first.header.clusterId === front.clusterId) return first;
+    // A concurrent read may have found the next front already.
+    if (this.#front === front) this.#front = undefined;
+    return undefined;
+  }
+
+  async #findFront(signal: AbortSignal): Promise<void> {
+    const options = { ...OLDEST_FIRST, prefix: true, keysOnly: true, limit: FRONT_ITEMS, signal };
+    const items = await this.#client.kv.get(this.#prefix, options);
+    this.#isLong = isLong(items);
+    this.#front = frontOf(items);
+  }
 }
 
 function frontOf({ header, kvs }: GetResponse): Front | undefined {
@@ -133,7 +159,7 @@ async function dequeue(
         return kvs[0];
       });
       if (first === undefined) continue;
-      // The signal ends only a wait for a limit, not the request: an item that was removed must be returned.
+      // The signal ends a wait for a rate limit, but never the request: an item that was removed must be returned.
       const isTaken = await withinLimits(client, () => take(client, first), { signal });
       if (isTaken) return first.value;
     }
@@ -149,18 +175,28 @@ async function take(client: Client, { key, modRevision }: KeyValue): Promise<boo
   return (await shutdown.waitFor(client.kv.txn().if(unchanged).then(op.delete(key)).commit())).succeeded;
 }
 
+/** The number in a key `<prefix>/<16 digits>`. Undefined for another program's key. */
+function sequenceNumberOf(prefix: string, { key }: KeyValue): number | undefined {
+  const digits = textOf(key).slice(prefix.length + 1);
+  if (!/^\d{16}$/.test(digits)) return undefined;
+  return Number(digits) < NUMBER_MAX ? Number(digits) : undefined;
+}
+
 /**
- * Puts `value` under the next number after the last key of the prefix. Each put also writes the base key, or a
- * number could be reused after its item was dequeued. Keys without a number are passed over.
+ * Puts `value` under the number after the highest one below the prefix. As in etcd, each put also writes the key
+ * `__<prefix>`. Its revision shows whether another put came since the read, even if that item is already dequeued.
  */
 async function putNext(client: Client, prefix: string, value: Bytes, options?: CallOptions): Promise<void> {
   const base = `__${prefix}`;
-  const last: GetOptions = { prefix: true, sortTarget: 'key', sortOrder: 'descend', keysOnly: true };
+  const highestFirst: GetOptions = { prefix: true, sortTarget: 'key', sortOrder: 'descend', keysOnly: true };
   const read = (range: GetOptions) => client.kv.get(`${prefix}/`, { ...range, ...options });
-  const numberOf = ({ key }: KeyValue): number => Number(/^\d{16}$/.exec(textOf(key).slice(prefix.length + 1))?.[0]);
-  for (let lowest = 0; ;) {
-    const { kv, revision } = await firstMatch(read, last, (each) => numberOf(each) < NUMBER_MAX);
-    const number = Math.max(lowest, kv === undefined ? 0 : numberOf(kv) + 1);
+  const isNumbered = (kv: KeyValue): boolean => sequenceNumberOf(prefix, kv) !== undefined;
+  // The numbers below this were found to be taken.
+  let lowest = 0;
+  for (;;) {
+    const { kv, revision } = await firstMatch(read, highestFirst, isNumbered);
+    const highest = kv && sequenceNumberOf(prefix, kv);
+    const number = Math.max(lowest, highest === undefined ? 0 : highest + 1);
     const key = `${prefix}/${String(number).padStart(16, '0')}`;
     const { succeeded, responses } = await client.kv
       .txn()
@@ -169,6 +205,7 @@ async function putNext(client: Client, prefix: string, value: Bytes, options?: C
       .else(op.get(key, { keysOnly: true }))
       .commit(options);
     if (succeeded) return;
-    if (kvsOf(responses[0]).length > 0) lowest = number + 1;
+    const isTaken = kvsOf(responses[0]).length > 0;
+    if (isTaken) lowest = number + 1;
   }
 }

@@ -1,4 +1,4 @@
-/** Reading keys and decoding answers, for all recipes. */
+/** Reading keys and decoding responses, for all recipes. */
 import { fromText, toText } from '../../common/base/bytes.js';
 import { badRequest } from '../../common/api/errors.js';
 import { clockOf } from '../clock.js';

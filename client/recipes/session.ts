@@ -60,7 +60,7 @@ export interface Session extends Closing {
   close(): Promise<void>;
 }
 
-/** How the client runs its charts. */
+/** The options of `createActor` for a recipe's chart. */
 export const actorOptions = (id: string, inspect: Inspect | undefined) =>
   inspect === undefined ? { id } : { id, inspect };
 
@@ -89,76 +89,94 @@ export async function openTimedSession(client: Client, options: Omit<SessionOpti
   return { session, remaining_ms: () => renewed?.remaining_ms ?? sent_ms + session.ttlMs - clock.now_ms() };
 }
 
+/** The renewals of a session's lease. A test double of the client may lack the timing. */
+type Renewals = KeepAlive & Partial<TimedKeepAlive>;
+
+/** Creates the session's chart, which opens the lease, renews it and revokes it. `onRenewing` gets the renewals. */
+function createChart(client: Client, options: SessionOptions, onRenewing: (renewals: Renewals) => void) {
+  let since_ms = 0;
+  const machine = sessionMachine.provide({
+    actors: {
+      open: fromPromise(async () => {
+        const opened = await shutdownOf(client).waitFor(open(client, options));
+        since_ms = opened.since_ms;
+        return { id: opened.id, ttl_ms: opened.ttl_ms };
+      }),
+      keepAlive: fromCallback<SessionEvent, SessionLease>(({ input, sendBack }) => {
+        const timed: TimedOptions = { ttlMs: input.ttl_ms, [SINCE]: since_ms };
+        const renewals = client.lease.keepAlive(input.id, timed);
+        onRenewing(renewals);
+        void renewals.lost.then((error) => sendBack({ type: 'lost', error }));
+        return () => renewals.stop();
+      }),
+      revoke: fromPromise(({ input }) => revoke(client, input.id)),
+    },
+  });
+  return createActor(machine, actorOptions('session', options.inspect));
+}
+
+/** Runs the chart, and turns its states into the promises and the signal of a `Session`. */
 function startSession(
   client: Client,
   options: SessionOptions,
-  onKept: (renewals: KeepAlive) => void,
+  onRenewing: (renewals: KeepAlive) => void,
 ): Promise<Session> {
   const { signal } = options;
   if (signal?.aborted === true) return Promise.reject(canceledError(signal.reason));
   const shutdown = shutdownOf(client);
   if (shutdown.signal.aborted) return Promise.reject(closedClient());
-  const over = new AbortController();
-  let renewals: (KeepAlive & Partial<TimedKeepAlive>) | undefined;
-  let since_ms = 0;
-  const actor = createActor(
-    sessionMachine.provide({
-      actors: {
-        open: fromPromise(async () => {
-          const opened = await shutdown.waitFor(open(client, options));
-          since_ms = opened.since_ms;
-          return { id: opened.id, ttl_ms: opened.ttl_ms };
-        }),
-        keepAlive: fromCallback<SessionEvent, SessionLease>(({ input, sendBack }) => {
-          const timed: TimedOptions = { ttlMs: input.ttl_ms, [SINCE]: since_ms };
-          renewals = client.lease.keepAlive(input.id, timed);
-          onKept(renewals);
-          void renewals.lost.then((error) => sendBack({ type: 'lost', error }));
-          return () => renewals?.stop();
-        }),
-        revoke: fromPromise(({ input }) => revoke(client, input.id)),
-      },
-    }),
-    actorOptions('session', options.inspect),
-  );
+
+  let renewals: Renewals | undefined;
+  const chart = createChart(client, options, (started) => {
+    renewals = started;
+    onRenewing(started);
+  });
   const send = (event: SessionEvent): void => {
-    if (actor.getSnapshot().status === 'active') actor.send(event);
+    if (chart.getSnapshot().status === 'active') chart.send(event);
   };
-  checkOnRead(over.signal, () => {
+  const close = async (): Promise<void> => {
+    send({ type: 'close' });
+    const end = await waitFor(chart, (snapshot) => !snapshot.matches('closing'));
+    // The revocation has failed, so the lease is left to expire.
+    if (end.matches('orphaned') && end.context.failure !== null) await rejectAtCaller(end.context.failure);
+  };
+  const ended = new AbortController();
+  checkOnRead(ended.signal, () => {
     const error = renewals?.loss;
     if (error !== undefined) send({ type: 'lost', error });
   });
+  let resolveLost: (error: Error) => void;
+  const controls: SessionControls = {
+    lost: new Promise((resolve) => (resolveLost = resolve)),
+    signal: ended.signal,
+    isRenewed: () => renewals?.alive === true,
+    orphan: () => send({ type: 'orphan' }),
+    close,
+  };
+
   return new Promise((resolve, reject: (error: Error) => void) => {
-    const unhook = signal === undefined ? undefined : onAbort(signal, () => send({ type: 'close' }));
+    const unhookSignal = signal === undefined ? undefined : onAbort(signal, () => send({ type: 'close' }));
     const unhookShutdown = shutdown.onBegin(() => {
       // The session's owner gets a turn of the event loop, in case it is about to close the session.
       void shutdown.waitFor(Promise.resolve());
-      if (options.lease !== undefined || !actor.getSnapshot().matches('opening')) return;
+      const isGranting = options.lease === undefined && chart.getSnapshot().matches('opening');
+      if (!isGranting) return;
       reject(closedClient());
       send({ type: 'close' });
     });
-    let resolveLost: (error: Error) => void;
-    const lost = new Promise<Error>((settle) => (resolveLost = settle));
-    actor.subscribe((snapshot) => {
+    chart.subscribe((snapshot) => {
       const { lease, failure } = snapshot.context;
-      if (snapshot.matches('alive') && lease !== null) {
-        resolve(sessionOver(client, lease, lost, over.signal, () => renewals?.alive === true, send, closing));
-      } else if (snapshot.matches({ opening: 'unwanted' })) reject(canceledError(signal?.reason));
-      else if (snapshot.matches('failed')) reject(failure ?? errorOf('LeaseNotFound'));
-      else if (!snapshot.matches('opening')) {
-        over.abort(failure ?? new QuorateError('Canceled', 'quorate: the session is closed'));
-        if (snapshot.matches('lost') && failure !== null) resolveLost(failure);
-      }
-      if (snapshot.matches('opening') || snapshot.matches('alive')) return;
-      unhook?.();
+      if (snapshot.matches('alive') && lease !== null) return resolve(createSession(client, lease, controls));
+      if (snapshot.matches({ opening: 'unwanted' })) return reject(canceledError(signal?.reason));
+      if (snapshot.matches('opening')) return;
+      // In all other states the session is over.
+      if (snapshot.matches('failed')) reject(failure ?? errorOf('LeaseNotFound'));
+      else ended.abort(failure ?? new QuorateError('Canceled', 'quorate: the session is closed'));
+      if (snapshot.matches('lost') && failure !== null) resolveLost(failure);
+      unhookSignal?.();
       unhookShutdown();
     });
-    const closing = async (): Promise<void> => {
-      send({ type: 'close' });
-      const end = await waitFor(actor, (snapshot) => !snapshot.matches('closing'));
-      if (end.matches('orphaned') && end.context.failure !== null) await rejectAtCaller(end.context.failure);
-    };
-    actor.start();
+    chart.start();
   });
 }
 
@@ -171,7 +189,8 @@ interface OpenedLease extends SessionLease {
 async function open(client: Client, options: SessionOptions): Promise<OpenedLease> {
   const lease = await grantOrFind(client, options);
   const sent_ms = clockOf(client).now_ms();
-  if (lease.since_ms + lease.ttl_ms - sent_ms > lease.ttl_ms / 3) return lease;
+  const remaining_ms = lease.since_ms + lease.ttl_ms - sent_ms;
+  if (remaining_ms > lease.ttl_ms / 3) return lease;
   return client.lease.keepAliveOnce(lease.id, { signal: options.signal }).then(
     () => ({ ...lease, since_ms: sent_ms }),
     () => lease,
@@ -187,7 +206,8 @@ async function grantOrFind(client: Client, options: SessionOptions): Promise<Ope
   }
   const found = await withinLimits(client, () => client.lease.timeToLive(lease, { signal }), { signal });
   if (found.ttlMs < 0) throw errorOf('LeaseNotFound');
-  return { id: lease, ttl_ms: found.grantedTtlMs, since_ms: sent_ms - (found.grantedTtlMs - found.ttlMs) };
+  const elapsed_ms = found.grantedTtlMs - found.ttlMs;
+  return { id: lease, ttl_ms: found.grantedTtlMs, since_ms: sent_ms - elapsed_ms };
 }
 
 async function revoke(client: Client, lease: bigint): Promise<void> {
@@ -198,15 +218,15 @@ async function revoke(client: Client, lease: bigint): Promise<void> {
   }
 }
 
-function sessionOver(
-  client: Client,
-  lease: SessionLease,
-  lost: Promise<Error>,
-  signal: AbortSignal,
-  isRenewed: () => boolean,
-  send: (event: SessionEvent) => void,
-  close: () => Promise<void>,
-): Session {
+interface SessionControls extends Pick<Session, 'lost' | 'signal'> {
+  /** Whether the last renewal is more recent than the TTL. */
+  readonly isRenewed: () => boolean;
+  readonly orphan: () => void;
+  readonly close: () => Promise<void>;
+}
+
+function createSession(client: Client, lease: SessionLease, controls: SessionControls): Session {
+  const { lost, signal, isRenewed, orphan, close } = controls;
   const session = {
     client,
     lease: lease.id,
@@ -216,7 +236,7 @@ function sessionOver(
     },
     lost,
     signal,
-    orphan: () => send({ type: 'orphan' }),
+    orphan,
     close,
   };
   return disposable(withTurns(withJson(session)), () => close().catch(() => undefined));

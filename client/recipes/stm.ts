@@ -121,27 +121,31 @@ function newAttempt(client: Client, isolation: Isolation, known: Reads, signal: 
   const reads = new Map<string, Read>();
   const writes = new Map<string, Write>();
   const atOneRevision = isolation === 'serializableSnapshot' || isolation === 'serializable';
+  const [firstKnown] = known.values();
   /** All reads use this revision: that of the prefetched keys, or else of the first read. */
-  let base = (atOneRevision ? [...known.values()][0]?.revision : undefined) ?? 0;
+  let base = atOneRevision ? (firstKnown?.revision ?? 0) : 0;
   const read = async (key: Bytes): Promise<Read> => {
     const name = keyName(key);
     const before = reads.get(name);
     if (before !== undefined && isolation !== 'readCommitted') return before;
-    const found = (before === undefined ? known.get(name) : undefined) ?? (await fetch(key));
+    // With `readCommitted`, a second read of a key goes to the cluster again.
+    const prefetched = before === undefined ? known.get(name) : undefined;
+    const found = prefetched ?? (await fetch(key));
     if (atOneRevision && base === 0) base = found.revision;
     reads.set(name, found);
     return found;
   };
   const fetch = async (key: Bytes): Promise<Read> => {
-    const answer: GetResponse = await withinLimits(client, () => client.kv.get(key, { revision: base, signal }), {
-      signal,
-    });
-    return { key, kv: answer.kvs[0], revision: base > 0 ? base : answer.header.revision };
+    const get = (): Promise<GetResponse> => client.kv.get(key, { revision: base, signal });
+    const { kvs, header } = await withinLimits(client, get, { signal });
+    return { key, kv: kvs[0], revision: base > 0 ? base : header.revision };
   };
   const stm: Stm = {
     get: async (key) => {
-      const own = writes.get(keyName(key));
-      return own === undefined ? (await read(key)).kv?.value : own.value;
+      const written = writes.get(keyName(key));
+      if (written !== undefined) return written.value;
+      const { kv } = await read(key);
+      return kv?.value;
     },
     revision: async (key) => (await read(key)).kv?.modRevision ?? 0,
     put: (key, value, options) => {
@@ -154,7 +158,7 @@ function newAttempt(client: Client, isolation: Isolation, known: Reads, signal: 
     commit: (): Promise<TxnResponse> =>
       client.kv
         .txn()
-        .if(...conflicts(isolation, reads, writes))
+        .if(...commitConditions(isolation, reads, writes))
         .then(...[...writes.values()].map(({ operation }) => operation))
         .else(...[...reads.values()].map(({ key }) => op.get(key)))
         .commit({ signal }),
@@ -167,8 +171,7 @@ function newAttempt(client: Client, isolation: Isolation, known: Reads, signal: 
   };
 }
 
-/** The conditions of the commit. */
-function conflicts(
+function commitConditions(
   isolation: Isolation,
   reads: ReadonlyMap<string, Read>,
   writes: ReadonlyMap<string, Write>,
@@ -177,5 +180,6 @@ function conflicts(
   const unchanged = [...reads.values()].map(({ key, kv }) => compare.modRevision(key).equals(kv?.modRevision ?? 0));
   if (isolation !== 'serializableSnapshot' || reads.size === 0) return unchanged;
   const first = Math.min(...[...reads.values()].map(({ revision }) => revision));
-  return [...unchanged, ...[...writes.values()].map(({ key }) => compare.modRevision(key).less(first + 1))];
+  const notOverwritten = [...writes.values()].map(({ key }) => compare.modRevision(key).less(first + 1));
+  return [...unchanged, ...notOverwritten];
 }

@@ -84,9 +84,13 @@ export async function workOn(
         const record = validOnly(now, records) as Entry<Task> | undefined;
         if (record !== undefined && isOpen(record.value)) open.set(key, record);
         else open.delete(key);
-      } else if (key.startsWith(claimKeys)) claimed[now === undefined ? 'delete' : 'add'](key.slice(claimKeys.length));
+      } else if (key.startsWith(claimKeys)) {
+        const name = key.slice(claimKeys.length);
+        if (now === undefined) claimed.delete(name);
+        else claimed.add(name);
+      }
     }
-    // The worker that gets the task changes its record, which brings the next step.
+    // One attempt for each step is enough: the worker that gets the task changes its record, which is a new step.
     const next = oldestUnclaimed(open.values(), claimed);
     const isStopping = signal.aborted || shutdownOf(session.client).signal.aborted;
     if (next !== undefined && !isStopping) await attempt(session, prefix, next, options);
@@ -107,18 +111,18 @@ async function attempt(session: Session, prefix: string, seen: Entry<Task>, opti
   const { client } = session;
   const retry = <T>(call: () => Promise<T>): Promise<T> => retryAcrossRestores(clockOf(client), session.signal, call);
   const task = claimedBy(seen.value, options.name);
-  /** The claim may have been made by a request whose answer was lost. */
-  let isUnsure = false;
+  /** The claim may have been made by a request whose response was lost. */
+  let mayHaveClaimed = false;
   const claimOnce = (): Promise<TaskClaim | null> =>
-    claim(session, prefix, seen, task, isUnsure).catch((error: unknown) => {
-      isUnsure ||= error instanceof QuorateError && error.maybe_applied;
+    claim(session, prefix, seen, task, mayHaveClaimed).catch((error: unknown) => {
+      mayHaveClaimed ||= error instanceof QuorateError && error.maybe_applied;
       throw error;
     });
   const key = claimKey(prefix, task.name);
   const record = async (held: TaskClaim, outcome: TaskOutcome) => {
-    const now = ended(task, outcome);
-    const isWritten = await writeOutcome(session, prefix, now, held, options.signal);
-    return isWritten ? now.state : null;
+    const endedTask = ended(task, outcome);
+    const isWritten = await writeOutcome(session, prefix, endedTask, held, options.signal);
+    return isWritten ? endedTask.state : null;
   };
   const provided = taskMachine.provide({
     actors: {
@@ -169,13 +173,13 @@ async function writeOutcome(
   const ttl_ms = Math.max(delay_ms, PLAUSIBLE_TTL_MS);
   const lease = await retryAcrossRestores(clock, signal, () => client.lease.grant(ttl_ms)).catch(() => null);
   if (lease === null) {
-    // A limit of leases must not end the worker, so it waits itself.
+    // No lease was granted, as at a limit on leases. The worker then holds its claim for the delay.
     await pause(clock, delay_ms, AbortSignal.any([signal, stop ?? signal]), 'background').catch(() => undefined);
     signal.throwIfAborted();
     return write(op.delete(key));
   }
   return write(op.put(key, '', { lease: lease.id })).catch((error: unknown) => {
-    // The delay has passed during an outage.
+    // The lease has expired during an outage, so the delay is over.
     if (isError(error, 'LeaseNotFound')) return write(op.delete(key));
     throw error;
   });
@@ -183,17 +187,17 @@ async function writeOutcome(
 
 /**
  * Succeeds for only one of the workers that saw the record. A task whose last attempt was abandoned is marked failed
- * instead. With `isUnsure`, an existing claim with this worker's name and lease counts as its own.
+ * instead. With `mayHaveClaimed`, an existing claim with this worker's name and lease counts as its own.
  */
 async function claim(
   session: Session,
   prefix: string,
   seen: Entry<Task>,
   task: Task,
-  isUnsure: boolean,
+  mayHaveClaimed: boolean,
 ): Promise<TaskClaim | null> {
   const key = claimKey(prefix, task.name);
-  const over = task.state === 'Failed';
+  const isExhausted = task.state === 'Failed';
   const { succeeded, header, responses } = await session.client.kv
     .txn()
     .if(
@@ -202,14 +206,14 @@ async function claim(
     )
     .then(
       op.put(recordKey(prefix, task.name), encodeTask(task)),
-      ...(over ? [] : [op.put(key, task.worker ?? '', { lease: session.lease })]),
+      ...(isExhausted ? [] : [op.put(key, task.worker ?? '', { lease: session.lease })]),
     )
     .else(op.get(key))
     .commit({ timeoutMs: OUTCOME_MS });
-  if (over) return null;
+  if (isExhausted) return null;
   if (succeeded) return { fencingToken: header.revision, attempt: task.attempt };
-  if (!isUnsure) return null;
-  const [own] = kvsOf(responses[0]);
-  const isOurs = own !== undefined && own.lease === session.lease && textOf(own.value) === task.worker;
-  return isOurs ? { fencingToken: own.createRevision, attempt: task.attempt } : null;
+  if (!mayHaveClaimed) return null;
+  const [found] = kvsOf(responses[0]);
+  const isOurs = found !== undefined && found.lease === session.lease && textOf(found.value) === task.worker;
+  return isOurs ? { fencingToken: found.createRevision, attempt: task.attempt } : null;
 }

@@ -12,7 +12,7 @@ export interface UniqueKey {
   readonly revision: number;
 }
 
-/** Puts `value` under `prefix/<moment>`. Rejects when the answer is lost: then the key may be there. */
+/** Puts `value` under `prefix/<timestamp>`. If the response is lost it rejects, and the key may exist. */
 export async function putUnique(
   client: Client,
   prefix: string,
@@ -32,7 +32,7 @@ export async function putUnique(
  * Like `putUnique`, on the session's lease, and retried until the outcome is certain. An existing key with this lease
  * is ours, since the lease's process never uses a timestamp twice.
  */
-export async function putUniqueOf(
+export async function putUniqueOnLease(
   session: Session,
   prefix: string,
   value: Bytes,

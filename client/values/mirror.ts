@@ -82,15 +82,15 @@ export async function* mirror<T>(client: Client, mirrored: Mirrored<T>): AsyncGe
       const isNewHistory = !isSameHistory(found, copy);
       copy = found;
       yield { revision, clusterId: copy.clusterId, isNewHistory, changes };
-      // [safety] A watcher ends only with a history that is lost after its start.
+      // [safety] The history may have been lost since the read. A watcher that starts after that would not notice.
       if (historyOf(client) !== copy.history) continue;
       const watcher = client.watch(key, orPolling({ prefix, startRevision: revision + 1, signal }));
       onWatcher?.(watcher);
       try {
         // The cluster may have been replaced since the read. A failure comes from the iterator.
-        const begun = await watcher.created.catch(() => undefined);
-        if (begun !== undefined && begun.clusterId !== copy.clusterId) continue;
-        for await (const response of watcher) yield await follow(copy, response, mirrored);
+        const created = await watcher.created.catch(() => undefined);
+        if (created !== undefined && created.clusterId !== copy.clusterId) continue;
+        for await (const response of watcher) yield await applyResponse(copy, response, mirrored);
       } catch (error) {
         if (isForeign(error)) copy.clusterId = 0n;
         else if (needsPolling(error)) await pause(clockOf(client), POLL_MS, signal);
@@ -118,15 +118,16 @@ async function readAll<T>(
   const { key, prefix, decode, checkSize } = mirrored;
   const clock = clockOf(client);
   let found = emptyCopy<T>();
-  let paged = 0;
-  const insist = (get: () => Promise<GetResponse>) => (failsFast ? get() : retryUntilDone(clock, signal, get));
-  const decodeNew = (kv: KeyValue) => {
-    const same = isSameHistory(known, found) ? known.held.get(keyText(kv.key))?.decoded : undefined;
-    return same !== undefined && revisionOf(same) === kv.modRevision ? same : decodeEntry(decode, kv);
+  let pagedKeys = 0;
+  const send = (get: () => Promise<GetResponse>) => (failsFast ? get() : retryUntilDone(clock, signal, get));
+  const decodeIfChanged = (kv: KeyValue) => {
+    const earlier = isSameHistory(known, found) ? known.held.get(keyText(kv.key))?.decoded : undefined;
+    const isUnchanged = earlier !== undefined && revisionOf(earlier) === kv.modRevision;
+    return isUnchanged ? earlier : decodeEntry(decode, kv);
   };
   const copy = new PagedCopy<GetResponse & Page>(clock, {
     readPage: async ({ after, ...request }) => {
-      const page = await insist(() =>
+      const page = await send(() =>
         prefix ? getAfter(client.kv, key, after, { ...request, signal }) : client.kv.get(key, { signal }),
       );
       if (after === undefined) found.history = historyOf(client);
@@ -135,20 +136,21 @@ async function readAll<T>(
     },
     storePage: async ({ kvs, count, clusterId }) => {
       found.clusterId = clusterId;
+      const page_bytes = kvs.reduce((sum, kv) => sum + pairBytes(kv), 0);
       // `count` is the number of keys from this page on, so too large a prefix fails at its first page.
-      checkSize?.(paged + count, found.bytes + kvs.reduce((sum, kv) => sum + pairBytes(kv), 0));
-      paged += kvs.length;
-      const values = await all(kvs.map(decodeNew));
-      for (const [at, decoded] of values.entries()) hold(found, kvs[at] as KeyValue, decoded);
+      checkSize?.(pagedKeys + count, found.bytes + page_bytes);
+      pagedKeys += kvs.length;
+      const values = await all(kvs.map(decodeIfChanged));
+      for (const [at, decoded] of values.entries()) store(found, kvs[at] as KeyValue, decoded);
     },
     latest: async () => {
-      const { header } = await insist(() => client.kv.get(key, { prefix, countOnly: true, signal }));
+      const { header } = await send(() => client.kv.get(key, { prefix, countOnly: true, signal }));
       return header.revision;
     },
     watchAfter: (revision) => changesOf(client, mirrored, found, revision, signal),
     startOver: () => {
       found = emptyCopy();
-      paged = 0;
+      pagedKeys = 0;
     },
   });
   const revision = await withinLimits(client, () => copy.run(signal), { signal }).finally(() => copy.close());
@@ -172,7 +174,7 @@ function changesOf<T>(
       const next = await responses.next();
       if (next.done === true) throw canceledError(signal.reason);
       if (next.value.header.clusterId !== copy.clusterId) throw errorOf('ClusterIDMismatch');
-      const { revision, changes } = await follow(copy, next.value, mirrored);
+      const { revision, changes } = await applyResponse(copy, next.value, mirrored);
       if (changes.length === 0 && revision < wanted) await pause(clockOf(client), BEHIND_MS, signal);
       return revision;
     },
@@ -181,7 +183,7 @@ function changesOf<T>(
 }
 
 /** Puts a value into the copy, or deletes the key if there is none. Returns what the copy had for that key. */
-function hold<T>(copy: Copy<T>, kv: KeyValue, decoded: Decoded<T> | undefined): Decoded<T> | undefined {
+function store<T>(copy: Copy<T>, kv: KeyValue, decoded: Decoded<T> | undefined): Decoded<T> | undefined {
   const key = decoded?.key ?? keyText(kv.key);
   const before = copy.held.get(key);
   const bytes = decoded === undefined ? 0 : pairBytes(kv);
@@ -203,13 +205,17 @@ function differences<T>(old: Copy<T>, found: Copy<T>, revision: number): readonl
   return changes;
 }
 
-async function follow<T>(copy: Copy<T>, { header, events }: WatchResponse, mirrored: Mirrored<T>): Promise<Step<T>> {
+async function applyResponse<T>(
+  copy: Copy<T>,
+  { header, events }: WatchResponse,
+  mirrored: Mirrored<T>,
+): Promise<Step<T>> {
   const values = await all(
     events.map(({ type, kv }) => (type === 'put' ? decodeEntry(mirrored.decode, kv) : undefined)),
   );
   const changes = events.map(({ kv, cause }, at): Change<T> => {
     const now = values[at];
-    const before = hold(copy, kv, now);
+    const before = store(copy, kv, now);
     return { key: now?.key ?? keyText(kv.key), revision: kv.modRevision, before, now, cause };
   });
   mirrored.checkSize?.(copy.held.size, copy.bytes);

@@ -54,7 +54,7 @@ const PAGE_BYTES = 2 * 1024 * 1024;
 const SMALL_PAGE_BYTES = 64 * 1024;
 /** A page has at most this many times the keys of the page before. */
 const GROWTH_MAX = 4;
-/** A page should not fill a narrow link for longer, because other answers wait behind it. */
+/** A page should not fill a narrow link for longer, because other responses wait behind it. */
 const PAGE_MS = 500;
 /** Changes gather in the watcher's buffer for this long before they are stored. */
 const CHANGES_MS = 5_000;
@@ -145,9 +145,11 @@ export class PagedCopy<P extends Page> {
     const bytes = kvs.reduce((sum, kv) => sum + pairBytes(kv), 0);
     // A short page ends a range of keys, and says little about the values in the next range.
     const fitting = kvs.length < this.#next.limit ? FIRST_PAGE_KEYS : (kvs.length * PAGE_BYTES) / bytes;
+    // The round trip does not grow with the page, so only the time beyond it counts.
     const growthInTime = PAGE_MS / (took_ms - this.#fastest_ms);
     const growth = Math.min(GROWTH_MAX, Math.max(growthInTime, SMALL_PAGE_BYTES / bytes));
-    this.#next = { ...this.#next, limit: Math.ceil(Math.min(PAGE_KEYS_MAX, growth * this.#next.limit, fitting)) };
+    const limit = Math.ceil(Math.min(PAGE_KEYS_MAX, growth * this.#next.limit, fitting));
+    this.#next = { ...this.#next, limit };
   }
 
   /** Brings the pages so far to the cluster's latest revision. */

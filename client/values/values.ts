@@ -18,15 +18,17 @@ type Untyped = Pick<Client, 'kv' | 'watch'>;
 /** Adds `text` and `json` to a client's or a namespace's calls. */
 export const withValues = (untyped: Untyped): Pick<Client, 'kv' | 'watch' | 'text' | 'json'> => ({
   ...untyped,
-  text: valuesOf(untyped, textCodec),
-  json: <T>(schema?: Schema<unknown, T>) => valuesOf(untyped, jsonCodec(schema)),
+  text: createValues(untyped, textCodec),
+  json: <T>(schema?: Schema<unknown, T>) => createValues(untyped, jsonCodec(schema)),
 });
 
-const NOT_FOR_READS = ['prefix', 'rangeEnd', 'fromKey', 'keysOnly', 'countOnly'];
+/** The options of `kv.get` that `list` and `get` do not take. */
+const NOT_FOR_LIST = ['rangeEnd', 'fromKey', 'keysOnly', 'countOnly'];
+const NOT_FOR_GET = ['prefix', ...NOT_FOR_LIST];
 
-function valuesOf<T>({ kv, watch }: Untyped, { decode, encode }: Codec<T>): Values<T, unknown> {
+function createValues<T>({ kv, watch }: Untyped, { decode, encode }: Codec<T>): Values<T, unknown> {
   const entry = async (key: Bytes, options?: ValueGetOptions): Promise<Entry<T> | undefined> => {
-    refuse(options, NOT_FOR_READS, 'get reads one value: use list(prefix) or kv.get');
+    rejectOptions(options, NOT_FOR_GET, 'get reads one value: use list(prefix) or kv.get');
     const [found] = (await kv.get(key, options)).kvs;
     const decoded = found && (await decodeEntry(decode, found));
     if (decoded !== undefined && isInvalid(decoded)) throw decoded;
@@ -44,7 +46,7 @@ function valuesOf<T>({ kv, watch }: Untyped, { decode, encode }: Codec<T>): Valu
     get: async (key, options) => (await entry(key, options))?.value,
     list: async (prefix, given) => {
       const { after, ...options } = given ?? {};
-      refuse(options, NOT_FOR_READS.slice(1), 'list reads the values below a prefix: use kv.get');
+      rejectOptions(options, NOT_FOR_LIST, 'list reads the values below a prefix: use kv.get');
       const { header, kvs, more, count } = await getAfter(kv, prefix, after, options);
       const entries: Entry<T>[] = [];
       const invalid: InvalidValueError[] = [];
@@ -83,13 +85,13 @@ async function putIf(kv: Kv, key: Bytes, modRevision: number, text: string, opti
   return withJson({ header, succeeded, ...(lease !== undefined && { lease }), ...(prevKv && { prevKv }) });
 }
 
-/** The types exclude these options. Passed on from JavaScript, they would give a wrong answer without an error. */
-function refuse(options: object | undefined, names: readonly string[], advice: string): void {
+/** The types exclude these options. Passed on from JavaScript, they would give a wrong result without an error. */
+function rejectOptions(options: object | undefined, names: readonly string[], advice: string): void {
   const name = names.find((each) => (options as Record<string, unknown> | undefined)?.[each]);
   if (name !== undefined) throw badRequest(`client: ${name} is given, but ${advice}`);
 }
 
-/** Reads the keys that begin with `prefix`, and that follow `after` if it is given. The pairs are bare. */
+/** Reads the keys that begin with `prefix`, and that follow `after` if it is given. The pairs have no `toJSON`. */
 export function getAfter(
   kv: Kv,
   prefix: Bytes,

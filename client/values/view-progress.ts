@@ -1,4 +1,8 @@
-/** Tracks how far a view has got: its revision, the calls that wait for one, and whether it is current. */
+/**
+ * Tracks how far a view has got: its revision, the calls that wait for one, and whether it is current. A view is stale
+ * from the loss of its watcher's member, or a freeze of the process. It is current again once `confirm` has read the
+ * cluster's revision, and the view has reached that.
+ */
 import { errorOf, type QuorateError } from '../../common/api/errors.js';
 import type { Clock } from '../../common/base/clock.js';
 import { setAwaitedTimeout } from '../clock.js';
@@ -7,7 +11,7 @@ import { REPLICA_CUT_OFF } from '../watch/subscription.js';
 import type { Watcher } from '../watch-types.js';
 
 const POLL_FIRST_MS = 5;
-const POLL_LAST_MS = 250;
+const POLL_MAX_MS = 250;
 const CONFIRM_AGAIN_MS = 250;
 const TICK_MS = 500;
 /** After this long without a tick, the process was frozen, and the events that it reads next may be of any age. */
@@ -32,7 +36,7 @@ export class ViewProgress {
   private isConfirmed = false;
   private ticker: unknown;
   private ticked_ms: number;
-  private over: QuorateError | undefined;
+  private endedBy: QuorateError | undefined;
 
   constructor(
     private readonly clock: Clock,
@@ -61,8 +65,8 @@ export class ViewProgress {
 
   follow(watcher: Watcher | undefined): void {
     this.watcher = watcher;
-    this.doubt();
-    watcher?.on('connected', () => void this.confirm()).on('disconnected', () => this.doubt());
+    this.markStale();
+    watcher?.on('connected', () => void this.confirm()).on('disconnected', () => this.markStale());
     // A replica may be cut off for days, so the view opens as a stale one.
     watcher?.on('disconnected', (reason) => {
       if (reason === REPLICA_CUT_OFF) this.open();
@@ -86,9 +90,9 @@ export class ViewProgress {
   }
 
   end(error: QuorateError): void {
-    this.over ??= error;
+    this.endedBy ??= error;
     this.clock.clearTimeout(this.ticker);
-    this.doubt();
+    this.markStale();
     for (const waiter of this.waiters) waiter.end(error);
     this.open();
   }
@@ -96,7 +100,7 @@ export class ViewProgress {
   reached(revision: number, options: WaitOptions, clusterId?: bigint): Promise<void> {
     const isOfNextCluster = !this.isCurrent && clusterId !== undefined && clusterId !== this.clusterId;
     if (revision <= this.revision && !isOfNextCluster) return Promise.resolve();
-    if (this.over !== undefined) return Promise.reject(this.over);
+    if (this.endedBy !== undefined) return Promise.reject(this.endedBy);
     return new Promise((resolve, reject) => {
       let unhook = (): void => undefined;
       const end = (error?: QuorateError): void => {
@@ -113,11 +117,11 @@ export class ViewProgress {
     });
   }
 
-  /** A revision that changed other keys brings no event, and the member may not have it yet when it is first asked. */
+  /** Requests progress again and again: a change of other keys brings no event, and the member may be behind. */
   private poll(delay_ms: number): void {
     this.stopPolling();
     this.watcher?.requestProgress().catch(() => undefined);
-    this.timer = setAwaitedTimeout(this.clock, () => this.poll(Math.min(2 * delay_ms, POLL_LAST_MS)), delay_ms);
+    this.timer = setAwaitedTimeout(this.clock, () => this.poll(Math.min(2 * delay_ms, POLL_MAX_MS)), delay_ms);
   }
 
   private stopPolling(): void {
@@ -125,19 +129,19 @@ export class ViewProgress {
     this.timer = undefined;
   }
 
-  private doubt(): void {
+  private markStale(): void {
     this.isConfirmed = false;
     this.confirming?.abort();
   }
 
-  /** A member that accepts the watcher may be behind, or have no leader. Only the cluster's revision shows that. */
+  /** Marks the view current once it has the cluster's revision. The watcher's member may be behind, or cut off. */
   private async confirm(): Promise<void> {
-    this.doubt();
+    this.markStale();
     this.confirming = new AbortController();
     const { signal } = this.confirming;
     try {
       await this.reached(await this.latest(signal), { signal });
-      if (signal.aborted || this.over !== undefined) return;
+      if (signal.aborted || this.endedBy !== undefined) return;
       this.isConfirmed = true;
       this.open();
     } catch {

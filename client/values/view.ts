@@ -71,7 +71,7 @@ export async function openView(client: Client, prefix: Bytes, options: AllOption
   const { schema, as = schema === undefined ? 'text' : 'json', signal } = options;
   const key = toBytes('the prefix', prefix);
   const decode = decoderOf(as, schema);
-  const checkSize = sizeCheck(keyText(key), options);
+  const checkSize = createSizeCheck(keyText(key), options);
   if (signal?.aborted === true) throw canceledError(signal.reason);
   const progress = new ViewProgress(clockOf(client), async (until) => {
     const { header } = await client.kv.get(key.length === 0 ? NUL : key, { countOnly: true, signal: until });
@@ -102,7 +102,7 @@ function decoderOf(as: ViewForm, schema: Schema | undefined): Decode<unknown> {
   throw badRequest(`client: the option "as" is ${String(as)}; it must be text, json or bytes`);
 }
 
-function sizeCheck(prefix: string, { maxKeys = DEFAULT_MAX_KEYS, maxBytes = DEFAULT_MAX_BYTES }: ViewOptions) {
+function createSizeCheck(prefix: string, { maxKeys = DEFAULT_MAX_KEYS, maxBytes = DEFAULT_MAX_BYTES }: ViewOptions) {
   for (const [name, bound] of Object.entries({ maxKeys, maxBytes })) {
     if (!(bound > 0)) throw badRequest(`client: ${name} is ${String(bound)}; it must be above 0`);
   }
@@ -110,6 +110,15 @@ function sizeCheck(prefix: string, { maxKeys = DEFAULT_MAX_KEYS, maxBytes = DEFA
     if (keys > maxKeys) throw new ViewTooLargeError(prefix, 'maxKeys', maxKeys, keys);
     if (bytes > maxBytes) throw new ViewTooLargeError(prefix, 'maxBytes', maxBytes, bytes);
   };
+}
+
+/** `target` is a revision, a header, or a response that has one. */
+function revisionIn(target: Parameters<View<unknown>['reached']>[0]): {
+  revision: number;
+  clusterId?: bigint | undefined;
+} {
+  const header = typeof target === 'object' && target && 'header' in target ? target.header : target;
+  return typeof header === 'object' && header ? header : { revision: header };
 }
 
 type Listener<T> = Parameters<View<T>['onChange']>[0];
@@ -150,9 +159,7 @@ class LiveView<T> extends Map<string, T> implements Omit<View<T>, keyof Closing 
 
   async reached(target: Parameters<View<T>['reached']>[0], options: WaitOptions = {}): Promise<void> {
     options = optionsOf('reached', options, WAIT_OPTIONS);
-    const header = typeof target === 'object' && target && 'header' in target ? target.header : target;
-    const { revision, clusterId } =
-      typeof header === 'object' && header ? header : { revision: header, clusterId: undefined };
+    const { revision, clusterId } = revisionIn(target);
     if (Number.isSafeInteger(revision))
       return this.#progress.reached(revision, options, clusterId).catch(rejectAtCaller);
     throw badRequest(`client: the revision is ${String(revision)}; it must be a whole number, or an awaited response`);

@@ -2,7 +2,7 @@
 import type { Connection } from '../../client/connection/connection.js';
 import type { Client } from '../../client/index.js';
 import { listLocks } from '../../client/recipes/locks/list-locks.js';
-import { reading, send } from '../../client/operation-call.js';
+import { createReader, send } from '../../client/operation-call.js';
 import { fetchTop } from '../../client/maintenance.js';
 import { isAboutRights } from '../../common/api/errors.js';
 import { topNotes, topTables } from '../../common/tables/top.js';
@@ -18,7 +18,7 @@ const TOP_ROWS_MAX = 8;
 /** A silent member holds up the others' figures for this long. */
 const MEMBER_TIMEOUT_MS = 2_000;
 
-const readUsage = reading('maintenance.usage', (_, usage) => usage);
+const readUsage = createReader('maintenance.usage', (_, usage) => usage);
 
 export const tableReads = (connection: Connection) => ({
   top: async (client: Client): Promise<ShownTables> => {

@@ -14,7 +14,7 @@ import {
   type ResponseHeader,
   retryUntilDone,
   stillHolds,
-  takeBack,
+  removeUnlessWon,
 } from '../../client/internal.js';
 
 /**
@@ -45,7 +45,7 @@ export async function contend(
       if (!position.first && !position.found) throw errorOf('SessionExpired');
     } catch (error) {
       if (!position.found)
-        await retryUntilDone(clockOf(client), new AbortController().signal, () => takeBack(client, position));
+        await retryUntilDone(clockOf(client), new AbortController().signal, () => removeUnlessWon(client, position));
       throw error;
     }
   }

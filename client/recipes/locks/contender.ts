@@ -19,7 +19,7 @@ import {
   type WaitOptions,
 } from '../../connection/wait.js';
 import { LockHeldError } from './lock-errors.js';
-import { awaitTurn, type Counts, currentClaim, remove, type ClaimValue, takeBack } from './lock-queue.js';
+import { awaitTurn, type IsContender, currentClaim, remove, type ClaimValue, removeUnlessWon } from './lock-queue.js';
 import { turnsAt, type TurnTaker } from './turns.js';
 import { actorOptions, type Inspect, type Session } from '../session.js';
 import { shutdownOf } from '../shutdown.js';
@@ -31,7 +31,7 @@ export interface ContenderParts {
   readonly inspect: Inspect | undefined;
   /** The key that the session's contenders for this name take turns at. None if each puts a key of its own. */
   readonly sharedKey?: string;
-  readonly counts?: Counts;
+  readonly isContender?: IsContender;
   /** Puts or finds the contender's key, retrying until the outcome is certain or the signal aborts. */
   readonly claim: (signal: AbortSignal) => Promise<Claim>;
   /** The value of the contender's key. */
@@ -48,7 +48,7 @@ export interface Contender {
   readonly position: QueuePosition | undefined;
   /** First in the queue, as far as this process knows. */
   readonly held: boolean;
-  /** Resolves when it is first. With a `timeoutMs` of 0 it is not patient. */
+  /** Resolves when it is first. Unless `patient`, or with a `timeoutMs` of 0, it rejects if another is ahead. */
   contend(patient: boolean, options: WaitOptions): Promise<QueuePosition>;
   /** Deletes its key; resolves to false if there was none. */
   leave(): Promise<boolean>;
@@ -71,17 +71,17 @@ interface PendingCalls {
   leaving: Waiting<boolean> | undefined;
 }
 
-/** How long a call with a `timeoutMs` of 0 waits to hear whether the lock is free. */
-const ANSWER_MS = 5_000;
+/** How long a call with a `timeoutMs` of 0 waits to learn whether the lock is free. */
+const RESPONSE_MS = 5_000;
 
 const waiterOf = ({ key, revision, origin }: OwnKey) => ({ key, revision, found: origin === 'found' });
 
 function startChart(parts: ContenderParts, pending: PendingCalls) {
   const { session } = parts;
   const { client, lease } = session;
-  const contestant = { client, lease, counts: parts.counts };
+  const contestant = { client, lease, isContender: parts.isContender };
   const shutdown = shutdownOf(client);
-  const refuse = (error: Error): void => pending.contending?.reject(error);
+  const rejectContending = (error: Error): void => pending.contending?.reject(error);
   const provided = contenderMachine.provide({
     actors: {
       claim: fromPromise(() => shutdown.waitFor(currentClaim(session, parts.claim))),
@@ -90,18 +90,19 @@ function startChart(parts: ContenderParts, pending: PendingCalls) {
       ),
       remove: fromPromise(({ input }) => shutdown.waitFor(remove(client, input))),
       withdraw: fromPromise(async ({ input }) => {
+        // A key that another call created is left to that call.
         if (input.origin === 'found') return;
-        const takeAway = input.origin === 'won' ? remove : takeBack;
-        await shutdown.waitFor(retryUntilDone(clockOf(client), session.signal, () => takeAway(client, input)));
+        const deleteKey = input.origin === 'won' ? remove : removeUnlessWon;
+        await shutdown.waitFor(retryUntilDone(clockOf(client), session.signal, () => deleteKey(client, input)));
       }),
     },
     actions: {
       reportFirst: ({ context }) => {
         if (context.position !== null) pending.contending?.resolve(context.position);
       },
-      reportRefused: (_, error) => refuse(error),
-      reportOccupied: () => refuse(heldError()),
-      reportExpired: () => refuse(expiredError(parts)),
+      reportRefused: (_, error) => rejectContending(error),
+      reportOccupied: () => rejectContending(heldError()),
+      reportExpired: () => rejectContending(expiredError(parts)),
       reportLeft: () => pending.leaving?.resolve(true),
       reportNothingHeld: () => pending.leaving?.resolve(false),
       reportStays: (_, error) => pending.leaving?.reject(error),
@@ -116,7 +117,7 @@ type Chart = ReturnType<typeof startChart>;
  * Ties a contender to its session while it has a key or a call under way. An idle one is not referenced by the session,
  * so a program may make a mutex for each request.
  */
-function membershipOf(parts: ContenderParts, actor: Chart, pending: PendingCalls) {
+function createMembership(parts: ContenderParts, actor: Chart, pending: PendingCalls) {
   const { session, sharedKey } = parts;
   const turns = sharedKey === undefined ? undefined : turnsAt(session, sharedKey);
   let begin: (() => void) | undefined;
@@ -174,7 +175,7 @@ export function createContender(parts: ContenderParts): Contender {
   const clock = clockOf(session.client);
   const pending: PendingCalls = { contending: undefined, leaving: undefined };
   const actor = startChart(parts, pending);
-  const membership = membershipOf(parts, actor, pending);
+  const membership = createMembership(parts, actor, pending);
   const settled = (signal?: AbortSignal) =>
     waitFor(actor, (snapshot) => snapshot.hasTag('settled'), signal === undefined ? {} : { signal });
   let giveUp: ((error: Error) => void) | undefined;
@@ -186,7 +187,7 @@ export function createContender(parts: ContenderParts): Contender {
     return promise.finally(() => (pending.leaving = undefined));
   };
   const contend: Contender['contend'] = async (patient, options) => {
-    if (pending.contending !== undefined) throw busy(parts.id);
+    if (pending.contending !== undefined) throw busyError(parts.id);
     const promise = new Promise<QueuePosition>((resolve, reject) => (pending.contending = { resolve, reject }));
     let isOver = false;
     giveUp = (error) => {
@@ -222,13 +223,13 @@ export function createContender(parts: ContenderParts): Contender {
     contend: async (patient, options) => {
       options = optionsOf('a wait for a lock or an election', options, WAIT_OPTIONS);
       if (options.timeoutMs !== 0) return contend(patient, options);
-      return contend(false, { ...options, timeoutMs: ANSWER_MS }).catch((error: unknown) => {
+      return contend(false, { ...options, timeoutMs: RESPONSE_MS }).catch((error: unknown) => {
         throw withoutWaitError(parts, error);
       });
     },
     leave: () => {
       const isBusy = pending.leaving !== undefined || pending.contending !== undefined;
-      return isBusy ? Promise.reject(busy(parts.id)) : leave().catch(rejectAtCaller);
+      return isBusy ? Promise.reject(busyError(parts.id)) : leave().catch(rejectAtCaller);
     },
     release: async () => {
       giveUp?.(canceledError(undefined));
@@ -243,7 +244,7 @@ export function createContender(parts: ContenderParts): Contender {
 
 const heldError = (): LockHeldError => new LockHeldError(errors.LockHeld.code, errors.LockHeld.message);
 
-/** With a `timeoutMs` of 0, `DeadlineExceeded` means that the lock is taken, and never that the cluster is silent. */
+/** The error for a `timeoutMs` of 0. There `DeadlineExceeded` means a taken lock, and never a silent cluster. */
 function withoutWaitError({ timeoutText }: ContenderParts, error: unknown): unknown {
   if (error instanceof LockHeldError)
     return new LockHeldError('DeadlineExceeded', `quorate: ${timeoutText} within 0 ms`);
@@ -257,5 +258,5 @@ function expiredError({ expired, session }: ContenderParts): QuorateError {
   return new QuorateError(code, message, false, cause === undefined ? undefined : { cause });
 }
 
-const busy = (id: string): QuorateError =>
+const busyError = (id: string): QuorateError =>
   new QuorateError('FailedPrecondition', `quorate: ${id}: another call is in progress; await it first`);

@@ -73,14 +73,14 @@ export function resumeElection(
 function electionOf(session: Session, prefix: string, options: RecipeOptions) {
   options = optionsOf('an election', options, RECIPE_OPTIONS);
   const key = keyUnder(prefix, session);
-  const candidate = { client: session.client, lease: session.lease, counts: isCandidate };
+  const candidate = { client: session.client, lease: session.lease, isContender: isCandidate };
   let value: Bytes = '';
   const contender = createContender({
     session,
     id: `election ${prefix}`,
     inspect: options.inspect,
     sharedKey: key,
-    counts: isCandidate,
+    isContender: isCandidate,
     claim: async (signal) => (await claim(candidate, `${prefix}/`, key, value, signal)).position,
     value: () => value,
     rivals: () => `${prefix}/`,

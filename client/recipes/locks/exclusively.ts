@@ -100,7 +100,7 @@ export async function exclusively<T>(client: Client, name: string, work: Work<T>
   return undefined;
 }
 
-/** The client's calls and Node's give the signal's reason as their cause; `fetch` throws it. */
+/** Whether the signal caused the error. `fetch` throws its reason; this client and Node give that as the cause. */
 const isAbortOf = (signal: AbortSignal | undefined, error: unknown): boolean =>
   signal?.aborted === true && (error === signal.reason || (isAnyError(error) && error.cause === signal.reason));
 
@@ -112,11 +112,10 @@ function awaitHold(client: Client, name: string, options: ExclusivelyOptions): P
   const clock = clockOf(client);
   const { timeoutMs } = options;
   const limit = timeoutMs === 0 ? { signal: options.signal } : options;
-  return withTimeout(clock, `the lock ${name} was not acquired`, limit, (signal) =>
-    timeoutMs === 0
-      ? queueOnce(client, name, options, { timeoutMs, signal })
-      : retryAcrossRestores(clock, signal, () => queueOnce(client, name, options, { signal })),
-  );
+  return withTimeout(clock, `the lock ${name} was not acquired`, limit, (signal) => {
+    if (timeoutMs === 0) return queueOnce(client, name, options, { timeoutMs, signal });
+    return retryAcrossRestores(clock, signal, () => queueOnce(client, name, options, { signal }));
+  });
 }
 
 async function queueOnce(client: Client, name: string, options: ExclusivelyOptions, wait: WaitOptions): Promise<Hold> {
@@ -130,7 +129,7 @@ async function queueOnce(client: Client, name: string, options: ExclusivelyOptio
   } catch (error) {
     if (!isError(error, 'SessionExpired') && !isError(error, 'LeaseNotFound')) failure = error;
   }
-  // The process may exit at once. Its key would then block the queue, or make the next job skip too.
+  // The lease is revoked before the call rejects. Otherwise a process that exits at once would leave its key queued.
   const closed = session[Symbol.asyncDispose]();
   await (failure instanceof LockHeldError ? closed : shutdownOf(client).withinGrace(closed));
   throw failure;
@@ -138,36 +137,36 @@ async function queueOnce(client: Client, name: string, options: ExclusivelyOptio
 
 async function run<T>(hold: Hold, work: Work<T>, caller: AbortSignal | undefined): Promise<T> {
   const { session, held } = hold;
-  const guard = guardOf(hold, caller);
+  const guard = createGuard(hold, caller);
   try {
     guard.signal.throwIfAborted();
     const result = await work({ signal: guard.signal, fencingToken: held.fencingToken, isOwner: held.isOwner });
     await guard.confirm();
     return result;
   } catch (error) {
-    throw guard.lossBehind(error) ?? error;
+    throw guard.explainByLoss(error) ?? error;
   } finally {
     guard.stop();
-    await unlessStopped(session, session[Symbol.asyncDispose](), caller);
+    await awaitUnlessStopped(session, session[Symbol.asyncDispose](), caller);
   }
 }
 
-/** A caller that stops does not wait out an outage. */
-const unlessStopped = <T>({ client }: Session, request: Promise<T>, caller: AbortSignal | undefined) =>
+/** Waits for the request, but only for a grace period once the caller's signal has aborted. */
+const awaitUnlessStopped = <T>({ client }: Session, request: Promise<T>, caller: AbortSignal | undefined) =>
   caller === undefined ? request : shutdownOf(client).withinGrace(request, caller);
 
 /** Watches over a hold while its work runs. */
-function guardOf(hold: Hold, caller: AbortSignal | undefined) {
+function createGuard(hold: Hold, caller: AbortSignal | undefined) {
   const { session, held } = hold;
   const clock = clockOf(session.client);
   const shutdown = shutdownOf(session.client);
-  const over = new AbortController();
+  const workAborter = new AbortController();
   let lost: LockLostError | undefined;
   let timer: unknown;
   let isStopped = false;
   const lose = (error: LockLostError): void => {
     lost ??= error;
-    over.abort(lost);
+    workAborter.abort(lost);
   };
   const checkTime = (): void => {
     if (isStopped || safe_for_ms(hold) > 0) return;
@@ -177,10 +176,10 @@ function guardOf(hold: Hold, caller: AbortSignal | undefined) {
     checkTime();
     if (lost === undefined) timer = clock.setTimeout(watchTime, Math.ceil(safe_for_ms(hold)));
   };
-  const unhookCaller = caller && whenAborted(caller, () => over.abort(caller.reason));
+  const unhookCaller = caller && whenAborted(caller, () => workAborter.abort(caller.reason));
   const unhookHeld = whenAborted(held.signal, () => lose(held.signal.reason as LockLostError));
   const unhookShutdown = shutdown.onBegin(() => {
-    if (!over.signal.aborted) lose(new LockLostError(held.key, 'its session has ended', shutdown.signal.reason));
+    if (!workAborter.signal.aborted) lose(new LockLostError(held.key, 'its session has ended', shutdown.signal.reason));
   });
   watchTime();
   const stop = (): void => {
@@ -191,21 +190,21 @@ function guardOf(hold: Hold, caller: AbortSignal | undefined) {
     unhookShutdown();
   };
   return {
-    signal: checkOnRead(over.signal, checkTime),
+    signal: checkOnRead(workAborter.signal, checkTime),
     stop,
     /** Throws if the lock was lost. Work that blocks the event loop ends before timers and watches can report it. */
     async confirm(): Promise<void> {
       checkTime();
       stop();
       if (lost !== undefined) throw lost;
-      // Without an answer the result stands: the work has ended within the lease.
+      // Without a response the result stands: the work has ended within the lease.
       const check = session.client.kv.txn().if(held.isOwner()).commit();
-      const answer = await unlessStopped(session, check, caller).catch(() => undefined);
-      if (answer?.succeeded === false) throw new LockLostError(held.key, 'its key was deleted');
+      const response = await awaitUnlessStopped(session, check, caller).catch(() => undefined);
+      if (response?.succeeded === false) throw new LockLostError(held.key, 'its key was deleted');
     },
     /** The loss, if there was one, with the work's error as its cause unless it has one. */
-    lossBehind(error: unknown): LockLostError | undefined {
-      if (lost === undefined || lost.cause !== undefined || error === lost || isAbortOf(over.signal, error))
+    explainByLoss(error: unknown): LockLostError | undefined {
+      if (lost === undefined || lost.cause !== undefined || error === lost || isAbortOf(workAborter.signal, error))
         return lost;
       // Not enumerable, like any error's cause: JSON may be unable to hold what the work has thrown.
       return Object.defineProperty(lost, 'cause', { value: error, writable: true, configurable: true });

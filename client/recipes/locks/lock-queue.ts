@@ -31,13 +31,13 @@ export interface AnyPosition {
 export const isStill = ({ key, revision }: AnyPosition): Comparison => compare.createRevision(key).equals(revision);
 
 /** Whether a key under the prefix is a contender's. By default all are, as in etcd. */
-export type Counts = (kv: KeyValue) => boolean;
+export type IsContender = (kv: KeyValue) => boolean;
 
 /** The lease that a queued key is attached to, and the client that sends the requests. A session is one. */
 export interface Contestant {
   readonly client: Client;
   readonly lease: bigint;
-  readonly counts?: Counts | undefined;
+  readonly isContender?: IsContender | undefined;
   /** The value of a new key, if the claim has none. */
   readonly record?: string;
 }
@@ -72,7 +72,7 @@ export async function claim<Key extends Bytes>(
 }
 
 function putOrFind<Key extends Bytes>(
-  { client, lease, counts, record = '' }: Contestant,
+  { client, lease, isContender, record = '' }: Contestant,
   queue: Bytes,
   key: Key,
   value: ClaimValue,
@@ -94,17 +94,21 @@ function putOrFind<Key extends Bytes>(
     const revision = found?.createRevision ?? header.revision;
     const [oldest] = kvsOf(responses[1]);
     let first = oldest === undefined || oldest.createRevision === revision;
-    if (oldest !== undefined && counts?.(oldest) === false) {
+    if (oldest !== undefined && isContender?.(oldest) === false) {
       const read = (range: GetOptions) => getWithRetry(client, queue, range, signal);
-      first = (await firstMatch(read, { ...firstCreated, keysOnly: true }, counts)).kv?.createRevision === revision;
+      const oldestContender = await firstMatch(read, { ...firstCreated, keysOnly: true }, isContender);
+      first = oldestContender.kv?.createRevision === revision;
     }
     return { position: { key, revision, first, found: found !== undefined }, found, header };
   });
 }
 
-/** The key was rewritten after its creation, so a call that gives up will not delete it. */
-const isWonBy = ({ createRevision, modRevision, lease, value }: KeyValue, own: bigint, wanted: ClaimValue): boolean =>
-  modRevision > createRevision && lease === own && (wanted === null || compareBytes(value, bytesOf(wanted)) === 0);
+/** Whether the key is already as `winFound` would leave it: rewritten, with this lease and value. */
+function isWonBy(found: KeyValue, lease: bigint, value: ClaimValue): boolean {
+  const isRewritten = found.modRevision > found.createRevision;
+  const hasValue = value === null || compareBytes(found.value, bytesOf(value)) === 0;
+  return isRewritten && found.lease === lease && hasValue;
+}
 
 /**
  * Wins with a key that another call created; false if it is gone. [safety] The key is rewritten, so that its creator
@@ -124,7 +128,7 @@ async function winFound(
 }
 
 /** Deletes the key of a caller that created it and gives up, unless another call has won with it. */
-export async function takeBack(client: Client, { key, revision }: AnyPosition): Promise<void> {
+export async function removeUnlessWon(client: Client, { key, revision }: AnyPosition): Promise<void> {
   await withinLimits(client, () =>
     client.kv.txn().if(compare.modRevision(key).equals(revision)).then(op.delete(key)).commit(),
   );
@@ -143,24 +147,26 @@ export async function awaitTurn(
 ): Promise<boolean> {
   const { client } = contestant;
   if (!waiter.found) return awaitOldest(contestant, queue, waiter, signal);
-  const over = new AbortController();
-  const until = AbortSignal.any([signal, over.signal]);
+  // The call that created the key may delete it at any time, so that is watched too.
+  const raceOver = new AbortController();
+  const until = AbortSignal.any([signal, raceOver.signal]);
   const gone = awaitGone(client, waiter, until).then(() => false);
-  const isOldest = await Promise.race([awaitOldest(contestant, queue, waiter, until), gone]).finally(() =>
-    over.abort(),
-  );
+  const oldest = awaitOldest(contestant, queue, waiter, until);
+  const isOldest = await Promise.race([oldest, gone]).finally(() => raceOver.abort());
+  if (!isOldest) return false;
   const sent_ms = clockOf(client).now_ms();
-  return isOldest && (await winFound(contestant, waiter, value, signal)) && stillHolds(client, waiter, sent_ms, signal);
+  const hasWon = await winFound(contestant, waiter, value, signal);
+  return hasWon && stillHolds(client, waiter, sent_ms, signal);
 }
 
 /**
- * An answer that took longer is too old to grant a lock. Two round trips between continents take less. [safety] So a
+ * A response that took longer is too old to grant a lock. Two round trips between continents take less. [safety] So a
  * winner's knowledge is no older than a holder's between two renewals: a third of the TTL, by default at least 2 s.
  */
 const LATE_MS = 650;
 
 /**
- * [safety] Whether a win that was requested at `sent_ms` still stands. A late answer may be a remembered one from
+ * [safety] Whether a win that was requested at `sent_ms` still stands. A late response may be a stored one from
  * before the lease ended, so the key is read again. Each read may take twice as long, so that a slow link gets through.
  */
 export async function stillHolds(
@@ -172,7 +178,7 @@ export async function stillHolds(
   const clock = clockOf(client);
   for (let late_ms = LATE_MS; clock.now_ms() - sent_ms > late_ms; late_ms *= 2) {
     sent_ms = clock.now_ms();
-    if (!(await isThere(client, position, signal))) return false;
+    if (!(await stillExists(client, position, signal))) return false;
   }
   return true;
 }
@@ -206,10 +212,10 @@ async function awaitOldest(
   const { client } = contestant;
   for (;;) {
     const sent_ms = clockOf(client).now_ms();
-    const { isQueued, before, revision } = await placeOf(contestant, queue, position, signal);
+    const { isQueued, predecessor, revision } = await readPredecessor(contestant, queue, position, signal);
     if (!isQueued) return false;
-    if (before === undefined) return stillHolds(client, position, sent_ms, signal);
-    await awaitDeletion(client, before.key, revision + 1, signal);
+    if (predecessor === undefined) return stillHolds(client, position, sent_ms, signal);
+    await awaitDeletion(client, predecessor.key, revision + 1, signal);
   }
 }
 
@@ -223,8 +229,8 @@ export async function awaitGone(client: Client, position: AnyPosition, signal: A
 }
 
 /** Reads whether the key exists and, if so, the newest older key under `queue`. Both are as of `revision`. */
-export async function placeOf(
-  { client, counts }: Contestant,
+export async function readPredecessor(
+  { client, isContender }: Contestant,
   queue: Bytes,
   position: AnyPosition,
   signal: AbortSignal,
@@ -238,12 +244,12 @@ export async function placeOf(
     return { kvs: succeeded ? kvsOf(responses[0]) : [], header };
   };
   const newest: GetOptions = { ...firstCreated, sortOrder: 'descend', maxCreateRevision: position.revision - 1 };
-  const { kv: before, revision } = await firstMatch(read, newest, counts);
-  return { isQueued, before, revision };
+  const { kv: predecessor, revision } = await firstMatch(read, newest, isContender);
+  return { isQueued, predecessor, revision };
 }
 
 /** Whether the key that `position.revision` created still exists. */
-export async function isThere(client: Client, position: AnyPosition, signal: AbortSignal): Promise<boolean> {
+export async function stillExists(client: Client, position: AnyPosition, signal: AbortSignal): Promise<boolean> {
   const { kvs } = await getWithRetry(client, position.key, {}, signal);
   return kvs[0]?.createRevision === position.revision;
 }

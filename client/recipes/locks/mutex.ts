@@ -76,11 +76,11 @@ export function createMutex(session: Session, prefix: string, options: RecipeOpt
   return mutexOf(session, prefix, false, optionsOf('createMutex', options, RECIPE_OPTIONS));
 }
 
-/** The doctor does not warn of a standby's long wait. */
+/** `isStandby` marks a waiter that is meant to wait for long, so that `quoratectl doctor` does not warn of it. */
 export function mutexOf(session: Session, prefix: string, isStandby: boolean, options: RecipeOptions = {}): Lock {
   const contestant = { client: session.client, lease: session.lease, record: ownerRecord(isStandby) };
   const key = keyUnder(prefix, session);
-  return lockBy(session, () =>
+  return createLock(session, () =>
     createContender({
       session,
       id: `mutex ${prefix}`,
@@ -95,7 +95,7 @@ export function mutexOf(session: Session, prefix: string, isStandby: boolean, op
   );
 }
 
-export function lockBy(session: Session, newContender: () => Contender): Lock {
+export function createLock(session: Session, newContender: () => Contender): Lock {
   const contender = newContender();
   const contend = async (patient: boolean, options: WaitOptions): Promise<number> =>
     (await contender.contend(patient, options)).revision;
@@ -110,8 +110,9 @@ export function lockBy(session: Session, newContender: () => Contender): Lock {
       return contender.held;
     },
     acquire: async (options = {}) => {
-      const own = newContender();
-      return heldLock(session, own, await own.contend(true, options));
+      const holder = newContender();
+      const position = await holder.contend(true, options);
+      return createHeldLock(session, holder, position);
     },
     lock: (options = {}) => contend(true, options),
     tryLock: (options = {}) => contend(false, options),
@@ -124,32 +125,33 @@ export function lockBy(session: Session, newContender: () => Contender): Lock {
   return disposable(lock, () => contender.release());
 }
 
-function heldLock(session: Session, contender: Contender, position: QueuePosition): HeldLock {
-  const over = new AbortController();
-  const lose = (why: string, cause?: unknown): void => over.abort(new LockLostError(position.key, why, cause));
+function createHeldLock(session: Session, contender: Contender, position: QueuePosition): HeldLock {
+  const holdEnded = new AbortController();
+  const lose = (why: string, cause?: unknown): void => holdEnded.abort(new LockLostError(position.key, why, cause));
   const sessionEnded = (): void => lose('its session has ended', session.signal.reason);
   let isWatched = false;
   // Only a holder that reads the signal pays for a watch.
   const watch = (): void => {
     isWatched = true;
     if (session.signal.aborted) return sessionEnded();
-    onAbort(over.signal, onAbort(session.signal, sessionEnded));
-    checkOnRead(over.signal, () => session.signal.aborted);
-    awaitGone(session.client, position, over.signal).then(
+    const unhookSession = onAbort(session.signal, sessionEnded);
+    onAbort(holdEnded.signal, unhookSession);
+    checkOnRead(holdEnded.signal, () => session.signal.aborted);
+    awaitGone(session.client, position, holdEnded.signal).then(
       () => lose('its key was deleted'),
       (error: unknown) => lose('its key can no longer be watched', error),
     );
   };
   const release = (): Promise<void> => {
-    over.abort(canceledError(errorOf('LockReleased')));
+    holdEnded.abort(canceledError(errorOf('LockReleased')));
     return contender.release();
   };
   const held = {
     key: position.key,
     fencingToken: position.revision,
     get signal() {
-      if (!isWatched && !over.signal.aborted) watch();
-      return over.signal;
+      if (!isWatched && !holdEnded.signal.aborted) watch();
+      return holdEnded.signal;
     },
     isOwner: () => isStill(position),
     release,

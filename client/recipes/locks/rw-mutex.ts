@@ -3,10 +3,10 @@ import { errorOf } from '../../../common/api/errors.js';
 import { checkSession } from '../../arguments/kinds.js';
 import { optionsOf } from '../../arguments/options.js';
 import { createContender } from './contender.js';
-import { isThere, placeOf } from './lock-queue.js';
-import { type Lock, lockBy, RECIPE_OPTIONS, type RecipeOptions } from './mutex.js';
+import { stillExists, readPredecessor } from './lock-queue.js';
+import { type Lock, createLock, RECIPE_OPTIONS, type RecipeOptions } from './mutex.js';
 import type { Session } from '../session.js';
-import { putUniqueOf, type UniqueKey } from '../unique-key.js';
+import { putUniqueOnLease, type UniqueKey } from '../unique-key.js';
 import { ownerRecord } from './lock-owner.js';
 
 /**
@@ -23,25 +23,32 @@ export function createRwMutex(session: Session, prefix: string, options: RecipeO
   checkSession('createRwMutex', session, prefix);
   options = optionsOf('createRwMutex', options, RECIPE_OPTIONS);
   return {
-    read: side(session, prefix, 'read', `${prefix}/write`, options),
-    write: side(session, prefix, 'write', `${prefix}/`, options),
+    read: createSide(session, prefix, 'read', `${prefix}/write`, options),
+    write: createSide(session, prefix, 'write', `${prefix}/`, options),
   };
 }
 
-/** The lock for reading or for writing. It waits for the earlier keys that begin with `rivals`. */
-function side(session: Session, prefix: string, mode: string, rivals: string, options: RecipeOptions): Lock {
-  return lockBy(session, () => {
-    let own: UniqueKey | undefined;
+/** Creates the lock for reading or for writing. It waits for the older keys that begin with `rivals`. */
+function createSide(
+  session: Session,
+  prefix: string,
+  mode: 'read' | 'write',
+  rivals: string,
+  options: RecipeOptions,
+): Lock {
+  return createLock(session, () => {
+    let queued: UniqueKey | undefined;
     return createContender({
       session,
       id: `${mode} mutex ${prefix}`,
       inspect: options.inspect,
       claim: async (signal) => {
-        // A key of an earlier claim keeps its place in the queue.
-        const kept = own !== undefined && (await isThere(session.client, own, signal)) ? own : undefined;
-        own = kept ?? (await putUniqueOf(session, `${prefix}/${mode}`, ownerRecord(false), signal));
-        const { isQueued, before } = await placeOf(session, rivals, own, signal);
-        return { ...own, first: isQueued && before === undefined };
+        // The key of an earlier claim keeps its place in the queue, if it still exists.
+        const earlier =
+          queued !== undefined && (await stillExists(session.client, queued, signal)) ? queued : undefined;
+        queued = earlier ?? (await putUniqueOnLease(session, `${prefix}/${mode}`, ownerRecord(false), signal));
+        const { isQueued, predecessor } = await readPredecessor(session, rivals, queued, signal);
+        return { ...queued, first: isQueued && predecessor === undefined };
       },
       value: () => null,
       rivals: () => rivals,

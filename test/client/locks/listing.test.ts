@@ -5,7 +5,7 @@ import { test, type TestContext } from 'node:test';
 import { createClient, openConnection } from '../../../client/client.js';
 import { createElection, createMutex, createRwMutex, exclusively, op, openSession } from '../../../client/index.js';
 import { listLocks } from '../../../client/recipes/locks/list-locks.js';
-import { reading, send } from '../../../client/operation-call.js';
+import { createReader, send } from '../../../client/operation-call.js';
 import { MEMBER } from '../../../common/api/principal.js';
 import { fromText } from '../../../common/base/bytes.js';
 import { diagnose } from '../../../server/doctor/rules/diagnose.js';
@@ -51,7 +51,7 @@ test('each kind of lock is listed, and only a wait that is no standby is a findi
   await queue('registry', 1n, '{"Op":0,"Addr":"10.0.0.2","Metadata":null}');
   await done(client.kv.put('sessions/abc', '', { ttlMs: 600_000 }));
   const findings = async () => {
-    const read = reading('maintenance.report', (_, { awaited_locks }) => ({ awaited_locks }));
+    const read = createReader('maintenance.report', (_, { awaited_locks }) => ({ awaited_locks }));
     const n1 = await done(send(connection, { op: 'maintenance.report', body: {} }, { member: 'n1' }, read));
     return diagnose(examined({ reports: { n1 } })).findings.map(({ what }) => what);
   };
