@@ -13,9 +13,9 @@ export function LeasePanel(props: Props) {
     <>
       <Figures
         figures={[
-          { label: 'leases', value: grouped(leases) },
-          { label: 'renewals here', value: grouped(renewed) },
-          { label: 'expired here', value: grouped(expired) },
+          { label: 'leases', value: grouped(leases), note: 'in the store' },
+          { label: 'renewals', value: grouped(renewed), note: 'at this member' },
+          { label: 'expired', value: grouped(expired), note: 'at this member' },
         ]}
       />
       {props.actor.value === 'inactive' ? <NotLeading {...props} /> : <Countdowns {...props} />}

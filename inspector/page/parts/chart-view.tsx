@@ -59,13 +59,17 @@ function Figure(props: FigureProps) {
   const active = activeStates(drawn.chart.root.id, actor.value);
   return (
     <figure className="chart">
-      <Picture
-        drawn={drawn}
-        active={active}
-        lit={litEdges(drawn.chart, actor.taken, at_ms)}
-        isLarge={isLarge}
-        enlarge={enlarge}
-      />
+      <Picture drawn={drawn} active={active} lit={litEdges(drawn.chart, actor.taken, at_ms)} isLarge={isLarge} />
+      {enlarge !== undefined && (
+        <button
+          type="button"
+          className="small enlarge"
+          title="Open the chart with its events and guards"
+          onClick={enlarge}
+        >
+          Enlarge
+        </button>
+      )}
       <figcaption>
         {active.slice(1).map((id) => {
           const state = drawn.chart.byId.get(id);
@@ -134,10 +138,9 @@ interface PictureProps {
   readonly active: readonly string[];
   readonly lit: ReadonlyMap<string, Lit>;
   readonly isLarge: boolean;
-  readonly enlarge: (() => void) | undefined;
 }
 
-function Picture({ drawn: { chart, drawing }, active, lit, isLarge, enlarge }: PictureProps) {
+function Picture({ drawn: { chart, drawing }, active, lit, isLarge }: PictureProps) {
   const [pointed, point] = useState<string | null>(null);
   const arrow = useId();
   const edge = chart.edges.find(({ id }) => id === pointed);
@@ -181,16 +184,6 @@ function Picture({ drawn: { chart, drawing }, active, lit, isLarge, enlarge }: P
           ))}
         </svg>
       </div>
-      {enlarge !== undefined && (
-        <button
-          type="button"
-          className="small enlarge"
-          title="Open the chart with its events and guards"
-          onClick={enlarge}
-        >
-          Enlarge
-        </button>
-      )}
       {drawn !== undefined && drawn.label === undefined && lines !== undefined && (
         <Label drawn={drawn} lines={lines} drawing={drawing} />
       )}
