@@ -1,4 +1,7 @@
-/** A double barrier: a number of processes begin together and end together. etcd's key scheme. */
+/**
+ * A double barrier: a number of processes begin together and end together. As in etcd, each participant puts a key
+ * below `<key>/waiters`. The last to enter puts `<key>/ready`, and the last to leave deletes it.
+ */
 import { errorOf, QuorateError } from '../../common/api/errors.js';
 import { checkSession } from '../arguments/kinds.js';
 import { optionsOf } from '../arguments/options.js';
@@ -24,7 +27,6 @@ export function createDoubleBarrier(session: Session, key: string, count: number
   checkSession('createDoubleBarrier', session, key);
   const { client } = session;
   const shutdown = shutdownOf(client);
-  // Each participant puts a key below `waiters`. The last to enter puts `ready`, and the last to leave deletes it.
   const waiters = `${key}/waiters`;
   const ready = `${key}/ready`;
   /** This participant's key, once it has entered. */
@@ -85,21 +87,11 @@ export function createDoubleBarrier(session: Session, key: string, count: number
       shutdown.waitFor(withdraw(session, entered, session.signal)).catch(() => undefined);
       throw error;
     });
+  const wait = (timeoutText: string, options: WaitOptions, step: typeof enter): Promise<void> =>
+    withTimeout(clockOf(client), timeoutText, untilSessionEnds(session, options), step);
   return {
-    enter: (options = {}) =>
-      withTimeout(
-        clockOf(client),
-        `fewer than ${count} participants entered the barrier ${key}`,
-        untilSessionEnds(session, options),
-        enter,
-      ),
-    leave: (options = {}) =>
-      withTimeout(
-        clockOf(client),
-        `not all participants left the barrier ${key}`,
-        untilSessionEnds(session, options),
-        leaveOrWithdraw,
-      ),
+    enter: (options = {}) => wait(`fewer than ${count} participants entered the barrier ${key}`, options, enter),
+    leave: (options = {}) => wait(`not all participants left the barrier ${key}`, options, leaveOrWithdraw),
   };
 }
 
