@@ -17,7 +17,7 @@ export interface ScheduleFiles {
   readonly write: (path: string) => Promise<Readonly<Record<'revision' | 'size_bytes' | 'taken_ms', number>>>;
 }
 
-/** The only place where the wall clock decides an age. A file from the future has none, and does not count. */
+/** The only place where the wall clock decides an age. A file dated in the future is ignored. */
 export async function findNewest({ ports: { clock }, cluster, directory }: ScheduleFiles): Promise<Newest | null> {
   await directory.prepare(cluster);
   const backups = await directory.list(cluster);
@@ -30,7 +30,7 @@ export async function findNewest({ ports: { clock }, cluster, directory }: Sched
 export async function writeScheduled(files: ScheduleFiles): Promise<Newest> {
   const { cluster, directory } = files;
   const { clock, logger, vitals } = files.ports;
-  // [safety] Backups of a doubtful state would displace the good ones.
+  // [safety] Backups of a state that may be corrupt would displace the good ones.
   if (files.isCorrupt()) throw new Error('the CORRUPT alarm is active, so the earlier backups are kept');
   const newest = { begun_ms: clock.now_ms(), stamp_ms: Math.floor(clock.wall_ms()) };
   const path = await directory.prepare(cluster);
@@ -55,8 +55,9 @@ async function removeExpired(files: ScheduleFiles, written: ScheduledBackup | nu
   const all = await directory.list(cluster);
   const intact = all.filter(({ path }) => !damagedBackups.includes(path));
   // [safety] A damaged backup displaces no intact one.
-  const damaged = expiredBackups(all, keep, window).filter((backup) => !intact.includes(backup));
-  for (const backup of [...damaged, ...expiredBackups(intact, keep, window)]) {
+  const expiredIntact = expiredBackups(intact, keep, window);
+  const expiredDamaged = expiredBackups(all, keep, window).filter((backup) => !intact.includes(backup));
+  for (const backup of [...expiredDamaged, ...expiredIntact]) {
     if (backup.path === written?.path) continue;
     try {
       await directory.remove(backup);

@@ -45,6 +45,7 @@ export class ScheduleRunner {
       this.#fail(`still running after ${STUCK_MINUTES} minutes: check that the file system of --backup-dir responds`);
     }
     const isUrgent = this.input.archiver?.needsBackup ?? false;
+    // A member whose disk work is still running cannot take the next backup.
     this.#step({ type: 'tick', role: this.#work === null ? role : 'unfit', members, isUrgent });
     if (this.#work === null && this.#schedule.phase === 'writing') void this.#run(writeScheduled);
   }
@@ -55,7 +56,8 @@ export class ScheduleRunner {
     const schedule = stepSchedule(this.input, before, event, now_ms);
     this.#schedule = schedule;
     const hasChanged = schedule.phase !== before.phase || event.type === 'succeeded' || event.type === 'failed';
-    if (this.input.signal.aborted || (!hasChanged && now_ms - this.#published_ms < this.input.period_ms)) return;
+    const isReportDue = hasChanged || now_ms - this.#published_ms >= this.input.period_ms;
+    if (this.input.signal.aborted || !isReportDue) return;
     this.#published_ms = now_ms;
     this.input.publish(reportOf(schedule, now_ms), { error: this.#error, age_ms: ageOfNewest(schedule, now_ms) });
   }

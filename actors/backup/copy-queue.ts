@@ -24,16 +24,16 @@ export class CopyQueue {
   run<T>(copy: (signal: AbortSignal) => Promise<T>, cancel = new AbortController()): Promise<T> {
     if (this.#stopped) return Promise.reject(stoppingError());
     const { signal } = cancel;
-    const limit = (what: string): unknown =>
+    const abortLater = (what: string): unknown =>
       this.clock.setTimeout(() => cancel.abort(tooLong(what)), limits.backup_copy_ms_max);
-    let timer = limit('waiting for another snapshot');
+    let timer = abortLater('waiting for another snapshot');
     this.#open.add(cancel);
     return new Promise<T>((resolve, reject) => {
       signal.addEventListener('abort', () => reject(asCopyError(signal.reason)), { once: true });
       const start = (): Promise<T> => {
         signal.throwIfAborted();
         this.clock.clearTimeout(timer);
-        timer = limit('writing it');
+        timer = abortLater('writing it');
         return copy(signal);
       };
       this.#last = this.#last.then(start).then(resolve, (error: unknown) => reject(asCopyError(error)));

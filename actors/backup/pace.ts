@@ -29,7 +29,8 @@ export function createPace({ clock, log }: Pick<NodePorts, 'clock' | 'log'>, wor
       const writes_per_second = (1_000 * (log.last - sample.index)) / (now_ms - sample.at_ms);
       sample = { at_ms: now_ms, index: log.last, isBusy: writes_per_second >= BUSY_WRITES_PER_SECOND };
     }
-    const rate = rates[work][sample.isBusy && now_ms - began_ms < SLOWED_MS_MAX ? 'busy' : 'quiet'];
+    const isSlowed = sample.isBusy && now_ms - began_ms < SLOWED_MS_MAX;
+    const rate = isSlowed ? rates[work].busy : rates[work].quiet;
     due_ms = Math.max(now_ms - CATCH_UP_MS, due_ms + (1_000 * bytes) / rate);
     if (due_ms - now_ms >= 1) await new Promise<void>((resolve) => clock.setTimeout(resolve, due_ms - now_ms));
   };

@@ -15,6 +15,7 @@ export class SharedCopy {
   #ready: { readonly file: CopyFile; readonly result: ExportResult } | null = null;
   #error: QuorateError | null = null;
   readonly #cancel = new AbortController();
+  /** Wakes each read that waits for the file. */
   readonly #polls = new Set<() => void>();
 
   constructor(
@@ -82,6 +83,7 @@ export class SharedCopy {
     }
   }
 
+  /** Resolves when the copy has ended, or after POLL_MS. */
   #poll(): Promise<void> {
     const { clock } = this.ports;
     return new Promise((resolve) => {

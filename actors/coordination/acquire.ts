@@ -17,7 +17,7 @@ import type { CampaignRequest, CoordinationResult, LockResult } from '../../comm
 import { errorOf, isError, QuorateError } from '../../common/api/errors.js';
 import { limits } from '../../common/limits.js';
 import type { Answer, PendingRequest } from '../../transport/ports/client-api.js';
-import type { Entry } from './contenders.js';
+import type { EnterTxn } from './contenders.js';
 import type { LockContext } from './context.js';
 import { respondWith, type Transacted } from './local-client.js';
 import { awaitTurn } from './turn.js';
@@ -38,7 +38,7 @@ export async function acquire(
     deadline_ms: context.ports.clock.now_ms() + caller.timeout_ms,
     rev: 0,
     found: false,
-    pendingEntry: null,
+    pendingEnter: null,
   };
   queuedKeys.share(contest.contender.waiting_lease);
   let isWaiting = false;
@@ -78,8 +78,8 @@ interface Contest {
   rev: number;
   /** The key already existed under the caller's lease: another call holds the lock or waits with it. */
   found: boolean;
-  /** The entry whose outcome is not known. */
-  pendingEntry: Entry | null;
+  /** The `enter` transaction whose outcome is not known. */
+  pendingEnter: EnterTxn | null;
 }
 
 const sessionExpired = (): QuorateError => errorOf('SessionExpired');
@@ -99,10 +99,10 @@ async function enterContest(
   let found: KeyValue | null = null;
   for (;;) {
     const { contender } = contest;
-    const entry = { caller, contender, body: enter(contender, found), id: client.nextId() };
-    contest.pendingEntry = entry;
-    const done = await client.transact(caller, entry.body, entry.id);
-    contest.pendingEntry = null;
+    const txn = { caller, contender, body: enter(contender, found), id: client.nextId() };
+    contest.pendingEnter = txn;
+    const done = await client.transact(caller, txn.body, txn.id);
+    contest.pendingEnter = null;
     const outcome = entered(contender, done.result, found);
     if (outcome.type !== 'found') {
       contest.rev = outcome.rev;
@@ -152,12 +152,12 @@ async function takeTurn(
 async function withdraw(
   context: LockContext,
   caller: PendingRequest,
-  { contender, rev, pendingEntry }: Contest,
+  { contender, rev, pendingEnter }: Contest,
   reason: unknown,
 ): Promise<void> {
   // [safety] The key may exist, or be created later, although no response has arrived.
-  if (pendingEntry !== null && reason instanceof QuorateError && reason.maybe_applied)
-    return undoEntry(context, pendingEntry);
+  if (pendingEnter !== null && reason instanceof QuorateError && reason.maybe_applied)
+    return undoEnter(context, pendingEnter);
   if (rev === 0 || !context.client.isServing) return;
   // No other request knows a lease made for this one, so none shares the key.
   const isAlone = contender.makes_ttl_ms > 0;
@@ -170,22 +170,22 @@ async function withdraw(
 }
 
 /**
- * Deletes the key of an entry whose outcome is unknown, because it may hold the lock for a caller that got an error.
- * Without a quorum, the entry is kept until this member serves again.
+ * Deletes the key of an `enter` whose outcome is unknown, because it may hold the lock for a caller that got an error.
+ * Without a quorum, the transaction is kept until this member serves again.
  *
  * [safety] Only the recorded result tells this key from one with which another call of the same lease holds the lock.
  */
-export async function undoEntry({ client, contenders, ports }: LockContext, entry: Entry): Promise<void> {
-  const { contender, body, id } = entry;
-  const caller = withFullTimeout(entry.caller);
+export async function undoEnter({ client, contenders, ports }: LockContext, txn: EnterTxn): Promise<void> {
+  const { contender, body, id } = txn;
+  const caller = withFullTimeout(txn.caller);
   try {
-    // This write follows the entry in the log. So afterwards the entry has been applied, or never will be.
+    // This write follows the `enter` in the log. So afterwards that has been applied, or never will be.
     await client.transact(caller, stopWaiting(contender));
     if (!ports.kv.hasApplied(id)) return;
     const { result } = await client.transact(caller, body, id);
     if (result.succeeded) await client.transact(caller, untake(contender.key, result.revision));
   } catch (error) {
     if (!(error instanceof QuorateError)) throw error;
-    if (error.code === 'Unavailable') contenders.abandon(entry);
+    if (error.code === 'Unavailable') contenders.abandon(txn);
   }
 }

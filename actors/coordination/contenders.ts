@@ -3,8 +3,8 @@ import type { RequestId, TxnRequest } from '../../common/api/store-types.js';
 import type { Contender } from '../../common/operations/lock-queue.js';
 import type { PendingRequest } from '../../transport/ports/client-api.js';
 
-/** A contender's `enter` transaction. The store records its result under `id`. */
-export interface Entry {
+/** The transaction that puts a contender's key into the queue. The store records its result under `id`. */
+export interface EnterTxn {
   readonly caller: PendingRequest;
   readonly contender: Contender;
   readonly body: TxnRequest;
@@ -13,8 +13,8 @@ export interface Entry {
 
 export class Contenders {
   #active = 0;
-  /** Entries of failed requests that could not be undone yet. */
-  readonly #abandoned: Entry[] = [];
+  /** The transactions of failed requests. They may have left a key, and could not be undone yet. */
+  readonly #abandoned: EnterTxn[] = [];
 
   /** The number of requests in progress. */
   get active(): number {
@@ -33,11 +33,11 @@ export class Contenders {
     this.#active--;
   }
 
-  abandon(entry: Entry): void {
-    this.#abandoned.push(entry);
+  abandon(txn: EnterTxn): void {
+    this.#abandoned.push(txn);
   }
 
-  takeAbandoned(): readonly Entry[] {
+  takeAbandoned(): readonly EnterTxn[] {
     return this.#abandoned.splice(0);
   }
 }
@@ -69,8 +69,8 @@ export class QueuedKeys {
   /** Returns true if this was the key's last request. The key may then be deleted. */
   release(waiting_lease: bigint): boolean {
     const requests = this.#requests.get(waiting_lease) ?? 0;
-    if (requests <= 1) return this.#requests.delete(waiting_lease);
-    this.#requests.set(waiting_lease, requests - 1);
-    return false;
+    if (requests > 1) this.#requests.set(waiting_lease, requests - 1);
+    else this.#requests.delete(waiting_lease);
+    return requests === 1;
   }
 }

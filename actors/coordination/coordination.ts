@@ -10,7 +10,7 @@ import type { CoordinationRequest } from '../../common/operations/lock-types.js'
 import { errorOf, QuorateError } from '../../common/api/errors.js';
 import { unreachable } from '../../common/base/invariant.js';
 import type { Answer, PendingRequest } from '../../transport/ports/client-api.js';
-import { acquire, undoEntry } from './acquire.js';
+import { acquire, undoEnter } from './acquire.js';
 import { Contenders, QueuedKeys } from './contenders.js';
 import type { LockContext, LockServiceInput } from './context.js';
 import { LocalClient, respondWith, revisionOf } from './local-client.js';
@@ -121,6 +121,6 @@ async function responseTo(context: LockContext, caller: PendingRequest, request:
 function tick(context: LockContext, now_ms: number): void {
   const { waits, client, contenders } = context;
   waits.endOverdue(now_ms);
-  if (client.isServing) for (const entry of contenders.takeAbandoned()) void undoEntry(context, entry);
+  if (client.isServing) for (const txn of contenders.takeAbandoned()) void undoEnter(context, txn);
   waits.renewLeasesIfDue(now_ms);
 }

@@ -23,7 +23,7 @@ import { createLogThrottle } from '../shared/logging/log-throttle.js';
 import type { MembersMessage } from '../shared/messages/members.js';
 import type { MembersView } from '../shared/views/members.js';
 import { withView } from '../shared/views/with-view.js';
-import { guardName } from './name-conflicts.js';
+import { NameGuard } from './name-conflicts.js';
 import { advanceMembers, noteProgress, publishProgress } from './catch-up.js';
 import {
   abandonChanges,
@@ -72,7 +72,7 @@ function open(input: MembersInput, system: System, self: AnyActorRef, machine: t
         handOver: () => post(system, 'raft', { type: 'transferLeadership', target: null }),
       },
     }),
-    nameGuard: guardName(input.ports, input.settings, input.cluster),
+    nameGuard: new NameGuard(input.ports, input.settings.election_ticks, input.cluster),
     warnings: createLogThrottle(clock, (line) => logger.warn(...line), { quiet_ms: 60_000, kinds_max: 64 }),
     progressLog: createLogThrottle(clock, (fields) => logger.info('catching up', fields), {
       quiet_ms: 2_000,

@@ -3,14 +3,14 @@
  * node that has the key can end a member.
  */
 import { hex16 } from '../../common/base/bytes.js';
-import { contestsName, type ReasonToYield, reasonToYield } from '../../common/lineage.js';
+import { contestsName, type Lineage, type NameClaim, type ReasonToYield, reasonToYield } from '../../common/lineage.js';
 import { type ClaimMessage, membersOf } from '../../common/api/members.js';
 import type { ClusterId, Member } from '../../common/raft-types.js';
 import type { RaftContext } from '../../machines/raft/context.js';
 import { activeConfiguration } from '../../machines/raft/membership.js';
 import { NameInUseError } from '../../transport/ports/peers.js';
-import { createLogThrottle } from '../shared/logging/log-throttle.js';
-import type { NodePorts, NodeSettings } from '../shared/ports.js';
+import { createLogThrottle, type LogThrottle } from '../shared/logging/log-throttle.js';
+import type { NodePorts } from '../shared/ports.js';
 
 /** This member's cluster has a successor. Its directory is not marked: it may hold writes that the successor lacks. */
 export class ReplacedError extends NameInUseError {}
@@ -47,73 +47,98 @@ const SETTLED_AFTER_TIMEOUTS = 3;
 /** Beside a restored cluster, a member stops after this many election timeouts without a leader. */
 export const IDLE_AFTER_TIMEOUTS = 10;
 
-export interface NameGuard {
-  tick(raft: RaftContext): void;
-  /** Tells the members of other clusters that this one has the name. */
-  claim(): void;
-  /** Throws if this member must stop. */
-  receive(from: Member, message: ClaimMessage): void;
-}
+type GuardPorts = Pick<NodePorts, 'peers' | 'clientApi' | 'identity' | 'clock' | 'logger'>;
 
-export function guardName(
-  {
-    peers,
-    clientApi,
-    identity,
-    clock,
-    logger,
-  }: Pick<NodePorts, 'peers' | 'clientApi' | 'identity' | 'clock' | 'logger'>,
-  { election_ticks }: NodeSettings,
-  cluster: ClusterId,
-): NameGuard {
-  const own = { cluster, lineage: identity.lineage, has_leader: false, lone: false };
-  const warnings = createLogThrottle<Record<string, unknown>>(
-    clock,
-    (fields) => logger.warn('a member of another cluster uses this cluster name', fields),
-    { quiet_ms: 60_000, kinds_max: 64 },
-  );
-  let ticks = 0;
-  let unsettled_ticks = 0;
-  let leaderless_ticks = 0;
-  let contested_ticks = 0;
-  const isSuccessor = own.lineage.predecessors.length > 0 || own.lineage.restored === true;
-  const claim = (): void => peers.sendMembership({ type: 'name.claimed', ...own, is_answer: false });
-  return {
-    claim,
-    tick(raft) {
-      own.lone = membersOf(activeConfiguration(raft)).length === 1;
-      unsettled_ticks = (raft.leader !== null) === own.has_leader ? 0 : unsettled_ticks + 1;
-      if (unsettled_ticks >= SETTLED_AFTER_TIMEOUTS * election_ticks) {
-        own.has_leader = !own.has_leader;
-        unsettled_ticks = 0;
-      }
-      if (raft.leader === null) leaderless_ticks++;
-      else if (own.has_leader) leaderless_ticks = 0;
-      const contestEnds = contested_ticks === 1;
-      if (contested_ticks > 0) contested_ticks--;
-      if (contestEnds) {
-        clientApi.requireClusterId(false);
-        logger.info('the other cluster with this name is gone; accepting all requests again');
-      }
-      const hasGainedLeader = !own.has_leader && unsettled_ticks === 1;
-      // Every conflict that ends a member involves a lone cluster or a successor, so others look only during a contest.
-      const isDue = ticks % election_ticks === 0 && (own.lone || isSuccessor || contested_ticks > 0);
-      ticks++;
-      if (hasGainedLeader || isDue) claim();
-    },
-    receive(from, other) {
-      if (other.cluster === cluster) return;
-      const reason = reasonToYield(own, other, leaderless_ticks >= IDLE_AFTER_TIMEOUTS * election_ticks);
-      if (reason !== null) throw yieldError(reason, cluster, other.cluster, from);
-      if (!other.is_answer) peers.sendMembership({ type: 'name.claimed', ...own, is_answer: true });
-      const fields = { member: from.name, its_cluster: hex16(other.cluster), cluster: hex16(cluster) };
-      if (!contestsName(own, other)) return warnings.note(from.name, fields);
-      if (contested_ticks === 0) {
-        // [safety] Otherwise both clusters would apply such a request, and either might answer it.
-        clientApi.requireClusterId(true);
-        logger.error('two clusters use this name: new clients are rejected until one is stopped', fields);
-      }
-      contested_ticks = SETTLED_AFTER_TIMEOUTS * election_ticks;
-    },
-  };
+/**
+ * Sends this cluster's claim to its name, and judges the claims of other clusters (common/lineage.ts). If neither
+ * cluster has to yield, they may contest the name: both then serve only the clients that state their cluster's id.
+ */
+export class NameGuard {
+  readonly #lineage: Lineage;
+  readonly #warnings: LogThrottle<Record<string, unknown>>;
+  #isLone = false;
+  /** Whether the cluster counts as having a leader. It follows Raft only once a change has settled. */
+  #hasLeader = false;
+  /** For how long Raft has differed from `#hasLeader`. */
+  #unsettled_ticks = 0;
+  #leaderless_ticks = 0;
+  /** Counts down from the last claim that contested the name; 0 if there is no contest. */
+  #contested_ticks = 0;
+  #ticks = 0;
+
+  constructor(
+    private readonly ports: GuardPorts,
+    private readonly election_ticks: number,
+    private readonly cluster: ClusterId,
+  ) {
+    this.#lineage = ports.identity.lineage;
+    this.#warnings = createLogThrottle(
+      ports.clock,
+      (fields) => ports.logger.warn('a member of another cluster uses this cluster name', fields),
+      { quiet_ms: 60_000, kinds_max: 64 },
+    );
+  }
+
+  /** Tells the members of other clusters that this one has the name. */
+  claim(): void {
+    this.#sendClaim(false);
+  }
+
+  tick(raft: RaftContext): void {
+    this.#isLone = membersOf(activeConfiguration(raft)).length === 1;
+    this.#trackLeader(raft.leader !== null);
+    this.#countDownContest();
+    const hasJustGainedLeader = !this.#hasLeader && this.#unsettled_ticks === 1;
+    const isSuccessor = this.#lineage.predecessors.length > 0 || this.#lineage.restored === true;
+    // Every conflict that ends a member involves a lone cluster or a successor. Others claim only during a contest.
+    const repeatsClaim = this.#isLone || isSuccessor || this.#contested_ticks > 0;
+    const isDue = repeatsClaim && this.#ticks % this.election_ticks === 0;
+    this.#ticks++;
+    if (hasJustGainedLeader || isDue) this.claim();
+  }
+
+  /** Throws if this member must stop. */
+  receive(from: Member, other: ClaimMessage): void {
+    const { cluster, election_ticks } = this;
+    if (other.cluster === cluster) return;
+    const claim = this.#claimNow();
+    const isIdle = this.#leaderless_ticks >= IDLE_AFTER_TIMEOUTS * election_ticks;
+    const reason = reasonToYield(claim, other, isIdle);
+    if (reason !== null) throw yieldError(reason, cluster, other.cluster, from);
+    if (!other.is_answer) this.#sendClaim(true);
+    const fields = { member: from.name, its_cluster: hex16(other.cluster), cluster: hex16(cluster) };
+    if (!contestsName(claim, other)) return this.#warnings.note(from.name, fields);
+    if (this.#contested_ticks === 0) {
+      // [safety] Otherwise both clusters would apply a request without a cluster id, and either might respond.
+      this.ports.clientApi.requireClusterId(true);
+      this.ports.logger.error('two clusters use this name: new clients are rejected until one is stopped', fields);
+    }
+    this.#contested_ticks = SETTLED_AFTER_TIMEOUTS * election_ticks;
+  }
+
+  #claimNow(): NameClaim {
+    return { cluster: this.cluster, lineage: this.#lineage, has_leader: this.#hasLeader, lone: this.#isLone };
+  }
+
+  #sendClaim(is_answer: boolean): void {
+    this.ports.peers.sendMembership({ type: 'name.claimed', ...this.#claimNow(), is_answer });
+  }
+
+  #trackLeader(raftHasLeader: boolean): void {
+    this.#unsettled_ticks = raftHasLeader === this.#hasLeader ? 0 : this.#unsettled_ticks + 1;
+    if (this.#unsettled_ticks >= SETTLED_AFTER_TIMEOUTS * this.election_ticks) {
+      this.#hasLeader = raftHasLeader;
+      this.#unsettled_ticks = 0;
+    }
+    if (!raftHasLeader) this.#leaderless_ticks++;
+    else if (this.#hasLeader) this.#leaderless_ticks = 0;
+  }
+
+  #countDownContest(): void {
+    if (this.#contested_ticks === 0) return;
+    this.#contested_ticks--;
+    if (this.#contested_ticks > 0) return;
+    this.ports.clientApi.requireClusterId(false);
+    this.ports.logger.info('the other cluster with this name is gone; accepting all requests again');
+  }
 }

@@ -33,12 +33,12 @@ export function clientHandlers(
     if (denied !== null) throw denied;
   };
   return {
-    received: (given) => {
+    received: (incoming) => {
       if (system.get('requests') === undefined) {
-        for (const pending of given) pending.answer({ ok: false, error: errorOf('NoLeader') });
+        for (const pending of incoming) pending.answer({ ok: false, error: errorOf('NoLeader') });
         return;
       }
-      const requests = given.map((each) => identified(system, services, each));
+      const requests = incoming.map((each) => withUserAndAccounting(system, services, each));
       const [first] = requests;
       // A `watch.follow` is never part of a batch, so it comes alone.
       if (first !== undefined && isFollow(first)) followAtMember(system, clock, first);
@@ -66,6 +66,7 @@ export function clientHandlers(
       authorize(`drill.${drill}`, tokens.identify(sender));
       return new Promise((answer) => post(system, 'inspector', { type: 'drill', drill, for_ms, member, answer }));
     },
+    // `door` is the transport's name for the clients' connection.
     link: (state) => linkChanged(system, nats, 'door', state),
     stats: () => serviceStatsOf(statusNow(system)?.stats() ?? null),
     refused: nats.refused,
@@ -78,19 +79,21 @@ const isFollow = (pending: PendingRequest): pending is PendingRequest<'watch.fol
   pending.request.op === 'watch.follow';
 
 /** Identifies the request's user. When it is answered, counts it in that user's traffic, and explains its error. */
-function identified(
+function withUserAndAccounting(
   system: System,
   { tokens, traffic }: Pick<NodeServices, 'tokens' | 'traffic'>,
-  given: PendingRequest,
+  original: PendingRequest,
 ): PendingRequest {
   const pending: PendingRequest = {
-    ...given,
-    principal: tokens.identify(given.principal, given.request.op),
+    ...original,
+    principal: tokens.identify(original.principal, original.request.op),
+    // The store counts in this how many bytes it examines for the request.
     tally: newTally(),
     answer: (answer) => {
       countRequest(traffic, pending, answer);
-      if (answer.ok) given.answer(answer);
-      else given.answer({ ok: false, error: statusNow(system)?.explain(answer.error, given) ?? answer.error });
+      if (answer.ok) return original.answer(answer);
+      const error = statusNow(system)?.explain(answer.error, original) ?? answer.error;
+      original.answer({ ok: false, error });
     },
   };
   return pending;

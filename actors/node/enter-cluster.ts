@@ -24,20 +24,23 @@ export async function enterCluster(node: Node, recovered: Recovered, signal: Abo
   const input = { ports, services, settings, system, inbox: { receive: null }, ...recovered };
   const { restored } = recovered;
   if (recovered.state.cluster !== null && !restored) await recordCluster(ports, recovered.state.cluster);
+  // Set only with `--force-new-cluster`. A wrong flag throws here, before the node connects.
   const oldCluster = restored ? null : clusterToReplace(input);
-
   await openTransports(input, signal);
-  const opened = oldCluster === null ? recovered : await forceNewCluster(input, oldCluster, signal);
-  const joined = await join({ ...input, state: opened.state }, signal);
+
+  // The log and the state with which the node enters: the recovered ones, or those of the forced cluster.
+  const stores = oldCluster === null ? recovered : await forceNewCluster(input, oldCluster, signal);
+  const joined = await join({ ...input, state: stores.state }, signal);
   const { self, cluster } = joined;
-  const applied = restored ? await foundOnRestored(ports, joined, opened.applied, signal) : opened.applied;
+  const applied = restored ? await foundOnRestored(ports, joined, stores.applied, signal) : stores.applied;
   await recordCluster(ports, cluster);
   await serveUnderName(input, cluster, signal);
 
+  // A state that is behind the log's start needs a snapshot, which an only voter can get from nobody.
   const configuration = joined.configurations.at(-1)?.configuration ?? { voters: [], learners: [] };
   const isOnlyVoter = configuration.voters.length === 1 && configuration.voters[0]?.id === self.member.id;
   if (isOnlyVoter && applied < ports.log.start.index) {
-    throw lostState(`it ends at entry ${String(applied)}, before the log begins`, opened.state.stateDirectory);
+    throw lostState(`it ends at entry ${String(applied)}, before the log begins`, stores.state.stateDirectory);
   }
   services.tokens.join(cluster);
   return { ports, services, owner, settings, self, cluster, configuration, raft: raftInputOf(node, joined, applied) };
@@ -49,9 +52,11 @@ type Entered = LogState & { readonly self: Self };
 /** Resolves once the node is in a cluster. The transports must be open. */
 export async function join(input: JoinInput, signal: AbortSignal): Promise<Entered & { readonly cluster: ClusterId }> {
   const { ports, self } = input;
-  const found = input.state.cluster === null ? await awaitBootstrap(input, signal) : input.state;
-  const isAcceptance = 'id' in found;
-  const state = isAcceptance ? await enterRunning(input, found, signal) : { ...found, self };
+  const isMember = input.state.cluster !== null;
+  // A new node either founds a cluster, which gives it a log, or a running cluster accepts it.
+  const outcome = isMember ? input.state : await awaitBootstrap(input, signal);
+  const isAcceptance = 'id' in outcome;
+  const state = isAcceptance ? await enterRunning(input, outcome, signal) : { ...outcome, self };
   const { cluster } = state;
   invariant(cluster !== null, 'a log that is not empty names its cluster', { last: ports.log.last });
   return { ...state, cluster };
@@ -84,7 +89,10 @@ async function enterRunning(
   return { ...state, cluster, self };
 }
 
-/** A longer log whose cluster is not recorded yet was written by an earlier version, at an unknown time. */
+/**
+ * Writes the cluster's id and the time of joining to identity.json, unless it has them. If the log is longer than its
+ * first entry, an earlier version has joined, and the time is unknown (0).
+ */
 const recordCluster = ({ identity, log, clock }: NodePorts, cluster: ClusterId): Promise<void> =>
   identity.join(cluster, log.last <= 1 ? Math.floor(clock.wall_ms()) : 0);
 

@@ -17,7 +17,7 @@ export function peerHandlers(
   { nats }: Pick<NodeServices, 'nats'>,
   whileJoining: (event: PeerEvent) => void,
 ): PeerHandlers {
-  const hasCapacity = spaceInLog(ports, settings);
+  const fitsInLog = spaceInLog(ports, settings);
   const toPeers = (event: PeerEvent): void => {
     if (system.get('peers') === undefined) whileJoining(event);
     else post(system, 'peers', event);
@@ -27,9 +27,11 @@ export function peerHandlers(
       const members = membersNow(system);
       // [safety] A removed member's messages are dropped, so its term cannot depose a leader.
       if (members === undefined || members.isRemoved(message.from)) return;
+      // The peers actor only observes it, for its probes and reports.
       toPeers({ type: 'heard', message });
-      // Not through the peers actor: Raft's replies would queue there, and be lost if this step stops the node.
-      if (!reportsWatching(message) && hasCapacity(message)) postIfOpen(system, 'raft', message);
+      // Raft gets the message directly. If the peers actor passed it on, Raft's responses would wait in that actor's
+      // mailbox, and be lost if this step stops the node.
+      if (!reportsWatching(message) && fitsInLog(message)) postIfOpen(system, 'raft', message);
     },
     noResponders: (number) => toPeers({ type: 'noResponders', number }),
     bootstrap: (from, message) => toPeers({ type: 'bootstrap', from, message }),
@@ -57,14 +59,14 @@ export function linkChanged(
 ): void {
   nats.linkChanged(link, state);
   postIfOpen(system, 'requests', { type: 'linkChanged', isSilent: state === 'silent' });
-  // A leader sends entries over `bulk`, and serves clients over `door`.
-  if (link !== 'bulk' && link !== 'door') return;
   const type = state === 'silent' ? 'link.down' : 'link.up';
-  postIfOpen(system, 'raft', { type, link: link === 'door' ? 'client' : link });
+  // A leader sends entries over `bulk`, and serves clients over `door`.
+  if (link === 'bulk') postIfOpen(system, 'raft', { type, link: 'bulk' });
+  if (link === 'door') postIfOpen(system, 'raft', { type, link: 'client' });
 }
 
 /**
- * Returns a check that rejects entries while the log is full; the leader sends them again. The log fills up when the
+ * Returns a check that drops entries while the log is full; the leader sends them again. The log fills up when the
  * state lags, because it cannot be trimmed then.
  */
 export function spaceInLog(
@@ -74,7 +76,8 @@ export function spaceInLog(
   let full = false;
   return (message) => {
     if (message.type !== 'appendEntries') return true;
-    // An empty append beyond the log would be rejected, and the leader would send the entries again in vain.
+    // An empty append needs no space. But one beyond the log's end is dropped like the entries before it: Raft would
+    // reject it, and the leader would send those entries again in vain.
     if (message.entries.length === 0 && message.prevLog.index <= log.last) return true;
     const wasFull = full;
     // Only a flush leads to a trim. With nothing to flush, the log would stay full for ever.

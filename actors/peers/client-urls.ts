@@ -10,16 +10,6 @@ import type { NodePorts, NodeSettings } from '../shared/ports.js';
 import { LOG_FORMAT } from '../../common/operations/commands.js';
 import type { ClusterTime } from '../shared/services/cluster-time.js';
 
-export interface ClientUrls {
-  /** What each member last reported of itself, this one included. */
-  reports(): readonly ClientAddresses[];
-  /** Takes in the URLs that another member knows. */
-  receive(from: MemberId, known: readonly ClientAddresses[], wall_ms?: number): void;
-  /** Takes in the current members and leader. */
-  statusChanged(configuration: Configuration, leader: MemberId | null): void;
-  tick(now_ms: number): void;
-}
-
 export interface ClientUrlsInput {
   readonly ports: Pick<NodePorts, 'peers' | 'clock' | 'identity' | 'logger' | 'secrets'>;
   readonly settings: Pick<NodeSettings, 'client_urls' | 'peer_urls'>;
@@ -29,75 +19,103 @@ export interface ClientUrlsInput {
 }
 
 /** Needs no consensus: each member is the only source of its own URLs, and its latest boot epoch wins. */
-export function gossipClientUrls({ ports, settings, self, time, ...input }: ClientUrlsInput): ClientUrls {
-  const own = self.member.id;
-  const byMember = new Map<MemberId, ClientAddresses>();
-  let members = idsOf(input.configuration);
-  let leader: MemberId | null = null;
-  let sent_ms = ports.clock.now_ms();
+export class ClientUrls {
+  readonly #self: MemberId;
+  readonly #byMember = new Map<MemberId, ClientAddresses>();
+  #reports: readonly ClientAddresses[];
+  #members: ReadonlySet<MemberId>;
+  #leader: MemberId | null = null;
+  #broadcast_ms: number;
 
-  const send = (to: readonly MemberId[]): void =>
-    ports.peers.sendClientUrls(to, [...byMember.values()], Math.max(0, Math.floor(ports.clock.wall_ms())));
-  const broadcast = (): void => {
-    sent_ms = ports.clock.now_ms();
-    const others = [...members].filter((member) => member !== own);
-    if (others.length > 0) send(others);
-  };
-  const isNews = ({ member, epoch, format, jwt }: ClientAddresses): boolean => {
-    const known = byMember.get(member);
-    if (member === own || !members.has(member)) return false;
+  constructor(private readonly input: ClientUrlsInput) {
+    const { ports, self, configuration } = input;
+    this.#self = self.member.id;
+    this.#members = idsOf(configuration);
+    this.#broadcast_ms = ports.clock.now_ms();
+    const saved = ports.identity.addresses.filter((report) => this.#isNews(report));
+    for (const report of saved) this.#byMember.set(report.member, report);
+    this.#byMember.set(this.#self, localReport(input));
+    this.#reports = [...this.#byMember.values()];
+  }
+
+  /** What each member last reported of itself, this one included. */
+  reports(): readonly ClientAddresses[] {
+    return this.#reports;
+  }
+
+  /** Takes in the reports that another member knows. */
+  receive(from: MemberId, reports: readonly ClientAddresses[], wall_ms?: number): void {
+    if (wall_ms !== undefined && this.#members.has(from)) this.input.time.receive(from, wall_ms);
+    const news = reports.filter((report) => this.#isNews(report));
+    if (news.length === 0) return;
+    for (const report of news) this.#byMember.set(report.member, report);
+    this.#reports = [...this.#byMember.values()];
+    this.#save();
+    // The sender has just started and may know nothing. It replies only if this member's epoch is new to it.
+    if (news.some(({ member }) => member === from)) this.#send([from]);
+  }
+
+  /** Forgets removed members. Broadcasts at once if there is a new member or a new leader. */
+  statusChanged(configuration: Configuration, leader: MemberId | null): void {
+    const members = idsOf(configuration);
+    const hasNewMember = members.has(this.#self) && [...members].some((member) => !this.#members.has(member));
+    const hasNewLeader = leader !== null && leader !== this.#leader;
+    this.#members = members;
+    this.#leader = leader;
+    this.input.time.keepOnly(members);
+    for (const member of this.#byMember.keys()) {
+      if (member !== this.#self && !members.has(member)) this.#byMember.delete(member);
+    }
+    if (hasNewLeader || hasNewMember) this.#broadcast();
+  }
+
+  tick(now_ms: number): void {
+    if (now_ms - this.#broadcast_ms >= limits.client_urls_interval_ms) this.#broadcast();
+  }
+
+  #isNews({ member, epoch, format, jwt }: ClientAddresses): boolean {
+    if (member === this.#self || !this.#members.has(member)) return false;
+    const known = this.#byMember.get(member);
     if (known === undefined || epoch > known.epoch) return true;
     // Members of earlier versions pass a report on without the fields that they do not know.
-    return epoch === known.epoch && ((!known.format && !!format) || (!known.jwt && !!jwt));
-  };
+    const addsFormat = Boolean(format) && !known.format;
+    const addsJwt = Boolean(jwt) && !known.jwt;
+    return epoch === known.epoch && (addsFormat || addsJwt);
+  }
 
-  const keep = (): void => {
-    const others = [...byMember.values()].filter(
-      ({ member, urls, peer_urls }) => member !== own && (urls.length > 0 || peer_urls !== undefined),
-    );
-    if (others.length + ports.identity.addresses.length === 0) return;
-    ports.identity.keepAddresses(others).catch((error: unknown) => {
-      ports.logger.warn("failed to save the members' URLs in the data directory", { error });
+  #broadcast(): void {
+    this.#broadcast_ms = this.input.ports.clock.now_ms();
+    const others = [...this.#members].filter((member) => member !== this.#self);
+    if (others.length > 0) this.#send(others);
+  }
+
+  #send(to: readonly MemberId[]): void {
+    const { peers, clock } = this.input.ports;
+    const wall_ms = Math.max(0, Math.floor(clock.wall_ms()));
+    peers.sendClientUrls(to, [...this.#byMember.values()], wall_ms);
+  }
+
+  /** Writes the other members' URLs to the data directory. */
+  #save(): void {
+    const { identity, logger } = this.input.ports;
+    const others = [...this.#byMember.values()].filter((report) => report.member !== this.#self && hasUrls(report));
+    if (others.length === 0 && identity.addresses.length === 0) return;
+    identity.keepAddresses(others).catch((error: unknown) => {
+      logger.warn("failed to save the members' URLs in the data directory", { error });
     });
-  };
-
-  for (const entry of ports.identity.addresses.filter(isNews)) byMember.set(entry.member, entry);
-  byMember.set(own, {
-    member: own,
-    epoch: self.epoch,
-    urls: settings.client_urls,
-    format: LOG_FORMAT,
-    ...(ports.secrets.jwt && { jwt: true }),
-    ...(settings.peer_urls.length > 0 && { peer_urls: settings.peer_urls }),
-  });
-  let reports = [...byMember.values()];
-  return {
-    reports: () => reports,
-    receive: (from, known, wall_ms) => {
-      if (wall_ms !== undefined && members.has(from)) time.receive(from, wall_ms);
-      const news = known.filter(isNews);
-      for (const entry of news) byMember.set(entry.member, entry);
-      if (news.length === 0) return;
-      reports = [...byMember.values()];
-      keep();
-      // The sender has just started and may know nothing. It replies only if this member's epoch is new to it.
-      if (news.some(({ member }) => member === from)) send([from]);
-    },
-    statusChanged: (configuration, current) => {
-      const before = members;
-      members = idsOf(configuration);
-      time.keepOnly(members);
-      const hasGrown = members.has(own) && [...members].some((member) => !before.has(member));
-      for (const member of byMember.keys()) if (member !== own && !members.has(member)) byMember.delete(member);
-      const anew = current !== null && current !== leader;
-      leader = current;
-      if (anew || hasGrown) broadcast();
-    },
-    tick: (now_ms) => {
-      if (now_ms - sent_ms >= limits.client_urls_interval_ms) broadcast();
-    },
-  };
+  }
 }
+
+const localReport = ({ ports, settings, self }: ClientUrlsInput): ClientAddresses => ({
+  member: self.member.id,
+  epoch: self.epoch,
+  urls: settings.client_urls,
+  format: LOG_FORMAT,
+  ...(ports.secrets.jwt && { jwt: true }),
+  ...(settings.peer_urls.length > 0 && { peer_urls: settings.peer_urls }),
+});
+
+const hasUrls = ({ urls, peer_urls }: ClientAddresses): boolean => urls.length > 0 || peer_urls !== undefined;
 
 const idsOf = ({ voters, learners }: Configuration): ReadonlySet<MemberId> =>
   new Set([...voters, ...learners].map(({ id }) => id));

@@ -1,7 +1,7 @@
 /**
  * Delays commit notices. An append without entries carries little but the commit index, which the next append carries
  * too, so it is held briefly and dropped if one follows. Members at which a read or a watcher waits get it at once.
- * The answer to a notice only repeats the acknowledgement before it, and is dropped too.
+ * The response to a notice only repeats the acknowledgement before it, and is dropped too.
  */
 import { limits } from '../../common/limits.js';
 import type { Clock } from '../../common/base/clock.js';
@@ -10,7 +10,7 @@ import type { Outgoing } from '../../transport/ports/peers.js';
 
 /**
  * A reserved read id. A member with watchers or waiting serializable reads periodically requests a read index with it,
- * which asks the leader not to delay its commit notices. An older leader answers as usual, and Raft ignores the answer.
+ * which asks the leader not to delay its commit notices. An older leader responds as usual, which Raft ignores.
  */
 const WATCHING = 0 as ReadId;
 export const WATCHING_INTERVAL_MS = 1_000;
@@ -46,73 +46,82 @@ export class WaitingReports {
 /** How long duplicate acknowledgements are dropped. Shorter than the leader's timeout for a lost one. */
 export const REPEAT_MS = 2 * limits.commit_notice_ms;
 
-/** Returns a check of whether a message is an acknowledgement that has just been sent. */
-function repeatedAcks(clock: Clock): (message: PeerMessage) => boolean {
-  let last = { term: 0, matchIndex: 0, until_ms: -Infinity };
-  return (message) => {
+export class CommitNotices {
+  /** The notice that is held for each member. */
+  readonly #held = new Map<MemberId, Outgoing>();
+  /** Until when each member gets its notices at once. */
+  readonly #watching_until_ms = new Map<MemberId, number>();
+  #lastAck = { term: 0, matchIndex: 0, until_ms: -Infinity };
+  #timer: unknown = null;
+
+  constructor(
+    private readonly clock: Clock,
+    private readonly send: (envelopes: readonly Outgoing[]) => void,
+  ) {}
+
+  /** Returns the messages to send now. Raft tolerates lost messages, so it also tolerates delayed ones. */
+  takeSendable(envelopes: readonly Outgoing[]): readonly Outgoing[] {
+    const sendable: Outgoing[] = [];
+    for (const envelope of envelopes) {
+      const { to, message } = envelope;
+      if (this.#isRepeatedAck(message)) continue;
+      // The follower can serve the read only once it knows the commit index.
+      if (message.type === 'readIndexResponse') sendable.push(...this.#take(to));
+      // A later append has the commit index too.
+      if (message.type === 'appendEntries') this.#held.delete(to);
+      const isNotice = message.type === 'appendEntries' && message.entries.length === 0;
+      if (isNotice && !this.#isWatching(to)) this.#hold(envelope);
+      else sendable.push(envelope);
+    }
+    // A timer that outlived its notices would send the next ones early.
+    if (this.#held.size === 0 && this.#timer !== null) {
+      this.clock.clearTimeout(this.#timer);
+      this.#timer = null;
+    }
+    return sendable;
+  }
+
+  /** Records that the member has watchers. The mark expires after two intervals. */
+  markWatching(member: MemberId): void {
+    this.#watching_until_ms.set(member, this.clock.now_ms() + 2 * WATCHING_INTERVAL_MS);
+    this.#release([member]);
+  }
+
+  close(): void {
+    this.clock.clearTimeout(this.#timer);
+  }
+
+  #isWatching(member: MemberId): boolean {
+    return this.clock.now_ms() < (this.#watching_until_ms.get(member) ?? -Infinity);
+  }
+
+  /** Whether this acknowledgement has just been sent. Otherwise it is remembered. */
+  #isRepeatedAck(message: PeerMessage): boolean {
     if (message.type !== 'appendEntriesResponse') return false;
     const { term, matchIndex } = message;
-    const now_ms = clock.now_ms();
+    const last = this.#lastAck;
+    const now_ms = this.clock.now_ms();
     if (term === last.term && matchIndex === last.matchIndex && now_ms < last.until_ms) return true;
-    last = { term, matchIndex, until_ms: now_ms + REPEAT_MS };
+    this.#lastAck = { term, matchIndex, until_ms: now_ms + REPEAT_MS };
     return false;
-  };
-}
+  }
 
-export interface Notices {
-  /** Returns the messages to send now. Raft tolerates lost messages, so it also tolerates delayed ones. */
-  takeSendable(envelopes: readonly Outgoing[]): readonly Outgoing[];
-  /** Records that the member has watchers. The mark expires after two intervals. */
-  markWatching(member: MemberId): void;
-  close(): void;
-}
-
-export function holdNotices(clock: Clock, send: (envelopes: readonly Outgoing[]) => void): Notices {
-  const held = new Map<MemberId, Outgoing>();
-  const watching_until_ms = new Map<MemberId, number>();
-  const isRepeatedAck = repeatedAcks(clock);
-  let timer: unknown = null;
-
-  const take = (to: MemberId): Outgoing[] => {
-    const notice = held.get(to);
-    held.delete(to);
-    return notice === undefined ? [] : [notice];
-  };
-  const release = (members: readonly MemberId[]): void => {
-    const envelopes = members.flatMap(take);
-    if (envelopes.length > 0) send(envelopes);
-  };
-  const isWatching = (member: MemberId): boolean => clock.now_ms() < (watching_until_ms.get(member) ?? -Infinity);
-  const hold = (notice: Outgoing): void => {
-    held.set(notice.to, notice);
-    timer ??= clock.setTimeout(() => {
-      timer = null;
-      release([...held.keys()]);
+  #hold(notice: Outgoing): void {
+    this.#held.set(notice.to, notice);
+    this.#timer ??= this.clock.setTimeout(() => {
+      this.#timer = null;
+      this.#release([...this.#held.keys()]);
     }, limits.commit_notice_ms);
-  };
+  }
 
-  return {
-    takeSendable: (envelopes) => {
-      const leaving: Outgoing[] = [];
-      for (const envelope of envelopes) {
-        const { to, message } = envelope;
-        if (isRepeatedAck(message)) continue;
-        if (message.type === 'readIndexResponse') leaving.push(...take(to));
-        if (message.type === 'appendEntries') held.delete(to);
-        if (message.type === 'appendEntries' && message.entries.length === 0 && !isWatching(to)) hold(envelope);
-        else leaving.push(envelope);
-      }
-      // A timer that outlived its notices would send the next ones early.
-      if (held.size === 0 && timer !== null) {
-        clock.clearTimeout(timer);
-        timer = null;
-      }
-      return leaving;
-    },
-    markWatching: (member) => {
-      watching_until_ms.set(member, clock.now_ms() + 2 * WATCHING_INTERVAL_MS);
-      release([member]);
-    },
-    close: () => clock.clearTimeout(timer),
-  };
+  #release(members: readonly MemberId[]): void {
+    const notices = members.flatMap((member) => this.#take(member));
+    if (notices.length > 0) this.send(notices);
+  }
+
+  #take(member: MemberId): Outgoing[] {
+    const notice = this.#held.get(member);
+    this.#held.delete(member);
+    return notice === undefined ? [] : [notice];
+  }
 }

@@ -1,4 +1,4 @@
-/** Remembers when each leader went, and why, as far as this member can tell. */
+/** Records each loss of a leader and its likely cause, for the member's report and `quoratectl doctor`. */
 import type { Clock } from '../../common/base/clock.js';
 import type { MemberReport } from '../../common/operations/status.js';
 import type { EffectOf, MemberId, Term } from '../../common/raft-types.js';
@@ -7,7 +7,7 @@ import { nameOf } from '../shared/responses/member-list.js';
 
 const KEPT_MS = 3_600_000;
 const KEPT_MAX = 32;
-/** A leader learns that it is deposed up to so many election timeouts after the trouble that caused it. */
+/** A leader learns that it is deposed up to so many election timeouts after the fault that caused it. */
 const CAUSE_TIMEOUTS = 2;
 
 type Departure = MemberReport['departures'][number];
@@ -39,7 +39,7 @@ export class Departures {
     ];
   }
 
-  /** A frozen server is noticed only after the quorum is missed, so this corrects that reason. */
+  /** A frozen NATS server is noticed only after the quorum is lost, so this corrects the reason that was recorded. */
   noteWithoutNats(): void {
     this.#without_nats_ms = this.clock.now_ms();
     const last = this.#all.at(-1);
@@ -51,14 +51,14 @@ export class Departures {
     const gone = this.#current;
     if (gone?.id === leader && gone.term === term) return;
     if (gone !== null) {
-      const why = gone.id === this.self ? this.#ownReason(status, raft) : this.#seenReason(status, gone.term);
+      const why = gone.id === this.self ? this.#localReason(status, raft) : this.#remoteReason(status, gone.term);
       const departure = { at_ms: this.clock.now_ms(), leader: gone.name, term: gone.term, why };
       this.#all = [...this.#all, departure].slice(-KEPT_MAX);
     }
     this.#current = leader === null ? null : { id: leader, name: nameOf(leader, configuration), term };
     if (leader === null) return;
     this.#handed_over_ms = -Infinity;
-    // A leader that is heard again in its term has never gone.
+    // A leader that is back in the same term was only unreachable, so its departure is withdrawn.
     this.#all = this.#all.filter((each) => each.term !== term);
   }
 
@@ -69,26 +69,30 @@ export class Departures {
       .filter(({ age_ms }) => age_ms < KEPT_MS);
   }
 
-  #ownReason({ cause: { why } }: Status, raft: RaftContext | undefined): Departure['why'] {
+  /** Why this member has stopped leading. */
+  #localReason({ cause: { why } }: Status, raft: RaftContext | undefined): Departure['why'] {
     const hasResigned = why === 'stalled' || why === 'quorumLost';
     if (why === 'removalCommitted' || (!hasResigned && this.#isRecent(this.#handed_over_ms))) return 'handed over';
     if (why === 'stalled' && raft !== undefined) {
       if (raft.linksDown.size > 0) return 'lost NATS';
-      if (raft.ticks + 1 - raft.stallCheck.persisted_tick >= raft.settings.election_ticks) return 'disk stood still';
+      const unpersisted_ticks = raft.ticks + 1 - raft.stallCheck.persisted_tick;
+      if (unpersisted_ticks >= raft.settings.election_ticks) return 'disk stood still';
     }
     if (this.#wasLate()) return 'event loop late';
     if (this.#isRecent(this.#without_nats_ms)) return 'lost NATS';
     return hasResigned ? 'lost its quorum' : 'unknown';
   }
 
-  #seenReason({ cause: { why }, term }: Status, goneTerm: Term): Departure['why'] {
+  /** Why another member has stopped leading. */
+  #remoteReason({ cause: { why }, term }: Status, goneTerm: Term): Departure['why'] {
     if (why === 'leaderGone') return 'connection closed';
     if (this.#isRecent(this.#handed_over_ms)) return 'handed over';
-    // A member that was away itself cannot tell what became of the leader.
+    // A member that was cut off or paused itself cannot tell what became of the leader.
     if (this.#isRecent(this.#without_nats_ms) || this.#wasLate()) return 'unknown';
     return term === goneTerm ? 'fell silent' : 'unknown';
   }
 
+  /** Whether this process's recent delays add up to half an election timeout. */
   #wasLate(): boolean {
     const recent = this.#delays.filter(({ at_ms }) => this.#isRecent(at_ms));
     return recent.reduce((sum, { late_ms }) => sum + late_ms, 0) > this.election_ms / 2;

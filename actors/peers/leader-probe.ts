@@ -1,6 +1,9 @@
 /**
  * Finds out that the leader's process has ended. Its sockets close then, and NATS answers "no responders" for its
  * subjects. So a follower whose leader falls silent sends it probes, which only NATS answers.
+ *
+ * Probing begins when a heartbeat is late, when a steady stream of entries stops, or when another member asks for a
+ * vote. It ends when a message of the leader arrives, or after an election timeout.
  */
 import type { Clock } from '../../common/base/clock.js';
 import { limits } from '../../common/limits.js';
@@ -9,23 +12,28 @@ import type { PeerTransport } from '../../transport/ports/peers.js';
 import type { NodeSettings } from '../shared/ports.js';
 
 /**
- * Writes are a run while so many entries count. Each pause between probes takes one off the count, so slow single
- * writes are no run: probes after each would cost more than the write. The maximum lets a run outlast a short gap.
+ * Entries count as a steady stream while `#recentEntries` is at least this. Slow single writes stay below it, because
+ * probes after each would cost more than the write.
  */
-const RUN_ENTRIES = 4;
-const RUN_ENTRIES_MAX = 10;
+const STREAM_ENTRIES_MIN = 4;
+/** The cap on that count, which lets a stream outlast only a short gap. */
+const RECENT_ENTRIES_MAX = 10;
 
 export class LeaderProbe {
-  /** Stays set while Raft is leaderless in that term: further hints count. */
+  /** The leader to probe. It stays set after Raft has given that leader up, until the term changes. */
   #target: { readonly leader: MemberId; readonly term: Term } | null = null;
-  #heard_ms = 0;
+  /** When the leader's last message and its last heartbeat arrived. */
+  #received_ms = 0;
   #heartbeat_ms = 0;
+  /** When NATS last reported that the leader is gone. */
   #gone_ms = -Infinity;
-  #run = 0;
-  /** Probes by number: the last one sent, the last one answered, and the last one before the leader was heard. */
-  #sent = 0;
-  #answered = 0;
-  #outdated = 0;
+  /** Rises by one for each entry received, and falls by one in each `leader_probe_ms`. */
+  #recentEntries = 0;
+  /** The number of the last probe sent, and of the last one that NATS answered. */
+  #lastSent = 0;
+  #lastAnswered = 0;
+  /** Probes up to this number are void, because a message of the leader arrived after they were sent. */
+  #lastVoid = 0;
   #timer: unknown = null;
   /** Each voter's last request for a vote or pre-vote. Raft ignores them while it has a leader. */
   readonly #voteRequests = new Map<MemberId, { readonly message: PeerMessage; readonly at_ms: number }>();
@@ -47,8 +55,8 @@ export class LeaderProbe {
     this.close();
     if (role !== 'follower' || leader === null) return;
     this.#target = { leader, term };
-    this.#heard_ms = this.clock.now_ms();
-    this.#heartbeat_ms = this.#heard_ms;
+    this.#received_ms = this.clock.now_ms();
+    this.#heartbeat_ms = this.#received_ms;
   }
 
   received(message: PeerMessage): void {
@@ -56,8 +64,11 @@ export class LeaderProbe {
     const now_ms = this.clock.now_ms();
     if (message.type === 'preVote' || message.type === 'requestVote') {
       this.#voteRequests.set(message.from, { message, at_ms: now_ms });
-      if (this.#sent === this.#outdated) this.#probe();
-    } else if (message.from === this.#target.leader && message.term === this.#target.term) this.#heard(message, now_ms);
+      if (!this.#isProbing()) this.#probe();
+      return;
+    }
+    const isFromLeader = message.from === this.#target.leader && message.term === this.#target.term;
+    if (isFromLeader) this.#receivedFromLeader(message, now_ms);
   }
 
   /** A late heartbeat is noticed at a tick, because a timer of its own would wake an idle member. */
@@ -66,15 +77,16 @@ export class LeaderProbe {
     if (isLate && this.#timer === null) this.#probeIfSilent();
   }
 
-  /** NATS has answered the probe of this number. It counts only if the leader was not heard since the probe left. */
+  /** NATS has answered the probe of this number. A void probe does not count. */
   noResponders(number: number): void {
-    if (this.#target === null || !(number > this.#outdated && number <= this.#sent)) return;
+    const isValid = number > this.#lastVoid && number <= this.#lastSent;
+    if (this.#target === null || !isValid) return;
     this.#gone_ms = this.clock.now_ms();
-    const isFirst = this.#answered <= this.#outdated;
-    this.#answered = number;
+    const isFirst = this.#lastAnswered <= this.#lastVoid;
+    this.#lastAnswered = number;
     const recent = [...this.#voteRequests.values()].filter(({ at_ms }) => this.#isRecent(at_ms));
     this.toRaft({ type: 'leader.gone', ...this.#target });
-    // Raft tolerates duplicates, and now heeds what it ignored a moment ago.
+    // Raft ignored these requests while it had a leader, so it gets them again. Duplicates are harmless.
     if (isFirst) for (const { message } of recent) this.toRaft(message);
   }
 
@@ -82,22 +94,27 @@ export class LeaderProbe {
     this.clock.clearTimeout(this.#timer);
     this.#timer = null;
     this.#target = null;
-    this.#outdated = this.#sent;
+    this.#lastVoid = this.#lastSent;
     this.#voteRequests.clear();
   }
 
-  #heard(message: PeerMessage, now_ms: number): void {
+  #receivedFromLeader(message: PeerMessage, now_ms: number): void {
     if (message.type === 'heartbeat') this.#heartbeat_ms = now_ms;
-    const left = Math.max(0, this.#run - (now_ms - this.#heard_ms) / limits.leader_probe_ms);
-    this.#run = Math.min(RUN_ENTRIES_MAX, left + (message.type === 'appendEntries' ? message.entries.length : 0));
-    this.#heard_ms = now_ms;
-    this.#outdated = this.#sent;
-    if (this.#timer === null && this.#expectsMore()) this.#checkAfter(limits.leader_probe_ms);
+    const decay = (now_ms - this.#received_ms) / limits.leader_probe_ms;
+    const entries = message.type === 'appendEntries' ? message.entries.length : 0;
+    this.#recentEntries = Math.min(RECENT_ENTRIES_MAX, Math.max(0, this.#recentEntries - decay) + entries);
+    this.#received_ms = now_ms;
+    this.#lastVoid = this.#lastSent;
+    if (this.#timer === null && this.#isSilenceSuspect()) this.#checkAfter(limits.leader_probe_ms);
   }
 
-  /** A run of appends goes on; or what was heard may be the last messages of a leader that is gone. */
-  #expectsMore(): boolean {
-    return this.#run >= RUN_ENTRIES || this.#isRecent(this.#gone_ms);
+  #isProbing(): boolean {
+    return this.#lastSent > this.#lastVoid;
+  }
+
+  /** Even a short silence is suspect in a stream of entries, and just after the leader was reported gone. */
+  #isSilenceSuspect(): boolean {
+    return this.#recentEntries >= STREAM_ENTRIES_MIN || this.#isRecent(this.#gone_ms);
   }
 
   #isRecent(at_ms: number): boolean {
@@ -108,22 +125,23 @@ export class LeaderProbe {
     this.clock.clearTimeout(this.#timer);
     this.#timer = this.clock.setTimeout(() => {
       this.#timer = null;
-      if (this.#sent > this.#outdated || this.#expectsMore()) this.#probeIfSilent();
+      if (this.#isProbing() || this.#isSilenceSuspect()) this.#probeIfSilent();
     }, delay_ms);
   }
 
   #probeIfSilent(): void {
-    const left_ms = this.#heard_ms + limits.leader_probe_ms - this.clock.now_ms();
+    const left_ms = this.#received_ms + limits.leader_probe_ms - this.clock.now_ms();
     if (left_ms < 1) this.#probe();
-    else if (this.#expectsMore()) this.#checkAfter(left_ms);
+    else if (this.#isSilenceSuspect()) this.#checkAfter(left_ms);
   }
 
   /** Probes repeat, as the first ones reach a process that is still ending. After an election timeout none helps. */
   #probe(): void {
-    const silent_ms = this.clock.now_ms() - this.#heard_ms;
+    const silent_ms = this.clock.now_ms() - this.#received_ms;
     if (this.#target === null || silent_ms > this.#election_timeout_ms) return;
-    this.#sent++;
-    this.peers.probeMember(this.#target.leader, this.#sent);
-    this.#checkAfter((silent_ms < 2 * this.#heartbeat_interval_ms ? 1 : 2) * limits.leader_probe_ms);
+    this.#lastSent++;
+    this.peers.probeMember(this.#target.leader, this.#lastSent);
+    const isLongSilence = silent_ms >= 2 * this.#heartbeat_interval_ms;
+    this.#checkAfter(isLongSilence ? 2 * limits.leader_probe_ms : limits.leader_probe_ms);
   }
 }

@@ -1,4 +1,4 @@
-/** Watches the other members: who is silent, behind, slow to answer or restarting. It sends nothing of its own. */
+/** Watches the other members: who is silent, behind, slow to respond or restarting. It sends nothing of its own. */
 import { hasVoter, membersOf } from '../../common/api/members.js';
 import { hex16 } from '../../common/base/bytes.js';
 import type { MemberReport } from '../../common/operations/status.js';
@@ -15,14 +15,18 @@ const RESTARTS_KEPT = 1_000;
 
 interface Watched {
   member: Member;
-  /** By `#awake_ms`. It moves on by itself while nothing is expected of the member. */
-  heard_ms: number;
+  /** When its last message arrived, by `#awake_ms`. While no message is expected, this is kept at the present. */
+  received_ms: number;
   isLoggedSilent: boolean;
-  /** The commit index that it has yet to reach, and when that was the latest. Under load no member is ever level. */
-  goal: { readonly index: number; readonly since_ms: number } | null;
-  /** The heartbeat that is being timed; `due`: the next one will be. */
+  /**
+   * A commit index that the member has not reached, and when that was the latest one. Its lag is measured from then,
+   * because under load no member ever has the latest index.
+   */
+  awaitedCommit: { readonly index: number; readonly since_ms: number } | null;
+  /** The heartbeat whose round trip is being measured; `due`: the next one will be. */
   timed: { readonly round: Round; readonly sent_ms: number } | 'due' | null;
   round_trips_ms: number[];
+  /** Its boot epoch, or 0 if unknown. Each change is a restart. */
   epoch: number;
   restarts_ms: number[];
 }
@@ -30,9 +34,9 @@ interface Watched {
 export class MemberWatch {
   #status: EffectOf<'reportStatus'> | null = null;
   #watched = new Map<MemberId, Watched>();
-  /** A clock that stands still with this process, whose own pauses are no silence of the others. */
+  /** A clock that stops while this process is paused, so that such a pause does not make the others look silent. */
   #awake_ms = 0;
-  #hasHeardAnybody = false;
+  #hasLoggedContact = false;
 
   constructor(
     private readonly ports: Pick<NodePorts, 'clock' | 'logger' | 'peers'>,
@@ -43,14 +47,18 @@ export class MemberWatch {
   statusChanged(status: EffectOf<'reportStatus'>): void {
     this.#status = status;
     const others = membersOf(status.configuration).filter(({ id }) => id !== this.self);
-    this.#watched = new Map(
-      others.map((member) => {
-        const watched = this.#watched.get(member.id) ?? newWatched(member, this.#awake_ms);
-        watched.member = member;
-        if (status.role !== 'leader') Object.assign(watched, { goal: null, timed: null, round_trips_ms: [] });
-        return [member.id, watched];
-      }),
-    );
+    const before = this.#watched;
+    this.#watched = new Map();
+    for (const member of others) {
+      const watched = before.get(member.id) ?? newWatched(member, this.#awake_ms);
+      watched.member = member;
+      this.#watched.set(member.id, watched);
+      if (status.role === 'leader') continue;
+      // Only a leader measures lag and round trips.
+      watched.awaitedCommit = null;
+      watched.timed = null;
+      watched.round_trips_ms = [];
+    }
   }
 
   heartbeatSent(to: MemberId, round: Round): void {
@@ -62,20 +70,14 @@ export class MemberWatch {
     const watched = this.#watched.get(message.from);
     if (watched === undefined) return;
     this.#logFirstContact(watched.member);
-    // A member that asks a leader for pre-votes does not hear that leader, and is of no use to it.
+    // A member that asks a leader for pre-votes does not receive that leader's messages, so it counts as silent.
     if (message.type === 'preVote' && this.#status?.role === 'leader') return;
     if (watched.isLoggedSilent) {
       watched.isLoggedSilent = false;
       this.ports.logger.info('member is reachable again', this.#logFields(watched));
     }
-    watched.heard_ms = this.#awake_ms;
-    const { timed } = watched;
-    if (message.type !== 'heartbeatResponse' || timed === null || timed === 'due' || message.round < timed.round)
-      return;
-    watched.timed = null;
-    if (message.round > timed.round) return;
-    watched.round_trips_ms.push(this.ports.clock.now_ms() - timed.sent_ms);
-    if (watched.round_trips_ms.length > ROUND_TRIPS_KEPT) watched.round_trips_ms.shift();
+    watched.received_ms = this.#awake_ms;
+    if (message.type === 'heartbeatResponse') this.#measureRoundTrip(watched, message.round);
   }
 
   /** Called once a heartbeat, `passed_ms` after the last call. `leading` is Raft's state while this member leads. */
@@ -86,10 +88,7 @@ export class MemberWatch {
       this.#checkEpoch(watched);
       if (leading === undefined) continue;
       watched.timed ??= 'due';
-      const { commitIndex } = leading.hardState;
-      const match = leading.progress.get(watched.member.id)?.matchIndex ?? 0;
-      if (watched.goal !== null && match < watched.goal.index) continue;
-      watched.goal = match < commitIndex ? { index: commitIndex, since_ms: this.#awake_ms } : null;
+      this.#checkLag(watched, leading);
     }
   }
 
@@ -99,26 +98,42 @@ export class MemberWatch {
     const now_ms = this.ports.clock.now_ms();
     return membersOf(configuration).map((member) => {
       const watched = this.#watched.get(member.id) ?? newWatched(member, this.#awake_ms);
-      const match = leading?.progress.get(member.id)?.matchIndex ?? Infinity;
-      const behind_entries = member.unstarted ? 0 : Math.max(0, (leading?.hardState.commitIndex ?? 0) - match);
-      const trips_ms = watched.round_trips_ms.toSorted((a, b) => a - b);
+      const { awaitedCommit } = watched;
+      const behind_entries = entriesBehind(member, leading);
       return {
         id: member.id,
         name: member.name,
         state: stateOf(configuration, member),
-        silent_ms: this.#awake_ms - watched.heard_ms,
+        silent_ms: this.#awake_ms - watched.received_ms,
         behind_entries,
-        behind_ms: behind_entries === 0 || watched.goal === null ? 0 : this.#awake_ms - watched.goal.since_ms,
-        round_trip_ms: trips_ms[(trips_ms.length - 1) >> 1] ?? 0,
+        behind_ms: behind_entries === 0 || awaitedCommit === null ? 0 : this.#awake_ms - awaitedCommit.since_ms,
+        round_trip_ms: median(watched.round_trips_ms),
         restarts: watched.restarts_ms.filter((at_ms) => now_ms - at_ms < RESTARTS_WITHIN_MS).length,
       };
     });
   }
 
+  #measureRoundTrip(watched: Watched, round: Round): void {
+    const { timed } = watched;
+    if (timed === null || timed === 'due' || round < timed.round) return;
+    watched.timed = null;
+    // The response to the timed heartbeat was lost.
+    if (round > timed.round) return;
+    watched.round_trips_ms.push(this.ports.clock.now_ms() - timed.sent_ms);
+    if (watched.round_trips_ms.length > ROUND_TRIPS_KEPT) watched.round_trips_ms.shift();
+  }
+
+  #checkLag(watched: Watched, leading: RaftContext): void {
+    const { commitIndex } = leading.hardState;
+    const matchIndex = leading.progress.get(watched.member.id)?.matchIndex ?? 0;
+    if (watched.awaitedCommit !== null && matchIndex < watched.awaitedCommit.index) return;
+    watched.awaitedCommit = matchIndex < commitIndex ? { index: commitIndex, since_ms: this.#awake_ms } : null;
+  }
+
   /** Scripts that restart etcd wait for these words, to learn that the member still belongs to its cluster. */
   #logFirstContact({ name }: Member): void {
-    if (this.#hasHeardAnybody) return;
-    this.#hasHeardAnybody = true;
+    if (this.#hasLoggedContact) return;
+    this.#hasLoggedContact = true;
     this.ports.logger.info('established TCP streaming connection with remote peer', { member: name });
   }
 
@@ -126,16 +141,21 @@ export class MemberWatch {
     if (!this.#expects(watched.member)) {
       // The member that leads now logs the silence, and its end.
       watched.isLoggedSilent = false;
-      watched.heard_ms = this.#awake_ms;
-    } else if (watched.isLoggedSilent) return;
-    else if (!hasNats) watched.heard_ms = this.#awake_ms;
-    else if (this.#awake_ms - watched.heard_ms >= SILENT_TIMEOUTS * this.election_ms) {
-      watched.isLoggedSilent = true;
-      this.ports.logger.warn('lost contact with a member', { ...this.#logFields(watched), code: 'member-silent' });
+      watched.received_ms = this.#awake_ms;
+      return;
     }
+    if (watched.isLoggedSilent) return;
+    if (!hasNats) {
+      // The silence is this member's fault.
+      watched.received_ms = this.#awake_ms;
+      return;
+    }
+    if (this.#awake_ms - watched.received_ms < SILENT_TIMEOUTS * this.election_ms) return;
+    watched.isLoggedSilent = true;
+    this.ports.logger.warn('lost contact with a member', { ...this.#logFields(watched), code: 'member-silent' });
   }
 
-  /** A leader hears all members, a follower its leader, and a voter without a leader the voters that it asks. */
+  /** A leader expects messages from all members, a follower from its leader, a leaderless voter from the voters. */
   #expects({ id, unstarted }: Member): boolean {
     if (this.#status === null || unstarted) return false;
     const { role, leader, configuration } = this.#status;
@@ -151,16 +171,28 @@ export class MemberWatch {
     watched.epoch = epoch;
   }
 
-  #logFields({ member, heard_ms }: Watched): Record<string, unknown> {
-    return { member: member.name || hex16(member.id), silent_ms: Math.round(this.#awake_ms - heard_ms) };
+  #logFields({ member, received_ms }: Watched): Record<string, unknown> {
+    return { member: member.name || hex16(member.id), silent_ms: Math.round(this.#awake_ms - received_ms) };
   }
 }
 
-const newWatched = (member: Member, heard_ms: number): Watched => ({
+/** Only a leader knows it. Any other member reports 0. */
+function entriesBehind({ id, unstarted }: Member, leading: RaftContext | undefined): number {
+  const progress = leading?.progress.get(id);
+  if (leading === undefined || progress === undefined || unstarted) return 0;
+  return Math.max(0, leading.hardState.commitIndex - progress.matchIndex);
+}
+
+function median(values: readonly number[]): number {
+  const sorted = values.toSorted((a, b) => a - b);
+  return sorted[Math.floor((sorted.length - 1) / 2)] ?? 0;
+}
+
+const newWatched = (member: Member, received_ms: number): Watched => ({
   member,
-  heard_ms,
+  received_ms,
   isLoggedSilent: false,
-  goal: null,
+  awaitedCommit: null,
   timed: null,
   round_trips_ms: [],
   epoch: 0,

@@ -1,4 +1,4 @@
-/** Gathers what the peers actor sees in passing, for the member's report and for the log of lasting troubles. */
+/** Derives facts from the peers' traffic for the member's report: members' health, lost leaders and wrong peer keys. */
 import { membersOf } from '../../common/api/members.js';
 import type { MemberObservations } from '../../common/operations/status.js';
 import type { EffectOf, MemberId, PeerMessage } from '../../common/raft-types.js';
@@ -43,7 +43,7 @@ export class Observer {
 
   statusChanged(status: EffectOf<'reportStatus'>): void {
     this.#status = status;
-    // After a pause, the news of a later term comes before the next tick.
+    // After a pause of this process, a new term arrives before the next tick, so the pause is recorded here.
     this.#check(undefined);
     this.#departures.statusChanged(status, raftNow(this.system)?.context);
     this.#members.statusChanged(status);
@@ -60,7 +60,8 @@ export class Observer {
     this.#members.received(message);
     if (this.#wrongKeys.size > 0 && this.#status !== null) {
       // The sender has the right key now.
-      this.#wrongKeys.delete(membersOf(this.#status.configuration).find(({ id }) => id === message.from)?.name ?? '');
+      const sender = membersOf(this.#status.configuration).find(({ id }) => id === message.from);
+      this.#wrongKeys.delete(sender?.name ?? '');
     }
     if (message.type === 'timeoutNow' || (message.type === 'requestVote' && message.leaderTransfer)) {
       this.#departures.noteHandOver();

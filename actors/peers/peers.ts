@@ -1,8 +1,8 @@
 /** The actor that sends Raft's messages to the other members, and tracks the messages that it receives. */
 import { unreachable } from '../../common/base/invariant.js';
 import type { ClusterId, Configuration, EffectOf, Member, MemberId } from '../../common/raft-types.js';
-import type { Outgoing, Self, PeerMeters } from '../../transport/ports/peers.js';
-import { gossipClientUrls } from './client-urls.js';
+import type { Outgoing, PeerMeters, Self } from '../../transport/ports/peers.js';
+import { ClientUrls } from './client-urls.js';
 import { newerFormatError, supersededError } from '../shared/errors.js';
 import { logDroppedFrames, logUnknownMembers } from '../shared/logging/peer-warnings.js';
 import type { NodeServices } from '../shared/services/services.js';
@@ -12,7 +12,7 @@ import type { PeersMessage } from '../shared/messages/peers.js';
 import { LeaderProbe } from './leader-probe.js';
 import { nameOf } from '../shared/responses/member-list.js';
 import { logRoleChanges, reasonOf } from './role-log.js';
-import { holdNotices, reportsWatching, WaitingReports } from './commit-notices.js';
+import { CommitNotices, reportsWatching, WaitingReports } from './commit-notices.js';
 import type { NodePorts, NodeSettings } from '../shared/ports.js';
 import type { PeersView } from '../shared/views/peers.js';
 import { withView } from '../shared/views/with-view.js';
@@ -38,9 +38,9 @@ function openPeers(input: PeersInput, system: System) {
     system,
     ticks: 0,
     hadLeader: false,
-    clientUrls: gossipClientUrls({ ...input, time: services.time }),
+    clientUrls: new ClientUrls({ ...input, time: services.time }),
     observer: new Observer(input, system),
-    notices: holdNotices(ports.clock, (envelopes) => ports.peers.send(envelopes)),
+    notices: new CommitNotices(ports.clock, (envelopes) => ports.peers.send(envelopes)),
     waiting: new WaitingReports(self.member.id, ports.clock),
     leaderProbe: new LeaderProbe(ports.clock, ports.peers, settings, (event) => post(system, 'raft', event)),
     logLeader: logLeaderChanges(ports),

@@ -1,60 +1,61 @@
-/** Both ends of a snapshot's pieces. The follower requests many at once, so that the link is never idle. */
+/** Sends a snapshot in numbered chunks. The follower requests many at once, so that the link is never idle. */
 import { toHex } from '../../common/base/bytes.js';
 import type { SnapshotOffer } from '../../common/raft-types.js';
 import type { SnapshotSource } from '../../store/ports.js';
 
 /** Null: after the last one. */
-type Piece = Uint8Array | null;
+type Chunk = Uint8Array | null;
 
 /** As many as fill the largest window. Both ends rely on this number. */
-const PIECES_AHEAD_MAX = 32;
+const CHUNKS_AHEAD_MAX = 32;
 
-/** Earlier versions serve one piece at a time, and the ids of their offers lack this prefix. */
+/** Earlier versions serve one chunk at a time, and the ids of their offers lack this prefix. */
 const PIPELINED = 'pipelined-';
 
 export const offerId = (random: Uint8Array): string => PIPELINED + toHex(random);
 
-/** The leader's end. Reads the pieces in order, and keeps those that may be requested again. */
+/** The leader's end. Reads the chunks in order, and keeps those that may be requested again. */
 export class OfferedPieces {
-  readonly #kept = new Map<number, Promise<Piece>>();
+  readonly #kept = new Map<number, Promise<Chunk>>();
+  /** How many chunks have been read, or are being read. */
   #count = 0;
-  #isOver = false;
+  #isClosed = false;
 
   constructor(private readonly source: SnapshotSource) {}
 
-  /** Null also for a number that no follower can need now. */
-  get(number: number): Promise<Piece> {
-    if (number >= this.#count + PIECES_AHEAD_MAX) return Promise.resolve(null);
+  /** Also null if the number is too far ahead or behind for a follower to request it. */
+  get(number: number): Promise<Chunk> {
+    if (number >= this.#count + CHUNKS_AHEAD_MAX) return Promise.resolve(null);
     for (; this.#count <= number; this.#count++) {
       this.#kept.set(this.#count, this.#readAfter(this.#kept.get(this.#count - 1)));
-      this.#kept.delete(this.#count - PIECES_AHEAD_MAX);
+      this.#kept.delete(this.#count - CHUNKS_AHEAD_MAX);
     }
     return this.#kept.get(number) ?? Promise.resolve(null);
   }
 
   close(): Promise<void> {
-    this.#isOver = true;
+    this.#isClosed = true;
     return this.source.close();
   }
 
-  async #readAfter(previous: Promise<Piece> | undefined): Promise<Piece> {
+  async #readAfter(previous: Promise<Chunk> | undefined): Promise<Chunk> {
     if ((await previous) === null) return null;
-    return this.#isOver ? null : this.source.next();
+    return this.#isClosed ? null : this.source.next();
   }
 }
 
-/** The follower's end. Returns a function that gives one piece after the other. */
-export function pullAhead({ id }: SnapshotOffer, pull: (number: number) => Promise<Piece>): () => Promise<Piece> {
-  const ahead_max = id.startsWith(PIPELINED) ? PIECES_AHEAD_MAX : 1;
-  const pending: Promise<Piece>[] = [];
+/** The follower's end. Returns a function that gives one chunk after the other. */
+export function pullAhead({ id }: SnapshotOffer, pull: (number: number) => Promise<Chunk>): () => Promise<Chunk> {
+  const ahead_max = id.startsWith(PIPELINED) ? CHUNKS_AHEAD_MAX : 1;
+  const pending: Promise<Chunk>[] = [];
   let requested = 0;
   return () => {
     for (; pending.length < ahead_max; requested++) {
-      const piece = pull(requested);
+      const chunk = pull(requested);
       // The caller gets the error, if it reads that far.
-      piece.catch(() => undefined);
-      pending.push(piece);
+      chunk.catch(() => undefined);
+      pending.push(chunk);
     }
-    return pending.shift() as Promise<Piece>;
+    return pending.shift() as Promise<Chunk>;
   };
 }

@@ -20,22 +20,23 @@ export function paced(
   if (hasVoter(configuration, to) || findMember(configuration, to)?.replaces !== undefined) return source;
   let lastIndex = log.last;
   let due_ms = clock.now_ms();
-  let ahead: Promise<Uint8Array | null> | undefined;
+  let readAhead: Promise<Uint8Array | null> | undefined;
   return {
     ...source,
     next: async () => {
-      const piece = await (ahead ?? source.next());
-      // On a busy leader a read takes several turns of the event loop, which would put the stream below its rate.
-      ahead = source.next();
+      const chunk = await (readAhead ?? source.next());
+      // The next chunk is read during the pause, because on a busy leader a read alone would lower the rate.
+      readAhead = source.next();
       // The next call gets the error, if there is a next call.
-      ahead.catch(() => undefined);
+      readAhead.catch(() => undefined);
       const isWriting = log.last !== lastIndex;
       lastIndex = log.last;
       const now_ms = clock.now_ms();
-      const share_ms = (1_000 * (piece?.length ?? 0)) / PACED_BYTES_PER_SECOND;
-      due_ms = isWriting && log.bytes < PACED_LOG_BYTES_MAX ? Math.max(now_ms, due_ms + share_ms) : now_ms;
+      const chunk_ms = (1_000 * (chunk?.length ?? 0)) / PACED_BYTES_PER_SECOND;
+      const isPaced = isWriting && log.bytes < PACED_LOG_BYTES_MAX;
+      due_ms = isPaced ? Math.max(now_ms, due_ms + chunk_ms) : now_ms;
       if (due_ms - now_ms >= 1) await new Promise<void>((resolve) => clock.setTimeout(resolve, due_ms - now_ms));
-      return piece;
+      return chunk;
     },
   };
 }

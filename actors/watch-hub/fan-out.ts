@@ -1,4 +1,7 @@
-/** Hands revisions to a channel's live watchers: it sends them the events, or makes them read those from the store. */
+/**
+ * Hands revisions to a channel's live watchers: it sends them the events, or makes them read those from the store.
+ * A channel indexes bundles by key, and a bundle is the watchers of one session that share responses (watch-hub.ts).
+ */
 import { eventsBytes, grouped } from '../../common/api/sizes.js';
 import type { StoreEvent } from '../../common/api/store-types.js';
 import { type RevisionEvents, type WatchEvent, watchResponse } from '../../common/api/watch-types.js';
@@ -21,7 +24,7 @@ interface Parts {
   readonly queue: CatchUpQueue;
 }
 
-/** This many lookups cost about as much as delivering one event. */
+/** A job yields its cost in events. Visiting this many bundles in the index costs about as much as one event. */
 export const VISITS_PER_EVENT = 8;
 
 /** Groups whole revisions into slices: as many events as the hub handles in one turn of the event loop. */
@@ -39,19 +42,22 @@ export class FanOut {
     }
   }
 
-  /** For a revision that is too large to send at once: the watchers that it affects read it from the store. */
+  /**
+   * For a revision that is too large to send at once: the watchers that it affects read it from the store. To shorten
+   * that read, each gets the span from its first to its last event in the revision.
+   */
   *divert(channels: readonly Channel[], revision: number, events: readonly StoreEvent[]): Job {
     // [safety] Set first, so that a watcher created between two steps reads this revision before it goes live.
     for (const channel of channels) channel.markSettled(revision);
     const spans = new Map<Bundle, Span>();
-    for (const [sub, event] of events.entries()) {
+    for (const [position, event] of events.entries()) {
       let visits = 1;
       const visit = (bundle: Bundle): void => {
         visits++;
         if (!passesFilters(bundle, event)) return;
         const span = spans.get(bundle);
-        if (span === undefined) spans.set(bundle, { revision, from: sub, to: sub + 1 });
-        else span.to = sub + 1;
+        if (span === undefined) spans.set(bundle, { revision, from: position, to: position + 1 });
+        else span.to = position + 1;
       };
       for (const channel of channels) if (!channel.isEmpty) channel.find(event.kv.key, visit);
       yield visits / VISITS_PER_EVENT;
@@ -102,6 +108,7 @@ export class FanOut {
     const ids: number[] = [];
     for (const watcher of bundle.watchers) {
       if (watcher.state.phase !== 'live') {
+        // It will read these events from the store, which then does not count against its rate.
         rates.credit(watcher, events);
         continue;
       }

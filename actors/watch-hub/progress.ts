@@ -1,4 +1,7 @@
-/** Reports how far a session has been served, while it gets no events: progress notifications and heartbeats. */
+/**
+ * Reports how far a session has been served, while it gets no events: progress notifications and heartbeats.
+ * docs/reference/semantics.md states what a notification promises (B-36).
+ */
 import { NO_WATCH_ID, watchResponse } from '../../common/api/watch-types.js';
 import { limits } from '../../common/limits.js';
 import { advance, hasBegun } from '../../machines/watchers.js';
@@ -20,25 +23,33 @@ interface Parts {
 export class Progress {
   constructor(private readonly parts: Parts) {}
 
-  /** B-36: one notification for the whole session, once all its watchers have reached the same revision. */
+  /** Responds to a progress request, once all the session's watchers have reached the same revision. */
   notifyIfRequested(session: Session): void {
     if (!session.progressRequested) return;
-    const { channels, kv } = this.parts;
-    const upTo = session.watchers.size === 0 ? channels.plain.delivered : channels.delivered;
-    let begun = session.watchers.size === 0;
-    for (const { state } of session.watchers.values()) {
-      if (state.phase !== 'live') return;
-      // [safety] A watcher that started or caught up at the store's revision may be ahead of the deliveries briefly.
-      if (state.next > upTo + 1 && state.next <= kv.applied.revision + 1) return;
-      begun ||= hasBegun(state, upTo);
-    }
-    // Wait while all watchers start at a later revision.
-    if (!begun) return;
+    const revision = this.#commonRevision(session);
+    if (revision === null) return;
     session.progressRequested = false;
-    enqueue(session, watchResponse([NO_WATCH_ID], upTo));
+    enqueue(session, watchResponse([NO_WATCH_ID], revision));
   }
 
-  /** B-36: one notification for each watcher with `progress_notify` that has been idle. */
+  /** The revision up to which every watcher of the session was sent its events. Null if there is none right now. */
+  #commonRevision({ watchers }: Session): number | null {
+    const { channels, kv } = this.parts;
+    if (watchers.size === 0) return channels.plain.delivered;
+    const { delivered } = channels;
+    let hasAnyBegun = false;
+    for (const { state } of watchers.values()) {
+      if (state.phase !== 'live') return null;
+      // [safety] A watcher that started or caught up at the store's revision may be ahead of the deliveries briefly.
+      const lastSeen = state.next - 1;
+      if (lastSeen > delivered && lastSeen <= kv.applied.revision) return null;
+      hasAnyBegun ||= hasBegun(state, delivered);
+    }
+    // Watchers that start at a future revision have reached none yet.
+    return hasAnyBegun ? delivered : null;
+  }
+
+  /** Sends a notification to each watcher with `progress_notify` that has been idle. */
   notifyIdleWatchers(session: Session, now_ms: number): void {
     const { channels, watch_progress_ms } = this.parts;
     for (const watcher of session.notified) {

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ClusterTime } from '../../actors/shared/services/cluster-time.js';
-import { gossipClientUrls } from '../../actors/peers/client-urls.js';
+import { ClientUrls } from '../../actors/peers/client-urls.js';
 import { limits } from '../../common/limits.js';
 import type { Configuration, Epoch, MemberId } from '../../common/raft-types.js';
 import type { ClientAddresses, PeerTransport } from '../../transport/ports/peers.js';
@@ -26,7 +26,7 @@ function begin() {
     sendClientUrls: (to, known) => void reported.push({ to, known }),
   };
   const identity = { addresses: [], keepAddresses: () => Promise.resolve() };
-  const addresses = gossipClientUrls({
+  const addresses = new ClientUrls({
     ports: testPorts({ peers, identity, clock: eagerClock }),
     settings: { client_urls: ['http://one'], peer_urls: [] },
     self: { member: { id: one, name: 'n1' }, epoch: 2 as Epoch },

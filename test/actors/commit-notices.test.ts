@@ -1,7 +1,7 @@
 /** A commit notice is dropped when an append follows it, and sent otherwise. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { holdNotices, REPEAT_MS, WaitingReports, WATCHING_INTERVAL_MS } from '../../actors/peers/commit-notices.js';
+import { CommitNotices, REPEAT_MS, WaitingReports, WATCHING_INTERVAL_MS } from '../../actors/peers/commit-notices.js';
 import type { Outgoing } from '../../transport/ports/peers.js';
 import { type AppendEntries, index, memberId, type ReadId, term } from '../../common/raft-types.js';
 import { manualClock } from '../client/manual-clock.js';
@@ -28,7 +28,7 @@ const ack = (inTerm: number, matchIndex: number): Outgoing => ({
 function openNotices() {
   const sent: Outgoing[] = [];
   const clock = manualClock();
-  const notices = holdNotices(clock, (messages) => void sent.push(...messages));
+  const notices = new CommitNotices(clock, (messages) => void sent.push(...messages));
   return { notices, sent, clock, fire: () => clock.stall(100) };
 }
 

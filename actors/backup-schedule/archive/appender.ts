@@ -73,7 +73,8 @@ export class Appender {
 /** The file is opened each time: an open file would take writes even after somebody has removed it. */
 async function write(disk: ArchiveDisk, file: CurrentFile, block: Uint8Array): Promise<void> {
   // [safety] The data directory may be on the same disk, and a full disk would end the member.
-  if (((await disk.free_bytes?.()) ?? Infinity) - block.length < limits.backup_free_bytes_min) {
+  const free_bytes = (await disk.free_bytes?.()) ?? Infinity;
+  if (free_bytes - block.length < limits.backup_free_bytes_min) {
     throw new Error(`no space in --backup-dir: ${limits.backup_free_bytes_min / 2 ** 20} MiB must stay free`);
   }
   const handle = await disk.open(file.path);

@@ -51,7 +51,7 @@ export class Archiver implements ArchiveReader {
   #archived = 0;
   /** The last revision that the store has applied. It may not be flushed yet. */
   #applied = 0;
-  /** When auth was enabled, until a backup has that: the newest backup must not restore an open cluster. */
+  /** When auth was enabled; null once a backup has that change. The newest backup must not restore an open cluster. */
   #auth_enabled_ms: number | null = null;
   #behind_since_ms: number | null = null;
   #upkeep_due_ms = -Infinity;
@@ -111,6 +111,7 @@ export class Archiver implements ArchiveReader {
     const { cluster, ports } = this.input;
     const unwritten = revisions.flatMap((revision) => this.#backlog.stampOf(revision) ?? []);
     const found = new Map(unwritten.map((stamp) => [stamp.revision, stamp]));
+    // For a late stamp, another member's file may have the exact time.
     const missing = revisions.filter((revision) => found.get(revision)?.late ?? true);
     if (missing.length === 0 || this.#openReads >= READS_MAX) return found;
     const reading = this.#counted(this.#reader.stamps(cluster, missing));
@@ -121,16 +122,20 @@ export class Archiver implements ArchiveReader {
   async revisionAt(time_ms: number, latest: number): Promise<ArchiveMoment> {
     const { cluster, ports } = this.input;
     let next: Stamp | undefined;
-    for (let stamp = this.#backlog.stampOf(latest); stamp; stamp = this.#backlog.stampOf(stamp.revision - 1)) {
+    // The newest revisions are only in the backlog, which is searched backwards.
+    let stamp = this.#backlog.stampOf(latest);
+    while (stamp !== undefined) {
       if (stamp.time_ms <= time_ms) return { ...stamp, next };
       next = stamp;
+      stamp = this.#backlog.stampOf(stamp.revision - 1);
     }
     const tooSlow = new Error('the archive in --backup-dir responds too slowly; try again, or give a revision');
     if (this.#openReads >= READS_MAX) throw tooSlow;
     const reading = this.#counted(this.#reader.revisionAt(cluster, time_ms));
     const found = await orTimeout(ports.clock, REVISION_WAIT_MS, reading);
     if (found === undefined) throw tooSlow;
-    return next?.revision === found.revision + 1 ? { ...found, next: found.next ?? next } : found;
+    const isNextInBacklog = next?.revision === found.revision + 1;
+    return isNextInBacklog ? { ...found, next: found.next ?? next } : found;
   }
 
   /** Counts the read against READS_MAX until it ends, even if nobody waits for it any more. */
@@ -166,7 +171,7 @@ export class Archiver implements ArchiveReader {
   #round(): void {
     const { clock } = this.input.ports;
     this.#logHealth();
-    void this.#run('write', () => this.#write()).then(() => this.#keepUp());
+    void this.#run('write', () => this.#write()).then(() => this.#runUpkeepIfDue());
     this.#isRoundNear = false;
     this.#timer = clock.setTimeout(() => this.#prepareRound(), ROUND_MS - FLUSH_AHEAD_MS);
   }
@@ -189,8 +194,7 @@ export class Archiver implements ArchiveReader {
     return new HistoryStart(this.input, this.#reader, catchUp, revision);
   }
 
-  /** Runs the upkeep of the directory, if it is due. */
-  async #keepUp(): Promise<void> {
+  async #runUpkeepIfDue(): Promise<void> {
     const now_ms = this.input.ports.clock.now_ms();
     const isDue = now_ms >= this.#upkeep_due_ms && !this.#running.has('upkeep');
     if (!isDue || this.#start !== null || this.input.isCorrupt()) return;
@@ -219,7 +223,7 @@ export class Archiver implements ArchiveReader {
     if (flushed > this.#archived) this.#behind_since_ms ??= clock.now_ms();
     this.#backlog.auth.observe(Math.max(flushed, this.#applied));
     if (this.#start !== null) {
-      this.#refuseCorrupt();
+      this.#throwIfCorrupt();
       const end = await this.#start.find();
       if (end === undefined) return;
       this.#start = null;
@@ -229,7 +233,7 @@ export class Archiver implements ArchiveReader {
       this.#upkeep_due_ms = -Infinity;
     }
     do {
-      this.#refuseCorrupt();
+      this.#throwIfCorrupt();
       this.#skipGap();
       const first = this.#archived + 1;
       const revisions = first > flushed ? [] : await this.#backlog.read(first, flushed);
@@ -253,7 +257,7 @@ export class Archiver implements ArchiveReader {
     }
   }
 
-  #refuseCorrupt(): void {
+  #throwIfCorrupt(): void {
     if (this.input.isCorrupt()) throw new Error('the CORRUPT alarm is active');
   }
 

@@ -1,4 +1,7 @@
-/** The changes of users and roles that are applied and not yet archived. */
+/**
+ * The changes of users and roles that are applied and not yet archived. Each command is archived as the rows that it
+ * changed, from one step of the table to the next. If a step was missed, a full copy of the table is archived instead.
+ */
 import type { Accounts } from '../../../common/auth/accounts.js';
 import type { CommandBody } from '../../../common/operations/commands.js';
 import { changedRows, FIRST_STEP, type Rows, rowsOf, stepOf } from '../../../store/archive/accounts.js';
@@ -7,15 +10,19 @@ import type { NodePorts } from '../../shared/ports.js';
 
 const CHANGES_MAX = 10_000;
 
+interface NotedTable {
+  /** The store's object, which a snapshot replaces. */
+  readonly table?: Accounts;
+  readonly rows: Rows;
+  readonly step: number;
+}
+
 export class AuthBacklog {
   readonly #changes: AuthChange[] = [];
   /** The users and roles after the last change that was noted. */
-  #noted: { readonly table?: Accounts; readonly rows: Rows; readonly step: number } = {
-    rows: new Map(),
-    step: FIRST_STEP,
-  };
+  #noted: NotedTable = { rows: new Map(), step: FIRST_STEP };
   /** The last revision at which the store was seen to have the noted users and roles. */
-  #seen = Infinity;
+  #unchanged_revision = Infinity;
 
   constructor(private readonly ports: Pick<NodePorts, 'kv' | 'clock'>) {}
 
@@ -38,15 +45,15 @@ export class AuthBacklog {
     if (hasMissed) {
       if (this.#changes.length >= CHANGES_MAX) return;
       const rows = changedRows(new Map(), rowsOf(table));
-      const accounts = { from: 0, to: step, rows, since: Math.min(this.#seen, revision) };
+      const accounts = { from: 0, to: step, rows, since: Math.min(this.#unchanged_revision, revision) };
       const stamp = { revision, time_ms: Math.floor(this.ports.clock.wall_ms()), late: true };
       this.#changes.push({ ...stamp, index: COPY_INDEX, text: 'copy of all users and roles', accounts });
     }
     if (hasMissed || table !== this.#noted.table) this.#noted = { table, rows: rowsOf(table), step };
-    this.#seen = revision;
+    this.#unchanged_revision = revision;
   }
 
-  /** The archive goes on after this revision, so the changes before the start may have been made from then on. */
+  /** The archive continues after this revision. The changes that a first full copy covers may be as old as that. */
   beginAfter(revision: number): void {
     const [first] = this.#changes;
     if (first?.accounts?.since === undefined || first.accounts.since <= revision) return;
@@ -64,6 +71,7 @@ export class AuthBacklog {
 
 /** Describes a change as a command of quoratectl. [safety] Only the listed fields are shown, so no password hash is. */
 function describeAuthChange(change: CommandBody): string {
+  // For example, `auth.usergrantrole` becomes `user grant-role`.
   const action = change.type
     .replace(/^auth\.(user|role)/, '$1 ')
     .replace('.', ' ')

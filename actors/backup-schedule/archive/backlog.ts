@@ -1,4 +1,4 @@
-/** The changes that are applied and not yet archived. What memory lacks is read from the store. */
+/** The changes that are applied and not yet archived. Those that do not fit in memory are read from the store. */
 import { pairBytes } from '../../../common/api/sizes.js';
 import type { AppliedCommand, KeyChange } from '../../../store/apply/applied-command.js';
 import type { ArchivedLease, UnwrittenRevision, Stamp } from '../../../store/archive/types.js';
@@ -74,7 +74,8 @@ export class Backlog {
 
   /** The first revision from `first` on that can still be read. The compacted revision itself may lack records. */
   firstAvailable(first: number): number {
-    return Math.min(this.#nextInMemory(first), Math.max(first, this.ports.kv.status.compact_revision + 1));
+    const inStore = Math.max(first, this.ports.kv.status.compact_revision + 1);
+    return Math.min(this.#nextInMemory(first), inStore);
   }
 
   /** A batch of whole revisions from `first` on. It is empty if a compaction has overtaken the read. */
@@ -118,7 +119,9 @@ export class Backlog {
     const found = new Map<number, KeyChange[]>();
     let sub = 0;
     do {
-      const before = { main: (sub === 0 ? last : first) + 1, sub: 0 };
+      // A read that continues the first revision ends with it.
+      const upTo = sub === 0 ? last : first;
+      const before = { main: upTo + 1, sub: 0 };
       const part = await kv.history({ ...WHOLE_HISTORY, from: first, sub, before });
       for (const { revision, events } of part.revisions) {
         const changes = found.get(revision) ?? [];

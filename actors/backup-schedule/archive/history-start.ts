@@ -1,4 +1,4 @@
-/** Finds where a member's archive goes on. Files of a history that the cluster has abandoned are moved aside first. */
+/** Finds where a member's archive continues. It first moves aside the files of a history that was abandoned. */
 import { findDivergence } from '../../../store/archive/divergence.js';
 import { stepOf } from '../../../store/archive/accounts.js';
 import type { Archive } from '../../../store/archive/archive.js';
@@ -27,18 +27,19 @@ export class HistoryStart {
     this.#ends ??= await this.reader.ends(cluster);
     const { members, backups, files, auth_step } = this.#ends;
     const backedUp = backups.at(-1)?.revision;
-    const known = [...members.values(), { revision: backedUp ?? 0 }];
-    const isBehind = known.some(({ revision }) => revision > ports.kv.status.revision);
-    if (isBehind || auth_step > stepOf(ports.kv.auth)) {
+    const ends = [...members.values(), { revision: backedUp ?? 0 }];
+    const lacksRevisions = ends.some(({ revision }) => revision > ports.kv.status.revision);
+    const lacksAuthChanges = (): boolean => auth_step > stepOf(ports.kv.auth);
+    if (lacksRevisions || lacksAuthChanges()) {
       try {
         await this.catchUp();
       } catch {
         return undefined;
       }
     }
-    let divergence =
-      auth_step > stepOf(ports.kv.auth) ? "the cluster's users and roles reverted to an earlier state" : null;
-    for (const each of known) divergence ??= await findDivergence(ports.kv, each);
+    // The member has caught up, so anything that only the files have belongs to another history.
+    let divergence = lacksAuthChanges() ? "the cluster's users and roles reverted to an earlier state" : null;
+    for (const end of ends) divergence ??= await findDivergence(ports.kv, end);
     if (divergence === null) {
       // A member without files begins at the newest backup, so that a restore can go on from there.
       return members.get(nameInFile(member))?.revision ?? Math.min(backedUp ?? Infinity, this.revision);

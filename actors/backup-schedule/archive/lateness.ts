@@ -1,4 +1,10 @@
-/** Tells whether this member may apply an entry long after its commit. The entry's time is then only an upper bound. */
+/**
+ * The archive stamps each change with the time at which this member applies it. This class tells whether that may be
+ * long after the commit, in which case the stamp is only an upper bound.
+ *
+ * A leader applies the entries of its own term promptly. A follower does so only while it is current: a linearizable
+ * read has shown that it has caught up, and since then Raft's status has not changed and the process has not stalled.
+ */
 import type { EffectOf, Entry } from '../../../common/raft-types.js';
 import { limits } from '../../../common/limits.js';
 import type { NodePorts } from '../../shared/ports.js';
@@ -21,7 +27,8 @@ export class Lateness {
 
   isLate({ index, term }: Entry): boolean {
     if (this.#status?.role === 'leader') return term !== this.#status.term;
-    return !this.#isCurrent || this.#hasStalled() || this.ports.log.last - index > limits.apply_lag_entries_max;
+    const hasBacklog = this.ports.log.last - index > limits.apply_lag_entries_max;
+    return !this.#isCurrent || this.#hasStalled() || hasBacklog;
   }
 
   noteStatus(status: EffectOf<'reportStatus'>): void {
@@ -30,22 +37,26 @@ export class Lateness {
   }
 
   tick(): void {
-    const { clock } = this.ports;
     if (this.#hasStalled()) this.#isCurrent = false;
-    const begun_ms = clock.now_ms();
-    this.#ticked_ms = begun_ms;
-    const status = this.#status;
+    this.#ticked_ms = this.ports.clock.now_ms();
     // A learner serves no linearizable reads, so it never knows that it is current.
-    if (this.#isCurrent || this.#isChecking || status?.role !== 'follower' || status.leader === null) return;
+    const canCheck = this.#status?.role === 'follower' && this.#status.leader !== null;
+    if (canCheck && !this.#isCurrent && !this.#isChecking) void this.#checkIfCurrent();
+  }
+
+  async #checkIfCurrent(): Promise<void> {
+    const status = this.#status;
+    const begun_ms = this.#ticked_ms;
     this.#isChecking = true;
-    void this.catchUp()
-      .then(() => {
-        this.#isCurrent = status === this.#status && clock.now_ms() - begun_ms < DELAY_MS_MAX;
-      })
-      .catch(() => undefined)
-      .finally(() => {
-        this.#isChecking = false;
-      });
+    try {
+      await this.catchUp();
+      const wasPrompt = this.ports.clock.now_ms() - begun_ms < DELAY_MS_MAX;
+      this.#isCurrent = wasPrompt && status === this.#status;
+    } catch {
+      // The next tick tries again.
+    } finally {
+      this.#isChecking = false;
+    }
   }
 
   #hasStalled(): boolean {

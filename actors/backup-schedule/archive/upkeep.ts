@@ -14,8 +14,8 @@ export class Upkeep {
   bytes = 0;
   /** The revision of a backup that is too new for the last survey, or 0. */
   backedUp = 0;
-  /** No restore would reach this revision, now or soon, without another backup. 0 if all is well. */
-  #unreachable = 0;
+  /** A revision that needs another backup to become or stay restorable. 0 if there is none. */
+  #needsBackupOf = 0;
   #recheck_ms = -Infinity;
   readonly #clock_offset_ms: number;
 
@@ -34,31 +34,32 @@ export class Upkeep {
   }
 
   get needsBackup(): boolean {
-    return this.#unreachable > this.backedUp;
+    return this.#needsBackupOf > this.backedUp;
   }
 
   /** `archived` is the last revision that this member has written or given up. */
   async run(archived: number): Promise<void> {
     const { member, disk, bytes_max, ports } = this.setup;
-    if (!this.needsBackup) this.#unreachable = 0;
+    if (!this.needsBackup) this.#needsBackupOf = 0;
     this.backedUp = 0;
     const survey = await this.#survey();
     const { files, backups } = survey;
-    const own: (FoundFile & { readonly bytes: number })[] = [];
+    const localFiles: (FoundFile & { readonly bytes: number })[] = [];
     for (const file of files) {
-      if (file.member === nameInFile(member)) own.push({ ...file, bytes: await disk.size(file.path) });
+      if (file.member === nameInFile(member)) localFiles.push({ ...file, bytes: await disk.size(file.path) });
     }
-    const expired = expiredArchiveFiles(own, backups, this.window.since_ms, bytes_max);
-    for (const { path } of own.splice(0, expired)) {
+    const expiredCount = expiredArchiveFiles(localFiles, backups, this.window.since_ms, bytes_max);
+    for (const { path } of localFiles.splice(0, expiredCount)) {
       await disk.remove(path);
       ports.logger.info('old archive file removed', { file: path });
     }
-    this.bytes = bytesOf(own);
-    const { restorable } = expired === 0 ? survey : await this.#survey();
-    const isReached = restorable.some(({ last }) => last >= archived);
+    this.bytes = bytesOf(localFiles);
+    const { restorable } = expiredCount === 0 ? survey : await this.#survey();
+    const isRestorable = restorable.some(({ last }) => last >= archived);
     // The next backup must exist before --archive-bytes removes the changes that follow the newest one.
-    const sinceBackup = own.filter(({ revision }) => revision > (backups.at(-1)?.revision ?? 0));
-    this.#unreachable = isReached && bytesOf(sinceBackup) < bytes_max / 2 ? 0 : archived;
+    const sinceBackup = localFiles.filter(({ revision }) => revision > (backups.at(-1)?.revision ?? 0));
+    const staysRestorable = bytesOf(sinceBackup) < bytes_max / 2;
+    this.#needsBackupOf = isRestorable && staysRestorable ? 0 : archived;
   }
 
   async #survey(): Promise<ArchiveSurvey> {

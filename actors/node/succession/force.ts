@@ -30,7 +30,9 @@ export function clusterToReplace({ ports, settings, state: { cluster }, applied 
   if (given === undefined) return null;
   if (cluster === null) {
     // A node that cannot found a cluster on its own may share its flags with the forced member.
-    if (settings.initial_members.length === 0 || (settings.join && settings.initial_members.length > 1)) return null;
+    const listed = settings.initial_members.length;
+    const cannotFoundAlone = listed === 0 || (settings.join && listed > 1);
+    if (cannotFoundAlone) return null;
     throw rejection("this data directory belongs to no cluster: give a surviving member's --data-dir, or use --join");
   }
   if (ports.identity.lineage.predecessors.some((each) => namesCluster(given, each))) {

@@ -54,7 +54,7 @@ export async function findRunningMember(input: SearchInput, signal: AbortSignal)
 /** Begins to serve. If another cluster has the name, it gets this one's claim, and time to stop if it must. */
 export async function serveUnderName(input: SearchInput, cluster: ClusterId, signal: AbortSignal): Promise<void> {
   const { clientApi, peers, identity, logger } = input.ports;
-  // This node need not yield as `lone`: it cannot serve anyway unless the other cluster stops.
+  // `lone` would make this node yield. There is no need: it does not serve until the other cluster has stopped.
   const claim: NameClaim = { cluster, lineage: identity.lineage, has_leader: false, lone: false };
   const reasonsToStop: Error[] = [];
   const receive = (event: PeerEvent): void => {
@@ -64,6 +64,7 @@ export async function serveUnderName(input: SearchInput, cluster: ClusterId, sig
     if (reason !== null) reasonsToStop.push(yieldError(reason, cluster, other.cluster, from));
   };
   let nameInUse: unknown;
+  // Beside a restored cluster, the old one stops only after it has been without a leader for that long.
   const timeouts = 2 + (claim.lineage.restored ? IDLE_AFTER_TIMEOUTS : 0);
   for await (const _ of rounds(input, timeouts, receive, signal)) {
     if (reasonsToStop[0] !== undefined) throw reasonsToStop[0];

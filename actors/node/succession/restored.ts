@@ -9,7 +9,7 @@ import type { NodePorts } from '../../shared/ports.js';
 
 const FIRST = { index: index(1), term: term(1) };
 
-/** [safety] The member vouches for this state at the bootstrap, so an empty one must never take its place. */
+/** [safety] At the bootstrap the member reports that it has this state, so an empty one must never take its place. */
 export async function openRestored({ kv }: NodePorts, log: LogState, restored: RestoredState): Promise<Index> {
   const damaged = (reason: string): DamagedError =>
     new DamagedError(`the restored state is damaged (${reason}): run \`quorate restore\` again, into a new directory`);

@@ -8,6 +8,7 @@ import type { ArchiveReader } from '../../shared/views/backup-schedule.js';
 
 type Page = ResultBody<'kv.history'>;
 
+/** Adds to each event when it happened, and which user caused it. */
 export async function withStamps(archive: ArchiveReader | undefined, page: Page): Promise<Page> {
   if (archive === undefined) return page;
   const stamps = await archive.stamps(page.events.map(({ kv }) => kv.mod_revision));
@@ -18,9 +19,10 @@ export async function withStamps(archive: ArchiveReader | undefined, page: Page)
   return { ...page, events, archived: true };
 }
 
-/** After this error, a client asks the other members. */
-const unknown = (why: string): QuorateError => new QuorateError('FailedPrecondition', `quorate: ${why}`);
+/** This member's archive cannot tell. After this error, a client asks the other members. */
+const cannotTell = (why: string): QuorateError => new QuorateError('FailedPrecondition', `quorate: ${why}`);
 
+/** The store's revision at a time. `latest` is its revision now. */
 export async function findRevision(
   archive: ArchiveReader | undefined,
   time_ms: number,
@@ -33,10 +35,12 @@ export async function findRevision(
   // [safety] An error of the archive's disk must not pass for one of the store, which ends the node.
   const found = await archive
     .revisionAt(time_ms, latest)
-    .catch((error: Error) => Promise.reject(unknown(error.message)));
-  if (found.revision < latest && (found.next?.late ?? true)) {
+    .catch((error: Error) => Promise.reject(cannotTell(error.message)));
+  // The revision is certain only if the next change is known to be after that time. A late stamp is an upper bound.
+  const isNextExact = found.next?.late === false;
+  if (found.revision < latest && !isNextExact) {
     const known = `at ${momentText(time_ms)} the store was at revision ${found.revision} or later`;
-    throw unknown(`${known}, but the archive has no exact time for the next change; give a revision`);
+    throw cannotTell(`${known}, but the archive has no exact time for the next change; give a revision`);
   }
   return { revision: revision(latest), revision_then: Math.min(found.revision, latest) };
 }

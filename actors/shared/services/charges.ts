@@ -1,4 +1,7 @@
-/** Charges a request to its meters: an estimate when it starts, and what it has cost when it is answered. */
+/**
+ * Charges a request to its meters, the token buckets of `--limits-file`. The bytes of a read are known only after it,
+ * so `reserve` takes an estimate when the request starts, and `settle` corrects that when it has its response.
+ */
 import { pairCost, type Tally } from '../../../common/api/cost.js';
 import type { LimitRules } from '../../../common/api/limit-rules.js';
 import type { KeyValue, OperationResult } from '../../../common/api/store-types.js';
@@ -20,19 +23,22 @@ export function reserve(costs: Costs, now_ms: number): Reservations {
   const reservations = new Map<Meter, number>();
   for (const [meter, amount] of costs) {
     if (meter.name === 'read-bytes-per-second') {
-      const estimate = Math.min(meter.limit, Math.max(meter.last_answer_bytes, amount * meter.limit));
+      // Here `amount` is the least share of the bucket to reserve. A read is assumed to be as large as the last one.
+      const least_bytes = amount * meter.limit;
+      const estimate = Math.min(meter.limit, Math.max(meter.last_answer_bytes, least_bytes));
       meter.take(estimate, now_ms);
       meter.open++;
       reservations.set(meter, estimate);
       continue;
     }
     meter.charge(amount, now_ms);
+    // Nothing is reserved, but `settle` will charge the bytes that the write has examined.
     if (meter.name === 'write-bytes-per-second') reservations.set(meter, 0);
   }
   return reservations;
 }
 
-/** Replaces the estimates by the real cost. Sent bytes count as read; bytes only examined count for a write too. */
+/** Replaces the estimates by the real cost. Bytes that were examined and not sent count for reads and for writes. */
 export function settle(
   rules: LimitRules,
   reservations: Reservations,
@@ -60,7 +66,7 @@ export function settle(
   }
 }
 
-/** Whether the meter's prefix may have only a part of the keys that are sent. */
+/** Whether the response may have keys outside the meter's prefix. The meter then pays only for those inside it. */
 export const paysByKey = ({ scope }: Meter, isOneRange: boolean): boolean =>
   scope.rule.kind === 'prefix' && (scope.isWide || !isOneRange);
 
@@ -75,6 +81,7 @@ export function costsByKey(rules: LimitRules, meters: readonly Meter[], lists: P
     }
   };
   for (const pairs of lists) {
+    // Each sampled pair stands for `stride` pairs.
     const stride = Math.ceil(pairs.length / ROWS_AT_ONCE);
     for (let at = 0; at < pairs.length; at += stride) {
       const pair = pairs[at] as KeyValue;
@@ -84,6 +91,7 @@ export function costsByKey(rules: LimitRules, meters: readonly Meter[], lists: P
   return costs;
 }
 
+/** The key-value pairs in a response. */
 function listsOf({ op, body }: Result): PairLists {
   if (op === 'kv.range') return [body.kvs];
   if (op === 'kv.put') return listsOfOperation({ put: body });
