@@ -13,19 +13,22 @@ export interface TickerInput {
   readonly settings: Pick<NodeSettings, 'tick_ms' | 'event_feed' | 'backup_schedule'>;
 }
 
-/** Actors that are in no hurry get one tick in this many. */
+/** Actors whose work is not urgent get one tick in this many. */
 const SLOW_TICKS = 4;
 
 /** Ticks are most of an idle node's work, so none goes to an actor that has nothing to wait for. */
 function receiversOf({ settings }: TickerInput, number: number, isFlushDue: boolean) {
-  const isSlow = number % SLOW_TICKS === 0;
+  const isSlowTick = number % SLOW_TICKS === 0;
+  // False stands for an actor that does not get this tick.
   return [
     'raft',
     isFlushDue && 'state',
     'requests',
     'peers',
     'members',
-    ...(isSlow ? (['snapshot', 'compactor', 'hashCheck'] as const) : []),
+    isSlowTick && 'snapshot',
+    isSlowTick && 'compactor',
+    isSlowTick && 'hashCheck',
     settings.backup_schedule !== undefined && 'backupSchedule',
     'leaseTicker',
     'coordination',
@@ -42,7 +45,7 @@ export const tickerActor = fromCallback<BeatMessage, TickerInput>(({ input, syst
   let hasUnflushed = false;
   let stopped = false;
 
-  /** A flush costs as much as several puts, and no read waits for it. Only the first after a pause is prompt. */
+  /** A tick makes the state actor flush. That costs as much as several puts, so flushes are SLOW_TICKS apart. */
   const mayFlush = (): boolean => ticks - lastFlushTick >= SLOW_TICKS;
 
   /** Ticks missed in a stall are not made up for. Messages that arrived during it are handled first. */
@@ -67,6 +70,7 @@ export const tickerActor = fromCallback<BeatMessage, TickerInput>(({ input, syst
     }
   };
 
+  // The apply actor reports how many batches wait for a flush.
   receive(({ batches }) => {
     hasUnflushed = batches > 0;
   });

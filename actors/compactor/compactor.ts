@@ -4,11 +4,11 @@
  */
 import { fromCallback } from 'xstate';
 import { type AutoCompaction, beginRetention, retain } from '../../machines/auto-compaction.js';
-import { errorOf, isError } from '../../common/api/errors.js';
+import { errorOf, isError, type QuorateError } from '../../common/api/errors.js';
 import { fillsQuota } from '../../common/operations/status.js';
 import type { Term } from '../../common/raft-types.js';
 import { post } from '../shared/messages/dispatch.js';
-import { logStorageTroubles } from './storage-problems.js';
+import { logStorageProblems } from './storage-problems.js';
 import type { ProposalResult } from '../shared/messages/proposals.js';
 import type { CompactorMessage } from '../shared/messages/compactor.js';
 import type { NodePorts, NodeSettings } from '../shared/ports.js';
@@ -28,25 +28,32 @@ function retentionText(mode: AutoCompaction): string {
   return mode.mode === 'periodic' ? durationText(mode.retention_ms) : counted(mode.retention, 'revision');
 }
 
+/** The error of a proposal that failed, or of applying its entry. */
+function errorIn(outcome: ProposalResult): QuorateError | null {
+  if (!outcome.ok) return outcome.error;
+  const { result } = outcome.entry;
+  return result?.type === 'error' ? errorOf(result.error) : null;
+}
+
 export const compactorActor = fromCallback<CompactorMessage, CompactorInput>(({ receive, input, system }) => {
   const { kv, clock, logger } = input.ports;
   const { auto_compaction: mode, quota_bytes } = input.settings;
-  const logTroubles = logStorageTroubles(input.ports, input.settings);
+  const logProblems = logStorageProblems(input.ports, input.settings);
   const logRules = logIdleRules(input.ports);
+  /** The term in which this member leads, or null. */
   let leading: Term | null = null;
   let retention = beginRetention(mode, clock.now_ms(), kv.status.revision);
   /** The revision to compact at. A follower keeps it: the leader may change before its own compaction is due. */
   let due: number | null = null;
 
-  /** [safety] The proposal names the term it was made in, and is refused in any other. */
+  /** [safety] The proposal names the term it was made in, and is rejected in any other. */
   const propose = (revision: number, term: Term): void => {
     if (revision <= kv.status.compact_revision) return;
     const done = (outcome: ProposalResult): void => {
-      const result = outcome.ok ? outcome.entry.result : null;
-      const error = outcome.ok ? result?.type === 'error' && errorOf(result.error) : outcome.error;
-      // A new leader refuses proposals until its first entry is committed.
+      const error = errorIn(outcome);
+      // A new leader rejects proposals until its first entry is committed.
       if (isError(error, 'NotLeader')) due ??= revision;
-      else if (error instanceof Error) logger.warn('automatic compaction failed', { revision, error: error.message });
+      else if (error !== null) logger.warn('automatic compaction failed', { revision, error: error.message });
       else logger.info('automatic compaction finished', { revision, mode: mode.mode });
     };
     post(system, 'requests', {
@@ -72,10 +79,10 @@ export const compactorActor = fromCallback<CompactorMessage, CompactorInput>(({ 
       return;
     }
     kv.noteAtQuota(fillsQuota(kv.status.db_size, quota_bytes));
-    // Followers count too, so that a new leader knows the sizes at once.
+    // This call makes the store count the prefixes' sizes. Followers do too, so that a new leader knows them at once.
     kv.prefixSizes(rulesOf(input.ports));
-    logTroubles(message.now_ms);
-    // A follower's state may be too old to judge by.
+    logProblems(message.now_ms);
+    // Rules that match no key are logged only by the leader, because a follower's state may be old.
     if (leading !== null) logRules(message.now_ms);
     const [next, revision] = retain(mode, retention, message.now_ms, kv.status.revision);
     retention = next;

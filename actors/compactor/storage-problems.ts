@@ -7,7 +7,7 @@ import { quotaUsed } from '../shared/limits/quota.js';
 const CHECK_EVERY_MS = 1_000;
 
 /** Returns the function to call at each tick. */
-export function logStorageTroubles(
+export function logStorageProblems(
   ports: Pick<NodePorts, 'kv' | 'limits' | 'logger' | 'vitals'>,
   { quota_bytes, election_ticks, tick_ms }: NodeSettings,
 ): (now_ms: number) => void {

@@ -25,142 +25,150 @@ export interface HashCheckInput {
   readonly configuration: Configuration;
 }
 
-interface HashCheckState extends HashCheckInput {
-  readonly system: System;
-  voters: readonly MemberId[];
-  leads: boolean;
-  readonly comparisons: Record<Part, Comparison>;
-  readonly findings: Record<Part, Finding>;
-  /** This member's last report. */
-  report: StateHash;
-  /** When the last comparison of each part was begun here. */
-  readonly begun_ms: Record<Part, number>;
-  compacted: number;
-  /** The revision that is being hashed here, or was last. */
-  hashed: number;
-}
-
 /** Keys are compared at a revision, users and roles at a log index. */
 type Part = 'keys' | 'auth';
 
 export const hashCheckActor = withView({
-  open,
-  view: (state): HashCheckView => ({ isCorrupt: () => isCorrupt(state) }),
-  start: (state) => offerSummary(state.system, 'hashCheck', () => summaryOf(state)),
-  handle,
+  open: (input: HashCheckInput, system) => new HashCheck(input, system),
+  view: (check): HashCheckView => ({ isCorrupt: () => check.isCorrupt }),
+  start: (check) => check.start(),
+  handle: (check, message: HashCheckMessage) => check.handle(message),
 });
 
-function summaryOf(state: HashCheckState): BriefSummary {
-  const { hash_check_ms } = state.settings;
-  const usual = hash_check_ms === 0 ? 'off' : 'scheduled';
-  return {
-    state: isCorrupt(state) ? 'stores differ' : usual,
-    queued: 0,
-    facts: {
-      'compares every': hash_check_ms === 0 ? 'never' : durationText(hash_check_ms),
-      'last hashed revision': state.report.revision || 'none yet',
-    },
-  };
-}
+class HashCheck {
+  #voters: readonly MemberId[];
+  #isLeader = false;
+  readonly #comparisons: Record<Part, Comparison> = { keys: noComparison, auth: noComparison };
+  readonly #findings: Record<Part, Finding> = { keys: 'agreed', auth: 'agreed' };
+  /** This member's last report. */
+  #report: StateHash = { revision: 0, compact_revision: -1, hash: 0 };
+  /** When the last comparison of each part was begun here. */
+  readonly #begun_ms: Record<Part, number>;
+  /** The compacted revision when the keys' last comparison was begun here. A later compaction makes another due. */
+  #compact_revision: number;
+  /** The revision that is being hashed here, or was last. */
+  #hashed_revision = 0;
 
-function open(input: HashCheckInput, system: System): HashCheckState {
-  const now_ms = input.ports.clock.now_ms();
-  return {
-    ...input,
-    system,
-    voters: idsOf(input.configuration),
-    leads: false,
-    comparisons: { keys: noComparison, auth: noComparison },
-    findings: { keys: 'agreed', auth: 'agreed' },
-    report: { revision: 0, compact_revision: -1, hash: 0 },
-    begun_ms: { keys: now_ms, auth: now_ms },
-    compacted: input.ports.kv.flushed.compact_revision,
-    hashed: 0,
-  };
-}
-
-function handle(state: HashCheckState, message: HashCheckMessage): void {
-  switch (message.type) {
-    case 'reportStatus':
-      state.voters = idsOf(message.configuration);
-      state.leads = message.role === 'leader';
-      return;
-    case 'hashed':
-      return note(state, message.from, message.report);
-    case 'tick':
-      compareKeys(state, message.now_ms);
-      return compareAuth(state, message.now_ms);
+  constructor(
+    private readonly input: HashCheckInput,
+    private readonly system: System,
+  ) {
+    const now_ms = input.ports.clock.now_ms();
+    this.#voters = idsOf(input.configuration);
+    this.#begun_ms = { keys: now_ms, auth: now_ms };
+    this.#compact_revision = input.ports.kv.flushed.compact_revision;
   }
-}
 
-const isCorrupt = ({ findings }: HashCheckState): boolean => findings.keys === 'split' || findings.auth === 'split';
-
-function compareKeys(state: HashCheckState, now_ms: number): void {
-  const { revision, compact_revision } = state.ports.kv.flushed;
-  const rest_ms = state.settings.hash_check_ms;
-  const wanted = state.comparisons.keys.revision;
-  // Join a comparison that another member began, once this one has reached its revision.
-  if (wanted > state.hashed && revision >= wanted) void hashKeys(state, wanted);
-  if (!state.leads || state.voters.length < 2 || rest_ms === 0) return;
-  const since_ms = now_ms - state.begun_ms.keys;
-  const isDue = since_ms >= rest_ms || (compact_revision > state.compacted && since_ms >= limits.hash_check_rest_ms);
-  if (!isDue || revision <= state.hashed) return;
-  state.begun_ms.keys = now_ms;
-  state.compacted = compact_revision;
-  void hashKeys(state, revision);
-}
-
-/** If the revision is compacted here, this member skips the comparison. */
-async function hashKeys(state: HashCheckState, wanted: number): Promise<void> {
-  state.hashed = wanted;
-  try {
-    const { hash, hash_revision: revision, compact_revision } = await state.ports.kv.hashKv(wanted);
-    broadcast(state, { revision, compact_revision, hash });
-  } catch (error) {
-    if (!(error instanceof QuorateError)) failIn(state.system, 'requests')(error);
+  get isCorrupt(): boolean {
+    return this.#findings.keys === 'split' || this.#findings.auth === 'split';
   }
-}
 
-/** [safety] Every voter that has users begins comparisons: the leader may be the member that lacks them. */
-function compareAuth(state: HashCheckState, now_ms: number): void {
-  const { ports, settings, voters, self, report } = state;
-  const wanted = state.comparisons.auth.revision;
-  const isDue =
-    ports.kv.auth.isInUse && settings.hash_check_ms > 0 && now_ms - state.begun_ms.auth >= settings.hash_check_ms;
-  if (!isDue && wanted <= (report.auth?.index ?? 0)) return;
-  const auth = voters.length > 1 && voters.includes(self.member.id) && ports.kv.hashAuth(Math.max(wanted, 1));
-  if (!auth) return;
-  state.begun_ms.auth = now_ms;
-  broadcast(state, { auth });
-}
+  start(): void {
+    offerSummary(this.system, 'hashCheck', () => this.#summary());
+  }
 
-function broadcast(state: HashCheckState, news: Partial<StateHash>): void {
-  const own = state.self.member.id;
-  const others = state.voters.filter((voter) => voter !== own);
-  state.report = { ...state.report, ...news };
-  state.ports.peers.sendHash(others, state.report);
-  note(state, own, state.report);
-}
+  handle(message: HashCheckMessage): void {
+    switch (message.type) {
+      case 'reportStatus':
+        this.#voters = idsOf(message.configuration);
+        this.#isLeader = message.role === 'leader';
+        return;
+      case 'hashed':
+        return this.#receive(message.from, message.report);
+      case 'tick':
+        this.#compareKeys(message.now_ms);
+        return this.#compareAuth(message.now_ms);
+    }
+  }
 
-function note(state: HashCheckState, from: MemberId, report: StateHash): void {
-  const { auth } = report;
-  judge(state, 'keys', from, report);
-  if (auth !== undefined) judge(state, 'auth', from, { revision: auth.index, compact_revision: -1, hash: auth.hash });
-}
+  #summary(): BriefSummary {
+    const { hash_check_ms } = this.input.settings;
+    const usual = hash_check_ms === 0 ? 'off' : 'scheduled';
+    return {
+      state: this.isCorrupt ? 'stores differ' : usual,
+      queued: 0,
+      facts: {
+        'compares every': hash_check_ms === 0 ? 'never' : durationText(hash_check_ms),
+        'last hashed revision': this.#report.revision || 'none yet',
+      },
+    };
+  }
 
-function judge(state: HashCheckState, part: Part, from: MemberId, report: StateHash): void {
-  const { comparisons, findings, system } = state;
-  comparisons[part] = receiveHash(comparisons[part], from, report);
-  const found = findingOf(comparisons[part], state.voters, state.self.member.id);
-  if (found === 'open' || found === findings[part]) return;
-  findings[part] = found;
-  const { revision } = comparisons[part];
-  const fields = part === 'keys' ? { revision } : { users_at_index: revision };
-  if (found === 'split') state.ports.logger.error('data inconsistency: state hashes differ, with no majority', fields);
-  post(system, 'backupSchedule', { type: 'compared', corrupt: isCorrupt(state) });
-  if (found !== 'wrong') return;
-  const what = part === 'keys' ? `the keys at revision ${revision}` : `the users and roles at log entry ${revision}`;
-  failIn(system, 'requests')(new DamagedStateError(`store: ${what} differ from those of the majority`));
+  #compareKeys(now_ms: number): void {
+    const { revision, compact_revision } = this.input.ports.kv.flushed;
+    const { hash_check_ms } = this.input.settings;
+    // Join a comparison that another member began, once this one has reached its revision.
+    const compared = this.#comparisons.keys.revision;
+    if (compared > this.#hashed_revision && revision >= compared) void this.#hashKeys(compared);
+
+    // Only the leader begins one: periodically, and after a compaction.
+    if (!this.#isLeader || this.#voters.length < 2 || hash_check_ms === 0) return;
+    const elapsed_ms = now_ms - this.#begun_ms.keys;
+    const hasCompacted = compact_revision > this.#compact_revision;
+    const isDue = elapsed_ms >= hash_check_ms || (hasCompacted && elapsed_ms >= limits.hash_check_rest_ms);
+    if (!isDue || revision <= this.#hashed_revision) return;
+    this.#begun_ms.keys = now_ms;
+    this.#compact_revision = compact_revision;
+    void this.#hashKeys(revision);
+  }
+
+  /** If the revision is compacted here, this member skips the comparison. */
+  async #hashKeys(revision: number): Promise<void> {
+    this.#hashed_revision = revision;
+    try {
+      const { hash, hash_revision, compact_revision } = await this.input.ports.kv.hashKv(revision);
+      this.#broadcast({ revision: hash_revision, compact_revision, hash });
+    } catch (error) {
+      if (!(error instanceof QuorateError)) failIn(this.system, 'requests')(error);
+    }
+  }
+
+  /** [safety] Every voter that has users begins comparisons: the leader may be the member that lacks them. */
+  #compareAuth(now_ms: number): void {
+    const { ports, settings, self } = this.input;
+    const isEnabled = ports.kv.auth.isInUse && settings.hash_check_ms > 0;
+    const isDue = isEnabled && now_ms - this.#begun_ms.auth >= settings.hash_check_ms;
+    const comparedIndex = this.#comparisons.auth.revision;
+    const hasAnotherBegun = comparedIndex > (this.#report.auth?.index ?? 0);
+    if (!isDue && !hasAnotherBegun) return;
+    if (this.#voters.length < 2 || !this.#voters.includes(self.member.id)) return;
+    const auth = ports.kv.hashAuth(Math.max(comparedIndex, 1));
+    if (!auth) return;
+    this.#begun_ms.auth = now_ms;
+    this.#broadcast({ auth });
+  }
+
+  /** Sends this member's report, with the part that is new. */
+  #broadcast(news: Partial<StateHash>): void {
+    const self = this.input.self.member.id;
+    const others = this.#voters.filter((voter) => voter !== self);
+    this.#report = { ...this.#report, ...news };
+    this.input.ports.peers.sendHash(others, this.#report);
+    this.#receive(self, this.#report);
+  }
+
+  #receive(from: MemberId, report: StateHash): void {
+    const { auth } = report;
+    this.#judge('keys', from, report);
+    if (auth !== undefined) this.#judge('auth', from, { revision: auth.index, compact_revision: -1, hash: auth.hash });
+  }
+
+  /** Acts on a new finding: a split is logged, and a state that differs from the majority's is replaced. */
+  #judge(part: Part, from: MemberId, report: StateHash): void {
+    const { ports, self } = this.input;
+    const comparison = receiveHash(this.#comparisons[part], from, report);
+    this.#comparisons[part] = comparison;
+    const finding = findingOf(comparison, this.#voters, self.member.id);
+    if (finding === 'open' || finding === this.#findings[part]) return;
+    this.#findings[part] = finding;
+    const { revision } = comparison;
+    const fields = part === 'keys' ? { revision } : { users_at_index: revision };
+    if (finding === 'split') ports.logger.error('data inconsistency: state hashes differ, with no majority', fields);
+    post(this.system, 'backupSchedule', { type: 'compared', corrupt: this.isCorrupt });
+    if (finding !== 'wrong') return;
+    const what = part === 'keys' ? `the keys at revision ${revision}` : `the users and roles at log entry ${revision}`;
+    failIn(this.system, 'requests')(new DamagedStateError(`store: ${what} differ from those of the majority`));
+  }
 }
 
 const idsOf = ({ voters }: Configuration): readonly MemberId[] => voters.map(({ id }) => id);

@@ -1,130 +1,255 @@
-/** The leader's queue of membership changes: runs the change chart for one at a time, and answers its callers. */
-import { createActor } from 'xstate';
-import { toHex } from '../../common/base/bytes.js';
+/** The leader's queue of membership changes: runs the change chart for one at a time, and responds to its callers. */
+import { type Actor, type AnyActorRef, createActor } from 'xstate';
 import { errorOf, type QuorateError } from '../../common/api/errors.js';
-import { type Configuration, type MemberId, memberId } from '../../common/raft-types.js';
-import { type ChangeEvent, type ChangeResult, resultOf } from '../../machines/members/change.machine.js';
+import { findMember, membersOf } from '../../common/api/members.js';
+import { toHex } from '../../common/base/bytes.js';
+import { type Configuration, type MemberId, memberId, type Term } from '../../common/raft-types.js';
+import {
+  type ChangeEvent,
+  type changeMachine,
+  type ChangeResult,
+  resultOf,
+} from '../../machines/members/change.machine.js';
 import { isNameTaken } from '../../machines/members/joins.js';
-import type { MemberOperation } from '../../machines/members/types.js';
+import { decide } from '../../machines/members/policy.js';
+import type { Intent, MemberOperation } from '../../machines/members/types.js';
 import type { RaftContext } from '../../machines/raft/context.js';
+import { activeConfiguration, applyChange } from '../../machines/raft/membership.js';
 import type { PendingRequest, Result } from '../../transport/ports/client-api.js';
-import { raftNow } from '../shared/views/raft.js';
-import { countFailedPromotion } from '../shared/services/metric-counters.js';
+import { CHANGE_PROPOSAL, post } from '../shared/messages/dispatch.js';
 import { headerOf } from '../shared/responses/header.js';
 import { listMembers } from '../shared/responses/member-list.js';
+import { countFailedPromotion } from '../shared/services/metric-counters.js';
 import { reportsNow } from '../shared/views/peers.js';
-import { type Caller, type Job, type MembersState, viewSince } from './state.js';
+import { raftNow } from '../shared/views/raft.js';
+import type { CommittedMembers } from './committed-members.js';
+import type { MembersContext } from './context.js';
+import type { Learners } from './learners.js';
+import { recentView, type Since, viewSince } from './policy-view.js';
 
 /** Bounds both the jobs in the queue and the callers of one job. */
 const WAITING_MAX = 64;
-/** A change waits this many heartbeats for the answers it needs. */
+/** A change waits this many heartbeats for the responses that it needs. */
 const WAIT_HEARTBEATS = 10;
 
-export function enqueueCommand(state: MembersState, pending: PendingRequest<MemberOperation>): void {
-  const { clock, random, vitals } = state.ports;
-  const { id, request, timeout_ms } = pending;
-  const key = id === null ? null : `${toHex(id.client)}-${id.number}`;
-  const fresh = memberId(BigInt(`0x${toHex(random.bytes(8))}`) || 1n);
-  const answer: PendingRequest['answer'] = (given) => {
-    if (!given.ok && request.op === 'cluster.promote') countFailedPromotion(vitals.counts, given.error);
-    pending.answer(given);
-  };
-  const callers = [{ pending: { ...pending, answer }, deadline_ms: clock.now_ms() + timeout_ms }];
-  enqueue(state, { key, intent: { type: 'command', request, key, fresh }, callers });
+interface Caller {
+  readonly pending: PendingRequest<MemberOperation>;
+  readonly deadline_ms: number;
 }
 
-export function enqueue(state: MembersState, job: Job): void {
-  if (state.serving === null) return fail(job.callers, errorOf('NotLeader'));
-  const same = state.jobs.find(({ key }) => key !== null && key === job.key);
-  if ((same?.callers ?? state.jobs).length >= WAITING_MAX) fail(job.callers, errorOf('RequestTooManyRequests'));
-  else if (same === undefined) state.jobs.push(job);
-  else same.callers = [...same.callers, ...job.callers];
+interface Job {
+  /** Requests with the same key share a job. */
+  readonly key: string | null;
+  readonly intent: Intent;
+  /** Empty if no client has requested it, as for a join. */
+  callers: readonly Caller[];
 }
 
-/** Called at every tick of a serving leader. */
-export function driveChanges(state: MembersState, raft: RaftContext): void {
-  if (state.current !== null) {
-    sendToChange(state, { type: 'observed', view: viewSince(state, raft, state.current.since) });
-  }
-  const [job] = state.jobs;
-  if (state.current !== null || job === undefined) return;
-  const input = { intent: job.intent, wait_ticks: WAIT_HEARTBEATS * state.settings.heartbeat_ticks };
-  const change = createActor(state.machine, { id: 'change', parent: state.actor, input });
-  state.current = { change: change.start(), since: { round: raft.round, commit: raft.hardState.commitIndex } };
+interface Parts {
+  /** The members actor, which is the parent of each change. */
+  readonly parent: AnyActorRef;
+  readonly machine: typeof changeMachine;
+  readonly committed: CommittedMembers;
+  readonly learners: Learners;
 }
 
-export function sendToChange(state: MembersState, event: ChangeEvent): void {
-  const [job] = state.jobs;
-  if (state.current === null || job === undefined) return;
-  state.current.change.send(event);
-  const { status, value, context } = state.current.change.getSnapshot();
-  if (status !== 'done') return;
-  state.current = null;
-  state.jobs.shift();
-  // A caller with a request id retries at the next leader. For any other, this member passes the request on.
-  if (value === 'handedOver' && job.key === null) state.leaving = [...state.leaving, ...job.callers];
-  else finish(state, job, resultOf(value, context), value === 'refused');
-}
+export class Changes {
+  readonly #machine: typeof changeMachine;
+  #term: Term | null = null;
+  /** In order of arrival. `#running` works on the first. */
+  #jobs: Job[] = [];
+  #running: { readonly chart: Actor<typeof changeMachine>; readonly since: Since } | null = null;
+  /** The callers that wait for this member's removal, which it has passed on to the next leader. */
+  #leaving: readonly Caller[] = [];
 
-export function abandonChanges(state: MembersState): void {
-  sendToChange(state, { type: 'interrupted' });
-  for (const { callers } of state.jobs.splice(0)) fail(callers, errorOf('NotLeader'));
-}
-
-/** Times callers out. A command that has not begun is dropped with its last caller. */
-export function expireCallers(state: MembersState, now_ms: number): void {
-  const stillWaits = (caller: Caller): boolean => {
-    if (caller.deadline_ms <= now_ms) fail([caller], errorOf('Timeout', true));
-    return caller.deadline_ms > now_ms;
-  };
-  state.leaving = state.leaving.filter(stillWaits);
-  state.jobs = state.jobs.filter((job, position) => {
-    if (job.callers.length === 0) return true;
-    job.callers = job.callers.filter(stillWaits);
-    return job.callers.length > 0 || (position === 0 && state.current !== null);
-  });
-}
-
-function finish(state: MembersState, { intent, callers }: Job, result: ChangeResult, isRefusal: boolean): void {
-  const { cluster, committed, ports, warnings } = state;
-  if (result.type === 'done') {
-    if (committed !== null) succeed(state, callers, committed, result.member);
-    if (intent.type !== 'join') return;
-    return ports.peers.sendMembership({
-      type: 'join.accepted',
-      cluster,
-      to: intent.node.id,
-      id: result.member,
-      lineage: state.ports.identity.lineage,
+  constructor(
+    private readonly context: MembersContext,
+    private readonly parts: Parts,
+  ) {
+    const { system } = context;
+    this.#machine = parts.machine.provide({
+      actions: {
+        propose: (_, proposal) => {
+          if (proposal === null || this.#term === null) return;
+          post(system, 'raft', { type: 'proposeConfChange', id: CHANGE_PROPOSAL, term: this.#term, ...proposal });
+        },
+        handOver: () => post(system, 'raft', { type: 'transferLeadership', target: null }),
+      },
     });
   }
-  fail(callers, result.error);
-  if (!isRefusal || intent.type === 'advance') return;
-  const reason = result.error.message;
-  if (intent.type === 'command') return warnings.note(reason, [`${intent.request.op} rejected: ${reason}`]);
-  const fields = isNameTaken(reason) ? ({ code: 'name-claimed', member: intent.node.name } as const) : {};
-  warnings.note(reason, [`${intent.node.name} may not join: ${reason}`, fields]);
-  const final = result.final ?? false;
-  ports.peers.sendMembership({ type: 'join.refused', cluster, to: intent.node.id, reason, final });
+
+  /** The term that this member serves as leader, or null. */
+  get term(): Term | null {
+    return this.#term;
+  }
+
+  get size(): number {
+    return this.#jobs.length;
+  }
+
+  get isRunning(): boolean {
+    return this.#running !== null;
+  }
+
+  /** Whether a caller waits for the next leader to remove this member. */
+  get isLeaving(): boolean {
+    return this.#leaving.length > 0;
+  }
+
+  startServing(term: Term): void {
+    this.#term = term;
+  }
+
+  stopServing(): void {
+    this.#term = null;
+    this.send({ type: 'interrupted' });
+    for (const { callers } of this.#jobs.splice(0)) fail(callers, errorOf('NotLeader'));
+  }
+
+  addCommand(pending: PendingRequest<MemberOperation>): void {
+    const { clock, random, vitals } = this.context.ports;
+    const { id, request, timeout_ms } = pending;
+    const key = id === null ? null : `${toHex(id.client)}-${id.number}`;
+    // The id for the member, if the command adds one.
+    const fresh = memberId(BigInt(`0x${toHex(random.bytes(8))}`) || 1n);
+    const answer: PendingRequest['answer'] = (response) => {
+      if (!response.ok && request.op === 'cluster.promote') countFailedPromotion(vitals.counts, response.error);
+      pending.answer(response);
+    };
+    const caller = { pending: { ...pending, answer }, deadline_ms: clock.now_ms() + timeout_ms };
+    this.add(key, { type: 'command', request, key, fresh }, [caller]);
+  }
+
+  add(key: string | null, intent: Intent, callers: readonly Caller[] = []): void {
+    if (this.#term === null) return fail(callers, errorOf('NotLeader'));
+    const same = key === null ? undefined : this.#jobs.find((job) => job.key === key);
+    const waiting = same === undefined ? this.#jobs.length : same.callers.length;
+    if (waiting >= WAITING_MAX) fail(callers, errorOf('RequestTooManyRequests'));
+    else if (same === undefined) this.#jobs.push({ key, intent, callers });
+    else same.callers = [...same.callers, ...callers];
+  }
+
+  /** Called at every tick of a serving leader. */
+  advance(raft: RaftContext): void {
+    this.#addNextSteps(raft);
+    if (this.#running !== null)
+      this.send({ type: 'observed', view: viewSince(this.context, raft, this.#running.since) });
+    const [job] = this.#jobs;
+    if (this.#running !== null || job === undefined) return;
+    const input = { intent: job.intent, wait_ticks: WAIT_HEARTBEATS * this.context.settings.heartbeat_ticks };
+    const chart = createActor(this.#machine, { id: 'change', parent: this.parts.parent, input });
+    this.#running = { chart: chart.start(), since: { round: raft.round, commit: raft.hardState.commitIndex } };
+  }
+
+  /** Passes the event to the running change, and responds to its callers if that ends it. */
+  send(event: ChangeEvent): void {
+    const [job] = this.#jobs;
+    if (this.#running === null || job === undefined) return;
+    this.#running.chart.send(event);
+    const { status, value, context } = this.#running.chart.getSnapshot();
+    if (status !== 'done') return;
+    this.#running = null;
+    this.#jobs.shift();
+    // A caller with a request id retries at the next leader. For any other, this member passes the request on.
+    if (value === 'handedOver' && job.key === null) this.#leaving = [...this.#leaving, ...job.callers];
+    else this.#finish(job, resultOf(value, context), value === 'refused');
+  }
+
+  /** Times callers out. A command that has not begun is dropped with its last caller. */
+  expire(now_ms: number): void {
+    this.#leaving = withoutExpired(this.#leaving, now_ms);
+    this.#jobs = this.#jobs.filter((job, position) => {
+      if (job.callers.length === 0) return true;
+      job.callers = withoutExpired(job.callers, now_ms);
+      const hasBegun = position === 0 && this.#running !== null;
+      return hasBegun || job.callers.length > 0;
+    });
+  }
+
+  /** This member is removed. Responds to the callers that requested it. */
+  confirmLeft(): void {
+    const { configuration } = this.parts.committed;
+    const { id } = this.context.self.member;
+    const callers = this.#leaving;
+    this.#leaving = [];
+    if (configuration === null) return;
+    // The notice of the removal may have arrived before its entry.
+    const withoutSelf = applyChange(configuration, { type: 'remove', member: id }) ?? configuration;
+    this.#succeed(callers, withoutSelf, id);
+  }
+
+  /**
+   * Queues the next step of each join or replacement whose member has caught up. The configuration records what is
+   * left to do, so a new leader carries on where the last one stopped.
+   */
+  #addNextSteps(raft: RaftContext): void {
+    const configuration = activeConfiguration(raft);
+    if (configuration.history === undefined) return;
+    for (const { id, name, unstarted, auto_promote, replaces } of membersOf(configuration)) {
+      const hasNextStep = auto_promote === true || findMember(configuration, replaces) !== undefined;
+      if (unstarted || !hasNextStep) continue;
+      const view = recentView(this.context, raft);
+      if (!view.caughtUp.has(id)) continue;
+      const key = `advance ${id}`;
+      const intent = { type: 'advance', member: id } as const;
+      const decision = decide(view, intent);
+      if (!('error' in decision)) this.add(key, intent);
+      else this.context.warnings.note(key, [`${name} cannot be promoted yet: ${decision.error.message}`]);
+    }
+  }
+
+  #finish({ intent, callers }: Job, result: ChangeResult, isRejected: boolean): void {
+    if (result.type !== 'done') {
+      fail(callers, result.error);
+      if (isRejected) this.#reportRejection(intent, result.error.message, result.final ?? false);
+      return;
+    }
+    const { configuration } = this.parts.committed;
+    if (configuration !== null) this.#succeed(callers, configuration, result.member);
+    if (intent.type !== 'join') return;
+    const { cluster, ports } = this.context;
+    const { lineage } = ports.identity;
+    ports.peers.sendMembership({ type: 'join.accepted', cluster, to: intent.node.id, id: result.member, lineage });
+  }
+
+  /** `final`: a node that asked to join must not ask again. */
+  #reportRejection(intent: Intent, reason: string, final: boolean): void {
+    const { cluster, ports, warnings } = this.context;
+    if (intent.type === 'advance') return;
+    if (intent.type === 'command') return warnings.note(reason, [`${intent.request.op} rejected: ${reason}`]);
+    const fields = isNameTaken(reason) ? ({ code: 'name-claimed', member: intent.node.name } as const) : {};
+    warnings.note(reason, [`${intent.node.name} may not join: ${reason}`, fields]);
+    ports.peers.sendMembership({ type: 'join.refused', cluster, to: intent.node.id, reason, final });
+  }
+
+  /** Responds with the member list. `changed` is the member that the change was about. */
+  #succeed(callers: readonly Caller[], configuration: Configuration, changed: MemberId): void {
+    const { system, cluster, self, settings, ports } = this.context;
+    const hardState = raftNow(system)?.context.hardState;
+    if (hardState === undefined) return fail(callers, errorOf('Stopped', true));
+    const { currentTerm, commitIndex } = hardState;
+    const header = headerOf(cluster, self.member.id, ports.kv.status.revision, currentTerm, commitIndex, ports.kv);
+    const gossip = { reports: reportsNow(system), catchUp: this.parts.learners.progress };
+    const members = listMembers(settings.cluster_name, configuration, gossip);
+    const member = members.find(({ id }) => id === changed);
+    for (const { pending } of callers) {
+      const { op } = pending.request;
+      const respond = (result: Result): void => pending.answer({ ok: true, header, result });
+      if (op !== 'cluster.add' && op !== 'cluster.replace') respond({ op, body: { members } });
+      else if (member !== undefined) respond({ op, body: { member, members } });
+      // A retry, and the member that it added has been removed since.
+      else pending.answer({ ok: true, header, truncated: true });
+    }
+  }
 }
 
-export function succeed(state: MembersState, callers: readonly Caller[], now: Configuration, subject: MemberId): void {
-  const hardState = raftNow(state.system)?.context.hardState;
-  if (hardState === undefined) return fail(callers, errorOf('Stopped', true));
-  const { kv } = state.ports;
-  const { currentTerm, commitIndex } = hardState;
-  const header = headerOf(state.cluster, state.self.member.id, kv.status.revision, currentTerm, commitIndex, kv);
-  const gossip = { reports: reportsNow(state.system), catchUp: state.catchUp };
-  const members = listMembers(state.settings.cluster_name, now, gossip);
-  const member = members.find(({ id }) => id === subject);
-  for (const { pending } of callers) {
-    const { op } = pending.request;
-    const answer = (result: Result): void => pending.answer({ ok: true, header, result });
-    if (op !== 'cluster.add' && op !== 'cluster.replace') answer({ op, body: { members } });
-    else if (member !== undefined) answer({ op, body: { member, members } });
-    // A retry, and the member that it added has been removed since.
-    else pending.answer({ ok: true, header, truncated: true });
-  }
+/** Fails the callers that have timed out, and returns the others. */
+function withoutExpired(callers: readonly Caller[], now_ms: number): readonly Caller[] {
+  return callers.filter((caller) => {
+    if (caller.deadline_ms > now_ms) return true;
+    fail([caller], errorOf('Timeout', true));
+    return false;
+  });
 }
 
 function fail(callers: readonly Caller[], error: QuorateError): void {

@@ -41,7 +41,7 @@ function openPeers(input: PeersInput, system: System) {
     clientUrls: new ClientUrls({ ...input, time: services.time }),
     observer: new Observer(input, system),
     notices: new CommitNotices(ports.clock, (envelopes) => ports.peers.send(envelopes)),
-    waiting: new WaitingReports(self.member.id, ports.clock),
+    waitingReports: new WaitingReports(self.member.id, ports.clock),
     leaderProbe: new LeaderProbe(ports.clock, ports.peers, settings, (event) => post(system, 'raft', event)),
     logLeader: logLeaderChanges(ports),
     logRole: logRoleChanges(ports),
@@ -85,7 +85,7 @@ function handle(state: PeersState, message: PeersMessage): void {
     case 'send':
       return send(state, message.messages);
     case 'waiting':
-      return send(state, state.waiting.take());
+      return send(state, state.waitingReports.take());
     case 'reportStatus':
       return statusChanged(state, message);
     case 'report':
@@ -98,14 +98,14 @@ function handle(state: PeersState, message: PeersMessage): void {
 }
 
 function send({ notices, observer, ports }: PeersState, envelopes: readonly Outgoing[]): void {
-  const leaving = notices.takeSendable(envelopes);
-  observer.sent(leaving);
-  if (leaving.length > 0) ports.peers.send(leaving);
+  const sendable = notices.takeSendable(envelopes);
+  observer.sent(sendable);
+  if (sendable.length > 0) ports.peers.send(sendable);
 }
 
 function statusChanged(state: PeersState, status: EffectOf<'reportStatus'>): void {
   const { configuration, leader } = status;
-  state.waiting.statusChanged(status);
+  state.waitingReports.statusChanged(status);
   state.leaderProbe.statusChanged(status);
   state.observer.statusChanged(status);
   if (configuration !== state.configuration) state.ports.peers.join(state.cluster, configuration);
@@ -161,6 +161,7 @@ function received(state: PeersState, event: PeerEvent): void {
 
 function frameDropped(state: PeersState, reason: string, from: string | undefined): void {
   const { id, name } = state.self.member;
+  // The failure of any actor ends the node.
   const stopNode = failIn(state.system, 'requests');
   if (reason === 'superseded') return stopNode(supersededError(name));
   // [safety] A member that cannot read the log must not go on answering heartbeats as if it could.
@@ -184,7 +185,7 @@ function logLeaderChanges({ logger }: Pick<NodePorts, 'logger'>) {
     const { leader: current, term, role, cause, configuration } = status;
     if (current === leader) return;
     leader = current;
-    const why = cause.why === 'leaderGone' && { why: reasonOf(status) };
+    const why = cause.why === 'leaderGone' ? { why: reasonOf(status) } : {};
     if (current === null)
       return logger.warn('no leader: contact was lost', { code: 'leader-lost', term, role, ...why });
     const name = nameOf(current, configuration);

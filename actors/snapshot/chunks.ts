@@ -15,7 +15,7 @@ const PIPELINED = 'pipelined-';
 export const offerId = (random: Uint8Array): string => PIPELINED + toHex(random);
 
 /** The leader's end. Reads the chunks in order, and keeps those that may be requested again. */
-export class OfferedPieces {
+export class OfferedChunks {
   readonly #kept = new Map<number, Promise<Chunk>>();
   /** How many chunks have been read, or are being read. */
   #count = 0;

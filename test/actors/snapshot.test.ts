@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { createActor, fromCallback, setup } from 'xstate';
 import { post, type System } from '../../actors/shared/messages/dispatch.js';
 import type { MessagesByActor } from '../../actors/shared/messages/addresses.js';
-import { OfferedPieces, offerId, pullAhead } from '../../actors/snapshot/chunks.js';
+import { OfferedChunks, offerId, pullAhead } from '../../actors/snapshot/chunks.js';
 import { snapshotActor } from '../../actors/snapshot/snapshot.js';
 import type { ClusterId, Index, MemberId, Term } from '../../common/raft-types.js';
 import { DiskError } from '../../store/errors.js';
@@ -51,11 +51,11 @@ test('a disk that cannot keep a snapshot ends the node', async () => {
 });
 
 /** Its source fails if it is read twice at once, after its end, or after it was closed. */
-function offerOf(count: number): OfferedPieces {
+function offerOf(count: number): OfferedChunks {
   let read = 0;
   let isBusy = false;
   let isClosed = false;
-  return new OfferedPieces({
+  return new OfferedChunks({
     mark: snapshot,
     size_bytes: count,
     next: async () => {

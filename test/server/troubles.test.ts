@@ -8,7 +8,7 @@ import { logDroppedFrames } from '../../actors/shared/logging/peer-warnings.js';
 import { Departures } from '../../actors/peers/departures.js';
 import { NatsProblems } from '../../actors/shared/services/nats-problems.js';
 import { Observer } from '../../actors/peers/observer.js';
-import { logStorageTroubles } from '../../actors/compactor/storage-problems.js';
+import { logStorageProblems } from '../../actors/compactor/storage-problems.js';
 import { openRuntimeStats } from '../../server/metrics/runtime.js';
 import { routeCertificates } from '../../server/tls/certificate.js';
 import { hostFacts } from '../../server/serve/host-facts.js';
@@ -67,7 +67,7 @@ test('a disk that turns slow shows after three writes, is logged once, and clear
   const { lines, time, logger } = recorder();
   t.mock.method(performance, 'now', () => time.now_ms);
   const vitals = openRuntimeStats();
-  const check = logStorageTroubles({ ...testPorts({ kv: storeAt(1) }), vitals, logger }, testSettings());
+  const check = logStorageProblems({ ...testPorts({ kv: storeAt(1) }), vitals, logger }, testSettings());
   const write = (count: number, took_ms: number): void => {
     for (let n = 0; n < count; n++) {
       const ended = vitals.begin('log');

@@ -1,0 +1,109 @@
+/** The follower's side: pulls an offered snapshot to the disk, and hands it to the log actor to install. */
+import type { EffectOf, Index } from '../../common/raft-types.js';
+import { DiskError } from '../../store/errors.js';
+import { failIn, post, postIfOpen, type System } from '../shared/messages/dispatch.js';
+import type { NodePorts } from '../shared/ports.js';
+import { pullAhead } from './chunks.js';
+
+/** A fetch can be given up at any moment, also while it waits for a chunk that never comes. */
+interface Fetch {
+  readonly offer: EffectOf<'fetchSnapshot'>;
+  /** Ends the wait for the chunk that is being pulled. */
+  giveUp: () => void;
+}
+
+const PULL_TRIES = 5;
+
+export class Fetcher {
+  /** The fetch under way, until its snapshot is handed to the log. Any other fetch stops at its next step. */
+  #current: Fetch | null = null;
+  /** Resolves when the last fetch has ended. Only one fetch at a time writes to the disk. */
+  #ended = Promise.resolve();
+
+  constructor(
+    private readonly ports: Pick<NodePorts, 'snapshots' | 'peers' | 'logger'>,
+    private readonly system: System,
+  ) {}
+
+  /** The last index of the snapshot that is being fetched, or null. */
+  get index(): Index | null {
+    return this.#current?.offer.snapshot.index ?? null;
+  }
+
+  start(offer: EffectOf<'fetchSnapshot'>): void {
+    const { index, size_bytes } = offer.snapshot;
+    const fetch: Fetch = { offer, giveUp: () => undefined };
+    this.ports.logger.info('fetching a snapshot', { from: offer.from, index, size_bytes });
+    this.#current = fetch;
+    this.#ended = this.#ended
+      .then(() => this.#run(fetch))
+      .catch((error: unknown) => {
+        // [safety] A disk error ends the node and is never retried.
+        if (error instanceof DiskError) return failIn(this.system, 'snapshot')(error);
+        if (this.#current === fetch) this.#fail(fetch, error instanceof Error ? error.message : String(error));
+      });
+  }
+
+  /** A snapshot that was fully received is still installed, and Raft is notified as usual. */
+  abandon(): void {
+    const fetch = this.#current;
+    if (fetch === null) return;
+    fetch.giveUp();
+    this.#fail(fetch, 'the member that offered it is no longer the leader');
+  }
+
+  close(): void {
+    this.#current?.giveUp();
+    this.#current = null;
+  }
+
+  #fail({ offer }: Fetch, reason: string): void {
+    const { index } = offer.snapshot;
+    this.#current = null;
+    this.ports.logger.warn('failed to install a snapshot', { index, reason });
+    postIfOpen(this.system, 'snapshot', { type: 'fetchFailed', index, reason });
+  }
+
+  /** [safety] The log makes the snapshot current only after all of it is verified and synced. */
+  async #run(fetch: Fetch): Promise<void> {
+    if (this.#current !== fetch) return;
+    const { snapshot } = fetch.offer;
+    const sink = await this.ports.snapshots.receive();
+    const nextChunk = pullAhead(snapshot, (number) => this.#pull(fetch, number));
+    try {
+      for (;;) {
+        const chunk = await this.#unlessGivenUp(fetch, nextChunk);
+        if (chunk === null) break;
+        await sink.add(chunk);
+      }
+      const received = await sink.finish();
+      if (this.#current !== fetch) return;
+      this.#current = null;
+      this.ports.logger.info('snapshot received', { index: snapshot.index, size_bytes: snapshot.size_bytes });
+      post(this.system, 'log', { type: 'add', items: [{ type: 'install', ...received }] });
+    } catch (error) {
+      await sink.abort();
+      throw error;
+    }
+  }
+
+  /** Not a race against one promise for the whole fetch: before Node.js 26, that promise would keep every chunk. */
+  #unlessGivenUp<T>(fetch: Fetch, start: () => Promise<T>): Promise<T> {
+    return new Promise((resolve, reject) => {
+      fetch.giveUp = () => reject(new Error('the snapshot download was abandoned'));
+      if (this.#current === fetch) start().then(resolve, reject);
+      else fetch.giveUp();
+    });
+  }
+
+  async #pull(fetch: Fetch, number: number): Promise<Uint8Array | null> {
+    const { from, snapshot } = fetch.offer;
+    for (let attempt = 1; ; attempt++) {
+      try {
+        return await this.ports.peers.pull(from, snapshot, number);
+      } catch (error) {
+        if (attempt === PULL_TRIES || this.#current !== fetch) throw error;
+      }
+    }
+  }
+}

@@ -1,0 +1,70 @@
+/** The leader's side: the snapshots that it has offered to followers, and their chunks. */
+import { limits } from '../../common/limits.js';
+import type { MemberId } from '../../common/raft-types.js';
+import type { SnapshotSource } from '../../store/ports.js';
+import { failIn, post, type System } from '../shared/messages/dispatch.js';
+import type { NodePorts } from '../shared/ports.js';
+import { OfferedChunks, offerId } from './chunks.js';
+import { paced } from './pace.js';
+
+interface Offer {
+  readonly to: MemberId;
+  readonly chunks: OfferedChunks;
+  /** When it was made, or when its follower last requested a chunk. */
+  used_ms: number;
+}
+
+export class Offers {
+  readonly #byId = new Map<string, Offer>();
+
+  constructor(
+    private readonly ports: Pick<NodePorts, 'log' | 'clock' | 'random' | 'logger'>,
+    private readonly system: System,
+  ) {}
+
+  get size(): number {
+    return this.#byId.size;
+  }
+
+  /** Raft then sends the offer to the follower. */
+  add(to: MemberId, source: SnapshotSource): void {
+    const { random, clock, logger } = this.ports;
+    const { mark, size_bytes } = source;
+    const id = offerId(random.bytes(8));
+    this.#byId.set(id, { to, chunks: new OfferedChunks(paced(source, to, this.ports)), used_ms: clock.now_ms() });
+    logger.info('snapshot offered', { to, index: mark.index, size_bytes });
+    post(this.system, 'raft', { type: 'snapshot.prepared', to, snapshot: { ...mark, id, size_bytes } });
+  }
+
+  /** Null after the last chunk, and if this member has no such offer for the sender. */
+  chunk(from: MemberId, id: string, number: number): Promise<Uint8Array | null> {
+    const offer = this.#byId.get(id);
+    if (offer?.to !== from) return Promise.resolve(null);
+    offer.used_ms = this.ports.clock.now_ms();
+    return offer.chunks.get(number);
+  }
+
+  drop(to: MemberId): void {
+    this.#closeWhere((offer) => offer.to === to).catch(failIn(this.system, 'snapshot'));
+  }
+
+  dropIdle(now_ms: number): void {
+    const isIdle = (offer: Offer): boolean => now_ms - offer.used_ms >= limits.snapshot_idle_ms;
+    const idle = [...this.#byId.values()].filter(isIdle);
+    if (idle.length === 0) return;
+    this.#closeWhere(isIdle).catch(failIn(this.system, 'snapshot'));
+    for (const { to } of idle) post(this.system, 'raft', { type: 'snapshot.dropped', to });
+  }
+
+  close(): void {
+    this.#closeWhere(() => true).catch((error: unknown) => {
+      this.ports.logger.warn('failed to close a snapshot stream', { error: String(error) });
+    });
+  }
+
+  async #closeWhere(matches: (offer: Offer) => boolean): Promise<void> {
+    const closing = [...this.#byId].filter(([, offer]) => matches(offer));
+    for (const [id] of closing) this.#byId.delete(id);
+    await Promise.all(closing.map(([, { chunks }]) => chunks.close()));
+  }
+}
