@@ -29,7 +29,7 @@ export interface TimedKeepAlive extends KeepAlive {
   readonly loss: Error | undefined;
 }
 
-/** Registered, because a session and its client may come from different copies of the package. */
+/** A registered symbol, because a session and its client may come from different copies of the package. */
 export const SINCE = Symbol.for('quorate.keepAlive.since');
 
 export interface TimedOptions extends KeepAliveOptions {
@@ -46,30 +46,36 @@ interface KeptLease {
   since_ms: number;
   due_ms: number;
   renewing: boolean;
-  over: boolean;
+  /** It was stopped or lost. */
+  isEnded: boolean;
   loss?: Error;
-  readonly listeners: Set<(answer: KeepAliveResponse) => void>;
-  lose(reason: Error): void;
+  readonly listeners: Set<(response: KeepAliveResponse) => void>;
+  resolveLost(reason: Error): void;
 }
 
-/** Renewed at every third of the TTL. */
-const SHARE = 3;
-/** After a failure it is tried again this much later, or sooner where little time is left. */
+const RENEWALS_PER_TTL = 3;
+/** After a failure it is tried again this much later, or sooner if the TTL is short. */
 const RETRY_MS = 200;
 /** Leases that are due within this share of their TTL join the same message. */
-const TOGETHER = 0.1;
+const EARLY_SHARE = 0.1;
 /** Timeout of a renewal while the TTL is unknown, and the upper limit afterwards. */
-const FIRST_TIMEOUT_MS = 5_000;
+const TIMEOUT_MAX_MS = 5_000;
 /** Timers count to 2³¹ milliseconds; a lease may have longer to go. */
 const TIMER_MAX_MS = 86_400_000;
 /** Errors after which a renewal is not retried. */
-const FINAL: ReadonlySet<string> = new Set(['InvalidArgument', 'PermissionDenied', 'Unauthenticated', 'Canceled']);
+const FINAL_CODES: ReadonlySet<string> = new Set([
+  'InvalidArgument',
+  'PermissionDenied',
+  'Unauthenticated',
+  'Canceled',
+]);
 
 interface KeeperState {
   readonly clock: Clock;
   readonly renew: Renew;
   readonly kept: Set<KeptLease>;
   timer: unknown;
+  /** When the timer is due. Infinity without one. */
   armed_ms: number;
 }
 
@@ -88,7 +94,7 @@ function keep(state: KeeperState, id: bigint, options: TimedOptions): TimedKeepA
   const { clock, kept } = state;
   const now_ms = clock.now_ms();
   const ttl_ms = options.ttlMs === undefined ? 0 : ttlMs(options.ttlMs);
-  let resolveLost: KeptLease['lose'] = () => undefined;
+  let resolveLost: KeptLease['resolveLost'] = () => undefined;
   const lost = new Promise<Error>((resolve) => (resolveLost = resolve));
   const listeners: KeptLease['listeners'] = new Set();
   const lease: KeptLease = {
@@ -97,9 +103,9 @@ function keep(state: KeeperState, id: bigint, options: TimedOptions): TimedKeepA
     since_ms: options[SINCE] ?? now_ms,
     due_ms: now_ms,
     renewing: false,
-    over: false,
+    isEnded: false,
     listeners,
-    lose: resolveLost,
+    resolveLost,
   };
   kept.add(lease);
   const unhook = options.signal === undefined ? undefined : onAbort(options.signal, () => drop(state, lease));
@@ -108,13 +114,13 @@ function keep(state: KeeperState, id: bigint, options: TimedOptions): TimedKeepA
   return withJson<TimedKeepAlive>({
     id,
     get alive() {
-      return !lease.over && clock.now_ms() < endOf(lease);
+      return !lease.isEnded && clock.now_ms() < expiryOf(lease);
     },
     get remaining_ms() {
-      return lease.over ? 0 : Math.max(0, endOf(lease) - clock.now_ms());
+      return lease.isEnded ? 0 : Math.max(0, expiryOf(lease) - clock.now_ms());
     },
     get loss() {
-      if (clock.now_ms() >= endOf(lease)) lose(state, lease, lateError(lease));
+      if (clock.now_ms() >= expiryOf(lease)) lose(state, lease, lateError(lease));
       return lease.loss;
     },
     lost,
@@ -133,8 +139,10 @@ function keep(state: KeeperState, id: bigint, options: TimedOptions): TimedKeepA
 
 function arm(state: KeeperState): void {
   let next_ms = Infinity;
-  for (const lease of state.kept)
-    next_ms = Math.min(next_ms, lease.renewing ? endOf(lease) : Math.min(lease.due_ms, endOf(lease)));
+  for (const lease of state.kept) {
+    next_ms = Math.min(next_ms, expiryOf(lease));
+    if (!lease.renewing) next_ms = Math.min(next_ms, lease.due_ms);
+  }
   armFor(state, next_ms);
 }
 
@@ -155,8 +163,8 @@ function armFor(state: KeeperState, next_ms: number): void {
 function renewDue(state: KeeperState): void {
   const { clock, kept } = state;
   const now_ms = clock.now_ms();
-  for (const lease of [...kept]) if (now_ms >= endOf(lease)) lose(state, lease, lateError(lease));
-  const due = [...kept].filter((lease) => !lease.renewing && lease.due_ms - lease.ttl_ms * TOGETHER <= now_ms);
+  for (const lease of [...kept]) if (now_ms >= expiryOf(lease)) lose(state, lease, lateError(lease));
+  const due = [...kept].filter((lease) => !lease.renewing && lease.due_ms - lease.ttl_ms * EARLY_SHARE <= now_ms);
   if (due.some((lease) => lease.due_ms <= now_ms)) {
     for (let at = 0; at < due.length; at += limits.keepalive_leases_max) {
       void renewBatch(state, due.slice(at, at + limits.keepalive_leases_max), now_ms);
@@ -169,51 +177,54 @@ function renewDue(state: KeeperState): void {
 
 async function renewBatch(state: KeeperState, batch: readonly KeptLease[], sent_ms: number): Promise<void> {
   for (const lease of batch) lease.renewing = true;
-  const left_ms = Math.min(...batch.map((lease) => endOf(lease) - sent_ms));
-  const timeoutMs = Math.max(1, Math.min(left_ms, FIRST_TIMEOUT_MS));
+  const left_ms = Math.min(...batch.map((lease) => expiryOf(lease) - sent_ms));
+  const timeoutMs = Math.max(1, Math.min(left_ms, TIMEOUT_MAX_MS));
   const ids = batch.map(({ id }) => id);
   const outcome = await state.renew(ids, { timeoutMs }).then(
     (renewed) => ({ renewed }),
     (error: unknown) => ({ error }),
   );
-  // One lease without the right fails its whole message. Halving finds it, and renews the others.
+  // One lease without permission fails its whole message. Halving finds it, and renews the others.
   if ('error' in outcome && isError(outcome.error, 'PermissionDenied') && batch.length > 1) {
-    for (const half of [batch.slice(0, batch.length >> 1), batch.slice(batch.length >> 1)])
-      void renewBatch(state, half, state.clock.now_ms());
+    const half = Math.floor(batch.length / 2);
+    void renewBatch(state, batch.slice(0, half), state.clock.now_ms());
+    void renewBatch(state, batch.slice(half), state.clock.now_ms());
     return;
   }
   // State is updated before listeners run, so that one that throws does not stop the renewals.
   for (const lease of batch) lease.renewing = false;
-  if ('error' in outcome) for (const lease of batch) fail(state, lease, outcome.error);
-  else batch.forEach((lease, n) => settle(state, lease, outcome.renewed.leases[n]?.ttlMs ?? 0, sent_ms));
+  if ('error' in outcome) for (const lease of batch) noteFailure(state, lease, outcome.error);
+  else batch.forEach((lease, n) => noteRenewed(state, lease, outcome.renewed.leases[n]?.ttlMs ?? 0, sent_ms));
   arm(state);
   if ('renewed' in outcome) for (const lease of batch) notifyListeners(lease, outcome.renewed.header);
 }
 
-function settle(state: KeeperState, lease: KeptLease, ttl_ms: number, sent_ms: number): void {
-  if (lease.over) return;
+function noteRenewed(state: KeeperState, lease: KeptLease, ttl_ms: number, sent_ms: number): void {
+  if (lease.isEnded) return;
   if (ttl_ms === 0) return lose(state, lease, errorOf('LeaseNotFound'));
   lease.ttl_ms = ttl_ms;
   lease.since_ms = sent_ms;
-  lease.due_ms = sent_ms + ttl_ms / SHARE;
+  lease.due_ms = sent_ms + ttl_ms / RENEWALS_PER_TTL;
 }
 
 function notifyListeners(lease: KeptLease, header: ResponseHeader): void {
-  if (lease.over) return;
+  if (lease.isEnded) return;
   for (const listener of [...lease.listeners]) listener(withJson({ header, id: lease.id, ttlMs: lease.ttl_ms }));
 }
 
 /** Retries until the TTL has passed, unless the error is final, as for a closed client or a missing permission. */
-function fail(state: KeeperState, lease: KeptLease, error: unknown): void {
-  if (lease.over) return;
-  if (error instanceof QuorateError && FINAL.has(error.code)) return lose(state, lease, error);
-  const ninth_ms = lease.ttl_ms === 0 ? RETRY_MS : Math.max(1, lease.ttl_ms / SHARE / SHARE);
-  lease.due_ms = state.clock.now_ms() + Math.min(RETRY_MS, ninth_ms);
+function noteFailure(state: KeeperState, lease: KeptLease, error: unknown): void {
+  if (lease.isEnded) return;
+  if (error instanceof QuorateError && FINAL_CODES.has(error.code)) return lose(state, lease, error);
+  // A short lease is retried three times in each interval between renewals.
+  const interval_ms = lease.ttl_ms / RENEWALS_PER_TTL;
+  const pause_ms = lease.ttl_ms === 0 ? RETRY_MS : Math.max(1, interval_ms / 3);
+  lease.due_ms = state.clock.now_ms() + Math.min(RETRY_MS, pause_ms);
 }
 
 /** Stops renewing a lease, and stops the timer after the last one. */
 function drop(state: KeeperState, lease: KeptLease): void {
-  lease.over = true;
+  lease.isEnded = true;
   state.kept.delete(lease);
   if (state.kept.size > 0 || state.timer === null) return;
   state.clock.clearTimeout(state.timer);
@@ -222,13 +233,13 @@ function drop(state: KeeperState, lease: KeptLease): void {
 }
 
 function lose(state: KeeperState, lease: KeptLease, reason: Error): void {
-  if (lease.over) return;
+  if (lease.isEnded) return;
   drop(state, lease);
   lease.loss = reason;
-  lease.lose(reason);
+  lease.resolveLost(reason);
 }
 
-const endOf = (lease: KeptLease): number => (lease.ttl_ms === 0 ? Infinity : lease.since_ms + lease.ttl_ms);
+const expiryOf = (lease: KeptLease): number => (lease.ttl_ms === 0 ? Infinity : lease.since_ms + lease.ttl_ms);
 
 function lateError({ id, ttl_ms }: KeptLease): QuorateError {
   const lease = BigInt.asUintN(64, id).toString(16);

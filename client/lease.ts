@@ -5,7 +5,7 @@ import { checkOptions, type OptionNames } from './arguments/options.js';
 import type { Connection } from './connection/connection.js';
 import { closedClient } from './connection/retry-policy.js';
 import { leaseId, ttlMs } from './convert/requests.js';
-import { toGrant, toKept, toLeases, toTimeToLive } from './convert/responses.js';
+import { toGrant, toRenewed, toLeases, toTimeToLive } from './convert/responses.js';
 import { withJson } from './convert/to-json.js';
 import { openKeeper } from './lease-keepalive.js';
 import type { KeepAliveOptions, KeepAliveResponse, Leases } from './lease-types.js';
@@ -15,7 +15,7 @@ import type { Destination } from './connection/destination.js';
 import { readHeader, createReader, rejectOnThrow, send } from './operation-call.js';
 
 const readGrant = createReader('lease.grant', toGrant);
-const readRenewals = createReader('lease.keepalive', toKept);
+const readRenewals = createReader('lease.keepalive', toRenewed);
 const readTimeToLive = createReader('lease.timetolive', toTimeToLive);
 const readLeases = createReader('lease.list', toLeases);
 

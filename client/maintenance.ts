@@ -20,32 +20,35 @@ const readStatus = createReader('maintenance.status', toStatus);
 const readTraffic = createReader('maintenance.traffic', (_header, body) => body);
 const readHash = createReader('maintenance.hashkv', toHashKv);
 
-const at = (member: string | undefined, options: CallOptions | undefined): CallOptions => ({
+const withMember = (member: string | undefined, options: CallOptions | undefined): CallOptions => ({
   ...options,
   member: member ?? options?.member,
 });
 
 export const createMaintenanceApi = (connection: Connection): Maintenance => ({
   status: (member, options) =>
-    rejectOnThrow(() => send(connection, { op: 'maintenance.status', body: {} }, at(member, options), readStatus)),
+    rejectOnThrow(() =>
+      send(connection, { op: 'maintenance.status', body: {} }, withMember(member, options), readStatus),
+    ),
   hashKv: (member, revision = 0, options) =>
     rejectOnThrow(() => {
       if (!Number.isSafeInteger(revision)) {
         throw badRequest(`client: revision is ${String(revision)}; it must be a whole number`);
       }
-      return send(connection, { op: 'maintenance.hashkv', body: { revision } }, at(member, options), readHash);
+      return send(connection, { op: 'maintenance.hashkv', body: { revision } }, withMember(member, options), readHash);
     }),
-  defragment: (member, options) => call(connection, 'maintenance.defragment', {}, at(member, options)),
-  usage: (member, options) => call(connection, 'maintenance.usage', {}, at(member, options)),
+  defragment: (member, options) => call(connection, 'maintenance.defragment', {}, withMember(member, options)),
+  usage: (member, options) => call(connection, 'maintenance.usage', {}, withMember(member, options)),
   snapshot: (options) => openSnapshot(connection, options),
   moveLeader: (member, options) =>
     typeof member === 'bigint' ? moveToId(connection, member, options) : moveToName(connection, member, options),
 });
 
-/** Merges the traffic of these members. One without an answer is listed as missing. Rejects if the user is refused. */
+/** Merges the traffic of these members. A silent one is listed as missing. Rejects if the user lacks permission. */
 export async function fetchTop(connection: Connection, members: readonly string[], timeoutMs: number): Promise<Top> {
-  const answerOf = async (member: string): Promise<TrafficAnswer> => {
+  const fetchTraffic = async (member: string): Promise<TrafficAnswer> => {
     const options = { member, timeoutMs };
+    // Every version serves this, so it tells an old member from one that is down.
     const status = call(connection, 'maintenance.status', {}, options).catch(() => null);
     try {
       return { member, traffic: await send(connection, { op: 'maintenance.traffic', body: {} }, options, readTraffic) };
@@ -57,7 +60,7 @@ export async function fetchTop(connection: Connection, members: readonly string[
       return { member, reason: isOld ? 'it runs a version before 0.2.0, which does not count traffic' : message };
     }
   };
-  return mergeTraffic(await Promise.all(members.map(answerOf)));
+  return mergeTraffic(await Promise.all(members.map(fetchTraffic)));
 }
 
 const moveToId = (connection: Connection, id: bigint, options?: CallOptions): Promise<MoveLeaderResponse> =>
@@ -91,9 +94,9 @@ async function openSnapshot(connection: Connection, options: SnapshotOptions = {
   options = optionsOf('maintenance.snapshot', options, SNAPSHOT_OPTIONS);
   const { serializable = false, avoid, signal, timeoutMs, onProgress } = options;
   const request: SendRequest = (op, body, member) => {
-    const how = isOptional(op) ? { member, timeoutMs: OPTIONAL_MS } : { member, timeoutMs, signal };
+    const callOptions = isOptional(op) ? { member, timeoutMs: OPTIONAL_MS } : { member, timeoutMs, signal };
     const read = createReader(op, (_, result) => result);
-    return rejectOnThrow(() => send(connection, { op, body } as Request, how, read));
+    return rejectOnThrow(() => send(connection, { op, body } as Request, callOptions, read));
   };
   const { member, file, chunks, end } = await openDownload(request, {
     clock: connection.state.clock,
@@ -107,7 +110,7 @@ async function openSnapshot(connection: Connection, options: SnapshotOptions = {
   return { member, ...rest, sizeBytes: size_bytes, close: end, [Symbol.asyncIterator]: chunks };
 }
 
-/** Of the members that can save a snapshot; undefined if none answers. */
+/** The member that has applied the most, among those that can save a snapshot. Undefined if none responds. */
 async function mostAdvancedMember(connection: Connection, options: SnapshotOptions): Promise<string | undefined> {
   const { signal, timeoutMs, avoid = [] } = options;
   const list = (member?: string) =>
@@ -119,10 +122,10 @@ async function mostAdvancedMember(connection: Connection, options: SnapshotOptio
     return list(leaderless.name);
   });
   const statusOf = async (member: string) => {
-    const how = { signal, timeoutMs: OPTIONAL_MS, member };
-    // This ends nothing. A member of a version without snapshots does not answer it.
-    await call(connection, 'snapshot.end', { id: '' }, how);
-    return call(connection, 'maintenance.status', {}, how);
+    const callOptions = { signal, timeoutMs: OPTIONAL_MS, member };
+    // This ends no snapshot. It only filters out members of a version without snapshots, which do not respond.
+    await call(connection, 'snapshot.end', { id: '' }, callOptions);
+    return call(connection, 'maintenance.status', {}, callOptions);
   };
   const candidates = members.filter(({ name, state }) => name !== '' && state !== 'joining' && !avoid.includes(name));
   const statuses = await Promise.all(candidates.map(({ name }) => statusOf(name).catch(() => [])));

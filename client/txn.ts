@@ -75,8 +75,9 @@ function compareOf(made: Comparison): Compare {
   return found;
 }
 
-type Given = Pick<Compare, 'version' | 'create_revision' | 'mod_revision' | 'value' | 'lease'>;
-const nothing: Given = { version: 0, create_revision: 0, mod_revision: 0, value: EMPTY, lease: 0n };
+/** What the stored key is compared with. A comparison sets the one field of its target. */
+type Operand = Pick<Compare, 'version' | 'create_revision' | 'mod_revision' | 'value' | 'lease'>;
+const ZERO_OPERAND: Operand = { version: 0, create_revision: 0, mod_revision: 0, value: EMPTY, lease: 0n };
 
 /** `stored ⟨result⟩ given`: each says what must be true of what is stored. */
 export interface Comparable<T> {
@@ -90,12 +91,12 @@ export interface Comparable<T> {
   notEqual(given: T): Comparison;
 }
 
-function comparable<T>(key: Bytes, target: CompareTarget, give: (given: T) => Partial<Given>): Comparable<T> {
+function comparable<T>(key: Bytes, target: CompareTarget, toOperand: (given: T) => Partial<Operand>): Comparable<T> {
   const bytes = toBytes('the key', key);
   const make =
     (result: CompareResult) =>
     (given: T): Comparison =>
-      comparisonOf({ key: bytes, range_end: EMPTY, target, result, ...nothing, ...give(given) });
+      comparisonOf({ key: bytes, range_end: EMPTY, target, result, ...ZERO_OPERAND, ...toOperand(given) });
   return { equals: make('equal'), greater: make('greater'), less: make('less'), notEqual: make('not_equal') };
 }
 
@@ -122,8 +123,8 @@ export const keyMissing = (key: Bytes): Comparison => compare.version(key).equal
 
 /* ---- the builder ----------------------------------------------------------------------------------------------- */
 
-const txnOf = (all: readonly Comparison[], success: readonly Op[], failure: readonly Op[]): TxnRequest => ({
-  compare: listOf('the list of comparisons', all).map(compareOf),
+const txnOf = (comparisons: readonly Comparison[], success: readonly Op[], failure: readonly Op[]): TxnRequest => ({
+  compare: listOf('the list of comparisons', comparisons).map(compareOf),
   success: listOf('the list of operations', success).map(operationOf),
   failure: listOf('the list of operations', failure).map(operationOf),
 });
@@ -134,7 +135,7 @@ export type Commit = (request: TxnRequest, options: CallOptions | undefined) => 
 const parts = ['if', 'then', 'else', 'commit'] as const;
 
 export function txnBuilder(commit: Commit): TxnBuilder {
-  let all: readonly Comparison[] = [];
+  let comparisons: readonly Comparison[] = [];
   let success: readonly Op[] = [];
   let failure: readonly Op[] = [];
   let last = -1;
@@ -148,7 +149,7 @@ export function txnBuilder(commit: Commit): TxnBuilder {
   const builder: TxnBuilder = {
     if: (...given) => {
       begin('if');
-      all = given;
+      comparisons = given;
       return builder;
     },
     then: (...given) => {
@@ -165,7 +166,7 @@ export function txnBuilder(commit: Commit): TxnBuilder {
     },
     commit: async (options) => {
       begin('commit');
-      return commit(txnOf(all, success, failure), options);
+      return commit(txnOf(comparisons, success, failure), options);
     },
   };
   return builder;

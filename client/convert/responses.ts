@@ -47,7 +47,7 @@ export const toGrant = (header: ResponseHeader, { id, ttl_ms }: ResultBody<'leas
     ttlMs: ttl_ms,
   });
 
-export const toKept = (header: ResponseHeader, result: ResultBody<'lease.keepalive'>): Renewed => ({
+export const toRenewed = (header: ResponseHeader, result: ResultBody<'lease.keepalive'>): Renewed => ({
   header,
   leases: result.leases.map(({ id, ttl_ms }) => ({ id, ttlMs: ttl_ms })),
 });
@@ -120,11 +120,11 @@ export const toTxn = (header: ResponseHeader, result: TxnResult): TxnResponse =>
 });
 
 function toOperation(outer: ResponseHeader, result: OperationResult): OpResponse {
-  const at = (revision: number): ResponseHeader => withJson({ ...outer, revision });
-  if ('range' in result) return { type: 'get', ...toGet(at(result.range.revision), result.range) };
-  if ('put' in result) return withJson({ type: 'put', ...toPut(at(result.put.revision), result.put) });
-  if ('delete' in result) return { type: 'delete', ...toDelete(at(result.delete.revision), result.delete) };
-  return { type: 'txn', ...toTxn(at(result.txn.revision), result.txn) };
+  const headerAt = (revision: number): ResponseHeader => withJson({ ...outer, revision });
+  if ('range' in result) return { type: 'get', ...toGet(headerAt(result.range.revision), result.range) };
+  if ('put' in result) return withJson({ type: 'put', ...toPut(headerAt(result.put.revision), result.put) });
+  if ('delete' in result) return { type: 'delete', ...toDelete(headerAt(result.delete.revision), result.delete) };
+  return { type: 'txn', ...toTxn(headerAt(result.txn.revision), result.txn) };
 }
 
 export const toStatus = (header: ResponseHeader, result: StatusResult): StatusResponse =>

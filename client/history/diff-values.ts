@@ -79,7 +79,10 @@ function changedRuns(before: Uint8Array, after: Uint8Array): ByteChange[] {
   for (let offset = 0; offset < before.length; offset++) {
     if (before[offset] === after[offset]) continue;
     let end = offset + 1;
-    for (let at = end; at < Math.min(before.length, end + GAP_BYTES); at++) if (before[at] !== after[at]) end = at + 1;
+    // Each further difference within the gap extends the run.
+    for (let at = end; at < Math.min(before.length, end + GAP_BYTES); at++) {
+      if (before[at] !== after[at]) end = at + 1;
+    }
     changes.push({ offset, before: before.subarray(offset, end), after: after.subarray(offset, end) });
     offset = end;
   }

@@ -12,7 +12,7 @@ export interface Edit {
   readonly added: number;
 }
 
-/** What is left for all the lists of one value. Work is counted, not timed, so that results can be repeated. */
+/** The comparisons left for all lists of one value. They are counted, not timed, so that results can be repeated. */
 export interface Budget {
   comparisons: number;
 }
@@ -37,29 +37,30 @@ export function editsBetween(before: readonly number[], after: readonly number[]
   const edits: Edit[] = [];
   let nextBefore = 0;
   let nextAfter = 0;
-  const keep = (inBefore: number, inAfter: number): void => {
-    if (inBefore > nextBefore || inAfter > nextAfter) {
-      edits.push({ before: nextBefore, after: nextAfter, removed: inBefore - nextBefore, added: inAfter - nextAfter });
-    }
-    nextBefore = inBefore + 1;
-    nextAfter = inAfter + 1;
+  /** Records two equal items. All that lies between them and the previous two is one edit. */
+  const keep = (beforeIndex: number, afterIndex: number): void => {
+    const removed = beforeIndex - nextBefore;
+    const added = afterIndex - nextAfter;
+    if (removed > 0 || added > 0) edits.push({ before: nextBefore, after: nextAfter, removed, added });
+    nextBefore = beforeIndex + 1;
+    nextAfter = afterIndex + 1;
   };
   // An item that only one list has cannot be kept. Leaving those out makes most large changes cheap.
-  const left = indexesOfShared(before, after);
-  const right = indexesOfShared(after, before);
+  const sharedBefore = indexesOfShared(before, after);
+  const sharedAfter = indexesOfShared(after, before);
+  // The package counts positions within these two lists.
+  const inBefore = (position: number): number => sharedBefore[position] as number;
+  const inAfter = (position: number): number => sharedAfter[position] as number;
+  const areEqual = (left: number, right: number): boolean => {
+    if (budget.comparisons <= 0) throw SPENT;
+    budget.comparisons--;
+    return before[inBefore(left)] === after[inAfter(right)];
+  };
+  const keepRun = (count: number, left: number, right: number): void => {
+    for (let n = 0; n < count; n++) keep(inBefore(left + n), inAfter(right + n));
+  };
   try {
-    diffSequences(
-      left.length,
-      right.length,
-      (l, r) => {
-        if (budget.comparisons <= 0) throw SPENT;
-        budget.comparisons--;
-        return before[left[l] as number] === after[right[r] as number];
-      },
-      (count, l, r) => {
-        for (let n = 0; n < count; n++) keep(left[l + n] as number, right[r + n] as number);
-      },
-    );
+    diffSequences(sharedBefore.length, sharedAfter.length, areEqual, keepRun);
   } catch (error) {
     if (error !== SPENT) throw error;
   }

@@ -61,7 +61,9 @@ function readNode(reader: Reader, depth: number): JsonNode {
   if ((first === '[' || first === '{') && depth < DEPTH_MAX) return readContainer(reader, depth);
   reader.at = valueEnd(reader.text, from);
   const text = reader.text.slice(from, reader.at);
-  return { id: reader.numberOf(first === '"' ? `"${stringOf(text)}` : text), text };
+  // An id is the number of a canonical text, whose first character keeps strings, arrays and objects apart.
+  const canonical = first === '"' ? `"${stringOf(text)}` : text;
+  return { id: reader.numberOf(canonical), text };
 }
 
 function readContainer(reader: Reader, depth: number): JsonNode {
@@ -75,7 +77,15 @@ function readContainer(reader: Reader, depth: number): JsonNode {
   }
   reader.at++; // the closing bracket
   const text = reader.text.slice(from, reader.at);
-  if (text.startsWith('[')) return { id: reader.numberOf(`a${parts.map(({ id }) => id).join()}`), text, items: parts };
+  return text.startsWith('[') ? arrayNode(reader, text, parts) : objectNode(reader, text, parts);
+}
+
+function arrayNode(reader: Reader, text: string, items: readonly JsonNode[]): JsonNode {
+  const ids = items.map(({ id }) => id);
+  return { id: reader.numberOf(`a${ids.join()}`), text, items };
+}
+
+function objectNode(reader: Reader, text: string, parts: readonly JsonNode[]): JsonNode {
   const fields = new Map<string, JsonNode>();
   const pairs: string[] = [];
   for (let n = 0; n < parts.length; n += 2) {
@@ -84,7 +94,8 @@ function readContainer(reader: Reader, depth: number): JsonNode {
     fields.set(stringOf(name.text), value);
     pairs.push(`${name.id}:${value.id}`);
   }
-  if (fields.size < pairs.length) return { id: reader.numberOf(`o${pairs.join()}`), text };
+  const repeatsName = fields.size < pairs.length;
+  if (repeatsName) return { id: reader.numberOf(`o${pairs.join()}`), text };
   return { id: reader.numberOf(`o${pairs.sort().join()}`), text, fields };
 }
 

@@ -8,7 +8,7 @@ import type { GetRange } from './readable.js';
 
 const FIRST_READ_KEYS = 4;
 const SLASH = 0x2f;
-/** Both ends of a longer name may not fit in one request. */
+/** A range request for a longer name, which has the name twice, may exceed the limit on requests. */
 const SHORT_NAME_BYTES = 256 * 1024;
 
 export interface Range {
@@ -77,6 +77,7 @@ function childOf(kv: KeyValue, prefixLength: number): Child {
   return { start, end: prefixEnd(start), kv: null };
 }
 
+/** The keys of one subfolder are adjacent, and give the same child. */
 const distinct = (children: readonly Child[]): Child[] =>
   children.filter((child, at) => {
     const previous = children[at - 1];

@@ -1,4 +1,4 @@
-/** Narrows the range reads of a listing to what its user may read. A cluster refuses a range that is partly denied. */
+/** Narrows the range reads of a listing to what its user may read. A cluster denies a range unless all is readable. */
 import type { CallOptions, Client, GetOptions, GetResponse, KeyValue } from '../types.js';
 import { isError } from '../../common/api/errors.js';
 import { fromName, normalize, type Span, spanOf } from '../../common/api/ranges.js';
@@ -27,7 +27,9 @@ export class Readable {
     const name = this.user();
     const { auth } = this.client;
     const roles =
-      name === undefined ? [ROOT] : await auth.userGet(name, { timeoutMs }).then(({ roles }) => roles, ifGone);
+      name === undefined
+        ? [ROOT]
+        : await auth.userGet(name, { timeoutMs }).then(({ roles }) => roles, rootIfAuthDisabled);
     if (roles.includes(ROOT)) {
       this.#spans = null;
       return;
@@ -37,7 +39,7 @@ export class Readable {
     this.#spans = normalize(granted.map(({ key, rangeEnd }) => ({ key, range_end: rangeEnd }))).map(spanOf);
   }
 
-  /** The permissions may have shrunk, or the client may have logged in only for this read. */
+  /** Retries once after a denial: the permissions may have shrunk, or the client may just have logged in. */
   readonly get: GetRange = (key, options) =>
     this.#getWithin(key, options).catch(async (error: unknown) => {
       if (!isError(error, 'PermissionDenied')) throw error;
@@ -49,10 +51,10 @@ export class Readable {
     if (this.#spans === undefined) await this.refresh(options.timeoutMs);
     const { kv } = this.client;
     if (this.#spans === null || this.#spans === undefined) return kv.get(key, options);
-    const parts = within(this.#spans, spanOf({ key, range_end: options.rangeEnd }));
+    const parts = intersect(this.#spans, spanOf({ key, range_end: options.rangeEnd }));
     const read = ({ from, to }: Span, limit?: number) =>
       kv.get(bytesOf(from), { ...options, rangeEnd: bytesOf(to), limit });
-    // Every client may have the header of this read.
+    // The response needs a header even if no part is readable, and every user may make this read.
     const { header } = await kv.get(NUL, {
       serializable: options.serializable,
       timeoutMs: options.timeoutMs,
@@ -75,16 +77,19 @@ export class Readable {
   };
 }
 
-/** A caller is told that it does not exist only while auth is disabled. */
-function ifGone(error: unknown): readonly string[] {
+/** The client's own user can be missing only while auth is disabled, and then it may read everything. */
+function rootIfAuthDisabled(error: unknown): readonly string[] {
   if (isError(error, 'UserNotFound')) return [ROOT];
   throw error;
 }
 
-const within = (spans: readonly Span[], wanted: Span): Span[] =>
-  spans
-    .map(({ from, to }) => ({ from: from > wanted.from ? from : wanted.from, to: to < wanted.to ? to : wanted.to }))
-    .filter(({ from, to }) => from < to);
+function intersect(spans: readonly Span[], wanted: Span): Span[] {
+  const clipped = spans.map(({ from, to }) => ({
+    from: from > wanted.from ? from : wanted.from,
+    to: to < wanted.to ? to : wanted.to,
+  }));
+  return clipped.filter(({ from, to }) => from < to);
+}
 
-/** The end of a span that has none is no byte. */
+/** A span's bounds have one character for each byte. An open end is a character above 0xff, and NUL on the wire. */
 const bytesOf = (bound: string): Uint8Array => (bound.charCodeAt(0) > 0xff ? NUL : fromName(bound));

@@ -49,17 +49,14 @@ async function* changesOf(
   keys: string,
   signal: AbortSignal | undefined,
 ): AsyncGenerator<LivenessChange> {
-  for await (const { changes } of mirror(client, {
-    key: keys,
-    prefix: true,
-    decode: () => ({ value: null }),
-    signal,
-  })) {
+  const steps = mirror(client, { key: keys, prefix: true, decode: () => ({ value: null }), signal });
+  for await (const { changes } of steps) {
     for (const { key, before, now, cause } of changes) {
       const name = key.slice(keys.length);
-      if (before === undefined) yield { name, what: 'appeared' };
       // After a compaction the cause is unknown, and a missing name counts as dead.
-      else if (now === undefined) yield { name, what: cause === 'user' || cause === 'lease revoked' ? 'left' : 'died' };
+      const hasLeft = cause === 'user' || cause === 'lease revoked';
+      if (before === undefined) yield { name, what: 'appeared' };
+      else if (now === undefined) yield { name, what: hasLeft ? 'left' : 'died' };
     }
   }
 }

@@ -71,16 +71,17 @@ export function createServiceRegistry(client: Client, service: string, options: 
     async *watch(given) {
       const { signal } = optionsOf('watch', given, SIGNAL_OPTION);
       const endpoints = new Map<string, Endpoint>();
-      let isDue = true;
+      // The first list is yielded even if it is empty.
+      let hasChanged = true;
       for await (const { changes } of mirror(client, { key: prefix, prefix: true, decode, signal })) {
         for (const { key, now } of changes) {
           const endpoint = validOnly(now, options)?.value;
           const wasListed = endpoints.delete(key);
-          if (wasListed || endpoint !== undefined) isDue = true;
+          if (wasListed || endpoint !== undefined) hasChanged = true;
           if (endpoint !== undefined) endpoints.set(key, endpoint);
         }
-        if (isDue) yield [...endpoints.values()].sort((a, b) => (a.id < b.id ? -1 : 1));
-        isDue = false;
+        if (hasChanged) yield [...endpoints.values()].sort((a, b) => (a.id < b.id ? -1 : 1));
+        hasChanged = false;
       }
     },
   };

@@ -17,7 +17,9 @@ export class Shutdown {
   readonly #roundTrip_ms: () => number;
   readonly #begun = new AbortController();
   readonly #onIdle = new Set<() => void>();
+  /** The number of promises that `close` waits for. */
   #pending = 0;
+  /** When a grace period last ran out. */
   #expired_ms = -Infinity;
 
   constructor(clock: ClientClock, roundTrip_ms = (): number => 0) {

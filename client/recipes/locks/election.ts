@@ -53,7 +53,7 @@ const isCandidate = ({ key, lease, version }: KeyValue): boolean =>
  */
 export function createElection(session: Session, prefix: string, options: RecipeOptions = {}): Election {
   checkSession('createElection', session, prefix);
-  return electionOf(session, prefix, options).election;
+  return createCandidate(session, prefix, options).election;
 }
 
 /** Resumes a leadership that an earlier run won with the same lease. `resumed` is its key and fencing token. */
@@ -65,12 +65,12 @@ export function resumeElection(
 ): Election {
   checkSession('resumeElection', session, prefix);
   objectOf('the leadership to resume', resumed);
-  const { election, contender } = electionOf(session, prefix, options);
+  const { election, contender } = createCandidate(session, prefix, options);
   contender.resume({ key: resumed.key, revision: resumed.fencingToken });
   return election;
 }
 
-function electionOf(session: Session, prefix: string, options: RecipeOptions) {
+function createCandidate(session: Session, prefix: string, options: RecipeOptions) {
   options = optionsOf('an election', options, RECIPE_OPTIONS);
   const key = keyUnder(prefix, session);
   const candidate = { client: session.client, lease: session.lease, isContender: isCandidate };
@@ -91,10 +91,15 @@ function electionOf(session: Session, prefix: string, options: RecipeOptions) {
     value = newValue;
     return (await contender.contend(true, wait)).revision;
   };
-  return { election: electionBy(session, prefix, contender, campaign), contender };
+  return { election: createElectionApi(session, prefix, contender, campaign), contender };
 }
 
-function electionBy(session: Session, prefix: string, contender: Contender, campaign: Election['campaign']): Election {
+function createElectionApi(
+  session: Session,
+  prefix: string,
+  contender: Contender,
+  campaign: Election['campaign'],
+): Election {
   const { client } = session;
   const election: Omit<Election, keyof Closing> = {
     get key() {
