@@ -101,14 +101,16 @@ async function sendChunks(link: ClientLink, request: Outgoing, timeout_ms: numbe
   const chunks = cutIntoChunks(request.body, link, uplink);
   const failures: (LinkMessage | Error)[] = [];
   const sendChunk = async (body: Uint8Array, headers: Outgoing['headers']): Promise<void> => {
-    const flight = upload.sent(body.length);
+    // The trial chunk is too small to count against the window, or to show what the link carries.
+    const flight = uplink.hasReachedSession ? upload.sent(body.length) : undefined;
     const response = await link.request(subject, body, headers, timeout_ms).catch((error: Error) => error);
     if (isAnyError(response) || response.headers.has(headerNames.error)) {
       failures.push(response);
       return uplink.notify();
     }
     uplink.noteSessionReached();
-    upload.acknowledged(flight);
+    if (flight === undefined) uplink.notify();
+    else upload.acknowledged(flight);
     if (!upload.isEnded) sender.progressed?.();
   };
   const isStopped = (): boolean => failures.length > 0 || upload.isEnded;
