@@ -52,6 +52,7 @@ const standard = [
 
 /** These lie in the folders above, but are left to `npm run test:all`. */
 const needsAnotherProgram = [
+  'cli/up-mac.',
   'transport/http2/h2spec.',
   'conformance/etcd.',
   'inspector/page.',

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Header } from '../../common/api/store-types.js';
-import { errorOf } from '../../common/api/errors.js';
+import { errorOf, isError } from '../../common/api/errors.js';
 import { defaultPut, defaultRange } from '../../common/api/default-requests.js';
 import { type ClusterId, memberId, revision, term, type Term } from '../../common/raft-types.js';
 import type { Answer, PendingRequest, ClientApi, FeedEvent, Request } from '../../transport/ports/client-api.js';
@@ -283,7 +283,8 @@ export function clientApiSuite(name: string, begin: () => Promise<ClientApiWorld
       }
       const body = encodeRequest(range(fixture.world.max_payload), 'msgpack');
       const refused = decodeAnswer('kv.range', (await ask(clusterSubject(cluster, 'kv.range'), body)).body);
-      assert.deepEqual(refused, { ok: false, error: errorOf('AnswerTooLarge') });
+      assert.ok(!refused.ok && isError(refused.error, 'AnswerTooLarge'));
+      assert.match(String(refused.error.cause), /set Quorate-Pieces: yes/);
       const deleted = await ask(clusterSubject(cluster, 'kv.delete'), text('{"key":"k","prev_kv":true}'));
       assert.deepEqual(decodeAnswer('kv.delete', deleted.body), {
         ok: true,
