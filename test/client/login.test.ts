@@ -62,6 +62,16 @@ for (const reply of ['AuthNotEnabled', 'noResponders'] as const) {
   });
 }
 
+test('a connection that is given a principal sends its token with a call that names none', async () => {
+  const link = scriptedLink();
+  const options = { link, clock: manualClock(), random: sameChance };
+  const principal = principalOf(tokenNumber(7));
+  const client = createClient(await openConnection(options, () => assert.fail(), { principal }));
+  follow(client.kv.get('a'));
+  await turn();
+  assert.equal(tokenOf(link.sent[0]), tokenNumber(7));
+});
+
 test('a wrong password fails connect, and a full queue of logins does not', async () => {
   await assert.rejects(loggedIn('AuthFailed'), { message: errors.AuthFailed.message });
   const { connection } = await loggedIn('RequestTooManyRequests', 'RequestTooManyRequests');
