@@ -22,6 +22,7 @@ const ls: Run<unknown> = async (context, [prefix = '', ...rest]) => {
   const { terminal } = context;
   const { listFolder } = await import('../cluster/list-folder.js');
   const print = await context.printer(entriesOutput);
+  terminal.promptOnStderr();
   terminal.exitWhenOutputCloses(exitCodes.success);
   // A table and a JSON document are printed whole.
   const gathered: FolderEntry[] = [];

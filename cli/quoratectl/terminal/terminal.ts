@@ -12,6 +12,8 @@ export interface Terminal extends Input {
   readonly complain: (text: string) => void;
   /** Reads a line, which a terminal does not show. A prompt goes to the output, as in etcdctl; it may be empty. */
   readSecret(prompt: string): Promise<string>;
+  /** From now on, prompts go to standard error, so that they do not spoil an output that is data. */
+  promptOnStderr(): void;
   /** Writes everything that was passed to `out`. */
   flush(): void;
   /** Flushes, and waits until the reader has taken it, so that a long output does not gather in memory. */
@@ -42,6 +44,7 @@ export function processTerminal(): Terminal & { close(): void } {
   };
   const input = createInput(next);
   let readHidden: ReturnType<typeof hiddenInput> | undefined;
+  let promptsOnStderr = false;
   const output = standardOutput();
   let chunks: (string | Uint8Array)[] = [];
   const flush = (): void => {
@@ -71,10 +74,15 @@ export function processTerminal(): Terminal & { close(): void } {
       flush();
       process.stderr.write(text);
     },
+    promptOnStderr: () => {
+      promptsOnStderr = true;
+    },
     readSecret: async (prompt) => {
       const show = (text: string): void => {
-        if (prompt !== '') chunks.push(text);
         flush();
+        if (prompt === '') return;
+        if (promptsOnStderr) process.stderr.write(text);
+        else output.write(Buffer.from(text));
       };
       try {
         if (process.stdin.isTTY) {

@@ -19,6 +19,7 @@ export function scriptedTerminal(stdin: string | Buffer = ''): ScriptedTerminal 
     void out.push(typeof chunk === 'string' ? Buffer.from(chunk) : chunk);
   const complain = (text: string): void => void (complaints += text);
   const input = createInput(async () => chunks.shift());
+  let showPrompt: (text: string) => void = notify;
   return {
     out: notify,
     complain,
@@ -31,8 +32,11 @@ export function scriptedTerminal(stdin: string | Buffer = ''): ScriptedTerminal 
     flush: () => undefined,
     drain: () => Promise.resolve(),
     ...input,
+    promptOnStderr: () => {
+      showPrompt = complain;
+    },
     readSecret: (prompt) => {
-      if (prompt !== '') notify(`${prompt}\n`);
+      if (prompt !== '') showPrompt(`${prompt}\n`);
       return readText(input);
     },
     stdout: () => Buffer.concat(out),

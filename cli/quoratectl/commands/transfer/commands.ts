@@ -1,7 +1,8 @@
 /** The command lines of `export` and `import`. Their work is loaded on demand. */
 import type { Command } from 'commander';
+import { loginOf } from '../../../../server/config/client-settings.js';
 import { defineCommand, type Run } from '../../command-context.js';
-import { wrongWords } from '../../command-error.js';
+import { badArguments, wrongWords } from '../../command-error.js';
 import { boolFlag, nameFlag } from '../../command-line/flags.js';
 import { type Format, unsupportedFormat } from '../../output/printer.js';
 import type { ImportFlags } from './import.js';
@@ -22,6 +23,7 @@ export const exportCommand = (): Command =>
 const runExport: Run<{ readonly includeLeased: boolean }> = async (context, [prefix = '', ...rest], flags) => {
   if (rest.length > 0) throw wrongWords('too many arguments for export', 'at most a prefix', 'export /app/ > app.json');
   refuseOtherFormats(context.format());
+  context.terminal.promptOnStderr();
   const { exportKeys } = await import('./export.js');
   await exportKeys(context, prefix, flags.includeLeased);
 };
@@ -55,7 +57,12 @@ const runImport: Run<ImportFlags> = async (context, words, flags) => {
   if (context.settings.get('dry-run')?.trim() === '') {
     throw wrongWords('--dry-run has an empty value', 'true or false', 'import keys.json --dry-run');
   }
+  const { name, password } = loginOf(context.globals);
+  if (words[0] === '-' && name !== '' && password === undefined) {
+    throw badArguments('cannot ask for the password, because standard input is the file; set QUORATECTL_PASSWORD');
+  }
   refuseOtherFormats(context.format());
+  context.terminal.promptOnStderr();
   const { importKeys } = await import('./import.js');
   await importKeys(context, words[0], flags);
 };

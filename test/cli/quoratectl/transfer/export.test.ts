@@ -68,6 +68,17 @@ test('[safety] writes and a compaction during an export do not change it, or els
   }
 });
 
+test('[safety] the prompt for a password does not get into an export or a listing', async (t) => {
+  const { ctl, fill } = await withStore(t);
+  await fill(['a']);
+  for (const command of ['export', 'ls']) {
+    const { stdout, stderr } = await ctl(`${command} --user alice`, 'secret\n');
+    assert.equal(stdout, (await ctl(command)).stdout);
+    assert.match(stderr, /^Password: /);
+  }
+  assert.match((await ctl('import - --user alice', '[]', 128)).stderr, /set QUORATECTL_PASSWORD/);
+});
+
 test('[safety] output that a file takes only in part gives exit code 6', (t) => {
   const directory = mkdtempSync(join(tmpdir(), 'quorate-output-'));
   t.after(() => rmSync(directory, { recursive: true }));
