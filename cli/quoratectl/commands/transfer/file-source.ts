@@ -61,11 +61,9 @@ function listOfEmpty(document: unknown): string {
 }
 
 function quorateReader(): FormatReader {
-  const known = ['key', 'value', 'leased'];
   return {
     entryOf(item) {
-      const unknown = Object.keys(item).find((name) => !known.includes(name));
-      if (unknown !== undefined) throw new BadFile(`unknown field ${shown(unknown)}; expected ${listed(known)}`);
+      refuseOtherFields(item, ['key', 'value', 'leased']);
       const { leased = false } = item;
       if (typeof leased !== 'boolean') throw new BadFile('"leased" must be true or false');
       return { key: bytesOf(item, 'key'), value: bytesOf(item, 'value'), isLeased: leased };
@@ -84,6 +82,7 @@ function etcdReader(): FormatReader {
   let hasValues = false;
   return {
     entryOf(item) {
+      refuseOtherFields(item, ['key', 'value', 'lease', 'version', 'create_revision', 'mod_revision']);
       count += 1;
       hasValues ||= 'value' in item;
       return { key: base64Of(item, 'key'), value: valueOf(item), isLeased: Number(item['lease'] ?? 0) !== 0 };
@@ -93,7 +92,11 @@ function etcdReader(): FormatReader {
         const advice = 'if all values really are empty, add "value": "" to one entry';
         throw new BadFile(`it has no values, as if it was written with --keys-only; ${advice}`);
       }
-      return document['more'] === true ? ['the file has only some of the keys: etcdctl was run with --limit'] : [];
+      if (document['more'] === true) {
+        const advice = 'export without that flag, or delete "more" from the file to import this part';
+        throw new BadFile(`it has only some of the keys, because etcdctl was run with --limit; ${advice}`);
+      }
+      return [];
     },
   };
 }
@@ -105,11 +108,19 @@ function consulReader(): FormatReader {
     entryOf(item) {
       // [safety] Without this, a bare list of plain keys and values could pass for base64.
       if (!('flags' in item)) throw new BadFile(`"flags" is missing, so ${UNKNOWN_FORMAT}`);
+      refuseOtherFields(item, ['key', 'flags', 'value', 'namespace', 'partition']);
+      if (!('value' in item)) throw new BadFile('"value" is missing');
       if (Number(item['flags']) !== 0) flagged += 1;
       return { key: bytesOf(item, 'key'), value: valueOf(item), isLeased: false };
     },
     finish: () => (flagged === 0 ? [] : [`Consul's flags of ${counted(flagged, 'key')} are not imported`]),
   };
+}
+
+/** [safety] A misspelt "value" would otherwise pass for an empty value. */
+function refuseOtherFields(item: Fields, known: readonly string[]): void {
+  const unknown = Object.keys(item).find((name) => !known.includes(name));
+  if (unknown !== undefined) throw new BadFile(`unknown field ${shown(unknown)}; expected ${listed(known)}`);
 }
 
 /** Text, or bytes as Quorate's export writes them. */

@@ -29,8 +29,6 @@ test("etcdctl's output is imported without its leased keys, unless they are aske
   await ctl('import - --include-leased', sample('etcd-3.4.json'));
   assert.equal((await kv.get('/workers/1')).kvs[0]?.lease, 0n);
   assert.match((await ctl('import -', '{"header":{"revision":6}}')).stdout, /^Created 0 keys/);
-  const limited = '{"header":{},"kvs":[{"key":"YQ==","value":"YQ=="}],"more":true,"count":5}';
-  assert.match((await ctl('import -', limited)).stderr, /only some of the keys/);
 });
 
 test("Consul's export is imported with its folders and null values, and a warning about flags", async (t) => {
@@ -78,6 +76,10 @@ test('[safety] a bad file changes nothing, and the error says where it is bad', 
     [fileOf([...numbered('k', 9000), 'k1001']), /"k1001" appears more than once/],
     [Buffer.from(fileOf(['é']), 'latin1'), /not text in UTF-8/],
     ['{"header":{},"kvs":[{"key":"YQ==","version":1}],"count":1}', /--keys-only/],
+    ['{"header":{},"kvs":[{"key":"YQ==","value":"YQ=="}],"more":true,"count":5}', /only some of the keys/],
+    ['{"kvs":[{"key":"YQ==","value":"YQ=="},{"key":"Yg==","valeu":"YQ=="}]}', /unknown field "valeu"/],
+    ['[{"key": "a", "flags": 0, "Value": "YQ=="}]', /unknown field "Value"/],
+    ['[{"key": "a", "flags": 0}]', /"value" is missing/],
     ['{"header":{},"deleted":1}', /not the output of/],
     ['[{"key": "color", "value": "blue"}]', /"flags" is missing/],
     ['{"color": "blue"}', /not the output of/],
