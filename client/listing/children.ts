@@ -6,7 +6,6 @@ import { compareBytes, concatBytes, NUL, prefixEnd } from '../../common/base/byt
 import type { KeyValue } from '../types.js';
 import type { GetRange } from './readable.js';
 
-const FIRST_READ_KEYS = 4;
 const SLASH = 0x2f;
 /** A range request for a longer name, which has the name twice, may exceed the limit on requests. */
 const SHORT_NAME_BYTES = 256 * 1024;
@@ -20,9 +19,13 @@ export interface Range {
 export interface Child extends Range {
   /** Null for a subfolder. */
   readonly kv: KeyValue | null;
+  /** The number of its keys, if one read has shown them all. */
+  readonly count?: number;
 }
 
 interface ScanOptions {
+  /** How far a read looks ahead, for each child that the read before it has found. */
+  readonly keys_per_child?: number;
   /** The most keys of one read. */
   readonly keys_max: number;
   /** By default the whole folder. */
@@ -39,14 +42,14 @@ export const rangeOfPrefix = (prefix: Uint8Array): Range => ({
 export async function* scanChildren(
   get: GetRange,
   prefix: Uint8Array,
-  { keys_max, part = rangeOfPrefix(prefix), backwards = false }: ScanOptions,
+  { keys_per_child = 4, keys_max, part = rangeOfPrefix(prefix), backwards = false }: ScanOptions,
 ): AsyncGenerator<readonly Child[]> {
   const sortOrder = backwards ? 'descend' : 'ascend';
   let { start, end } = part;
-  let limit = FIRST_READ_KEYS;
+  let limit = keys_per_child;
   for (;;) {
     const { kvs, more } = await get(start, { rangeEnd: end, keysOnly: true, limit, sortOrder });
-    const children = distinct(kvs.map((kv) => childOf(kv, prefix.length)));
+    const children = childrenOf(kvs, prefix.length);
     const last = children.at(-1);
     if (last === undefined) return;
     yield children;
@@ -54,7 +57,7 @@ export async function* scanChildren(
     if (backwards) end = last.start;
     else start = last.end;
     // Read further ahead only while that finds more children.
-    limit = Math.min(keys_max, FIRST_READ_KEYS * children.length);
+    limit = Math.min(keys_max, keys_per_child * children.length);
   }
 }
 
@@ -65,7 +68,8 @@ export async function countKeys(get: GetRange, start: Uint8Array, end: Uint8Arra
 }
 
 /** The number of keys in a subfolder of `folder`, at any depth. */
-export async function countInside(get: GetRange, { start, end }: Child, folder: Range): Promise<number> {
+export async function countInside(get: GetRange, { start, end, count }: Child, folder: Range): Promise<number> {
+  if (count !== undefined) return count;
   if (start.length < SHORT_NAME_BYTES) return countKeys(get, start, end);
   return (await countKeys(get, start, folder.end)) - (await countKeys(get, end, folder.end));
 }
@@ -78,8 +82,14 @@ function childOf(kv: KeyValue, prefixLength: number): Child {
 }
 
 /** The keys of one subfolder are adjacent, and give the same child. */
-const distinct = (children: readonly Child[]): Child[] =>
-  children.filter((child, at) => {
-    const previous = children[at - 1];
-    return previous === undefined || compareBytes(previous.start, child.start) !== 0;
-  });
+function childrenOf(kvs: readonly KeyValue[], prefixLength: number): Child[] {
+  const runs: { readonly child: Child; count: number }[] = [];
+  for (const kv of kvs) {
+    const child = childOf(kv, prefixLength);
+    const run = runs.at(-1);
+    if (run !== undefined && compareBytes(run.child.start, child.start) === 0) run.count += 1;
+    else runs.push({ child, count: 1 });
+  }
+  // The first and the last child may have keys outside the read.
+  return runs.map(({ child, count }, at) => (at === 0 || at === runs.length - 1 ? child : { ...child, count }));
+}

@@ -7,7 +7,8 @@ import type { CommandContext } from '../command-context.js';
 import { progressLines } from '../output/progress.js';
 import { pacer } from './pacer.js';
 
-const READ_KEYS_MAX = 512;
+/** A round trip costs more than reading through a few small folders. */
+const READ_SIZES = { keys_per_child: 64, keys_max: 512 };
 
 export interface FolderEntry {
   readonly path: Uint8Array;
@@ -21,7 +22,7 @@ export async function* listFolder(context: CommandContext, prefix: Uint8Array): 
   const get = await permittedReads(context, prefix);
   const entryOf = async (child: Child): Promise<FolderEntry> =>
     child.kv === null ? { path: child.start, count: await countInside(get, child, folder) } : { path: child.start };
-  for await (const children of scanChildren(get, prefix, { keys_max: READ_KEYS_MAX })) {
+  for await (const children of scanChildren(get, prefix, READ_SIZES)) {
     yield Promise.all(children.map(entryOf));
   }
 }

@@ -1,12 +1,12 @@
 /** `ls`: the keys and folders of one level. */
 import type { Command } from 'commander';
 import { bytesAsJson, fromText, toHex } from '../../../common/base/bytes.js';
-import { counted } from '../../../common/text/amounts.js';
+import { counted, grouped } from '../../../common/text/amounts.js';
 import { shownBytes } from '../../../common/text/escaping.js';
 import type { FolderEntry } from '../cluster/list-folder.js';
 import { defineCommand, type Run } from '../command-context.js';
-import { exitCodes, wrongWords } from '../command-error.js';
-import type { Output } from '../output/printer.js';
+import { badArguments, exitCodes, wrongWords } from '../command-error.js';
+import { type Output, TABLE_ROWS_MAX, unsupportedFormat } from '../output/printer.js';
 
 const description = `A folder is the part of a key up to the next slash. Its count includes the keys at every depth.
 
@@ -20,6 +20,8 @@ export const lsCommand = (): Command =>
 const ls: Run<unknown> = async (context, [prefix = '', ...rest]) => {
   if (rest.length > 0) throw wrongWords('too many arguments for ls', 'at most a prefix', 'ls /app/');
   const { terminal } = context;
+  const format = context.format();
+  if (!(format in entriesOutput)) throw unsupportedFormat(format);
   const { listFolder } = await import('../cluster/list-folder.js');
   const print = await context.printer(entriesOutput);
   terminal.promptOnStderr();
@@ -27,8 +29,11 @@ const ls: Run<unknown> = async (context, [prefix = '', ...rest]) => {
   // A table and a JSON document are printed whole.
   const gathered: FolderEntry[] = [];
   for await (const entries of listFolder(context, fromText(prefix))) {
-    if (context.format() === 'simple') print(entries);
+    if (format === 'simple') print(entries);
     else gathered.push(...entries);
+    if (format === 'table' && gathered.length > TABLE_ROWS_MAX) {
+      throw badArguments(`more than ${grouped(TABLE_ROWS_MAX)} entries are too many for a table; use another format`);
+    }
     await terminal.drain();
   }
   print(gathered);

@@ -8,6 +8,9 @@ import { didYouMean } from '../../../common/base/suggestions.js';
 import type { Terminal } from '../terminal/terminal.js';
 import type { Rows } from './table.js';
 
+/** For a list that can be long. The time to draw a table grows with the square of its rows. */
+export const TABLE_ROWS_MAX = 3_000;
+
 /** A line without its line end. It goes to standard output unless it is marked. */
 export type Line = string | Uint8Array | { readonly stderr: string };
 

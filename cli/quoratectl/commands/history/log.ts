@@ -11,15 +11,13 @@ import { keyOf, refuseNegative } from './arguments.js';
 import { byteDifference } from './difference.js';
 import { logOutput } from './log-output.js';
 import { revisionFlag, revisionOf } from './revision-flag.js';
+import { TABLE_ROWS_MAX } from '../../output/printer.js';
 
 interface LogFlags {
   readonly rev: number | Date;
   readonly limit: number;
   readonly diff: boolean;
 }
-
-/** The time to draw a table grows with the square of its rows. */
-const TABLE_ROWS_MAX = 3_000;
 
 const examples = `Examples:
   quoratectl log /app/color

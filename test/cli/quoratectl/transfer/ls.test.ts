@@ -23,9 +23,25 @@ test('ls jumps over large folders, and reads a flat one in few requests', async 
   const { ctl, fill, reads } = await withStore(t);
   await fill([...numbered('a/', 1000), ...numbered('b/', 1000)]);
   assert.equal((await ctl('ls')).stdout, 'a/  (1,000 keys)\nb/  (1,000 keys)\n');
-  assert.ok(reads.keys <= 8, `${reads.keys} keys were read`);
+  assert.ok(reads.keys <= 128, `${reads.keys} keys were read`);
   assert.equal((await ctl('ls b/')).stdout, `${numbered('b/', 1000).join('\n')}\n`);
   assert.ok(reads.requests < 20, `${reads.requests} requests`);
+});
+
+test('ls counts small folders without a request for each', async (t) => {
+  const { ctl, fill, reads } = await withStore(t);
+  const folders = numbered('f', 200).map((name, at) => ({ name, count: 2 + (at % 9) }));
+  await fill(folders.flatMap(({ name, count }) => numbered(`${name}/`, count)));
+  assert.equal((await ctl('ls')).stdout, folders.map(({ name, count }) => `${name}/  (${count} keys)\n`).join(''));
+  assert.ok(reads.requests < 20, `${reads.requests} requests`);
+});
+
+test('ls refuses a format that it lacks before it reads, and a table that would take too long', async (t) => {
+  const { ctl, fill, reads } = await withStore(t);
+  await ctl('ls -w fields', '', 4);
+  assert.equal(reads.requests, 0);
+  await fill(numbered('k', 3001));
+  assert.match((await ctl('ls -w table', '', 128)).stderr, /too many for a table/);
 });
 
 test('a user with narrow permissions lists what it may read, but neither exports nor imports a part', async () => {
