@@ -1,9 +1,9 @@
 /** Writes the steps of an undo, in transactions that compare the revision of each key. */
 import { errors, isError, QuorateError } from '../../common/api/errors.js';
-import { pairBytes } from '../../common/api/sizes.js';
 import { counted, grouped } from '../../common/text/amounts.js';
 import { canceledError } from '../connection/wait.js';
 import { compare, op } from '../txn.js';
+import { BatchLimits, halvesOf } from './txn-batches.js';
 import type { ResponseHeader } from '../types.js';
 import { noSpaceError } from './undo-capacity.js';
 import { paced, type Scope, type Step } from './undo-plan.js';
@@ -12,9 +12,7 @@ export class UndoWriter {
   /** One for each transaction that has succeeded. */
   readonly headers: ResponseHeader[] = [];
   written = 0;
-  // The limits of a transaction. Both shrink if the members reject one of this size.
-  #keys_max = 128;
-  #bytes_max = 512 * 1024;
+  readonly #limits = new BatchLimits(128, 512 * 1024);
 
   constructor(private readonly scope: Scope) {}
 
@@ -22,19 +20,10 @@ export class UndoWriter {
   async write(steps: readonly Step[], signal = this.scope.options.signal): Promise<void> {
     // Deletions come first, because they free capacity under a limit on keys.
     const writes = ['delete', 'change', 'put_back'].flatMap((action) => steps.filter((step) => step.action === action));
-    let batch: Step[] = [];
-    let bytes = 0;
-    for (const step of writes) {
-      if (batch.length >= this.#keys_max || bytes + pairBytes(step) > this.#bytes_max) {
-        await this.#commit(batch, signal);
-        this.scope.report(`wrote ${grouped(this.written)} of ${counted(writes.length, 'key')}`);
-        batch = [];
-        bytes = 0;
-      }
-      batch.push(step);
-      bytes += pairBytes(step);
+    for (const batch of this.#limits.batchesOf(writes)) {
+      if (this.written > 0) this.scope.report(`wrote ${grouped(this.written)} of ${counted(writes.length, 'key')}`);
+      await this.#commit(batch, signal);
     }
-    await this.#commit(batch, signal);
   }
 
   /** A rejected batch is halved until it fits, or until the key that is at fault stands alone. */
@@ -54,9 +43,7 @@ export class UndoWriter {
       first.action = obstacle;
       return;
     }
-    const half = Math.ceil(batch.length / 2);
-    await this.#commit(batch.slice(0, half), signal);
-    await this.#commit(batch.slice(half), signal);
+    for (const half of halvesOf(batch)) await this.#commit(half, signal);
   }
 
   /** Throws, unless the halves of the rejected batch may pass. */
@@ -66,10 +53,7 @@ export class UndoWriter {
       if (batch.length > 1 && batch[0]?.action === 'delete') return;
       throw noSpaceError(causeOf(error));
     }
-    if (batch.length === 1) throw error;
-    if (isError(error, 'TooManyOps')) this.#keys_max = Math.ceil(batch.length / 2);
-    else if (isError(error, 'RequestTooLarge')) this.#bytes_max = bytesOf(batch) / 2;
-    else throw error;
+    if (batch.length === 1 || !this.#limits.shrink(batch, error)) throw error;
   }
 
   async #transact(batch: readonly Step[]): Promise<boolean> {
@@ -90,8 +74,6 @@ export class UndoWriter {
 
 const operationOf = ({ action, key, value, lease }: Step) =>
   action === 'delete' ? op.delete(key) : op.put(key, value, { lease });
-
-const bytesOf = (steps: readonly Step[]): number => steps.reduce((sum, step) => sum + pairBytes(step), 0);
 
 const isNoSpace = (error: unknown): error is QuorateError =>
   error instanceof QuorateError && error.message.startsWith(errors.NoSpace.message);

@@ -1,32 +1,31 @@
 /** Sends a long list of pairs in transactions that fit the members' limits, several at a time. */
-import { errors, isError, QuorateError } from '../../../../common/api/errors.js';
-import { pairBytes } from '../../../../common/api/sizes.js';
+import { batchBytes, BatchLimits, halvesOf } from '../../../../client/history/txn-batches.js';
+import { isError } from '../../../../common/api/errors.js';
 import { sizeText } from '../../../../common/text/amounts.js';
 import { shownBytes } from '../../../../common/text/escaping.js';
 import { CommandFailure, exitCodes } from '../../command-error.js';
 import type { Pair } from './spool.js';
 
 const PARALLEL_BATCHES = 8;
+const PARALLEL_BYTES = 2 * 1024 * 1024;
 
 /** Returns results for a batch. It may be called again for parts of the batch if it throws. */
 type Request<Item, Result> = (batch: readonly Item[]) => Promise<readonly Result[]>;
 
 export class Batches {
-  // Both shrink if the members refuse a transaction of this size. Nested transactions share --max-txn-ops.
-  #keys_max = 120;
-  #bytes_max = 256 * 1024;
+  // Fewer than the default of --max-txn-ops, which nested transactions share.
+  readonly #limits = new BatchLimits(120, 256 * 1024);
 
   /** Yields results in order, and how many items are done. After a failure, no request is still under way. */
   async *send<Item extends Pair, Result>(items: Iterable<Item>, request: Request<Item, Result>) {
     let done = 0;
-    for (const round of groupsOf(items, PARALLEL_BATCHES * this.#keys_max, PARALLEL_BATCHES * this.#bytes_max)) {
-      const batches = [...groupsOf(round, this.#keys_max, this.#bytes_max)];
+    for (const batches of roundsOf(this.#limits.batchesOf(items))) {
       const outcomes = await Promise.allSettled(batches.map((batch) => this.sendOne(batch, request)));
       const results = outcomes.flatMap((outcome) => {
         if (outcome.status === 'rejected') throw outcome.reason;
         return outcome.value;
       });
-      done += round.length;
+      done += batches.flat().length;
       yield { done, results };
     }
   }
@@ -39,12 +38,9 @@ export class Batches {
     try {
       return await request(batch);
     } catch (error) {
-      const isTooLong = isError(error, 'TooManyOps');
-      const isTooLarge = error instanceof QuorateError && error.message.startsWith(errors.RequestTooLarge.message);
-      if (!isTooLong && !isTooLarge && !isError(error, 'PermissionDenied')) throw error;
+      const mayPassInParts = this.#limits.shrink(batch, error) || isError(error, 'PermissionDenied');
+      if (!mayPassInParts) throw error;
       if (batch.length === 1) throw refusal(batch[0] as Item, error as Error);
-      if (isTooLong) this.#keys_max = Math.min(this.#keys_max, Math.ceil(batch.length / 2));
-      if (isTooLarge) this.#bytes_max = Math.min(this.#bytes_max, bytesOf(batch) / 2);
       return this.sendHalves(batch, request);
     }
   }
@@ -53,32 +49,24 @@ export class Batches {
     batch: readonly Item[],
     request: Request<Item, Result>,
   ): Promise<Result[]> {
-    const middle = Math.ceil(batch.length / 2);
-    const first = await this.sendOne(batch.slice(0, middle), request);
-    const second = await this.sendOne(batch.slice(middle), request);
-    return [...first, ...second];
+    const [first, second] = halvesOf(batch);
+    return [...(await this.sendOne(first, request)), ...(await this.sendOne(second, request))];
   }
 }
-
-const bytesOf = (pairs: readonly Pair[]): number => pairs.reduce((sum, pair) => sum + pairBytes(pair), 0);
 
 function refusal({ key, value }: Pair, cause: Error): CommandFailure {
   const pair = `key "${shownBytes(key)}" with a value of ${sizeText(value.length)}`;
   return new CommandFailure(exitCodes.error, `${cause.message} (${pair})`, { cause });
 }
 
-/** An item above `bytes_max` is a group of its own. */
-function* groupsOf<Item extends Pair>(items: Iterable<Item>, keys_max: number, bytes_max: number): Generator<Item[]> {
-  let group: Item[] = [];
-  let bytes = 0;
-  for (const item of items) {
-    if (group.length >= keys_max || (group.length > 0 && bytes + pairBytes(item) > bytes_max)) {
-      yield group;
-      group = [];
-      bytes = 0;
-    }
-    group.push(item);
-    bytes += pairBytes(item);
+/** The batches of a round are under way together. */
+function* roundsOf<Item extends Pair>(batches: Iterable<Item[]>): Generator<Item[][]> {
+  let round: Item[][] = [];
+  for (const batch of batches) {
+    round.push(batch);
+    if (round.length < PARALLEL_BATCHES && batchBytes(round.flat()) < PARALLEL_BYTES) continue;
+    yield round;
+    round = [];
   }
-  if (group.length > 0) yield group;
+  if (round.length > 0) yield round;
 }
