@@ -72,8 +72,8 @@ function Cards({ store, view, names }: CardsProps) {
         ))}
       </div>
       <p className="hint">
-        Each card shows a member’s Raft statechart, with its current state and latest transitions highlighted. “Enlarge”
-        opens the whole chart, with the events and guards on its arrows.
+        Each card shows a member’s Raft statechart, with its current state and latest transitions highlighted. “Enlarge
+        chart” opens the whole chart, with the events and guards on its arrows.
       </p>
     </section>
   );

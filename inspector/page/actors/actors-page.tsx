@@ -107,7 +107,7 @@ function Chosen({ view, member, name }: { readonly view: View; readonly member: 
         {queued > 0 && <span className="hint">{queueText(name, queued)} waiting</span>}
       </h2>
       <ActorPanel view={view} member={member} actor={actor} />
-      <details open={!with_own_panel.has(name)}>
+      <details open={!with_own_panel.has(name) || member.summary?.actors === undefined}>
         <summary>Messages that it receives</summary>
         <Mailbox member={member} actor={actor} at_ms={view.at_ms} />
       </details>

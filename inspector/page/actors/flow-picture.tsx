@@ -2,10 +2,21 @@
 import { useId } from 'react';
 import { grouped, listed } from '../../../common/text/amounts.js';
 import { clockText, rateText } from '../model/format.js';
-import type { Point } from '../model/layout.js';
 import { type Actor, type Member, roleOf } from '../model/member.js';
 import { Heads } from '../parts/chart-parts.js';
-import { actorBoxes, type Arrow, arrows, box, idOf, notesAt, outsideBoxes, picture, trafficOf } from './flow.js';
+import {
+  actorBoxes,
+  type Arrow,
+  arrows,
+  box,
+  idOf,
+  insetOf,
+  isUncounted,
+  notesAt,
+  outsideBoxes,
+  picture,
+  trafficOf,
+} from './flow.js';
 import type { CurrentStep } from './journey.js';
 import { actorNamed, figureText, queueOf, queueText, stateText } from './status.js';
 
@@ -34,8 +45,8 @@ export function FlowPicture({ member, others, at_ms, step, chosen, troubled, cho
       {arrows.map((arrow) => (
         <ArrowLine key={idOf(arrow)} arrow={arrow} member={member} at_ms={at_ms} step={step} heads={heads} />
       ))}
-      <Outside at={outsideBoxes.clients} name="clients" note="NATS and etcd API" />
-      <Outside at={outsideBoxes.others} name="other members" note={othersText(others)} />
+      <Outside end="clients" name="clients" note="NATS and etcd API" />
+      <Outside end="others" name="other members" note={othersText(others)} />
       {Object.entries(actorBoxes).map(([name, at]) => (
         <foreignObject key={name} x={at.x - 4} y={at.y - 4} width={box.width + 8} height={box.height + 8}>
           <button
@@ -60,9 +71,17 @@ export function FlowPicture({ member, others, at_ms, step, chosen, troubled, cho
 const othersText = (names: readonly string[]): string =>
   names.length > 3 ? `${names.length} members` : listed(names) || 'none';
 
-function Outside({ at, name, note }: { readonly at: Point; readonly name: string; readonly note: string }) {
+interface OutsideProps {
+  readonly end: keyof typeof outsideBoxes;
+  readonly name: string;
+  readonly note: string;
+}
+
+function Outside({ end, name, note }: OutsideProps) {
+  const { x, y } = outsideBoxes[end];
+  const inset = insetOf(end);
   return (
-    <foreignObject {...at} {...box}>
+    <foreignObject x={x + inset} y={y} width={box.width - 2 * inset} height={box.height}>
       <div className="outside">
         <b>{name}</b>
         <span>{note}</span>
@@ -98,6 +117,9 @@ interface ArrowProps extends Pick<Props, 'member' | 'at_ms' | 'step'> {
   readonly heads: string;
 }
 
+/** A longer name gets a smaller font, so that it fits between two boxes. */
+const long_characters = 17;
+
 /** An arrow names the message that carries the travelling write, or else its first, and counts the others. */
 function ArrowLine({ arrow, member, at_ms, step, heads }: ArrowProps) {
   const traffic = trafficOf(member, arrow, at_ms);
@@ -112,10 +134,10 @@ function ArrowLine({ arrow, member, at_ms, step, heads }: ArrowProps) {
       <title>{traffic.map((each) => `${each.message}: ${rateText(each.per_second)}`).join('\n')}</title>
       <path className="line" d={arrow.path} markerEnd={`url(#${heads}${kind})`} />
       {carried !== undefined && <path key={step?.title} className="spark" d={arrow.path} pathLength={100} />}
-      <text x={x} y={y} textAnchor={anchor}>
+      <text x={x} y={y} textAnchor={anchor} data-long={message.length > long_characters}>
         {message}
         <tspan x={x} dy={14}>
-          {rateText(per_second)}
+          {isUncounted(member, arrow) ? 'not counted' : rateText(per_second)}
           {more}
         </tspan>
       </text>

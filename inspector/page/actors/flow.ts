@@ -8,8 +8,14 @@ import { actorNamed } from './status.js';
 export const picture = { width: 808, height: 490 };
 export const box = { width: 176, height: 70 };
 
-const [left, centre, right] = [30, 329, 628];
-const [first, second, third, fourth] = [4, 141, 278, 415];
+/** The columns and the rows. */
+const left = 30;
+const centre = 329;
+const right = 628;
+const first = 4;
+const second = 141;
+const third = 278;
+const fourth = 415;
 
 /** The top left corner of each main actor's box. */
 export const actorBoxes = {
@@ -24,6 +30,9 @@ export const actorBoxes = {
 } satisfies Record<string, Point>;
 
 export const outsideBoxes = { clients: { x: left, y: first }, others: { x: centre, y: first } };
+
+/** The other members' box is narrower on both sides, which leaves space for the long names of Raft's messages. */
+export const insetOf = (name: End): number => (name === 'others' ? 20 : 0);
 
 /** The free corner, where the last changes of state are listed. */
 export const notesAt: Point = { x: centre + box.width + 40, y: fourth - 16 };
@@ -47,8 +56,9 @@ const line_px = 14;
 
 /** Between neighbours in a row. With an offset from their middle, the text is on that side of the line. */
 function across(from: End, to: End, offset = 0): Course {
-  const [a, b] = [boxes[from], boxes[to]];
-  const [start, end] = a.x < b.x ? [a.x + box.width, b.x] : [a.x, b.x + box.width];
+  const a = boxes[from];
+  const b = boxes[to];
+  const [start, end] = a.x < b.x ? [a.x + box.width, b.x] : [a.x, b.x + box.width - insetOf(to)];
   const y = a.y + box.height / 2 + offset;
   const text_y = offset > 0 ? y + line_px + 1 : y - line_px - 7;
   return { path: `M${start} ${y}H${end}`, label: { x: (start + end) / 2, y: text_y, anchor: 'middle' } };
@@ -56,7 +66,8 @@ function across(from: End, to: End, offset = 0): Course {
 
 /** Between neighbours in a column. The offset is from their middle. */
 function along(from: End, to: End, offset = 0, text: 'left' | 'right' = offset < 0 ? 'left' : 'right'): Course {
-  const [a, b] = [boxes[from], boxes[to]];
+  const a = boxes[from];
+  const b = boxes[to];
   const [start, end] = a.y < b.y ? [a.y + box.height, b.y] : [a.y, b.y + box.height];
   const x = a.x + box.width / 2 + offset;
   const y = (start + end) / 2 - 3;
@@ -68,7 +79,8 @@ function along(from: End, to: End, offset = 0, text: 'left' | 'right' = offset <
 
 /** From the top of a box in the middle column to the side of one in the row above. */
 function upAndOver(from: End, to: End): Course {
-  const [a, b] = [boxes[from], boxes[to]];
+  const a = boxes[from];
+  const b = boxes[to];
   const side = a.x < b.x ? 1 : -1;
   const start = { x: a.x + box.width / 2 + side * 72, y: a.y };
   const end = { x: b.x + box.width / 2 - side * 72, y: b.y + box.height };
@@ -82,7 +94,8 @@ function upAndOver(from: End, to: End): Course {
 
 /** Clients reach the watch hub around the left edge. */
 function around(): readonly [opened: Course, events: Course] {
-  const [top, bottom] = [first + box.height / 2, fourth + box.height / 2];
+  const top = first + box.height / 2;
+  const bottom = fourth + box.height / 2;
   const x = (left + centre) / 2;
   return [
     {
@@ -126,6 +139,10 @@ export interface Traffic {
   readonly message: string;
   readonly per_second: number;
 }
+
+/** Older versions do not count what leaves for other members or for watchers. */
+export const isUncounted = ({ summary }: Member, { from, to }: Arrow): boolean =>
+  summary?.actors === undefined && (to === 'others' || from === 'watchHub');
 
 /** Below this rate, a message no longer counts as flowing. */
 const rate_min = 0.05;

@@ -8,7 +8,7 @@ import { Figures, Idle, Name, type PanelProps } from './widgets.js';
 type Props = PanelProps & { readonly ticker: LeaseTickerSummary };
 
 export function LeasePanel(props: Props) {
-  const { leases, renewed, expired } = props.ticker;
+  const { leases, next, renewed, expired } = props.ticker;
   return (
     <>
       <Figures
@@ -18,7 +18,9 @@ export function LeasePanel(props: Props) {
           { label: 'expired', value: grouped(expired), note: 'at this member' },
         ]}
       />
-      {props.actor.value === 'inactive' ? <NotLeading {...props} /> : <Countdowns {...props} />}
+      {props.actor.value === 'inactive' && <NotLeading {...props} />}
+      {leases === 0 && <Idle actor={props.actor}>There is no lease.</Idle>}
+      {next.length > 0 && <Countdowns {...props} />}
     </>
   );
 }
@@ -32,14 +34,13 @@ function NotLeading({ member, ticker }: Props) {
       {leader === member.name ? (
         'No leader is serving now.'
       ) : (
-        <a href={linkToActor({ member: leader, actor: 'leaseTicker' })}>See them at {leader}.</a>
+        <a href={linkToActor({ member: leader, actor: 'leaseTicker' })}>Show the leader, {leader}.</a>
       )}
     </p>
   );
 }
 
-function Countdowns({ actor, ticker: { next, leases, sampled } }: Props) {
-  if (leases === 0) return <Idle actor={actor}>There is no lease.</Idle>;
+function Countdowns({ ticker: { next, sampled } }: Props) {
   return (
     <table className="rows leases">
       <caption>{sampled ? 'Next to expire, among a sample of the leases' : 'Next to expire'}</caption>

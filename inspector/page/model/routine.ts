@@ -40,8 +40,8 @@ function withoutRoutine(all: readonly Placed[]): readonly Placed[] {
   return rest.every((placed) => steps_of_read.test(contentOf(placed).type ?? '')) ? [] : rest;
 }
 
-/** At each tick, the watch hub sends `waiting`. Health checks cause `times`, `sample` and `report`. */
-const routine_types = /^(heartbeat|xstate\.|link\.|(tick|waiting|times|sample|report)$)/;
+/** Ticks cause `waiting` and the gossip of `addresses`. Health checks cause the last four. */
+const routine_types = /^(heartbeat|xstate\.|link\.|(tick|waiting|addresses|times|sample|report|waitingLeases)$)/;
 
 function isRoutine({ type = '', id, messages, requests, request }: Content): boolean {
   if (type === 'send' && messages) return messages.every(({ message }) => isRoutine(message ?? {}));

@@ -67,7 +67,7 @@ function Figure(props: FigureProps) {
           title="Open the chart with its events and guards"
           onClick={enlarge}
         >
-          Enlarge
+          Enlarge chart
         </button>
       )}
       <figcaption>
