@@ -1,5 +1,5 @@
 /** identity.json: the member that owns a data directory, and how often it has started. */
-import { randomBytes } from 'node:crypto';
+import type { Random } from '../common/base/clock.js';
 import { hex16, toText } from '../common/base/bytes.js';
 import { type ClusterId, type Epoch, EPOCH_CHANCE, type MemberId } from '../common/raft-types.js';
 import { invariant } from '../common/base/invariant.js';
@@ -22,7 +22,7 @@ import type { Disk } from './engine/ports.js';
 
 /** Draws the 64 random bits of a new identity. */
 export type DrawId = () => MemberId;
-export const drawId: DrawId = () => randomBytes(8).readBigUInt64BE() as MemberId;
+export const drawId = (random: Random): MemberId => Buffer.from(random.bytes(8)).readBigUInt64BE() as MemberId;
 
 export const OUTDATED = 'OUTDATED';
 export const REMOVED = 'REMOVED';

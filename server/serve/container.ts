@@ -78,7 +78,8 @@ function factoriesFor(setup: NodeSetup): Factories {
 
     disk: () => new FileDisk(directory),
     engines: () => enginesIn(directory, rocksdb),
-    identity: (resolve) => new FileIdentity(resolve('disk'), new SocketLock(directory), drawId),
+    identity: (resolve) =>
+      new FileIdentity(resolve('disk'), new SocketLock(directory), () => drawId(resolve('random'))),
     log: (resolve) => new RaftLog(resolve('disk'), defaultLogOptions),
     kv: (resolve) => new MvccStore(resolve('engines'), resolve('clock'), memoryShareBytes()),
     snapshots: (resolve) => new StateDirectories(resolve('disk'), resolve('engines')),

@@ -10,6 +10,7 @@ import type { KeyValue } from '../../../common/api/store-types.js';
 import { CheckedEngineFactory } from '../../../store/engine/checked-engine.js';
 import { SocketLock } from '../../../store/engine/directory-lock.js';
 import { FileDisk } from '../../../store/engine/file-disk.js';
+import { realRandom } from '../../../server/process/clock.js';
 import { drawId, FileIdentity } from '../../../store/identity.js';
 import type { ReplicaStore } from '../../../store/replica/replica-store.js';
 import { rocksIn } from '../engine/rocks.js';
@@ -174,10 +175,13 @@ test('a missing or discarded copy is not served, and its cluster is remembered',
 
 test('a directory of another kind, cluster or format is refused, and so is a damaged replica.json', async () => {
   const member = memoryDirectory();
-  await new FileIdentity(member.disk, member.lock, drawId).open('n1', 'kept');
+  await new FileIdentity(member.disk, member.lock, () => drawId(realRandom)).open('n1', 'kept');
   await assert.rejects(member.open(), /belongs to a member/);
   const { disk, lock, restart } = await withCopy();
-  await assert.rejects(new FileIdentity(disk, lock, drawId).open('n1', 'kept'), /belongs to a replica/);
+  await assert.rejects(
+    new FileIdentity(disk, lock, () => drawId(realRandom)).open('n1', 'kept'),
+    /belongs to a replica/,
+  );
   await assert.rejects(restart({ cluster_name: 'other' }), /--cluster-name kept/);
   const text = String(disk.files.get('replica.json'));
   for (const [from, to, error] of [
