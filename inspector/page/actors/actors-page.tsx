@@ -34,7 +34,14 @@ export function ActorsPage({ store }: { readonly store: PageStore }) {
             <Toolbar store={store} view={view} names={names} member={member} actor={chosen} />
             <Problems view={view} member={member} problems={problems} />
             <div className="actors-columns" data-silent={isSilent(view, member.name)}>
-              <FlowPanel view={view} member={member} names={names} chosen={chosen} problems={problems} />
+              <FlowPanel
+                view={view}
+                member={member}
+                names={names}
+                reporting={reporting}
+                chosen={chosen}
+                problems={problems}
+              />
               <Chosen view={view} member={member} name={chosen} />
             </div>
           </>

@@ -13,11 +13,12 @@ interface Props {
   readonly view: View;
   readonly member: Member;
   readonly names: readonly string[];
+  readonly reporting: readonly Member[];
   readonly chosen: string;
   readonly problems: readonly Problem[];
 }
 
-export function FlowPanel({ view, member, names, chosen, problems }: Props) {
+export function FlowPanel({ view, member, names, reporting, chosen, problems }: Props) {
   const route = useRoute();
   const step = stepAt(member, view.at_ms);
   const choose = (actor: string): void => location.assign(linkToActor({ member: route.member, actor }));
@@ -32,6 +33,7 @@ export function FlowPanel({ view, member, names, chosen, problems }: Props) {
       <FlowPicture
         member={member}
         others={names.filter((name) => name !== member.name)}
+        reporting={reporting}
         at_ms={view.at_ms}
         step={step}
         chosen={chosen}

@@ -2,7 +2,7 @@
 import { useId } from 'react';
 import { grouped, listed } from '../../../common/text/amounts.js';
 import { clockText, rateText } from '../model/format.js';
-import { type Actor, type Member, roleOf } from '../model/member.js';
+import { type Member, roleOf } from '../model/member.js';
 import { Heads } from '../parts/chart-parts.js';
 import {
   actorBoxes,
@@ -23,6 +23,7 @@ import { actorNamed, figureText, queueOf, queueText, stateText } from './status.
 interface Props {
   readonly member: Member;
   readonly others: readonly string[];
+  readonly reporting: readonly Member[];
   readonly at_ms: number;
   readonly step: CurrentStep | undefined;
   readonly chosen: string;
@@ -31,7 +32,7 @@ interface Props {
   readonly choose: (actor: string) => void;
 }
 
-export function FlowPicture({ member, others, at_ms, step, chosen, troubled, choose }: Props) {
+export function FlowPicture({ member, others, reporting, at_ms, step, chosen, troubled, choose }: Props) {
   const heads = useId();
   const receivers = Object.keys(step?.hops ?? {}).map((id) => id.split(' ')[1]);
   return (
@@ -59,7 +60,7 @@ export function FlowPicture({ member, others, at_ms, step, chosen, troubled, cho
             data-reached={receivers.includes(name)}
             onClick={() => choose(name)}
           >
-            <BoxText member={member} name={name} actor={actorNamed(member, name)} />
+            <BoxText member={member} name={name} figure={figureText(member, name, reporting)} />
           </button>
         </foreignObject>
       ))}
@@ -93,10 +94,11 @@ function Outside({ end, name, note }: OutsideProps) {
 interface BoxProps {
   readonly member: Member;
   readonly name: string;
-  readonly actor: Actor | undefined;
+  readonly figure: string;
 }
 
-function BoxText({ member, name, actor }: BoxProps) {
+function BoxText({ member, name, figure }: BoxProps) {
+  const actor = actorNamed(member, name);
   const queued = actor && queueOf(member, actor);
   return (
     <>
@@ -107,7 +109,7 @@ function BoxText({ member, name, actor }: BoxProps) {
         </span>
       )}
       <span className="actor-state">{actor === undefined ? 'not started' : stateText(member, actor)}</span>
-      <span className="figure">{figureText(member, name)}</span>
+      <span className="figure">{figure}</span>
     </>
   );
 }

@@ -1,5 +1,5 @@
 /** An actor in a few words: its state, its queue, and the one figure that matters most. */
-import type { ActorSummaries, Summary } from '../../../common/api/actor-summaries.js';
+import type { ActorSummaries, Summary, WatchHubSummary } from '../../../common/api/actor-summaries.js';
 import { counted, grouped } from '../../../common/text/amounts.js';
 import { roundTripText } from '../../../common/text/durations.js';
 import { valueText } from '../model/chart.js';
@@ -32,8 +32,8 @@ export function queueOf(member: Member, actor: Actor): number | undefined {
 
 export const queueText = (name: string, queued: number): string => counted(queued, ...infoOf(name).unit);
 
-/** The figure in the actor's box; '' if there is none. */
-export function figureText(member: Member, name: string): string {
+/** The figure in the actor's box; '' if there is none. `reporting`: all members that are reachable. */
+export function figureText(member: Member, name: string, reporting: readonly Member[]): string {
   const { summary } = member;
   if (summary === null) return '';
   const { log, apply, leaseTicker, watchHub } = summariesOf(member);
@@ -47,12 +47,20 @@ export function figureText(member: Member, name: string): string {
     const sync_ms = syncTimeOf(log, member.at_ms);
     return sync_ms > 0 ? `${roundTripText(sync_ms)} per sync` : `synced to ${grouped(log.synced)}`;
   }
-  if (name !== 'watchHub' || !watchHub) return '';
-  const { live, lagging, catching_up } = watchHub;
-  const all = live + lagging + catching_up;
-  const paused = watchHub.slowest.filter(({ phase }) => phase === 'paused').length;
-  if (lagging === 0 && paused > 0) return `${counted(all, 'watcher')}, ${paused} paused`;
-  return lagging > 0 ? `${grouped(lagging)} of ${grouped(all)} lagging` : counted(all, 'watcher');
+  return name === 'watchHub' && watchHub ? watchersText(watchHub, reporting) : '';
+}
+
+const watchersIn = ({ live, lagging, catching_up }: WatchHubSummary): number => live + lagging + catching_up;
+
+/** A client watches at any member, so a user who has just started a watch may be looking at another. */
+function watchersText(hub: WatchHubSummary, reporting: readonly Member[]): string {
+  const here = watchersIn(hub);
+  if (hub.lagging > 0) return `${grouped(hub.lagging)} of ${grouped(here)} lagging`;
+  const paused = hub.slowest.filter(({ phase }) => phase === 'paused').length;
+  if (paused > 0) return `${counted(here, 'watcher')}, ${paused} paused`;
+  const hubs = reporting.flatMap((member) => summariesOf(member).watchHub ?? []);
+  const all = hubs.reduce((sum, each) => sum + watchersIn(each), 0);
+  return here === 0 && all > 0 ? `${counted(all, 'watcher')} elsewhere` : counted(here, 'watcher');
 }
 
 function peersText({ summary }: Member): string {
