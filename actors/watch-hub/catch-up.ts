@@ -1,4 +1,7 @@
-/** Watchers that are behind read their events from the store, a limited number at a time, until they are live. */
+/**
+ * Watchers that are behind read their events from the store, a limited number at a time, until they are live.
+ * watch-hub.ts defines bundle, group and transfer.
+ */
 import { newTally } from '../../common/api/cost.js';
 import type { KeyValue } from '../../common/api/store-types.js';
 import { type WatchEvent, watchResponse } from '../../common/api/watch-types.js';

@@ -1,4 +1,9 @@
-/** Gathers applied writes, and delivers them to the live watchers in order, without reading them from the store. */
+/**
+ * Gathers applied writes, and delivers them to the live watchers in order, without reading them from the store.
+ *
+ * A *delivery* takes all the writes that have gathered since the last one. It runs in *slices*, one per turn of the
+ * event loop (shared/queues/backlog.ts). watch-hub.ts defines channel and live watcher.
+ */
 import type { RevisionEvents } from '../../common/api/watch-types.js';
 import { limits } from '../../common/limits.js';
 import type { AppliedChanges } from '../../store/ports.js';
@@ -93,8 +98,8 @@ export class Delivery {
     const { plain, previous } = channels;
     pace.beginDelivery();
     const writes = gathered.filter((write) => write.revision > plain.delivered);
-    const isWhole = writes[0]?.revision === plain.delivered + 1 && writes.at(-1)?.revision === revision;
-    if (!isWhole || channels.isEmpty) {
+    const hasEveryRevision = writes[0]?.revision === plain.delivered + 1 && writes.at(-1)?.revision === revision;
+    if (!hasEveryRevision || channels.isEmpty) {
       // [safety] The state has changed without events, so every watcher catches up before it sees more.
       fanOut.skipTo(plain, revision);
       return previousValues.skipTo(revision);

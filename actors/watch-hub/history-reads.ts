@@ -1,4 +1,4 @@
-/** Reads past events for a group of watchers. Catch-up and transfers both use it. */
+/** Reads past events from the store for a group of watchers (watch-hub.ts), for catch-up.ts and transfers.ts. */
 import { QuorateError } from '../../common/api/errors.js';
 import { type WatchResponse, watchResponse } from '../../common/api/watch-types.js';
 import type { Clock } from '../../common/base/clock.js';
@@ -25,7 +25,10 @@ interface Parts {
 export class HistoryReads {
   constructor(private readonly parts: Parts) {}
 
-  /** Reads from revision `from`. Stops before the revision of `span`; if it starts there, reads only the span. */
+  /**
+   * Reads from revision `from` on. `span` is the part of a large revision that has the watchers' events. A read that
+   * starts before that revision stops short of it, and one that starts at it reads only the span.
+   */
   async read(
     bundle: Bundle,
     from: number,
@@ -73,6 +76,7 @@ export class HistoryReads {
   }
 }
 
+/** As in etcd, a change is addressed by its revision, `main`, and its position within that revision, `sub`. */
 function boundsOf(from: number, span: Span | null): Pick<HistoryRequest, 'sub' | 'before'> {
   if (span === null || span.revision < from) return {};
   if (span.revision > from) return { before: { main: span.revision, sub: 0 } };

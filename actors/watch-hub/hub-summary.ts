@@ -51,8 +51,10 @@ function firstOf<Item>(items: Iterable<Item>, count: number): readonly Item[] {
 /** One watcher of each of the slowest streams. Among streams with equal lag, more unread bytes are slower. */
 function slowestOf(parts: HubParts, revision: number): readonly WatcherRecord[] {
   const catchingUp = catchingUpByStream(parts);
-  const isSlower = (a: WatcherRecord, b: WatcherRecord): boolean =>
-    (lagOf(a, revision) - lagOf(b, revision) || unreadOf(a) - unreadOf(b)) > 0;
+  const isSlower = (a: WatcherRecord, b: WatcherRecord): boolean => {
+    const extraLag = lagOf(a, revision) - lagOf(b, revision);
+    return extraLag === 0 ? unreadOf(a) > unreadOf(b) : extraLag > 0;
+  };
   const slowest: WatcherRecord[] = [];
   for (const session of parts.sessions.all()) {
     // The first in the set was held back first.
@@ -60,6 +62,7 @@ function slowestOf(parts: HubParts, revision: number): readonly WatcherRecord[] 
     const [any] = session.watchers.values();
     const watcher = lagging ?? catchingUp.get(session) ?? any;
     if (watcher === undefined) continue;
+    // Inserts it into `slowest`, which stays sorted and bounded.
     const position = slowest.findLastIndex((other) => !isSlower(watcher, other)) + 1;
     if (position === SUMMARY_ROWS_MAX) continue;
     slowest.splice(position, 0, watcher);

@@ -55,10 +55,12 @@ export class Polls {
   add(poll: Poll): void {
     const { clock, rates, memory } = this.parts;
     const { ranges, principal, origin, revision } = poll;
+    // Later revisions were checked without this poll, so its caller must read them from the store.
     if (revision < this.#begun) return poll.resolve(this.#positionAt(revision));
     const overLimit = rates.refusalOfWatcher(principal, ranges, false);
     if (overLimit !== null) return poll.reject(overLimit);
     if (!memory.admits({ ranges, origin, start_revision: 0 })) return poll.reject(noMemoryForWatcher());
+    // To the rate limits, a poll looks like a live watcher.
     const state = { phase: 'live', next: revision + 1 } as const;
     const rated = { principal, bundle: { ranges }, created_revision: revision, state, initial: null };
     rates.addWatcher(rated, false);
@@ -90,8 +92,8 @@ export class Polls {
   *#check({ revision, events }: AppliedChanges): Job {
     if (revision <= this.#checked) return;
     const writes = events.filter((each) => each.revision > this.#checked);
-    const isWhole = writes[0]?.revision === this.#checked + 1 && writes.at(-1)?.revision === revision;
-    if (!isWhole) {
+    const hasEveryRevision = writes[0]?.revision === this.#checked + 1 && writes.at(-1)?.revision === revision;
+    if (!hasEveryRevision) {
       // [safety] A snapshot skips revisions without showing their events, so every poll must read the store.
       this.#begun = revision;
       yield* this.#wakeEach([...this.#waiting.keys()]);

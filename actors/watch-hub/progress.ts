@@ -1,6 +1,7 @@
 /**
- * Reports how far a session has been served, while it gets no events: progress notifications and heartbeats.
- * docs/reference/semantics.md states what a notification promises (B-36).
+ * Tells a client how far its watchers have been served while they get no events: by progress notifications, as in etcd,
+ * and by heartbeats. A notification at revision R promises that all the watcher's events up to R were sent (B-36 in
+ * docs/reference/semantics.md).
  */
 import { NO_WATCH_ID, watchResponse } from '../../common/api/watch-types.js';
 import { limits } from '../../common/limits.js';

@@ -1,4 +1,9 @@
-/** The server's end of a watch stream, at a node or a replica: watch ids, the outbox, numbering and flow control. */
+/**
+ * The server's end of a watch stream, at a node or a replica: watch ids, the outbox, numbering and flow control.
+ *
+ * Responses gather in the *outbox*, and `flush` sends them as numbered messages. The client acknowledges the numbers
+ * that it has read. The *window* bounds the bytes that are in the outbox or not yet acknowledged.
+ */
 import { eventsNotEncoded, NO_MEMORY_FOR_WATCHER } from '../../common/api/errors.js';
 import { eventsBytes, grouped } from '../../common/api/sizes.js';
 import type { Header } from '../../common/api/store-types.js';
@@ -32,6 +37,7 @@ export interface ServedStream<Watcher = unknown> {
   nextId: number;
 }
 
+/** `window_bytes` is the client's wish. With 0, the client sends no acknowledgements, and gets the largest window. */
 export const newServedStream = <Watcher>(stream: WatchStream, window_bytes: number): ServedStream<Watcher> => ({
   stream,
   window_bytes: Math.min(window_bytes || Infinity, limits.watch_window_bytes_max),
@@ -55,7 +61,7 @@ export function rejectionByStream({ watchers }: ServedStream, { watch_id }: Watc
   return watchers.size >= most ? `quorate: too many watchers on this stream (limit ${most}); open a new stream` : null;
 }
 
-/** The response to a watcher that is not created. */
+/** The response to a rejected `create`. As in etcd, it normally has both `created` and `canceled`, and no watch id. */
 export function rejectionOf(
   { stream }: ServedStream,
   create: WatchCreate,
@@ -64,8 +70,9 @@ export function rejectionOf(
 ): WatchResponse {
   const rejection = { ...why, canceled: true, asked_id: create.watch_id };
   // Clients up to 0.4.0 end a watcher if its rejection has `created`. Without it, they time out and try elsewhere.
-  if (why.cancel_reason === NO_MEMORY_FOR_WATCHER && stream.mayBeOurClient === true && isResumed(create))
-    return watchResponse([create.watch_id], revision, rejection);
+  const isOurClientResuming = stream.mayBeOurClient === true && isResumed(create);
+  const shouldTryElsewhere = why.cancel_reason === NO_MEMORY_FOR_WATCHER && isOurClientResuming;
+  if (shouldTryElsewhere) return watchResponse([create.watch_id], revision, rejection);
   return watchResponse([NO_WATCH_ID], revision, { ...rejection, created: true });
 }
 
@@ -142,9 +149,9 @@ export function flush<Watcher>(
   header: Header,
   cancel: (watcher: Watcher, cancel_reason: string) => void,
 ): boolean {
-  const failed = new Set<number>();
+  const canceledIds = new Set<number>();
   const send = (all: readonly WatchResponse[]): boolean => {
-    const responses = failed.size === 0 ? all : all.flatMap((response) => without(response, failed));
+    const responses = canceledIds.size === 0 ? all : all.flatMap((response) => withoutIds(response, canceledIds));
     if (responses.length === 0) return true;
     try {
       const bytes = served.stream.send(nextMessage(served, header, responses));
@@ -155,7 +162,7 @@ export function flush<Watcher>(
       if (responses.length > 1) return responses.every((response) => send([response]));
       const [{ watch_ids, events }] = responses as [WatchResponse];
       for (const id of watch_ids) {
-        failed.add(id);
+        canceledIds.add(id);
         const watcher = served.watchers.get(id);
         if (watcher !== undefined) cancel(watcher, eventsNotEncoded(error).message);
       }
@@ -169,7 +176,8 @@ export function flush<Watcher>(
   return messages.every(send);
 }
 
-function without(response: WatchResponse, failed: ReadonlySet<number>): readonly WatchResponse[] {
-  const watch_ids = response.watch_ids.filter((id) => !failed.has(id));
+/** The response for its other watchers, or nothing if none is left. */
+function withoutIds(response: WatchResponse, ids: ReadonlySet<number>): readonly WatchResponse[] {
+  const watch_ids = response.watch_ids.filter((id) => !ids.has(id));
   return watch_ids.length === 0 ? [] : [{ ...response, watch_ids }];
 }

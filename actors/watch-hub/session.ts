@@ -60,6 +60,7 @@ export interface Group {
 export interface Transfer extends Group {
   /** The changes that are not read yet. */
   rest: Span;
+  /** `queued`: not begun. `idle`: between two parts. `reading`: a part. `sending`: the joined response, `whole`. */
   phase: 'queued' | 'idle' | 'reading' | 'sending';
   /** Whether a part had events for the group. */
   hasEvents: boolean;

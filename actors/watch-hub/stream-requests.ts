@@ -135,6 +135,7 @@ export class StreamRequests {
     enqueue(session, watchResponse([id], revision, { created: true }));
     const startsNow = create.start_revision === 0;
     const start = startsNow ? revision : create.start_revision;
+    // The first revision whose events the watcher gets. An initial state already includes those of `start`.
     const first = startsNow || create.initial_state ? start + 1 : start;
     // Checks `start`, not `first`: an initial state is read at that revision, so it must not be compacted.
     if (!startsNow && start < compact_revision) {

@@ -32,7 +32,7 @@ interface Parts {
 /** Space reserved in a message for everything but events, including the ids of a full stream's watchers. */
 const HEAD_BYTES = 256 * 1024;
 
-const areAlike = (a: Group, b: Group): boolean => a.bundle === b.bundle && a.next === b.next;
+const readSameRevision = (a: Group, b: Group): boolean => a.bundle === b.bundle && a.next === b.next;
 
 export class Transfers {
   /** In the order of their next turns. */
@@ -51,7 +51,7 @@ export class Transfers {
   add(group: Group): void {
     const { watchers, next: revision } = group;
     for (const other of this.#all) {
-      if (other.phase !== 'queued' || !areAlike(other, group)) continue;
+      if (other.phase !== 'queued' || !readSameRevision(other, group)) continue;
       other.watchers = [...other.watchers, ...watchers];
       return;
     }
@@ -90,15 +90,17 @@ export class Transfers {
     this.#complete(transfer);
   }
 
+  /** Whether the transfer may read its next part now. `catchingUp` has the groups whose reads are in progress. */
   #mayRead(transfer: Transfer, catchingUp: ReadonlySet<Group>): boolean {
     const { session, create } = transfer.bundle;
+    // One that has begun needs space in the window, unless its parts are only being joined.
     if (transfer.phase !== 'queued') return transfer.whole !== null || isHalfFree(session);
     // Memory is bounded because a stream has one transfer at a time, and a member joins one response at a time.
     if (session.transferring || (this.#isJoining && !create.fragment) || !isHalfFree(session)) return false;
     // A mass delete is in memory until it is flushed, and its response may be as large again.
     if (this.parts.kv.unflushed_bytes > limits.unflushed_bytes_max) return false;
     // Wait for similar groups that are still reading: they will reach the same revision, and can share the transfer.
-    return ![...catchingUp].some((group) => areAlike(group, transfer));
+    return ![...catchingUp].some((group) => readSameRevision(group, transfer));
   }
 
   #begin(transfer: Transfer): void {

@@ -1,4 +1,8 @@
-/** Counts the cost of watchers in their clients' traffic statistics, and against their rate limits. */
+/**
+ * Counts what watchers cost: in the traffic statistics that `quoratectl top` shows, and against their rate limits. The
+ * statistics are sampled. A *weight* is the number of cases that a sampled one stands for, and 0 if it is skipped
+ * (shared/services/traffic-counter.ts).
+ */
 import { eventsCost, KEY_COST_BYTES } from '../../common/api/cost.js';
 import type { Principal } from '../../common/api/principal.js';
 import { eventsBytes } from '../../common/api/sizes.js';
@@ -9,8 +13,9 @@ import type { Rates } from '../shared/services/rates.js';
 import { sourceOf, type TrafficCounter } from '../shared/services/traffic-counter.js';
 import type { Group, Session, WatcherRecord } from './session.js';
 
-/** Above these numbers of watchers, in one response and in one report, only a sample is counted. */
+/** Of the watchers that share one response, at most this many are counted. */
 const RECEIVERS_MAX = 4;
+/** A report samples about this many of the open watchers at most. */
 const REPORTED_MAX = 5_000;
 
 type SentEvents = Pick<WatchResponse, 'watch_ids' | 'events'>;
@@ -44,7 +49,9 @@ export class WatchTraffic {
     this.charge(session, sent);
   }
 
-  /** Like `countEvents`, but without `eventsSent`: for the keys of an initial state. */
+  /**
+   * Charges the events to rates and statistics. The keys of an initial state come here directly: they are no events.
+   */
   charge(session: Session, { watch_ids, events }: SentEvents): void {
     const { counter, rates } = this;
     if (rates.limitsWatchers) {
@@ -54,7 +61,7 @@ export class WatchTraffic {
     const bytes = eventsBytes(events);
     const weight = bytes === 0 ? 0 : counter.sample(bytes * watch_ids.length);
     if (weight === 0) return;
-    // Each counted receiver stands for `stride` of them.
+    // Every `stride`-th receiver is counted, from a random start, and stands for `stride` receivers.
     const stride = Math.max(1, watch_ids.length / RECEIVERS_MAX);
     if (stride > 1) counter.markEstimated();
     for (let at = counter.draw() * stride; at < watch_ids.length; at += stride) {
@@ -72,12 +79,13 @@ export class WatchTraffic {
    */
   countUnsent({ watchers, next, tally }: Group, sent: readonly WatchEvent[]): void {
     const { counter, rates } = this;
+    // `examined_bytes` are changes of the watched keys, and `skipped_bytes` those of other keys.
     const watched_bytes = Math.max(0, tally.examined_bytes - eventsCost(sent));
     const bytes = watched_bytes + tally.skipped_bytes;
     if (bytes === 0) return;
     for (const watcher of watchers) {
-      const isRequested = watcher.initial !== null || next <= watcher.created_revision;
-      if (isRequested) rates.chargeUnsent(watcher, watched_bytes / watchers.length);
+      const isReadingPast = watcher.initial !== null || next <= watcher.created_revision;
+      if (isReadingPast) rates.chargeUnsent(watcher, watched_bytes / watchers.length);
     }
     const [first] = watchers;
     const weight = counter.sample(bytes);

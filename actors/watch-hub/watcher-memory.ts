@@ -1,6 +1,7 @@
 /**
- * Counts the memory of a member's watchers, and decides whether another one fits. All shares are of the memory limit
- * for data. Watchers never count against that limit, and growing data removes none of them.
+ * Counts the memory of a member's watchers, and decides whether another one fits. The shares below are fractions of the
+ * member's memory limit for data. Watchers have a budget of their own: they do not count against that limit, and none
+ * is cancelled when the data grows.
  */
 import { memoryCosts, watcherBytes } from '../../common/api/memory.js';
 import type { Origin } from '../../common/api/origin.js';
@@ -13,7 +14,7 @@ import type { WatcherMemoryUse } from '../shared/views/watch-hub.js';
 /** New watchers get the memory that data leaves free, within these bounds. */
 const NEW_SHARE_MIN = 0.25;
 const NEW_SHARE_MAX = 0.8;
-/** A watcher with a start revision may be resuming. Neither new watchers nor new data may have taken its place. */
+/** A watcher with a start revision may be resuming. It gets a larger share, so that it is not crowded out. */
 const RESUMING_SHARE = 0.9;
 /** The rest is for clients with fewer watchers than this, so that one program cannot lock the others out. */
 const FEW_WATCHERS = 100;

@@ -20,12 +20,18 @@ export function rangesText(ranges: readonly KeyRange[]): string {
   return ranges[0] === undefined ? '' : rangeText(ranges[0]) + more;
 }
 
-/** A longer key is cut before its end is shown, so it need not be compared with the end of its range. */
+/** A longer key is shown shortened anyway, so its range is not tested for being a prefix. */
 const PREFIX_BYTES_MAX = 1_024;
 
+/** `key` for one key, `key*` for a prefix, `*` for all keys, `key …` for all from a key on, or else `key … end`. */
 function rangeText({ key, range_end }: KeyRange): string {
   if (range_end.length === 0 || key.length > PREFIX_BYTES_MAX) return keySummary(key);
   const end = toName(range_end.subarray(0, PREFIX_BYTES_MAX + 1));
-  if (end === '\0') return ['', '\0'].includes(toName(key)) ? '*' : `${keySummary(key)} …`;
-  return end === toName(prefixEnd(key)) ? `${keySummary(key)}*` : `${keySummary(key)} … ${keySummary(range_end)}`;
+  const isOpenEnded = end === '\0';
+  if (isOpenEnded) {
+    const beginsAtFirstKey = ['', '\0'].includes(toName(key));
+    return beginsAtFirstKey ? '*' : `${keySummary(key)} …`;
+  }
+  const isPrefix = end === toName(prefixEnd(key));
+  return isPrefix ? `${keySummary(key)}*` : `${keySummary(key)} … ${keySummary(range_end)}`;
 }

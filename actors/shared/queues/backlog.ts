@@ -1,4 +1,8 @@
-/** A queue of jobs that process the events of writes. They run in order, one slice per event loop turn. */
+/**
+ * A queue of jobs that process the events of writes, for the watch hub and the event feed. Jobs run in order. Each turn
+ * of the event loop does only a *slice* of the work, a bounded number of events, so that a large write does not block
+ * it.
+ */
 import { limits } from '../../../common/limits.js';
 
 /** Each step yields the number of events that it has handled. */

@@ -53,7 +53,7 @@ export const groupCommitActor = <Item, Written, Other extends EventObject = neve
       const items = size < ready.length ? ready.slice(0, size) : ready;
       waiting = ready.slice(size);
       writing = items;
-      // Messages emitted with the write leave in the next microtask. The write begins one microtask later.
+      // The write begins after two microtasks, so that the messages emitted with it, which leave after one, go first.
       RESOLVED.then(() => items)
         .then(write)
         .then(

@@ -1,4 +1,7 @@
-/** A bounded table of loads by client, user and prefix. */
+/**
+ * A bounded table of traffic statistics. A *flow* is the traffic of one *source*: a client, a user and a key prefix.
+ * Its *load* is its counts of reads, writes, bytes and so on (common/traffic/load.ts).
+ */
 import type { Origin } from '../../../common/api/origin.js';
 import { limits } from '../../../common/limits.js';
 import { addLoad, type Load, noLoad, shareOf, totalOf } from '../../../common/traffic/load.js';
@@ -11,6 +14,7 @@ export interface Source {
 
 export class FlowTable {
   readonly flows = new Map<string, { readonly source: Source; readonly load: Load }>();
+  /** The loads come from a sample, and are not exact. */
   isEstimated = false;
 
   /** `draw` gives numbers from 0 to 1. */
@@ -54,6 +58,7 @@ export class FlowTable {
         point = Math.floor(point) + 1 + this.draw();
       }
       if (hits === 0) this.flows.delete(name);
+      // Multiplies the load by `hits / chance`, so that the expected total stays the same.
       else addLoad(load, load, hits / chance - 1);
     }
   }

@@ -1,9 +1,14 @@
 /**
- * A member's meters for the rules in force, and what its watchers use of them. Requests and the watch hub share it.
+ * Holds this member's meters for `--limits-file`, and applies them to watchers. A *meter* is one limit of one user or
+ * prefix: a token bucket for a rate, or a count of open watchers (machines/limits/meter.ts). The requests actor charges
+ * the same rules through rate-gate.ts.
  *
  * A watcher's *past* is its initial state, and the events up to the revision at which it was created. Only the past is
  * paced by the read rates: a watcher that got new events more slowly than they are written would fall behind for ever.
  * New events are bounded by the limits on writes and on watchers instead.
+ *
+ * While a watcher reads its past, each new event for its keys earns it *credit*: as many bytes of the past are free. So
+ * it gains on the writers, however low its rate is.
  */
 import { eventsCost } from '../../../common/api/cost.js';
 import type { QuorateError } from '../../../common/api/errors.js';
@@ -31,11 +36,13 @@ const readsPast = ({ initial, state, created_revision }: RatedWatcher): boolean 
 
 /** The meters of a watcher's user and prefixes. */
 interface WatcherMeters {
+  /** The limits on the number of open watchers. */
   readonly watchers: readonly Meter[];
+  /** The limits on bytes read per second. */
   readonly bytes: readonly Meter[];
   /** A watcher that begins in the past counts as one read. Empty once that is paid. */
   reads: readonly Meter[];
-  /** The cost of the new events that the watcher has yet to reach. As much of its past is free, so it catches up. */
+  /** The bytes of its past that the watcher may read for free. */
   credit_bytes: number;
   /** The watcher's last read is paid from the credit. */
   isOnCredit: boolean;
@@ -53,8 +60,9 @@ export class Rates {
   /** The open watchers, which are counted again when the rules change. */
   readonly #watchers = new Set<RatedWatcher>();
   #meters: Meters | null = null;
-  readonly #counted = new Map<RatedWatcher, WatcherMeters>();
-  /** The meters that a watcher waits for. No other watcher may take their tokens before the next turn. */
+  /** Has only the watchers to which a rule applies. */
+  readonly #metersByWatcher = new Map<RatedWatcher, WatcherMeters>();
+  /** The meters that a throttled watcher waits for. No other watcher may take their tokens until `beginTurn`. */
   readonly #awaited = new Set<Meter>();
 
   constructor(
@@ -62,11 +70,12 @@ export class Rates {
     private readonly log: { note(kind: string, fields: { reason: string }): void; tick(): void },
   ) {}
 
+  /** The meters of the current rules. They are built anew when the rules have changed. */
   get meters(): Meters {
     const rules = rulesOf(this.ports);
     if (this.#meters?.rules === rules) return this.#meters;
     this.#meters = new Meters(rules);
-    this.#counted.clear();
+    this.#metersByWatcher.clear();
     for (const watcher of this.#watchers) this.#count(watcher, false);
     return this.#meters;
   }
@@ -76,13 +85,17 @@ export class Rates {
     this.log.tick();
   }
 
+  /** Counts and logs a rejection by this meter, and returns its error. */
   refuse(meter: Meter): QuorateError {
     const error = meter.refuse(this.ports.clock.now_ms());
     this.log.note(error.message, { reason: error.message });
     return error;
   }
 
-  /** A rate of 0 would hold back the past for ever, so it rejects a watcher that begins there. */
+  /**
+   * The error for a new watcher, or null. A watcher is rejected if its user or prefix has too many, or if it begins in
+   * the past and a read rate is 0, which would hold it back for ever.
+   */
   refusalOfWatcher(principal: Principal, ranges: readonly KeyRange[], beginsInPast: boolean): QuorateError | null {
     const meters = this.#metersOf(principal, ranges, beginsInPast);
     if (meters === null) return null;
@@ -100,17 +113,17 @@ export class Rates {
     const meters = this.#metersOf(watcher.principal, watcher.bundle.ranges, beginsInPast);
     if (meters === null) return;
     for (const meter of meters.watchers) meter.open++;
-    this.#counted.set(watcher, meters);
+    this.#metersByWatcher.set(watcher, meters);
   }
 
   removeWatcher(watcher: RatedWatcher): void {
-    for (const meter of this.#counted.get(watcher)?.watchers ?? []) meter.open--;
-    this.#counted.delete(watcher);
+    for (const meter of this.#metersByWatcher.get(watcher)?.watchers ?? []) meter.open--;
+    this.#metersByWatcher.delete(watcher);
     this.#watchers.delete(watcher);
   }
 
   get limitsWatchers(): boolean {
-    return this.#counted.size > 0;
+    return this.#metersByWatcher.size > 0;
   }
 
   /** Whether the watcher must wait for a rate before it is sent more. */
@@ -123,13 +136,14 @@ export class Rates {
     for (const meter of this.#blockersOf(watcher)) this.#awaited.add(meter);
   }
 
+  /** Forgets what `keepTurn` has kept. The throttled watchers are then tried again, longest waiting first. */
   beginTurn(): void {
     this.#awaited.clear();
   }
 
   /** The watcher begins a read of the store. Returns the most bytes to read. */
   beginRead(watcher: RatedWatcher): number {
-    const meters = this.#counted.get(watcher);
+    const meters = this.#metersByWatcher.get(watcher);
     if (meters === undefined || !readsPast(watcher)) return Infinity;
     for (const meter of meters.reads) meter.charge(1, this.ports.clock.now_ms());
     meters.reads = [];
@@ -137,15 +151,15 @@ export class Rates {
     return meters.isOnCredit ? meters.credit_bytes : portionOf(meters);
   }
 
-  /** These new events have passed a watcher that is behind. */
+  /** Credits a watcher that still reads its past with new events for its keys. */
   credit(watcher: RatedWatcher, events: readonly WatchEvent[]): void {
-    const meters = this.#counted.get(watcher);
+    const meters = this.#metersByWatcher.get(watcher);
     if (meters !== undefined && readsPast(watcher)) meters.credit_bytes += eventsCost(events);
   }
 
   /** Charges the bytes that a read of the watcher's past has examined and not sent. */
   chargeUnsent(watcher: RatedWatcher, bytes: number): void {
-    const meters = this.#counted.get(watcher);
+    const meters = this.#metersByWatcher.get(watcher);
     if (meters === undefined) return;
     if (meters.isOnCredit) meters.credit_bytes -= bytes;
     else for (const meter of meters.bytes) meter.charge(bytes, this.ports.clock.now_ms());
@@ -153,25 +167,27 @@ export class Rates {
 
   /** Each receiver pays for events that begin in its past. All receivers watch the same ranges. */
   chargeEvents(receivers: readonly RatedWatcher[], events: readonly WatchEvent[]): void {
-    const first = events[0]?.event.kv.mod_revision ?? Infinity;
-    const times = new Map<Meter, number>();
+    const firstRevision = events[0]?.event.kv.mod_revision ?? Infinity;
+    const payersByMeter = new Map<Meter, number>();
     for (const watcher of receivers) {
-      const meters = first <= watcher.created_revision ? this.#counted.get(watcher) : undefined;
+      const meters = firstRevision <= watcher.created_revision ? this.#metersByWatcher.get(watcher) : undefined;
       if (meters === undefined) continue;
       if (meters.isOnCredit) meters.credit_bytes -= eventsCost(events);
-      else for (const meter of meters.bytes) times.set(meter, (times.get(meter) ?? 0) + 1);
+      else for (const meter of meters.bytes) payersByMeter.set(meter, (payersByMeter.get(meter) ?? 0) + 1);
     }
-    if (times.size === 0) return;
+    if (payersByMeter.size === 0) return;
+    // If the events may have keys outside a meter's prefix, that meter pays only for those inside it.
     const isOneRange = receivers[0]?.bundle.ranges.length === 1;
-    const byKey = [...times.keys()].filter((meter) => paysByKey(meter, isOneRange));
+    const byKey = [...payersByMeter.keys()].filter((meter) => paysByKey(meter, isOneRange));
     const bytesByMeter = byKey.length === 0 ? null : costsByKey(rulesOf(this.ports), byKey, [pairsOf(events)]);
-    const all = eventsCost(events);
+    const total_bytes = eventsCost(events);
     const now_ms = this.ports.clock.now_ms();
-    for (const [meter, count] of times) meter.charge(count * (bytesByMeter?.get(meter) ?? all), now_ms);
+    for (const [meter, count] of payersByMeter) meter.charge(count * (bytesByMeter?.get(meter) ?? total_bytes), now_ms);
   }
 
+  /** The meters that keep the watcher from reading now. */
   #blockersOf(watcher: RatedWatcher): readonly Meter[] {
-    const meters = this.#counted.get(watcher);
+    const meters = this.#metersByWatcher.get(watcher);
     if (meters === undefined || !readsPast(watcher)) return [];
     const now_ms = this.ports.clock.now_ms();
     const needed = hasCredit(meters) ? meters.reads : [...meters.bytes, ...meters.reads];

@@ -1,4 +1,7 @@
-/** Signs tokens, and recognises those that clients send. */
+/**
+ * Issues auth tokens, and turns those that clients send back into users. Quorate's own tokens are signed with the peer
+ * key, so any member can verify them. With `--auth-token jwt`, JWTs are issued and accepted too.
+ */
 import { QuorateError } from '../../../common/api/errors.js';
 import type { Operation, ResultBody } from '../../../common/operations/registry.js';
 import { type Principal, userBy, type UserPrincipal } from '../../../common/api/principal.js';
@@ -15,11 +18,14 @@ export const withoutPeerKey = (): QuorateError =>
     'quorate: tokens are signed with the peer key, and this member has none: start every member with --peer-key-file',
   );
 
-/** A download outlives its token. [safety] Only a valid one gets its random id, and each read checks the user. */
+/**
+ * A snapshot download may go on after its token has expired. [safety] Only a valid token gets the download's random id,
+ * and each read still checks the user.
+ */
 const continuesDownload = (op?: Operation): boolean => op === 'snapshot.read' || op === 'snapshot.end';
 
 export class Tokens {
-  /** The tokens in use here. */
+  /** The verified tokens that were used at this member. Use may have moved an expiry beyond the signed one. */
   readonly #used = new Map<string, { readonly user: UserPrincipal; expires_ms: number }>();
   /** The last token that `vouchFor` has issued for each user that a certificate identifies. */
   #vouched = new WeakMap<UserPrincipal, { readonly token: string; readonly issued_ms: number }>();
@@ -53,7 +59,7 @@ export class Tokens {
     return this.ports.secrets.jwt === undefined;
   }
 
-  /** A JWT has etcd's claims, and our own token, so that it ends whenever that does. */
+  /** The response to a login. A JWT has etcd's claims and contains Quorate's token, so it ends whenever that does. */
   logIn(user: UserPrincipal, revision: number, withJwt: boolean): ResultBody<'auth.authenticate'> {
     const { sign, ttl_ms = this.ttl_ms } = this.ports.secrets.jwt ?? {};
     if (sign === null) throw new QuorateError('Unknown', 'auth: token signing attempted with verify-only key');
@@ -79,13 +85,13 @@ export class Tokens {
     const { token } = principal;
     const now_ms = this.ports.clock.wall_ms();
     const known = this.#used.get(token);
-    const use = known ?? (isJwt(token) ? this.#readJwt(token, this.#sign) : readToken(token, this.#sign));
-    if (use === null) return principal;
-    if (use.expires_ms <= now_ms) return known !== undefined && continuesDownload(op) ? known.user : principal;
-    const expires_ms = this.canExtend ? Math.max(use.expires_ms, now_ms + this.ttl_ms) : use.expires_ms;
+    const claims = known ?? (isJwt(token) ? this.#readJwt(token, this.#sign) : readToken(token, this.#sign));
+    if (claims === null) return principal;
+    if (claims.expires_ms <= now_ms) return known !== undefined && continuesDownload(op) ? known.user : principal;
+    const expires_ms = this.canExtend ? Math.max(claims.expires_ms, now_ms + this.ttl_ms) : claims.expires_ms;
     if (known !== undefined) known.expires_ms = expires_ms;
-    else this.#remember(token, { user: use.user, expires_ms });
-    return use.user;
+    else this.#remember(token, { user: claims.user, expires_ms });
+    return claims.user;
   };
 
   #readJwt(token: string, sign: Sign): Claims | null {

@@ -1,4 +1,8 @@
-/** Counts what clients ask of this member in the last seconds. It has no timer, and under load it takes a sample. */
+/**
+ * Counts each client's traffic at this member over the last seconds, for `quoratectl top` (flow-table.ts). Under load
+ * it counts only a random sample, and multiplies each sampled request by a *weight*: the number of requests that it
+ * stands for. It has no timer: a period ends when the counter is next used.
+ */
 import { type Origin, readOrigin } from '../../../common/api/origin.js';
 import type { Principal } from '../../../common/api/principal.js';
 import { fromName } from '../../../common/api/ranges.js';
@@ -11,7 +15,9 @@ import { FlowTable, type Source } from './flow-table.js';
 
 /** Rates are those of the current period and the one before. */
 const PERIOD_MS = 5_000;
-/** So many requests of a period are all counted. Of the next as many every second one is, then every third. */
+/**
+ * The first this many requests of a period are all counted. Of the next this many, one in two is, then one in three.
+ */
 const EXACT_MAX = 1_000;
 /** A request's chance to be sampled grows with each multiple of this size, so a huge response is never missed. */
 const LARGE_BYTES = 8 * 1024;
@@ -43,6 +49,7 @@ export class TrafficCounter {
   #current = new FlowTable(this.draw);
   #previous: FlowTable | null = null;
   #began_ms: number;
+  /** The requests of the current period, sampled or not. */
   #seen = 0;
 
   constructor(private readonly clock: Pick<Clock, 'now_ms'>) {
