@@ -89,7 +89,7 @@ function handle(parts: Parts, message: RequestsMessage): void {
 }
 
 function startServing({ context, status, logFormat, transfers, timeline, rounds }: Parts, term: Term): void {
-  // Not the commit index: Raft's context is still that from before the step that sends this message.
+  // The term's no-op entry. The commit index would be stale: Raft's snapshot is still that from before this step.
   const firstIndex = raftNow(context.system)?.context.noOpIndex ?? 0;
   status.startServing(term, firstIndex);
   logFormat.startTerm();

@@ -1,7 +1,9 @@
 /**
- * The leader's bound on leases, which belong to no prefix. It applies where limits of `bytes` keep leases out of the
- * quota. The first half of the leases goes to any client. The second half is shared out, so that a program that leaks
- * leases leaves the others theirs.
+ * The leader's limit on the number of leases. It applies only if `--limits-file` limits `bytes`: leases then do not
+ * count against the quota (shared/limits/quota.ts), and nothing else would keep them in proportion to it.
+ *
+ * Up to half of the limit, any client gets a lease. Beyond that, each *holder* (a user or a connection) gets only a
+ * fixed share, so that a program that leaks leases cannot take them all.
  */
 import { detailedError, type QuorateError } from '../../../common/api/errors.js';
 import { rulesOf } from '../../../common/api/limit-rules.js';
@@ -29,7 +31,9 @@ const SEARCH_PAUSE_MS = 1_000;
 interface Holder {
   /** The leases that it got from the second half. Some may have ended. */
   readonly ids: Set<bigint>;
+  /** Its new leases whose writes have no outcome yet. */
   in_flight: number;
+  /** When `ids` may next be searched for leases that have ended. */
   next_search_ms: number;
 }
 
@@ -54,7 +58,8 @@ export class LeaseLimit {
     const leases_max = Math.max(LEASES_MAX_AT_LEAST, Math.floor(quota_bytes / QUOTA_BYTES_PER_LEASE));
     const { size } = ports.kv.leases;
     const isHalfFull = size >= leases_max / 2;
-    // Holders count only in the second half. None reports that it has gone, so too many are all forgotten.
+    // Holders matter only beyond half of the limit. Nothing reports that one has gone, so the map is cleared when it is
+    // not needed or grows too large.
     const holders_max = isHalfFull ? leases_max : 0;
     if (this.#holders.size > holders_max) this.#holders.clear();
     const ids = isHalfFull ? newLeasesOf(operation) : [];

@@ -1,6 +1,9 @@
 /**
  * Holds back the requests that exceed a rate, and rejects those that have waited too long. A rejection waits too,
  * because a client that is rejected at once sends its next request at once.
+ *
+ * A *meter* is the token bucket of one rate for one user or prefix (machines/limits/meter.ts). A request passes once
+ * all its meters have tokens, and no earlier request waits for one of them.
  */
 import { txnBytes } from '../../../common/api/sizes.js';
 import { toName } from '../../../common/api/ranges.js';
@@ -23,7 +26,7 @@ const WAITING_BYTES_MAX = 4 * 1024 * 1024;
 /** About the memory that an empty request or operation takes. */
 const OVERHEAD_BYTES = 256;
 
-/** What becomes of the requests of one message. */
+/** The two ways in which a request leaves the gate. The requests of one message share them. */
 export interface Exits {
   admit(requests: readonly PendingRequest[]): void;
   reject(pending: PendingRequest, meter: Meter): void;
@@ -54,6 +57,7 @@ export class RateGate {
   /** The lanes that have a waiter, each with the meter that holds it back. */
   readonly #lanes = new Map<string, Meter>();
   #timer: unknown = null;
+  /** A check is already requested ahead of the timer. */
   #checksSoon = false;
 
   /** `requestCheck` must lead to a call of `check`. */
@@ -72,7 +76,7 @@ export class RateGate {
     const operation = pending.principal.type === 'member' ? null : countedAs(pending.request);
     if (operation === null) return pending;
     const costs = costsOf(this.rates.meters, this.ports.kv, pending.principal, operation, now_ms);
-    const heldBy = this.#blocker(costs, this.#lanes.size === 0 ? null : laneOf(pending), now_ms);
+    const heldBy = this.#blockingMeter(costs, this.#lanes.size === 0 ? null : laneOf(pending), now_ms);
     if (heldBy === undefined) return this.#charge(pending, costs, now_ms);
     const bytes = txnBytes({ compare: [], success: [operation], failure: [] }, OVERHEAD_BYTES);
     if (heldBy.waiting_bytes >= WAITING_BYTES_MAX) {
@@ -80,7 +84,7 @@ export class RateGate {
       return null;
     }
     heldBy.waiting_bytes += bytes;
-    this.#keep({ pending, costs, exits, lane: laneOf(pending), heldBy, bytes, since_ms: now_ms }, heldBy);
+    this.#addWaiter({ pending, costs, exits, lane: laneOf(pending), heldBy, bytes, since_ms: now_ms }, heldBy);
     pending.batch?.held(pending.request);
     return null;
   }
@@ -93,9 +97,9 @@ export class RateGate {
     for (const waiter of waiters) {
       const { pending, costs, exits, lane } = waiter;
       const waited_ms = now_ms - waiter.since_ms;
-      const blocker = admitsAll ? undefined : this.#blocker(costs, lane, now_ms);
+      const blocker = admitsAll ? undefined : this.#blockingMeter(costs, lane, now_ms);
       if (blocker !== undefined && waited_ms < Math.min(WAIT_MS, SHARE_OF_TIMEOUT * pending.timeout_ms)) {
-        this.#keep(waiter, blocker);
+        this.#addWaiter(waiter, blocker);
         continue;
       }
       waiter.heldBy.waiting_bytes -= waiter.bytes;
@@ -115,7 +119,7 @@ export class RateGate {
     this.#lanes.clear();
   }
 
-  #keep(waiter: Waiter, blocker: Meter): void {
+  #addWaiter(waiter: Waiter, blocker: Meter): void {
     this.#waiters.push(waiter);
     this.#blocked.add(blocker);
     if (waiter.lane !== null) this.#lanes.set(waiter.lane, blocker);
@@ -123,7 +127,7 @@ export class RateGate {
   }
 
   /** The meter that a request must wait for, or that an earlier request of its lane waits for. */
-  #blocker(costs: Costs, lane: string | null, now_ms: number): Meter | undefined {
+  #blockingMeter(costs: Costs, lane: string | null, now_ms: number): Meter | undefined {
     if (lane !== null && this.#lanes.has(lane)) return this.#lanes.get(lane);
     for (const meter of costs.keys()) {
       if (this.#blocked.has(meter) || !meter.hasTokens(now_ms)) return meter;
@@ -131,6 +135,7 @@ export class RateGate {
     return undefined;
   }
 
+  /** Takes the request's tokens. The returned request corrects the estimate of its bytes when it is answered. */
   #charge(pending: PendingRequest, costs: Costs, now_ms: number): PendingRequest {
     const reservations = reserve(costs, now_ms);
     if (reservations.size === 0) return pending;

@@ -1,4 +1,7 @@
-/** The leader's check of puts against the `bytes` and `keys` of prefixes. Writes in flight count too. */
+/**
+ * The leader's check of puts against the limits `bytes` and `keys` that `--limits-file` sets for prefixes. Writes in
+ * flight count too, so that concurrent puts cannot exceed a limit together.
+ */
 import { detailedError, type QuorateError } from '../../../common/api/errors.js';
 import {
   hasStar,
@@ -123,6 +126,7 @@ function addPut(growths: Map<string, Growth>, view: PrefixSizeView, put: PutRequ
   }
 }
 
+/** The limit that the request would exceed, or null. Overwriting a key adds bytes, but no key. */
 function exceededLimit(view: PrefixSizeView, growth: Growth, inFlight: InFlight): SizeLimit | null {
   const { size, bytesByKey } = growth;
   const { bytes: bytes_max = Infinity, keys: keys_max = Infinity } = size.rule.values;
@@ -131,6 +135,7 @@ function exceededLimit(view: PrefixSizeView, growth: Growth, inFlight: InFlight)
   if (size.keys + inFlight.writesByKey.size + bytesByKey.size <= keys_max) return null;
   const newKeys = [...bytesByKey.keys()].filter((key) => !inFlight.writesByKey.has(key) && !view.exists(key));
   if (newKeys.length === 0) return null;
+  // The new keys of writes in flight count too.
   let keys = size.keys + newKeys.length;
   for (const key of inFlight.writesByKey.keys()) {
     if (keys > keys_max) break;

@@ -60,7 +60,10 @@ export class WriteLimits {
     return { error: null, release };
   }
 
-  /** A new leader has not seen the entries of earlier terms. For a delete, it takes each for a full transaction. */
+  /**
+   * The most keys that may be put before this operation is applied, which a range delete would have to delete too. A
+   * new leader has not admitted the entries of earlier terms, so it assumes that each is a transaction full of puts.
+   */
   #unappliedPuts(operation: CommandBody, inherited_entries: number): number {
     const mayDeleteMany = isKeyOperation(operation) && deletesRange(operation);
     return this.#memory.in_flight_puts + (mayDeleteMany ? inherited_entries * limits.txn_ops_max : 0);

@@ -1,6 +1,9 @@
 /**
  * Reads one response of `watch.follow`: the next page of the keys at one revision, or the next events after a cursor.
  * A page always fits in one message, in JSON too. It keeps no state, so any member can read the next page.
+ *
+ * The caller keeps a copy of some keys, and sends the *cursor* of its last response (common/fields/follow-fields.ts).
+ * Without a cursor, it first gets all the keys, page by page, and then the events that follow their revision.
  */
 import type { Tally } from '../../../common/api/cost.js';
 import { errorOf } from '../../../common/api/errors.js';
@@ -28,7 +31,7 @@ export type FollowResult = ResultBody<'watch.follow'>;
 export interface FollowedStore {
   readonly kv: Pick<KvStore, 'page' | 'history'>;
   readonly cluster: bigint;
-  /** See `RestOfEvents`. */
+  /** Identifies how this store numbers the changes within a revision: 0 at members, and different at a replica. */
   readonly numbering: bigint;
   latest(): Position;
   /** Whether its history is known to pass through this position. */
@@ -106,9 +109,9 @@ async function readEvents(reading: Reading, from: number, sub: number, numbering
     bytes_max: page_bytes,
     revisions_max: limits.watch_read_revisions,
     in_parts: true,
-    space: { bytes: page_bytes, sizeOf: (event) => sizeOf(fitted(reading, event)) },
+    space: { bytes: page_bytes, sizeOf: (event) => sizeOf(trimToFit(reading, event)) },
   });
-  const events = revisions.flatMap((each) => each.events).map(({ event }) => fitted(reading, event));
+  const events = revisions.flatMap((each) => each.events).map(({ event }) => trimToFit(reading, event));
   if (next_sub === 0) return { events, revision: upTo, rest: null };
   return { events, revision: upTo + 1, rest: { type: 'events', sub: next_sub, numbering } };
 }
@@ -118,7 +121,7 @@ async function readKeys(reading: Reading, revision: number, rest: RestOfKeys): P
   const events: FollowedEvent[] = [];
   let bytes = 0;
   for (const kv of found.kvs) {
-    const event = fitted(reading, { type: 'put', kv, cause: 'user' });
+    const event = trimToFit(reading, { type: 'put', kv, cause: 'user' });
     bytes += sizeOf(event);
     if (bytes > reading.page_bytes && events.length > 0) break;
     events.push(event);
@@ -139,7 +142,10 @@ async function readAfterSkipped({ kv, ranges, tally, page_bytes }: Reading, revi
   }
 }
 
-/** If the last key is too long for a cursor, the cursor has its beginning, and counts the keys that begin so. */
+/**
+ * Where the next page begins. A cursor holds at most CURSOR_KEY_BYTES of the last key. If that key is longer, `skip`
+ * counts the keys after its shortened form that were sent already.
+ */
 function restAfter(before: RestOfKeys, sent: readonly KeyValue[]): RestOfKeys {
   const after = (sent.at(-1) as KeyValue).key.slice(0, CURSOR_KEY_BYTES);
   const earlier = compareBytes(after, before.after) === 0 ? before.skip : 0;
@@ -149,7 +155,7 @@ function restAfter(before: RestOfKeys, sent: readonly KeyValue[]): RestOfKeys {
 /* ---- sizes ------------------------------------------------------------------------------------------------------ */
 
 /** The event, without the parts that would keep it from fitting in a message. */
-function fitted({ event_bytes_max }: Reading, event: StoreEvent): FollowedEvent {
+function trimToFit({ event_bytes_max }: Reading, event: StoreEvent): FollowedEvent {
   const { kv } = event;
   const surelyFits = EVENT_BYTES + ESCAPED_BYTES_MAX * (kv.key.length + kv.value.length + 8) <= event_bytes_max;
   if (surelyFits || sizeOf(event) <= event_bytes_max) return event;

@@ -26,6 +26,7 @@ interface PendingRead {
 }
 
 export class PendingReads {
+  /** The id of the next round. */
   #nextId: number;
   #applied: Index;
   #gathered: PendingRead[] = [];
@@ -74,7 +75,10 @@ export class PendingReads {
     if (read.index > this.#applied) postIfOpen(this.context.system, 'peers', { type: 'waiting' });
   }
 
-  /** Takes the gathered reads as one round, and returns its id. If `writesWait`, so do the reads that follow one. */
+  /**
+   * Takes the gathered reads as one round (rounds/rounds.ts), and returns its id, or null if it has none. `writesWait`:
+   * the gathered writes are not proposed yet, so a read that must see a preceding write stays behind.
+   */
   takeGathered(now_ms: number, writesWait: boolean): ReadId | null {
     const all = withoutExpired(this.#gathered, now_ms);
     const stays = (read: PendingRead): boolean => writesWait && read.after !== null;

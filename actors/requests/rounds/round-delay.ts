@@ -31,9 +31,11 @@ export class RoundDelay {
     private readonly onTimeout: () => void,
   ) {}
 
-  /** Whether to propose now. A round waits until it is as large as those in flight, so rounds grow with the load. */
+  /** Whether to propose the gathered writes now. */
   isDue({ gathered, inFlight, continuesTerm }: PendingWrites): boolean {
+    // Between distant members, rounds overlap.
     if (gathered > 0 && inFlight > 0 && this.overlap.isDue()) return true;
+    // A round waits until it is as large as those in flight, so rounds grow with the load.
     if (gathered < inFlight && continuesTerm) return false;
     return !this.waitsForMore(gathered);
   }

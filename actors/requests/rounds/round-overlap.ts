@@ -1,9 +1,14 @@
-/** Lets a round of writes or reads start before the previous one has ended, where rounds are slow through distance. */
+/**
+ * Lets a round (one batch of writes or reads: rounds.ts) start while earlier ones are in flight. Normally it waits for
+ * them, so that batches grow with the load. If the members are far apart, that wait only adds a round trip. So this
+ * class times the rounds, and common/network/round-trip.ts derives the gap after which the next may start.
+ */
 import type { Clock } from '../../../common/base/clock.js';
 import { RoundTrip } from '../../../common/network/round-trip.js';
 
 export class RoundOverlap {
   readonly #roundTrip: RoundTrip;
+  /** When the latest round started. */
   #started_ms = -Infinity;
   /** One round at a time is timed. */
   #timed: { readonly number: number; readonly started_ms: number } | null = null;
@@ -30,7 +35,7 @@ export class RoundOverlap {
     return false;
   }
 
-  /** Rounds have rising numbers. */
+  /** `number` identifies the round, and rises: the first log index of its writes, or its read id. */
   started(number: number): void {
     this.#started_ms = this.clock.now_ms();
     this.#timed ??= { number, started_ms: this.#started_ms };

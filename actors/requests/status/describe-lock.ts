@@ -1,4 +1,10 @@
-/** Tells from the keys below a name who holds the lock and who waits, or that they are no lock. */
+/**
+ * Describes one lock or election for `lock.list`: its holder, its waiters, and how long they have held or waited.
+ *
+ * The store has no record of locks, so they are recognized by their keys (common/api/lock-keys.ts). A *contender* is a
+ * key below the lock's name that has the form of a lock's key, and the oldest one holds the lock. The times come from
+ * `SeenQueue`, in which this member notes when it applied each key.
+ */
 import { type LockKey, type LockOwner, readLockKey, type SeenQueue } from '../../../common/api/lock-keys.js';
 import { fromName, toName } from '../../../common/api/ranges.js';
 import type { KeyValue } from '../../../common/api/store-types.js';
@@ -12,7 +18,7 @@ const OWNER_BYTES_MAX = 512;
 
 /** What the leader knows of the leases. */
 export interface KnownLeases extends LeaseTimes {
-  /** Those on which the keys of requests to the lock service wait. */
+  /** The short leases of the keys that are queued in the coordination actor. */
   readonly waiting: ReadonlySet<bigint>;
 }
 
@@ -20,6 +26,7 @@ export interface KnownLeases extends LeaseTimes {
 interface Contender extends LockKey {
   readonly kv: KeyValue;
   readonly queued_ms?: number;
+  /** The key was loaded with the state, so `queued_ms` is later than its creation. */
   readonly is_loaded?: boolean;
 }
 
@@ -44,10 +51,13 @@ export function describeLock(
   const holder = kind === 'blocked' ? oldest : first.kv;
   const holders = countHolders(kind, queue);
   const waiter = firstWaiter(kind, queue.slice(holders));
+  // The page may not have all the keys.
   const contenders = Math.max(queue.length, page.more ? seen.keys.size : 0);
   const since_ms = Math.max(seen.passed_ms, first.queued_ms ?? -Infinity);
-  // A follower may apply a change long after it was made. A reader may have shared the lock before it came first.
-  const isExact = first.is_loaded === false && since_ms >= leases.since_ms && kind !== 'read' && kind !== 'blocked';
+  // Only times from this member's leadership are exact: a follower may apply a change long after it was made.
+  const wasSeenAsLeader = first.is_loaded === false && since_ms >= leases.since_ms;
+  // A reader may have shared the lock before it came first.
+  const isExact = wasSeenAsLeader && kind !== 'read' && kind !== 'blocked';
   const { host = '', pid = 0 } = ownerOf(holder) ?? {};
   return {
     name: fromName(name),
@@ -93,15 +103,19 @@ function countHolders(kind: Kind, queue: readonly Contender[]): number {
   return firstWriter < 0 ? queue.length : Math.max(1, firstWriter);
 }
 
-/** The first whose wait is worth reporting. A standby means to wait, but not for a key that no release will delete. */
+/**
+ * The longest waiter whose wait may be a problem. Candidates and standbys are meant to wait, so they do not count,
+ * except for a standby at a blocked lock, which no release will free.
+ */
 function firstWaiter(kind: Kind, waiters: readonly Contender[]): Contender | undefined {
   if (kind === 'election') return undefined;
   return waiters.find(({ kv }) => kind === 'blocked' || ownerOf(kv)?.standby !== true);
 }
 
-/** The record of a service registry, etcd's or ours. Its key is often named after its lease too. */
+/** Whether this is a service registry's record. Its key often looks like a lock's, because it ends in its lease. */
 const isEndpoint = ({ value }: KeyValue): boolean => /^\{"Op":\d,"Addr":/.test(toName(value.subarray(0, 16)));
 
+/** The process that a contender's value names, if it is a valid `lock_owner` record. */
 function ownerOf({ value }: KeyValue): LockOwner | undefined {
   const text = value.length > OWNER_BYTES_MAX ? undefined : toText(value);
   if (!text?.startsWith('{"lock_owner":')) return undefined;

@@ -15,15 +15,15 @@ import type { LeaseTimes } from '../../shared/messages/lease-ticker.js';
 import type { NodePorts } from '../../shared/ports.js';
 import { describeLock } from './describe-lock.js';
 
-/** One listing looks at so many names, and returns so many locks. */
+/** One listing examines at most this many names, and returns at most this many locks. */
 const NAMES_MAX = 100_000;
 const LOCKS_MAX = 1_000;
-/** It reads so much below one name, and so much in all. */
+/** The most bytes that it reads below one name, and in all. */
 const LOCK_BYTES_MAX = 256 * 1024;
 const READ_BYTES_MAX = 8 * 1024 * 1024;
 /** Among more keys than this, the oldest is not searched for. */
 const SEARCHED_KEYS_MAX = 10_000;
-/** A member's report names a few locks with so long a wait, and shortens their names. */
+/** A member's report lists up to REPORTED_MAX locks with a wait this long, with names cut to REPORTED_BYTES. */
 const LONG_WAIT_MS = 60_000;
 const REPORTED_MAX = 5;
 const REPORTED_BYTES = 512;
@@ -89,7 +89,7 @@ async function list(
   return { locks, more: false };
 }
 
-/** If there are too many keys, it still reads the oldest, the likely holder and the longest waiter. */
+/** Reads the keys below the name. If they exceed one page, adds the oldest, the likely holder and the first waiter. */
 async function readQueue(kv: KvStore, name: string, seen: SeenQueue): Promise<Page> {
   const ranges = [contenders(fromName(name))];
   const page = await kv.page({ ranges, revision: kv.status.revision, after: EMPTY, bytes_max: LOCK_BYTES_MAX });

@@ -1,4 +1,7 @@
-/** Answers `maintenance.report` from what this member has at hand. It asks no other member. */
+/**
+ * Answers `maintenance.report`: the facts from which `quoratectl doctor` derives its findings. It uses only what this
+ * member knows, and asks no other.
+ */
 import { type PrefixSize, rulesOf } from '../../../common/api/limit-rules.js';
 import { fromName } from '../../../common/api/ranges.js';
 import type { Clock } from '../../../common/base/clock.js';
@@ -30,12 +33,12 @@ export async function reportOf(node: Node): Promise<MemberReport> {
   const isLarge = settings.quota_bytes > 0 && quotaUsed(ports) >= settings.quota_bytes / 4;
   const [usage, space, certificates, etcd_api_trouble = '', awaited_locks = [], limited_prefixes = []] =
     await Promise.all([
-      inTime(clock, isLarge ? flushNow(system, kv).then(() => kv.estimateUsage()) : undefined),
-      inTime(clock, host?.diskSpace()),
-      inTime(clock, host?.certificates()),
-      inTime(clock, host?.etcdApiTrouble?.()),
-      inTime(clock, awaitedLocks(node)),
-      inTime(clock, status.role === 'leader' ? limitedPrefixes(system, ports) : undefined),
+      unlessSlow(clock, isLarge ? flushNow(system, kv).then(() => kv.estimateUsage()) : undefined),
+      unlessSlow(clock, host?.diskSpace()),
+      unlessSlow(clock, host?.certificates()),
+      unlessSlow(clock, host?.etcdApiTrouble?.()),
+      unlessSlow(clock, awaitedLocks(node)),
+      unlessSlow(clock, status.role === 'leader' ? limitedPrefixes(system, ports) : undefined),
     ]);
   const observed = await new Promise<MemberObservations>((answer) =>
     postIfOpen(system, 'peers', { type: 'report', answer }),
@@ -74,7 +77,7 @@ export async function reportOf(node: Node): Promise<MemberReport> {
   };
 }
 
-/** Below half of its limit, a prefix's history is not worth a finding. */
+/** The size of the history of the prefixes that are nearest to their `bytes` limit, if they use at least half of it. */
 function limitedPrefixes(system: System, ports: NodePorts): Promise<MemberReport['limited_prefixes']> {
   const shareOf = ({ bytes, rule }: PrefixSize): number => bytes / (rule.values.bytes ?? Infinity);
   const fullest = ports.kv
@@ -101,7 +104,7 @@ const archiveReport = ({ error, revision, survey }: ArchiveState): MemberReport[
 });
 
 /** Resolves with undefined if there is no work, or if it takes longer than `DISK_WAIT_MS`. */
-function inTime<T>(clock: Clock, work: Promise<T> | undefined): Promise<T | undefined> {
+function unlessSlow<T>(clock: Clock, work: Promise<T> | undefined): Promise<T | undefined> {
   if (work === undefined) return Promise.resolve(undefined);
   return new Promise((resolve, reject) => {
     const timer = clock.setTimeout(() => resolve(undefined), DISK_WAIT_MS);

@@ -1,4 +1,8 @@
-/** This member's rules with their use, for `maintenance.usage` and the metrics. */
+/**
+ * Reports how much of each limit in `--limits-file` is used, for `maintenance.usage` and the metrics. A *row* is one
+ * rule applied to one *scope*: a user, or a prefix that the rule matches. It has one *use* for each of the rule's
+ * limits.
+ */
 import { hasStar, LIMIT_NAMES, type LimitRule, rulesOf } from '../../../common/api/limit-rules.js';
 import type { Principal } from '../../../common/api/principal.js';
 import { deny, type Rights } from '../../../common/auth/rights.js';
@@ -73,6 +77,7 @@ function rowOf({ kind, pattern, values }: LimitRule, scope: Uint8Array, known: U
   return { kind, rule: pattern, scope, uses };
 }
 
+/** The rows for the limits `bytes` and `keys`. Those for rates come from the meters. */
 function sizeRows({ ports, writeLimits: { prefixRejections } }: UsageSources): UsageRow[] {
   const rules = rulesOf(ports);
   const byPattern = new Map(rules.prefixes.map((rule) => [rule.pattern, rule]));

@@ -1,4 +1,8 @@
-/** What a leader may write into the log: formats that every member knows, and a principal once there are users. */
+/**
+ * Keeps a leader from logging what a member of an older version cannot read, as in a rolling upgrade. Each command
+ * needs a *format*, a version number of the log, and each member gossips the newest one that it knows
+ * (peers/client-urls.ts). A command is admitted only if all members know its format.
+ */
 import { type Author, type CommandBody, formatOf } from '../../../common/operations/commands.js';
 import { errorOf, type QuorateError } from '../../../common/api/errors.js';
 import { CONFIGURATION_FORMAT, membersOf } from '../../../common/api/members.js';
@@ -62,7 +66,10 @@ export class LogFormat {
     return this.#hasAdmittedAuth || inUse === AUTH_FORMAT ? AUTH_FORMAT : CONFIGURATION_FORMAT;
   }
 
-  /** [safety] A cluster that never had users logs no principal, so its entries keep their formats. */
+  /**
+   * The principal to log with a command, if any. [safety] A cluster that never had users logs none, so its entries stay
+   * readable for older versions.
+   */
   authorOf(principal: Principal): Author | undefined {
     const isKnown = principal.type === 'user' || principal.type === 'member';
     return isKnown && (this.#hasAdmittedAuth || this.context.ports.kv.auth.isInUse) ? principal : undefined;

@@ -1,6 +1,7 @@
 /**
- * What the leader logs for a client's write. A refused write is logged too, but a large one without its operation: a
- * stand-in takes its place, so that no follower gets the bytes of a write that will fail.
+ * What the leader logs for a client's write. A *refused* write is logged too, with its error (admission/checks.ts says
+ * why). If it is large, an empty transaction, the *stand-in*, replaces its operation, so that no follower gets the
+ * bytes of a write that will fail.
  */
 import type { ErrorName, QuorateError } from '../../../common/api/errors.js';
 import { ANONYMOUS } from '../../../common/api/principal.js';
@@ -44,7 +45,7 @@ export function smallWrite({ command, data, refused }: AdmittedWrite): LoggedWri
 export function largeWrite(kv: KvStore, write: AdmittedWrite, hasCurrentPermissions: boolean): LoggedWrite {
   const { command, data, refused } = write;
   const { operation, principal = ANONYMOUS } = command;
-  // Applying would check the permissions first, but not on the stand-in.
+  // Permissions are normally checked when a write is applied. The stand-in has no keys to check, so it is done here.
   const denied = hasCurrentPermissions ? deny(kv, principal, commandOf(operation.type).needs, operation) : null;
   const standIn = { ...command, refused: denied ?? refused, operation: STAND_IN };
   const isRefused = standIn.refused !== null;

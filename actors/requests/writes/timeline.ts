@@ -1,4 +1,8 @@
-/** Starts a new timeline in each of the leader's terms, as soon as every member knows that format. */
+/**
+ * Starts a new timeline in each of the leader's terms, as soon as every member knows that log format. A *timeline* is a
+ * random id in the log. With a revision it names one state, even if the data was put back from a copy and revisions are
+ * used again (common/operations/timeline.ts).
+ */
 import { limits } from '../../../common/limits.js';
 import { fillsMemory } from '../../../common/operations/status.js';
 import { TIMELINE_FORMAT } from '../../../common/operations/timeline.js';
@@ -34,9 +38,11 @@ export class Timeline {
     const { kv, random, clock } = this.context.ports;
     const term = this.context.status.serving;
     if (term === null || this.isProposed) return;
-    if (this.logFormat.membersLacking(TIMELINE_FORMAT)?.length !== 0) return;
-    // The first timeline rules out a return to 0.3.0, which has no limit on memory.
-    if (kv.timelineOf(0) === undefined && fillsMemory(kv.memory)) return;
+    const allKnowFormat = this.logFormat.membersLacking(TIMELINE_FORMAT)?.length === 0;
+    if (!allKnowFormat) return;
+    // The first timeline rules out a downgrade to 0.3.0, which has no limit on memory. It waits while memory is full.
+    const isFirst = kv.timelineOf(0) === undefined;
+    if (isFirst && fillsMemory(kv.memory)) return;
     this.#term = term;
     const data = this.logFormat.encodeInternal({ type: 'timeline.begin', id: random.below(1, IDS) });
     const done = ({ ok }: ProposalResult): void => {

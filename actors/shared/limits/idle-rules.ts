@@ -1,4 +1,7 @@
-/** Finds the rules of `--limits-file` that are valid, but limit nothing or not what they seem to. */
+/**
+ * Finds likely mistakes in `--limits-file`, for the log and for `maintenance.usage`. An *idle rule* is valid, but
+ * limits nothing, or other keys than its author probably meant.
+ */
 import { type LimitRule, type PrefixSizeView, rulesOf } from '../../../common/api/limit-rules.js';
 import { toName } from '../../../common/api/ranges.js';
 import { type Accounts, ROOT } from '../../../common/auth/accounts.js';
@@ -10,16 +13,16 @@ type Ports = Pick<NodePorts, 'kv' | 'limits'>;
 const LOG_CHECK_MS = 5_000;
 const PATH_WITHOUT_TRAILING_SLASH = /\/.*[\p{L}\p{N}]$/u;
 
-/** One sentence for each such rule, with the remedy. */
+/** One sentence for each idle rule, with the remedy. */
 export function idleRules(ports: Ports): readonly string[] {
   const rules = rulesOf(ports);
   const sizes = ports.kv.prefixSizes(rules);
-  const ofUsers = faultsOfUsers(ports.kv.auth, [...rules.users.keys()]);
+  const userProblems = userRuleProblems(ports.kv.auth, [...rules.users.keys()]);
   // While the prefixes are still being counted, an unused rule means nothing.
-  return sizes.counting ? ofUsers : [...ofUsers, ...faultsOfPrefixes(ports, sizes)];
+  return sizes.counting ? userProblems : [...userProblems, ...prefixRuleProblems(ports, sizes)];
 }
 
-function faultsOfUsers({ enabled, users }: Accounts, names: readonly string[]): readonly string[] {
+function userRuleProblems({ enabled, users }: Accounts, names: readonly string[]): readonly string[] {
   if (names.length > 0 && !enabled) {
     return ['user rules have no effect, because authentication is off; enable it, or limit prefixes instead'];
   }
@@ -32,17 +35,18 @@ function faultsOfUsers({ enabled, users }: Accounts, names: readonly string[]): 
   });
 }
 
-function faultsOfPrefixes(ports: Ports, view: PrefixSizeView): readonly string[] {
+function prefixRuleProblems(ports: Ports, view: PrefixSizeView): readonly string[] {
   const sizes = view.all();
   const used = new Set(sizes.map(({ rule }) => rule));
-  // A rule may be meant for a single key.
-  const namingKeys = new Set(sizes.filter(({ prefix }) => view.exists(prefix)).map(({ rule }) => rule));
+  // A rule whose prefix is itself a key may be meant for that key, and then needs no trailing slash.
+  const singleKeyRules = new Set(sizes.filter(({ prefix }) => view.exists(prefix)).map(({ rule }) => rule));
   return rulesOf(ports).prefixes.flatMap((rule) => {
     const { pattern } = rule;
     const subject = `the rule for prefix ${JSON.stringify(pattern)}`;
-    const meant = used.has(rule) ? null : withOtherStart(ports, view, rule);
-    if (meant !== null) return `${subject} matches no key; check the leading slash, and write ${JSON.stringify(meant)}`;
-    if (!PATH_WITHOUT_TRAILING_SLASH.test(pattern) || namingKeys.has(rule)) return [];
+    const suggestion = used.has(rule) ? null : suggestedPattern(ports, view, rule);
+    if (suggestion !== null)
+      return `${subject} matches no key; check the leading slash, and write ${JSON.stringify(suggestion)}`;
+    if (!PATH_WITHOUT_TRAILING_SLASH.test(pattern) || singleKeyRules.has(rule)) return [];
     return (
       `${subject} has no trailing slash, so it also matches longer names and does not override a rule with *; ` +
       `write ${JSON.stringify(`${pattern}/`)}`
@@ -50,8 +54,8 @@ function faultsOfPrefixes(ports: Ports, view: PrefixSizeView): readonly string[]
   });
 }
 
-/** The pattern with its first slash added or removed, if the keys suggest that. */
-function withOtherStart({ kv }: Ports, view: PrefixSizeView, { pattern }: LimitRule): string | null {
+/** The pattern with its leading slash added or removed, if keys begin that way. Otherwise null. */
+function suggestedPattern({ kv }: Ports, view: PrefixSizeView, { pattern }: LimitRule): string | null {
   const other = pattern.startsWith('/') ? pattern.slice(1) : `/${pattern}`;
   const beforeStar = toName(fromText(other.replace(/\*.*/s, '')));
   if (beforeStar === '' || pattern === '') return null;
