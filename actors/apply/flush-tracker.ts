@@ -17,11 +17,14 @@ export class FlushTracker {
     return this.#waiting.length > 0;
   }
 
-  /** A flush writes everything applied. So only the first batch since it began is reported, or any at the limit. */
+  /**
+   * Reports an applied batch to the state writer. One flush writes all that is applied, so further batches are not
+   * reported until that flush has begun, unless the unflushed bytes call for a flush at once.
+   */
   applied(unflushed_bytes: number): void {
     if (this.#isScheduled && unflushed_bytes < limits.unflushed_bytes_before_flush) return;
     this.#isScheduled = true;
-    this.#count(1);
+    this.#addUnflushed(1);
     post(this.system, 'state', { type: 'applied', unflushed_bytes });
   }
 
@@ -30,7 +33,7 @@ export class FlushTracker {
       this.#isScheduled = false;
       return;
     }
-    this.#count(-message.batches);
+    this.#addUnflushed(-message.batches);
     for (const resolve of this.#waiting.splice(0)) resolve();
   }
 
@@ -42,7 +45,7 @@ export class FlushTracker {
     while (this.#unflushed > 0) await this.nextFlush();
   }
 
-  #count(batches: number): void {
+  #addUnflushed(batches: number): void {
     this.#unflushed += batches;
     postIfOpen(this.system, 'beat', { type: 'unflushed', batches: this.#unflushed });
   }

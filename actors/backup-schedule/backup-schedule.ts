@@ -1,4 +1,7 @@
-/** The actor of scheduled backups and of the archive. Without `--backup-dir` it does nothing. */
+/**
+ * The actor of scheduled backups (runner.ts) and of the archive of changes (archive/archiver.ts). Without
+ * `--backup-dir` it does nothing.
+ */
 import { hasVoter, membersOf } from '../../common/api/members.js';
 import type { ClusterId, EffectOf, MemberId } from '../../common/raft-types.js';
 import type { Self } from '../../transport/ports/peers.js';
@@ -43,6 +46,7 @@ class BackupSchedule {
   /** Undefined without `--archive`. */
   #archive: ReturnType<typeof startArchive>;
   #backup: BackupState | null = null;
+  /** `unfit`: this member is no voter or has no leader, so it takes no backups. */
   #role: Schedule['role'] = 'unfit';
   #isCorrupt = false;
   #others: readonly MemberId[] = [];

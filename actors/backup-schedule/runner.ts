@@ -1,4 +1,9 @@
-/** Carries out the backup schedule at one member: runs its disk work, sends its reports and records its failures. */
+/**
+ * Carries out the backup schedule at one member: runs its disk work, sends its reports and records its failures.
+ *
+ * The members tell each other of their backups in *reports*. From those, machines/backup/schedule.ts decides when this
+ * member writes the next one.
+ */
 import {
   initialSchedule,
   type Newest,

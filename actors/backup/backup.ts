@@ -50,13 +50,13 @@ class Backups {
   handle(message: BackupMessage): void {
     switch (message.type) {
       case 'begin':
-        return answer(message.reply, () => this.#beginDownload());
+        return replyWith(message.reply, () => this.#beginDownload());
       case 'read':
-        return answer(message.reply, () => this.#readDownload(message.request));
+        return replyWith(message.reply, () => this.#readDownload(message.request));
       case 'end':
-        return answer(message.reply, () => this.#downloads.end(message.id));
+        return replyWith(message.reply, () => this.#downloads.end(message.id));
       case 'write':
-        return answer(message.reply, () => this.#write(message.path));
+        return replyWith(message.reply, () => this.#write(message.path));
       default:
         return unreachable(message);
     }
@@ -85,7 +85,8 @@ class Backups {
   }
 }
 
-function answer<T>(reply: Reply<T>, work: () => T | Promise<T>): void {
+/** Replies with the outcome of `work`. Any failure, thrown or rejected, becomes a QuorateError. */
+function replyWith<T>(reply: Reply<T>, work: () => T | Promise<T>): void {
   const working = new Promise<T>((resolve) => resolve(work()));
   reply(working.catch((error: unknown) => Promise.reject(asCopyError(error))));
 }

@@ -1,4 +1,4 @@
-/** Runs a member's copies one at a time, each within the time limit. */
+/** Runs a member's copies of its state into snapshot files (copy.ts) one at a time, each within the time limit. */
 import type { Clock } from '../../common/base/clock.js';
 import { QuorateError } from '../../common/api/errors.js';
 import { limits } from '../../common/limits.js';

@@ -7,7 +7,7 @@ import type { BeatMessage, Tick } from '../shared/messages/tick.js';
 import type { NodeSettings, RuntimeStats } from '../shared/ports.js';
 import { offerSummary } from '../shared/views/summaries.js';
 
-export interface TickerInput {
+export interface BeatInput {
   readonly clock: Clock;
   readonly vitals: Pick<RuntimeStats, 'noteDelay'>;
   readonly settings: Pick<NodeSettings, 'tick_ms' | 'event_feed' | 'backup_schedule'>;
@@ -17,7 +17,7 @@ export interface TickerInput {
 const SLOW_TICKS = 4;
 
 /** Ticks are most of an idle node's work, so none goes to an actor that has nothing to wait for. */
-function receiversOf({ settings }: TickerInput, number: number, isFlushDue: boolean) {
+function receiversOf({ settings }: BeatInput, number: number, isFlushDue: boolean) {
   const isSlowTick = number % SLOW_TICKS === 0;
   // False stands for an actor that does not get this tick.
   return [
@@ -37,7 +37,7 @@ function receiversOf({ settings }: TickerInput, number: number, isFlushDue: bool
   ] as const;
 }
 
-export const tickerActor = fromCallback<BeatMessage, TickerInput>(({ input, system, receive }) => {
+export const beatActor = fromCallback<BeatMessage, BeatInput>(({ input, system, receive }) => {
   const { clock, vitals, settings } = input;
   let timer: unknown;
   let ticks = 0;

@@ -1,6 +1,7 @@
 /**
- * The actor that proposes automatic compactions while this member leads. On any member it also lets the store know when
- * its files have the size of the quota, and logs a full quota and a slow disk.
+ * The actor that proposes automatic compactions while this member leads. Its tick also does the periodic storage checks
+ * of every member: it tells the store whether the quota is reached, and logs storage problems and mistakes in
+ * `--limits-file`.
  */
 import { fromCallback } from 'xstate';
 import { type AutoCompaction, beginRetention, retain } from '../../machines/auto-compaction.js';
@@ -41,7 +42,7 @@ export const compactorActor = fromCallback<CompactorMessage, CompactorInput>(({ 
   const logProblems = logStorageProblems(input.ports, input.settings);
   const logRules = logIdleRules(input.ports);
   /** The term in which this member leads, or null. */
-  let leading: Term | null = null;
+  let leaderTerm: Term | null = null;
   let retention = beginRetention(mode, clock.now_ms(), kv.status.revision);
   /** The revision to compact at. A follower keeps it: the leader may change before its own compaction is due. */
   let due: number | null = null;
@@ -62,8 +63,12 @@ export const compactorActor = fromCallback<CompactorMessage, CompactorInput>(({ 
     });
   };
 
+  const stateText = (): string => {
+    if (mode.mode === 'off') return 'off';
+    return leaderTerm === null ? 'standing by' : 'scheduled';
+  };
   offerSummary(system, 'compactor', () => ({
-    state: mode.mode === 'off' ? 'off' : leading === null ? 'standing by' : 'scheduled',
+    state: stateText(),
     queued: due === null ? 0 : 1,
     facts: {
       'history kept': retentionText(mode),
@@ -75,7 +80,7 @@ export const compactorActor = fromCallback<CompactorMessage, CompactorInput>(({ 
 
   receive((message) => {
     if (message.type === 'reportStatus') {
-      leading = message.role === 'leader' ? message.term : null;
+      leaderTerm = message.role === 'leader' ? message.term : null;
       return;
     }
     kv.noteAtQuota(fillsQuota(kv.status.db_size, quota_bytes));
@@ -83,13 +88,13 @@ export const compactorActor = fromCallback<CompactorMessage, CompactorInput>(({ 
     kv.prefixSizes(rulesOf(input.ports));
     logProblems(message.now_ms);
     // Rules that match no key are logged only by the leader, because a follower's state may be old.
-    if (leading !== null) logRules(message.now_ms);
+    if (leaderTerm !== null) logRules(message.now_ms);
     const [next, revision] = retain(mode, retention, message.now_ms, kv.status.revision);
     retention = next;
     due = revision ?? due;
-    if (leading === null || due === null) return;
+    if (leaderTerm === null || due === null) return;
     const target = due;
     due = null;
-    propose(target, leading);
+    propose(target, leaderTerm);
   });
 });

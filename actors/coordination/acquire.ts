@@ -1,5 +1,12 @@
 /**
- * Acquires a lock or wins an election for one request: enqueues a key, waits for its turn, and cleans up on failure.
+ * Acquires a lock or wins an election for one request. common/operations/lock-queue.ts explains the queue, and has the
+ * transactions named here.
+ *
+ * 1. `enter` wins a free lock at once. Otherwise it queues the contender's key on a short *waiting lease*.
+ * 2. The request waits until its key is the oldest (turn.ts).
+ * 3. `take` moves the key to the caller's lease, which wins the lock.
+ *
+ * If a step fails, the key is deleted again.
  */
 import {
   type Contender,
@@ -37,7 +44,7 @@ export async function acquire(
     contender: contenderFor(request, () => drawLeaseId(context.ports.random)),
     deadline_ms: context.ports.clock.now_ms() + caller.timeout_ms,
     rev: 0,
-    found: false,
+    keyExisted: false,
     pendingEnter: null,
   };
   queuedKeys.share(contest.contender.waiting_lease);
@@ -48,17 +55,19 @@ export async function acquire(
     do {
       won = await enterContest(context, caller, contest);
       if (won !== null) break;
-      // Fail now rather than when its turn comes.
-      if (makes_ttl_ms === 0 && context.ports.kv.leases.get(lease) === undefined) throw errorOf('LeaseNotFound');
+      // If the caller's lease is gone, fail now rather than when its turn comes.
+      const usesCallersLease = makes_ttl_ms === 0;
+      if (usesCallersLease && context.ports.kv.leases.get(lease) === undefined) throw errorOf('LeaseNotFound');
       isWaiting = true;
       won = (await hasTurn(context, caller, contest)) ? await takeTurn(context, caller, contest) : null;
       // A key that already existed may have been deleted by the call that created it: then enqueue again.
-      if (won === null && !contest.found) throw sessionExpired();
+      if (won === null && !contest.keyExisted) throw sessionExpired();
     } while (won === null);
     queuedKeys.release(contest.contender.waiting_lease);
     return respondWith(won.response, result({ revision: won.result.revision, key, rev: contest.rev, lease }));
   } catch (error) {
-    if (queuedKeys.release(contest.contender.waiting_lease)) await withdraw(context, caller, contest, error);
+    const wasLastRequest = queuedKeys.release(contest.contender.waiting_lease);
+    if (wasLastRequest) await withdraw(context, caller, contest, error);
     // The caller's lease ended during the wait.
     const leaseGone = isError(error, 'LeaseNotFound');
     throw leaseGone && isWaiting ? sessionExpired() : error;
@@ -77,7 +86,7 @@ interface Contest {
   /** The key's create revision; 0 until it is known. */
   rev: number;
   /** The key already existed under the caller's lease: another call holds the lock or waits with it. */
-  found: boolean;
+  keyExisted: boolean;
   /** The `enter` transaction whose outcome is not known. */
   pendingEnter: EnterTxn | null;
 }
@@ -106,9 +115,10 @@ async function enterContest(
     const outcome = entered(contender, done.result, found);
     if (outcome.type !== 'found') {
       contest.rev = outcome.rev;
-      contest.found = outcome.type === 'held';
+      contest.keyExisted = outcome.type === 'held';
       return outcome.type === 'won' ? done : null;
     }
+    // The key exists on another lease, or has just been deleted (null).
     found = outcome.kv;
     // A key left by an earlier leader is taken over. Otherwise share it with the request that waits with it.
     if (found === null || !queuedKeys.has(found.lease)) continue;
@@ -116,7 +126,7 @@ async function enterContest(
     queuedKeys.release(contender.waiting_lease);
     contest.contender = { ...contender, waiting_lease: found.lease };
     contest.rev = found.create_revision;
-    contest.found = false;
+    contest.keyExisted = false;
     return null;
   }
 }
@@ -129,7 +139,10 @@ async function hasTurn(context: LockContext, caller: PendingRequest, contest: Co
   return outcome === 'first';
 }
 
-/** Awaits the outcome even past the caller's deadline. Otherwise the lock could stay held without an owner. */
+/**
+ * Moves the key to the caller's lease. Resolves with null if the key is gone. It awaits the outcome even past the
+ * caller's deadline, because the lock could otherwise stay held without an owner.
+ */
 async function takeTurn(
   { client, queuedKeys, ports: { clock } }: LockContext,
   caller: PendingRequest,
@@ -142,6 +155,7 @@ async function takeTurn(
   if (outcome === 'gone') return null;
   const isShared = queuedKeys.isShared(contender.waiting_lease);
   if (outcome === 'again' || isShared || clock.now_ms() <= late_ms) return done;
+  // The caller has timed out, and no other request uses the key, so the lock is given back.
   await client.transact(patient, untake(contender.key, done.result.revision));
   throw errorOf('Timeout');
 }
@@ -162,8 +176,8 @@ async function withdraw(
   // No other request knows a lease made for this one, so none shares the key.
   const isAlone = contender.makes_ttl_ms > 0;
   try {
-    const left = isAlone ? leave(contender.key, rev) : stopWaiting(contender);
-    await context.client.transact(withFullTimeout(caller), left);
+    const deletion = isAlone ? leave(contender.key, rev) : stopWaiting(contender);
+    await context.client.transact(withFullTimeout(caller), deletion);
   } catch (error) {
     if (!(error instanceof QuorateError)) throw error;
   }
@@ -182,6 +196,7 @@ export async function undoEnter({ client, contenders, ports }: LockContext, txn:
     // This write follows the `enter` in the log. So afterwards that has been applied, or never will be.
     await client.transact(caller, stopWaiting(contender));
     if (!ports.kv.hasApplied(id)) return;
+    // Repeating it under the same id applies nothing, and returns its recorded result.
     const { result } = await client.transact(caller, body, id);
     if (result.succeeded) await client.transact(caller, untake(contender.key, result.revision));
   } catch (error) {

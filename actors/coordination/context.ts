@@ -4,12 +4,12 @@ import type { Contenders, QueuedKeys } from './contenders.js';
 import type { LocalClient } from './local-client.js';
 import type { Waits } from './waits.js';
 
-export interface LockServiceInput {
+export interface CoordinationInput {
   readonly ports: Pick<NodePorts, 'kv' | 'clock' | 'random'>;
   readonly settings: Pick<NodeSettings, 'min_lease_ttl_ms'>;
 }
 
-export interface LockContext extends LockServiceInput {
+export interface LockContext extends CoordinationInput {
   readonly client: LocalClient;
   readonly waits: Waits;
   readonly contenders: Contenders;

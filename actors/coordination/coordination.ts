@@ -12,10 +12,10 @@ import { unreachable } from '../../common/base/invariant.js';
 import type { Answer, PendingRequest } from '../../transport/ports/client-api.js';
 import { acquire, undoEnter } from './acquire.js';
 import { Contenders, QueuedKeys } from './contenders.js';
-import type { LockContext, LockServiceInput } from './context.js';
+import type { LockContext, CoordinationInput } from './context.js';
 import { LocalClient, respondWith, revisionOf } from './local-client.js';
 import { Waits } from './waits.js';
-import type { LockServiceMessage } from '../shared/messages/coordination.js';
+import type { CoordinationMessage } from '../shared/messages/coordination.js';
 import { leaderOf, observe } from './election-observer.js';
 import { hold, leaveQueue } from './hold.js';
 import { register } from './register.js';
@@ -23,7 +23,7 @@ import { unlock } from './unlock.js';
 import { offerSummary } from '../shared/views/summaries.js';
 import type { BriefSummary } from '../../common/api/actor-summaries.js';
 
-export const lockServiceActor = fromCallback<LockServiceMessage, LockServiceInput>(({ input, system, receive }) => {
+export const coordinationActor = fromCallback<CoordinationMessage, CoordinationInput>(({ input, system, receive }) => {
   const { ports, settings } = input;
   const client = new LocalClient(system, ports);
   const waits = new Waits(ports, client);
@@ -41,7 +41,7 @@ function summaryOf({ contenders, waits }: LockContext): BriefSummary {
   };
 }
 
-function handle(context: LockContext, message: LockServiceMessage): void {
+function handle(context: LockContext, message: CoordinationMessage): void {
   switch (message.type) {
     case 'startServing':
       return context.client.startServing(message.term);

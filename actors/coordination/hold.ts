@@ -1,9 +1,10 @@
 /**
- * Serves the requests that a named contender repeats to hold a lock or to lead an election, and the one that leaves.
+ * Serves `lock.hold` and `election.hold`, which a client repeats to wait for a lock or an election and then to keep it,
+ * and `lock.leave` and `election.leave`.
  *
- * The contender's key and lease follow from its name, so the leader remembers nothing between two requests, and the
- * next leader finds the same place in the queue. The key waits on the contender's own lease, like those of etcd's
- * clients. Only the contender's requests renew that lease.
+ * The client names itself in `holder`. Its *place* in the queue, a key and a lease, is derived from that name. So the
+ * leader remembers nothing between two requests, and the next leader finds the same place. The key waits on the
+ * contender's own lease, like those of etcd's clients. Only the contender's requests renew that lease.
  *
  * [safety] `held` is reported only after this request has granted or renewed the lease, and has then seen the key first
  * in the queue. The lease lasts for its TTL from a moment after the request was sent, and no older key can appear. So
@@ -49,12 +50,12 @@ export async function hold(context: LockContext, caller: PendingRequest, request
 }
 
 /** `rev` is the key's create revision. Its lease lasts for at least `ttl_ms`. */
-interface Kept {
+interface KeptPlace {
   readonly rev: number;
   readonly ttl_ms: number;
 }
 
-function responseOf({ op }: HoldRequest, { key, lease }: Place, read: Succeeded, held: Kept | null): Answer {
+function responseOf({ op }: HoldRequest, { key, lease }: Place, read: Succeeded, held: KeptPlace | null): Answer {
   const tenure = { held: held !== null, rev: held?.rev ?? 0, valid_ms: held?.ttl_ms ?? 0 };
   return respondWith(read, { op, body: { revision: revisionOf(read), ...tenure, key, lease } });
 }
@@ -68,7 +69,7 @@ async function keepPlace(
   caller: PendingRequest,
   place: Place,
   request: HoldRequest,
-): Promise<Kept | null> {
+): Promise<KeptPlace | null> {
   const { key, lease } = place;
   const value = valueOf(request);
   const isNew = ports.kv.leases.get(lease) === undefined;
@@ -91,8 +92,9 @@ async function keepPlace(
 }
 
 /**
- * [safety] A restore gives leases new ids, which ends all tenures: the lost history may have issued higher fencing
- * tokens. The restored key is left to expire, because its contender may still act on an earlier response.
+ * Handles a key that is attached to another lease than its place's, or to none.
+ * [safety] A restore gives leases new ids, so that no holder keeps its lock: the lost history may have issued higher
+ * fencing tokens. The restored key is left to expire, because its contender may still act on an earlier response.
  */
 async function checkForeignKey(client: LocalClient, caller: PendingRequest, { key, lease }: Place): Promise<void> {
   const { kv } = await client.readKey(caller, key);

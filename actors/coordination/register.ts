@@ -1,6 +1,7 @@
 /**
- * Serves the put that a program repeats to stay registered. The key itself names its lease, so the leader remembers
- * nothing between two requests. While the key has the right value, a request only renews that lease and logs nothing.
+ * Serves `kv.register`, a put with a TTL that a program repeats to stay in a service registry. The key's lease is read
+ * from the store, so the leader remembers nothing between two requests. While the key has the right value, a request
+ * only renews that lease, and writes nothing.
  */
 import { defaultPut } from '../../common/api/default-requests.js';
 import { isError } from '../../common/api/errors.js';
@@ -18,7 +19,7 @@ export async function register(context: LockContext, caller: PendingRequest, req
   const { key, value } = request;
   const ttl_ms = Math.max(request.ttl_ms, context.settings.min_lease_ttl_ms);
   const { lease = 0n } = (await client.readKey(caller, key)).kv ?? {};
-  const isRenewed = isOnlyFor(context, lease, key, ttl_ms) && (await client.renew(caller, lease)) > 0;
+  const isRenewed = isDedicatedLease(context, lease, key, ttl_ms) && (await client.renew(caller, lease)) > 0;
   const put = (attached: { lease: bigint } | { ttl_ms: number }): Promise<Succeeded> =>
     client.performWithinRates(caller, { op: 'kv.put', body: { ...defaultPut(key), value, ...attached } });
   const respond = (done: Succeeded, id: bigint): Answer =>
@@ -37,8 +38,11 @@ export async function register(context: LockContext, caller: PendingRequest, req
   return respond(created, resultOf(created, 'kv.put').lease);
 }
 
-/** [safety] Renewing any other lease would keep other keys alive, or this key for the wrong time. */
-function isOnlyFor({ ports }: LockContext, lease: bigint, key: Uint8Array, ttl_ms: number): boolean {
+/**
+ * Whether the lease has this TTL, and no key but this one. [safety] Renewing any other lease would keep other keys
+ * alive, or this key for the wrong time.
+ */
+function isDedicatedLease({ ports }: LockContext, lease: bigint, key: Uint8Array, ttl_ms: number): boolean {
   const { leases } = ports.kv;
   const name = toName(key);
   if (leases.get(lease)?.ttl_ms !== ttl_ms) return false;

@@ -15,6 +15,7 @@ interface Queued extends Pick<Place, 'name' | 'key'> {
 }
 
 interface Turn {
+  /** `gone`: the contender's key was deleted. `late`: the deadline passed first. */
   readonly outcome: 'first' | 'gone' | 'late';
   /** The last read of the queue. */
   readonly response: Succeeded;
@@ -33,6 +34,7 @@ export async function awaitTurn({ client, waits }: LockContext, caller: PendingR
       const seen = looked(done.result, rev);
       if (seen.type !== 'behind') return { outcome: seen.type, response };
       ahead = toHex(seen.key);
+      // A deletion during the read would not end the wait below, so the queue is read again.
       if (read.mayBeDeleted(ahead) || read.mayBeDeleted(key)) continue;
     } finally {
       read.end();

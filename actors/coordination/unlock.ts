@@ -1,4 +1,7 @@
-/** Serves `lock.unlock`. [safety] Given a lock's name in place of its key, it does not delete the data of that name. */
+/**
+ * Serves `lock.unlock`, which deletes the holder's key. [safety] A caller may send the lock's name by mistake. That is
+ * rejected, because the name may be a key with the application's data.
+ */
 import { badRequest } from '../../common/api/errors.js';
 import { readLockKey } from '../../common/api/lock-keys.js';
 import { MEMBER } from '../../common/api/principal.js';
@@ -11,12 +14,12 @@ import type { PendingRequest } from '../../transport/ports/client-api.js';
 import type { LockContext } from './context.js';
 import type { Succeeded } from './local-client.js';
 
-/** A contender's key may have lost or changed its lease, so only the form of its name counts. */
+/** Makes `readLockKey` judge only the form of a key: a contender's key may have lost or changed its lease. */
 const ANY_LEASE = 1n;
 
 export async function unlock(context: LockContext, caller: PendingRequest, key: Uint8Array): Promise<Succeeded> {
   const body = { key, range_end: EMPTY, prev_kv: false };
-  // A caller without the permission learns only that.
+  // Without the permission, the check is skipped and the delete is denied, so the caller learns nothing of the key.
   const isPermitted = deny(context.ports.kv, caller.principal, mayDelete, body) === null;
   if (isPermitted && !(await mayBeLockKey(context, caller, key))) {
     throw badRequest(
@@ -36,6 +39,7 @@ async function mayBeLockKey(context: LockContext, caller: PendingRequest, key: U
   return kv === undefined || readLockKey(name, ANY_LEASE) !== undefined;
 }
 
+/** Whether this is the name of a lock that has contenders. */
 function isLockInUse({ ports }: LockContext, name: string): boolean {
   const [first] = ports.kv.leases.locks.below(name);
   return first?.[0] === name;

@@ -1,4 +1,9 @@
-/** Publishes the events of one term, and heartbeats that say up to which revision events may be missing. */
+/**
+ * Publishes the events of one term, and heartbeats that say up to which revision events may be missing.
+ *
+ * Events have sequence numbers, so that a subscriber sees a lost one as a gap. The work is done in slices
+ * (shared/queues/backlog.ts), so that a large write does not block the event loop.
+ */
 import { type Accounts, EVENTS_ROLE } from '../../common/auth/accounts.js';
 import { single } from '../../common/auth/key-rules.js';
 import { mayRoleRead } from '../../common/auth/rights.js';
@@ -88,7 +93,8 @@ export class Publisher {
     if (feed.interruptions !== this.#interruptions) {
       this.#unsent_revision = Math.max(this.#unsent_revision, this.#revision) as Revision;
     }
-    // That includes the events of a write that is half published, so the count is kept until it is done.
+    // A half-published write may have lost events too, and `#revision` does not cover it yet. So the interruption
+    // counts as handled only once the backlog is empty.
     if (this.#backlog.isEmpty) this.#interruptions = feed.interruptions;
     this.#heartbeat_ms = now_ms;
     feed.beat({ term: this.term, revision: this.#revision, unsent_revision: this.#unsent_revision });

@@ -1,6 +1,8 @@
 /**
- * The actor that compares this member's state with the others'. In a comparison each member sends its
- * hash to all, and judges for itself. One that differs from an agreeing majority has its state replaced.
+ * The actor that detects corruption by comparing hashes of the members' states. In a *comparison*, each voter sends the
+ * others its hash at the same revision, and draws its own conclusion, the *finding* (machines/hash-check.ts):
+ * - `wrong`: this member differs from a majority that agrees. Its state is replaced.
+ * - `split`: no majority agrees. The CORRUPT alarm is raised.
  */
 import { type Comparison, findingOf, noComparison, receiveHash, type Finding } from '../../machines/hash-check.js';
 import { QuorateError } from '../../common/api/errors.js';

@@ -1,6 +1,9 @@
 /**
  * The leases that this leader times. machines/lease-timers.ts decides what is due; this class proposes the checkpoints
  * and revocations, and holds the renewals that wait for one of them.
+ *
+ * A *checkpoint* logs a lease's remaining time, from which the next leader continues. A renewal makes it too short, so
+ * the renewal is answered only after the checkpoint is *cleared*: logged again with 0.
  */
 import { SUMMARY_ROWS_MAX } from '../../common/api/actor-summaries.js';
 import { errorOf, type QuorateError } from '../../common/api/errors.js';
@@ -134,13 +137,13 @@ export class TimedLeases {
   /** [safety] The next leader would start from the checkpoint, so a renewal counts only once that is cleared. */
   #clearCheckpoints(ids: readonly bigint[]): void {
     const timers = this.#timers;
-    const proposedFor = ids.map((id) => timers.rows.get(id));
+    const timersAtProposal = ids.map((id) => timers.rows.get(id));
     const cleared = ids.map((id) => ({ id, remaining_ms: 0 }));
     this.#checkpoint(cleared, (outcome) => {
       if (this.#timers !== timers) return;
       const now_ms = this.ports.clock.now_ms();
       // [safety] A lease that was granted again meanwhile has a new timer, and its own checkpoint to clear.
-      for (const id of ids.filter((each, n) => timers.rows.get(each) === proposedFor[n])) {
+      for (const id of ids.filter((each, n) => timers.rows.get(each) === timersAtProposal[n])) {
         if (outcome.ok) this.#resume(id, confirmCleared(timers, id, now_ms) ? 'cleared' : 'gone');
         else {
           reviveLease(timers, id);

@@ -1,4 +1,9 @@
-/** The leader's queue of membership changes: runs the change chart for one at a time, and responds to its callers. */
+/**
+ * The leader's queue of membership changes: runs the change chart for one at a time, and responds to its callers.
+ *
+ * A *job* is one change with the callers that wait for it. Its *intent* says where it comes from: a client's command, a
+ * node's request to join, or the next step of a join or replacement (machines/members/types.ts).
+ */
 import { type Actor, type AnyActorRef, createActor } from 'xstate';
 import { errorOf, type QuorateError } from '../../common/api/errors.js';
 import { findMember, membersOf } from '../../common/api/members.js';
@@ -106,6 +111,7 @@ export class Changes {
     for (const { callers } of this.#jobs.splice(0)) fail(callers, errorOf('NotLeader'));
   }
 
+  /** Queues a client's request. A retry has the same request id, and joins the job of the first attempt. */
   addCommand(pending: PendingRequest<MemberOperation>): void {
     const { clock, random, vitals } = this.context.ports;
     const { id, request, timeout_ms } = pending;
@@ -129,7 +135,7 @@ export class Changes {
     else same.callers = [...same.callers, ...callers];
   }
 
-  /** Called at every tick of a serving leader. */
+  /** Called at every tick of a serving leader. Shows the running change the cluster's state, or starts the next job. */
   advance(raft: RaftContext): void {
     this.#addNextSteps(raft);
     if (this.#running !== null)
@@ -150,7 +156,8 @@ export class Changes {
     if (status !== 'done') return;
     this.#running = null;
     this.#jobs.shift();
-    // A caller with a request id retries at the next leader. For any other, this member passes the request on.
+    // `handedOver`: the leader was to remove itself, and has transferred leadership instead. A caller with a request id
+    // retries at the next leader. For any other, this member passes the request on.
     if (value === 'handedOver' && job.key === null) this.#leaving = [...this.#leaving, ...job.callers];
     else this.#finish(job, resultOf(value, context), value === 'refused');
   }

@@ -1,6 +1,9 @@
 /**
- * Ends a running member whose cluster must yield its name to another. Claims are signed with the peer key, so only a
- * node that has the key can end a member.
+ * Handles two clusters that run under one name, as after a restore or `--force-new-cluster`. Members send each other
+ * *claims*, which describe their clusters. From two claims, common/lineage.ts decides whether one cluster *yields*: its
+ * members stop. Claims are signed with the peer key, so only a node that has the key can stop a member.
+ *
+ * A *successor* continues the state of an earlier cluster, its *predecessor*. A *lone* cluster has one member.
  */
 import { hex16 } from '../../common/base/bytes.js';
 import { contestsName, type Lineage, type NameClaim, type ReasonToYield, reasonToYield } from '../../common/lineage.js';

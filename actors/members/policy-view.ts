@@ -21,7 +21,10 @@ export interface Since {
 /** In an estimate, a member counts as caught up if it has this share of the committed entries. */
 const CAUGHT_UP_SHARE = 0.9;
 
-/** [safety] Only the response to a heartbeat sent after the request shows that a member is there now. */
+/**
+ * The view for a running change. [safety] Only the response to a heartbeat sent after the change began shows that a
+ * member is alive now.
+ */
 export const viewSince = (context: MembersContext, raft: RaftContext, since: Since): View =>
   viewOf(context, raft, ({ round }) => round > since.round, since.commit);
 

@@ -23,6 +23,7 @@ import { type Acceptance, JoinAttempt } from './join.js';
 
 export const START_ALL = 'start all initial members: unlike in etcd, a majority cannot create a cluster';
 
+/** A round begins at this interval. It stays *open* for responses after the next has begun. */
 const ROUND_MS = 200;
 const ROUNDS_BETWEEN_LOGS = 25;
 /** How long a round stays open. Members whose round trip is longer could not elect a leader. */
@@ -39,7 +40,7 @@ export function awaitBootstrap(input: JoinInput, signal: AbortSignal): Promise<O
 }
 
 class Bootstrap {
-  /** The latest round, as it began. */
+  /** The latest round as it began, without responses. A `Gathering` is a round with the responses to it. */
   #latest: Gathering;
   /** The open rounds. The oldest is first, and has the most responses. */
   #rounds: readonly Gathering[] = [];
@@ -60,7 +61,8 @@ class Bootstrap {
     reject: (error: Error) => void,
   ) {
     const { ports, self, settings, restored } = input;
-    // [safety] The first round is random, so a response meant for a wiped data directory matches no round here.
+    // [safety] The first round number is random, so a response meant for a wiped data directory matches no round here.
+    // It is a multiple of ROUNDS_BETWEEN_LOGS, which `#logMissingMembers` relies on.
     const round = ROUNDS_BETWEEN_LOGS * ports.random.below(0, 2 ** 26);
     this.#latest = gathering(self.member, restored?.members ?? settings.initial_members, round, restored);
     const settle = (outcome: Acceptance | Error): void => {
@@ -131,6 +133,7 @@ class Bootstrap {
     this.#query(name);
   }
 
+  /** `birth.asked` is a query, and `birth.answered` its response. `born` announces that the cluster is founded. */
   #receive(from: Member, message: BootstrapMessage): void {
     const { ports, self } = this.input;
     // [safety] A node that may only join takes no part in founding a cluster.

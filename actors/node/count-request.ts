@@ -1,4 +1,4 @@
-/** Decides what an answered request adds to the traffic of its client. */
+/** Adds an answered request to its client's traffic statistics, which `quoratectl top` shows. */
 import { isError, isAboutRights, type QuorateError } from '../../common/api/errors.js';
 import type { TxnRequest } from '../../common/api/store-types.js';
 import { changesNothing } from '../../common/api/transactions.js';

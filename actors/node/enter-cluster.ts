@@ -1,4 +1,9 @@
-/** Takes a recovered node into its cluster, and gathers what its actors start with. */
+/**
+ * Takes a recovered node into its cluster, and gathers what its actors start with.
+ *
+ * A member of a cluster only reconnects. An empty node founds a cluster or joins one (bootstrap.ts). After `quorate
+ * restore` or with `--force-new-cluster`, a new cluster is founded on the existing state (succession/).
+ */
 import { hex16 } from '../../common/base/bytes.js';
 import { invariant } from '../../common/base/invariant.js';
 import { bootCount, type ClusterId, type Index, index } from '../../common/raft-types.js';
@@ -55,8 +60,9 @@ export async function join(input: JoinInput, signal: AbortSignal): Promise<Enter
   const isMember = input.state.cluster !== null;
   // A new node either founds a cluster, which gives it a log, or a running cluster accepts it.
   const outcome = isMember ? input.state : await awaitBootstrap(input, signal);
-  const isAcceptance = 'id' in outcome;
-  const state = isAcceptance ? await enterRunning(input, outcome, signal) : { ...outcome, self };
+  // Only an acceptance assigns a member id.
+  const wasAccepted = 'id' in outcome;
+  const state = wasAccepted ? await enterRunning(input, outcome, signal) : { ...outcome, self };
   const { cluster } = state;
   invariant(cluster !== null, 'a log that is not empty names its cluster', { last: ports.log.last });
   return { ...state, cluster };
@@ -96,6 +102,9 @@ async function enterRunning(
 const recordCluster = ({ identity, log, clock }: NodePorts, cluster: ClusterId): Promise<void> =>
   identity.join(cluster, log.last <= 1 ? Math.floor(clock.wall_ms()) : 0);
 
+/** Each boot numbers its election campaigns within a range of this size. */
+const CAMPAIGNS_PER_BOOT = 2 ** 20;
+
 function raftInputOf(
   { ports, settings }: Node,
   { self, hardState, configurations }: Entered,
@@ -110,7 +119,7 @@ function raftInputOf(
     seed: ports.random.below(1, 0x7fffffff),
     needsSnapshot: applied < ports.log.start.index,
     // [safety] No campaign of an earlier boot has this number. A response to one may still be in flight.
-    campaign: bootCount(self.epoch) * 2 ** 20,
+    campaign: bootCount(self.epoch) * CAMPAIGNS_PER_BOOT,
     settings: { ...settings, pipelines: true },
   };
 }

@@ -1,4 +1,8 @@
-/** The joining side of the join protocol: an empty node asks until a committed configuration has it. */
+/**
+ * The joining side of the join protocol. An empty node repeats its request until the cluster has committed a
+ * configuration that includes it, or rejects it for good. bootstrap.ts drives the attempts, and members/members.ts
+ * responds.
+ */
 import type { Lineage } from '../../common/lineage.js';
 import type { MembershipMessage } from '../../common/api/members.js';
 import type { ClusterId, MemberId } from '../../common/raft-types.js';

@@ -5,10 +5,10 @@ import type { RaftInput } from '../../machines/raft/context.js';
 import type { Self } from '../../transport/ports/peers.js';
 import { backupActor } from '../backup/backup.js';
 import { applyActor } from '../apply/apply.js';
-import { tickerActor } from '../beat/beat.js';
+import { beatActor } from '../beat/beat.js';
 import { backupScheduleActor } from '../backup-schedule/backup-schedule.js';
 import { compactorActor } from '../compactor/compactor.js';
-import { lockServiceActor } from '../coordination/coordination.js';
+import { coordinationActor } from '../coordination/coordination.js';
 import { eventFeedActor } from '../event-feed/event-feed.js';
 import type { NodeServices } from '../shared/services/services.js';
 import { hashCheckActor } from '../hash-check/hash-check.js';
@@ -56,17 +56,17 @@ export function nodeActorsMachine(ports: NodePorts, raft: Raft, change: Change) 
       compactor: compactorActor,
       hashCheck: hashCheckActor,
       leaseTicker: leaseTickerActor,
-      coordination: lockServiceActor,
+      coordination: coordinationActor,
       watchHub: watchHubActor,
       eventFeed: eventFeedActor,
       inspector: inspectorActor,
-      beat: tickerActor,
+      beat: beatActor,
     },
   }).createMachine({
     // The inspection feed shows this id, so it keeps its released spelling.
     id: 'rooms',
     context: ({ input }) => input,
-    // Raft emits effects as it starts, so their receivers start before it. The ticker starts last.
+    // Raft emits effects as it starts, so their receivers start before it. `beat` starts last.
     invoke: [
       { src: 'log', systemId: 'log' },
       { src: 'apply', systemId: 'apply' },

@@ -14,8 +14,11 @@ type Departure = MemberReport['departures'][number];
 type Status = EffectOf<'reportStatus'>;
 
 export class Departures {
+  /** The recorded losses, oldest first. */
   #all: { readonly at_ms: number; readonly leader: string; readonly term: Term; why: Departure['why'] }[] = [];
+  /** The leader that this member knows now. */
   #current: { readonly id: MemberId; readonly name: string; readonly term: Term } | null = null;
+  /** When a leadership transfer was last seen, and when this member last lacked a NATS connection. */
   #handed_over_ms = -Infinity;
   #without_nats_ms = -Infinity;
   /** The recent times at which this process ran late. */
@@ -48,11 +51,12 @@ export class Departures {
 
   statusChanged(status: Status, raft: RaftContext | undefined): void {
     const { leader, term, configuration } = status;
-    const gone = this.#current;
-    if (gone?.id === leader && gone.term === term) return;
-    if (gone !== null) {
-      const why = gone.id === this.self ? this.#localReason(status, raft) : this.#remoteReason(status, gone.term);
-      const departure = { at_ms: this.clock.now_ms(), leader: gone.name, term: gone.term, why };
+    const previous = this.#current;
+    if (previous?.id === leader && previous.term === term) return;
+    if (previous !== null) {
+      const why =
+        previous.id === this.self ? this.#localReason(status, raft) : this.#remoteReason(status, previous.term);
+      const departure = { at_ms: this.clock.now_ms(), leader: previous.name, term: previous.term, why };
       this.#all = [...this.#all, departure].slice(-KEPT_MAX);
     }
     this.#current = leader === null ? null : { id: leader, name: nameOf(leader, configuration), term };

@@ -1,4 +1,8 @@
-/** The actor that sends Raft's messages to the other members, and tracks the messages that it receives. */
+/**
+ * The actor that sends Raft's messages to the other members, and handles what arrives from them beside Raft's own work.
+ * Its parts delay commit notices (commit-notices.ts), detect a dead leader early (leader-probe.ts), gossip URLs
+ * (client-urls.ts), and record the members' health (observer.ts).
+ */
 import { unreachable } from '../../common/base/invariant.js';
 import type { ClusterId, Configuration, EffectOf, Member, MemberId } from '../../common/raft-types.js';
 import type { Outgoing, PeerMeters, Self } from '../../transport/ports/peers.js';
@@ -126,6 +130,7 @@ function tick(state: PeersState, now_ms: number): void {
   if (!isProbeDue) return;
   state.ports.peers.probe();
   state.observer.tick();
+  // Until it has known a leader, a member looks for one at each heartbeat.
   if (!state.hadLeader) post(state.system, 'raft', { type: 'discoverLeader' });
 }
 

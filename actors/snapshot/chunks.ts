@@ -6,7 +6,7 @@ import type { SnapshotSource } from '../../store/ports.js';
 /** Null: after the last one. */
 type Chunk = Uint8Array | null;
 
-/** As many as fill the largest window. Both ends rely on this number. */
+/** The most chunks that a follower requests at once, and that the leader keeps. Both ends rely on this number. */
 const CHUNKS_AHEAD_MAX = 32;
 
 /** Earlier versions serve one chunk at a time, and the ids of their offers lack this prefix. */

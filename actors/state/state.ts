@@ -1,4 +1,7 @@
-/** The actor that flushes applied entries to the store. */
+/**
+ * The actor that flushes applied entries from memory to disk, in the background. Its chart,
+ * machines/write-behind.machine.ts, decides when.
+ */
 import { writeBehindMachine, writer } from '../../machines/write-behind.machine.js';
 import type { KvStore, StoreMark } from '../../store/ports.js';
 import { index } from '../../common/raft-types.js';

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createActor } from 'xstate';
-import { tickerActor } from '../../actors/beat/beat.js';
+import { beatActor } from '../../actors/beat/beat.js';
 import { manualClock } from '../client/manual-clock.js';
 
 const tick_ms = 50;
@@ -12,7 +12,7 @@ async function flushesFor(writes: string): Promise<string> {
   const clock = manualClock();
   let flushes = '';
   const input = { clock, vitals: { noteDelay: () => undefined }, settings: { tick_ms, event_feed: false } };
-  const ticker = createActor(tickerActor, { input });
+  const ticker = createActor(beatActor, { input });
   const flush = (): void => {
     flushes += 'f';
     ticker.send({ type: 'unflushed', batches: 0 });

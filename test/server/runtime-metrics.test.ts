@@ -5,7 +5,7 @@ import { createActor } from 'xstate';
 import { realClock } from '../../server/process/clock.js';
 import { expositionOf } from '../../server/metrics/exposition.js';
 import { openRuntimeStats } from '../../server/metrics/runtime.js';
-import { tickerActor } from '../../actors/beat/beat.js';
+import { beatActor } from '../../actors/beat/beat.js';
 
 const blockFor = (duration_ms: number): void => {
   const until_ms = performance.now() + duration_ms;
@@ -59,7 +59,7 @@ test('an event loop that stood still shows', async () => {
   const settings = { tick_ms: 50, event_feed: false };
   const barrier = { hasUnflushed: () => false };
   const input = { clock: realClock, vitals, settings, barrier };
-  const ticker = createActor(tickerActor, { input });
+  const ticker = createActor(beatActor, { input });
   Object.assign(ticker.system, system);
   ticker.start();
   blockFor(200);

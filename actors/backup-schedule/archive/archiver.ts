@@ -1,5 +1,11 @@
 /**
- * Archives this member's changes in rounds, one a second. A round appends the flushed part of the backlog to a file.
+ * Writes the *archive*: every change of keys, users and roles, in files in `--backup-dir`. With a backup, it allows a
+ * restore to any later moment (docs/archive.md).
+ *
+ * Applied changes wait in a backlog (backlog.ts). Once a second, a *round* appends those that the store has flushed to
+ * a file (appender.ts). Less often, *upkeep* checks the directory and removes old files (upkeep.ts). Each revision has
+ * a *stamp*: its time and its user. A stamp is *late* if its time is only an upper bound (lateness.ts).
+ *
  * [safety] No write of a client waits for the archive, and no error of the archive reaches the node.
  */
 import { orTimeout } from '../../../common/base/clock.js';
@@ -46,6 +52,7 @@ export class Archiver implements ArchiveReader {
   /** Set until the directory is known to hold this history, or nothing. */
   #start: HistoryStart | null;
   readonly #running = new Map<Job, Promise<void>>();
+  /** The error of each job's last run; empty if it succeeded. */
   readonly #errors = { write: '', upkeep: '' };
   /** The last revision that is written or given up; 0 until the directory has been read. */
   #archived = 0;
@@ -53,6 +60,7 @@ export class Archiver implements ArchiveReader {
   #applied = 0;
   /** When auth was enabled; null once a backup has that change. The newest backup must not restore an open cluster. */
   #auth_enabled_ms: number | null = null;
+  /** Since when flushed revisions have waited to be written; null if none waits. */
   #behind_since_ms: number | null = null;
   #upkeep_due_ms = -Infinity;
   #openReads = 0;
@@ -114,7 +122,7 @@ export class Archiver implements ArchiveReader {
     // For a late stamp, another member's file may have the exact time.
     const missing = revisions.filter((revision) => found.get(revision)?.late ?? true);
     if (missing.length === 0 || this.#openReads >= READS_MAX) return found;
-    const reading = this.#counted(this.#reader.stamps(cluster, missing));
+    const reading = this.#countRead(this.#reader.stamps(cluster, missing));
     const written = await orTimeout(ports.clock, STAMPS_WAIT_MS, reading).catch(() => undefined);
     return new Map([...found, ...(written ?? [])]);
   }
@@ -131,7 +139,7 @@ export class Archiver implements ArchiveReader {
     }
     const tooSlow = new Error('the archive in --backup-dir responds too slowly; try again, or give a revision');
     if (this.#openReads >= READS_MAX) throw tooSlow;
-    const reading = this.#counted(this.#reader.revisionAt(cluster, time_ms));
+    const reading = this.#countRead(this.#reader.revisionAt(cluster, time_ms));
     const found = await orTimeout(ports.clock, REVISION_WAIT_MS, reading);
     if (found === undefined) throw tooSlow;
     const isNextInBacklog = next?.revision === found.revision + 1;
@@ -139,7 +147,7 @@ export class Archiver implements ArchiveReader {
   }
 
   /** Counts the read against READS_MAX until it ends, even if nobody waits for it any more. */
-  #counted<T>(reading: Promise<T>): Promise<T> {
+  #countRead<T>(reading: Promise<T>): Promise<T> {
     this.#openReads++;
     return reading.finally(() => {
       this.#openReads--;
@@ -176,7 +184,7 @@ export class Archiver implements ArchiveReader {
     this.#timer = clock.setTimeout(() => this.#prepareRound(), ROUND_MS - FLUSH_AHEAD_MS);
   }
 
-  /** Has the store flushed, and begins a round shortly afterwards. */
+  /** Requests a flush of the store, and begins a round FLUSH_AHEAD_MS later. */
   #prepareRound(): void {
     if (this.#isRoundNear) return;
     const { clock } = this.input.ports;
@@ -216,12 +224,13 @@ export class Archiver implements ArchiveReader {
     await running;
   }
 
-  /** [safety] Only flushed revisions are written. */
+  /** Appends the backlog to the archive, batch by batch. [safety] Only flushed revisions are written. */
   async #write(): Promise<void> {
     const { kv, clock } = this.input.ports;
     const flushed = kv.flushed.revision;
     if (flushed > this.#archived) this.#behind_since_ms ??= clock.now_ms();
     this.#backlog.auth.observe(Math.max(flushed, this.#applied));
+    // First find out where the existing files end.
     if (this.#start !== null) {
       this.#throwIfCorrupt();
       const end = await this.#start.find();
@@ -251,7 +260,8 @@ export class Archiver implements ArchiveReader {
     try {
       await this.#appender.append(...batch);
     } catch (error) {
-      // [safety] The histories are compared again: a virtual machine may have been put back with this process in it.
+      // [safety] The files are compared with the store again: this process may run in a virtual machine that was
+      // reverted to a snapshot.
       if (error instanceof FileChangedError) this.#start = this.#startAt(this.#archived);
       throw error;
     }

@@ -1,6 +1,9 @@
 /**
- * The changes of users and roles that are applied and not yet archived. Each command is archived as the rows that it
- * changed, from one step of the table to the next. If a step was missed, a full copy of the table is archived instead.
+ * The changes of users and roles that are applied and not yet archived.
+ *
+ * The *table* is all users and roles, and its *step* is a version number that rises with each change
+ * (store/archive/accounts.ts). A command is archived as the rows that it changed from one step to the next. If a step
+ * was missed, a full copy of the table is archived instead.
  */
 import type { Accounts } from '../../../common/auth/accounts.js';
 import type { CommandBody } from '../../../common/operations/commands.js';
@@ -11,7 +14,7 @@ import type { NodePorts } from '../../shared/ports.js';
 const CHANGES_MAX = 10_000;
 
 interface NotedTable {
-  /** The store's object, which a snapshot replaces. */
+  /** Kept only to notice that a snapshot has replaced the store's object. */
   readonly table?: Accounts;
   readonly rows: Rows;
   readonly step: number;
@@ -60,10 +63,12 @@ export class AuthBacklog {
     this.#changes[0] = { ...first, accounts: { ...first.accounts, since: revision } };
   }
 
+  /** The changes to archive with the revisions up to this one. */
   upTo(revision: number): readonly AuthChange[] {
     return this.#changes.filter((change) => change.revision <= revision);
   }
 
+  /** Forgets the oldest `count` changes, which are now archived. */
   release(count: number): void {
     this.#changes.splice(0, count);
   }

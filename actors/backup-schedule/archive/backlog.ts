@@ -1,4 +1,7 @@
-/** The changes that are applied and not yet archived. Those that do not fit in memory are read from the store. */
+/**
+ * The changes that are applied and not yet archived, with their stamps (archiver.ts). Those that do not fit in memory
+ * are read back from the store.
+ */
 import { pairBytes } from '../../../common/api/sizes.js';
 import type { AppliedCommand, KeyChange } from '../../../store/apply/applied-command.js';
 import type { ArchivedLease, UnwrittenRevision, Stamp } from '../../../store/archive/types.js';
@@ -93,6 +96,7 @@ export class Backlog {
     return batch;
   }
 
+  /** The first revision from `first` on whose changes are in memory, or Infinity. */
   #nextInMemory(first: number): number {
     for (const [revision, { changes }] of this.#waiting) if (revision >= first && changes !== null) return revision;
     return Infinity;

@@ -1,4 +1,8 @@
-/** Finds where a member's archive continues. It first moves aside the files of a history that was abandoned. */
+/**
+ * Finds the revision at which a member's archive continues, by comparing the files in `--backup-dir` with the store. If
+ * the files have changes that the cluster does not, its data has gone back to an earlier state. Those files belong to
+ * an *abandoned* history: they are moved to a subdirectory, and a new archive begins.
+ */
 import { findDivergence } from '../../../store/archive/divergence.js';
 import { stepOf } from '../../../store/archive/accounts.js';
 import type { Archive } from '../../../store/archive/archive.js';
@@ -8,7 +12,10 @@ import { nameInFile } from '../../../store/member-file-name.js';
 import type { ArchiveSetup } from './appender.js';
 
 export class HistoryStart {
-  /** [safety] The ends are read once. The member catches up after that read, and files written later are not moved. */
+  /**
+   * The last changes in the files. [safety] They are read only once, before the member catches up, so files that others
+   * write later are never taken for an abandoned history.
+   */
   #ends: ArchiveEnds | undefined;
 
   constructor(

@@ -1,4 +1,7 @@
-/** Surveys the archive's directory, removes this member's old files, and finds out whether a backup is needed. */
+/**
+ * Maintains the archive's directory: removes this member's old files, and finds out whether a backup is needed. Both
+ * rest on a *survey*, which lists the files, the damaged ones among them, and the revisions that can be restored.
+ */
 import { type ArchiveWindow, expiredArchiveFiles } from '../../../machines/backup/retention.js';
 import type { Archive } from '../../../store/archive/archive.js';
 import type { ArchiveSurvey, FoundFile } from '../../../store/archive/types.js';
@@ -16,7 +19,9 @@ export class Upkeep {
   backedUp = 0;
   /** A revision that needs another backup to become or stay restorable. 0 if there is none. */
   #needsBackupOf = 0;
+  /** When all files are next read again. */
   #recheck_ms = -Infinity;
+  /** The wall clock minus the monotonic clock, at the start. */
   readonly #clock_offset_ms: number;
 
   constructor(
@@ -26,7 +31,7 @@ export class Upkeep {
     this.#clock_offset_ms = setup.ports.clock.wall_ms() - setup.ports.clock.now_ms();
   }
 
-  /** [safety] A wall clock that jumps ahead while the member runs makes no file older. */
+  /** The time span that must stay restorable. [safety] A wall clock that jumps ahead makes no file older. */
   get window(): ArchiveWindow {
     const { ports, keep_ms } = this.setup;
     const since_ms = Math.min(ports.clock.wall_ms(), ports.clock.now_ms() + this.#clock_offset_ms) - keep_ms;

@@ -101,6 +101,7 @@ async function requireAllStopped(input: ForceInput, signal: AbortSignal): Promis
   );
 }
 
+/** Copies the state into a new directory, by way of a snapshot. Returns that directory. */
 async function copyState({ ports, self }: ForceInput, cluster: ClusterId, signal: AbortSignal): Promise<string> {
   const sink = await ports.snapshots.receive();
   const source = await ports.kv.snapshot(cluster, self.cluster_name);
@@ -131,6 +132,7 @@ async function applyWholeLog({ kv, log }: NodePorts, copy: string, signal: Abort
   }
 }
 
+/** The new cluster's configuration: this member is the only voter, and all other old members count as removed. */
 function soleMembership({ ports: { log }, self: { member }, state }: ForceInput): Configuration {
   const old = (state.configurations.at(-1) ?? log.start).configuration;
   const ids = [...removedIds(old, log.firstMembers), ...membersOf(old).map(({ id }) => id)];

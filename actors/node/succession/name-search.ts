@@ -1,4 +1,9 @@
-/** Looks for other clusters under this node's cluster name before the node serves. */
+/**
+ * Looks for other clusters under this node's cluster name before the node serves.
+ *
+ * A *claim* is what a member tells other clusters of the same name about its own. To *yield* is to stop, and leave the
+ * name to the other cluster. common/lineage.ts decides from two claims which side yields.
+ */
 import { type NameClaim, reasonToYield } from '../../../common/lineage.js';
 import type { ClusterId } from '../../../common/raft-types.js';
 import { NameInUseError } from '../../../transport/ports/peers.js';
@@ -10,12 +15,15 @@ type SearchInput = Pick<JoinInput, 'ports' | 'settings' | 'inbox'>;
 
 interface RunningMember {
   readonly member: string;
-  /** Null if only a frame to this member was seen. */
+  /** Null if the member is known only from a dropped peer message, which does not tell its cluster. */
   readonly cluster: ClusterId | null;
 }
 
-/** Yields once a heartbeat for `timeouts` election timeouts. Meanwhile `receive` gets what the peers send. */
-async function* rounds(
+/**
+ * Paces a loop: one pass at once, then one per heartbeat interval for `timeouts` election timeouts. Until the loop
+ * ends, `receive` gets what the peers send.
+ */
+async function* eachHeartbeat(
   { ports: { clock }, settings, inbox }: SearchInput,
   timeouts: number,
   receive: (event: PeerEvent) => void,
@@ -44,29 +52,35 @@ export async function findRunningMember(input: SearchInput, signal: AbortSignal)
     if (event.type !== 'dropped' || event.reason !== 'foreign cluster') return;
     senders.push({ member: event.from ?? 'a member', cluster: null });
   };
-  for await (const _ of rounds(input, 1, receive, signal)) {
+  for await (const _ of eachHeartbeat(input, 1, receive, signal)) {
     const found = (await input.ports.clientApi.findServing()) ?? senders[0];
     if (found !== undefined) return found;
   }
   return null;
 }
 
-/** Begins to serve. If another cluster has the name, it gets this one's claim, and time to stop if it must. */
+/**
+ * Opens the client API under the cluster's name. While another cluster serves under it, sends this cluster's claim and
+ * retries, so that the other has time to yield. Throws if this node must yield, or the name stays taken.
+ */
 export async function serveUnderName(input: SearchInput, cluster: ClusterId, signal: AbortSignal): Promise<void> {
   const { clientApi, peers, identity, logger } = input.ports;
-  // `lone` would make this node yield. There is no need: it does not serve until the other cluster has stopped.
+  // With `lone: true`, this node would yield to any older cluster. It need not, because it serves only once the other
+  // cluster has stopped.
   const claim: NameClaim = { cluster, lineage: identity.lineage, has_leader: false, lone: false };
   const reasonsToStop: Error[] = [];
   const receive = (event: PeerEvent): void => {
     if (event.type !== 'membership' || event.message.type !== 'name.claimed') return;
     const { from, message: other } = event;
-    const reason = reasonToYield(claim, other, true);
+    // This node does not serve yet.
+    const isIdle = true;
+    const reason = reasonToYield(claim, other, isIdle);
     if (reason !== null) reasonsToStop.push(yieldError(reason, cluster, other.cluster, from));
   };
   let nameInUse: unknown;
-  // Beside a restored cluster, the old one stops only after it has been without a leader for that long.
+  // A cluster yields to a restored one only after IDLE_AFTER_TIMEOUTS without a leader, so that wait is added.
   const timeouts = 2 + (claim.lineage.restored ? IDLE_AFTER_TIMEOUTS : 0);
-  for await (const _ of rounds(input, timeouts, receive, signal)) {
+  for await (const _ of eachHeartbeat(input, timeouts, receive, signal)) {
     if (reasonsToStop[0] !== undefined) throw reasonsToStop[0];
     try {
       return await clientApi.serve(cluster);

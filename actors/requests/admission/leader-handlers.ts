@@ -15,25 +15,25 @@ interface Receivers {
 /** A handler must ensure that `pending.answer` is called exactly once, within `pending.timeout_ms`. */
 type LeaderHandler<Op extends Operation> = (to: Receivers, pending: PendingRequest<Op>, now_ms: number) => void;
 
-const toLockService: LeaderHandler<CoordinationRequest['op']> = ({ system }, pending) =>
+const toCoordination: LeaderHandler<CoordinationRequest['op']> = ({ system }, pending) =>
   post(system, 'coordination', { type: 'coordinate', pending });
 
 const toMembers: LeaderHandler<MemberOperation> = ({ system }, pending) =>
   post(system, 'members', { type: 'command', pending });
 
 const handlers: { readonly [Op in RoutedTo<'delegate' | 'transfer'>]: LeaderHandler<Op> } = {
-  'lock.lock': toLockService,
-  'lock.unlock': toLockService,
-  'lock.hold': toLockService,
-  'lock.leave': toLockService,
-  'election.hold': toLockService,
-  'election.leave': toLockService,
-  'kv.register': toLockService,
-  'election.campaign': toLockService,
-  'election.proclaim': toLockService,
-  'election.leader': toLockService,
-  'election.observe': toLockService,
-  'election.resign': toLockService,
+  'lock.lock': toCoordination,
+  'lock.unlock': toCoordination,
+  'lock.hold': toCoordination,
+  'lock.leave': toCoordination,
+  'election.hold': toCoordination,
+  'election.leave': toCoordination,
+  'kv.register': toCoordination,
+  'election.campaign': toCoordination,
+  'election.proclaim': toCoordination,
+  'election.leader': toCoordination,
+  'election.observe': toCoordination,
+  'election.resign': toCoordination,
   'cluster.add': toMembers,
   'cluster.remove': toMembers,
   'cluster.promote': toMembers,

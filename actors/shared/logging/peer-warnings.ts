@@ -31,6 +31,7 @@ export function logDroppedFrames({ logger, clock }: Pick<NodePorts, 'logger' | '
     (isUnverified(reason) ? unverified : throttle).note(`${reason} ${from ?? ''}`, { reason, from });
 }
 
+/** The log field that explains the transport's reason for dropping a frame. */
 function meaning(reason: string, from: string | undefined, self: string): Record<string, string> {
   switch (reason) {
     case 'signature':

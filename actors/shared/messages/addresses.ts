@@ -7,7 +7,7 @@ import type { CompactorMessage } from './compactor.js';
 import type { HashCheckMessage } from './hash-check.js';
 import type { InspectorMessage } from './inspector.js';
 import type { LeaseTickerMessage } from './lease-ticker.js';
-import type { LockServiceMessage } from './coordination.js';
+import type { CoordinationMessage } from './coordination.js';
 import type { LogJob } from './log.js';
 import type { MembersMessage } from './members.js';
 import type { PeersMessage } from './peers.js';
@@ -31,11 +31,15 @@ export interface MessagesByActor {
   readonly compactor: CompactorMessage;
   readonly hashCheck: HashCheckMessage;
   readonly leaseTicker: LeaseTickerMessage;
-  readonly coordination: LockServiceMessage;
+  readonly coordination: CoordinationMessage;
   readonly watchHub: WatchHubMessage;
   readonly eventFeed: EventFeedMessage;
   readonly inspector: InspectorMessage;
   readonly beat: BeatMessage;
+  /**
+   * The lifecycle machine. `retired`: Raft has left the cluster. `removed`: the members actor has learned of this
+   * member's removal. `drained`: a shutdown has sent its last response.
+   */
   readonly node: { readonly type: 'retired' } | { readonly type: 'removed' } | { readonly type: 'drained' };
 }
 export type Address = keyof MessagesByActor;

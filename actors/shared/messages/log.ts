@@ -5,6 +5,7 @@ import type { ClusterId, EffectOf, SnapshotMark } from '../../../common/raft-typ
 export type LogJob =
   | EffectOf<'persist'>
   | EffectOf<'trimLog'>
+  /** A snapshot was fetched into `stateDirectory`. The log makes it the current state. */
   | {
       readonly type: 'install';
       readonly mark: SnapshotMark;
