@@ -91,6 +91,7 @@ export class Login {
     this.#principal.token = '';
   }
 
+  /** Resolves with the cluster's rejection of the credentials, or with null. */
   async #fetchToken(): Promise<QuorateError | null> {
     try {
       const answer = await this.#authenticate();
@@ -98,7 +99,10 @@ export class Login {
       this.#principal.token = answer.result.body.token;
     } catch (thrown) {
       const error = thrown as QuorateError;
-      if (!isError(error, 'AuthNotEnabled')) return isOutcome(error) && !isForeign(error) ? error : null;
+      if (!isError(error, 'AuthNotEnabled')) {
+        const isRejected = isOutcome(error) && !isForeign(error);
+        return isRejected ? error : null;
+      }
       this.forgetToken();
     }
     this.#completed++;

@@ -15,6 +15,7 @@ export class OpenCalls {
   readonly #wake: () => void;
   readonly #byNumber = new TransientMap<number, Call>();
   #lastNumber = 0;
+  /** The size of all open calls. */
   #held_bytes = 0;
   #writes = 0;
   /** No call has an earlier deadline. */
@@ -150,6 +151,7 @@ export class InFlightWindow {
   /** Takes the call out of its attempt, if it is in one. */
   remove(call: Call): void {
     if (call.attempt === null) return;
+    // Frees its share, unless that was done when the member held it back.
     this.markHeld(call);
     call.attempt = null;
   }

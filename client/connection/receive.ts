@@ -22,7 +22,7 @@ import { awaitsOutcome, isForeign, isOutcome, outcomeError } from './retry-polic
 import { backOff, noteResponded, resetBackoff } from './send/send-queue.js';
 import type { ConnectionState } from './state.js';
 
-/** A member holds a request back for less than half of this time. */
+/** A call that a member holds back for a rate limit is not resent for this long: over twice the longest hold. */
 const HELD_MS = 2_000;
 
 /** Handles one response. An attempt may get several, and late ones still count. */
@@ -119,7 +119,7 @@ function accept(state: ConnectionState, attempt: Attempt, call: Call, answer: Su
   const isFromLeader = attempt.queue.destination.type === 'leader';
   // The leader's log is shorter than the client has seen it. For a replica's log that is normal.
   if (isFromLeader && header.raft_index < call.since && state.replica === undefined) history.verify();
-  // The result does not wait for a check: only watchers and leases depend on earlier history.
+  // This may begin a check of the history. The result does not wait: only watchers and leases depend on that.
   history.accepts(header);
   noteHeader(state, header, isFromLeader || call === call.queue.primer);
   if (isFromLeader) members.noteLeader(header.member_id);
@@ -143,6 +143,7 @@ export function noteHeader(
   noteTerm(parts, header.raft_term);
 }
 
+/** Records a Raft term. A higher one may mean a new leader, so flow control starts over. */
 export function noteTerm({ log, attempts, uplink }: TermParts, term: number): void {
   if (term <= log.term) return;
   // An attempt that left before any term was known belongs to this one. Otherwise a slow one would be repeated.
@@ -169,7 +170,7 @@ function handleRejectedToken(state: ConnectionState, attempt: Attempt, call: Cal
   requeue(state, call);
 }
 
-/** Such a call gets the same error as one without a token. */
+/** Adding a user without a name gets the same error as a missing token, and no login mends it. */
 const addsUserWithoutName = ({ request }: Call): boolean => request.op === 'auth.useradd' && request.body.name === '';
 
 /** The leader has rejected the only copy of a write, whose `since` came from a member that lags far behind. */
@@ -185,7 +186,7 @@ function resendAsNew(parts: ResendParts, call: Call): void {
   parts.wake();
 }
 
-/** The near member is short of memory, or has become a learner. A rate limit is not evaded. */
+/** The near member is short of memory or has become a learner, so the leader is asked. A rate limit does not count. */
 function isNearMemberUnfit({ queue }: Attempt, error: QuorateError): boolean {
   if (queue.destination.type !== 'near') return false;
   const isShortOfMemory = error.code === 'ResourceExhausted' && !isOverRate(error);

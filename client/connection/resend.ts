@@ -11,7 +11,7 @@ import { rejectionIn } from './send/large-request.js';
 import { backOff, enqueue, stopAwaiting } from './send/send-queue.js';
 import type { ConnectionState } from './state.js';
 
-/** The longest pause between two signs of progress, on top of the round trip. */
+/** A sign of progress, such as a chunk, postpones a resend by this time plus the round trip. */
 const PROGRESS_MS = 1_000;
 
 /** Short reads that NATS gives to any member, which may have been the leader. */
@@ -26,7 +26,7 @@ export function requeue({ inFlight, queues }: Pick<ConnectionState, 'inFlight' |
   enqueue(call.queue, call);
 }
 
-/** [safety] `possibleDeliveries` still counts this attempt, because its response was not an outcome. */
+/** Requeues a call after an error that is no outcome. [safety] `possibleDeliveries` still counts this attempt. */
 export function retry(parts: ResendParts, attempt: Attempt, call: Call, error: Error): void {
   call.lastError = error;
   if (call.attempt !== attempt) return;
@@ -83,7 +83,7 @@ export function repeatAttempt(parts: ResendParts, attempt: Attempt): void {
   parts.wake();
 }
 
-/** A message that left at `sent_ms` has shown that the member that received earlier ones may be gone. */
+/** Resends the attempts that left before `sent_ms` and are probed on `subject`: their member may be gone. */
 export function repeatSentBefore(
   parts: ResendParts & Pick<ConnectionState, 'attempts' | 'cluster'>,
   subject: string,
@@ -125,7 +125,7 @@ export function endAttempt(state: ConnectionState, attempt: Attempt, error: unkn
   // An attempt that the deadline ended before it was overdue does not show whether the subject is served.
   const isCutShort = reason === 'timeout' && attempt.responses === 0 && !attempt.failureNoted;
   if (!isCutShort) queue.unserved = reason === 'noResponders';
-  // Clients that only write list the members too, and a NATS import may not pass that on.
+  // A list of members that only serves to find the nearest is optional: a NATS import may not pass it on.
   const isOptional = state.discovery.seeksNearest && attempt.calls[0] === state.discovery.call;
   for (const call of attempt.calls) if (!call.settled) handleOpenCall(state, attempt, call, error, isOptional);
   if (reason === 'noResponders') {
@@ -159,10 +159,10 @@ function handleOpenCall(
   // Members of a version without users never respond to a login, so calls must not wait for it.
   if (isUnserved && (isOptional || call === state.login?.call)) calls.fail(call, errorOf('NoLeader'));
   if (call.settled || call.attempt !== attempt) return;
-  // The member may still be at the frozen server that this client has left. So the timeout of the next attempt starts
-  // over, and with -1 a small call gets half of the first timeout.
+  // The member may still be at the frozen server that this client has left, so the next attempt must time out soon.
+  // Its timeout doubles with `attempts`: 0 gives it the first timeout again, and -1 half of that.
   if (reason === 'disconnected') call.attempts = call.bytes < MESSAGE_BYTES_MAX ? -1 : 0;
-  // Watchers wait for the check of a timeline, also where a leaf node or an import passes only reads on.
+  // A leaf node or an import may pass on only reads. Watchers wait for a timeline's check, so it is resent as a read.
   if (isUnserved && call.request.op === 'kv.timeline') {
     call.queue = queues.to(unbatchedDestination(call.request.op, attempt.queue.destination));
   }

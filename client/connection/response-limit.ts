@@ -1,6 +1,9 @@
-/** A finding that NATS passes on only one response for each request. It expires, because the set-up may change. */
+/**
+ * Remembers that NATS was found to pass on only one response for each request (checks/one-response.ts). The finding
+ * expires, because the set-up may change.
+ */
 
-/** A wrong finding costs calls only speed, and each new test delays some of them. */
+/** Long, because an outdated finding only makes calls slower, while each new test delays some of them. */
 export const CALL_LIMIT_KEPT_MS = 600_000;
 /** New watchers fail at once for this time, so that a recipe that polls does not cause a test with each poll. */
 export const WATCH_LIMIT_KEPT_MS = 10_000;

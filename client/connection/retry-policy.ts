@@ -13,24 +13,25 @@ import { LinkError } from '../../transport/ports/link.js';
 import type { Call } from './call.js';
 
 /** Errors that are not about the request itself: another member, or the same one later, may serve it. */
-const transient: ReadonlySet<string> = new Set([
+const TRANSIENT: ReadonlySet<string> = new Set([
   errors.NotLeader.message,
   errors.LeaderChanged.message,
   errors.RequestTooManyRequests.message,
 ]);
 
 /**
- * [safety] An outcome is a decision of the state machine, or a check that looks at the request alone. A member that is
- * not the leader cannot know what became of a request: another may have received it too.
+ * Whether the error settles its call. [safety] An outcome is a decision of the state machine, or a check that looks at
+ * the request alone. A member that is not the leader cannot know what became of a request: another may have received it
+ * too.
  */
 export const isOutcome = (error: QuorateError): boolean =>
-  (error.code !== 'Unavailable' && !transient.has(error.message)) || isRejectedChange(error);
+  (error.code !== 'Unavailable' && !TRANSIENT.has(error.message)) || isRejectedChange(error);
 
 /** The leader rejected a membership change because members are missing. Its caller needs to see which. */
 const isRejectedChange = ({ message }: QuorateError): boolean => message.startsWith(`${errors.Unhealthy.message};`);
 
-/** Codes of decisions and of checks of the request alone; after any other a sent write may have been applied. */
-const decided: ReadonlySet<string> = new Set([
+/** Codes which show that this attempt was not applied. After any other, a sent write may have been. */
+const DECIDED_CODES: ReadonlySet<string> = new Set([
   'InvalidArgument',
   'OutOfRange',
   'NotFound',
@@ -42,13 +43,13 @@ const decided: ReadonlySet<string> = new Set([
 ]);
 
 /** Errors about the member that responded: another member may have accepted this attempt or an earlier one. */
-const memberSpecific: ReadonlySet<string> = new Set([
+const MEMBER_SPECIFIC: ReadonlySet<string> = new Set([
   errors.ClusterIDMismatch.message,
   errors.NotSupportedForLearner.message,
 ]);
 
 /** Errors that depend on a member's flags: a member with higher limits may have accepted an earlier attempt. */
-const memberLimits: ReadonlySet<string> = new Set([errors.RequestTooLarge.message, errors.TooManyOps.message]);
+const MEMBER_LIMITS: ReadonlySet<string> = new Set([errors.RequestTooLarge.message, errors.TooManyOps.message]);
 
 /** The request reached another cluster with the same name. */
 export const isForeign = (error: unknown): boolean => isError(error, 'ClusterIDMismatch');
@@ -56,19 +57,22 @@ export const isForeign = (error: unknown): boolean => isError(error, 'ClusterIDM
 /** Two clusters serve under the name, and the request named neither. */
 export const isContested = (error: Error): error is QuorateError => isError(error, 'NameContested');
 
-/** The error that the caller gets for an outcome. */
+/**
+ * The error that the caller gets for an outcome, with the right `maybe_applied`. `possibleDeliveries` includes the
+ * attempt that got this error, so above 1 it means that another attempt may have reached a node too.
+ */
 export function outcomeError(call: Call, error: QuorateError): QuorateError {
   if (isRejectedChange(error)) return withMaybeApplied(call, error, call.possibleDeliveries > 1);
   if (isOverRate(error)) {
     // [safety] `too many requests` promises that nothing was applied, but another attempt may still be.
-    const isOpen = call.write && call.possibleDeliveries > 1;
-    return isOpen
+    const mayBeApplied = call.write && call.possibleDeliveries > 1;
+    return mayBeApplied
       ? withMaybeApplied(call, errorOf('Timeout'), true, error)
       : stacklessError(error.code, error.message, false);
   }
-  const isUndecided = error.maybe_applied || !decided.has(error.code) || memberSpecific.has(error.message);
+  const isUndecided = error.maybe_applied || !DECIDED_CODES.has(error.code) || MEMBER_SPECIFIC.has(error.message);
   // An earlier attempt may have come while its token was valid, or while auth was disabled.
-  const hadEarlierChance = (memberLimits.has(error.message) || needsLogin(error)) && call.possibleDeliveries > 1;
+  const hadEarlierChance = (MEMBER_LIMITS.has(error.message) || needsLogin(error)) && call.possibleDeliveries > 1;
   return withMaybeApplied(call, error, hadEarlierChance || (isUndecided && call.possibleDeliveries > 0));
 }
 
@@ -79,6 +83,7 @@ export function outcomeError(call: Call, error: QuorateError): QuorateError {
 export const unsentError = (call: Call, error: QuorateError): QuorateError =>
   withMaybeApplied(call, error, call.possibleDeliveries > 0);
 
+/** The error with `maybe_applied` set if the call is a write that may have been delivered, and cleared otherwise. */
 function withMaybeApplied(
   call: Call,
   error: QuorateError,

@@ -1,6 +1,9 @@
 /**
- * Asks the cluster whether a position is still part of its history. NATS may pass only a client's watch subjects on,
- * and drop its other requests silently. So a client that watches also asks there, in a probe.
+ * Asks the cluster whether a position is still part of its history. timelines.ts explains the terms.
+ *
+ * The ordinary way is a `kv.timeline` request. But NATS may pass on only a client's watch subjects, and drop its other
+ * requests silently. So a client that watches also sends *probes* with the same question to the watch subject. The
+ * first verdict counts.
  */
 import { defaultRange } from '../../common/api/default-requests.js';
 import { QuorateError } from '../../common/api/errors.js';
@@ -17,17 +20,19 @@ import type { ConnectionState } from './state.js';
 import { submit } from './submit.js';
 import { isFinal, pause } from './wait.js';
 
-/** On a narrow link, the response may wait behind a whole window of events. */
+/** The timeout of the ordinary request. On a slow link, its response may wait behind a whole window of events. */
 const CHECK_MS = 40_000;
 /** The pause before each probe. Most checks are over by then. */
 const PROBE_AFTER_MS = 250;
 const PROBE_TIMEOUT_MS = 5_000;
 /**
- * Members of 0.4.0 respond to a probe without a verdict. If so many in a row overtake the request, it cannot arrive.
+ * Members of 0.4.0 respond to a probe without a verdict. After so many such responses in a row, the ordinary request is
+ * taken to be dropped by NATS, and the check gives up.
  */
 const EMPTY_RESPONSES_MAX = 16;
 
-const HEADER_PROBE: Request = { op: 'kv.range', body: { ...defaultRange(NUL), keys_only: true, limit: 1 } };
+/** A read for its header alone. It stands in for `kv.timeline` where there are no timelines. */
+const REVISION_READ: Request = { op: 'kv.range', body: { ...defaultRange(NUL), keys_only: true, limit: 1 } };
 
 type ProbeParts = Pick<ConnectionState, 'link' | 'identity' | 'history' | 'cluster' | 'replica'>;
 
@@ -57,14 +62,14 @@ async function firstAnswer(state: ConnectionState, position: Position): Promise<
 }
 
 async function requestVerdict(state: ConnectionState, position: Position, signal: AbortSignal): Promise<Succeeded> {
-  if (position.timeline === 0) return read(state, HEADER_PROBE, signal);
+  if (position.timeline === 0) return read(state, REVISION_READ, signal);
   try {
     return await read(state, { op: 'kv.timeline', body: position }, signal);
   } catch (error) {
     if (!isFinal(error) || signal.aborted) throw error;
     // NATS has denied the subject, or a member or replica of an earlier version has rejected the operation.
     const answer = await probe(state, position);
-    return typeof answer === 'string' ? read(state, HEADER_PROBE, signal) : answer;
+    return typeof answer === 'string' ? read(state, REVISION_READ, signal) : answer;
   }
 }
 

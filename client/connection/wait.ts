@@ -32,10 +32,10 @@ function listenTo(signal: AbortSignal): Listening {
   const listener = (): void => {
     for (const callback of [...callbacks]) callback();
   };
-  const made = { callbacks, listener };
+  const entry = { callbacks, listener };
   signal.addEventListener('abort', listener, { once: true });
-  listening.set(signal, made);
-  return made;
+  listening.set(signal, entry);
+  return entry;
 }
 
 function forget(signal: AbortSignal): void {
@@ -56,12 +56,15 @@ export interface WaitOptions {
 
 export const WAIT_OPTIONS: OptionNames<WaitOptions> = { timeoutMs: true, signal: true };
 
+/** The pause between two tries in the retry loops below. */
 const PAUSE_MS = 100;
 
 export const canceledError = (reason: unknown): QuorateError =>
   new QuorateError('Canceled', errorOf('Canceled').message, false, { cause: reason });
 
-/** Calls `ended` on timeout or abort. Returns a function that cancels this. */
+/**
+ * Calls `ended` on timeout or abort. `what` begins the text of the timeout error. Returns a function that cancels this.
+ */
 export function onTimeoutOrAbort(
   clock: Clock,
   what: string,

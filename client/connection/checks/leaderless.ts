@@ -38,13 +38,14 @@ export async function requestLeaderlessStatus({
 
 export class LeaderLossCheck {
   readonly #parts: LeaderLossParts;
-  /** Infinity while a request for the status is open. */
+  /** When the status may be requested again. Infinity while a request is open. */
   #next_ms = 0;
 
   constructor(parts: LeaderLossParts) {
     this.#parts = parts;
   }
 
+  /** While calls wait for a leader, asks whether a member has been without one for long. One request at a time. */
   run(now_ms: number): void {
     const { queues, clock } = this.#parts;
     if (this.#next_ms > now_ms || ![...queues.values()].some(waitsForLeader)) return;
@@ -65,16 +66,16 @@ export class LeaderLossCheck {
     for (const queue of queues.values()) {
       if (!waitsForLeader(queue)) continue;
       for (const call of [...queue.waiting])
-        if (mayEnd(call)) calls.fail(call, outcomeError(call, errorOf('NoLeader')));
+        if (mayFailEarly(call)) calls.fail(call, outcomeError(call, errorOf('NoLeader')));
     }
     this.#next_ms = 0;
   }
 }
 
-const mayEnd = (call: Call): boolean => !call.settled && !awaitsOutcome(call);
+const mayFailEarly = (call: Call): boolean => !call.settled && !awaitsOutcome(call);
 
 /** Whether the queue's calls wait for a leader, and the NATS server says that there is none. */
 const waitsForLeader = ({ destination, unserved, waiting }: SendQueue): boolean =>
   unserved &&
-  waiting.some(mayEnd) &&
+  waiting.some(mayFailEarly) &&
   (destination.type === 'leader' || (destination.type === 'single' && destination.member === undefined));

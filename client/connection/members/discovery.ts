@@ -16,7 +16,7 @@ const RETRY_MS = 1_000;
 const STALE_AFTER_MS = 30_000;
 /** The pause after a member has missed a probe. It is short, because that member may be the nearest. */
 const ABSENT_MS = 10_000;
-/** A busy machine delays some probes, so the quickest of these counts. */
+/** The probes in one measurement. A busy machine delays some, so the quickest counts. */
 const PROBES = 5;
 /** A program is busy while it starts, which can hide the distance between zones. So it measures again soon. */
 const EARLY_PAUSES_MS = [1_000, 4_000];
@@ -45,7 +45,10 @@ export class MemberDiscovery {
     this.#parts = parts;
   }
 
-  /** With a single NATS server, the client has no site. A server's connections choose their member otherwise. */
+  /**
+   * Whether the client looks for the nearest member. It does not with a single NATS server, through which all are
+   * reached, nor with a replica or inside a server, where the member is chosen otherwise.
+   */
   get seeksNearest(): boolean {
     const { link, localMember, replica, sendsAtOnce } = this.#parts;
     return link().isClustered === true && localMember === undefined && replica === undefined && sendsAtOnce !== true;

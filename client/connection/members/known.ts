@@ -13,6 +13,7 @@ export class KnownMembers {
   #namesById: ReadonlyMap<bigint, string> = new Map();
   /** The member that last responded as the leader. */
   #leaderId: bigint | undefined;
+  /** The round-robin counter. */
   #turn: number;
   /** When to refresh the names and distances. */
   #stale_from_ms = 0;

@@ -8,7 +8,7 @@ import type { ConnectionState } from '../state.js';
 import { fetchHeader, type FetchParts } from './fetch-header.js';
 
 const TIMEOUT_MS = 250;
-/** NATS gives each copy to a random member. With this many, a given one of three gets one 24 times in 25. */
+/** The requests of `fetchAnyHeaders`. NATS gives each to a random member: of three, the nearest gets one in 96 %. */
 const BLIND_COPIES = 8;
 
 /**
@@ -29,7 +29,10 @@ export function nearDestination(
   return { type: 'near', member };
 }
 
-/** Asks a near member for its log index, if one is known. Resolves without a header if it fails, and skips it then. */
+/**
+ * Asks a near member for a header, which has its log index. Returns undefined if no member is known to be near. If the
+ * request fails, the member is skipped for a while, and the promise resolves with undefined.
+ */
 export function fetchNearHeader(
   parts: FetchParts & Pick<ConnectionState, 'members' | 'clock' | 'cluster'>,
 ): Promise<Header | undefined> | undefined {
@@ -44,7 +47,7 @@ export function fetchNearHeader(
   return fetchHeader(parts, subject, TIMEOUT_MS).then(skipIfFailed, () => skipIfFailed());
 }
 
-/** A new client knows no member yet, so it asks at random. The nearest responds first. */
+/** For a new client, which knows no member yet: asks several at random, and calls `found` with each header. */
 export function fetchAnyHeaders(
   parts: FetchParts & Pick<ConnectionState, 'discovery' | 'cluster'>,
   found: (header: Header) => void,

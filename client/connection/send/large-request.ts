@@ -1,10 +1,14 @@
 /**
- * Sends a request that exceeds one message or the window. An announcement goes to the request's subject. The member
- * that gets it responds with a subject of its own, a *session*, and the request follows there in chunks ("pieces" on
- * the wire).
+ * Sends a request that exceeds one NATS message or the flow-control window (uplink.ts). It takes three steps:
+ *
+ * 1. An *announcement* with the request's size goes to the request's subject.
+ * 2. The member that gets it responds with a subject of its own, a *session*.
+ * 3. The body follows there in chunks ("pieces" on the wire). The member acknowledges each but the last, which gets the
+ *    request's responses.
  *
  * NATS may not let a client reach sessions, and says so only after it has read a whole chunk, if at all. So until a
- * session has acknowledged a chunk on this connection, one small chunk goes alone. That costs one round trip, once.
+ * session has acknowledged a chunk on this connection, one small *trial chunk* goes alone. That costs one round trip,
+ * once.
  */
 import { isAnyError } from '../../../common/base/realms.js';
 import { fromText } from '../../../common/base/bytes.js';
@@ -30,13 +34,15 @@ const TRIAL_CHUNK_BYTES = 1024;
 
 export type Outgoing = Omit<LinkMessage, 'reply'>;
 
+/** The caller of `sendLarge`: a call's attempt (transmit.ts), or the opening of a watch stream. */
 export interface Sender {
+  /** The request's share of the window. Once it has ended, no more chunks are sent. */
   readonly upload: Upload;
   /** The response to an announcement that was sent ahead. */
   readonly announced?: Promise<LinkMessage> | undefined;
   /** The member has responded to the announcement or a chunk. */
   progressed?(): void;
-  /** Sends the message to which the responses come. Settles when they have ended. */
+  /** Sends the last chunk, or the whole request if chunks cannot be used. Settles when its responses have ended. */
   send(last: Outgoing): Promise<void>;
   /** Called before each chunk. False: the request is no longer wanted. */
   isWanted(): boolean;
@@ -60,7 +66,10 @@ export function announce(
   return link.request(subject, ANNOUNCEMENT, announced, timeout_ms);
 }
 
-/** Rejects with a LinkError, as `send` does. */
+/**
+ * Sends the request in chunks. If the member is too old for that, is of another cluster, or NATS denies its session, a
+ * request that fits goes whole. Rejects with a LinkError, as `sender.send` does.
+ */
 export async function sendLarge(
   link: ClientLink,
   request: Outgoing,
@@ -75,8 +84,9 @@ export async function sendLarge(
   if (!session) {
     const rejection = response.headers.get(headerNames.error) ?? '';
     const isOldMember = rejection.includes(UNKNOWN_FIELD);
-    // Another cluster of the same name may always be the first to respond.
-    if ((isOldMember || rejection === errors.ClusterIDMismatch.message) && fitsWhole()) return sender.send(request);
+    // Another cluster of the same name may win every race to respond. A whole request waits for ours too.
+    const isOtherCluster = rejection === errors.ClusterIDMismatch.message;
+    if ((isOldMember || isOtherCluster) && fitsWhole()) return sender.send(request);
     if (!isOldMember) return sender.rejected(response);
     const cause = aboveMaxPayload(link, body.length);
     throw new LinkError('tooLarge', cause.message, { cause });
@@ -85,8 +95,9 @@ export async function sendLarge(
   try {
     await sendChunks(link, { ...request, subject: session }, timeout_ms, sender);
   } catch (error) {
-    // A NATS user may be allowed the request and no sessions.
-    if (!(error instanceof LinkError && error.reason === 'denied' && fitsWhole())) throw error;
+    // NATS permissions may allow the request's subject, but not those of sessions.
+    const isDenied = error instanceof LinkError && error.reason === 'denied';
+    if (!isDenied || !fitsWhole()) throw error;
     sender.upload.uplink.avoidSessions();
     await sender.send(request);
   }
@@ -116,8 +127,8 @@ async function sendChunks(link: ClientLink, request: Outgoing, timeout_ms: numbe
   const isStopped = (): boolean => failures.length > 0 || upload.isEnded;
   for (const [index, body] of chunks.entries()) {
     const isLast = index === chunks.length - 1;
-    const awaitsSession = (): boolean => index > 0 && !uplink.hasReachedSession;
-    while (!isStopped() && (!uplink.window.isOpen || awaitsSession())) await uplink.changed();
+    const awaitsTrialChunk = (): boolean => index > 0 && !uplink.hasReachedSession;
+    while (!isStopped() && (!uplink.window.isOpen || awaitsTrialChunk())) await uplink.changed();
     if (isStopped()) break;
     if (!sender.isWanted()) return;
     const headers = pieceHeaders(index + 1, chunks.length, body);
@@ -154,16 +165,16 @@ export function openStream(
     upload.end();
     if (isOpen) handlers.message(received);
   };
+  // A stream has no last response, so this promise only rejects: when the link ends the stream.
   const send = ({ subject, body, headers }: Outgoing): Promise<void> =>
     new Promise((_, ended) => {
       if (isOpen) stream = link.stream(subject, body, headers, { message, ended });
     });
-  sendLarge(link, request, timeout_ms, { upload, send, rejected: message, isWanted: () => isOpen }).catch(
-    (error: unknown) => {
-      upload.end();
-      if (isOpen) handlers.ended(error as LinkError);
-    },
-  );
+  const fail = (error: unknown): void => {
+    upload.end();
+    if (isOpen) handlers.ended(error as LinkError);
+  };
+  sendLarge(link, request, timeout_ms, { upload, send, rejected: message, isWanted: () => isOpen }).catch(fail);
   return {
     close: () => {
       isOpen = false;

@@ -16,14 +16,18 @@ import { backOff } from './send-queue.js';
 import type { ConnectionState } from '../state.js';
 import { submit } from '../submit.js';
 
+/** A log index that was up to date this recently is used as it is. */
 const INDEX_FRESH_MS = 1_000;
 
+/** A write that has no `since` yet. */
 const isNewWrite = (call: Call): boolean => call.write && call.since < 0 && !call.settled;
 
-/** Writes that wait for the window get their primer early, so that the link is not idle while they wait for that. */
+/** Fetches a recent log index if the queue's new writes need one. `awaited`: they must wait for it. */
 export function refreshIndex(state: ConnectionState, queue: SendQueue, now_ms: number): 'awaited' | 'usable' {
   const age_ms = state.log.indexAge(now_ms);
-  if (age_ms <= (queue.isThrottled ? INDEX_FRESH_MS / 4 : INDEX_FRESH_MS)) return 'usable';
+  // Writes that wait for the window get their index early, so that the link is not idle while it is fetched.
+  const refresh_after_ms = queue.isThrottled ? INDEX_FRESH_MS / 4 : INDEX_FRESH_MS;
+  if (age_ms <= refresh_after_ms) return 'usable';
   const local = state.localCommit?.();
   if (local) useNearIndex(state, queue, local.cluster, local.commit);
   if (!queue.waiting.some(isNewWrite)) return 'usable';
@@ -32,6 +36,7 @@ export function refreshIndex(state: ConnectionState, queue: SendQueue, now_ms: n
 }
 
 /**
+ * Gives the writes that were never sent the index of a member that need not be the leader.
  * [safety] New writes are logged after any index that a member has committed. If that member lags so far that the
  * leader rejects one, its retry gets a primer.
  */
@@ -49,18 +54,20 @@ function useNearIndex(
   }
 }
 
+/** Asks a near member for the index, or else submits a primer. */
 function requestIndex(state: ConnectionState, queue: SendQueue): void {
   const use = (header: Header | undefined): void => {
     if (header !== undefined) useNearIndex(state, queue, header.cluster_id, header.raft_index);
     state.wake();
   };
-  // The first primer also shows whether NATS permits writes. A denied write could not be called unapplied.
+  // Until the leader has responded, a primer is needed anyway: it shows whether NATS permits the writes' subject. A
+  // write that NATS denies would fail with `maybe_applied`.
   const { hasReachedLeader } = state.members;
   const isRetry = queue.waiting.some((call) => isNewWrite(call) && call.attempts !== 0);
   const nearHeader = hasReachedLeader && !isRetry ? fetchNearHeader(state) : undefined;
   if (nearHeader === undefined) {
     queue.primer = submitPrimer(state, queue);
-    // After the primer has left, so that a denial of that comes first.
+    // These requests leave after the primer, so that NATS reports a denial of the primer first.
     state.clock.soon(() => fetchAnyHeaders(state, use));
     return;
   }

@@ -5,6 +5,7 @@ import type { Operation } from '../../../transport/ports/client-api.js';
 import type { Attempt, Call, SendQueue } from '../call.js';
 import { type Destination, sendQueueName, unbatchedDestination } from '../destination.js';
 
+/** The first and the longest pause of a queue's backoff. */
 const WAIT_FIRST_MS = 10;
 const WAIT_MAX_MS = 200;
 /**
@@ -17,12 +18,12 @@ const LARGE_CALLS = 128;
 const SLOW_FACTOR = 3;
 const SLOW_MIN_MS = 10;
 const SLOW_MAX_MS = 100;
-/** "No responders" comes at once and costs a node nothing, so retries are frequent and find a new leader quickly. */
+/** The longest pause after "no responders". That costs a node nothing, and frequent retries find a new leader fast. */
 const UNSERVED_WAIT_MAX_MS = 30;
-/** These retries cover the election after a leader exits. Each is sent at the connection's next sweep. */
+/** The first retries after "no responders" are quicker still, to cover the election after a leader exits. */
 const QUICK_RETRIES = 30;
 const QUICK_WAIT_MS = 4;
-/** One stalled response must not delay later resends by much. So a sample counts up to twice the mean, plus this. */
+/** A round trip counts as at most twice the mean plus this, so that one stalled response delays resends little. */
 const SAMPLE_EXCESS_MS = { first: 250, later: 25 };
 
 export class SendQueues {

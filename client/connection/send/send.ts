@@ -1,4 +1,11 @@
-/** Sends the calls of one turn of the event loop in as few messages as possible, in the order issued. */
+/**
+ * Sends the calls of one turn of the event loop in as few messages as possible, in the order issued.
+ *
+ * `sendWaiting` finds the queues that may send (send-queue.ts), `flushQueue` packs a queue's calls into *batches*, and
+ * `sendBatch` makes an attempt of each. Two limits hold calls back: the in-flight window counts calls without a
+ * response (open-calls.ts), and the uplink's window counts unacknowledged *bulk data*, that is, large messages
+ * (uplink.ts).
+ */
 import { ANONYMOUS } from '../../../common/api/principal.js';
 import { limits } from '../../../common/limits.js';
 import { declarationOf } from '../../../common/operations/registry.js';
@@ -29,9 +36,11 @@ import { type Uplink, Upload } from './uplink.js';
 import { CHUNK_BYTES_MIN } from '../../../common/network/flow-window.js';
 import { BULK_BYTES_MIN } from '../../../transport/wire/piece-headers.js';
 
+/** How long a call's first attempt may go without a response. See `attemptTimeout`. */
 const ATTEMPT_MS = 1_000;
 /** Added for each full message of a large request, which is slow to replicate and expensive to resend. */
 const ATTEMPT_MS_PER_MESSAGE = 250;
+/** The same for a read that another member can serve as well. */
 const ANY_MEMBER_ATTEMPT_MS = 300;
 /**
  * A frozen NATS server swallows a share of the requests to the members' queue group, until the other servers drop
@@ -40,6 +49,7 @@ const ANY_MEMBER_ATTEMPT_MS = 300;
 const CHEAP_OPERATIONS: ReadonlySet<string> = new Set(['cluster.list', 'maintenance.status', 'auth.renew']);
 /** Blocking operations. They are not retried, because a second attempt at a lock would queue with a second lease. */
 const WAITING_OPERATIONS: ReadonlySet<string> = new Set(['lock.lock', 'election.campaign']);
+/** A cheap operation gets this many attempts of QUICK_ATTEMPT_MS. Then their time doubles. */
 const QUICK_ATTEMPTS = 10;
 const QUICK_ATTEMPT_MS = 200;
 /** After "no responders", only this many bytes of calls are sent, as a probe. The other calls wait. */
@@ -74,6 +84,7 @@ function sendAfterGap(state: ConnectionState, queue: SendQueue, now_ms: number):
 /** Bulk data is under way, so only a few small calls may leave. */
 const isBlocked = (uplink: Uplink, queue: SendQueue): boolean => isSendingChunks(queue) || !uplink.window.isOpen;
 
+/** Whether the client can choose a member for this destination, and so needs the members' names. */
 function needsMembers(discovery: MemberDiscovery, destination: Destination): boolean {
   if (destination.type === 'anyMember') return true;
   const gainsByNearMember =
@@ -93,6 +104,7 @@ function flushQueue(state: ConnectionState, queue: SendQueue, now_ms: number): v
   let batch: Call[] = [];
   let bytes = 0;
   let isProbeFull = false;
+  // Exists only while bulk data holds the queue back.
   let lane = isBlocked(uplink, queue) ? new PassingLane(queue, state.unordered) : undefined;
   queue.isThrottled = false;
   for (const call of takeWaiting(queue)) {
@@ -124,15 +136,18 @@ function flushQueue(state: ConnectionState, queue: SendQueue, now_ms: number): v
 }
 
 /**
- * Chooses the few small calls that leave while bulk data waits. It is given the calls in the order issued. Those of one
- * program keep that order, except that a renewal only stays behind its lease's grant or revocation.
+ * Chooses the few small calls that may leave while bulk data holds the queue back. It is given the calls in the order
+ * issued. Once one has to wait, later ones wait too, with three exceptions: the queue's primer, a renewal whose lease
+ * has no grant or revocation waiting, and the small calls of an `unordered` connection.
  */
 class PassingLane {
   readonly #queue: SendQueue;
   readonly #isUnordered: boolean;
   /** The leases whose grant or revocation waits. */
   readonly #waitingLeases = new Set<bigint>();
+  /** The bytes of calls that may still pass. */
   #left_bytes = CHUNK_BYTES_MIN;
+  /** An earlier call is held back, or is still being sent in chunks. */
   #hasWaitingCall: boolean;
 
   constructor(queue: SendQueue, isUnordered = false) {
@@ -166,6 +181,7 @@ function mayFollow(last: Call | undefined, { passedId }: Call): boolean {
 
 /* ---- one message ----------------------------------------------------------------------------------------------- */
 
+/** Sends the calls as one attempt, and sets the time at which each is resent if it has no response. */
 function sendBatch(state: ConnectionState, queue: SendQueue, calls: readonly Call[], now_ms: number): void {
   for (const call of calls) if (call.since < 0) call.since = state.log.index;
   const token = sharedToken(queue, calls);
@@ -228,6 +244,7 @@ function encode(clientId: Uint8Array, queue: SendQueue, calls: readonly Call[], 
   const [first] = calls;
   if (queue.destination.type === 'single' && first !== undefined) return encodeRequest(first.request, 'msgpack');
   const passedId = first?.passedId;
+  // A write that is passed on travels under the number and `since` that its first client gave it.
   const numbered = passedId === undefined ? calls : calls.map((call) => ({ ...call, ...call.passedId }));
   const requests = shared === null ? numbered.map(withToken) : numbered;
   return encodeBatch({ client: passedId?.client ?? clientId, requests }, 'msgpack');

@@ -10,7 +10,7 @@ import { postponeResend } from '../resend.js';
 import { measureRoundTrip } from './send-queue.js';
 import type { ConnectionState } from '../state.js';
 
-/** A member keeps an unused session for twice as long. */
+/** How long an announcement that was sent ahead stays usable. A member keeps an unused session twice as long. */
 const AHEAD_MS_MAX = 5_000;
 
 /** Settles when the attempt will get no more responses. */
@@ -29,6 +29,7 @@ export function transmit(
   if (upload === undefined || !isInChunks) return sendLast(state, attempt, request, timeout_ms);
   queue.inChunks = attempt;
   const announced = takeAnnounced(state, attempt, body.length);
+  // The response to an earlier announcement does not show this attempt's round trip.
   attempt.isMeasured = announced !== undefined;
   return sendLarge(link, request, timeout_ms, {
     upload,

@@ -20,6 +20,7 @@ export class Uplink {
   /** Until then, requests that fit into one message go whole. */
   #avoid_sessions_until_ms = -Infinity;
   #hasReachedSession = false;
+  /** Resolves the promises of `changed`. */
   readonly #waiting: (() => void)[] = [];
 
   constructor(clock: Clock, wake: () => void) {
@@ -37,6 +38,7 @@ export class Uplink {
     return Math.max(PIECE_BYTES_MIN, this.#window.size_bytes / 2);
   }
 
+  /** Whether a request of this size should go in chunks, even if it fits into one message. */
   prefersChunks(bytes: number): boolean {
     const exceedsWindow = bytes > PIECE_BYTES_MIN && bytes > this.#window.size_bytes;
     return exceedsWindow && this.#clock.now_ms() >= this.#avoid_sessions_until_ms;
@@ -84,6 +86,7 @@ export class Upload {
     return this.#isEnded;
   }
 
+  /** Counts a message against the window, until it is acknowledged or the upload ends. */
   sent(bytes: number): Flight {
     const { window } = this.uplink;
     const flight = window.sent(bytes);
