@@ -26,7 +26,10 @@ export interface StreamPool extends StreamSource {
   close(): void;
 }
 
-/** Each accepted retry starts two more, so the retries double with each round trip until the members are full again. */
+/**
+ * When a member accepts a watcher that was rejected for lack of memory, each stream retries this many more. So the
+ * retries grow with each round trip, until the members are full again.
+ */
 const RETRIES_PER_ACCEPTED = 2;
 
 /** A large watcher must be the first of its stream, because only the opening request can be sent in chunks. */
@@ -78,7 +81,7 @@ export function createWatchApi(
       const prefixed = namespace === undefined ? create : { ...create, ranges: create.ranges.map(namespace.range) };
       const takeStream = () => streams.take(prefixed, options.requireLeader === true);
       const parts = { create: { ...prefixed, origin }, takeStream, connection: connection.state, principal };
-      return createWatcher({ ...parts, view: namespace?.response }, options);
+      return createWatcher({ ...parts, transform: namespace?.response }, options);
     },
     close: () => streams.close(),
   };

@@ -93,6 +93,6 @@ export function decodeEntry<T>(decode: Decode<T>, kv: KeyValue): Eventually<Deco
   );
 }
 
-/** Keeps the order. Asynchronous validations run at the same time. */
+/** Like `Promise.all`, but returns the list itself if it has no promise. */
 export const all = <T>(each: readonly Eventually<T>[]): Eventually<readonly T[]> =>
   each.some((one) => one instanceof Promise) ? Promise.all(each) : (each as readonly T[]);

@@ -1,4 +1,4 @@
-/** JSON, read leniently where editors differ, and written only if it reads back as what was given. */
+/** Parses and writes JSON values. Parsing accepts a byte order mark. Writing rejects what JSON would drop or change. */
 import { isDate, messageOf } from '../../common/base/realms.js';
 import type { Problem } from './errors.js';
 
@@ -19,6 +19,7 @@ export function parseJson(text: string): { readonly value: unknown } | Problem {
 export function stringifyJson(value: unknown): { readonly value: string } | Problem {
   let reason: string | undefined;
   let isTop = true;
+  // A replacer: `JSON.stringify` calls it for the value itself, and then for each field. `this` holds that field.
   function check(this: Record<string, unknown>, name: string, converted: unknown): unknown {
     const isOmitted = converted === undefined && !isTop && !Array.isArray(this);
     const kind = isOmitted ? undefined : unfitKind(this[name], converted);

@@ -1,4 +1,12 @@
-/** Follows a key or a prefix: a read, then a watch, and another read after a compaction or a restore. */
+/**
+ * Keeps a decoded *copy* of a key or a prefix, and yields each change of it as a *step*. Views and recipes build on it.
+ *
+ * It reads all keys, and then watches from that revision. When the watch cannot go on, after a compaction, a restore or
+ * at a limit on watchers, it reads again, and yields the differences between the two copies as one step.
+ *
+ * A *history* is the sequence of revisions of one cluster. A restore or a replacement of the cluster begins a new one,
+ * in which the earlier revisions mean nothing (connection/timelines.ts).
+ */
 import { errorOf } from '../../common/api/errors.js';
 import { pairBytes } from '../../common/api/sizes.js';
 import { clockOf } from '../clock.js';
@@ -12,7 +20,7 @@ import { all, type Decode, type Decoded, decodeEntry, isInvalid, keyText } from 
 import { type Changes, type Page, PagedCopy } from './paged-copy.js';
 import { getAfter } from './values.js';
 
-export interface Mirrored<T> {
+export interface MirrorOptions<T> {
   readonly key: Bytes;
   /** Include all keys that begin with `key`. */
   readonly prefix: boolean;
@@ -49,35 +57,36 @@ export interface Step<T> {
   readonly changes: readonly Change<T>[];
 }
 
-interface Held<T> {
+interface CopiedValue<T> {
   readonly decoded: Decoded<T>;
+  /** The size of the key and the value, as stored. */
   readonly bytes: number;
 }
 
 interface Copy<T> {
-  readonly held: Map<string, Held<T>>;
+  readonly values: Map<string, CopiedValue<T>>;
   bytes: number;
   /** The cluster that the copy was read from. It is set to 0 when that cluster has lost the copy's history. */
   clusterId: bigint;
-  /** The client's `historyOf` when the first page had been read. */
+  /** The generation of the client's history (`historyOf`) when the first page had been read. */
   history: number;
 }
 
 /** The pause before a member that is behind is asked for its progress again. */
 const BEHIND_MS = 5;
 
-const emptyCopy = <T>(): Copy<T> => ({ held: new Map(), bytes: 0, clusterId: 0n, history: 0 });
+const emptyCopy = <T>(): Copy<T> => ({ values: new Map(), bytes: 0, clusterId: 0n, history: 0 });
 
 const isSameHistory = <T>(a: Copy<T>, b: Copy<T>): boolean => a.clusterId === b.clusterId && a.history === b.history;
 
-/** Nothing is read ahead but the watcher's buffer, so a slow consumer costs no memory. */
-export async function* mirror<T>(client: Client, mirrored: Mirrored<T>): AsyncGenerator<Step<T>, void> {
-  const { key, prefix, signal = new AbortController().signal, onWatcher } = mirrored;
+/** Yields the first read as one step, and then the changes. A slow consumer fills only the watcher's buffer. */
+export async function* mirror<T>(client: Client, options: MirrorOptions<T>): AsyncGenerator<Step<T>, void> {
+  const { key, prefix, signal = new AbortController().signal, onWatcher } = options;
   let copy = emptyCopy<T>();
   try {
     for (let isFirst = true; !signal.aborted; isFirst = false) {
-      const failsFast = isFirst && mirrored.failsFast === true;
-      const { found, revision } = await readAll(client, mirrored, copy, signal, failsFast);
+      const failsFast = isFirst && options.failsFast === true;
+      const { found, revision } = await readAll(client, options, copy, signal, failsFast);
       const changes = differences(copy, found, revision);
       const isNewHistory = !isSameHistory(found, copy);
       copy = found;
@@ -90,8 +99,9 @@ export async function* mirror<T>(client: Client, mirrored: Mirrored<T>): AsyncGe
         // The cluster may have been replaced since the read. A failure comes from the iterator.
         const created = await watcher.created.catch(() => undefined);
         if (created !== undefined && created.clusterId !== copy.clusterId) continue;
-        for await (const response of watcher) yield await applyResponse(copy, response, mirrored);
+        for await (const response of watcher) yield await applyResponse(copy, response, options);
       } catch (error) {
+        // After each of these three errors, the loop reads again.
         if (isForeign(error)) copy.clusterId = 0n;
         else if (needsPolling(error)) await pause(clockOf(client), POLL_MS, signal);
         else if (!isCompacted(error)) throw error;
@@ -107,29 +117,30 @@ export async function* mirror<T>(client: Client, mirrored: Mirrored<T>): AsyncGe
 
 const revisionOf = <T>(decoded: Decoded<T>): number => (isInvalid(decoded) ? decoded.revision : decoded.modRevision);
 
-/** Reads a new copy. Values that `known` has are not decoded again. */
+/** Reads a new copy in pages, and returns it with its revision. Values that `known` has are not decoded again. */
 async function readAll<T>(
   client: Client,
-  mirrored: Mirrored<T>,
+  options: MirrorOptions<T>,
   known: Copy<T>,
   signal: AbortSignal,
   failsFast: boolean,
 ): Promise<{ readonly found: Copy<T>; readonly revision: number }> {
-  const { key, prefix, decode, checkSize } = mirrored;
+  const { key, prefix, decode, checkSize } = options;
   const clock = clockOf(client);
   let found = emptyCopy<T>();
   let pagedKeys = 0;
   const send = (get: () => Promise<GetResponse>) => (failsFast ? get() : retryUntilDone(clock, signal, get));
   const decodeIfChanged = (kv: KeyValue) => {
-    const earlier = isSameHistory(known, found) ? known.held.get(keyText(kv.key))?.decoded : undefined;
+    const earlier = isSameHistory(known, found) ? known.values.get(keyText(kv.key))?.decoded : undefined;
     const isUnchanged = earlier !== undefined && revisionOf(earlier) === kv.modRevision;
     return isUnchanged ? earlier : decodeEntry(decode, kv);
   };
-  const copy = new PagedCopy<GetResponse & Page>(clock, {
+  const reader = new PagedCopy<GetResponse & Page>(clock, {
     readPage: async ({ after, ...request }) => {
       const page = await send(() =>
         prefix ? getAfter(client.kv, key, after, { ...request, signal }) : client.kv.get(key, { signal }),
       );
+      // All pages must be of one history. The error makes the reader start over.
       if (after === undefined) found.history = historyOf(client);
       else if (found.history !== historyOf(client)) throw errorOf('ClusterIDMismatch');
       return { ...page, clusterId: page.header.clusterId, revision: page.header.revision };
@@ -147,25 +158,25 @@ async function readAll<T>(
       const { header } = await send(() => client.kv.get(key, { prefix, countOnly: true, signal }));
       return header.revision;
     },
-    watchAfter: (revision) => changesOf(client, mirrored, found, revision, signal),
+    watchAfter: (revision) => watchDuringRead(client, options, found, revision, signal),
     startOver: () => {
       found = emptyCopy();
       pagedKeys = 0;
     },
   });
-  const revision = await withinLimits(client, () => copy.run(signal), { signal }).finally(() => copy.close());
+  const revision = await withinLimits(client, () => reader.run(signal), { signal }).finally(() => reader.close());
   return { found, revision };
 }
 
-/** The watcher of a copy that is still being read. */
-function changesOf<T>(
+/** Applies the changes to a copy whose pages are still being read, so that they can move on to a newer revision. */
+function watchDuringRead<T>(
   client: Client,
-  mirrored: Mirrored<T>,
+  options: MirrorOptions<T>,
   copy: Copy<T>,
   after: number,
   signal: AbortSignal,
 ): Changes {
-  const watcher = client.watch(mirrored.key, orPolling({ prefix: true, startRevision: after + 1, signal }));
+  const watcher = client.watch(options.key, orPolling({ prefix: true, startRevision: after + 1, signal }));
   const responses = watcher[Symbol.asyncIterator]();
   return {
     storeNext: async (wanted) => {
@@ -174,7 +185,7 @@ function changesOf<T>(
       const next = await responses.next();
       if (next.done === true) throw canceledError(signal.reason);
       if (next.value.header.clusterId !== copy.clusterId) throw errorOf('ClusterIDMismatch');
-      const { revision, changes } = await applyResponse(copy, next.value, mirrored);
+      const { revision, changes } = await applyResponse(copy, next.value, options);
       if (changes.length === 0 && revision < wanted) await pause(clockOf(client), BEHIND_MS, signal);
       return revision;
     },
@@ -185,39 +196,41 @@ function changesOf<T>(
 /** Puts a value into the copy, or deletes the key if there is none. Returns what the copy had for that key. */
 function store<T>(copy: Copy<T>, kv: KeyValue, decoded: Decoded<T> | undefined): Decoded<T> | undefined {
   const key = decoded?.key ?? keyText(kv.key);
-  const before = copy.held.get(key);
+  const before = copy.values.get(key);
   const bytes = decoded === undefined ? 0 : pairBytes(kv);
-  if (decoded === undefined) copy.held.delete(key);
-  else copy.held.set(key, { decoded, bytes });
+  if (decoded === undefined) copy.values.delete(key);
+  else copy.values.set(key, { decoded, bytes });
   copy.bytes += bytes - (before?.bytes ?? 0);
   return before?.decoded;
 }
 
+/** The changes that lead from `old` to `found`. An unchanged value is the same object in both: see `readAll`. */
 function differences<T>(old: Copy<T>, found: Copy<T>, revision: number): readonly Change<T>[] {
   const changes: Change<T>[] = [];
-  for (const [key, { decoded: before }] of old.held) {
-    if (!found.held.has(key)) changes.push({ key, revision, before, now: undefined });
+  for (const [key, { decoded: before }] of old.values) {
+    if (!found.values.has(key)) changes.push({ key, revision, before, now: undefined });
   }
-  for (const [key, { decoded: now }] of found.held) {
-    const before = old.held.get(key)?.decoded;
+  for (const [key, { decoded: now }] of found.values) {
+    const before = old.values.get(key)?.decoded;
     if (before !== now) changes.push({ key, revision: revisionOf(now), before, now });
   }
   return changes;
 }
 
+/** Stores a watch response's events in the copy, and returns them as a step. */
 async function applyResponse<T>(
   copy: Copy<T>,
   { header, events }: WatchResponse,
-  mirrored: Mirrored<T>,
+  options: MirrorOptions<T>,
 ): Promise<Step<T>> {
   const values = await all(
-    events.map(({ type, kv }) => (type === 'put' ? decodeEntry(mirrored.decode, kv) : undefined)),
+    events.map(({ type, kv }) => (type === 'put' ? decodeEntry(options.decode, kv) : undefined)),
   );
   const changes = events.map(({ kv, cause }, at): Change<T> => {
     const now = values[at];
     const before = store(copy, kv, now);
     return { key: now?.key ?? keyText(kv.key), revision: kv.modRevision, before, now, cause };
   });
-  mirrored.checkSize?.(copy.held.size, copy.bytes);
+  options.checkSize?.(copy.values.size, copy.bytes);
   return { revision: header.revision, clusterId: copy.clusterId, isNewHistory: false, changes };
 }

@@ -1,6 +1,9 @@
 /**
- * Copies keys page by page, for views and replicas. A long copy follows the changes meanwhile and moves on to newer
- * revisions, so it keeps its pages when the cluster compacts. Between two steps, the pages so far are of one revision.
+ * Copies a range of keys page by page, for views and replicas.
+ *
+ * All pages must be of one revision, but the cluster may compact that revision before a long copy is done. So a watcher
+ * runs beside the pages. Every few seconds its changes are stored too, which *moves* the copy to a newer revision, and
+ * the following pages are read at that one. Only if the watcher's changes are lost does the copy start over.
  */
 import { errorOf, isError, isOverRate } from '../../common/api/errors.js';
 import { isOneResponseError } from '../../common/api/one-response.js';
@@ -65,8 +68,8 @@ export class PagedCopy<P extends Page> {
   #hasAllPages = false;
   #clusterId = 0n;
   #changes: Changes | null = null;
-  /** When the changes are stored next. */
-  #due_ms = Infinity;
+  /** When the copy next moves to the latest revision. */
+  #move_due_ms = Infinity;
   /** The copy has taken so long that it moved on from its first revision. */
   #hasMoved = false;
   /** The shortest time that a page took. It stands for the round trip, which a smaller page would not shorten. */
@@ -107,12 +110,12 @@ export class PagedCopy<P extends Page> {
     const { revision } = this.#next;
     if (revision > 0) {
       this.#changes ??= this.ends.watchAfter(revision);
-      if (this.clock.now_ms() >= this.#due_ms) await this.#moveOn(signal);
+      if (this.clock.now_ms() >= this.#move_due_ms) await this.#moveToLatest(signal);
     }
     const page = await this.#readPage(signal);
     if (page === null) return;
     await this.ends.storePage(page);
-    if (revision === 0) this.#due_ms = this.clock.now_ms() + CHANGES_MS;
+    if (revision === 0) this.#move_due_ms = this.clock.now_ms() + CHANGES_MS;
     this.#clusterId = page.clusterId;
     this.#hasAllPages = !page.more;
     const after = page.kvs.at(-1)?.key ?? this.#next.after;
@@ -126,37 +129,38 @@ export class PagedCopy<P extends Page> {
     try {
       const page = await this.ends.readPage(this.#next, signal);
       if (revision > 0 && page.clusterId !== this.#clusterId) throw errorOf('ClusterIDMismatch');
-      this.#fitLimit(page, this.clock.now_ms() - began_ms);
+      this.#adaptPageSize(page, this.clock.now_ms() - began_ms);
       return page;
     } catch (error) {
       const isTooLarge = (isError(error, 'AnswerTooLarge') || isOneResponseError(error)) && limit > 1;
       const isSlow = !isOverRate(error) && this.clock.now_ms() - began_ms > PAGE_MS;
       if (isTooLarge || isSlow) this.#next = { ...this.#next, limit: Math.ceil(limit / 8) };
       // After a compaction, the next step first moves the copy on to a newer revision.
-      if (isError(error, 'Compacted')) this.#due_ms = -Infinity;
+      if (isError(error, 'Compacted')) this.#move_due_ms = -Infinity;
       else if (!isTooLarge) throw error;
       return null;
     }
   }
 
   /** Sets the next page's number of keys, so that it stays within PAGE_BYTES and PAGE_MS. */
-  #fitLimit({ kvs }: Page, took_ms: number): void {
+  #adaptPageSize({ kvs }: Page, took_ms: number): void {
     this.#fastest_ms = Math.min(this.#fastest_ms, took_ms);
     const bytes = kvs.reduce((sum, kv) => sum + pairBytes(kv), 0);
     // A short page ends a range of keys, and says little about the values in the next range.
-    const fitting = kvs.length < this.#next.limit ? FIRST_PAGE_KEYS : (kvs.length * PAGE_BYTES) / bytes;
+    const isShort = kvs.length < this.#next.limit;
+    const keysWithinBytes = isShort ? FIRST_PAGE_KEYS : (kvs.length * PAGE_BYTES) / bytes;
     // The round trip does not grow with the page, so only the time beyond it counts.
     const growthInTime = PAGE_MS / (took_ms - this.#fastest_ms);
     const growth = Math.min(GROWTH_MAX, Math.max(growthInTime, SMALL_PAGE_BYTES / bytes));
-    const limit = Math.ceil(Math.min(PAGE_KEYS_MAX, growth * this.#next.limit, fitting));
+    const limit = Math.ceil(Math.min(PAGE_KEYS_MAX, growth * this.#next.limit, keysWithinBytes));
     this.#next = { ...this.#next, limit };
   }
 
   /** Brings the pages so far to the cluster's latest revision. */
-  async #moveOn(signal: AbortSignal): Promise<void> {
+  async #moveToLatest(signal: AbortSignal): Promise<void> {
     await this.#moveTo(await this.ends.latest(signal), signal);
     this.#hasMoved = true;
-    this.#due_ms = this.clock.now_ms() + CHANGES_MS;
+    this.#move_due_ms = this.clock.now_ms() + CHANGES_MS;
   }
 
   /** Stores changes until the copy has the revision `wanted`. */

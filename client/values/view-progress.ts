@@ -10,13 +10,17 @@ import { needsPolling, onTimeoutOrAbort, type WaitOptions } from '../connection/
 import { REPLICA_CUT_OFF } from '../watch/subscription.js';
 import type { Watcher } from '../watch-types.js';
 
+/** While a call waits for a revision, the watcher is asked for progress, at intervals that double. */
 const POLL_FIRST_MS = 5;
 const POLL_MAX_MS = 250;
+/** The pause after a confirmation that has failed. */
 const CONFIRM_AGAIN_MS = 250;
+/** The interval of the timer that notices a freeze of the process. */
 const TICK_MS = 500;
 /** After this long without a tick, the process was frozen, and the events that it reads next may be of any age. */
 const FROZEN_MS = 1_500;
 
+/** A call of `reached` that waits. */
 interface Waiter {
   readonly revision: number;
   readonly clusterId: bigint | undefined;
@@ -24,131 +28,140 @@ interface Waiter {
 }
 
 export class ViewProgress {
+  /** The revision whose state the view holds. */
   revision = 0;
-  /** Resolves when the view is current for the first time, or has ended. */
+  /** Resolves when `openView` may return: the view is current, has ended, or cannot become current for now. */
   readonly opened: Promise<void>;
-  private open: () => void = () => undefined;
-  private readonly waiters = new Set<Waiter>();
-  private watcher: Watcher | undefined;
-  private confirming: AbortController | undefined;
-  private clusterId = 0n;
-  private timer: unknown;
-  private isConfirmed = false;
-  private ticker: unknown;
-  private ticked_ms: number;
-  private endedBy: QuorateError | undefined;
+  readonly #clock: Clock;
+  readonly #readClusterRevision: (signal: AbortSignal) => Promise<number>;
+  readonly #waiters = new Set<Waiter>();
+  #resolveOpened: () => void = () => undefined;
+  #watcher: Watcher | undefined;
+  /** The cluster that `revision` belongs to. */
+  #clusterId = 0n;
+  /** Belongs to the latest confirmation. It is aborted when the view becomes stale. */
+  #confirmation: AbortController | undefined;
+  #isConfirmed = false;
+  #pollTimer: unknown;
+  #tickTimer: unknown;
+  #ticked_ms: number;
+  #endedBy: QuorateError | undefined;
 
-  constructor(
-    private readonly clock: Clock,
-    /** A linearizable read of the cluster's revision. */
-    private readonly latest: (signal: AbortSignal) => Promise<number>,
-  ) {
-    this.opened = new Promise((resolve) => (this.open = resolve));
-    this.ticked_ms = clock.now_ms();
-    this.tick();
+  /** `readClusterRevision` must be a linearizable read. */
+  constructor(clock: Clock, readClusterRevision: (signal: AbortSignal) => Promise<number>) {
+    this.#clock = clock;
+    this.#readClusterRevision = readClusterRevision;
+    this.opened = new Promise((resolve) => (this.#resolveOpened = resolve));
+    this.#ticked_ms = clock.now_ms();
+    this.#tick();
   }
 
   get isCurrent(): boolean {
-    return this.isConfirmed && !this.wasFrozen;
+    return this.#isConfirmed && !this.#wasFrozen;
   }
 
-  private get wasFrozen(): boolean {
-    return this.clock.now_ms() - this.ticked_ms > FROZEN_MS;
+  get #wasFrozen(): boolean {
+    return this.#clock.now_ms() - this.#ticked_ms > FROZEN_MS;
   }
 
-  private tick(): void {
-    const isConnected = this.confirming?.signal.aborted === false;
-    if (this.wasFrozen && isConnected) void this.confirm();
-    this.ticked_ms = this.clock.now_ms();
-    this.ticker = this.clock.setTimeout(() => this.tick(), TICK_MS);
+  #tick(): void {
+    const isConnected = this.#confirmation?.signal.aborted === false;
+    if (this.#wasFrozen && isConnected) void this.#confirm();
+    this.#ticked_ms = this.#clock.now_ms();
+    this.#tickTimer = this.#clock.setTimeout(() => this.#tick(), TICK_MS);
   }
 
+  /** Called with each new watcher of the view, and with undefined when that has ended. */
   follow(watcher: Watcher | undefined): void {
-    this.watcher = watcher;
-    this.markStale();
-    watcher?.on('connected', () => void this.confirm()).on('disconnected', () => this.markStale());
+    this.#watcher = watcher;
+    this.#markStale();
+    watcher?.on('connected', () => void this.#confirm()).on('disconnected', () => this.#markStale());
     // A replica may be cut off for days, so the view opens as a stale one.
     watcher?.on('disconnected', (reason) => {
-      if (reason === REPLICA_CUT_OFF) this.open();
+      if (reason === REPLICA_CUT_OFF) this.#resolveOpened();
     });
-    // At the limit of watchers the view opens as a stale one too, and is read again and again instead of watched.
+    // At the limit of watchers the view opens as a stale one too, and is polled instead of watched.
     watcher?.created.catch((error: unknown) => {
-      if (needsPolling(error)) this.open();
+      if (needsPolling(error)) this.#resolveOpened();
     });
   }
 
+  /** Records a step that the view has applied, and ends the waits that it satisfies. */
   advance(revision: number, clusterId: bigint, isNewHistory: boolean): void {
     if (isNewHistory) {
       // The restore may have undone the writes that these wait for.
-      for (const waiter of this.waiters)
-        if (waiter.clusterId === this.clusterId) waiter.end(errorOf('ClusterIDMismatch'));
+      for (const waiter of this.#waiters)
+        if (waiter.clusterId === this.#clusterId) waiter.end(errorOf('ClusterIDMismatch'));
       this.revision = 0;
-      this.clusterId = clusterId;
+      this.#clusterId = clusterId;
     }
     this.revision = Math.max(this.revision, revision);
-    for (const waiter of this.waiters) if (waiter.revision <= revision) waiter.end();
+    for (const waiter of this.#waiters) if (waiter.revision <= revision) waiter.end();
   }
 
   end(error: QuorateError): void {
-    this.endedBy ??= error;
-    this.clock.clearTimeout(this.ticker);
-    this.markStale();
-    for (const waiter of this.waiters) waiter.end(error);
-    this.open();
+    this.#endedBy ??= error;
+    this.#clock.clearTimeout(this.#tickTimer);
+    this.#markStale();
+    for (const waiter of this.#waiters) waiter.end(error);
+    this.#resolveOpened();
   }
 
+  /** Resolves once the view includes `revision`. `clusterId` names the cluster that gave it, if that is known. */
   reached(revision: number, options: WaitOptions, clusterId?: bigint): Promise<void> {
-    const isOfNextCluster = !this.isCurrent && clusterId !== undefined && clusterId !== this.clusterId;
+    // A stale view may still hold the state of a replaced cluster, whose revisions say nothing about this one.
+    const isOfNextCluster = !this.isCurrent && clusterId !== undefined && clusterId !== this.#clusterId;
     if (revision <= this.revision && !isOfNextCluster) return Promise.resolve();
-    if (this.endedBy !== undefined) return Promise.reject(this.endedBy);
+    if (this.#endedBy !== undefined) return Promise.reject(this.#endedBy);
     return new Promise((resolve, reject) => {
       let unhook = (): void => undefined;
       const end = (error?: QuorateError): void => {
         unhook();
-        this.waiters.delete(waiter);
-        if (this.waiters.size === 0) this.stopPolling();
+        this.#waiters.delete(waiter);
+        if (this.#waiters.size === 0) this.#stopPolling();
         if (error === undefined) resolve();
         else reject(error);
       };
       const waiter = { revision, clusterId, end };
-      this.waiters.add(waiter);
-      this.poll(POLL_FIRST_MS);
-      unhook = onTimeoutOrAbort(this.clock, `the view did not reach revision ${revision}`, options, end);
+      this.#waiters.add(waiter);
+      this.#poll(POLL_FIRST_MS);
+      unhook = onTimeoutOrAbort(this.#clock, `the view did not reach revision ${revision}`, options, end);
     });
   }
 
   /** Requests progress again and again: a change of other keys brings no event, and the member may be behind. */
-  private poll(delay_ms: number): void {
-    this.stopPolling();
-    this.watcher?.requestProgress().catch(() => undefined);
-    this.timer = setAwaitedTimeout(this.clock, () => this.poll(Math.min(2 * delay_ms, POLL_MAX_MS)), delay_ms);
+  #poll(delay_ms: number): void {
+    this.#stopPolling();
+    this.#watcher?.requestProgress().catch(() => undefined);
+    this.#pollTimer = setAwaitedTimeout(this.#clock, () => this.#poll(Math.min(2 * delay_ms, POLL_MAX_MS)), delay_ms);
   }
 
-  private stopPolling(): void {
-    if (this.timer !== undefined) this.clock.clearTimeout(this.timer);
-    this.timer = undefined;
+  #stopPolling(): void {
+    if (this.#pollTimer !== undefined) this.#clock.clearTimeout(this.#pollTimer);
+    this.#pollTimer = undefined;
   }
 
-  private markStale(): void {
-    this.isConfirmed = false;
-    this.confirming?.abort();
+  #markStale(): void {
+    this.#isConfirmed = false;
+    this.#confirmation?.abort();
   }
 
   /** Marks the view current once it has the cluster's revision. The watcher's member may be behind, or cut off. */
-  private async confirm(): Promise<void> {
-    this.markStale();
-    this.confirming = new AbortController();
-    const { signal } = this.confirming;
+  async #confirm(): Promise<void> {
+    this.#markStale();
+    this.#confirmation = new AbortController();
+    const { signal } = this.#confirmation;
     try {
-      await this.reached(await this.latest(signal), { signal });
-      if (signal.aborted || this.endedBy !== undefined) return;
-      this.isConfirmed = true;
-      this.open();
+      const clusterRevision = await this.#readClusterRevision(signal);
+      await this.reached(clusterRevision, { signal });
+      if (signal.aborted || this.#endedBy !== undefined) return;
+      this.#isConfirmed = true;
+      this.#resolveOpened();
     } catch {
       if (signal.aborted) return;
       // The retries need no limit: an error that lasts ends the watcher too, and with it the view.
-      this.clock.setTimeout(() => {
-        if (!signal.aborted) void this.confirm();
+      this.#clock.setTimeout(() => {
+        if (!signal.aborted) void this.#confirm();
       }, CONFIRM_AGAIN_MS);
     }
   }

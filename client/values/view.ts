@@ -191,6 +191,7 @@ class LiveView<T> extends Map<string, T> implements Omit<View<T>, keyof Closing 
     return this.set();
   }
 
+  /** Applies the mirror's steps until the view is closed or fails. Never rejects. */
   async follow(steps: AsyncIterable<Step<T>>): Promise<void> {
     try {
       for await (const { revision, clusterId, isNewHistory, changes } of steps) {
@@ -209,6 +210,7 @@ class LiveView<T> extends Map<string, T> implements Omit<View<T>, keyof Closing 
     }
   }
 
+  /** Changes the map, and returns the change as listeners get it. */
   #apply({ key, revision, now, cause }: Change<T>): ViewChange<T> {
     const common = { key, revision, ...(this.has(key) && { previous: this.get(key) as T }) };
     this.#invalid.delete(key);
@@ -222,9 +224,9 @@ class LiveView<T> extends Map<string, T> implements Omit<View<T>, keyof Closing 
     return { type: 'invalid', error: now, ...common };
   }
 
-  async #notify<News>(listener: ((news: News) => unknown) | undefined, news: News): Promise<void> {
+  async #notify<Argument>(listener: ((argument: Argument) => unknown) | undefined, argument: Argument): Promise<void> {
     try {
-      await listener?.(news);
+      await listener?.(argument);
     } catch (error) {
       (this.#options.onListenerError ?? logListenerError)(error);
     }

@@ -12,7 +12,7 @@ interface Reader {
   next: Reader | null;
 }
 
-interface Held {
+interface Buffered {
   readonly response: WatchResponse;
   readonly bytes: number;
 }
@@ -31,8 +31,8 @@ export class WatchBuffer implements AsyncIterator<WatchResponse, undefined> {
   private firstReader: Reader | null = null;
   private lastReader: Reader | null = null;
   private bytes = 0;
-  private held: Held[] = [];
-  /** Set at the end of the watcher. */
+  private buffered: Buffered[] = [];
+  /** Set when the watcher has ended. `error` is cleared once a reader has got it. */
   private ending: { error: Error | null } | null = null;
 
   constructor(
@@ -41,7 +41,7 @@ export class WatchBuffer implements AsyncIterator<WatchResponse, undefined> {
   ) {}
 
   get isEmpty(): boolean {
-    return this.held.length === 0;
+    return this.buffered.length === 0;
   }
 
   get isFull(): boolean {
@@ -52,22 +52,23 @@ export class WatchBuffer implements AsyncIterator<WatchResponse, undefined> {
     return this.bytes * 2 <= this.bytes_max;
   }
 
+  /** Gives the response to a `next()` call that waits, or else buffers it. */
   add(response: WatchResponse): void {
     const reader = this.firstReader;
-    if (reader === null) return this.hold(response);
+    if (reader === null) return this.append(response);
     this.firstReader = reader.next;
     this.delivered = response.header.revision;
     reader.resolve({ done: false, value: response });
   }
 
-  private hold(response: WatchResponse): void {
+  private append(response: WatchResponse): void {
     const bytes = bytesOf(response);
-    this.held.push({ response, bytes });
+    this.buffered.push({ response, bytes });
     this.bytes += bytes;
   }
 
   take(): WatchResponse | undefined {
-    const first = this.held.shift();
+    const first = this.buffered.shift();
     if (first === undefined) return undefined;
     this.bytes -= first.bytes;
     this.delivered = first.response.header.revision;
@@ -97,7 +98,7 @@ export class WatchBuffer implements AsyncIterator<WatchResponse, undefined> {
 
   return(): Promise<Result> {
     this.owner.left();
-    this.held = [];
+    this.buffered = [];
     this.bytes = 0;
     return Promise.resolve({ done: true, value: undefined });
   }
@@ -108,7 +109,7 @@ function endReader(ending: { error: Error | null }, reader: Reader): void {
   const { error } = ending;
   ending.error = null;
   if (error === null) reader.resolve({ done: true, value: undefined });
-  // Getting the caller's stack is asynchronous, so a later reader would be settled first.
+  // Only a lone reader gets the caller's stack. That takes a few microtasks, in which a later reader would overtake it.
   else if (reader.next === null) reader.resolve(rejectAtCaller(error));
   else reader.reject(error);
 }

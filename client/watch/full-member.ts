@@ -1,6 +1,9 @@
 /**
- * Handles a member that has no memory for a watcher. Only that watcher moves on, in a stream to another member. If all
- * members are full, a new watcher fails, and one that was accepted before waits, unless its owner can poll.
+ * Handles a *full* member: one that has rejected a watcher because it has no memory for it. That watcher moves to a
+ * stream at another member, and the stream's other watchers stay.
+ *
+ * If all members are full, a new watcher fails. One that a member has accepted before waits in `stream.waiting` and is
+ * retried, unless its owner can poll instead (`orPolling`).
  */
 import { noMemoryForWatcher } from '../../common/api/errors.js';
 import type { KnownMembers } from '../connection/members/known.js';
@@ -8,13 +11,14 @@ import type { ConnectionState } from '../connection/state.js';
 import type { StreamState } from './stream-state.js';
 import type { Subscription } from './subscription.js';
 
-/** While the members' names are unknown, NATS chooses a member this many times. */
-const BLIND_TRIES = 3;
+/** While the members' names are unknown, NATS chooses the member, and a watcher is tried this many times. */
+const UNNAMED_TRIES_MAX = 3;
 
 export function handleFullMember(stream: StreamState, subscription: Subscription): void {
   const fullMembers = [...(subscription.fullMembers ?? []), stream.member ?? ''];
+  const mayWait = subscription.wasAccepted && !subscription.canPoll;
   if (hasOtherMember(stream.connection, fullMembers)) move(stream, subscription, fullMembers);
-  else if (subscription.wasAccepted && !subscription.canPoll) stream.waiting.add(subscription);
+  else if (mayWait) stream.waiting.add(subscription);
   else subscription.end(noMemoryForWatcher());
 }
 
@@ -26,10 +30,11 @@ export function retryWaiting(stream: StreamState, count: number): void {
   }
 }
 
-/** The member for a stream that opens with this watcher. */
+/** The member for a stream that opens with this watcher: one that has not rejected it, or else any. */
 export const memberFor = (members: KnownMembers, { fullMembers }: Subscription, now_ms: number) =>
   members.next(now_ms, fullMembers ?? []) ?? members.next(now_ms);
 
+/** Whether another member is worth a try. `full` has one entry for each rejection so far. */
 function hasOtherMember(
   { members, localMember, replica, clock }: Pick<ConnectionState, 'members' | 'localMember' | 'replica' | 'clock'>,
   full: readonly string[],
@@ -37,12 +42,13 @@ function hasOtherMember(
   // A watcher of a node's etcd API takes memory on that node, whichever member serves it.
   if (localMember !== undefined || replica !== undefined) return false;
   const { names } = members;
-  if (names.length === 0) return full.length < BLIND_TRIES;
-  // A shared stream may end up at a member that was tried already.
+  if (names.length === 0) return full.length < UNNAMED_TRIES_MAX;
+  // A shared stream may lead to a member that was tried already, so the number of tries needs a limit of its own.
   if (full.length >= 2 * names.length) return false;
   return names.some((name) => !full.includes(name) && !members.isSilent(name, clock.now_ms()));
 }
 
+/** Takes the watcher out of its stream, and adds it to one that is at none of the `full` members. */
 function move({ pool, requireLeader }: StreamState, subscription: Subscription, full: readonly string[]): void {
   subscription.detach();
   subscription.fullMembers = full;

@@ -1,6 +1,9 @@
 /**
- * Finds out early that the process of a stream's member has ended. The stream itself only falls silent, so the member
- * is probed when a heartbeat is late, and when there is a new leader: it may have been the old one.
+ * Finds out early that the process of a stream's member has exited. The stream itself only falls silent, so the member
+ * is probed, and NATS's "no responders" shows that it is gone.
+ *
+ * It is probed when a heartbeat is late, and when there is a new leader, because it may have been the old one. To learn
+ * of a new leader at once, the stream keeps a request open at another member (`leaderWait`).
  */
 import { limits } from '../../common/limits.js';
 import { LinkError, type LinkStream } from '../../transport/ports/link.js';
@@ -15,10 +18,10 @@ import type { StreamState } from './stream-state.js';
 const RETRY_MS = 1_000;
 const WAIT_HEADERS: ReadonlyMap<string, string> = new Map([...PROBE_HEADERS, [headerNames.nextLeader, 'yes']]);
 
-/** Runs a few times a second while the stream is open. */
+/** Runs a few times a second while the stream is open. `isLate`: the member's next message is overdue. */
 export function checkMember(stream: StreamState, now_ms: number, isLate: boolean): void {
   const { connection, leaderWait } = stream;
-  // Without the members' names the client may have no permission for their subjects.
+  // Only a stream over NATS is probed. A client without the members' names may have no permission for their subjects.
   if (!stream.session?.subject || connection.members.names.length === 0) return;
   if (isLate || connection.log.term > stream.term) void probeMember(stream);
   // The member that was asked may have been the leader of the earlier term.

@@ -142,7 +142,7 @@ export function receiveEncoded(stream: StreamState, { reply, body, headers }: Li
     sessionAt(stream, reply).send({ type: 'end' }, ANONYMOUS);
     return;
   }
-  // A mark is the member's flow control: it is sent back, to show that all earlier messages have arrived.
+  // A flow-control mark (not a progress mark) is sent back, to show the member that all earlier messages have arrived.
   const mark = headers.get(headerNames.mark);
   if (mark !== undefined && reply !== undefined) {
     stream.connection.link.publish(reply, body, new Map([[headerNames.mark, mark]]));
@@ -290,6 +290,7 @@ function receiveResponse(stream: StreamState, { header }: WatchMessage, response
   }
 }
 
+/** Handles the response to a create request, which accepts or rejects the watcher. */
 function receiveCreated(stream: StreamState, header: Header, response: WatchResponse): void {
   // [safety] Matched by id, so a watcher takes neither another's response nor the rejection of a duplicate request.
   const [given = NO_WATCH_ID] = response.watch_ids;
@@ -299,6 +300,7 @@ function receiveCreated(stream: StreamState, header: Header, response: WatchResp
   if (id === oldest) stream.responded_ms = stream.connection.clock.now_ms();
   stream.creating.delete(id);
   if (subscription === undefined) return;
+  // The watcher has left the stream while it was being created.
   if (stream.subscriptions.get(id) !== subscription) {
     sendRequest(stream, { type: 'cancel', watch_id: id });
     return;
@@ -312,6 +314,7 @@ function receiveCreated(stream: StreamState, header: Header, response: WatchResp
   if (wasRejected) stream.pool.noteFreeMemory();
 }
 
+/** Gives every accepted watcher a progress mark at `revision`, except those whose ids are in `behind`. */
 function markAll(
   stream: StreamState,
   header: Header,
@@ -337,6 +340,10 @@ function receiveHeartbeat(
   retryWaiting(stream, 1);
 }
 
+/**
+ * Acts on a heartbeat's report of whether the member has a leader. The stream leaves a member that keeps having none,
+ * but stays at a replica unless it requires a leader. Inside a node, it returns to the local member once that is ready.
+ */
 function noteLeader(stream: StreamState, hasLeader: boolean): void {
   const { localMember, members, replica } = stream.connection;
   if (replica !== undefined && !stream.requireLeader)
@@ -367,10 +374,12 @@ function handleCancel(stream: StreamState, subscription: Subscription, response:
   const { connection, session } = stream;
   const { id, principal } = subscription;
   stream.accepted.delete(id);
-  const isDisplaced = subscription.wasAccepted && (stream.isMoving || subscription.fullMembers !== null);
-  // A watcher that the client itself has moved must not lose its place under a limit.
-  if (isNoMemoryForWatcher(response.cancel_reason) || (isDisplaced && isLimitedForNow(errorIn(response)))) {
-    if (isDisplaced && stream.isMoving) subscription.disconnected(response.cancel_reason);
+  const wasMovedByClient = subscription.wasAccepted && (stream.isMoving || subscription.fullMembers !== null);
+  // A limit on watchers must not end one that the client itself has moved, so it counts as a full member there.
+  const isMemberFull =
+    isNoMemoryForWatcher(response.cancel_reason) || (wasMovedByClient && isLimitedForNow(errorIn(response)));
+  if (isMemberFull) {
+    if (wasMovedByClient && stream.isMoving) subscription.disconnected(response.cancel_reason);
     return handleFullMember(stream, subscription);
   }
   const createAgain = (): void => {
@@ -378,10 +387,12 @@ function handleCancel(stream: StreamState, subscription: Subscription, response:
     if (stream.session === session && stream.subscriptions.get(id) === subscription) sendCreate(stream, subscription);
   };
   const error = errorFor(principal, errorIn(response));
+  // A replica could not pass the watcher on to the cluster.
   if (connection.replica !== undefined && response.cancel_reason === errors.NoLeader.message) {
     if (!response.created) subscription.disconnected(error.message);
     return connection.lifecycle.setTimer(createAgain, RETRY_MS);
   }
+  // Any other error is final, unless a new token may help.
   const { login } = connection;
   if (login?.principal !== principal || !needsLogin(error)) return subscription.end(error);
   if (!login.noteRejectedToken(subscription)) return subscription.end(error);

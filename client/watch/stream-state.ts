@@ -8,6 +8,7 @@ import type { StreamSource, Subscription } from './subscription.js';
 
 export interface StreamState {
   readonly connection: ConnectionState;
+  /** Its watchers end when no member has a leader, instead of waiting for one. */
   readonly requireLeader: boolean;
   readonly pool: StreamSource;
 
@@ -35,18 +36,18 @@ export interface StreamState {
   /** The previous session, if its `end` could not be sent. The member still counts its watchers. */
   abandoned: WatchSession | null;
   member: string | undefined;
-  /** The subject of the opening request, until a second message or a test shows what NATS passes on. */
+  /** The subject of the opening request, until a second message has come or NATS is tested (one-response.ts). */
   unprovenSubject: string | null;
   /** The number of the member's last message. */
   number: number;
   unacknowledged_bytes: number;
   /** Messages that wait for a check of the history. They are not acknowledged, so the window limits them. */
   unchecked: { readonly message: WatchMessage; readonly bytes: number }[];
+  /** The check after which those messages are tried again. */
+  awaitedCheck: Promise<void> | null;
   lastHeartbeat: WatchMessage | null;
   /** Heartbeats that wait at the member for a slow link. The response to a request waits as long. */
   delayedHeartbeats: number;
-  /** The check after which they are tried again. */
-  awaitedCheck: Promise<void> | null;
   /** How many heartbeats in a row have reported no leader. */
   leaderlessHeartbeats: number;
   /** When the last message came, or the link was opened. */
@@ -59,17 +60,25 @@ export interface StreamState {
   /* ---- changing the member ---- */
 
   /** The request that another member responds to when it has a new leader (member-check.ts). */
-  readonly leaderWait: { request?: LinkStream; turn?: number; term: number; renew_ms: number };
+  readonly leaderWait: {
+    request?: LinkStream;
+    /** The round-robin counter that chooses that member. */
+    turn?: number;
+    /** The stream's term when the request was sent. */
+    term: number;
+    /** When to send the next request. */
+    renew_ms: number;
+  };
   /** Links in a row that were lost or did not open. */
   failures: number;
-  /** False for a stream that avoids a full member, or that may not name one. */
+  /** It may move to a nearer member (near-member.ts): not if it avoids a full member, or if `isNameDenied`. */
   mayMove: boolean;
   /** NATS permissions forbid opening the stream at a named member. */
   isNameDenied: boolean;
   /** How often, and when last, it has moved to a nearer member. */
   moves: number;
   moved_ms: number;
-  /** It has left a member that worked, and not all watchers are at the next. */
+  /** It has left for a nearer member, and not all watchers have been created there yet. */
   isMoving: boolean;
   /** When the stream last ended with the connection to NATS. */
   disconnected_ms: number;
@@ -78,6 +87,7 @@ export interface StreamState {
 
   /** The last id that a subscription got. */
   lastId: number;
+  /** The timer that looks for silence is set (`scheduleCheck` in stream.ts). */
   checkScheduled: boolean;
   /** A progress request is scheduled for this turn of the event loop. */
   progressScheduled: boolean;

@@ -1,6 +1,7 @@
 /**
  * A watch stream, shared by many watchers. It connects to one member, and moves to another when the member, NATS or a
- * message is lost.
+ * message is lost. This file runs its chart, opens its links and times them out. protocol.ts explains the terms, and
+ * handles the messages.
  */
 import { createActor } from 'xstate';
 import { watchSessionMachine } from '../../machines/client/watch-session.machine.js';
@@ -48,7 +49,9 @@ const QUICK_OPENING_MS = 400;
 const QUICK_OPENINGS = 4;
 /** A heartbeat this late suggests that the NATS server may be frozen. */
 const LATE_MS = 50;
+/** After this long without a message, the member counts as lost. */
 const SILENCE_MS = 3 * limits.watch_heartbeat_ms;
+/** The interval at which an open stream looks for silence. */
 const CHECK_MS = 250;
 const BACKOFF_MAX_MS = 500;
 
@@ -118,6 +121,7 @@ export function openWatchStream(connection: ConnectionState, requireLeader: bool
 
 /* ---- finding a member ------------------------------------------------------------------------------------------ */
 
+/** Opens a link at the next member. The opening request creates the first watcher. */
 function open(stream: StreamState): void {
   const { connection } = stream;
   const [first] = stream.subscriptions.values();
@@ -200,6 +204,8 @@ function rejectSoon(stream: StreamState): LinkStream {
   return link;
 }
 
+/* ---- noticing silence and failures ----------------------------------------------------------------------------- */
+
 /** One timer runs while the stream is open, because most losses show only as silence. */
 function scheduleCheck(stream: StreamState): void {
   if (stream.checkScheduled) return;
@@ -230,7 +236,7 @@ function discountStall(stream: StreamState, stalled_ms: number): void {
   for (const [id, each] of stream.creating) stream.creating.set(id, { ...each, sent_ms: later(each.sent_ms) });
 }
 
-/** Negative once the member's next message is late. */
+/** The milliseconds until the member's next message is late. Negative once it is. */
 function untilLate({ connection, session, received_ms }: StreamState): number {
   const allowed_ms = session === null ? CHECK_MS : limits.watch_heartbeat_ms + LATE_MS;
   return received_ms + allowed_ms - connection.clock.now_ms();
@@ -245,8 +251,9 @@ function checkDelay(stream: StreamState): number {
 }
 
 /**
- * Short where a frozen NATS server may have swallowed the opening: the member may still be at the one that this client
- * has just left, and the members' queue group keeps its subscriptions there for longer.
+ * How long an opening may go without a response. It is short where a frozen NATS server may have swallowed it: just
+ * after a disconnection, when the member may still be at that server, and when it went to the members' queue group,
+ * which keeps its subscriptions there for longer.
  */
 function openingTimeout({ connection, member, failures, received_ms, disconnected_ms }: StreamState): number {
   const wentToQueueGroup = member === undefined && connection.members.names.length > 0 && failures < QUICK_OPENINGS;
@@ -254,6 +261,7 @@ function openingTimeout({ connection, member, failures, received_ms, disconnecte
   return wentToQueueGroup || followsDisconnect ? QUICK_OPENING_MS : OPENING_MS;
 }
 
+/** Why the member counts as lost by now, or null if it does not. */
 function timeoutReason(stream: StreamState): string | null {
   if (stream.link === null) return null;
   const { connection } = stream;

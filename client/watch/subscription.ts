@@ -14,6 +14,7 @@ import type { WatchResponse } from '../watch-types.js';
 
 export const REPLICA_CUT_OFF = 'the replica is cut off from the cluster';
 
+/** A stream as its subscriptions and its pool see it. stream.ts implements it. */
 export interface WatchStream {
   readonly requireLeader: boolean;
   readonly hasCapacity: boolean;
@@ -31,6 +32,7 @@ export interface WatchStream {
   close(): void;
 }
 
+/** The pool of streams, as the streams see it. ../watch.ts implements it. */
 export interface StreamSource {
   /** A stream with capacity for a watcher, at none of `fullMembers`. Watchers of different users share streams. */
   take(create: WatchCreate, requireLeader: boolean, fullMembers?: readonly string[]): WatchStream;
@@ -84,6 +86,7 @@ export class Subscription {
   /** Null while detached. */
   private stream: WatchStream | null = null;
   private isAcceptedOnce = false;
+  /** The subscriber holds the beginning of a response whose rest has not come yet. */
   private hasFragments = false;
   /** The subscriber's request for progress. `due`: the member has responded, but the position is still too low. */
   private progressRequest: 'none' | 'requested' | 'due' = 'none';

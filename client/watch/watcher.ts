@@ -1,4 +1,10 @@
-/** The public `Watcher`: an async iterator and an event emitter over a subscription. */
+/**
+ * The public `Watcher`. Its subscription (subscription.ts) receives the responses, and the program reads them in either
+ * or both of two ways: through listeners, or through the async iterator, which reads a buffer (buffer.ts).
+ *
+ * A response is buffered unless there is a listener for data and no iterator. When the buffer is full, the subscription
+ * leaves its stream. It resumes where it was once half of the buffer is read.
+ */
 import { isAnyError } from '../../common/base/realms.js';
 import type { Header } from '../../common/api/store-types.js';
 import { errorOf, QuorateError } from '../../common/api/errors.js';
@@ -27,7 +33,7 @@ export class CompactedWatchError extends QuorateError implements CompactedError 
   }
 }
 
-/** Registered, because a recipe and its client may come from different copies of the package. */
+/** The option that `orPolling` sets. A registered symbol, so that all copies of the package share it. */
 const CAN_POLL = Symbol.for('quorate.watch.canPoll');
 
 /**
@@ -40,11 +46,12 @@ export const orPolling = (options: WatchOptions): WatchOptions & { readonly [CAN
 
 interface WatcherParts {
   readonly create: WatchCreate;
+  /** Gives the stream that the subscription joins, at the start and after each pause. */
   readonly takeStream: () => WatchStream;
   readonly connection: ConnectionState;
   readonly principal: Principal;
   /** Transforms responses for the caller, as a namespace does. */
-  readonly view: ((response: WatchResponse) => WatchResponse) | undefined;
+  readonly transform: ((response: WatchResponse) => WatchResponse) | undefined;
 }
 
 const DATA_EVENTS = ['response', 'put', 'delete'] as const;
@@ -54,7 +61,9 @@ class WatcherState implements Subscriber, BufferOwner {
   readonly buffer: WatchBuffer;
   /** One of the `DATA_EVENTS` events has a listener. */
   private hasDataListener = false;
+  /** The parts so far of a response that the member sends in several. */
   private fragments: WatchResponse[] | null = null;
+  /** The program has asked for the iterator. */
   isIterated = false;
   /** Detached while the buffer is full. */
   readonly subscription: Subscription;
@@ -66,10 +75,10 @@ class WatcherState implements Subscriber, BufferOwner {
   private rejectAccepted: (error: Error) => void = () => undefined;
   /** Stops listening to the caller's abort signal. */
   unhook: (() => void) | undefined;
-  private readonly view: WatcherParts['view'];
+  private readonly transform: WatcherParts['transform'];
 
-  constructor({ create, takeStream, connection, principal, view }: WatcherParts) {
-    this.view = view;
+  constructor({ create, takeStream, connection, principal, transform }: WatcherParts) {
+    this.transform = transform;
     this.subscription = new Subscription(this, create, takeStream, connection, principal);
     this.buffer = new WatchBuffer(connection.watch_buffer_bytes, this);
     this.accepted = new Promise((resolve, reject) => {
@@ -79,6 +88,8 @@ class WatcherState implements Subscriber, BufferOwner {
     // A caller that does not await it gets the failure from the iterator or the `error` event.
     this.accepted.catch(() => undefined);
   }
+
+  /* ---- called by the subscription ---- */
 
   created(header: Header, revision: number): void {
     this.resolveAccepted(toHeader({ ...header, revision }));
@@ -123,7 +134,7 @@ class WatcherState implements Subscriber, BufferOwner {
   }
 
   private deliver(whole: WatchResponse): void {
-    const response = this.view === undefined ? whole : this.view(whole);
+    const response = this.transform === undefined ? whole : this.transform(whole);
     if (this.hasDataListener) {
       emitResponse(this.emitter, response);
       if (!this.isIterated) {
@@ -134,6 +145,8 @@ class WatcherState implements Subscriber, BufferOwner {
     this.buffer.add(response);
     if (this.buffer.isFull) this.subscription.detach({ paused: true });
   }
+
+  /* ---- called by the buffer and the public watcher ---- */
 
   taken(): void {
     if (this.buffer.isHalfEmpty) this.subscription.attach();
@@ -169,6 +182,7 @@ export function createWatcher(parts: WatcherParts, options: WatchOptions): Watch
     state.subscription.end(error);
   };
   if (lifecycle.isClosed || signal?.aborted === true) {
+    // Later, so that the caller can add its listeners first.
     clock.soon(abort);
   } else {
     if (signal !== undefined) state.unhook = onAbort(signal, abort);
@@ -184,7 +198,9 @@ function createPublicWatcher(state: WatcherState): Watcher {
     created: state.accepted,
     get revision() {
       const { upTo, initial } = subscription.position;
-      return buffer.isEmpty && initial === null ? Math.max(buffer.delivered, upTo ?? 0) : buffer.delivered;
+      // Heartbeats advance the subscription without a response. That counts once the program has read everything.
+      const hasReadAll = buffer.isEmpty && initial === null;
+      return hasReadAll ? Math.max(buffer.delivered, upTo ?? 0) : buffer.delivered;
     },
     on: (event, listener) => {
       emitter.on(event, listener);
