@@ -54,6 +54,7 @@ export function createDoubleBarrier(session: Session, key: string, count: number
       throw error;
     }
   };
+  /** The participant that completes the count puts `ready`, and the earlier ones wait for that. */
   const awaitOthers = async (queued: UniqueKey, signal: AbortSignal): Promise<void> => {
     const last = (await listParticipants(signal)).participants[count - 1];
     if (last !== undefined && queued.revision > last.createRevision) throw tooManyError();
@@ -102,6 +103,7 @@ function untilSessionEnds(session: Session, options: WaitOptions): WaitOptions {
   return { timeoutMs, signal: AbortSignal.any(signal === undefined ? ends : [...ends, signal]) };
 }
 
+/** Waits until `ready` is put after this participant has entered. Rejects if its own key has expired by then. */
 async function awaitReady(session: Session, ready: string, entered: UniqueKey, signal: AbortSignal): Promise<void> {
   let since = entered.revision + 1;
   for (;;) {
@@ -113,6 +115,7 @@ async function awaitReady(session: Session, ready: string, entered: UniqueKey, s
   if (!(await stillExists(session.client, entered, signal))) throw errorOf('SessionExpired');
 }
 
+/** Deletes a participant's key. After its session has ended, the key goes with the lease. */
 async function withdraw(session: Session, entered: UniqueKey | undefined, signal: AbortSignal): Promise<void> {
   if (entered === undefined || session.signal.aborted) return;
   await retryUntilDone(clockOf(session.client), signal, () => remove(session.client, entered));

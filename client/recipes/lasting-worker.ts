@@ -28,8 +28,9 @@ export async function workUntilStopped(
 ): Promise<void> {
   const { ttlMs = DEFAULT_TTL_MS, name, run, signal, inspect } = optionsOf('work', given, OPTIONS);
   checkFunction('the option run of work', run);
+  /** What the latest task's `run` has returned: usually a promise. */
   let running: unknown;
-  const runAndKeep: typeof run = (task, hold) => {
+  const runAndRemember: typeof run = (task, hold) => {
     running = given.run(task, hold);
     return running;
   };
@@ -39,7 +40,7 @@ export async function workUntilStopped(
     // [safety] This aborts the task's signal, but keeps its claim until the task has stopped.
     const unhook = shutdown.onBegin(() => session.orphan());
     try {
-      await workOn(session, prefix, { name, run: runAndKeep, signal, inspect }, records);
+      await workOn(session, prefix, { name, run: runAndRemember, signal, inspect }, records);
     } catch (error) {
       // A claim may find the lease gone before a renewal does.
       if (!isError(error, 'LeaseNotFound')) throw error;

@@ -32,6 +32,7 @@ export interface Presence extends Closing {
 
 const OPTIONS: OptionNames<PresenceOptions> = { ttlMs: true, inspect: true };
 const DEFAULT_TTL_MS = 10_000;
+/** The pause between two tries to put the key again. */
 const PAUSE_MS = 500;
 
 /**
@@ -122,6 +123,7 @@ async function keepKey(registration: Registration, key: string, value: () => Byt
     try {
       if (registration.exists) await awaitDeletion(client, key, revision + 1, signal);
     } catch (error) {
+      // A user who may not read the key cannot watch it. After any other error, the key is put if it is missing.
       if (isAboutRights(error)) return;
     }
     registration.exists = false;

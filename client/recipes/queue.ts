@@ -34,7 +34,7 @@ export interface PriorityQueue extends Dequeuing {
   enqueue(value: Bytes, priority: number, options?: CallOptions): Promise<void>;
 }
 
-/** See `OldestItemReader`. */
+/** How many of a long queue's oldest items `OldestItemReader` finds with one sorted read. */
 const FRONT_ITEMS = 128;
 const PRIORITY_MAX = 65_535;
 /** No queue counts this far, so a key with a higher number is another program's. */

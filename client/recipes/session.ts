@@ -70,6 +70,7 @@ export async function openSession(client: Client, options: SessionOptions = {}):
   return startSession(client, optionsOf('openSession', options, OPTIONS), () => undefined).catch(rejectAtCaller);
 }
 
+/** A session that also tells how much of its TTL is left. */
 export interface TimedSession {
   readonly session: Session;
   /** The least time for which the cluster keeps the lease without a further renewal. */
@@ -141,6 +142,7 @@ function startSession(
     if (end.matches('orphaned') && end.context.failure !== null) await rejectAtCaller(end.context.failure);
   };
   const ended = new AbortController();
+  // Reading `loss` consults the clock, so the signal is right even before the keepalive's timer has run.
   checkOnRead(ended.signal, () => {
     const error = renewals?.loss;
     if (error !== undefined) send({ type: 'lost', error });
@@ -157,7 +159,7 @@ function startSession(
   return new Promise((resolve, reject: (error: Error) => void) => {
     const unhookSignal = signal === undefined ? undefined : onAbort(signal, () => send({ type: 'close' }));
     const unhookShutdown = shutdown.onBegin(() => {
-      // The session's owner gets a turn of the event loop, in case it is about to close the session.
+      // This makes `client.close()` wait a turn of the event loop, in case the owner is about to close the session.
       void shutdown.waitFor(Promise.resolve());
       const isGranting = options.lease === undefined && chart.getSnapshot().matches('opening');
       if (!isGranting) return;

@@ -11,7 +11,9 @@ const GRACE_MS = 1_000;
 /** Over a slow link the grace period is longer, because a key that is being put takes two round trips to withdraw. */
 const GRACE_MAX_MS = 3_000;
 
-/** A recipe and its client may come from different copies of the package, so the public members keep their names. */
+/**
+ * One for each client. Recipes from another copy of the package call it too, so its public members keep their names.
+ */
 export class Shutdown {
   readonly #clock: ClientClock;
   readonly #roundTrip_ms: () => number;

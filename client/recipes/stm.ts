@@ -71,7 +71,7 @@ export async function transact<T>(
         const result = await apply(attempt.stm);
         const response = await withinLimits(client, attempt.commit, { signal });
         if (response.succeeded) return withJson({ result, response });
-        known = attempt.readAnew(response);
+        known = attempt.readsAfterConflict(response);
       } catch (error) {
         // The revision that it reads was compacted meanwhile.
         if (!isAnyError(error) || error.message !== errors.Compacted.message) throw error;
@@ -95,6 +95,7 @@ interface Write {
   readonly operation: Op;
 }
 
+/** By `keyName`. */
 type Reads = ReadonlyMap<string, Read>;
 
 const keyName = (key: Bytes): string => toHex(bytesOf(key));
@@ -117,13 +118,17 @@ function readsOf(keys: readonly Bytes[], responses: TxnResponse['responses']): R
   return new Map(reads.map((read) => [keyName(read.key), read]));
 }
 
+/**
+ * One run of the caller's function: it records the reads and collects the writes. `known` has keys that are read
+ * already.
+ */
 function newAttempt(client: Client, isolation: Isolation, known: Reads, signal: AbortSignal) {
   const reads = new Map<string, Read>();
   const writes = new Map<string, Write>();
   const atOneRevision = isolation === 'serializableSnapshot' || isolation === 'serializable';
   const [firstKnown] = known.values();
-  /** All reads use this revision: that of the prefetched keys, or else of the first read. */
-  let base = atOneRevision ? (firstKnown?.revision ?? 0) : 0;
+  /** With `atOneRevision`, that of the prefetched keys, or else of the first read. 0 reads the latest. */
+  let readRevision = atOneRevision ? (firstKnown?.revision ?? 0) : 0;
   const read = async (key: Bytes): Promise<Read> => {
     const name = keyName(key);
     const before = reads.get(name);
@@ -131,14 +136,14 @@ function newAttempt(client: Client, isolation: Isolation, known: Reads, signal: 
     // With `readCommitted`, a second read of a key goes to the cluster again.
     const prefetched = before === undefined ? known.get(name) : undefined;
     const found = prefetched ?? (await fetch(key));
-    if (atOneRevision && base === 0) base = found.revision;
+    if (atOneRevision && readRevision === 0) readRevision = found.revision;
     reads.set(name, found);
     return found;
   };
   const fetch = async (key: Bytes): Promise<Read> => {
-    const get = (): Promise<GetResponse> => client.kv.get(key, { revision: base, signal });
+    const get = (): Promise<GetResponse> => client.kv.get(key, { revision: readRevision, signal });
     const { kvs, header } = await withinLimits(client, get, { signal });
-    return { key, kv: kvs[0], revision: base > 0 ? base : header.revision };
+    return { key, kv: kvs[0], revision: readRevision > 0 ? readRevision : header.revision };
   };
   const stm: Stm = {
     get: async (key) => {
@@ -163,7 +168,7 @@ function newAttempt(client: Client, isolation: Isolation, known: Reads, signal: 
         .else(...[...reads.values()].map(({ key }) => op.get(key)))
         .commit({ signal }),
     /** The values that the failed commit read. The next run begins with them, which saves a round trip. */
-    readAnew: ({ responses }: TxnResponse): Reads =>
+    readsAfterConflict: ({ responses }: TxnResponse): Reads =>
       readsOf(
         [...reads.values()].map(({ key }) => key),
         responses,

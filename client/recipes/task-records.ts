@@ -91,7 +91,8 @@ export function claimedBy(task: Task, worker: string): Task {
   return { ...task, state: 'Starting', attempt: task.attempt + 1, worker, failures };
 }
 
-export function ended(task: Task, outcome: TaskOutcome): Task {
+/** The record after an attempt has ended: finished, failed for good, or scheduled again. */
+export function afterAttempt(task: Task, outcome: TaskOutcome): Task {
   if (outcome.ok) return { ...task, state: 'Finished', result: outcome.result ?? null };
   const failed = { attempt: task.attempt, worker: task.worker ?? '?', error: outcome.error };
   const state = task.attempt >= task.attemptsMax ? 'Failed' : 'Scheduled';
@@ -102,20 +103,19 @@ export function ended(task: Task, outcome: TaskOutcome): Task {
  * Writes the record if the claim is unchanged, so that a worker that was paused for too long changes nothing. Returns
  * false otherwise.
  */
-export async function writeAs(
+export async function writeIfClaimed(
   client: Client,
   prefix: string,
   task: Task,
   claim: TaskClaim,
   ...more: readonly Op[]
 ): Promise<boolean> {
-  const stands = compare.modRevision(claimKey(prefix, task.name)).equals(claim.fencingToken);
+  const isStillClaimed = compare.modRevision(claimKey(prefix, task.name)).equals(claim.fencingToken);
   const write = op.put(recordKey(prefix, task.name), encodeTask(task));
-  return (
-    await client.kv
-      .txn()
-      .if(stands)
-      .then(write, ...more)
-      .commit()
-  ).succeeded;
+  const { succeeded } = await client.kv
+    .txn()
+    .if(isStillClaimed)
+    .then(write, ...more)
+    .commit();
+  return succeeded;
 }

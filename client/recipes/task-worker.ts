@@ -1,4 +1,8 @@
-/** A worker runs one task at a time, each in its own chart, until its session ends. */
+/**
+ * A worker runs one task at a time until its session ends. It follows the tasks' records and claim keys
+ * (task-records.ts), and makes an *attempt* at the oldest open task without a claim: it claims the task, marks it as
+ * running, runs it, and records the outcome. The chart in task.machine.ts orders these steps.
+ */
 import { createActor, fromPromise, waitFor } from 'xstate';
 import { type TaskClaim, taskMachine, type TaskOutcome } from '../../machines/client/task.machine.js';
 import { isError, QuorateError } from '../../common/api/errors.js';
@@ -22,21 +26,21 @@ import { checkOnRead } from './signals.js';
 import {
   claimKey,
   encodeTask,
-  ended,
+  afterAttempt,
   isOpen,
   recordKey,
   retryDelayOf,
   type Task,
   taskDecoder,
   claimedBy,
-  writeAs,
+  writeIfClaimed,
 } from './task-records.js';
 
 /**
- * How long one request is resent before a new one replaces it. Nodes recognize a resent request, so it does not mistake
- * its own key for another call's.
+ * Long, so that a claim is resent under its request id through an outage. It then gets its first outcome, while a new
+ * request would find the claim key and have to guess whose it is.
  */
-const OUTCOME_MS = 60_000;
+const CLAIM_TIMEOUT_MS = 60_000;
 
 /** Options of `work`. */
 export interface WorkerOptions<Work = unknown> {
@@ -76,7 +80,9 @@ export async function workOn(
   const decodeTask = taskDecoder(prefix);
   const decode: Decode<Task | null> = (bytes, key) =>
     key.startsWith(recordKeys) ? decodeTask(bytes, key) : { value: null };
+  /** The records of the tasks that are neither finished nor failed, by key. */
   const open = new Map<string, Entry<Task>>();
+  /** The names of the tasks that have a claim key. */
   const claimed = new Set<string>();
   for await (const { changes } of mirror(session.client, { key: `${prefix}/`, prefix: true, decode, signal })) {
     for (const { key, now } of changes) {
@@ -120,20 +126,24 @@ async function attempt(session: Session, prefix: string, seen: Entry<Task>, opti
     });
   const key = claimKey(prefix, task.name);
   const record = async (held: TaskClaim, outcome: TaskOutcome) => {
-    const endedTask = ended(task, outcome);
+    const endedTask = afterAttempt(task, outcome);
     const isWritten = await writeOutcome(session, prefix, endedTask, held, options.signal);
     return isWritten ? endedTask.state : null;
   };
   const provided = taskMachine.provide({
     actors: {
       claim: fromPromise(() => retry(claimOnce)),
-      begin: fromPromise(({ input }) => retry(() => writeAs(client, prefix, { ...task, state: 'Running' }, input))),
+      begin: fromPromise(({ input }) =>
+        retry(() => writeIfClaimed(client, prefix, { ...task, state: 'Running' }, input)),
+      ),
       run: fromPromise(async ({ input, signal }) => {
+        // Reading the session's signal makes it check the clock, and abort if its lease may have expired.
         checkOnRead(signal, () => session.signal.aborted);
         return { result: await options.run(task, { signal, fencingToken: input.fencingToken }) };
       }),
       record: fromPromise(({ input }) =>
         record(input.claim, input.outcome).catch((error: unknown) => {
+          // An outcome that cannot be stored, such as too large a result, is recorded as a failure.
           session.signal.throwIfAborted();
           const what = input.outcome.ok ? 'result' : 'error';
           return record(input.claim, { ok: false, error: `its ${what} cannot be stored: ${messageOf(error)}` });
@@ -167,7 +177,7 @@ async function writeOutcome(
   const clock = clockOf(client);
   const key = claimKey(prefix, task.name);
   const write = (release: Op): Promise<boolean> =>
-    retryAcrossRestores(clock, signal, () => writeAs(client, prefix, task, held, release));
+    retryAcrossRestores(clock, signal, () => writeIfClaimed(client, prefix, task, held, release));
   const delay_ms = retryDelayOf(task);
   if (delay_ms === 0) return write(op.delete(key));
   const ttl_ms = Math.max(delay_ms, PLAUSIBLE_TTL_MS);
@@ -209,7 +219,7 @@ async function claim(
       ...(isExhausted ? [] : [op.put(key, task.worker ?? '', { lease: session.lease })]),
     )
     .else(op.get(key))
-    .commit({ timeoutMs: OUTCOME_MS });
+    .commit({ timeoutMs: CLAIM_TIMEOUT_MS });
   if (isExhausted) return null;
   if (succeeded) return { fencingToken: header.revision, attempt: task.attempt };
   if (!mayHaveClaimed) return null;

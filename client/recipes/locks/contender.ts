@@ -1,4 +1,10 @@
-/** Runs the contender's chart with the steps of lock-queue.ts, for mutexes and elections. */
+/**
+ * A *contender* is one caller's attempt to get and keep a lock or a leadership: it puts a key into the queue, waits
+ * until that key is the oldest, and deletes it when it leaves. Its chart (contender.machine.ts) has the states, and
+ * lock-queue.ts the requests. This file joins the two, and turns the chart's reports into the results of calls.
+ *
+ * A session has only one key for each lock, so its contenders first take turns among themselves (turns.ts).
+ */
 import { createActor, fromPromise, waitFor } from 'xstate';
 import {
   type Claim,
@@ -37,10 +43,11 @@ export interface ContenderParts {
   /** The value of the contender's key. */
   readonly value: () => ClaimValue;
   /** The contender waits until no key under this prefix is older than its own. */
-  readonly rivals: () => string;
+  readonly queuePrefix: () => string;
   /** The start of the error text on a timeout. */
   readonly timeoutText: string;
-  readonly expired: () => QuorateError;
+  /** The error of a call whose session has ended. */
+  readonly expiredError: () => QuorateError;
 }
 
 export interface Contender {
@@ -48,8 +55,8 @@ export interface Contender {
   readonly position: QueuePosition | undefined;
   /** First in the queue, as far as this process knows. */
   readonly held: boolean;
-  /** Resolves when it is first. Unless `patient`, or with a `timeoutMs` of 0, it rejects if another is ahead. */
-  contend(patient: boolean, options: WaitOptions): Promise<QueuePosition>;
+  /** Resolves when it is first. Without `mayWait`, or with a `timeoutMs` of 0, it rejects if another is ahead. */
+  contend(mayWait: boolean, options: WaitOptions): Promise<QueuePosition>;
   /** Deletes its key; resolves to false if there was none. */
   leave(): Promise<boolean>;
   /** Gives up a call under way, and deletes its key. Retries while the session lasts. */
@@ -79,14 +86,14 @@ const waiterOf = ({ key, revision, origin }: OwnKey) => ({ key, revision, found:
 function startChart(parts: ContenderParts, pending: PendingCalls) {
   const { session } = parts;
   const { client, lease } = session;
-  const contestant = { client, lease, isContender: parts.isContender };
+  const claimant = { client, lease, isContender: parts.isContender };
   const shutdown = shutdownOf(client);
   const rejectContending = (error: Error): void => pending.contending?.reject(error);
   const provided = contenderMachine.provide({
     actors: {
       claim: fromPromise(() => shutdown.waitFor(currentClaim(session, parts.claim))),
       awaitTurn: fromPromise(({ input, signal }) =>
-        awaitTurn(contestant, parts.rivals(), waiterOf(input), parts.value(), signal),
+        awaitTurn(claimant, parts.queuePrefix(), waiterOf(input), parts.value(), signal),
       ),
       remove: fromPromise(({ input }) => shutdown.waitFor(remove(client, input))),
       withdraw: fromPromise(async ({ input }) => {
@@ -102,7 +109,7 @@ function startChart(parts: ContenderParts, pending: PendingCalls) {
       },
       reportRefused: (_, error) => rejectContending(error),
       reportOccupied: () => rejectContending(heldError()),
-      reportExpired: () => rejectContending(expiredError(parts)),
+      reportExpired: () => rejectContending(sessionEndedError(parts)),
       reportLeft: () => pending.leaving?.resolve(true),
       reportNothingHeld: () => pending.leaving?.resolve(false),
       reportStays: (_, error) => pending.leaving?.reject(error),
@@ -117,21 +124,23 @@ type Chart = ReturnType<typeof startChart>;
  * Ties a contender to its session while it has a key or a call under way. An idle one is not referenced by the session,
  * so a program may make a mutex for each request.
  */
-function createMembership(parts: ContenderParts, actor: Chart, pending: PendingCalls) {
+function createSessionTie(parts: ContenderParts, actor: Chart, pending: PendingCalls) {
   const { session, sharedKey } = parts;
   const turns = sharedKey === undefined ? undefined : turnsAt(session, sharedKey);
-  let begin: (() => void) | undefined;
+  /** Resolves the promise of `awaitOwnTurn`. */
+  let resolveTurn: (() => void) | undefined;
+  /** Stops listening for the end of the session. */
   let unhook: (() => void) | undefined;
   const taker: TurnTaker = {
     isWanted: () => pending.contending !== undefined || isHolding(actor) || actor.getSnapshot().matches('leaving'),
-    begin: () => begin?.(),
+    begin: () => resolveTurn?.(),
     handOver: ({ revision }) => {
       if (actor.getSnapshot().context.position?.revision === revision) actor.send({ type: 'deposed' });
     },
   };
   const ended = (): void => {
     actor.send({ type: 'sessionEnded' });
-    pending.contending?.reject(expiredError(parts));
+    pending.contending?.reject(sessionEndedError(parts));
   };
   const followSession = (): void => {
     if (session.signal.aborted) ended();
@@ -149,13 +158,13 @@ function createMembership(parts: ContenderParts, actor: Chart, pending: PendingC
   return {
     leaveIfIdle,
     /** Resolves when this contender's turn has come. Undefined if no other contender of its session is ahead of it. */
-    awaitOwnTurn(patient: boolean): Promise<void> | undefined {
+    awaitOwnTurn(mayWait: boolean): Promise<void> | undefined {
       followSession();
       if (turns === undefined || session.signal.aborted) return undefined;
       const isFirst = turns.join(taker);
       if (isFirst) return undefined;
-      if (!patient && turns.isContested(taker)) pending.contending?.reject(heldError());
-      return new Promise((resolve) => (begin = resolve));
+      if (!mayWait && turns.isContested(taker)) pending.contending?.reject(heldError());
+      return new Promise((resolve) => (resolveTurn = resolve));
     },
     resume(position: QueuePosition): void {
       actor.send({ type: 'resume', position });
@@ -165,6 +174,7 @@ function createMembership(parts: ContenderParts, actor: Chart, pending: PendingC
   };
 }
 
+/** A holder that requests the lock again keeps it while that claim is under way. */
 function isHolding(actor: Chart): boolean {
   const snapshot = actor.getSnapshot();
   return snapshot.matches('held') || (snapshot.matches('claiming') && snapshot.context.holding);
@@ -175,9 +185,11 @@ export function createContender(parts: ContenderParts): Contender {
   const clock = clockOf(session.client);
   const pending: PendingCalls = { contending: undefined, leaving: undefined };
   const actor = startChart(parts, pending);
-  const membership = createMembership(parts, actor, pending);
+  const sessionTie = createSessionTie(parts, actor, pending);
+  /** Resolves when the chart has no request under way. */
   const settled = (signal?: AbortSignal) =>
     waitFor(actor, (snapshot) => snapshot.hasTag('settled'), signal === undefined ? {} : { signal });
+  /** Fails the `contend` call that is under way, if there is one. */
   let giveUp: ((error: Error) => void) | undefined;
   const leave = async (): Promise<boolean> => {
     await settled();
@@ -186,22 +198,22 @@ export function createContender(parts: ContenderParts): Contender {
     actor.send({ type: 'leave' });
     return promise.finally(() => (pending.leaving = undefined));
   };
-  const contend: Contender['contend'] = async (patient, options) => {
+  const contend: Contender['contend'] = async (mayWait, options) => {
     if (pending.contending !== undefined) throw busyError(parts.id);
     const promise = new Promise<QueuePosition>((resolve, reject) => (pending.contending = { resolve, reject }));
-    let isOver = false;
+    let hasGivenUp = false;
     giveUp = (error) => {
-      isOver = true;
+      hasGivenUp = true;
       pending.contending?.reject(error);
       actor.send({ type: 'giveUp', error });
     };
     const unhook = onTimeoutOrAbort(clock, parts.timeoutText, options, giveUp);
-    const unhookShutdown = shutdownOf(session.client).onBegin(() => giveUp?.(expiredError(parts)));
+    const unhookShutdown = shutdownOf(session.client).onBegin(() => giveUp?.(sessionEndedError(parts)));
     try {
       // An earlier attempt's key is withdrawn first, so that its late deletion cannot hit a new key.
-      const ready = membership.awaitOwnTurn(patient)?.then(() => settled()) ?? settled(options.signal);
+      const ready = sessionTie.awaitOwnTurn(mayWait)?.then(() => settled()) ?? settled(options.signal);
       await Promise.race([promise, ready]);
-      if (!isOver) actor.send({ type: 'contend', patient });
+      if (!hasGivenUp) actor.send({ type: 'contend', patient: mayWait });
       return await promise;
     } catch (error) {
       return rejectAtCaller(error);
@@ -210,7 +222,7 @@ export function createContender(parts: ContenderParts): Contender {
       giveUp = undefined;
       unhook();
       unhookShutdown();
-      membership.leaveIfIdle();
+      sessionTie.leaveIfIdle();
     }
   };
   return {
@@ -220,9 +232,9 @@ export function createContender(parts: ContenderParts): Contender {
     get held() {
       return isHolding(actor) && session.alive;
     },
-    contend: async (patient, options) => {
+    contend: async (mayWait, options) => {
       options = optionsOf('a wait for a lock or an election', options, WAIT_OPTIONS);
-      if (options.timeoutMs !== 0) return contend(patient, options);
+      if (options.timeoutMs !== 0) return contend(mayWait, options);
       return contend(false, { ...options, timeoutMs: RESPONSE_MS }).catch((error: unknown) => {
         throw withoutWaitError(parts, error);
       });
@@ -237,7 +249,7 @@ export function createContender(parts: ContenderParts): Contender {
         if (!session.signal.aborted) throw error;
       });
     },
-    resume: (position) => membership.resume(position),
+    resume: (position) => sessionTie.resume(position),
     depose: () => actor.send({ type: 'deposed' }),
   };
 }
@@ -252,8 +264,8 @@ function withoutWaitError({ timeoutText }: ContenderParts, error: unknown): unkn
 }
 
 /** The text is etcd's; how the session ended is its cause. */
-function expiredError({ expired, session }: ContenderParts): QuorateError {
-  const { code, message } = expired();
+function sessionEndedError({ expiredError, session }: ContenderParts): QuorateError {
+  const { code, message } = expiredError();
   const cause: unknown = session.signal.reason ?? shutdownOf(session.client).signal.reason;
   return new QuorateError(code, message, false, cause === undefined ? undefined : { cause });
 }

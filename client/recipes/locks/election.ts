@@ -83,9 +83,9 @@ function createCandidate(session: Session, prefix: string, options: RecipeOption
     isContender: isCandidate,
     claim: async (signal) => (await claim(candidate, `${prefix}/`, key, value, signal)).position,
     value: () => value,
-    rivals: () => `${prefix}/`,
+    queuePrefix: () => `${prefix}/`,
     timeoutText: `the election ${prefix} was not won`,
-    expired: () => new QuorateError('Unknown', 'quorate: election: session is expired'),
+    expiredError: () => new QuorateError('Unknown', 'quorate: election: session is expired'),
   });
   const campaign = async (newValue: Bytes, wait: WaitOptions = {}): Promise<number> => {
     value = newValue;
@@ -163,6 +163,7 @@ export async function* observeLeader(client: Client, prefix: string, signal?: Ab
         continue;
       }
       for await (const kv of leaderValues(client, leader, revision + 1, until)) {
+        // A new read finds the value that was yielded last, unless that has changed meanwhile.
         if (kv.modRevision !== last?.modRevision || kv.lease !== last.lease) yield kv;
         last = kv;
       }

@@ -50,13 +50,17 @@ const OPTIONS: OptionNames<ExclusivelyOptions> = { ttlMs: true, timeoutMs: true,
 
 type Work<T> = (exclusive: Exclusive) => T | PromiseLike<T>;
 
+/** A lock that is held, with the session that was opened for it. */
 interface Hold extends TimedSession {
   readonly held: HeldLock;
 }
 
 const DEFAULT_TTL_MS = 15_000;
-/** Renewals are sent at each third of the TTL, so one may take another third before the work is told to stop. */
-const MARGIN = 1 / 3;
+/**
+ * The share of the TTL that the work gets to stop in. Renewals are sent at each third of the TTL, so one may take
+ * another third before the work is told to stop.
+ */
+const STOP_MARGIN = 1 / 3;
 const REPEAT_PAUSE_MS = 1_000;
 
 /**
@@ -85,7 +89,7 @@ export async function exclusively<T>(client: Client, name: string, work: Work<T>
   const { signal, repeat } = options;
   const once = async (): Promise<T> => {
     const hold = await awaitHold(client, name, options);
-    return shutdownOf(client).waitFor(run(hold, work, signal));
+    return shutdownOf(client).waitFor(runHolding(hold, work, signal));
   };
   if (repeat !== true) return once();
   while (signal?.aborted !== true) {
@@ -104,8 +108,8 @@ export async function exclusively<T>(client: Client, name: string, work: Work<T>
 const isAbortOf = (signal: AbortSignal | undefined, error: unknown): boolean =>
   signal?.aborted === true && (error === signal.reason || (isAnyError(error) && error.cause === signal.reason));
 
-/** How long the work may go on without a further renewal. */
-const safe_for_ms = ({ session, remaining_ms }: TimedSession): number => remaining_ms() - session.ttlMs * MARGIN;
+/** For how many milliseconds the work may go on without a further renewal. */
+const safeTimeLeft = ({ session, remaining_ms }: TimedSession): number => remaining_ms() - session.ttlMs * STOP_MARGIN;
 
 /** Queues again on a new lease whenever one is lost, or is in doubt when its turn comes. */
 function awaitHold(client: Client, name: string, options: ExclusivelyOptions): Promise<Hold> {
@@ -118,6 +122,10 @@ function awaitHold(client: Client, name: string, options: ExclusivelyOptions): P
   });
 }
 
+/**
+ * Opens a session and waits for the lock. If the lease is lost or in doubt, it rejects with `Unavailable`, to be
+ * retried.
+ */
 async function queueOnce(client: Client, name: string, options: ExclusivelyOptions, wait: WaitOptions): Promise<Hold> {
   const { ttlMs = DEFAULT_TTL_MS, repeat } = options;
   const timed = await openTimedSession(client, { ttlMs, signal: wait.signal });
@@ -125,7 +133,7 @@ async function queueOnce(client: Client, name: string, options: ExclusivelyOptio
   let failure: unknown = new QuorateError('Unavailable', `quorate: the lease for the lock ${name} was not renewed`);
   try {
     const held = await mutexOf(session, name, repeat === true).acquire(wait);
-    if (safe_for_ms(timed) > 0) return { ...timed, held };
+    if (safeTimeLeft(timed) > 0) return { ...timed, held };
   } catch (error) {
     if (!isError(error, 'SessionExpired') && !isError(error, 'LeaseNotFound')) failure = error;
   }
@@ -135,7 +143,8 @@ async function queueOnce(client: Client, name: string, options: ExclusivelyOptio
   throw failure;
 }
 
-async function run<T>(hold: Hold, work: Work<T>, caller: AbortSignal | undefined): Promise<T> {
+/** Runs the work, and then revokes the lease, which releases the lock. */
+async function runHolding<T>(hold: Hold, work: Work<T>, caller: AbortSignal | undefined): Promise<T> {
   const { session, held } = hold;
   const guard = createGuard(hold, caller);
   try {
@@ -155,7 +164,7 @@ async function run<T>(hold: Hold, work: Work<T>, caller: AbortSignal | undefined
 const awaitUnlessStopped = <T>({ client }: Session, request: Promise<T>, caller: AbortSignal | undefined) =>
   caller === undefined ? request : shutdownOf(client).withinGrace(request, caller);
 
-/** Watches over a hold while its work runs. */
+/** Makes the work's signal. It aborts when the lock is lost or in doubt, the caller aborts, or the client closes. */
 function createGuard(hold: Hold, caller: AbortSignal | undefined) {
   const { session, held } = hold;
   const clock = clockOf(session.client);
@@ -169,12 +178,12 @@ function createGuard(hold: Hold, caller: AbortSignal | undefined) {
     workAborter.abort(lost);
   };
   const checkTime = (): void => {
-    if (isStopped || safe_for_ms(hold) > 0) return;
+    if (isStopped || safeTimeLeft(hold) > 0) return;
     lose(new LockLostError(held.key, `its lease of ${session.ttlMs} ms was not renewed in time`));
   };
   const watchTime = (): void => {
     checkTime();
-    if (lost === undefined) timer = clock.setTimeout(watchTime, Math.ceil(safe_for_ms(hold)));
+    if (lost === undefined) timer = clock.setTimeout(watchTime, Math.ceil(safeTimeLeft(hold)));
   };
   const unhookCaller = caller && whenAborted(caller, () => workAborter.abort(caller.reason));
   const unhookHeld = whenAborted(held.signal, () => lose(held.signal.reason as LockLostError));
@@ -204,8 +213,9 @@ function createGuard(hold: Hold, caller: AbortSignal | undefined) {
     },
     /** The loss, if there was one, with the work's error as its cause unless it has one. */
     explainByLoss(error: unknown): LockLostError | undefined {
-      if (lost === undefined || lost.cause !== undefined || error === lost || isAbortOf(workAborter.signal, error))
-        return lost;
+      if (lost === undefined || lost.cause !== undefined) return lost;
+      const isCausedByLoss = error === lost || isAbortOf(workAborter.signal, error);
+      if (isCausedByLoss) return lost;
       // Not enumerable, like any error's cause: JSON may be unable to hold what the work has thrown.
       return Object.defineProperty(lost, 'cause', { value: error, writable: true, configurable: true });
     },

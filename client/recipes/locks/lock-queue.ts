@@ -1,6 +1,12 @@
 /**
- * The client's steps on etcd's lock queue: keys under a prefix, of which the smallest create revision is first.
- * contender.ts and server/cluster-client/lock-by-lease.ts share them. The server's queue
+ * The client's requests on etcd's lock queue: the keys under a prefix, of which the one with the smallest create
+ * revision holds the lock. A caller *claims* a place by putting its key, awaits its turn, and removes the key to leave.
+ *
+ * A key is named after its lease, so a claim may *find* a key that another call with the same lease has created. The
+ * creator deletes that key if it gives up. So a finder that *wins* the lock rewrites the key, and the creator deletes
+ * it only if it was never rewritten (`winFound`, `removeUnlessWon`).
+ *
+ * contender.ts and server/cluster-client/lock-by-lease.ts share these steps. The server's queue
  * (common/operations/lock-queue.ts) has other transactions: it cannot see a NATS caller go away, so its keys wait on a
  * short lease that the leader renews.
  */
@@ -34,12 +40,12 @@ export const isStill = ({ key, revision }: AnyPosition): Comparison => compare.c
 export type IsContender = (kv: KeyValue) => boolean;
 
 /** The lease that a queued key is attached to, and the client that sends the requests. A session is one. */
-export interface Contestant {
+export interface Claimant {
   readonly client: Client;
   readonly lease: bigint;
   readonly isContender?: IsContender | undefined;
   /** The value of a new key, if the claim has none. */
-  readonly record?: string;
+  readonly defaultValue?: string;
 }
 
 export interface Claimed<Key extends Bytes> {
@@ -52,11 +58,11 @@ export interface Claimed<Key extends Bytes> {
 export type ClaimValue = Bytes | null;
 
 /**
- * Puts the contestant's key unless it exists, and wins if it is first under the prefix `queue`. Retries until the
+ * Puts the claimant's key unless it exists, and wins if it is first under the prefix `queue`. Retries until the
  * outcome is certain. A caller that needs the outcome even after an abort passes `options` without the signal.
  */
 export async function claim<Key extends Bytes>(
-  contestant: Contestant,
+  claimant: Claimant,
   queue: Bytes,
   key: Key,
   value: ClaimValue,
@@ -64,15 +70,17 @@ export async function claim<Key extends Bytes>(
   options: CallOptions = { signal },
 ): Promise<Claimed<Key>> {
   for (;;) {
-    const { found, ...claimed } = await putOrFind(contestant, queue, key, value, signal, options);
-    if (found === undefined || !claimed.position.first || isWonBy(found, contestant.lease, value)) return claimed;
-    const hasWon = await winFound(contestant, claimed.position, value, signal);
+    const { found, ...claimed } = await putOrFind(claimant, queue, key, value, signal, options);
+    const mustRewrite = found !== undefined && claimed.position.first && !isWonBy(found, claimant.lease, value);
+    if (!mustRewrite) return claimed;
+    const hasWon = await winFound(claimant, claimed.position, value, signal);
     if (hasWon) return claimed;
   }
 }
 
+/** One transaction puts the key or reads the existing one, and reads the oldest key of the queue. */
 function putOrFind<Key extends Bytes>(
-  { client, lease, isContender, record = '' }: Contestant,
+  { client, lease, isContender, defaultValue = '' }: Claimant,
   queue: Bytes,
   key: Key,
   value: ClaimValue,
@@ -82,18 +90,19 @@ function putOrFind<Key extends Bytes>(
   // Only a request that is resent under its id can tell its own key from that of another call.
   const untilOutcome: RequestOptions = { ...options, [UNTIL_OUTCOME]: true };
   return retryUntilDone(clockOf(client), signal, async () => {
-    const owner = op.get(queue, { ...firstCreated, keysOnly: true });
-    const put = op.put(key, value ?? record, { lease });
+    const getOldest = op.get(queue, { ...firstCreated, keysOnly: true });
+    const put = op.put(key, value ?? defaultValue, { lease });
     const { succeeded, responses, header } = await client.kv
       .txn()
       .if(compare.createRevision(key).equals(0))
-      .then(put, owner)
-      .else(op.get(key), owner)
+      .then(put, getOldest)
+      .else(op.get(key), getOldest)
       .commit(untilOutcome);
     const found = succeeded ? undefined : kvsOf(responses[0])[0];
     const revision = found?.createRevision ?? header.revision;
     const [oldest] = kvsOf(responses[1]);
     let first = oldest === undefined || oldest.createRevision === revision;
+    // The oldest key is another program's, so the oldest contender has to be looked up.
     if (oldest !== undefined && isContender?.(oldest) === false) {
       const read = (range: GetOptions) => getWithRetry(client, queue, range, signal);
       const oldestContender = await firstMatch(read, { ...firstCreated, keysOnly: true }, isContender);
@@ -115,7 +124,7 @@ function isWonBy(found: KeyValue, lease: bigint, value: ClaimValue): boolean {
  * does not delete it if it gives up at the same moment.
  */
 async function winFound(
-  { client, lease }: Contestant,
+  { client, lease }: Claimant,
   position: AnyPosition,
   value: ClaimValue,
   signal: AbortSignal,
@@ -139,23 +148,23 @@ type Waiter = AnyPosition & { readonly found: boolean };
 
 /** Waits until no key under the prefix `queue` is older. True if the waiter has won, false if its key is gone. */
 export async function awaitTurn(
-  contestant: Contestant,
+  claimant: Claimant,
   queue: Bytes,
   waiter: Waiter,
   value: ClaimValue,
   signal: AbortSignal,
 ): Promise<boolean> {
-  const { client } = contestant;
-  if (!waiter.found) return awaitOldest(contestant, queue, waiter, signal);
+  const { client } = claimant;
+  if (!waiter.found) return awaitOldest(claimant, queue, waiter, signal);
   // The call that created the key may delete it at any time, so that is watched too.
   const raceOver = new AbortController();
   const until = AbortSignal.any([signal, raceOver.signal]);
   const gone = awaitGone(client, waiter, until).then(() => false);
-  const oldest = awaitOldest(contestant, queue, waiter, until);
+  const oldest = awaitOldest(claimant, queue, waiter, until);
   const isOldest = await Promise.race([oldest, gone]).finally(() => raceOver.abort());
   if (!isOldest) return false;
   const sent_ms = clockOf(client).now_ms();
-  const hasWon = await winFound(contestant, waiter, value, signal);
+  const hasWon = await winFound(claimant, waiter, value, signal);
   return hasWon && stillHolds(client, waiter, sent_ms, signal);
 }
 
@@ -204,15 +213,15 @@ export async function currentClaim(
  * the lock, because it may be of any age.
  */
 async function awaitOldest(
-  contestant: Contestant,
+  claimant: Claimant,
   queue: Bytes,
   position: AnyPosition,
   signal: AbortSignal,
 ): Promise<boolean> {
-  const { client } = contestant;
+  const { client } = claimant;
   for (;;) {
     const sent_ms = clockOf(client).now_ms();
-    const { isQueued, predecessor, revision } = await readPredecessor(contestant, queue, position, signal);
+    const { isQueued, predecessor, revision } = await readPredecessor(claimant, queue, position, signal);
     if (!isQueued) return false;
     if (predecessor === undefined) return stillHolds(client, position, sent_ms, signal);
     await awaitDeletion(client, predecessor.key, revision + 1, signal);
@@ -230,7 +239,7 @@ export async function awaitGone(client: Client, position: AnyPosition, signal: A
 
 /** Reads whether the key exists and, if so, the newest older key under `queue`. Both are as of `revision`. */
 export async function readPredecessor(
-  { client, isContender }: Contestant,
+  { client, isContender }: Claimant,
   queue: Bytes,
   position: AnyPosition,
   signal: AbortSignal,

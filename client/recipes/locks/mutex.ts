@@ -1,6 +1,9 @@
 /**
- * A lock in etcd's key scheme. A paused holder may believe that it still has a lock that has passed to another. Only a
- * transaction guarded by `isOwner()`, or a resource that refuses older fencing tokens, is safe from that.
+ * A lock in etcd's key scheme. Each contender puts a key on its session's lease under the lock's prefix, and the oldest
+ * key holds the lock (lock-queue.ts). This file is the public API over a `Contender` (contender.ts).
+ *
+ * A paused holder may believe that it still has a lock that has passed to another. Only a transaction guarded by
+ * `isOwner()`, or a resource that rejects older fencing tokens, is safe from that.
  */
 import type { QueuePosition } from '../../../machines/client/contender.machine.js';
 import { errorOf } from '../../../common/api/errors.js';
@@ -78,7 +81,7 @@ export function createMutex(session: Session, prefix: string, options: RecipeOpt
 
 /** `isStandby` marks a waiter that is meant to wait for long, so that `quoratectl doctor` does not warn of it. */
 export function mutexOf(session: Session, prefix: string, isStandby: boolean, options: RecipeOptions = {}): Lock {
-  const contestant = { client: session.client, lease: session.lease, record: ownerRecord(isStandby) };
+  const claimant = { client: session.client, lease: session.lease, defaultValue: ownerRecord(isStandby) };
   const key = keyUnder(prefix, session);
   return createLock(session, () =>
     createContender({
@@ -86,19 +89,21 @@ export function mutexOf(session: Session, prefix: string, isStandby: boolean, op
       id: `mutex ${prefix}`,
       inspect: options.inspect,
       sharedKey: key,
-      claim: async (signal) => (await claim(contestant, `${prefix}/`, key, null, signal)).position,
+      claim: async (signal) => (await claim(claimant, `${prefix}/`, key, null, signal)).position,
+      // A mutex never changes the value of a key that exists.
       value: () => null,
-      rivals: () => `${prefix}/`,
+      queuePrefix: () => `${prefix}/`,
       timeoutText: `the lock ${prefix} was not acquired`,
-      expired: () => errorOf('SessionExpired'),
+      expiredError: () => errorOf('SessionExpired'),
     }),
   );
 }
 
+/** `lock`, `tryLock` and `unlock` share one contender. Each `acquire` gets a new one, and so a hold of its own. */
 export function createLock(session: Session, newContender: () => Contender): Lock {
   const contender = newContender();
-  const contend = async (patient: boolean, options: WaitOptions): Promise<number> =>
-    (await contender.contend(patient, options)).revision;
+  const contend = async (mayWait: boolean, options: WaitOptions): Promise<number> =>
+    (await contender.contend(mayWait, options)).revision;
   const lock: Omit<Lock, keyof Closing> = {
     get key() {
       return contender.position?.key;
@@ -136,6 +141,7 @@ function createHeldLock(session: Session, contender: Contender, position: QueueP
     if (session.signal.aborted) return sessionEnded();
     const unhookSession = onAbort(session.signal, sessionEnded);
     onAbort(holdEnded.signal, unhookSession);
+    // Reading the session's signal makes it check the clock, and abort if its lease may have expired.
     checkOnRead(holdEnded.signal, () => session.signal.aborted);
     awaitGone(session.client, position, holdEnded.signal).then(
       () => lose('its key was deleted'),

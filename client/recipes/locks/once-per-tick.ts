@@ -70,7 +70,10 @@ export async function oncePerTick(
   await exclusively(client, `${name}/lock`, lead, { ttlMs, signal, repeat: true });
 }
 
-/** [safety] The lock guards the record, because a process that was paused may still believe that it leads. */
+/**
+ * Records the tick as begun. Returns `claimed`, `taken` if it was recorded before, or `deposed` if the lock is lost.
+ * [safety] The lock guards the record, because a process that was paused may still believe that it leads.
+ */
 async function claimTick(client: Client, key: string, start_ms: number, { signal, isOwner }: Exclusive) {
   const [last] = (await getWithRetry(client, key, {}, signal)).kvs;
   if (last !== undefined && Number(textOf(last.value)) >= start_ms) return 'taken';

@@ -28,12 +28,12 @@ export function createRwMutex(session: Session, prefix: string, options: RecipeO
   };
 }
 
-/** Creates the lock for reading or for writing. It waits for the older keys that begin with `rivals`. */
+/** Creates the lock for reading or for writing. It waits for the older keys that begin with `queuePrefix`. */
 function createSide(
   session: Session,
   prefix: string,
   mode: 'read' | 'write',
-  rivals: string,
+  queuePrefix: string,
   options: RecipeOptions,
 ): Lock {
   return createLock(session, () => {
@@ -47,13 +47,13 @@ function createSide(
         const earlier =
           queued !== undefined && (await stillExists(session.client, queued, signal)) ? queued : undefined;
         queued = earlier ?? (await putUniqueOnLease(session, `${prefix}/${mode}`, ownerRecord(false), signal));
-        const { isQueued, predecessor } = await readPredecessor(session, rivals, queued, signal);
+        const { isQueued, predecessor } = await readPredecessor(session, queuePrefix, queued, signal);
         return { ...queued, first: isQueued && predecessor === undefined };
       },
       value: () => null,
-      rivals: () => rivals,
+      queuePrefix: () => queuePrefix,
       timeoutText: `the lock ${prefix} was not acquired for ${mode === 'read' ? 'reading' : 'writing'}`,
-      expired: () => errorOf('SessionExpired'),
+      expiredError: () => errorOf('SessionExpired'),
     });
   });
 }

@@ -8,7 +8,9 @@ import { namespacePrefixOf } from '../../namespace.js';
 import { bytesOf } from '../reads.js';
 import type { Client } from '../../types.js';
 
-/** Both packages read this from the same session, so its members keep their names. */
+/**
+ * A contender, as the others of its session see it. Copies of the package share it, so its members keep their names.
+ */
 export interface TurnTaker {
   /** False while it only withdraws its key. */
   isWanted(): boolean;
@@ -46,6 +48,7 @@ function queuesOf(session: object): Queues {
   return holder[TURNS];
 }
 
+/** The order of the session's contenders for `key`. */
 export function turnsAt(session: { readonly client: Client }, key: string): Turns {
   const queues = queuesOf(session);
   const name = toHex(namespacePrefixOf(session.client)) + toHex(bytesOf(key));
