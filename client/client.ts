@@ -51,8 +51,10 @@ export function openConnection(
 }
 
 /**
- * `background` carries the calls that no caller waits for. A test cluster observes the others, and the watches. Its
- * clients cannot wait for their recipes to clean up while their time stands still, which `canWait` tells.
+ * Builds the public client on a connection. Only a test cluster passes the other arguments:
+ * - `background` carries the calls that no caller waits for, such as renewals, so that they are not observed.
+ * - `watches` is the watch API, which it observes.
+ * - `canWait` is false while its time stands still. `close` then does not wait for the recipes to clean up.
  */
 export function createClient(
   connection: Connection,
@@ -63,6 +65,7 @@ export function createClient(
   const { state } = connection;
   const shutdown = new Shutdown(state.clock, () => state.queues.round_trip_timeout_ms);
   const { leases: plain, close: closeLeases } = createLeaseApi(connection, background);
+  // `close` waits for a revocation that is under way.
   const leases: Client['lease'] = { ...plain, revoke: (id, options) => shutdown.waitFor(plain.revoke(id, options)) };
   const calls: Omit<Client, keyof Closing> = {
     ...withValues({ kv: createKvApi(connection), watch: (key, options) => watches.watch(key, options) }),

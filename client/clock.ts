@@ -2,21 +2,25 @@
 import { type Clock, type Random, withAnyDelay } from '../common/base/clock.js';
 
 export interface ClientClock extends Clock {
-  /** Like `setTimeout`, for a timer that a caller waits for. Only a clock that stands still needs the difference. */
+  /**
+   * Like `setTimeout`, for a timer that a caller waits for. A test cluster's clock moves its time on for such a timer.
+   */
   setAwaitedTimeout?(run: () => void, delay_ms: number): unknown;
 }
 
 export const setAwaitedTimeout = (clock: ClientClock, run: () => void, delay_ms: number): unknown =>
   clock.setAwaitedTimeout?.(run, delay_ms) ?? clock.setTimeout(run, delay_ms);
 
-/** A smaller step back is taken for the rounding of a browser's clocks. */
+/** A wall clock that loses more than this was set back. A smaller loss is the rounding of a browser's clocks. */
 const SET_BACK_MS = 1_000;
 
 /**
- * [safety] In most browsers `performance.now()` stands still while the device sleeps, and a lease runs out meanwhile.
- * So this adds whatever the wall clock gains. A wall clock that is set forward only makes a lease count as lost early.
+ * Returns a monotonic clock that also counts the time for which the device slept.
+ * [safety] In most browsers `performance.now()` stands still during sleep, and a lease runs out meanwhile. So this adds
+ * whatever the wall clock gains. A wall clock that is set forward only makes a lease count as lost early.
  */
 export function countingSleep(monotonic_ms: () => number, wall_ms: () => number): () => number {
+  // The wall clock's time at which the monotonic clock was 0.
   let origin_ms = wall_ms() - monotonic_ms();
   let slept_ms = 0;
   return () => {
@@ -61,7 +65,7 @@ export const clientRandom: Random = {
   bytes: (count) => crypto.getRandomValues(new Uint8Array(count)),
 };
 
-/** A property survives a test's copy or proxy of a client, and both packages find it under the same symbol. */
+/** Properties of a client: they survive a test's copy or proxy of it, and all copies of the package find them. */
 const CLOCK = Symbol.for('quorate.clock');
 const TIMESTAMPS = Symbol.for('quorate.timestamps');
 

@@ -6,13 +6,14 @@ import type { Cluster, NewMember } from './types.js';
 import { memberId } from '../common/raft-types.js';
 import { badRequest } from '../common/api/errors.js';
 
+/** A request names a member by id or by name, and leaves the other field empty. */
 function target(member: string | bigint) {
   if (typeof member === 'string') return { id: memberId(0n), name: member };
   if (typeof member === 'bigint' && member === BigInt.asUintN(64, member)) return { id: memberId(member), name: '' };
   throw badRequest(`client: the member is ${String(member)}; it must be a name, or an id as a bigint of 64 bits`);
 }
 
-const announced = ({ name = '', peerUrls = [], isLearner = false }: NewMember) => ({
+const toAddRequest = ({ name = '', peerUrls = [], isLearner = false }: NewMember) => ({
   name,
   peer_urls: listOf('peerUrls', peerUrls),
   is_learner: isLearner,
@@ -22,18 +23,15 @@ const explain = explainOldLeader('cannot change members');
 
 export const createClusterApi = (connection: Connection): Cluster => ({
   memberList: (options) => call(connection, 'cluster.list', { linearizable: options?.linearizable !== false }, options),
-  memberAdd: async (member, options) =>
-    call(
-      connection,
-      'cluster.add',
-      announced(typeof member === 'string' ? { name: member } : objectOf('the new member', member)),
-      options,
-    ).catch(explain),
+  memberAdd: async (member, options) => {
+    const newMember = typeof member === 'string' ? { name: member } : objectOf('the new member', member);
+    return call(connection, 'cluster.add', toAddRequest(newMember), options).catch(explain);
+  },
   memberRemove: async (member, options) => call(connection, 'cluster.remove', target(member), options).catch(explain),
   memberPromote: async (member, options) => call(connection, 'cluster.promote', target(member), options).catch(explain),
   memberReplace: async (member, options) => call(connection, 'cluster.replace', target(member), options).catch(explain),
-  memberUpdate: async (member, urls, options) =>
-    call(connection, 'cluster.update', { ...target(member), peer_urls: listOf('peerUrls', urls) }, options).catch(
-      explain,
-    ),
+  memberUpdate: async (member, urls, options) => {
+    const body = { ...target(member), peer_urls: listOf('peerUrls', urls) };
+    return call(connection, 'cluster.update', body, options).catch(explain);
+  },
 });

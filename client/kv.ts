@@ -32,6 +32,7 @@ export function createKvApi(connection: Connection): Kv {
     put: (key, value, options) =>
       rejectOnThrow(() => {
         const body = putRequest(key, value, options);
+        // Other puts need only the header, which a node has even when it no longer keeps a resent write's result.
         const read = body.prev_kv || body.ttl_ms > 0 ? readPut : readHeader;
         return send(connection, { op: 'kv.put', body }, options, read);
       }),

@@ -22,6 +22,7 @@ export interface Keeper {
   readonly loseAll: (reason: Error) => void;
 }
 
+/** What `keep` returns. Sessions use these fields, which are no part of the public `KeepAlive`. */
 export interface TimedKeepAlive extends KeepAlive {
   /** How long `alive` stays true without a further renewal. */
   readonly remaining_ms: number;
@@ -44,7 +45,9 @@ interface KeptLease {
   ttl_ms: number;
   /** The TTL counts from here: the time at which the last answered renewal was sent. */
   since_ms: number;
+  /** When the next renewal is sent. */
   due_ms: number;
+  /** A renewal is under way. */
   renewing: boolean;
   /** It was stopped or lost. */
   isEnded: boolean;
@@ -137,6 +140,7 @@ function keep(state: KeeperState, id: bigint, options: TimedOptions): TimedKeepA
 
 /* ---- one timer for all ------------------------------------------------------------------------------------------ */
 
+/** Sets the timer for the next renewal or expiry of any lease. */
 function arm(state: KeeperState): void {
   let next_ms = Infinity;
   for (const lease of state.kept) {
@@ -146,7 +150,7 @@ function arm(state: KeeperState): void {
   armFor(state, next_ms);
 }
 
-/** Sets the timer to the earliest due time. A timer that fires too early only checks again. */
+/** Brings the timer forward to `next_ms`, and never puts it back: a timer that fires too early only checks again. */
 function armFor(state: KeeperState, next_ms: number): void {
   const { clock } = state;
   if (next_ms >= state.armed_ms) return;
@@ -160,6 +164,7 @@ function armFor(state: KeeperState, next_ms: number): void {
   }, wait_ms);
 }
 
+/** Gives up the leases whose TTL has passed. If any lease is due, renews it together with those that are almost due. */
 function renewDue(state: KeeperState): void {
   const { clock, kept } = state;
   const now_ms = clock.now_ms();

@@ -128,6 +128,7 @@ async function mostAdvancedMember(connection: Connection, options: SnapshotOptio
     return call(connection, 'maintenance.status', {}, callOptions);
   };
   const candidates = members.filter(({ name, state }) => name !== '' && state !== 'joining' && !avoid.includes(name));
-  const statuses = await Promise.all(candidates.map(({ name }) => statusOf(name).catch(() => [])));
-  return statuses.flat().sort((a, b) => b.raftAppliedIndex - a.raftAppliedIndex)[0]?.name;
+  const responses = await Promise.all(candidates.map(({ name }) => statusOf(name).catch(() => undefined)));
+  const statuses = responses.filter((status) => status !== undefined);
+  return statuses.sort((a, b) => b.raftAppliedIndex - a.raftAppliedIndex)[0]?.name;
 }

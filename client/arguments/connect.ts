@@ -30,7 +30,7 @@ const CONNECT_OPTIONS: OptionNames<ConnectOptions> = {
 
 const TLS_OPTIONS: OptionNames<TlsOptions> = { ca: true, cert: true, key: true };
 
-/** `more` goes with a `target` that is an address or a connection. */
+/** Turns `connect(options)` and `connect(address or connection, more)` into one checked object of options. */
 export function connectOptionsOf(target: unknown, more?: ConnectOptions): ConnectOptions {
   const fromTarget = target === undefined ? {} : targetOf(target);
   const isTargetOptions = fromTarget === undefined;

@@ -1,4 +1,7 @@
-/** Tells clients, sessions and promises apart by their shape, so that those of another copy and test doubles pass. */
+/**
+ * Checks the kinds of arguments. Clients, sessions and promises are recognized by their shape, so that test doubles and
+ * objects from another copy of the package pass.
+ */
 import { isBytes } from '../../common/base/realms.js';
 import { badRequest, type QuorateError } from '../../common/api/errors.js';
 import { brandClass } from '../../common/base/copies.js';
@@ -27,7 +30,7 @@ export const isClient = (given: unknown): boolean =>
 
 export const isSession = (given: unknown): boolean => isClient(fieldOf(given, 'client'));
 
-/** Never shows the value, which may be secret. */
+/** Names the kind of a value, for an error text. It never shows the value, which may be secret. */
 export function describe(given: unknown): string {
   if (given === undefined || given === null) return String(given);
   if (Array.isArray(given)) return given.length === 0 ? 'an empty list' : 'a list';
@@ -69,7 +72,9 @@ export function objectOf<T extends object>(what: string, given: T): T {
   throw badRequest(`client: ${what} is ${describe(given)}; it must be an object`);
 }
 
-/** Keys would begin with `undefined` or `[object Object]`, and unrelated callers would share them. */
+/**
+ * Rejects a name that would make keys begin with `undefined` or `[object Object]`, which unrelated callers would share.
+ */
 function checkName(callName: string, name: unknown): void {
   const isUsable = ['string', 'number', 'bigint'].includes(typeof name) || isBytes(name);
   if (!isUsable) throw badRequest(`client: the name given to ${callName} is ${describe(name)}; it must be a string`);

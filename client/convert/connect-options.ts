@@ -8,6 +8,7 @@ import type { ConnectOptions } from '../types.js';
 export const DEFAULT_CLUSTER = 'quorate';
 const DEFAULT_SERVERS = 'nats://127.0.0.1:4222';
 
+/** The NATS link's options: its servers, credentials and inbox. */
 export function accessOf(options: ConnectOptions): ConnectionOptions {
   const { servers = DEFAULT_SERVERS, tls, natsUser } = options;
   return {

@@ -66,6 +66,7 @@ export const toLeases = (header: ResponseHeader, { leases }: ResultBody<'lease.l
   leases: withJson([...leases]),
 });
 
+/** A pair without `toJSON`: see `BARE_PAIRS`. */
 const toBarePair = (kv: WireKeyValue): KeyValue => ({
   key: kv.key,
   value: kv.value,

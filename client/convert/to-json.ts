@@ -26,7 +26,9 @@ function toJSON(this: object): unknown {
 /** Deep equality ignores a property that is not enumerable, but would notice another prototype. */
 const TO_JSON: PropertyDescriptor = { value: toJSON, writable: true, configurable: true };
 
-/** Call it for each object or array that has an id or bytes of its own, and again for a spread copy of one. */
+/**
+ * Gives `result` a `toJSON`. Call it for each object or array with an id or bytes of its own, and for a spread copy.
+ */
 export const withJson = <T extends object>(result: T): T => Object.defineProperty(result, 'toJSON', TO_JSON);
 
 /** An option of `kv.get` for pairs that no user will see. They get no `toJSON`, which costs a tenth of reading one. */

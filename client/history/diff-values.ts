@@ -34,6 +34,7 @@ function diffLines(beforeText: string, afterText: string): Hunk[] {
   const numberOf = makeNumbering();
   const edits = editsBetween(before.map(numberOf), after.map(numberOf), newBudget());
   const hunks: Hunk[] = [];
+  // The lines of the current hunk. Empty between two hunks.
   let lines: HunkLine[] = [];
   const add = (type: HunkLine['type'], source: readonly string[], from: number, count: number): void => {
     for (const text of source.slice(from, from + count)) lines.push({ type, text });

@@ -38,7 +38,10 @@ export async function readHistory(
   }
 }
 
-/** Unlike `get`, it accepts every revision that the history lists, also that of a put from before the compaction. */
+/**
+ * The key's pair at a revision, or null if it did not exist. Unlike `get`, it also finds a put from before the last
+ * compaction, if the key's history still lists that.
+ */
 export async function pairAt(
   kv: Kv,
   key: Bytes,
@@ -50,10 +53,12 @@ export async function pairAt(
     return { header, pair: kvs[0] ?? null };
   } catch (error) {
     if (isError(error, 'FutureRev')) {
-      throw futureRevision(revision, (await kv.get(key, { ...options, countOnly: true })).header.revision);
+      const { header } = await kv.get(key, { ...options, countOnly: true });
+      throw futureRevision(revision, header.revision);
     }
     if (!isError(error, 'Compacted')) throw error;
     const page = await kv.history(key, { ...options, revision, limit: 1 }).catch((failure: unknown) => {
+      // A member that is too old to list a history leaves the first error standing.
       throw failure instanceof QuorateError && failure.code === 'Unimplemented' ? error : failure;
     });
     const [kept] = page.events;

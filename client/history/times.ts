@@ -1,4 +1,7 @@
-/** Reads times and authors from the members' archives. If the leader does not know them, the others are asked. */
+/**
+ * Reads what only the members' archives (`--archive`) know: the revision at a time, and the *stamp* of a change, which
+ * is its time and its author. If the member that responds does not know them, the others are asked.
+ */
 import { isDate } from '../../common/base/realms.js';
 import { badRequest, isRefusal, noArchive, QuorateError } from '../../common/api/errors.js';
 import { MomentError, parseMoment } from '../../common/text/moments.js';
@@ -8,7 +11,7 @@ import type { KeyChange, Moment, RevisionAtResponse } from '../history-types.js'
 import { call } from '../operation-call.js';
 import type { CallOptions, Kv } from '../types.js';
 
-/** How long another member is given for the stamps of a page: the times and authors of its changes. */
+/** How long another member is given for the stamps of a page. */
 const STAMPS_TIMEOUT_MS = 500;
 /** How long another member is given to find the revision at a time. */
 const REVISION_TIMEOUT_MS = 5_000;
@@ -16,7 +19,7 @@ const REVISION_TIMEOUT_MS = 5_000;
 const NO_ARCHIVE_MS = 10_000;
 
 /** When each connection last found that no member has an archive. */
-const no_archive_ms = new WeakMap<Connection, number>();
+const noArchiveFoundAt = new WeakMap<Connection, number>();
 
 /** Whether the member is of a version that does not have the operation. */
 export const isUnknownOperation = (error: unknown): boolean =>
@@ -91,6 +94,7 @@ export async function readPage(
   return { ...page, events };
 }
 
+/** A `late` stamp is from a member that was catching up, so its time is only an upper bound. */
 const isExact = ({ time, late }: KeyChange): boolean => time !== undefined && late !== true;
 
 /** Of two members' records of one change, the one with the better stamp: exact, then late, then none. */
@@ -108,7 +112,7 @@ export async function completeStamps(
 ): Promise<readonly KeyChange[]> {
   let { events, archived } = page;
   const now_ms = connection.state.clock.now_ms();
-  const noneHasArchive = !archived && now_ms - (no_archive_ms.get(connection) ?? -Infinity) < NO_ARCHIVE_MS;
+  const noneHasArchive = !archived && now_ms - (noArchiveFoundAt.get(connection) ?? -Infinity) < NO_ARCHIVE_MS;
   if (noneHasArchive || events.every(isExact)) return events;
   const body = { key, revision: events[0]?.kv.modRevision ?? 0, limit: events.length };
   const members = await optionsForEachMember(connection, options, STAMPS_TIMEOUT_MS, page.header.memberId);
@@ -118,6 +122,6 @@ export async function completeStamps(
     archived ||= other?.archived ?? true;
     events = events.map((known, at) => betterStamped(known, other?.events[at]));
   }
-  if (!archived && pages.length > 0) no_archive_ms.set(connection, now_ms);
+  if (!archived && pages.length > 0) noArchiveFoundAt.set(connection, now_ms);
   return events;
 }

@@ -1,4 +1,7 @@
-/** Finds out, before the first write, whether an undo or an import fits the quota and the limits of its prefixes. */
+/**
+ * Finds out, before the first write, whether an undo or an import fits the storage quota and the *rules* of
+ * `--limits-file`. A rule limits the bytes or the keys below each prefix that its pattern matches.
+ */
 import { detailedError, type QuorateError } from '../../common/api/errors.js';
 import { type LimitRule, LimitRules } from '../../common/api/limit-rules.js';
 import { pairBytes } from '../../common/api/sizes.js';
@@ -29,11 +32,12 @@ export const noSpaceError = (cause: string): QuorateError =>
   detailedError('NoSpace', `${cause}; raise that limit, and keep the history: the old values are read from it`);
 
 const bytesOf = (step: Write): number => WRITE_OVERHEAD_BYTES + pairBytes(step);
-const nameOf = (prefix: Uint8Array): string => new TextDecoder().decode(prefix);
+const prefixText = (prefix: Uint8Array): string => new TextDecoder().decode(prefix);
 
 /**
- * Describes what is lacking: "adds 9 bytes, …". Undefined if the writes fit. The leader enforces the limits, so its
- * figures count. `writes` is called for each pass over them.
+ * Describes the first limit that the writes would exceed, as in "adds 9 bytes, …". Undefined if they fit, or if that
+ * cannot be found out. The leader enforces the limits, so its figures count. `writes` is called for each pass over
+ * them.
  */
 export async function findShortage(
   client: CapacityClient,
@@ -57,24 +61,31 @@ export async function findShortage(
   ]);
 
   if (status !== undefined && status.dbSizeQuota > 0 && status.dbSizeInUse + bytes > status.dbSizeQuota) {
-    return shortage(`${grouped(bytes)} bytes`, '--quota-backend-bytes', status.dbSizeQuota, status.dbSizeInUse);
+    return describeShortage(`${grouped(bytes)} bytes`, '--quota-backend-bytes', status.dbSizeQuota, status.dbSizeInUse);
   }
-  const rows = usage?.rows.filter(({ kind }) => kind === 'prefix') ?? [];
-  for (const growth of growthsOf(writes(), rows, namespacePrefixOf(client))) {
-    const { rule, prefix } = growth;
-    const row = rows.find((each) => each.rule === rule.pattern && nameOf(each.scope) === prefix);
-    for (const name of SIZE_LIMITS) {
-      const used = row?.uses.find((use) => use.name === name)?.used ?? 0;
-      const limit = rule.values[name] ?? Infinity;
-      if (growth[name] <= 0 || used + growth[name] <= limit) continue;
-      const needed = `${grouped(growth[name])} ${name} below ${JSON.stringify(prefix)}`;
-      return shortage(needed, `the rule ${JSON.stringify(rule.pattern)} of --limits-file`, limit, used);
-    }
+  const prefixUsages = usage?.rows.filter(({ kind }) => kind === 'prefix') ?? [];
+  for (const growth of growthsOf(writes(), prefixUsages, namespacePrefixOf(client))) {
+    const exceeded = findExceededLimit(growth, prefixUsages);
+    if (exceeded !== undefined) return exceeded;
   }
   return undefined;
 }
 
-const shortage = (needed: string, setting: string, limit: number, used: number): string =>
+/** Describes the limit of its rule that this growth would exceed, if any. */
+function findExceededLimit(growth: Growth, usages: readonly RuleUsage[]): string | undefined {
+  const { rule, prefix } = growth;
+  const usage = usages.find((each) => each.rule === rule.pattern && prefixText(each.scope) === prefix);
+  for (const name of SIZE_LIMITS) {
+    const used = usage?.uses.find((use) => use.name === name)?.used ?? 0;
+    const limit = rule.values[name] ?? Infinity;
+    if (growth[name] <= 0 || used + growth[name] <= limit) continue;
+    const needed = `${grouped(growth[name])} ${name} below ${JSON.stringify(prefix)}`;
+    return describeShortage(needed, `the rule ${JSON.stringify(rule.pattern)} of --limits-file`, limit, used);
+  }
+  return undefined;
+}
+
+const describeShortage = (needed: string, setting: string, limit: number, used: number): string =>
   `adds ${needed}, ${grouped(used)} are in use, and ${setting} allows ${grouped(limit)}`;
 
 async function leaderName({ cluster, maintenance }: CapacityClient, options: CallOptions): Promise<string | undefined> {
@@ -85,15 +96,16 @@ async function leaderName({ cluster, maintenance }: CapacityClient, options: Cal
   return members.find(({ id }) => id === leader)?.name;
 }
 
-function growthsOf(writes: Iterable<Write>, rows: readonly RuleUsage[], namespace: Uint8Array): Iterable<Growth> {
-  // A rule has a row for each prefix that it matches.
-  const rulesByPattern = new Map(rows.map((row) => [row.rule, ruleOf(row)]));
+/** Sums up the writes for each rule and prefix. `namespace` is the prefix that the client adds to every key. */
+function growthsOf(writes: Iterable<Write>, usages: readonly RuleUsage[], namespace: Uint8Array): Iterable<Growth> {
+  // The leader lists a rule once for each prefix that it matches.
+  const rulesByPattern = new Map(usages.map((usage) => [usage.rule, ruleOf(usage)]));
   const rules = new LimitRules([...rulesByPattern.values()]);
   const growths = new Map<string, Growth>();
   for (const step of writes) {
     const key = concatBytes([namespace, step.key]);
     for (const { rule, length } of rules.ofKey(key)) {
-      const prefix = nameOf(key.subarray(0, length));
+      const prefix = prefixText(key.subarray(0, length));
       const id = JSON.stringify([rule.pattern, prefix]);
       const growth = growths.get(id) ?? { rule, prefix, bytes: 0, keys: 0 };
       growth.bytes += bytesOf(step);
@@ -105,6 +117,7 @@ function growthsOf(writes: Iterable<Write>, rows: readonly RuleUsage[], namespac
   return growths.values();
 }
 
+/** Rebuilds a rule's size limits from the leader's report of its use. */
 function ruleOf({ rule, uses }: RuleUsage): LimitRule {
   const limitOf = (name: string): number => uses.find((use) => use.name === name && use.limit >= 0)?.limit ?? Infinity;
   return { kind: 'prefix', pattern: rule, values: { bytes: limitOf('bytes'), keys: limitOf('keys') } };

@@ -19,7 +19,7 @@ export interface UndoClient {
   readonly lease: Pick<Leases, 'timeToLive'>;
 }
 
-/** What the planner and the writer of one undo share. */
+/** The keys of one undo, with what its planner and its writer need to reach them. */
 export interface Scope {
   readonly client: UndoClient;
   readonly key: Uint8Array;
@@ -53,6 +53,7 @@ export interface Step extends OldPair {
   readonly seen: number;
 }
 
+/** The keys as they were at the revision to go back to, in key order. */
 type Past = AsyncIterable<OldPair> | Iterable<OldPair>;
 
 export const isWrite = ({ action }: Pick<Step, 'action'>): boolean =>
@@ -78,12 +79,14 @@ export async function planSteps(
   }
 }
 
+/** Whether the lease still exists. Lease 0 stands for none, and never ends. */
 export async function isAlive(scope: Scope, lease: bigint): Promise<boolean> {
   if (lease === 0n) return true;
   const { ttlMs } = await paced(scope, () => scope.client.lease.timeToLive(lease, scope.options));
   return ttlMs >= 0;
 }
 
+/** Compares the past with the present, key by key. `givenLease` is the caller's option `lease`. */
 async function compareWith(scope: Scope, past: Past, givenLease: bigint | undefined): Promise<Step[]> {
   const isPrefix = scope.rangeEnd !== undefined;
   const aliveByLease = new Map<bigint, boolean>();

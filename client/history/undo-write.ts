@@ -8,11 +8,16 @@ import type { ResponseHeader } from '../types.js';
 import { noSpaceError } from './undo-capacity.js';
 import { paced, type Scope, type Step } from './undo-plan.js';
 
+/** The most keys and bytes of one transaction, until a member's rejection lowers them. */
+const BATCH_KEYS = 128;
+const BATCH_BYTES = 512 * 1024;
+
 export class UndoWriter {
   /** One for each transaction that has succeeded. */
   readonly headers: ResponseHeader[] = [];
+  /** The number of keys written so far. */
   written = 0;
-  readonly #limits = new BatchLimits(128, 512 * 1024);
+  readonly #limits = new BatchLimits(BATCH_KEYS, BATCH_BYTES);
 
   constructor(private readonly scope: Scope) {}
 
@@ -31,6 +36,7 @@ export class UndoWriter {
     const [first] = batch;
     if (first === undefined) return;
     if (signal?.aborted) throw canceledError(signal.reason);
+    // The action that a single step gets if it fails.
     let obstacle: Step['action'] = 'conflict';
     try {
       const succeeded = await paced(this.scope, () => this.#transact(batch), signal);

@@ -82,6 +82,7 @@ export async function undo(client: UndoClient, key: Bytes, options: UndoOptions 
   throw detailedError('LeaseNotFound', `the lease that the key had at revision ${to} has ended; ${advice}`);
 }
 
+/** Checks the arguments, and lists the steps. `header` has the store's revision before the comparison. */
 async function plan(client: UndoClient, given: Bytes, planOptions: UndoPlanOptions & CallOptions) {
   const { to: target, seen, lease, prefix, onProgress, readCompacted, timeoutMs, signal, member } = { ...planOptions };
   const options = { timeoutMs, signal, member };
@@ -139,6 +140,8 @@ export const REGISTERED_AGAIN = 'the key was registered again with the lease';
 const changedError = (seen: number): QuorateError =>
   new QuorateError('Aborted', `${CHANGED} ${seen}; nothing was written, read its history again`);
 
-/** The code does not suffice: a request that expired is `Aborted` too, and may have been written. */
+/**
+ * Whether `kv.undo` failed because the key has changed. The code does not tell: an expired request is `Aborted` too.
+ */
 export const isChangedError = (error: unknown): boolean =>
   error instanceof QuorateError && error.message.startsWith(CHANGED);

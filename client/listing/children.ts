@@ -7,7 +7,7 @@ import type { KeyValue } from '../types.js';
 import type { GetRange } from './readable.js';
 
 const SLASH = 0x2f;
-/** A range request for a longer name, which has the name twice, may exceed the limit on requests. */
+/** A request for a subfolder's range has its name twice. With a longer name, it may exceed the limit on requests. */
 const SHORT_NAME_BYTES = 256 * 1024;
 
 export interface Range {
@@ -71,6 +71,7 @@ export async function countKeys(get: GetRange, start: Uint8Array, end: Uint8Arra
 export async function countInside(get: GetRange, { start, end, count }: Child, folder: Range): Promise<number> {
   if (count !== undefined) return count;
   if (start.length < SHORT_NAME_BYTES) return countKeys(get, start, end);
+  // Each of these two requests has the long name only once.
   return (await countKeys(get, start, folder.end)) - (await countKeys(get, end, folder.end));
 }
 

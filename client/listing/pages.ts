@@ -7,6 +7,9 @@ import type { GetResponse } from '../types.js';
 export const PAGE_KEYS_MIN = 16;
 const PAGE_KEYS_MAX = 4_096;
 const PAGE_BYTES = 4 * 1024 * 1024;
+/** The factors by which the number of keys grows at most from page to page, and shrinks after too large a page. */
+const GROWTH_MAX = 4;
+const SHRINKAGE = 16;
 
 /** `read` gets at most `limit` keys, from `key` to the end of the range. */
 export async function* pagesFrom(
@@ -22,7 +25,7 @@ export async function* pagesFrom(
     } catch (error) {
       const isTooLarge = error instanceof QuorateError && error.code === 'ResourceExhausted';
       if (!isTooLarge || limit === 1) throw error;
-      limit = Math.ceil(limit / 16);
+      limit = Math.ceil(limit / SHRINKAGE);
       continue;
     }
     yield page;
@@ -30,6 +33,7 @@ export async function* pagesFrom(
     if (!page.more || last === undefined) return;
     key = concatBytes([last.key, NUL]);
     const bytes = page.kvs.reduce((sum, pair) => sum + pairBytes(pair), 0);
-    limit = Math.min(PAGE_KEYS_MAX, limit * 4, Math.ceil((limit * PAGE_BYTES) / bytes));
+    const keysWithinBytes = Math.ceil((limit * PAGE_BYTES) / bytes);
+    limit = Math.min(PAGE_KEYS_MAX, limit * GROWTH_MAX, keysWithinBytes);
   }
 }

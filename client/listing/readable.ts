@@ -13,7 +13,7 @@ export type GetRange = (
 type RangePart = Pick<GetResponse, 'header' | 'kvs' | 'more' | 'count'>;
 
 export class Readable {
-  /** In order. Null: all keys. Undefined: not known yet. */
+  /** The key ranges that the user may read, in order. Null: all keys. Undefined: not known yet. */
   #spans: readonly Span[] | null | undefined;
 
   /** `user` gives the name that the client is logged in with, if it is. */
@@ -47,6 +47,7 @@ export class Readable {
       return this.#getWithin(key, options);
     });
 
+  /** Reads each readable part of the range, and joins the results. */
   readonly #getWithin: GetRange = async (key, options) => {
     if (this.#spans === undefined) await this.refresh(options.timeoutMs);
     const { kv } = this.client;
