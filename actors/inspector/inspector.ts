@@ -9,7 +9,8 @@ import { denial } from '../../machines/guard.js';
 import type { InspectionStream } from '../../transport/ports/client-api.js';
 import type { Self } from '../../transport/ports/peers.js';
 import { runDrill } from './drills.js';
-import { type CreateInspector, type Inspection, type InspectedActor, openInspection } from './inspection.js';
+import type { InspectedActor } from './inspected-actor.js';
+import { type CreateInspector, type FrameContent, Inspection } from './inspection.js';
 import { failIn, type System } from '../shared/messages/dispatch.js';
 import type { InspectorMessage } from '../shared/messages/inspector.js';
 import type { NodePorts } from '../shared/ports.js';
@@ -31,6 +32,7 @@ interface OpenSystem extends System {
 
 interface InspectorState extends InspectorInput {
   readonly system: OpenSystem;
+  /** The open inspections, each with the function that ends it. */
   readonly open: Map<InspectionStream, (why: string) => void>;
 }
 
@@ -89,7 +91,7 @@ function begin(
   if (root === undefined || !state.open.has(stream)) return;
   const { ports, self, system } = state;
   const { clock } = ports;
-  const inspection = openInspection({
+  const inspection = new Inspection({
     root,
     request,
     createInspector,
@@ -97,7 +99,7 @@ function begin(
     self: self.member.id,
     nameOf: (id) => memberName(system, id),
     summary: (requests) => memberSummaryOf(system, ports, state.cluster, requests),
-    actorSummaries: (isWanted) => summariesNow(system, isWanted),
+    actorSummaries: (isWanted) => summariesNow(system, ports.logger, isWanted),
     wall_ms: () => clock.wall_ms(),
   });
   const subscription = system.inspect((event) => inspection.observe(event));
@@ -107,7 +109,7 @@ function begin(
   const end = (why: string, withEvents = true): void => {
     subscription.unsubscribe();
     clock.clearTimeout(timer);
-    sendFrame(state, stream, withEvents ? inspection : { frame: () => ({ events: [], untold: 0 }) }, why);
+    sendFrame(state, stream, withEvents ? inspection.frame() : { events: [], untold: 0 }, why);
     stream.close();
     state.open.delete(stream);
   };
@@ -115,7 +117,7 @@ function begin(
     const denied = denial(ports.kv, principal, { op: 'inspect.start', body: null });
     if (denied !== null) return end(denied.message, false);
     if (clock.now_ms() >= until_ms) return end('the inspection reached its time limit');
-    sendFrame(state, stream, inspection, '');
+    sendFrame(state, stream, inspection.frame(), '');
     timer = clock.setTimeout(next, limits.inspection_frame_ms);
   };
   state.open.set(stream, (why) => end(why));
@@ -125,14 +127,14 @@ function begin(
 const sendFrame = (
   { ports, self }: InspectorState,
   stream: InspectionStream,
-  inspection: Pick<Inspection, 'frame'>,
+  content: FrameContent,
   ended: string,
 ): boolean =>
   stream.send({
     member: self.member.name,
     life: String(self.epoch),
     at_ms: ports.clock.wall_ms(),
-    ...inspection.frame(),
+    ...content,
     drill: ports.drill !== null,
     ended,
   });

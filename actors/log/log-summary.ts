@@ -28,7 +28,11 @@ export class LogSummarizer {
   }
 
   noteWritten(jobs: readonly LogJob[]): void {
-    if (this.#began_ms === null) return;
+    if (this.#began_ms === null) {
+      // The next inspection must not take older batches for the last ones.
+      this.#batches = [];
+      return;
+    }
     const { clock } = this.ports;
     const sync_ms = Math.round((clock.now_ms() - this.#began_ms) * 100) / 100;
     const batch = { at_ms: clock.wall_ms(), entries: entriesIn(jobs), sync_ms };

@@ -3,7 +3,9 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { createInspector } from '@statelyai/inspect';
 import { type AnyActor, createActor, fromCallback, fromPromise, setup } from 'xstate';
-import { type CreateInspector, type InspectedActor, openInspection } from '../../actors/inspector/inspection.js';
+import type { InspectedActor } from '../../actors/inspector/inspected-actor.js';
+import { type CreateInspector, Inspection } from '../../actors/inspector/inspection.js';
+import { offerSummary, summariesNow } from '../../actors/shared/views/summaries.js';
 import {
   INSPECTION_KINDS,
   type Inspected,
@@ -57,7 +59,7 @@ function startActors() {
 }
 
 function inspect(root: AnyActor, filter: Partial<InspectionRequest['filter']> = {}) {
-  const inspection = openInspection({
+  const inspection = new Inspection({
     root: root as unknown as InspectedActor,
     request: { for_ms: 1_000, filter: { actors: [], kinds: INSPECTION_KINDS, per_second: 100, ...filter } },
     createInspector: createInspector as unknown as CreateInspector,
@@ -239,4 +241,18 @@ test('renamed messages to the requests actor appear in the feed under their rele
   const counted = ofType(events, 'quorate.mailboxes').flatMap(({ boxes }) => boxes.map(({ letter }) => letter));
   assert.deepEqual(types, ['arrived', 'received', 'flush']);
   assert.deepEqual(counted, types);
+});
+
+test('a summary that throws is logged once and left out, and the others are still reported', () => {
+  const idle = fromCallback(() => undefined);
+  const invoke = ['peers', 'beat'].map((systemId) => ({ src: 'idle' as const, systemId }));
+  const { system } = createActor(setup({ actors: { idle } }).createMachine({ invoke })).start();
+  const summary = { queued: 0, facts: {} };
+  offerSummary(system, 'peers', () => assert.fail('broken'));
+  offerSummary(system, 'beat', () => summary);
+  const logged: string[] = [];
+  const logger = { error: (message: string) => void logged.push(message) };
+  const summaries = () => summariesNow(system, logger, () => true);
+  assert.deepEqual([summaries(), summaries()], [{ beat: summary }, { beat: summary }]);
+  assert.equal(logged.length, 1);
 });

@@ -3,6 +3,8 @@
  * or a chart. Only an open inspection calls these functions, so they cost nothing otherwise.
  */
 import type { ActorSummaries } from '../../../common/api/actor-summaries.js';
+import type { Logger } from '../ports.js';
+import { messageOf } from '../../../common/base/realms.js';
 import type { System } from '../messages/dispatch.js';
 import { inspectionsNow } from './inspector.js';
 
@@ -17,11 +19,30 @@ export function offerSummary<A extends Summarized>(system: System, actor: A, sum
   offered.set(system, ofSystem);
 }
 
-/** The summaries of the running actors that are wanted. */
-export function summariesNow(system: System, isWanted: (actor: string) => boolean): Partial<ActorSummaries> {
-  const wanted = [...(offered.get(system) ?? [])].filter(([actor]) => isWanted(actor));
-  const running = wanted.filter(([actor]) => system.get(actor) !== undefined);
-  return Object.fromEntries(running.map(([actor, summarize]) => [actor, summarize()]));
+/**
+ * The summaries of the running actors that are wanted. [safety] Looking at a node must not end it, so a summary that
+ * throws is logged, and is not called again.
+ */
+export function summariesNow(
+  system: System,
+  logger: Pick<Logger, 'error'>,
+  isWanted: (actor: string) => boolean,
+): Partial<ActorSummaries> {
+  const offers = offered.get(system);
+  const summaries: Record<string, unknown> = {};
+  for (const [actor, summarize] of offers ?? []) {
+    if (!isWanted(actor) || system.get(actor) === undefined) continue;
+    try {
+      summaries[actor] = summarize();
+    } catch (error) {
+      offers?.delete(actor);
+      logger.error('the summary of an actor failed, so the inspector will not show it', {
+        actor,
+        error: messageOf(error),
+      });
+    }
+  }
+  return summaries;
 }
 
 /** An actor keeps a history for its summary only while this is true. */

@@ -126,7 +126,7 @@ export async function openHub(commit = 0) {
     write,
     deliver,
     open,
-    summary: () => summariesNow(system, () => true).watchHub ?? assert.fail('the hub offers no summary'),
+    summary: () => summariesNow(system, ports.logger, () => true).watchHub ?? assert.fail('the hub offers no summary'),
     /** Ends the node's actors, as a full disk does. */
     fail: () => {
       actor.subscribe({ error: () => undefined });
