@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { raftChart } from '../../machines/raft/raft.machine.js';
-import { activeStates, labelText, readChart, valueText, edgeOf } from '../../inspector/page/model/chart.js';
+import { activeStates, labelLines, labelText, readChart, valueText, edgeOf } from '../../inspector/page/model/chart.js';
 import { drawingOf, type ElkBox, layoutInput } from '../../inspector/page/model/layout.js';
 
 const chartOf = (config: unknown) => {
@@ -136,3 +136,13 @@ function sortKeys(value: unknown): unknown {
       .map(([key, inner]) => [key, sortKeys(inner)]),
   );
 }
+
+test('a large chart names every event and guard of an arrow, on short lines', () => {
+  for (const label of raft.edges.flatMap(({ labels }) => labels)) {
+    const lines = labelLines(label);
+    const words = lines.flatMap(({ events }) => events.split(/[ ,]+/));
+    for (const event of label.events) assert.ok(words.includes(event), event);
+    assert.equal(lines.at(-1)?.guard, label.guard === '' ? '' : `[${label.guard}]`);
+    for (const { events, guard } of lines) assert.ok((events + guard).length <= 38, events + guard);
+  }
+});

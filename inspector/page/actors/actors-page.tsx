@@ -106,6 +106,8 @@ function Chosen({ view, member, name }: { readonly view: View; readonly member: 
     );
   }
   const queued = queueOf(member, actor) ?? 0;
+  // At an older member, an actor without a chart has only its messages to show.
+  const isBare = member.summary?.actors === undefined && actor.value === undefined;
   return (
     <section key={`${member.name} ${name}`} className="panel chosen-actor" aria-label="Selected actor" tabIndex={0}>
       <h2>
@@ -114,7 +116,7 @@ function Chosen({ view, member, name }: { readonly view: View; readonly member: 
         {queued > 0 && <span className="hint">{queueText(name, queued)} waiting</span>}
       </h2>
       <ActorPanel view={view} member={member} actor={actor} />
-      <details open={!with_own_panel.has(name) || member.summary?.actors === undefined}>
+      <details open={!with_own_panel.has(name) || isBare}>
         <summary>Messages that it receives</summary>
         <Mailbox member={member} actor={actor} at_ms={view.at_ms} />
       </details>

@@ -226,17 +226,32 @@ export interface LabelLine {
   readonly guard: string;
 }
 
-const line_characters_max = 30;
+const line_characters_max = 35;
 
-/** "tick [shouldCampaign]". A long label has its guard on a second line. */
+/** "tick [shouldCampaign]". A long label continues on indented lines. */
 export function labelLines({ from, guard, events }: EdgeLabel): readonly LabelLine[] {
-  const when = `${from === '' ? '' : `${from}: `}${eventsText(events) || 'always'}`;
-  if (guard === '') return [{ events: when, guard: '' }];
-  if (when.length + guard.length <= line_characters_max) return [{ events: when, guard: ` [${guard}]` }];
-  return [
-    { events: when, guard: '' },
-    { events: '', guard: `  [${guard}]` },
-  ];
+  const when = `${from === '' ? '' : `${from}: `}${events.join(', ') || 'always'}`;
+  const lines = wrapped(guard === '' ? when : `${when} [${guard}]`);
+  return lines.map((line) => {
+    const [text = '', bracketed = ''] = line.split(/(?=\[)/);
+    return { events: text, guard: bracketed };
+  });
+}
+
+/** Breaks the text after a comma, or before the guard. */
+function wrapped(text: string): readonly string[] {
+  const [first = '', ...parts] = text.split(/(?<=,) | (?=\[)/);
+  const lines: string[] = [];
+  let line = first;
+  for (const part of parts) {
+    if (line.length + part.length < line_characters_max) {
+      line += ` ${part}`;
+    } else {
+      lines.push(line);
+      line = `  ${part}`;
+    }
+  }
+  return [...lines, line];
 }
 
 const lastOf = (id: string): string => id.slice(id.lastIndexOf('.') + 1);

@@ -61,12 +61,11 @@ interface EdgeTextProps {
   readonly isLit: boolean;
 }
 
-/** The events and guards on an arrow. Its tooltip lists the events that the text only counts. */
+/** The events and guards on an arrow. */
 export const EdgeText = memo(function EdgeText({ box, edge, isLit }: EdgeTextProps) {
   if (box === undefined || edge === undefined) return null;
   return (
     <g className={isLit ? 'edge-text lit' : 'edge-text'}>
-      <title>{[...new Set(edge.labels.flatMap(({ events }) => events))].join(', ')}</title>
       <rect {...box} rx={4} />
       {edge.labels.flatMap(labelLines).map(({ events, guard }, line) => (
         <text key={line} x={box.x + 5} y={box.y + (line + 1) * label_line_px - 1}>

@@ -2,7 +2,7 @@
  * Draws a chart, with its active states and recent transitions lit. Hovering over an edge shows its events. The chart
  * can be opened large, with the events and guards on all edges.
  */
-import { useEffect, useId, useState } from 'react';
+import { useEffect, useId, useLayoutEffect, useRef, useState } from 'react';
 import { drawChart, type DrawnChart } from '../browser.js';
 import { activeStates, type Chart, labelText, type Edge, edgeOf } from '../model/chart.js';
 import type { DrawnEdge } from '../model/layout.js';
@@ -54,11 +54,18 @@ interface FigureProps extends Props {
 function Figure(props: FigureProps) {
   const { actor, at_ms, isLarge = false, isLabelled = false, unfolded, enlarge, whenText = timeText } = props;
   const drawn = useDrawn(actor.definition, isLabelled ? undefined : unfolded, isLabelled);
+  const figure = useRef<HTMLElement>(null);
+  // A large chart can be higher than the window, so it opens at its innermost active state.
+  useLayoutEffect(() => {
+    if (!isLabelled) return;
+    const states = figure.current?.querySelectorAll('.state.active') ?? [];
+    [...states].at(-1)?.scrollIntoView({ block: 'center' });
+  }, [drawn, isLabelled]);
   if (drawn === undefined) return <p className="quiet">Drawing…</p>;
   if (drawn === null) return <p className="quiet">This actor has no statechart.</p>;
   const active = activeStates(drawn.chart.root.id, actor.value);
   return (
-    <figure className="chart">
+    <figure ref={figure} className="chart">
       <Picture drawn={drawn} active={active} lit={litEdges(drawn.chart, actor.taken, at_ms)} isLarge={isLarge} />
       {enlarge !== undefined && (
         <button
