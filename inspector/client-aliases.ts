@@ -1,6 +1,7 @@
 /**
- * Replaces the clients' names in the watch hub's summary by aliases. [safety] The feed needs no login, and only a
- * browser that may read keys may see the tables of clients. Such a browser asks for the names behind the aliases.
+ * Replaces the clients' names by aliases in the watch hub's summary, and hides them in messages. [safety] The feed needs
+ * no login, and only a browser that may read keys may see the tables of clients. Such a browser asks for the names
+ * behind the aliases.
  */
 import { createHmac } from 'node:crypto';
 import type { Inspected, InspectionFrame } from '../common/api/inspection.js';
@@ -24,6 +25,7 @@ export class ClientAliases {
   }
 
   #hideIn(event: Inspected): Inspected {
+    if (event.type === '@xstate.event') return withoutOrigins(event) as Inspected;
     if (event.type !== 'quorate.standing' || event.actors?.watchHub === undefined) return event;
     const { watchHub } = event.actors;
     const slowest = watchHub.slowest.map((watcher) => ({ ...watcher, client: this.#aliasOf(watcher.client) }));
@@ -38,4 +40,15 @@ export class ClientAliases {
     if (this.#names.size > NAMES_MAX) this.#names.delete(oldest);
     return alias;
   }
+}
+
+/** A request's `origin` has the name and address of its client. */
+function withoutOrigins(value: unknown): unknown {
+  if (Array.isArray(value)) return value.map(withoutOrigins);
+  if (typeof value !== 'object' || value === null) return value;
+  const fields = Object.entries(value).map(([name, each]) => [
+    name,
+    name === 'origin' ? '‹hidden›' : withoutOrigins(each),
+  ]);
+  return Object.fromEntries(fields);
 }

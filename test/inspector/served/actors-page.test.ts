@@ -1,5 +1,6 @@
 /** The Actors view as a new user meets it: a lease, a watch, a slow client, and a leader that is killed. */
 import assert from 'node:assert/strict';
+import { readFile } from 'node:fs/promises';
 import { describe, test } from 'node:test';
 import { findBrowser, pictureAt, startBrowser } from '../../process/support/browser.js';
 import { startInspect } from '../../process/support/inspecting.js';
@@ -76,6 +77,17 @@ describe('the Actors view', { skip }, () => {
     await page.getByRole('dialog').waitFor({ state: 'detached' });
   });
 
+  test('a chart that is higher than the window opens at its active state', async () => {
+    await select('raft');
+    await panel.getByRole('button', { name: 'Enlarge' }).click();
+    const active = page.getByRole('dialog').locator('[data-state="raft.leader.serving"]');
+    await active.waitFor();
+    const { y = Infinity } = (await active.boundingBox()) ?? {};
+    assert.ok(y < 800, `it is at ${y} px`);
+    await page.keyboard.press('Escape');
+    await select('leaseTicker');
+  });
+
   test('a client that does not read its events is named, but only to a browser that may read keys', async () => {
     const slow = await cluster.connect({ name: '<b>billing</b>', watchBufferBytes: 1_000, timeoutMs: 60_000 });
     const { header } = await client.kv.put('orders/1', 'x'.repeat(2_000));
@@ -87,6 +99,11 @@ describe('the Actors view', { skip }, () => {
     await stranger.getByText('Clients have aliases here').waitFor();
     assert.doesNotMatch(await stranger.content(), /billing/);
     await stranger.close();
+
+    const download = page.waitForEvent('download');
+    await page.getByRole('button', { name: 'Save recording' }).click();
+    const feed = await readFile(await (await download).path(), 'utf8');
+    assert.ok(feed.includes('"origin"') && !feed.includes('billing'), 'no message of the feed names the client');
   });
 
   test('after the leader is killed, it shows the next one timing the lease, also in a recording', async () => {
