@@ -24,7 +24,7 @@ export function hubSummary(parts: HubParts): WatchHubSummary {
   // A watcher that is being read for may have been cancelled, or may still be in the queue.
   const catching_up = Math.min(queue.ready.size + queue.throttled.size + reading, watchers - lagging);
   const rows = [
-    ...paused.summaries(revision),
+    ...paused.summaries(sessions.all(), revision),
     ...slowestOf(parts, revision).map((watcher) => watcherSummary(watcher, revision)),
     ...firstOf(polls.all(), SUMMARY_ROWS_MAX).map(pollSummary),
   ];

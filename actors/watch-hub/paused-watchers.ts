@@ -1,16 +1,13 @@
 /**
- * The last watchers that their clients have paused. Quorate's client cancels a watcher whose events the program does
- * not read, and creates it again later. Without this list, the inspector could not name such a program.
+ * The watchers that their clients have paused. Quorate's client cancels a watcher whose events the program does not
+ * read, and creates it again later. Without this list, the inspector could not name such a program.
+ *
+ * A pause ends with a second, plain cancel of the same id, or with its stream.
  */
 import { SUMMARY_ROWS_MAX, type WatcherSummary } from '../../common/api/actor-summaries.js';
-import type { Principal } from '../../common/api/principal.js';
-import type { WatchCreate } from '../../common/api/watch-types.js';
 import type { Clock } from '../../common/base/clock.js';
-import type { WatcherRecord } from './session.js';
+import type { Session, WatcherRecord } from './session.js';
 import { clientText, rangesText } from './watcher-text.js';
-
-/** The client may have exited, or resumed at another member. This member learns of neither. */
-const REMEMBERED_MS = 600_000;
 
 interface Paused extends Pick<WatcherSummary, 'client' | 'keys'> {
   readonly revision: number;
@@ -18,35 +15,41 @@ interface Paused extends Pick<WatcherSummary, 'client' | 'keys'> {
 }
 
 export class PausedWatchers {
-  #all: readonly Paused[] = [];
+  /** The first few of each stream, by id. */
+  readonly #bySession = new WeakMap<Session, Map<number, Paused>>();
 
   constructor(private readonly clock: Clock) {}
 
   /** `revision`: the last one that the member has applied. */
   add(watcher: WatcherRecord, revision: number): void {
-    const paused = { client: clientText(watcher), keys: rangesText(watcher.bundle.create.ranges) };
-    this.#all = [...this.#all, { ...paused, revision, at_ms: this.clock.now_ms() }].slice(-SUMMARY_ROWS_MAX);
+    const { session, create } = watcher.bundle;
+    const paused = this.#bySession.get(session) ?? new Map<number, Paused>();
+    if (paused.size === SUMMARY_ROWS_MAX) return;
+    const at_ms = this.clock.now_ms();
+    paused.set(watcher.id, { client: clientText(watcher), keys: rangesText(create.ranges), revision, at_ms });
+    this.#bySession.set(session, paused);
   }
 
-  /** A new watcher may be one of them that resumes. */
-  noteCreated({ origin, ranges, start_revision }: WatchCreate, principal: Principal): void {
-    if (this.#all.length === 0 || start_revision === 0) return;
-    const client = clientText({ origin, principal });
-    this.#all = this.#remembered().filter((each) => each.client !== client || each.keys !== rangesText(ranges));
+  remove(session: Session, id: number): void {
+    this.#bySession.get(session)?.delete(id);
   }
 
-  summaries(revision: number): readonly WatcherSummary[] {
-    return this.#remembered().map((each) => ({
-      client: each.client,
-      keys: each.keys,
-      phase: 'paused',
-      lag: revision - each.revision,
-      unread_bytes: 0,
-      paused_ms: Math.round(this.clock.now_ms() - each.at_ms),
-    }));
-  }
-
-  #remembered(): readonly Paused[] {
-    return this.#all.filter(({ at_ms }) => this.clock.now_ms() - at_ms < REMEMBERED_MS);
+  /** The longest pause of each of the first streams that have one. */
+  summaries(sessions: Iterable<Session>, revision: number): readonly WatcherSummary[] {
+    const rows: WatcherSummary[] = [];
+    for (const session of sessions) {
+      const [longest] = this.#bySession.get(session)?.values() ?? [];
+      if (longest === undefined) continue;
+      rows.push({
+        client: longest.client,
+        keys: longest.keys,
+        phase: 'paused',
+        lag: revision - longest.revision,
+        unread_bytes: 0,
+        paused_ms: Math.round(this.clock.now_ms() - longest.at_ms),
+      });
+      if (rows.length === SUMMARY_ROWS_MAX) break;
+    }
+    return rows;
   }
 }

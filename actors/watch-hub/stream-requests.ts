@@ -94,13 +94,13 @@ export class StreamRequests {
     const { sessions, progress, queue, catchUp, paused, delivery } = this.parts;
     switch (request.type) {
       case 'create':
-        paused.noteCreated(request.create, principal);
         this.#create(session, request.create, principal);
         break;
       case 'noMemory':
         this.#reject(session, request.create, NO_MEMORY_FOR_WATCHER);
         break;
       case 'cancel': {
+        paused.remove(session, request.watch_id);
         // As in etcd, an unknown id gets no response.
         const watcher = session.watchers.get(request.watch_id);
         if (watcher === undefined) break;

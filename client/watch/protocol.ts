@@ -118,6 +118,7 @@ export function detach(stream: StreamState): void {
   stream.accepted.clear();
   stream.unsent.clear();
   stream.waiting.clear();
+  stream.paused.clear();
   stream.unacknowledged_bytes = 0;
   stream.unchecked = [];
   stream.lastHeartbeat = null;

@@ -35,6 +35,8 @@ export interface StreamState {
   session: WatchSession | null;
   /** The previous session, if its `end` could not be sent. The member still counts its watchers. */
   abandoned: WatchSession | null;
+  /** The ids of the watchers that left with a full buffer. The member lists them for as long as the link lasts. */
+  readonly paused: Set<number>;
   member: string | undefined;
   /** The subject of the opening request, until a second message has come or NATS is tested (one-response.ts). */
   unprovenSubject: string | null;
@@ -113,6 +115,7 @@ export const newStream = (
   link: null,
   session: null,
   abandoned: null,
+  paused: new Set(),
   member: undefined,
   unprovenSubject: null,
   number: 0,

@@ -77,7 +77,7 @@ export function openWatchStream(connection: ConnectionState, requireLeader: bool
       return stream.subscriptions.size < limits.watchers_per_session_max;
     },
     get isEmpty() {
-      return stream.subscriptions.size === 0;
+      return isEmpty(stream);
     },
     get member() {
       return stream.link === null ? undefined : stream.member;
@@ -98,8 +98,14 @@ export function openWatchStream(connection: ConnectionState, requireLeader: bool
       stream.unsent.delete(subscription);
       stream.waiting.delete(subscription);
       if (isAtMember) sendRequest(stream, { type: 'cancel', watch_id: subscription.id, paused });
-      if (stream.subscriptions.size > 0) return;
-      stream.send({ type: 'emptied' });
+      if (paused && stream.session !== null) stream.paused.add(subscription.id);
+      if (isEmpty(stream)) stream.send({ type: 'emptied' });
+    },
+    endPause: (watch_id) => {
+      const isListed = stream.paused.delete(watch_id);
+      if (!isListed) return;
+      if (isEmpty(stream)) stream.send({ type: 'emptied' });
+      else sendRequest(stream, { type: 'cancel', watch_id });
     },
     // Calls in one turn of the event loop share a request.
     requestProgress: () => {
@@ -118,6 +124,9 @@ export function openWatchStream(connection: ConnectionState, requireLeader: bool
     },
   };
 }
+
+/** A paused watcher keeps the link open, so that the member notices when its program exits. */
+const isEmpty = ({ subscriptions, paused }: StreamState): boolean => subscriptions.size === 0 && paused.size === 0;
 
 /* ---- finding a member ------------------------------------------------------------------------------------------ */
 
@@ -305,6 +314,8 @@ function handleDenial(stream: StreamState, error: LinkError): void {
 }
 
 function backOff(stream: StreamState): void {
+  // The lost link had only paused watchers, and they need no other.
+  if (isEmpty(stream)) return stream.send({ type: 'emptied' });
   const delay_ms = backoffPause(stream.failures, BACKOFF_MAX_MS, stream.connection.random);
   stream.failures++;
   stream.connection.lifecycle.setTimer(() => stream.send({ type: 'due' }), delay_ms);

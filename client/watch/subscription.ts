@@ -24,6 +24,8 @@ export interface WatchStream {
   add(subscription: Subscription): void;
   /** `paused`: it leaves because its buffer is full. */
   remove(subscription: Subscription, paused: boolean): void;
+  /** Tells the member that the watcher that had this id is no longer paused. */
+  endPause(id: number): void;
   requestProgress(): void;
   /** Retries up to `count` of the watchers for which no member had memory. */
   retryWaiting(count: number): void;
@@ -85,6 +87,8 @@ export class Subscription {
   canPoll = false;
   /** Null while detached. */
   private stream: WatchStream | null = null;
+  /** The stream that it left with a full buffer. */
+  private pausedOn: WatchStream | null = null;
   private isAcceptedOnce = false;
   /** The subscriber holds the beginning of a response whose rest has not come yet. */
   private hasFragments = false;
@@ -120,17 +124,24 @@ export class Subscription {
     // Work that was under way when the connection closed may still get here.
     if (this.connection.lifecycle.isClosed) return this.end(closedClient());
     if (this.connection.history.losses !== this.lossesAtStart) return this.end(errorOf('ClusterIDMismatch'));
+    this.endPause();
     this.stream = takeStream(this.create);
     this.stream.add(this);
   }
 
-  /** Leaves the stream. The member keeps nothing for it; `attach` resumes from its position. */
+  /** Leaves the stream. The member keeps no events for it; `attach` resumes from its position. */
   detach({ paused = false } = {}): void {
     const { stream } = this;
     if (stream === null) return;
     this.stream = null;
+    if (paused) this.pausedOn = stream;
     stream.remove(this, paused);
     this.dropFragments();
+  }
+
+  private endPause(): void {
+    this.pausedOn?.endPause(this.id);
+    this.pausedOn = null;
   }
 
   private dropFragments(): void {
@@ -153,6 +164,7 @@ export class Subscription {
     if (this.isEnded) return;
     this.isEnded = true;
     this.detach();
+    this.endPause();
     this.subscriber.ended(error);
   }
 

@@ -46,8 +46,8 @@ export class WatchAdapter implements Subscriber, ClusterWatch {
     return initial === null ? (upTo ?? undefined) : undefined;
   }
 
-  pause(): void {
-    this.subscription.detach();
+  pause(why?: 'unread'): void {
+    this.subscription.detach({ paused: why === 'unread' });
   }
 
   resume(): void {

@@ -61,6 +61,21 @@ test('[safety] while a watcher is full, the progress of the others does not move
   await client.close();
 });
 
+test('a paused watcher whose member is lost opens no stream until it is read, and then resumes', async () => {
+  const { client, link, clock } = await benchOf({ watchBufferBytes: 1 });
+  const slow = client.watch('k');
+  await turn();
+  const [stream] = link.opened;
+  stream?.send({ number: 1, heartbeat: null, responses: [watchResponse([1], 1, { created: true })] });
+  stream?.send({ number: 2, heartbeat: null, responses: [watchResponse([1], 2, { events: [putAt(2)] })] });
+  await clock.pass(10_000);
+  assert.equal(link.opened.length, 1);
+  await next(slow[Symbol.asyncIterator]());
+  await turn();
+  assert.equal(link.opened[1]?.create.start_revision, 3);
+  await client.close();
+});
+
 test('[safety] responses to create requests reach the right watchers in any order', async () => {
   const { client, link } = await benchOf();
   const first = client.watch('k', { startRevision: 2 });

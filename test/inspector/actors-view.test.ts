@@ -48,12 +48,10 @@ test('a slow disk is blamed for slow writes only if they wait for it', () => {
   assert.deepEqual(found(memberAfter('n1', syncing(1, 1, 400))), [], 'one slow sync is no slow disk');
 });
 
-test('a paused watcher is a problem until it is seen at another member', () => {
-  const paused = memberAfter('n1', watching({ phase: 'paused', paused_ms: 3_000 }));
-  assert.deepEqual(found(paused, memberAfter('n2', watching({ client: 'other' }))), [
-    'n1: A client is not reading its events',
-  ]);
-  assert.deepEqual(found(paused, memberAfter('n2', watching({}))), []);
+test('a paused watcher is a problem, unless the pause is brief', () => {
+  const pausedFor = (paused_ms: number) => found(memberAfter('n1', watching({ phase: 'paused', paused_ms })));
+  assert.deepEqual(pausedFor(3_000), ['n1: A client is not reading its events']);
+  assert.deepEqual(pausedFor(50), []);
 });
 
 function hopsOf(member: Member, from_ms: number): string[] {

@@ -3,8 +3,12 @@ import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import type { ActorSummaries } from '../../common/api/actor-summaries.js';
 import type { InspectionFrame } from '../../common/api/inspection.js';
-import { fromText, hex16, toText } from '../../common/base/bytes.js';
+import { EMPTY, fromText, hex16, toText } from '../../common/base/bytes.js';
 import { createClient, openConnection } from '../../client/client.js';
+import { createStreamPool } from '../../client/watch.js';
+import { defaultWatch } from '../../common/api/default-requests.js';
+import { ANONYMOUS } from '../../common/api/principal.js';
+import { WatchAdapter } from '../../server/cluster-client/watch-adapter.js';
 import { memberSubject } from '../../transport/subjects.js';
 import { start as startCluster } from '../actors/limits/limited-cluster.js';
 
@@ -14,19 +18,24 @@ async function start(t: TestContext, members = 1) {
   const { cluster, run } = await startCluster(t, {}, { members });
   const { link } = cluster.connect('operator');
   /** Resolves once the member reports. */
-  const inspect = async (member: string, filter: object = {}) => {
+  const inspect = async (member: string, filter: object = {}, for_ms = 60_000) => {
     // The library that the member loads for it comes in real time.
     await import('@statelyai/inspect');
     const feed = { text: '', actors: undefined as ActorSummaries | undefined };
-    link.stream(memberSubject('quorate', member, 'inspect.start'), fromText(JSON.stringify({ filter })), new Map(), {
-      message: ({ body }) => {
-        const text = toText(body) ?? '';
-        feed.text += text;
-        const summary = (JSON.parse(text) as InspectionFrame).events.find(({ type }) => type === 'quorate.standing');
-        if (summary?.type === 'quorate.standing') feed.actors = summary.actors as ActorSummaries;
+    link.stream(
+      memberSubject('quorate', member, 'inspect.start'),
+      fromText(JSON.stringify({ filter, for_ms })),
+      new Map(),
+      {
+        message: ({ body }) => {
+          const text = toText(body) ?? '';
+          feed.text += text;
+          const summary = (JSON.parse(text) as InspectionFrame).events.find(({ type }) => type === 'quorate.standing');
+          if (summary?.type === 'quorate.standing') feed.actors = summary.actors as ActorSummaries;
+        },
+        ended: () => undefined,
       },
-      ended: () => undefined,
-    });
+    );
     await cluster.until(() => feed.actors !== undefined, 30_000);
     const next = async (): Promise<ActorSummaries> => {
       await cluster.advance(250);
@@ -80,6 +89,17 @@ test('log and apply list the last entries with printable keys and no values', as
   assert.ok(!feed.text().includes(SECRET));
 });
 
+test('an inspection does not show the batches of an earlier one as the last', async (t) => {
+  const { cluster, connect, inspect, run, leader } = await start(t);
+  const { kv } = await connect();
+  const earlier = await inspect(leader, {}, 2_000);
+  await run(kv.put('seen', SECRET));
+  assert.notDeepEqual((await earlier.next()).log.batches, []);
+  await cluster.advance(3_000);
+  await run(kv.put('unseen', SECRET));
+  assert.deepEqual((await (await inspect(leader)).next()).log.batches, []);
+});
+
 test('on a slow disk, the log shows the unsynced entry, and then how long its sync took', async (t) => {
   const { cluster, connect, inspect, run, leader } = await start(t);
   const { kv } = await connect();
@@ -127,6 +147,47 @@ test('a program that does not read its watch is listed as paused until it reads'
   })().catch(() => undefined);
   await cluster.until(() => read === 5, 30_000);
   assert.deepEqual(await phases(), ['live orders/*']);
+});
+
+test('a paused watcher is no longer listed once it is cancelled, or its client is closed', async (t) => {
+  const { cluster, connect, inspect, run, leader } = await start(t);
+  const client = await connect({ watchBufferBytes: 1_000 });
+  const first = client.watch('a');
+  client.watch('b');
+  await cluster.advance(100);
+  for (const key of ['a', 'b']) await run(client.kv.put(key, 'x'.repeat(2_000)));
+  const feed = await inspect(leader);
+  const listed = async () => (await feed.next()).watchHub.slowest.map(({ phase, keys }) => `${phase} ${keys}`);
+  assert.deepEqual(await listed(), ['paused a']);
+  await run(first.cancel());
+  assert.deepEqual(await listed(), ['paused b']);
+  await run(client.close());
+  assert.deepEqual(await listed(), []);
+});
+
+test('a watcher that the etcd API pauses for its slow client is listed until it resumes', async (t) => {
+  const { cluster, inspect, run, leader } = await start(t);
+  const { link, clock, random } = cluster.connect('etcd');
+  const connection = await run(openConnection({ clock, random }, () => Promise.resolve(link)));
+  const pool = createStreamPool(connection);
+  const create = defaultWatch({ key: fromText('pods'), range_end: EMPTY });
+  const ignore = () => undefined;
+  const listener = {
+    created: ignore,
+    fragment: ignore,
+    dropFragments: ignore,
+    events: ignore,
+    progress: ignore,
+    ended: ignore,
+  };
+  const watch = new WatchAdapter(create, () => pool.take(create, false), connection.state, ANONYMOUS, listener);
+  const feed = await inspect(leader);
+  const phases = async () => (await feed.next()).watchHub.slowest.map(({ phase }) => phase);
+  assert.deepEqual(await phases(), ['live']);
+  watch.pause('unread');
+  assert.deepEqual(await phases(), ['paused']);
+  watch.resume();
+  assert.deepEqual(await phases(), ['live']);
 });
 
 test('a watch.history request that waits counts as a live watcher', async (t) => {

@@ -49,8 +49,11 @@ export interface WatchEnd {
 export interface ClusterWatch {
   /** Everything up to this revision was delivered. Undefined until the watcher has its initial state. */
   readonly revision?: number | undefined;
-  /** Stops delivery without buffering; `resume` continues from the same revision. */
-  pause(): void;
+  /**
+   * Stops delivery without buffering; `resume` continues from the same revision.
+   * `unread`: the client is the cause, so the inspector names it.
+   */
+  pause(why?: 'unread'): void;
   resume(): void;
   /** Requests a call of `progress`, which comes once everything up to at least `from` was delivered. */
   requestProgress(from: number): void;

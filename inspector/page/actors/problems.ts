@@ -41,7 +41,7 @@ export function problemsOf(members: readonly Member[], clientName: (alias: strin
   return [
     ...leaderFirst.flatMap((member) => slowDisk(member, members)),
     ...leaderFirst.flatMap(slowFlush),
-    ...members.flatMap((member) => slowReader(member, members, clientName)),
+    ...members.flatMap((member) => slowReader(member, clientName)),
   ];
 }
 
@@ -77,30 +77,22 @@ function slowFlush(member: Member): readonly Problem[] {
   return [{ member: member.name, actor: 'apply', title, text }];
 }
 
-export const notReading = (phase: WatcherSummary['phase']): boolean => phase === 'lagging' || phase === 'paused';
+/** A client that reads a burst of events pauses too, but only briefly. */
+const brief_pause_ms = 1_000;
 
-const slowestOf = ({ summary }: Member): readonly WatcherSummary[] => summary?.actors?.watchHub?.slowest ?? [];
+export const notReading = ({ phase, paused_ms = 0 }: WatcherSummary): boolean =>
+  phase === 'lagging' || paused_ms >= brief_pause_ms;
 
-/** The member's slowest watchers, without the paused ones that are known to have resumed elsewhere. */
-export function watchersOf(member: Member, members: readonly Member[]): readonly WatcherSummary[] {
-  const elsewhere = members.filter((other) => other !== member).flatMap(slowestOf);
-  const hasResumed = ({ client, keys, paused_ms = 0 }: WatcherSummary): boolean =>
-    elsewhere.some((other) => other.client === client && other.keys === keys && (other.paused_ms ?? 0) < paused_ms);
-  return slowestOf(member).filter((watcher) => !hasResumed(watcher));
-}
-
-function slowReader(
-  member: Member,
-  members: readonly Member[],
-  clientName: (alias: string) => string,
-): readonly Problem[] {
-  const [slowest, ...others] = watchersOf(member, members).filter(({ phase }) => notReading(phase));
+function slowReader(member: Member, clientName: (alias: string) => string): readonly Problem[] {
+  const [slowest, ...others] = member.summary?.actors?.watchHub?.slowest.filter(notReading) ?? [];
   if (slowest === undefined) return [];
   const { client, keys, lag, paused_ms } = slowest;
   const what =
     paused_ms === undefined
       ? `is ${counted(lag, 'revision')} behind in its watch of ${keys}.`
       : `paused its watch of ${keys} ${countdownText(paused_ms)} ago, with a full buffer.`;
-  const title = others.length > 0 ? 'Several clients are not reading events' : 'A client is not reading its events';
+  const title = others.some((other) => other.client !== client)
+    ? 'Several clients are not reading events'
+    : 'A client is not reading its events';
   return [{ member: member.name, actor: 'watchHub', title, text: `${clientName(client)} ${what}` }];
 }

@@ -2,7 +2,7 @@
 import type { WatcherSummary, WatchHubSummary } from '../../../common/api/actor-summaries.js';
 import { grouped, listed, sizeText } from '../../../common/text/amounts.js';
 import { useClientNames } from './client-names.js';
-import { notReading, watchersOf } from './problems.js';
+import { notReading } from './problems.js';
 import { summariesOf } from './status.js';
 import { Figures, Idle, Name, type PanelProps } from './widgets.js';
 
@@ -10,7 +10,7 @@ export function WatchPanel({ view, member, actor, hub }: PanelProps & { readonly
   const clientName = useClientNames(view);
   const serving = [...view.members.values()].filter((each) => summariesOf(each).watchHub?.streams);
   const elsewhere = serving.length === 0 ? '' : ` There are watchers at ${listed(serving.map(({ name }) => name))}.`;
-  const watchers = watchersOf(member, [...view.members.values()]);
+  const watchers = hub.slowest;
   const lagging = hub.lagging + watchers.filter(({ phase }) => phase === 'paused').length;
   return (
     <>
@@ -69,17 +69,17 @@ function Slowest({ watchers, clientName }: SlowestProps) {
         </tr>
       </thead>
       <tbody>
-        {watchers.map(({ client, keys, phase, lag, unread_bytes }, position) => (
-          <tr key={position} data-troubled={notReading(phase)}>
+        {watchers.map((watcher, position) => (
+          <tr key={position} data-troubled={notReading(watcher)}>
             <td className="wide">
-              <Name text={clientName(client)} />
+              <Name text={clientName(watcher.client)} />
             </td>
             <td className="wide">
-              <Name text={keys} />
+              <Name text={watcher.keys} />
             </td>
-            <td>{phases[phase]}</td>
-            <td className="number">{grouped(lag)}</td>
-            <td className="number">{phase === 'paused' ? '–' : sizeText(unread_bytes)}</td>
+            <td>{phases[watcher.phase]}</td>
+            <td className="number">{grouped(watcher.lag)}</td>
+            <td className="number">{watcher.phase === 'paused' ? '–' : sizeText(watcher.unread_bytes)}</td>
           </tr>
         ))}
       </tbody>

@@ -26,15 +26,22 @@ test('among many streams, the one that is not read comes first, with its client,
   assert.deepEqual([after.lagging, after.catching_up, after.slowest[0]?.phase], [0, 1, 'catchingUp']);
 });
 
-test('a paused watcher is forgotten after ten minutes, and one that was merely cancelled at once', async () => {
+test('a paused watcher is listed until it is cancelled again or its stream ends, however long that takes', async () => {
   const hub = await openHub();
+  const listed = () => hub.summary().slowest.map(({ phase, keys, lag }) => `${phase} ${keys} ${lag}`);
+  const pause = () => {
+    const stream = hub.open(create({ watch_id: 1, ranges: orders }));
+    stream.pending({ type: 'cancel', watch_id: 1, paused: true });
+    return stream;
+  };
   hub.open(create({ watch_id: 1 })).pending({ type: 'cancel', watch_id: 1 });
-  hub.open(create({ watch_id: 1, ranges: orders })).pending({ type: 'cancel', watch_id: 1, paused: true });
+  const resuming = pause();
+  const exiting = pause();
   await hub.run(put);
-  assert.deepEqual(
-    hub.summary().slowest.map(({ phase, keys, lag }) => [phase, keys, lag]),
-    [['paused', 'orders/*', 1]],
-  );
-  hub.tick(600_000);
-  assert.deepEqual(hub.summary().slowest, []);
+  hub.tick(3_600_000);
+  assert.deepEqual(listed(), ['paused orders/* 1', 'paused orders/* 1']);
+  resuming.pending({ type: 'cancel', watch_id: 1 });
+  assert.deepEqual(listed(), ['paused orders/* 1']);
+  exiting.gone();
+  assert.deepEqual(listed(), []);
 });

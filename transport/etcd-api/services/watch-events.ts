@@ -66,6 +66,6 @@ export function sendEvents(
 function pause(stream: Stream, watcher: WatcherRecord): void {
   if (stream.paused.has(watcher)) return;
   stream.paused.add(watcher);
-  watcher.watch.pause();
+  watcher.watch.pause('unread');
   if (!watcher.turn.isOver) watcher.turn.run(() => resume(stream, watcher));
 }
