@@ -1,7 +1,7 @@
 /**
- * Replaces the clients' names by aliases in the watch hub's summary, and hides them in messages. [safety] The feed needs
- * no login, and only a browser that may read keys may see the tables of clients. Such a browser asks for the names
- * behind the aliases.
+ * Replaces the clients' names by aliases in the watch hub's summary, and hides them in messages. [safety] The feed
+ * needs no login, and only a browser that may read keys may see the tables of clients. Such a browser asks for the
+ * names behind the aliases.
  */
 import { createHmac } from 'node:crypto';
 import type { Inspected, InspectionFrame } from '../common/api/inspection.js';
