@@ -2,8 +2,8 @@
  * Handles a *full* member: one that has rejected a watcher because it has no memory for it. That watcher moves to a
  * stream at another member, and the stream's other watchers stay.
  *
- * If all members are full, a new watcher fails. One that a member has accepted before waits in `stream.waiting` and is
- * retried, unless its owner can poll instead (`orPolling`).
+ * If all members are full, a new watcher fails. One that a member has accepted before waits and is retried at
+ * heartbeats, unless its owner can poll instead (`orPolling`).
  */
 import { noMemoryForWatcher } from '../../common/api/errors.js';
 import type { KnownMembers } from '../connection/members/known.js';
@@ -15,17 +15,17 @@ import type { Subscription } from './subscription.js';
 const UNNAMED_TRIES_MAX = 3;
 
 export function handleFullMember(stream: StreamState, subscription: Subscription): void {
-  const fullMembers = [...(subscription.fullMembers ?? []), stream.member ?? ''];
+  const fullMembers = [...(subscription.fullMembers ?? []), stream.link.member ?? ''];
   const mayWait = subscription.wasAccepted && !subscription.canPoll;
   if (hasOtherMember(stream.connection, fullMembers)) move(stream, subscription, fullMembers);
-  else if (mayWait) stream.waiting.add(subscription);
+  else if (mayWait) stream.watchers.waitForMemory(subscription);
   else subscription.end(noMemoryForWatcher());
 }
 
 /** Lets the watchers that have waited longest try all members again. */
 export function retryWaiting(stream: StreamState, count: number): void {
   for (let i = 0; i < count; i++) {
-    const [first] = stream.waiting;
+    const first = stream.watchers.longestWaiting;
     if (first !== undefined) move(stream, first, []);
   }
 }
@@ -49,7 +49,11 @@ function hasOtherMember(
 }
 
 /** Takes the watcher out of its stream, and adds it to one that is at none of the `full` members. */
-function move({ pool, requireLeader }: StreamState, subscription: Subscription, full: readonly string[]): void {
+function move(
+  { pool, requireLeader }: Pick<StreamState, 'pool' | 'requireLeader'>,
+  subscription: Subscription,
+  full: readonly string[],
+): void {
   subscription.detach();
   subscription.fullMembers = full;
   subscription.attach((create) => pool.take(create, requireLeader, full));

@@ -1,10 +1,14 @@
 /**
  * Moves a watch stream to a nearer member. A stream may be at a far one because the distances were not measured yet
  * when it opened, or because the near one was down. It also leaves a member that lags behind the others.
+ *
+ * A member's *distance* is its round-trip time, which discovery measures (connection/members/). To move, the stream
+ * drops its link, and the next opening chooses a member as usual. Its watchers notice only a move that fails.
  */
 import type { Header } from '../../common/api/store-types.js';
 import { tokenToSend } from '../connection/login.js';
-import type { StreamState } from './stream-state.js';
+import type { ConnectionState } from '../connection/state.js';
+import type { StreamWatchers } from './stream-watchers.js';
 import type { Subscription } from './subscription.js';
 
 /** The least time between two moves. It doubles with each move, so that no stream keeps going back and forth. */
@@ -13,47 +17,81 @@ const PAUSE_MAX_MS = 600_000;
 /** After this long without a move, the pause starts over. */
 const PAUSE_RESET_MS = 2 * PAUSE_MAX_MS;
 
-/** Whether the stream should move now. Called at a heartbeat, when the watchers' positions are up to date. */
-export function hasNearerMember(stream: StreamState, header: Header): boolean {
-  const { member } = stream;
-  const { members, discovery, log, clock } = stream.connection;
-  const [first] = stream.accepted.values();
-  if (!discovery.seeksNearest || member === undefined || first === undefined || !stream.mayMove) return false;
+export class NearMember {
+  #mayMove = true;
+  #isMoving = false;
+  /** How often, and when last, the stream has moved. */
+  #moves = 0;
+  #moved_ms = -Infinity;
 
-  const now_ms = clock.now_ms();
-  const lags = members.noteProgress(member, header.raft_index, log.index, now_ms);
-  const nearestOthers = members.nearest(now_ms, [member]);
-  // The stream's member competes even if it is marked as silent: the heartbeat shows that it works.
-  const isAtNearest = !lags && members.distances.nearest([member, ...nearestOthers]).includes(member);
+  constructor(
+    private readonly connection: Pick<ConnectionState, 'members' | 'discovery' | 'log' | 'clock' | 'login'>,
+    private readonly watchers: Pick<StreamWatchers, 'all' | 'accepted'>,
+  ) {}
 
-  // The distances are measured again only where that could change the choice.
-  const areAllMeasured = members.names.every((name) => members.distances.has(name));
-  if (!isAtNearest || !areAllMeasured || discovery.isAtOtherServer) discovery.refresh(now_ms, first.principal);
+  /** The stream has left for a nearer member, and not all watchers have been created there yet. */
+  get isMoving(): boolean {
+    return this.#isMoving;
+  }
 
-  if (isAtNearest || nearestOthers.length === 0 || !members.distances.differ) return false;
-  return hasPauseEnded(stream, now_ms) && canResumeAll(stream);
-}
+  /** A stream may not move if it avoids a full member, or if NATS chooses its member. */
+  noteOpening(mayMove: boolean): void {
+    this.#mayMove = mayMove;
+  }
 
-function hasPauseEnded({ moves, moved_ms }: StreamState, now_ms: number): boolean {
-  const pause_ms = Math.min(PAUSE_MAX_MS, PAUSE_FIRST_MS * 2 ** (moves - 1));
-  return now_ms - moved_ms >= pause_ms;
-}
+  /**
+   * Called at a heartbeat, when the watchers' positions are up to date. Returns true if a move has begun: the stream
+   * must then drop its link.
+   */
+  considerMove(member: string | undefined, header: Header): boolean {
+    const { members, discovery, log, clock } = this.connection;
+    const [first] = this.watchers.accepted.values();
+    if (!discovery.seeksNearest || member === undefined || first === undefined || !this.#mayMove) return false;
 
-/**
- * Whether another member would accept every watcher. An open watcher keeps working after its token has expired, but
- * creating it again needs a valid one. So each must have no token, or the one that the client's login renews.
- */
-function canResumeAll({ connection, accepted, subscriptions }: StreamState): boolean {
-  const hasValidToken = ({ principal }: Subscription): boolean =>
-    tokenToSend(principal) === '' || principal === connection.login?.principal;
-  return accepted.size === subscriptions.size && [...accepted.values()].every(hasValidToken);
-}
+    const now_ms = clock.now_ms();
+    const lags = members.noteProgress(member, header.raft_index, log.index, now_ms);
+    const nearestOthers = members.nearest(now_ms, [member]);
+    // The stream's member competes even if it is marked as silent: the heartbeat shows that it works.
+    const isAtNearest = !lags && members.distances.nearest([member, ...nearestOthers]).includes(member);
+    if (!isAtNearest || this.#areDistancesInDoubt()) discovery.refresh(now_ms, first.principal);
 
-/** Drops the link, so that the stream opens anew. Its watchers report no disconnection unless the move fails. */
-export function moveNearer(stream: StreamState): void {
-  const now_ms = stream.connection.clock.now_ms();
-  stream.moves = now_ms - stream.moved_ms > PAUSE_RESET_MS ? 1 : stream.moves + 1;
-  stream.moved_ms = now_ms;
-  stream.isMoving = true;
-  stream.send({ type: 'lost' });
+    const hasBetterMember = !isAtNearest && nearestOthers.length > 0 && members.distances.differ;
+    if (!hasBetterMember || !this.#hasPauseEnded(now_ms) || !this.#canResumeAll()) return false;
+    this.#beginMove();
+    return true;
+  }
+
+  endMove(): void {
+    this.#isMoving = false;
+  }
+
+  #beginMove(): void {
+    const now_ms = this.connection.clock.now_ms();
+    this.#moves = now_ms - this.#moved_ms > PAUSE_RESET_MS ? 1 : this.#moves + 1;
+    this.#moved_ms = now_ms;
+    this.#isMoving = true;
+  }
+
+  /** A member was never measured, or the client has changed its NATS server since. */
+  #areDistancesInDoubt(): boolean {
+    const { members, discovery } = this.connection;
+    const areAllMeasured = members.names.every((name) => members.distances.has(name));
+    return !areAllMeasured || discovery.isAtOtherServer;
+  }
+
+  #hasPauseEnded(now_ms: number): boolean {
+    const pause_ms = Math.min(PAUSE_MAX_MS, PAUSE_FIRST_MS * 2 ** (this.#moves - 1));
+    return now_ms - this.#moved_ms >= pause_ms;
+  }
+
+  /**
+   * Whether another member would accept every watcher. An open watcher keeps working after its token has expired, but
+   * creating it again needs a valid one. So each must have no token, or the one that the client's login renews.
+   */
+  #canResumeAll(): boolean {
+    const { all, accepted } = this.watchers;
+    const hasValidToken = ({ principal }: Subscription): boolean =>
+      tokenToSend(principal) === '' || principal === this.connection.login?.principal;
+    return accepted.size === all.size && [...accepted.values()].every(hasValidToken);
+  }
 }

@@ -1,26 +1,45 @@
 /**
- * Ends the watchers of a stream if NATS passes on only one response for each request, so that no event could arrive.
+ * Finds out that NATS passes on only one response for each request, so that no event could arrive on a stream.
  * connection/checks/one-response.ts names such set-ups. The sign is a first message that no second one follows.
  */
-import { oneResponseError } from '../../common/api/one-response.js';
 import { passesOneResponse } from '../../transport/wire/probe.js';
-import { endAll } from './protocol.js';
-import type { StreamState } from './stream-state.js';
+import type { ConnectionState } from '../connection/state.js';
+import type { MemberLink } from './member-link.js';
 
 /** A member sends a second message right behind the first. If none has come after this time, NATS is tested. */
 const SECOND_MESSAGE_MS = 200;
 
-/** Runs a few times a second while the stream is open, and tests each opening once at most. */
-export async function checkSecondMessage(stream: StreamState, now_ms: number): Promise<void> {
-  const { connection, link, unprovenSubject } = stream;
-  const hasOnlyFirstMessage = unprovenSubject !== null && stream.session !== null;
-  if (!hasOnlyFirstMessage || now_ms - stream.received_ms < SECOND_MESSAGE_MS) return;
-  stream.unprovenSubject = null;
-  const isLimited = await passesOneResponse(connection.link, unprovenSubject);
-  if (!isLimited) return;
-  connection.watchResponseLimit.noteFound(connection.clock.now_ms());
-  // The stream may have moved to another member during the test.
-  if (stream.link === link) rejectWatchers(stream);
-}
+export class SecondMessageCheck {
+  /** The subject of the opening request, until a second message has come or NATS is tested. */
+  #unprovenSubject: string | null = null;
 
-export const rejectWatchers = (stream: StreamState): void => endAll(stream, oneResponseError('a watch'));
+  constructor(
+    private readonly connection: Pick<ConnectionState, 'link' | 'watchResponseLimit' | 'clock'>,
+    private readonly link: Pick<MemberLink, 'current' | 'session' | 'received_ms'>,
+    private readonly onLimited: () => void,
+  ) {}
+
+  noteOpening(subject: string): void {
+    this.#unprovenSubject = subject;
+  }
+
+  /** A second message has come, or the link is gone. */
+  cancel(): void {
+    this.#unprovenSubject = null;
+  }
+
+  /** Runs a few times a second while the stream is open, and tests each opening once at most. */
+  async run(now_ms: number): Promise<void> {
+    const { connection, link } = this;
+    const tested = link.current;
+    const subject = this.#unprovenSubject;
+    const hasOnlyFirstMessage = subject !== null && link.session !== null;
+    if (!hasOnlyFirstMessage || now_ms - link.received_ms < SECOND_MESSAGE_MS) return;
+    this.#unprovenSubject = null;
+    const isLimited = await passesOneResponse(connection.link, subject);
+    if (!isLimited) return;
+    connection.watchResponseLimit.noteFound(connection.clock.now_ms());
+    // The stream may have moved to another member during the test.
+    if (link.current === tested) this.onLimited();
+  }
+}

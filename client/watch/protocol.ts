@@ -12,11 +12,11 @@
  * - Messages are handled once and in order. A lost one is not requested again: the stream drops the link, and creates
  *   each watcher anew from its position. So a member keeps nothing that a client needs to resume.
  * - A position advances only by whole revisions and progress marks, and only while the member has accepted the watcher.
- * - A message from another timeline waits until the history is checked (connection/timelines.ts).
+ * - A message from another timeline waits until the history is checked (history-gate.ts).
  * - No message of one link is delivered on the next. A listener that cancels the last watcher drops the link at once,
  *   and one that then creates a watcher opens a new link, all before the listener returns. The rest of the old message
- *   would then mark or acknowledge the wrong link. This is why `stream.link` is compared again between the responses of
- *   a message, before its heartbeat is judged, and in each callback of a link. `loseMember` does not compare it:
+ *   would then mark or acknowledge the wrong link. This is why `link.current` is compared again between the responses
+ *   of a message, before its heartbeat is judged, and in each callback of a link. `loseMember` does not compare it:
  *   losing the new link too costs a pause, but no event.
  *
  * Example: a watcher has revision 40. Message 8 has the first fragment of revision 41, and message 9 with the rest is
@@ -44,111 +44,70 @@ import { decodeWatchMessage } from '../../transport/wire/watch-responses.js';
 import { followReplacement } from '../connection/lost-history.js';
 import { isForeign } from '../connection/retry-policy.js';
 import type { WatchSession } from '../connection/server-options.js';
+import type { ConnectionState } from '../connection/state.js';
 import { errorFor, tokenToSend } from '../connection/login.js';
 import { isLimitedForNow } from '../connection/wait.js';
 import { handleFullMember, retryWaiting } from './full-member.js';
-import { hasNearerMember, moveNearer } from './near-member.js';
+import type { HistoryGate } from './history-gate.js';
 import type { StreamState } from './stream-state.js';
+import type { StreamWatchers } from './stream-watchers.js';
 import { SharedResponse, type Subscription } from './subscription.js';
 import { writeOrigins } from '../../transport/wire/origins.js';
 import { headerNames } from '../../transport/wire/codec.js';
 import { CompactedWatchError } from './watcher.js';
 
-/** How long a watcher that requires a leader waits for one. */
-const LEADERLESS_MS = 5_000;
-/** Watchers resume this many at a time. A flood would delay the member's heartbeats, so clients would start over. */
-const RESUMING_MAX = 512;
-
-/** Returns false if the request was not sent, as when the stream has no member. */
-export const sendRequest = (stream: StreamState, request: WatchRequest, principal = ANONYMOUS): boolean =>
-  stream.session?.send(request, principal) ?? false;
-
 export function sendCreate(stream: StreamState, subscription: Subscription): void {
-  if (subscription.wasAccepted && stream.creating.size >= RESUMING_MAX) {
-    stream.unsent.add(subscription);
-    return;
-  }
-  const sent = sendRequest(stream, { type: 'create', create: subscription.request() }, subscription.principal);
-  if (sent) stream.creating.set(subscription.id, { subscription, sent_ms: stream.connection.clock.now_ms() });
+  const { watchers, link } = stream;
+  if (watchers.deferIfBusy(subscription)) return;
+  const sent = link.send({ type: 'create', create: subscription.request() }, subscription.principal);
+  if (sent) watchers.noteCreateSent(subscription);
   // A lost connection is reported separately. Any other failure means that the request is too large.
   else if (stream.connection.link.connected) subscription.end(errorOf('RequestTooLarge'));
 }
 
 function resumeUnsent(stream: StreamState): void {
-  for (const subscription of stream.unsent) {
-    if (stream.creating.size >= RESUMING_MAX) return;
-    stream.unsent.delete(subscription);
-    sendCreate(stream, subscription);
-  }
+  const { watchers } = stream;
+  for (let next = watchers.takeUnsent(); next !== undefined; next = watchers.takeUnsent()) sendCreate(stream, next);
 }
 
 /** [safety] Each watcher resumes after its last whole revision or progress mark. Fragments of the next are dropped. */
 export function loseMember(stream: StreamState, reason: string): void {
-  const { connection, member } = stream;
+  const { connection, watchers, nearMember } = stream;
+  const { member } = stream.link;
   const now = connection.clock.now_ms();
   if (member !== undefined) connection.members.markSilent(member, now);
-  const affected = stream.isMoving ? stream.subscriptions : stream.accepted;
-  stream.isMoving = false;
+  const affected = nearMember.isMoving ? watchers.all : watchers.accepted;
+  nearMember.endMove();
   for (const subscription of [...affected.values()]) if (subscription.wasAccepted) subscription.disconnected(reason);
   stream.send({ type: 'lost' });
-  if (stream.requireLeader && now - stream.leader_seen_ms > LEADERLESS_MS) endAll(stream, errorOf('NoLeader'));
+  if (stream.requireLeader && stream.leader.hasWaitedTooLong(now)) endAll(watchers, errorOf('NoLeader'));
 }
 
-export function endAll(stream: StreamState, error: QuorateError | null): void {
-  for (const subscription of [...stream.subscriptions.values()]) subscription.end(error);
-}
-
-/** Tells the previous member to drop its watchers. Without a connection, the next opening tries again. */
-export function endAbandoned(stream: StreamState): void {
-  const isSent = stream.abandoned?.send({ type: 'end' }, ANONYMOUS);
-  if (isSent) stream.abandoned = null;
-}
-
-/** Drops the link, and all that belongs to it. The subscriptions stay. */
-export function detach(stream: StreamState): void {
-  stream.abandoned = stream.session ?? stream.abandoned;
-  endAbandoned(stream);
-  stream.link?.close();
-  stream.leaderWait.request?.close();
-  stream.leaderWait.renew_ms = 0;
-  stream.link = null;
-  stream.session = null;
-  stream.unprovenSubject = null;
-  stream.creating.clear();
-  stream.accepted.clear();
-  stream.unsent.clear();
-  stream.waiting.clear();
-  stream.paused.clear();
-  stream.unacknowledged_bytes = 0;
-  stream.unchecked = [];
-  stream.lastHeartbeat = null;
-  stream.delayedHeartbeats = 0;
+export function endAll(watchers: StreamWatchers, error: QuorateError | null): void {
+  for (const subscription of [...watchers.all.values()]) subscription.end(error);
 }
 
 /* ---- messages from the member ----------------------------------------------------------------------------------- */
 
 /** Codes of errors about the watcher itself, which every member would give. */
 const FINAL_CODES: ReadonlySet<string> = new Set(['InvalidArgument', 'PermissionDenied', 'Unauthenticated']);
-/** Messages are acknowledged after this many bytes, and on every heartbeat. */
-const ACKNOWLEDGE_BYTES = 1024 * 1024;
-/** After this many consecutive heartbeats without a leader, the stream tries another member. */
-const LEADERLESS_MAX = 2;
 
 /** Handles a message that came over NATS. */
 export function receiveEncoded(stream: StreamState, { reply, body, headers }: LinkMessage): void {
-  const { session } = stream;
-  if (session !== null) stream.unprovenSubject = null;
+  const { connection, link } = stream;
+  const { session } = link;
+  if (session !== null) stream.secondMessage.cancel();
   // [safety] An opening request delivered twice creates two streams, each with its own numbering: use only one.
   if (reply !== undefined && session !== null && reply !== session.subject) {
-    sessionAt(stream, reply).send({ type: 'end' }, ANONYMOUS);
+    sessionAt(connection, reply).send({ type: 'end' }, ANONYMOUS);
     return;
   }
   // A flow-control mark (not a progress mark) is sent back, to show the member that all earlier messages have arrived.
   const mark = headers.get(headerNames.mark);
   if (mark !== undefined && reply !== undefined) {
-    stream.connection.link.publish(reply, body, new Map([[headerNames.mark, mark]]));
-    if (session !== null) stream.received_ms = stream.connection.clock.now_ms();
-    if (headers.has(headerNames.delayed)) stream.delayedHeartbeats++;
+    connection.link.publish(reply, body, new Map([[headerNames.mark, mark]]));
+    if (session !== null) link.noteReceived(connection.clock.now_ms());
+    if (headers.has(headerNames.delayed)) link.noteDelayedHeartbeat();
     return;
   }
   let message: WatchMessage;
@@ -159,11 +118,11 @@ export function receiveEncoded(stream: StreamState, { reply, body, headers }: Li
     if (headers.has(headerNames.error)) handleRejectedOpening(stream, error);
     return;
   }
-  const sender = session ?? (reply === undefined ? null : sessionAt(stream, reply));
+  const sender = session ?? (reply === undefined ? null : sessionAt(connection, reply));
   receive(stream, message, body.length, sender);
 }
 
-const sessionAt = ({ connection }: StreamState, subject: string): WatchSession => ({
+const sessionAt = (connection: Pick<ConnectionState, 'link'>, subject: string): WatchSession => ({
   subject,
   member: memberOfWatch(subject),
   send: (request, principal) => {
@@ -180,78 +139,43 @@ function headersOf(request: WatchRequest): ReadonlyMap<string, string> | undefin
 
 /** Handles a message from NATS or from the local member. */
 export function receive(stream: StreamState, message: WatchMessage, bytes: number, session: WatchSession | null): void {
-  stream.received_ms = stream.connection.clock.now_ms();
+  const { link, gate, nearMember } = stream;
+  link.noteReceived(stream.connection.clock.now_ms());
   if (message.ended !== '') return loseMember(stream, message.ended);
-  if (message.heartbeat !== null) stream.delayedHeartbeats = Math.max(0, stream.delayedHeartbeats - 1);
-  const expected = stream.number + (message.heartbeat === null ? 1 : 0);
+  const order = link.advance(message);
   // [safety] A message that is delivered again is not handled again.
-  if (message.number < expected) return;
+  if (order === 'repeated') return;
   // [safety] A gap in the numbers is a lost response. It is not requested again: the stream resumes at another member.
-  if (message.number > expected) return loseMember(stream, 'a watch response was lost');
-  stream.number = message.number;
-  stream.term = message.header.raft_term;
-  const { link } = stream;
-  if (stream.session === null && session !== null) handleOpened(stream, session, message.header);
-  if (stream.link !== link) return;
-  if (message.heartbeat !== null) stream.lastHeartbeat = message;
-  stream.unchecked.push({ message, bytes });
-  deliverChecked(stream);
-  if (stream.link !== link) return;
+  if (order === 'gap') return loseMember(stream, 'a watch response was lost');
+  const { current } = link;
+  if (link.session === null && session !== null) handleOpened(stream, session, message.header);
+  if (link.current !== current) return;
+  gate.pass(message, bytes);
+  if (link.current !== current) return;
   // This includes heartbeats that wait for the history check, because that check needs a leader.
   if (message.heartbeat !== null) noteLeader(stream, message.heartbeat.leader);
-  if (stream.link !== link) return;
-  if (isAtRest(stream, message) && hasNearerMember(stream, message.header)) moveNearer(stream);
+  if (link.current !== current) return;
+  if (!isAtRest(gate, message)) return;
+  const isLeaving = nearMember.considerMove(link.member, message.header);
+  if (isLeaving) stream.send({ type: 'lost' });
 }
 
 /** The message is a heartbeat that has brought every watcher up to date. */
-const isAtRest = ({ unchecked }: StreamState, { heartbeat }: WatchMessage): boolean =>
-  heartbeat?.leader === true && heartbeat.behind.length === 0 && unchecked.length === 0;
+const isAtRest = (gate: HistoryGate, { heartbeat }: WatchMessage): boolean =>
+  heartbeat?.leader === true && heartbeat.behind.length === 0 && !gate.isHolding;
 
-/** [safety] A message from another timeline waits until that timeline is known to continue the client's history. */
-function deliverChecked(stream: StreamState): void {
-  const { history } = stream.connection;
-  // `detach` replaces the list, so the loop ends with the link.
-  for (let next = stream.unchecked[0]; next !== undefined; next = stream.unchecked[0]) {
-    if (!history.accepts(next.message.header) && !mayPassUnchecked(stream, next.message)) return awaitCheck(stream);
-    stream.unchecked.shift();
-    deliver(stream, next.message, next.bytes);
-  }
-}
-
-/**
- * A replica that is cut off cannot respond to a check, and its watchers must go on. A later check may end them.
- * [safety] The replica may have been reset, and have copied another history. So events pass only if its last heartbeat
- * lists a position that includes what the client has seen. A replica of 0.4.0 or earlier lists none, and is trusted.
- */
-function mayPassUnchecked({ connection, lastHeartbeat }: StreamState, message: WatchMessage): boolean {
-  if (connection.replica === undefined || lastHeartbeat?.heartbeat?.leader !== false) return false;
-  if (message.responses.every(({ events }) => events.length === 0)) return true;
-  const { positions } = lastHeartbeat.heartbeat;
-  const isOfReplicaTimeline = message.header.timeline === lastHeartbeat.header.timeline;
-  if (positions === undefined) return isOfReplicaTimeline;
-  const replicaHas = ({ timeline, revision }: Pick<Header, 'timeline' | 'revision'>): boolean =>
-    positions.some((each) => each.timeline === timeline && each.revision >= revision);
-  return replicaHas(connection.history.furthest) && (isOfReplicaTimeline || replicaHas(message.header));
-}
-
-/** If the history check fails, the member's next heartbeat starts a new one. */
-function awaitCheck(stream: StreamState): void {
-  const { check } = stream.connection.history;
-  if (check === stream.awaitedCheck) return;
-  stream.awaitedCheck = check;
-  void check?.then(() => deliverChecked(stream));
-}
-
-function deliver(stream: StreamState, message: WatchMessage, bytes: number): void {
+/** Handles a message that has passed the history gate. */
+export function deliver(stream: StreamState, message: WatchMessage, bytes: number): void {
   const { link } = stream;
+  const { current } = link;
   for (const response of message.responses) {
     receiveResponse(stream, message, response);
-    if (stream.link !== link) return;
+    if (link.current !== current) return;
   }
   resumeUnsent(stream);
-  stream.unacknowledged_bytes += bytes;
+  link.noteDelivered(bytes);
   if (message.heartbeat !== null) receiveHeartbeat(stream, message, message.heartbeat);
-  else if (stream.unacknowledged_bytes >= ACKNOWLEDGE_BYTES) acknowledge(stream);
+  else link.acknowledgeIfMany();
 }
 
 /**
@@ -264,27 +188,26 @@ export function handleRejectedOpening(stream: StreamState, error: unknown): void
     if (isReplaced) return;
   }
   const isFinal = error instanceof QuorateError && FINAL_CODES.has(error.code);
-  const [first] = stream.creating.values();
-  if (isFinal) first?.subscription.end(error);
+  if (isFinal) stream.watchers.oldestCreating?.end(error);
   loseMember(stream, messageOf(error));
 }
 
 function handleOpened(stream: StreamState, session: WatchSession, header: Header): void {
   stream.connection.history.noteStreamOpened(header);
-  stream.session = session;
-  stream.failures = 0;
-  stream.leaderlessHeartbeats = 0;
-  stream.member = session.member;
+  stream.link.noteOpened(session);
+  stream.timeouts.noteOpened();
+  stream.leader.noteNewMember();
   stream.send({ type: 'opened' });
 }
 
 function receiveResponse(stream: StreamState, { header }: WatchMessage, response: WatchResponse): void {
   if (response.created || response.asked_id !== 0) return receiveCreated(stream, header, response);
+  const { accepted } = stream.watchers;
   const shared = new SharedResponse(header, response);
   for (const id of response.watch_ids) {
     // A negative id stands for all watchers, in the response to a progress request.
-    if (id < 0) return markAll(stream, header, response.revision, [], true);
-    const subscription = stream.accepted.get(id);
+    if (id < 0) return markAll(accepted, header, response.revision, [], true);
+    const subscription = accepted.get(id);
     if (subscription === undefined) continue;
     if (response.canceled) handleCancel(stream, subscription, response);
     else subscription.response(shared);
@@ -296,36 +219,33 @@ function receiveCreated(stream: StreamState, header: Header, response: WatchResp
   // [safety] Matched by id, so a watcher takes neither another's response nor the rejection of a duplicate request.
   const [given = NO_WATCH_ID] = response.watch_ids;
   const id = given === NO_WATCH_ID ? response.asked_id : given;
-  const subscription = stream.creating.get(id)?.subscription;
-  const [oldest] = stream.creating.keys();
-  if (id === oldest) stream.responded_ms = stream.connection.clock.now_ms();
-  stream.creating.delete(id);
+  const { watchers, link } = stream;
+  const subscription = watchers.noteCreateResponse(id);
   if (subscription === undefined) return;
   // The watcher has left the stream while it was being created.
-  if (stream.subscriptions.get(id) !== subscription) {
-    sendRequest(stream, { type: 'cancel', watch_id: id });
+  if (watchers.all.get(id) !== subscription) {
+    link.send({ type: 'cancel', watch_id: id });
     return;
   }
   if (response.canceled) return handleCancel(stream, subscription, response);
   if (subscription.isExpired) return subscription.end(new CompactedWatchError(response.revision));
-  stream.accepted.set(id, subscription);
+  watchers.noteAccepted(id, subscription);
   const wasRejected = subscription.fullMembers !== null;
   subscription.created(header, response.revision);
-  subscription.connected(stream.member ?? '');
+  subscription.connected(link.member ?? '');
   if (wasRejected) stream.pool.noteFreeMemory();
 }
 
 /** Gives every accepted watcher a progress mark at `revision`, except those whose ids are in `behind`. */
 function markAll(
-  stream: StreamState,
+  accepted: ReadonlyMap<number, Subscription>,
   header: Header,
   revision: number,
   behind: readonly number[],
   requested: boolean,
 ): void {
   const lagging = new Set(behind);
-  for (const [id, subscription] of stream.accepted)
-    if (!lagging.has(id)) subscription.mark(header, revision, requested);
+  for (const [id, subscription] of accepted) if (!lagging.has(id)) subscription.mark(header, revision, requested);
 }
 
 function receiveHeartbeat(
@@ -333,11 +253,12 @@ function receiveHeartbeat(
   { header }: WatchMessage,
   heartbeat: NonNullable<WatchMessage['heartbeat']>,
 ): void {
+  const { watchers, link, nearMember } = stream;
   // A member responds to a request for progress only when no watcher of the stream is behind, and a limit may hold one
   // back for long. Until then the heartbeat stands in for that response.
-  markAll(stream, header, header.revision, heartbeat.behind, heartbeat.behind.length > 0);
-  if (stream.unacknowledged_bytes > 0) acknowledge(stream);
-  if (stream.creating.size === 0) stream.isMoving = false;
+  markAll(watchers.accepted, header, header.revision, heartbeat.behind, heartbeat.behind.length > 0);
+  link.acknowledge();
+  if (watchers.oldestCreating === undefined) nearMember.endMove();
   retryWaiting(stream, 1);
 }
 
@@ -347,22 +268,16 @@ function receiveHeartbeat(
  */
 function noteLeader(stream: StreamState, hasLeader: boolean): void {
   const { localMember, members, replica } = stream.connection;
+  const { watchers, link, leader } = stream;
   if (replica !== undefined && !stream.requireLeader)
-    return stream.accepted.forEach((subscription) => subscription.noteReplica(replica, !hasLeader));
-  stream.leaderlessHeartbeats = hasLeader ? 0 : stream.leaderlessHeartbeats + 1;
-  if (hasLeader) stream.leader_seen_ms = stream.received_ms;
-  if (stream.leaderlessHeartbeats >= LEADERLESS_MAX) return loseMember(stream, 'the member has no leader');
-  const isOverNats = Boolean(stream.session?.subject);
-  if (isOverNats && localMember?.isReady() && !members.isSilent(localMember.name, stream.received_ms)) {
+    return watchers.accepted.forEach((subscription) => subscription.noteReplica(replica, !hasLeader));
+  leader.noteHeartbeat(hasLeader, link.received_ms);
+  if (leader.isMemberLeaderless) return loseMember(stream, 'the member has no leader');
+  if (link.isOpenOverNats && localMember?.isReady() && !members.isSilent(localMember.name, link.received_ms)) {
     // Without its name, the member that the stream leaves is not marked as silent.
-    stream.member = undefined;
+    link.forgetMember();
     loseMember(stream, 'switching back to the local member');
   }
-}
-
-function acknowledge(stream: StreamState): void {
-  stream.unacknowledged_bytes = 0;
-  sendRequest(stream, { type: 'acknowledge', number: stream.number });
 }
 
 /* ---- watchers that a member has rejected or cancelled ------------------------------------------------------------ */
@@ -372,20 +287,21 @@ const RETRY_MS = 200;
 
 /** The watcher ends, or is created again after a login, after a pause or at another member. */
 function handleCancel(stream: StreamState, subscription: Subscription, response: WatchResponse): void {
-  const { connection, session } = stream;
+  const { connection, watchers, link, nearMember } = stream;
+  const { session } = link;
   const { id, principal } = subscription;
-  stream.accepted.delete(id);
-  const wasMovedByClient = subscription.wasAccepted && (stream.isMoving || subscription.fullMembers !== null);
+  watchers.noteCanceled(id);
+  const wasMovedByClient = subscription.wasAccepted && (nearMember.isMoving || subscription.fullMembers !== null);
   // A limit on watchers must not end one that the client itself has moved, so it counts as a full member there.
   const isMemberFull =
     isNoMemoryForWatcher(response.cancel_reason) || (wasMovedByClient && isLimitedForNow(errorIn(response)));
   if (isMemberFull) {
-    if (wasMovedByClient && stream.isMoving) subscription.disconnected(response.cancel_reason);
+    if (wasMovedByClient && nearMember.isMoving) subscription.disconnected(response.cancel_reason);
     return handleFullMember(stream, subscription);
   }
   const createAgain = (): void => {
     // A stream that has moved to another member has created all its watchers there.
-    if (stream.session === session && stream.subscriptions.get(id) === subscription) sendCreate(stream, subscription);
+    if (link.session === session && watchers.all.get(id) === subscription) sendCreate(stream, subscription);
   };
   const error = errorFor(principal, errorIn(response));
   // A replica could not pass the watcher on to the cluster.
