@@ -1,7 +1,8 @@
 /**
  * Counts what watchers cost: in the traffic statistics that `quoratectl top` shows, and against their rate limits. The
  * statistics are sampled. A *weight* is the number of cases that a sampled one stands for, and 0 if it is skipped
- * (shared/services/traffic-counter.ts).
+ * (shared/services/traffic-counter.ts). A *source* is the client, user and key that a cost is counted for, and its
+ * *load* holds the sums.
  */
 import { eventsCost, KEY_COST_BYTES } from '../../common/api/cost.js';
 import type { Principal } from '../../common/api/principal.js';
@@ -49,15 +50,17 @@ export class WatchTraffic {
     this.charge(session, sent);
   }
 
-  /**
-   * Charges the events to rates and statistics. The keys of an initial state come here directly: they are no events.
-   */
-  charge(session: Session, { watch_ids, events }: SentEvents): void {
-    const { counter, rates } = this;
-    if (rates.limitsWatchers) {
-      const receivers = watch_ids.flatMap((id) => session.watchers.get(id) ?? []);
-      rates.chargeEvents(receivers, events);
+  /** Charges rates and statistics, but does not add to `eventsSent`. That suits the keys of an initial state. */
+  charge(session: Session, sent: SentEvents): void {
+    if (this.rates.limitsWatchers) {
+      const receivers = sent.watch_ids.flatMap((id) => session.watchers.get(id) ?? []);
+      this.rates.chargeEvents(receivers, sent.events);
     }
+    this.#sampleReceivers(session, sent);
+  }
+
+  #sampleReceivers(session: Session, { watch_ids, events }: SentEvents): void {
+    const { counter } = this;
     const bytes = eventsBytes(events);
     const weight = bytes === 0 ? 0 : counter.sample(bytes * watch_ids.length);
     if (weight === 0) return;
@@ -74,19 +77,21 @@ export class WatchTraffic {
   }
 
   /**
-   * Counts the bytes that a read scanned but did not send. Rate limits count only the watcher's own keys, and only for
-   * history from before it was created. Otherwise other teams' writes could keep it from catching up.
+   * Counts what a group's catch-up read has scanned in the store, beyond the events that it `sent`. The statistics get
+   * all of that. Rate limits get only changes of the watched keys, and only those from before the watcher was created.
+   * Otherwise other teams' writes could keep it from catching up.
    */
-  countUnsent({ watchers, next, tally }: Group, sent: readonly WatchEvent[]): void {
+  countUnsent({ watchers, next: readFrom, tally }: Group, sent: readonly WatchEvent[]): void {
     const { counter, rates } = this;
-    // `examined_bytes` are changes of the watched keys, and `skipped_bytes` those of other keys.
-    const watched_bytes = Math.max(0, tally.examined_bytes - eventsCost(sent));
-    const bytes = watched_bytes + tally.skipped_bytes;
+    const { examined_bytes: watched_keys_bytes, skipped_bytes: other_keys_bytes } = tally;
+    const unsent_bytes = Math.max(0, watched_keys_bytes - eventsCost(sent));
+    const bytes = unsent_bytes + other_keys_bytes;
     if (bytes === 0) return;
     for (const watcher of watchers) {
-      const isReadingPast = watcher.initial !== null || next <= watcher.created_revision;
-      if (isReadingPast) rates.chargeUnsent(watcher, watched_bytes / watchers.length);
+      const readsBeforeCreation = watcher.initial !== null || readFrom <= watcher.created_revision;
+      if (readsBeforeCreation) rates.chargeUnsent(watcher, unsent_bytes / watchers.length);
     }
+    // The group shares one read, so the statistics count it once, for its first watcher.
     const [first] = watchers;
     const weight = counter.sample(bytes);
     if (first !== undefined && weight > 0) counter.loadOf(sourceOfWatcher(first)).bytes_scanned += weight * bytes;

@@ -17,7 +17,7 @@ import { canceledError, needsPolling, pause, POLL_MS, retryUntilDone, withinLimi
 import type { Bytes, Client, GetResponse, KeyValue } from '../types.js';
 import type { EventCause, Watcher, WatchResponse } from '../watch-types.js';
 import { all, type Decode, type Decoded, decodeEntry, isInvalid, keyText } from './codec.js';
-import { type Changes, type Page, PagedCopy } from './paged-copy.js';
+import { type Changes, type CopyEnds, type Page, PagedCopy, type PageRequest } from './paged-copy.js';
 import { getAfter } from './values.js';
 
 export interface MirrorOptions<T> {
@@ -66,7 +66,7 @@ interface CopiedValue<T> {
 interface Copy<T> {
   readonly values: Map<string, CopiedValue<T>>;
   bytes: number;
-  /** The cluster that the copy was read from. It is set to 0 when that cluster has lost the copy's history. */
+  /** The cluster that the copy was read from. NO_CLUSTER once that cluster has lost the copy's history. */
   clusterId: bigint;
   /** The generation of the client's history (`historyOf`) when the first page had been read. */
   history: number;
@@ -75,7 +75,10 @@ interface Copy<T> {
 /** The pause before a member that is behind is asked for its progress again. */
 const BEHIND_MS = 5;
 
-const emptyCopy = <T>(): Copy<T> => ({ values: new Map(), bytes: 0, clusterId: 0n, history: 0 });
+/** No cluster has this id, so the next copy counts as one of a new history. */
+const NO_CLUSTER = 0n;
+
+const emptyCopy = <T>(): Copy<T> => ({ values: new Map(), bytes: 0, clusterId: NO_CLUSTER, history: 0 });
 
 const isSameHistory = <T>(a: Copy<T>, b: Copy<T>): boolean => a.clusterId === b.clusterId && a.history === b.history;
 
@@ -101,8 +104,8 @@ export async function* mirror<T>(client: Client, options: MirrorOptions<T>): Asy
         if (created !== undefined && created.clusterId !== copy.clusterId) continue;
         for await (const response of watcher) yield await applyResponse(copy, response, options);
       } catch (error) {
-        // After each of these three errors, the loop reads again.
-        if (isForeign(error)) copy.clusterId = 0n;
+        // The loop reads again after a lost history, at a limit on watchers, and after a compaction.
+        if (isForeign(error)) copy.clusterId = NO_CLUSTER;
         else if (needsPolling(error)) await pause(clockOf(client), POLL_MS, signal);
         else if (!isCompacted(error)) throw error;
       } finally {
@@ -117,7 +120,7 @@ export async function* mirror<T>(client: Client, options: MirrorOptions<T>): Asy
 
 const revisionOf = <T>(decoded: Decoded<T>): number => (isInvalid(decoded) ? decoded.revision : decoded.modRevision);
 
-/** Reads a new copy in pages, and returns it with its revision. Values that `known` has are not decoded again. */
+/** Reads a new copy in pages, and returns it with its revision. */
 async function readAll<T>(
   client: Client,
   options: MirrorOptions<T>,
@@ -125,47 +128,82 @@ async function readAll<T>(
   signal: AbortSignal,
   failsFast: boolean,
 ): Promise<{ readonly found: Copy<T>; readonly revision: number }> {
-  const { key, prefix, decode, checkSize } = options;
-  const clock = clockOf(client);
-  let found = emptyCopy<T>();
-  let pagedKeys = 0;
-  const send = (get: () => Promise<GetResponse>) => (failsFast ? get() : retryUntilDone(clock, signal, get));
-  const decodeIfChanged = (kv: KeyValue) => {
-    const earlier = isSameHistory(known, found) ? known.values.get(keyText(kv.key))?.decoded : undefined;
-    const isUnchanged = earlier !== undefined && revisionOf(earlier) === kv.modRevision;
-    return isUnchanged ? earlier : decodeEntry(decode, kv);
-  };
-  const reader = new PagedCopy<GetResponse & Page>(clock, {
-    readPage: async ({ after, ...request }) => {
-      const page = await send(() =>
-        prefix ? getAfter(client.kv, key, after, { ...request, signal }) : client.kv.get(key, { signal }),
-      );
-      // All pages must be of one history. The error makes the reader start over.
-      if (after === undefined) found.history = historyOf(client);
-      else if (found.history !== historyOf(client)) throw errorOf('ClusterIDMismatch');
-      return { ...page, clusterId: page.header.clusterId, revision: page.header.revision };
-    },
-    storePage: async ({ kvs, count, clusterId }) => {
-      found.clusterId = clusterId;
-      const page_bytes = kvs.reduce((sum, kv) => sum + pairBytes(kv), 0);
-      // `count` is the number of keys from this page on, so too large a prefix fails at its first page.
-      checkSize?.(pagedKeys + count, found.bytes + page_bytes);
-      pagedKeys += kvs.length;
-      const values = await all(kvs.map(decodeIfChanged));
-      for (const [at, decoded] of values.entries()) store(found, kvs[at] as KeyValue, decoded);
-    },
-    latest: async () => {
-      const { header } = await send(() => client.kv.get(key, { prefix, countOnly: true, signal }));
-      return header.revision;
-    },
-    watchAfter: (revision) => watchDuringRead(client, options, found, revision, signal),
-    startOver: () => {
-      found = emptyCopy();
-      pagedKeys = 0;
-    },
-  });
+  const builder = new CopyBuilder(client, options, known, signal, failsFast);
+  const reader = new PagedCopy(clockOf(client), builder);
   const revision = await withinLimits(client, () => reader.run(signal), { signal }).finally(() => reader.close());
-  return { found, revision };
+  return { found: builder.copy, revision };
+}
+
+/** Reads and stores the pages of a new copy, as paged-copy.ts asks for them. */
+class CopyBuilder<T> implements CopyEnds<GetResponse & Page> {
+  #copy = emptyCopy<T>();
+  /** The number of keys in the pages so far. */
+  #pagedKeys = 0;
+
+  constructor(
+    private readonly client: Client,
+    private readonly options: MirrorOptions<T>,
+    /** The previous copy. Its values are not decoded again. */
+    private readonly known: Copy<T>,
+    private readonly signal: AbortSignal,
+    private readonly failsFast: boolean,
+  ) {}
+
+  get copy(): Copy<T> {
+    return this.#copy;
+  }
+
+  async readPage({ after, ...request }: PageRequest): Promise<GetResponse & Page> {
+    const { client, signal } = this;
+    const { key, prefix } = this.options;
+    const page = await this.#send(() =>
+      prefix ? getAfter(client.kv, key, after, { ...request, signal }) : client.kv.get(key, { signal }),
+    );
+    // All pages must be of one history. The error makes the reader start over.
+    const isFirstPage = after === undefined;
+    if (isFirstPage) this.#copy.history = historyOf(client);
+    else if (this.#copy.history !== historyOf(client)) throw errorOf('ClusterIDMismatch');
+    return { ...page, clusterId: page.header.clusterId, revision: page.header.revision };
+  }
+
+  async storePage({ kvs, count, clusterId }: GetResponse & Page): Promise<void> {
+    this.#copy.clusterId = clusterId;
+    const page_bytes = kvs.reduce((sum, kv) => sum + pairBytes(kv), 0);
+    // `count` is the number of keys from this page on, so too large a prefix fails at its first page.
+    const { checkSize } = this.options;
+    checkSize?.(this.#pagedKeys + count, this.#copy.bytes + page_bytes);
+    this.#pagedKeys += kvs.length;
+    const values = await all(kvs.map((kv) => this.#decodeIfChanged(kv)));
+    for (const [at, decoded] of values.entries()) store(this.#copy, kvs[at] as KeyValue, decoded);
+  }
+
+  async latest(): Promise<number> {
+    const { key, prefix } = this.options;
+    const { header } = await this.#send(() =>
+      this.client.kv.get(key, { prefix, countOnly: true, signal: this.signal }),
+    );
+    return header.revision;
+  }
+
+  watchAfter(revision: number): Changes {
+    return watchDuringRead(this.client, this.options, this.#copy, revision, this.signal);
+  }
+
+  startOver(): void {
+    this.#copy = emptyCopy();
+    this.#pagedKeys = 0;
+  }
+
+  #send(get: () => Promise<GetResponse>): Promise<GetResponse> {
+    return this.failsFast ? get() : retryUntilDone(clockOf(this.client), this.signal, get);
+  }
+
+  #decodeIfChanged(kv: KeyValue): Decoded<T> | Promise<Decoded<T>> {
+    const { known } = this;
+    const earlier = isSameHistory(known, this.#copy) ? known.values.get(keyText(kv.key))?.decoded : undefined;
+    const isUnchanged = earlier !== undefined && revisionOf(earlier) === kv.modRevision;
+    return isUnchanged ? earlier : decodeEntry(this.options.decode, kv);
+  }
 }
 
 /** Applies the changes to a copy whose pages are still being read, so that they can move on to a newer revision. */
@@ -204,7 +242,7 @@ function store<T>(copy: Copy<T>, kv: KeyValue, decoded: Decoded<T> | undefined):
   return before?.decoded;
 }
 
-/** The changes that lead from `old` to `found`. An unchanged value is the same object in both: see `readAll`. */
+/** The changes that lead from `old` to `found`. An unchanged value is the same object in both: see `CopyBuilder`. */
 function differences<T>(old: Copy<T>, found: Copy<T>, revision: number): readonly Change<T>[] {
   const changes: Change<T>[] = [];
   for (const [key, { decoded: before }] of old.values) {

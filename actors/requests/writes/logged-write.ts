@@ -42,20 +42,26 @@ export function smallWrite({ command, data, refused }: AdmittedWrite): LoggedWri
   return { data: refused === null ? data : encodeCommand({ ...command, refused }), outcomeOf: unchanged };
 }
 
+/** `hasCurrentPermissions`: this member's users and roles are those that the write will meet when it is applied. */
 export function largeWrite(kv: KvStore, write: AdmittedWrite, hasCurrentPermissions: boolean): LoggedWrite {
   const { command, data, refused } = write;
   const { operation, principal = ANONYMOUS } = command;
   // Permissions are normally checked when a write is applied. The stand-in has no keys to check, so it is done here.
   const denied = hasCurrentPermissions ? deny(kv, principal, commandOf(operation.type).needs, operation) : null;
   const standIn = { ...command, refused: denied ?? refused, operation: STAND_IN };
-  const isRefused = standIn.refused !== null;
-  // [safety] If another attempt was logged in the other form (whole, or as the stand-in), its recorded result counts.
-  const outcomeOf = (entry: AppliedEntry): Eventually<AppliedEntry> => {
-    if (entry.result?.type !== 'error' || entry.result.error !== 'RequestIdReused') return entry;
-    const recorded = kv.recordedResult(isRefused ? command : standIn);
-    return recorded === null ? entry : after(recorded, (result) => ({ ...entry, result }));
-  };
-  return { data: isRefused ? encodeCommand(standIn) : data, outcomeOf };
+  if (standIn.refused === null) return { data, outcomeOf: (entry) => withEarlierResult(kv, entry, standIn) };
+  return { data: encodeCommand(standIn), outcomeOf: (entry) => withEarlierResult(kv, entry, command) };
+}
+
+/**
+ * [safety] A client may send a write twice, with one attempt logged whole and the other as the stand-in. The store
+ * then sees two commands under one request id, and fails the second. The client must get the result of the first.
+ */
+function withEarlierResult(kv: KvStore, entry: AppliedEntry, otherForm: Command): Eventually<AppliedEntry> {
+  const isIdReused = entry.result?.type === 'error' && entry.result.error === 'RequestIdReused';
+  if (!isIdReused) return entry;
+  const recorded = kv.recordedResult(otherForm);
+  return recorded === null ? entry : after(recorded, (result) => ({ ...entry, result }));
 }
 
 const unchanged = (entry: AppliedEntry): AppliedEntry => entry;

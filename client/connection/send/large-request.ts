@@ -25,7 +25,7 @@ import { PIECE_BYTES_MIN, partsOf, pieceHeaders } from '../../../transport/wire/
 import { bounds } from '../call.js';
 import { type Uplink, Upload } from './uplink.js';
 
-/** [safety] A member of a version without chunks rejects the unknown field, and does nothing. */
+/** [safety] The announcement's only field. A member too old for chunks rejects it as unknown, and does nothing. */
 const UNKNOWN_FIELD = 'in_pieces';
 const ANNOUNCEMENT = fromText(`{"${UNKNOWN_FIELD}":true}`);
 
@@ -33,6 +33,9 @@ const ANNOUNCEMENT = fromText(`{"${UNKNOWN_FIELD}":true}`);
 const TRIAL_CHUNK_BYTES = 1024;
 
 export type Outgoing = Omit<LinkMessage, 'reply'>;
+
+/** The member's rejection, or the link's error. */
+type ChunkFailure = LinkMessage | Error;
 
 /** The caller of `sendLarge`: a call's attempt (transmit.ts), or the opening of a watch stream. */
 export interface Sender {
@@ -110,36 +113,52 @@ async function sendChunks(link: ClientLink, request: Outgoing, timeout_ms: numbe
   const { uplink } = upload;
   if (!link.connected || wholeBytes(link) <= 0) throw new LinkError('disconnected', 'not connected to a NATS server');
   const chunks = cutIntoChunks(request.body, link, uplink);
-  const failures: (LinkMessage | Error)[] = [];
-  const sendChunk = async (body: Uint8Array, headers: Outgoing['headers']): Promise<void> => {
-    // The trial chunk is too small to count against the window, or to show what the link carries.
-    const flight = uplink.hasReachedSession ? upload.sent(body.length) : undefined;
-    const response = await link.request(subject, body, headers, timeout_ms).catch((error: Error) => error);
-    if (isAnyError(response) || response.headers.has(headerNames.error)) {
-      failures.push(response);
-      return uplink.notify();
-    }
-    uplink.noteSessionReached();
-    if (flight === undefined) uplink.notify();
-    else upload.acknowledged(flight);
-    if (!upload.isEnded) sender.progressed?.();
-  };
+  const failures: ChunkFailure[] = [];
   const isStopped = (): boolean => failures.length > 0 || upload.isEnded;
   for (const [index, body] of chunks.entries()) {
-    const isLast = index === chunks.length - 1;
-    const awaitsTrialChunk = (): boolean => index > 0 && !uplink.hasReachedSession;
-    while (!isStopped() && (!uplink.window.isOpen || awaitsTrialChunk())) await uplink.changed();
+    while (!isStopped() && !maySendChunk(uplink, index)) await uplink.changed();
     if (isStopped()) break;
     if (!sender.isWanted()) return;
     const headers = pieceHeaders(index + 1, chunks.length, body);
+    const isLast = index === chunks.length - 1;
     if (isLast) return sender.send({ subject, body, headers: new Map([...request.headers, ...headers]) });
-    void sendChunk(body, headers);
+    // Not awaited: as many chunks are under way as the window allows.
+    void sendChunk(link, { subject, body, headers }, timeout_ms, sender, (failure) => failures.push(failure));
   }
-  // A leaf node or an import may not pass on the messages to sessions.
+  // The upload has stopped early. A leaf node or an import may not pass on the messages to sessions.
   if (!uplink.hasReachedSession) uplink.avoidSessions();
   const [failure] = failures;
   if (isAnyError(failure)) throw failure;
   if (failure !== undefined) sender.rejected(failure);
+}
+
+/** A chunk waits for room in the window, and for the acknowledgement of a trial chunk before it. */
+function maySendChunk(uplink: Uplink, index: number): boolean {
+  return uplink.window.isOpen && (index === 0 || uplink.hasReachedSession);
+}
+
+/** Sends a chunk other than the last. Its outcome, good or bad, wakes the loop in `sendChunks` through the uplink. */
+async function sendChunk(
+  link: ClientLink,
+  { subject, body, headers }: Outgoing,
+  timeout_ms: number,
+  sender: Sender,
+  onFailure: (failure: ChunkFailure) => void,
+): Promise<void> {
+  const { upload } = sender;
+  const { uplink } = upload;
+  // The trial chunk is too small to count against the window, or to show what the link carries.
+  const isTrial = !uplink.hasReachedSession;
+  const flight = isTrial ? undefined : upload.sent(body.length);
+  const response = await link.request(subject, body, headers, timeout_ms).catch((error: Error) => error);
+  if (isAnyError(response) || response.headers.has(headerNames.error)) {
+    onFailure(response);
+    return uplink.notify();
+  }
+  uplink.noteSessionReached();
+  if (flight === undefined) uplink.notify();
+  else upload.acknowledged(flight);
+  if (!upload.isEnded) sender.progressed?.();
 }
 
 function cutIntoChunks(body: Uint8Array, link: ClientLink, uplink: Uplink): readonly Uint8Array[] {
