@@ -12,7 +12,6 @@ import type { CatchUpQueue } from './catch-up-queue.js';
 import { type HistoryReads, responseOf } from './history-reads.js';
 import type { WatchedStore } from './input.js';
 import type { Reading } from './messages.js';
-import { enqueue, hasCapacity } from './served-stream.js';
 import { type Group, holdBack, needsRead, openWatchers, type WatcherRecord } from './session.js';
 import type { Sessions } from './sessions.js';
 import type { Transfers } from './transfers.js';
@@ -45,7 +44,7 @@ export class CatchUp {
     for (const watcher of queue.ready) {
       if (this.#reading.size >= limits.watch_reads_max) return;
       if (!queue.take(watcher)) continue;
-      if (hasCapacity(watcher.bundle.session)) this.#startRead(watcher, watcher.state.next);
+      if (watcher.bundle.session.hasCapacity) this.#startRead(watcher, watcher.state.next);
       else holdBack(watcher, watcher.state.next - 1);
     }
   }
@@ -112,7 +111,7 @@ export class CatchUp {
     const events = kvs.map(initialEvent);
     traffic.charge(session, { watch_ids: [watcher.id], events });
     traffic.countUnsent(group, events);
-    enqueue(session, watchResponse([watcher.id], revision, { initial: true, more, events }));
+    session.enqueue(watchResponse([watcher.id], revision, { initial: true, more, events }));
     watcher.initial = more ? { revision, after: kvs.at(-1)?.key ?? after } : null;
   }
 }

@@ -12,7 +12,6 @@ import type { Job } from '../shared/queues/backlog.js';
 import type { Rates } from '../shared/services/rates.js';
 import type { CatchUpQueue } from './catch-up-queue.js';
 import type { Channel, Channels } from './channels.js';
-import { hasCapacity } from './served-stream.js';
 import { type Bundle, holdBack, passesFilters, type Session, type Span, type WatcherRecord } from './session.js';
 import type { Sessions } from './sessions.js';
 
@@ -94,7 +93,7 @@ export class FanOut {
     const now_ms = this.parts.clock.now_ms();
     for (const [bundle, events] of eventsByBundle(channel, writes)) {
       receivers.add(bundle.session);
-      if (hasCapacity(bundle.session)) this.#sendToBundle(bundle, events, upTo, now_ms);
+      if (bundle.session.hasCapacity) this.#sendToBundle(bundle, events, upTo, now_ms);
       else holdBackLive(bundle, channel.delivered);
     }
     channel.markDelivered(upTo);

@@ -9,7 +9,6 @@ import { advance, hasBegun } from '../../machines/watchers.js';
 import type { Channels } from './channels.js';
 import type { WatchedStore } from './input.js';
 import type { ReportedStatus } from './reported-status.js';
-import { enqueue, sendControl } from './served-stream.js';
 import type { Session } from './session.js';
 import type { Sessions } from './sessions.js';
 
@@ -30,7 +29,7 @@ export class Progress {
     const revision = this.#commonRevision(session);
     if (revision === null) return;
     session.progressRequested = false;
-    enqueue(session, watchResponse([NO_WATCH_ID], revision));
+    session.enqueue(watchResponse([NO_WATCH_ID], revision));
   }
 
   /** The revision up to which every watcher of the session was sent its events. Null if there is none right now. */
@@ -57,7 +56,7 @@ export class Progress {
       const { delivered } = channels.of(watcher.bundle);
       if (!hasBegun(watcher.state, delivered) || now_ms - watcher.responded_ms < watch_progress_ms) continue;
       watcher.responded_ms = now_ms;
-      enqueue(session, watchResponse([watcher.id], delivered));
+      session.enqueue(watchResponse([watcher.id], delivered));
     }
   }
 
@@ -72,11 +71,11 @@ export class Progress {
       watcher.state = advance(watcher.state, { type: 'compacted', revision: compact_revision });
       if (watcher.state.phase === 'closed') sessions.cancelCompacted(watcher);
       // [safety] The heartbeat may overtake events in the outbox of a blocked session.
-      else if (watcher.state.phase !== 'live' || session.blocked) behind.push(watcher.id);
+      else if (watcher.state.phase !== 'live' || session.isBlocked) behind.push(watcher.id);
     }
     sessions.flushOrEnd(session);
     if (session.ended) return;
     const heartbeat = { leader: status.hasLeader, behind };
-    if (!sendControl(session, status.header(channels.delivered), { heartbeat, ended: '' })) sessions.end(session);
+    if (!session.sendControl(status.header(channels.delivered), { heartbeat, ended: '' })) sessions.end(session);
   }
 }

@@ -7,7 +7,7 @@ import { eventsBytes, grouped } from '../../common/api/sizes.js';
 import type { Principal } from '../../common/api/principal.js';
 import type { LongResponse, WatchStream } from '../../transport/ports/client-api.js';
 import type { Origin } from '../../common/api/origin.js';
-import { newServedStream, type ServedStream } from './served-stream.js';
+import { ServedStream } from './served-stream.js';
 import type { Tally } from '../../common/api/cost.js';
 
 /** Watchers of one session with the same ranges and options. They share responses. */
@@ -76,33 +76,27 @@ export interface WaitingRequest {
   readonly index: number;
 }
 
-export interface Session extends ServedStream<WatcherRecord> {
-  readonly bundles: Map<string, Bundle>;
+/** A served stream, with what the hub keeps about it. */
+export class Session extends ServedStream<WatcherRecord> {
+  readonly bundles = new Map<string, Bundle>();
   /** Watchers that are paused because the window is full. */
-  readonly lagging: Set<WatcherRecord>;
+  readonly lagging = new Set<WatcherRecord>();
   /** Watchers with `progress_notify`. */
-  readonly notified: Set<WatcherRecord>;
+  readonly notified = new Set<WatcherRecord>();
+  /** A `create` that waits for the state to reach its index, and the requests after it, in order. */
+  readonly waiting: WaitingRequest[] = [];
   /** One of its watchers is being sent a large revision. */
-  transferring: boolean;
+  transferring = false;
   /** When it was last sent a heartbeat. */
   heartbeat_ms: number;
-  progressRequested: boolean;
-  /** A `create` that waits for the state to reach its index, and the requests after it, in order. */
-  readonly waiting: WaitingRequest[];
-  ended: boolean;
-}
+  progressRequested = false;
+  ended = false;
 
-export const newSession = (stream: WatchStream, window_bytes: number, now_ms: number): Session => ({
-  ...newServedStream<WatcherRecord>(stream, window_bytes),
-  bundles: new Map(),
-  lagging: new Set(),
-  notified: new Set(),
-  transferring: false,
-  heartbeat_ms: now_ms,
-  progressRequested: false,
-  waiting: [],
-  ended: false,
-});
+  constructor(stream: WatchStream, window_bytes: number, now_ms: number) {
+    super(stream, window_bytes);
+    this.heartbeat_ms = now_ms;
+  }
+}
 
 /** Splits a large response, if the watcher accepts fragments. */
 export function fragmented(create: WatchCreate, response: WatchResponse): readonly WatchResponse[] {

@@ -12,8 +12,7 @@ import type { Channels } from './channels.js';
 import type { WatchedStore } from './input.js';
 import type { Pace } from './pace.js';
 import type { ReportedStatus } from './reported-status.js';
-import { enqueue, flush } from './served-stream.js';
-import { beginsInPast, type Bundle, fragmented, newSession, type Session, type WatcherRecord } from './session.js';
+import { beginsInPast, type Bundle, fragmented, Session, type WatcherRecord } from './session.js';
 import type { WatchTraffic } from './watch-traffic.js';
 import type { WatcherMemory } from './watcher-memory.js';
 
@@ -57,7 +56,7 @@ export class Sessions {
   }
 
   open(stream: WatchStream, window_bytes: number): Session {
-    const session = newSession(stream, window_bytes, this.parts.clock.now_ms());
+    const session = new Session(stream, window_bytes, this.parts.clock.now_ms());
     this.#byStream.set(stream, session);
     return session;
   }
@@ -79,15 +78,15 @@ export class Sessions {
   enqueueEvents({ session, create }: Bundle, response: WatchResponse): void {
     this.parts.pace.countReceivers(response.watch_ids.length);
     this.parts.traffic.countEvents(session, response);
-    for (const part of fragmented(create, response)) enqueue(session, part);
+    for (const part of fragmented(create, response)) session.enqueue(part);
   }
 
   /** Sends the outbox. A failed send leaves a gap, so the session ends and its client resumes elsewhere. */
   flushOrEnd(session: Session): void {
     // A flush that cancels a watcher leaves the cancellation in the outbox.
-    while (session.outbox.length > 0 && !session.blocked && !session.ended) {
+    while (session.hasQueued && !session.isBlocked && !session.ended) {
       const cancel = (watcher: WatcherRecord, cancel_reason: string) => this.cancel(watcher, { cancel_reason });
-      if (!flush(session, this.parts.status.header(), cancel)) this.end(session);
+      if (!session.flush(this.parts.status.header(), cancel)) this.end(session);
     }
   }
 
@@ -119,7 +118,7 @@ export class Sessions {
 
   cancel(watcher: WatcherRecord, why: Partial<WatchResponse> = {}): void {
     const { revision } = this.parts.kv.applied;
-    enqueue(watcher.bundle.session, watchResponse([watcher.id], revision, { ...why, canceled: true }));
+    watcher.bundle.session.enqueue(watchResponse([watcher.id], revision, { ...why, canceled: true }));
     this.#removeWatcher(watcher);
   }
 

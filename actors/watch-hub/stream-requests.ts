@@ -2,7 +2,7 @@
 import { errors, NO_MEMORY_FOR_WATCHER } from '../../common/api/errors.js';
 import { indexOf, type Principal } from '../../common/api/principal.js';
 import { normalize } from '../../common/api/ranges.js';
-import { assignId, type WatchCreate, type WatchRequest, watchResponse } from '../../common/api/watch-types.js';
+import { type WatchCreate, type WatchRequest, watchResponse } from '../../common/api/watch-types.js';
 import { EMPTY, isEmptyRange } from '../../common/base/bytes.js';
 import { unreachable } from '../../common/base/invariant.js';
 import { limits } from '../../common/limits.js';
@@ -16,7 +16,6 @@ import type { Delivery } from './delivery.js';
 import type { WatchedStore } from './input.js';
 import type { PausedWatchers } from './paused-watchers.js';
 import type { Progress } from './progress.js';
-import { acknowledge, enqueue, rejectionByStream, rejectionOf } from './served-stream.js';
 import { beginsInPast, type Session, type WaitingRequest } from './session.js';
 import type { Sessions } from './sessions.js';
 import type { WatchTraffic } from './watch-traffic.js';
@@ -113,7 +112,7 @@ export class StreamRequests {
         progress.notifyIfRequested(session);
         break;
       case 'acknowledge':
-        acknowledge(session, request.number);
+        session.acknowledge(request.number);
         queue.releaseLagging(session);
         catchUp.startReads();
         break;
@@ -131,15 +130,15 @@ export class StreamRequests {
     const reason = this.#reasonToReject(session, create, principal);
     traffic.countCreate(create, principal, reason !== null);
     if (reason !== null) return this.#reject(session, create, reason);
-    const id = assignId(session, create.watch_id);
-    enqueue(session, watchResponse([id], revision, { created: true }));
+    const id = session.assignId(create.watch_id);
+    session.enqueue(watchResponse([id], revision, { created: true }));
     const startsNow = create.start_revision === 0;
     const start = startsNow ? revision : create.start_revision;
     // The first revision whose events the watcher gets. An initial state already includes those of `start`.
     const first = startsNow || create.initial_state ? start + 1 : start;
     // Checks `start`, not `first`: an initial state is read at that revision, so it must not be compacted.
     if (!startsNow && start < compact_revision) {
-      return enqueue(session, watchResponse([id], revision, { canceled: true, compact_revision }));
+      return session.enqueue(watchResponse([id], revision, { canceled: true, compact_revision }));
     }
     sessions.addWatcher(session, { id, create, principal, first });
     catchUp.startReads();
@@ -154,13 +153,13 @@ export class StreamRequests {
     if (create.ranges.some(isEmptyRange)) return 'mvcc: watcher range is empty';
     if (create.start_revision < 0) return errors.Compacted.message;
     if (create.initial_state && create.start_revision > revision) return errors.FutureRev.message;
-    const byStream = rejectionByStream(session, create);
+    const byStream = session.reasonToReject(create);
     if (byStream !== null) return byStream;
     if (!memory.admits(create)) return NO_MEMORY_FOR_WATCHER;
     return rates.refusalOfWatcher(principal, normalize(create.ranges), beginsInPast(create, revision))?.message ?? null;
   }
 
   #reject(session: Session, create: WatchCreate, cancel_reason: string): void {
-    enqueue(session, rejectionOf(session, create, this.parts.kv.applied.revision, { cancel_reason }));
+    session.enqueue(session.rejectionOf(create, this.parts.kv.applied.revision, { cancel_reason }));
   }
 }

@@ -14,7 +14,6 @@ import { type HistoryReads, responseOf } from './history-reads.js';
 import type { WatchedStore } from './input.js';
 import { postToHub, type Reading } from './messages.js';
 import type { ReportedStatus } from './reported-status.js';
-import { isHalfFree, nextMessage, noteSent } from './served-stream.js';
 import { type Group, openWatchers, type Transfer } from './session.js';
 import type { Sessions } from './sessions.js';
 import type { WatchTraffic } from './watch-traffic.js';
@@ -83,9 +82,7 @@ export class Transfers {
   /** The joined response has been sent. `bytes` is 0 if a part of it was lost. */
   responseSent(transfer: Transfer, bytes: number): void {
     const { session } = transfer.bundle;
-    session.blocked = false;
-    // Its chunks were paced, so they take no space in the window of a client that does not acknowledge.
-    noteSent(session, session.acknowledges ? bytes : 0);
+    session.endLongMessage(bytes);
     if (bytes === 0) this.parts.sessions.end(session);
     this.#complete(transfer);
   }
@@ -94,9 +91,9 @@ export class Transfers {
   #mayRead(transfer: Transfer, catchingUp: ReadonlySet<Group>): boolean {
     const { session, create } = transfer.bundle;
     // One that has begun needs space in the window, unless its parts are only being joined.
-    if (transfer.phase !== 'queued') return transfer.whole !== null || isHalfFree(session);
+    if (transfer.phase !== 'queued') return transfer.whole !== null || session.isHalfFree;
     // Memory is bounded because a stream has one transfer at a time, and a member joins one response at a time.
-    if (session.transferring || (this.#isJoining && !create.fragment) || !isHalfFree(session)) return false;
+    if (session.transferring || (this.#isJoining && !create.fragment) || !session.isHalfFree) return false;
     // A mass delete is in memory until it is flushed, and its response may be as large again.
     if (this.parts.kv.unflushed_bytes > limits.unflushed_bytes_max) return false;
     // Wait for similar groups that are still reading: they will reach the same revision, and can share the transfer.
@@ -151,9 +148,8 @@ export class Transfers {
     traffic.countEvents(session, response);
     if (response.fragment) return;
     transfer.phase = 'sending';
-    session.blocked = true;
     whole
-      .send(nextMessage(session, status.header(), [{ ...response, events: [] }]))
+      .send(session.beginLongMessage(status.header(), { ...response, events: [] }))
       .then((bytes) => postToHub(system, { type: 'responseSent', transfer, bytes }), failIn(system, 'watchHub'));
   }
 

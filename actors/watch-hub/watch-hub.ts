@@ -49,7 +49,6 @@ import { hubSummary } from './hub-summary.js';
 import type { WatchHubInput } from './input.js';
 import type { HubMessage } from './messages.js';
 import { buildParts, type HubParts } from './parts.js';
-import { assumeRead, sendControl } from './served-stream.js';
 
 type Chart = typeof watchHubMachine;
 
@@ -184,7 +183,7 @@ class WatchHub {
     polls.tick(now_ms, status.hasLeader);
     const isReplayingLog = delivery.appliedIndex < this.input.raft.hardState.commitIndex;
     for (const session of sessions.all()) {
-      assumeRead(session, now_ms - this.#ticked_ms);
+      session.assumeRead(now_ms - this.#ticked_ms);
       queue.releaseLagging(session);
       progress.notifyIfRequested(session);
       progress.notifyIdleWatchers(session, now_ms);
@@ -202,7 +201,7 @@ class WatchHub {
     const { polls, sessions, status } = this.#parts;
     polls.close();
     for (const session of [...sessions.all()]) {
-      sendControl(session, status.header(), { heartbeat: null, ended: 'the member is shutting down' });
+      session.sendControl(status.header(), { heartbeat: null, ended: 'the member is shutting down' });
       sessions.end(session);
     }
   }
@@ -212,10 +211,10 @@ function statsOf({ sessions, polls, previousValues, traffic, memory }: HubParts)
   let total = polls.size;
   let behind = 0;
   let pending = previousValues.waitingEvents;
-  for (const { watchers, outbox } of sessions.all()) {
+  for (const { watchers, queuedEvents } of sessions.all()) {
     total += watchers.size;
     for (const { state } of watchers.values()) if (state.phase !== 'live') behind++;
-    for (const response of outbox) pending += response.events.length;
+    pending += queuedEvents;
   }
   return {
     watch_streams: sessions.size,

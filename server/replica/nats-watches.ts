@@ -2,23 +2,10 @@
  * One watch stream of a replica's NATS client. Some of its watchers are local and others are passed on, so their
  * responses are merged here.
  */
-import {
-  acknowledge,
-  assumeRead,
-  enqueue,
-  flush,
-  hasCapacity,
-  isHalfFree,
-  newServedStream,
-  rejectionByStream,
-  rejectionOf,
-  sendControl,
-  type ServedStream,
-} from '../../actors/watch-hub/served-stream.js';
+import { ServedStream } from '../../actors/watch-hub/served-stream.js';
 import type { Principal } from '../../common/api/principal.js';
 import type { Header } from '../../common/api/store-types.js';
 import {
-  assignId,
   NO_WATCH_ID,
   type WatchCreate,
   type WatchEvent,
@@ -65,7 +52,7 @@ export class MergedStream implements WatchListener {
     stream: WatchStream,
     window_bytes: number,
   ) {
-    this.served = newServedStream(stream, window_bytes);
+    this.served = new ServedStream(stream, window_bytes);
     source.streams.add(this);
     this.timer = source.clock.setTimeout(() => this.sendHeartbeat(), limits.watch_heartbeat_ms);
   }
@@ -79,7 +66,7 @@ export class MergedStream implements WatchListener {
       case 'progress':
         return this.requestProgress();
       case 'acknowledge':
-        acknowledge(this.served, request.number);
+        this.served.acknowledge(request.number);
         return this.resumePaused();
       case 'end':
         return this.gone();
@@ -96,7 +83,7 @@ export class MergedStream implements WatchListener {
   }
 
   end(reason: string): void {
-    sendControl(this.served, this.source.header(), { heartbeat: null, ended: reason });
+    this.served.sendControl(this.source.header(), { heartbeat: null, ended: reason });
     this.gone();
   }
 
@@ -104,10 +91,10 @@ export class MergedStream implements WatchListener {
 
   private create(create: WatchCreate, principal: Principal): void {
     const { served, source } = this;
-    const cancel_reason = rejectionByStream(served, create);
+    const cancel_reason = served.reasonToReject(create);
     if (cancel_reason !== null)
-      return this.send([rejectionOf(served, create, source.header().revision, { cancel_reason })]);
-    const watcher: Watcher = { id: assignId(served, create.watch_id), create, isCreated: false, fragments: [] };
+      return this.send([served.rejectionOf(create, source.header().revision, { cancel_reason })]);
+    const watcher: Watcher = { id: served.assignId(create.watch_id), create, isCreated: false, fragments: [] };
     served.watchers.set(watcher.id, watcher);
     watcher.watch = source.router.watch(create, principal, this.listenerOf(watcher));
   }
@@ -120,7 +107,7 @@ export class MergedStream implements WatchListener {
     this.awaited?.delete(watcher);
     const { revision } = this.source.header();
     if (watcher.isCreated) this.send([watchResponse([watcher.id], revision, { ...why, canceled: true })]);
-    else this.send([rejectionOf(this.served, watcher.create, revision, why)]);
+    else this.send([this.served.rejectionOf(watcher.create, revision, why)]);
   }
 
   private listenerOf(watcher: Watcher): cluster.WatchListener {
@@ -165,7 +152,7 @@ export class MergedStream implements WatchListener {
     if (watcher.create.fragment)
       this.send([...parts.map((events) => ({ ...last, events, fragment: true })), last], header);
     else this.send([{ ...last, events: [...parts, last.events].flat() }], header);
-    if (hasCapacity(this.served)) return;
+    if (this.served.hasCapacity) return;
     this.paused.add(watcher);
     watcher.watch?.pause();
   }
@@ -208,7 +195,7 @@ export class MergedStream implements WatchListener {
   private sendHeartbeat(): void {
     const { source } = this;
     this.timer = source.clock.setTimeout(() => this.sendHeartbeat(), limits.watch_heartbeat_ms);
-    assumeRead(this.served, limits.watch_heartbeat_ms);
+    this.served.assumeRead(limits.watch_heartbeat_ms);
     this.resumePaused();
     // A request for progress is answered now: a watcher that is cut off, or starts in the future, would never answer.
     this.awaited?.clear();
@@ -216,7 +203,7 @@ export class MergedStream implements WatchListener {
     const { revision, behind } = this.reached();
     const leader = source.isConnected();
     const heartbeat = { leader, behind, ...(!leader && { positions: source.positions() }) };
-    const isSent = sendControl(this.served, { ...source.header(), revision }, { heartbeat, ended: '' });
+    const isSent = this.served.sendControl({ ...source.header(), revision }, { heartbeat, ended: '' });
     if (!isSent) this.gone();
   }
 
@@ -226,14 +213,14 @@ export class MergedStream implements WatchListener {
   private send(responses: readonly WatchResponse[], header = this.source.header()): void {
     const { served } = this;
     if (!served.stream.isOpen) return;
-    for (const response of responses) enqueue(served, response);
+    for (const response of responses) served.enqueue(response);
     const cancel = (watcher: Watcher, cancel_reason: string) => this.remove(watcher, { cancel_reason });
-    const isSent = flush(served, header, cancel);
+    const isSent = served.flush(header, cancel);
     if (!isSent) this.gone();
   }
 
   private resumePaused(): void {
-    if (!isHalfFree(this.served)) return;
+    if (!this.served.isHalfFree) return;
     const paused = [...this.paused];
     this.paused.clear();
     for (const { watch } of paused) watch?.resume();
