@@ -13,6 +13,9 @@ import type { Answer, PendingRequest, Request } from '../../transport/ports/clie
 import { post, type System } from '../shared/messages/dispatch.js';
 import type { FollowRequest, FollowResult } from '../requests/reads/follow-page.js';
 
+const LONG_WAIT_MS = 10_000;
+const DEADLINE_STEP_MS = 500;
+
 export interface Followed {
   readonly ok: true;
   readonly header: Header;
@@ -28,7 +31,7 @@ export interface FollowSteps {
 }
 
 export async function follow(steps: FollowSteps, clock: Clock, request: FollowRequest): Promise<Followed> {
-  const deadline_ms = clock.now_ms() + request.wait_ms;
+  const deadline_ms = deadlineOf(clock.now_ms(), request.wait_ms);
   let followed = await steps.read(request, false);
   while (hasNothingNew(request, followed.result.body) && clock.now_ms() < deadline_ms) {
     const { cursor } = followed.result.body;
@@ -38,6 +41,12 @@ export async function follow(steps: FollowSteps, clock: Clock, request: FollowRe
     followed = await steps.read({ ...request, cursor: moved }, true);
   }
   return followed;
+}
+
+/** Long waits end together, a little early. An idle caller's main cost is that its response wakes the process. */
+function deadlineOf(now_ms: number, wait_ms: number): number {
+  const deadline_ms = now_ms + wait_ms;
+  return wait_ms < LONG_WAIT_MS ? deadline_ms : deadline_ms - (deadline_ms % DEADLINE_STEP_MS);
 }
 
 function hasNothingNew(request: FollowRequest, { reset, events }: FollowResult): boolean {

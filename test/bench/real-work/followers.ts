@@ -48,7 +48,7 @@ export async function benchFollowers(): Promise<string> {
       const { cursor, events } = await request(nats, 'watch.history', body);
       body.cursor = cursor;
       if (events.length > 0) woken.push(performance.now());
-      else if (performance.now() - sent_ms < WAIT_MS - 100) early++;
+      else if (performance.now() - sent_ms < WAIT_MS - 1_000) early++;
     }
   };
   try {
