@@ -1,6 +1,7 @@
 /**
  * What a chaos run runs against: members with users, limits, backups and the archive, and two replicas behind leaf
- * nodes. Each member and each leaf node reaches the central NATS servers over a link of its own.
+ * nodes. Each member and each leaf node reaches the central NATS servers over a link of its own. With a round trip,
+ * each of those servers and each leaf node is a site of its own, and the members are spread over the central ones.
  */
 import { appendFileSync, cpSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
@@ -67,6 +68,14 @@ export interface DeploymentOptions {
   readonly beginsReleased: boolean;
 }
 
+interface Network {
+  readonly links: Links;
+  /** Where the hub takes leaf nodes. */
+  readonly leafPort: number;
+  /** Between any two sites. */
+  readonly round_trip_ms: number;
+}
+
 type Signal = 'SIGKILL' | 'SIGTERM';
 
 const isAsAsked = (ending: Ending, signal: Signal): boolean =>
@@ -93,7 +102,6 @@ export class Deployment {
   readonly backups: string;
   /** Runs `quoratectl` as root. */
   readonly ctl: ReturnType<typeof doctorOf>['ctl'];
-  readonly #links = new Links();
   readonly #addresses = new Map<string, { link: Link; natsUrls: string; url: string }>();
   readonly #clients = new Set<Client>();
   readonly #mounted: string[] = [];
@@ -103,19 +111,22 @@ export class Deployment {
   private constructor(
     readonly nats: TestNatsCluster,
     readonly cluster: TestCluster,
-    private readonly leafPort: number,
+    private readonly network: Network,
   ) {
     this.backups = join(cluster.directory, 'backups');
     this.ctl = doctorOf(cluster, `--user=root:${PASSWORD}`).ctl;
   }
 
   /** Starts only the central NATS servers. `start` does the rest, and `stop` cleans up after both. */
-  static async layOut(natsServers: number): Promise<Deployment> {
+  static async layOut(natsServers: number, round_trip_ms: number): Promise<Deployment> {
     // Nothing listens at the advertised port, so each leaf node stays with its own link.
     const [leafPort = 0, advertisedPort = 0] = await freePorts(2);
     const config = (index: number): string => (index === 0 ? hubConfig(leafPort, advertisedPort) : '');
+    const links = new Links();
+    const routeProxy = async (hubPort: number): Promise<number> =>
+      round_trip_ms === 0 ? hubPort : ((await links.add({ hubPort, round_trip_ms })).ports[0] ?? 0);
     // A member that learned the servers' own addresses would go around its link too.
-    const nats = await startNatsCluster(natsServers, { config, isUnadvertised: true });
+    const nats = await startNatsCluster(natsServers, { config, routeProxy, isUnadvertised: true });
     const cluster = await startTestCluster({
       nodes: 0,
       servers: nats.urls,
@@ -123,7 +134,7 @@ export class Deployment {
       flags: (name) => deployment.#flagsOf(name),
       program: (name) => (deployment.released.has(name) ? deployment.#releasedProgram : undefined),
     });
-    const deployment: Deployment = new Deployment(nats, cluster, leafPort);
+    const deployment: Deployment = new Deployment(nats, cluster, { links, leafPort, round_trip_ms });
     return deployment;
   }
 
@@ -231,7 +242,7 @@ export class Deployment {
     await within(5_000, Promise.allSettled([...this.#clients].map((client) => client.close())));
     await Promise.all(cluster.launched().map((name) => cluster.kill(name)));
     await Promise.all(sites.map((site) => this.#endReplica(site, 'SIGKILL')));
-    await this.#links.close();
+    await this.network.links.close();
     await Promise.all([this.nats, ...sites.map(({ leaf }) => leaf)].map((server) => server.stop()));
     if (keepIn !== undefined) copyDirectory(cluster.directory, keepIn);
     process.off('exit', this.#removeFiles);
@@ -270,7 +281,13 @@ export class Deployment {
 
   async #addLink(member: string): Promise<void> {
     const [port = 0] = await freePorts(1);
-    const link = await this.#links.add(...this.nats.servers.map((server) => server.port));
+    const { servers } = this.nats;
+    const nearest = servers[MEMBER_NAMES.indexOf(member) % servers.length];
+    const destinations = servers.map((server) => ({
+      hubPort: server.port,
+      round_trip_ms: server === nearest ? 0 : this.network.round_trip_ms,
+    }));
+    const link = await this.network.links.add(...destinations);
     const natsUrls = link.ports.map((each) => `nats://127.0.0.1:${each}`).join();
     this.#addresses.set(member, { link, natsUrls, url: `http://127.0.0.1:${port}` });
   }
@@ -303,7 +320,8 @@ export class Deployment {
   async #addSite(name: string, prefixes: readonly string[]): Promise<void> {
     const { cluster } = this;
     const [port = 0] = await freePorts(1);
-    const link = await this.#links.add(this.leafPort);
+    const { links, leafPort, round_trip_ms } = this.network;
+    const link = await links.add({ hubPort: leafPort, round_trip_ms });
     const leaf = await startLeaf(link.ports[0] ?? 0);
     const flags = [
       `--name=${name}`,

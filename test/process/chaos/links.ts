@@ -8,8 +8,14 @@ type Change =
   | { readonly type: 'delay' | 'delay logins'; readonly delay_ms: number }
   | { readonly type: 'narrow'; readonly mbit: number };
 
+/** A port that a link leads to. A fault's delay comes on top of its round trip. */
+interface Destination {
+  readonly hubPort: number;
+  readonly round_trip_ms: number;
+}
+
 /** Each proxy of a link is known by its port. */
-export type Order = { readonly port: number } & (Change | { readonly type: 'listen'; readonly hubPort: number });
+export type Order = { readonly port: number } & (Change | ({ readonly type: 'listen' } & Destination));
 
 export interface Link {
   /** One for each NATS server that it leads to. */
@@ -21,10 +27,10 @@ export class Links {
   readonly #thread = new Worker(new URL('links-thread.js', import.meta.url));
   #last: Promise<unknown> = Promise.resolve();
 
-  async add(...hubPorts: number[]): Promise<Link> {
-    const ports = await freePorts(hubPorts.length);
-    for (const [index, port] of ports.entries())
-      await this.#send({ port, type: 'listen', hubPort: hubPorts[index] ?? 0 });
+  async add(...destinations: Destination[]): Promise<Link> {
+    const ports = await freePorts(destinations.length);
+    for (const [index, destination] of destinations.entries())
+      await this.#send({ port: ports[index] ?? 0, type: 'listen', ...destination });
     const change: Link['change'] = async (order) => {
       for (const port of ports) await this.#send({ port, ...order });
     };

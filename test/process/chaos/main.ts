@@ -11,7 +11,8 @@ import { failureText } from './report.js';
 import { runChaos } from './run.js';
 import { Summary } from './summary.js';
 
-const USAGE = 'usage: npm run soak -- [--minutes 60] [--seed N] [--only "kill NATS,pause one"] [--history FILE]';
+const USAGE =
+  'usage: npm run soak -- [--minutes 60] [--seed N] [--round-trip MS] [--only "kill NATS,pause one"] [--history FILE]';
 
 function print(line: string): void {
   process.stdout.write(`${line}\n`);
@@ -25,7 +26,7 @@ function refuse(reason: string): never {
 function readFlags() {
   const text = { type: 'string' } as const;
   try {
-    return parseArgs({ options: { minutes: text, seed: text, only: text, history: text } }).values;
+    return parseArgs({ options: { minutes: text, seed: text, 'round-trip': text, only: text, history: text } }).values;
   } catch (error) {
     return refuse((error as Error).message);
   }
@@ -44,6 +45,8 @@ function withOnly(plan: Plan, names: readonly string[]): Plan {
 const flags = readFlags();
 const seed = Number(flags.seed ?? randomInt(2 ** 31));
 const minutes = Number(flags.minutes ?? 60);
+const roundTrip = flags['round-trip'] ?? '0';
+if (!/^\d{1,3}$/.test(roundTrip)) refuse(`--round-trip is "${roundTrip}": give milliseconds, from 0 to 999`);
 if (!/^\d{1,10}$/.test(flags.seed ?? '0')) refuse(`--seed is "${flags.seed}": give a whole number`);
 if (!(minutes > 0 && Number.isFinite(minutes))) refuse(`--minutes is "${flags.minutes}": give a number above 0`);
 try {
@@ -53,13 +56,14 @@ try {
   refuse((error as Error).message);
 }
 
-const whole = wholeProduct(seed, minutes * 60);
+const whole = { ...wholeProduct(seed, minutes * 60), round_trip_ms: Number(roundTrip) };
 const leftOut = leftOutOf(whole);
 for (const line of leftOut) print(line);
 const only = flags.only?.split(',').map((name) => name.trim());
 const plan = only === undefined ? whole : withOnly(whole, only);
 const onlyFlag = only === undefined ? '' : ` --only "${only.join()}"`;
-print(`Seed ${seed}. To repeat its faults: npm run soak -- --minutes ${minutes} --seed ${seed}${onlyFlag}`);
+const repeating = `--minutes ${minutes} --seed ${seed} --round-trip ${roundTrip}${onlyFlag}`;
+print(`Seed ${seed}. To repeat its faults: npm run soak -- ${repeating}`);
 
 const summary = new Summary(plan);
 const onRound = (record: RoundRecord): void => {

@@ -14,6 +14,8 @@ export interface Plan {
   readonly steady_seconds: number;
   /** More than one are a cluster. */
   readonly natsServers: number;
+  /** Between the sites, when no fault adds to it. */
+  readonly round_trip_ms: number;
   readonly hasReplicas: boolean;
   readonly callers: readonly CallerName[];
   readonly faults: readonly FaultName[];
@@ -36,6 +38,7 @@ export const membersAlone = (seed: number, seconds: number): Plan => ({
   seconds,
   steady_seconds: 0,
   natsServers: 1,
+  round_trip_ms: 0,
   hasReplicas: false,
   callers: ['keys over NATS'],
   faults: [
@@ -67,6 +70,7 @@ export function wholeProduct(seed: number, seconds: number): Plan {
     seconds,
     steady_seconds: steadySecondsOf(seconds),
     natsServers: 3,
+    round_trip_ms: 0,
     hasReplicas: true,
     callers: Object.keys(callers) as CallerName[],
     faults: (Object.keys(faults) as FaultName[]).filter(fits),

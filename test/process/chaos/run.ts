@@ -43,7 +43,7 @@ export interface Observer {
 
 /** Resolves with the first failure, or with null. */
 export async function runChaos(plan: Plan, observer: Observer): Promise<Failure | null> {
-  const deployment = await Deployment.layOut(plan.natsServers);
+  const deployment = await Deployment.layOut(plan.natsServers, plan.round_trip_ms);
   const run = new Run(plan, deployment, observer);
   const breaches = await run.toEnd().catch(async (error: unknown) => {
     // A wait may have run out because a process has ended.

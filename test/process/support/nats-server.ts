@@ -130,6 +130,8 @@ export interface NatsClusterOptions {
   readonly config?: (index: number) => string;
   /** The servers do not name each other to their clients. */
   readonly isUnadvertised?: boolean;
+  /** Puts a proxy before a server's port for routes, and returns the proxy's port. */
+  readonly routeProxy?: (port: number) => Promise<number>;
 }
 
 /** Servers with NATS's default ping interval. Resolves when each has a route to all others. */
@@ -137,13 +139,17 @@ export async function startNatsCluster(count: number, options: NatsClusterOption
   const ports = await freePorts(2 * count);
   const indexes = Array.from({ length: count }, (_, index) => index);
   const address = (index: number): string => `127.0.0.1:${ports[index]}`;
+  const routeAddresses: string[] = [];
+  for (const port of ports.slice(0, count))
+    routeAddresses.push(`127.0.0.1:${(await options.routeProxy?.(port)) ?? port}`);
   const settings = (index: number, password = 'first'): NatsServerOptions => {
     const others = indexes.filter((other) => other !== index);
     const lines = [
       `http: "${address(count + index)}"`,
       `cluster { name: test, listen: "${address(index)}", no_advertise: ${options.isUnadvertised === true}`,
+      `  advertise: "${routeAddresses[index]}"`,
       `  authorization { user: route, password: ${password} }`,
-      `  routes: [${others.map((other) => `"nats-route://route:${password}@${address(other)}"`).join()}] }`,
+      `  routes: [${others.map((other) => `"nats-route://route:${password}@${routeAddresses[other]}"`).join()}] }`,
       options.config?.(index) ?? '',
     ];
     return { config: lines.join('\n') };
