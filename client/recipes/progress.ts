@@ -7,6 +7,7 @@ import type { Client } from '../types.js';
 import { mirror } from '../values/mirror.js';
 import { openPresence, type PresenceOptions } from './presence.js';
 import { RECORD_OPTIONS, recordDecoder, type RecordOptions, validOnly } from './records.js';
+import { shutdownOf } from './shutdown.js';
 import { withinLimits } from '../connection/wait.js';
 
 /** One report of progress. */
@@ -56,8 +57,11 @@ export async function* followWork(
   let begun = false;
   for await (const { changes } of mirror(client, { key, prefix: false, decode, signal })) {
     for (const { now } of changes) {
-      if (now === undefined && begun)
+      if (now === undefined && begun) {
+        // A client that closes withdraws its own reports.
+        shutdownOf(client).signal.throwIfAborted();
         throw new QuorateError('Aborted', `quorate: the work ${key} was abandoned before it finished`);
+      }
       const progress = validOnly(now, options)?.value;
       if (progress === undefined) continue;
       begun = true;
