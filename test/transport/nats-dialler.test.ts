@@ -1,9 +1,11 @@
-/** A server that accepts a connection and stays silent, as a frozen one does. */
+/** The end of our sockets to NATS: at a server that stays silent, and at one that hangs up. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { test } from 'node:test';
-import { connectNats } from '../../transport/nats/connection.js';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { connectNats, diallerOf } from '../../transport/nats/connection.js';
+import { startNatsServer } from '../process/support/nats-server.js';
 
 test('a dial that times out closes its socket', { timeout: 30_000 }, async (t) => {
   const server = createServer((socket) => t.after(() => socket.destroy())).listen(0, '127.0.0.1');
@@ -16,4 +18,17 @@ test('a dial that times out closes its socket', { timeout: 30_000 }, async (t) =
     /cannot connect to NATS at \S+: no answer in time$/,
   );
   await closed;
+});
+
+test('a connection that is closed just after a write to an ended socket throws no error at the process', async (t) => {
+  const server = await startNatsServer();
+  t.after(() => server.stop());
+  const nats = await connectNats({ servers: [server.url] }, 'test');
+  const { socket } = diallerOf(nats);
+  socket.end();
+  nats.publish('too.late');
+  await Promise.resolve();
+  await nats.close();
+  assert.ok(socket.errored);
+  await nextTurn();
 });

@@ -174,10 +174,20 @@ async function handOver(
 }
 
 function useSocket(transport: NodeTransport, { socket, greeting }: Greeted): void {
+  ignoreLateErrors(socket);
   transport.socket = socket;
   transport.yields.push(greeting);
   transport.connected = true;
   transport.setupHandlers();
   transport.signal.resolve();
   socket.resume();
+}
+
+/**
+ * nats.js removes all listeners from a socket that it closes. The error of a write that has just failed comes a tick
+ * later, and without a listener it would end the process.
+ */
+function ignoreLateErrors(socket: Socket): void {
+  const removeAllListeners = socket.removeAllListeners.bind(socket);
+  socket.removeAllListeners = (...event) => removeAllListeners(...event).on('error', () => undefined);
 }
