@@ -15,7 +15,8 @@ async def call(nc, subject, **request):
     while True:
         sent = time.monotonic()
         try:
-            message = await nc.request(f"quorate.{subject}", json.dumps(request).encode(), timeout=3)
+            pending = nc.request(f"quorate.{subject}", json.dumps(request).encode(), timeout=3)
+            message = await asyncio.shield(pending)  # on its own, a request can swallow a cancellation
             response = json.loads(message.data)
             if "error" not in response:
                 return response, sent

@@ -8,7 +8,7 @@ import { createInterface } from 'node:readline';
 import { test, type TestContext } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { blocks } from '../../examples/blocks.js';
-import { insist, until } from '../../process/chaos/patience.js';
+import { insist, inTime, until } from '../../process/chaos/patience.js';
 import { leaderOf } from '../../process/support/cluster.js';
 import { endWithThisProcess } from '../../process/support/processes.js';
 import { withCluster } from '../../process/support/with-cluster.js';
@@ -65,11 +65,26 @@ async function runThroughFaults(t: TestContext, program: string, ...args: string
   await untilAllWork('after a compaction');
   for (const { config } of programs) assert.doesNotMatch(config, /obsolete/);
 
+  const contenders = async () => (await insist(() => client.kv.get('boss/', { prefix: true }))).count;
+  const stop = async ({ name, child, exited }: ReturnType<typeof start>): Promise<void> => {
+    child.kill('SIGTERM');
+    child.kill('SIGCONT');
+    assert.deepEqual(await inTime(`${name} exits`, exited), [0, null]);
+  };
   const holder = programs.find(({ name }) => name === tokens.at(-1)?.name);
-  holder?.child.kill('SIGTERM');
-  assert.deepEqual(await holder?.exited, [0, null]);
-  assert.ok((await insist(() => client.kv.get('boss/', { prefix: true }))).count < 2, 'it has resigned');
-  await until('the other leads', () => tokens.at(-1)?.name !== holder?.name);
+  const successor = programs.find((each) => each !== holder);
+  assert.ok(holder && successor);
+  await stop(holder);
+  assert.ok((await contenders()) < 2, 'it has resigned');
+  await until('the other leads', () => tokens.at(-1)?.name === successor.name);
+
+  // A frozen standby gets its signal together with a response, and must obey it all the same.
+  const standby = start('c');
+  await until('a third waits', async () => (await contenders()) === 2);
+  standby.child.kill('SIGSTOP');
+  await stop(successor);
+  await stop(standby);
+
   for (const [at, { name, token }] of tokens.slice(1).entries()) {
     const before = tokens[at];
     assert.ok(token > (before?.token ?? 0) || (token === before?.token && name === before.name));
