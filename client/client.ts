@@ -97,6 +97,7 @@ export function createClient(
     attachNamespacePrefix(confined, prefix);
     return disposable(confined, () => confined.close());
   };
+  // Recipes get only the client, and find these parts on it under symbols.
   attachClock(client, state.clock);
   attachHistory(client, state.history);
   attachShutdown(client, shutdown);

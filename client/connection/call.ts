@@ -6,12 +6,14 @@ import type { QuorateError } from '../../common/api/errors.js';
 import type { RequestId } from '../../common/api/store-types.js';
 import type { Principal } from '../../common/api/principal.js';
 import type { Answer, Request } from '../../transport/ports/client-api.js';
-import type { LinkMessage } from '../../transport/ports/link.js';
 import type { CallOptions } from '../base-types.js';
 import type { Destination } from './destination.js';
 import type { Origin } from '../../common/api/origin.js';
 import type { RoundTrip } from '../../common/network/round-trip.js';
+import type { Backoff } from './send/backoff.js';
+import type { ChunkedRequests } from './send/chunked-requests.js';
 import type { Upload } from './send/uplink.js';
+import type { WaitingCalls } from './send/waiting-calls.js';
 
 export const MiB = 1024 * 1024;
 
@@ -125,47 +127,35 @@ export interface Attempt {
   /** It has one call, and asks the member for a single response. */
   readonly requestsOneResponse: boolean;
   /** NATS was found to drop all responses after its first (checks/one-response.ts). */
-  isTested: boolean;
+  losesLaterResponses: boolean;
   /** The link has stopped listening for its responses. */
   isEnded: boolean;
   /** One of its calls has failed. The queue backs off once for all of them. */
   failureNoted: boolean;
 }
 
-/** Asks a member to take a large request in chunks. */
-interface Announcement {
-  /** The number of its call. */
-  readonly number: number;
-  readonly response: Promise<LinkMessage>;
-  readonly bytes: number;
-  readonly term: number;
-  readonly sent_ms: number;
-}
-
 export interface SendQueue {
   readonly destination: Destination;
-  /** Calls that are not in an attempt; sorted by number when they leave. */
-  waiting: Call[];
-  /** Whether `waiting` is in that order already. */
-  sorted: boolean;
-  /** Attempts without any response yet. Empty for unbatched calls, which gain nothing by waiting. */
-  awaited: readonly Attempt[];
-  /** The attempt whose last chunk is not sent yet. */
-  inChunks: Attempt | undefined;
-  /** The announcement of the next large request, sent early so that the link is not idle between the two. */
-  ahead: Announcement | undefined;
+  readonly waiting: WaitingCalls<Call>;
+  readonly backoff: Backoff;
+  readonly chunked: ChunkedRequests;
   /** The time to a message's first response. For a write, that includes its commit. */
   readonly roundTrip: RoundTrip;
+
+  /* ---- written by send/send-queue.ts ---- */
+
+  /** Attempts without any response yet. Empty for unbatched calls, which gain nothing by waiting. */
+  awaited: readonly Attempt[];
+
+  /* ---- written by send/send.ts ---- */
+
   /** Calls wait because bulk data fills the uplink's window. */
   isThrottled: boolean;
   /** A timer will send the next message to a far destination, without waiting for the responses to `awaited`. */
   hasGapTimer: boolean;
-  /** The end of the backoff. */
-  not_before_ms: number;
-  /** Consecutive failed attempts. */
-  failures: number;
-  /** The last attempt got NATS's "no responders". */
-  unserved: boolean;
+
+  /* ---- written by send/primer.ts ---- */
+
   /** A read that fetches the cluster's id and log index before a write is sent. */
   primer: Call | undefined;
   /** The id and index are being fetched from a nearby member, in place of a primer. */

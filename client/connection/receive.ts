@@ -19,7 +19,7 @@ import { followReplacement } from './lost-history.js';
 import type { OpenCalls } from './open-calls.js';
 import { postponeCall, postponeResend, requeue, type ResendParts, retry } from './resend.js';
 import { awaitsOutcome, isForeign, isOutcome, outcomeError } from './retry-policy.js';
-import { backOff, noteResponded, resetBackoff } from './send/send-queue.js';
+import { backOff, noteResponded } from './send/send-queue.js';
 import type { ConnectionState } from './state.js';
 
 /** A call that a member holds back for a rate limit is not resent for this long: over twice the longest hold. */
@@ -28,7 +28,7 @@ const HELD_MS = 2_000;
 /** Handles one response. An attempt may get several, and late ones still count. */
 export function receive(state: ConnectionState, attempt: Attempt, message: LinkMessage): 'more' | 'done' {
   noteResponded(attempt, state.clock.now_ms());
-  if (attempt.queue.waiting.length > 0) state.wake();
+  if (attempt.queue.waiting.size > 0) state.wake();
   try {
     if (message.headers.has(headerNames.error)) return receiveRejection(state, attempt, message.body);
     if (attempt.queue.destination.type !== 'single') return receiveBatch(state, attempt, message.body);
@@ -126,7 +126,7 @@ function accept(state: ConnectionState, attempt: Attempt, call: Call, answer: Su
   if (attempt.member !== undefined) {
     members.noteProgress(attempt.member, header.raft_index, state.log.index, state.clock.now_ms());
   }
-  resetBackoff(attempt.queue);
+  attempt.queue.backoff.reset();
   state.calls.succeed(call, answer);
 }
 
@@ -205,7 +205,7 @@ function isReplicaCutOff(
 /** A replica has already waited through an election, and says whether it passed this attempt on. */
 function handleCutOffReplica(state: ConnectionState, attempt: Attempt, call: Call, error: QuorateError): void {
   if (!error.maybe_applied) call.possibleDeliveries--;
-  attempt.queue.unserved = false;
+  attempt.queue.backoff.clearUnserved();
   if (awaitsOutcome(call) || call.attempt !== attempt) retry(state, attempt, call, error);
   else state.calls.fail(call, outcomeError(call, error));
 }

@@ -8,7 +8,7 @@ import type { Attempt, Call } from './call.js';
 import { namesMember, TO_LEADER, unbatchedDestination } from './destination.js';
 import { deniedError, unsentError } from './retry-policy.js';
 import { rejectionIn } from './send/large-request.js';
-import { backOff, enqueue, stopAwaiting } from './send/send-queue.js';
+import { backOff, stopAwaiting } from './send/send-queue.js';
 import type { ConnectionState } from './state.js';
 
 /** A sign of progress, such as a chunk, postpones a resend by this time plus the round trip. */
@@ -23,7 +23,7 @@ export type ResendParts = Pick<ConnectionState, 'inFlight' | 'queues' | 'members
 export function requeue({ inFlight, queues }: Pick<ConnectionState, 'inFlight' | 'queues'>, call: Call): void {
   inFlight.remove(call);
   if (call.queue.destination.type === 'near') call.queue = queues.to(queues.permitted(call.request.op, TO_LEADER));
-  enqueue(call.queue, call);
+  call.queue.waiting.add(call);
 }
 
 /** Requeues a call after an error that is no outcome. [safety] `possibleDeliveries` still counts this attempt. */
@@ -75,7 +75,7 @@ export function postponeCall(call: Call, { queue }: Attempt, now_ms: number): vo
  * Resends the open calls of an attempt without a pause. [safety] They keep their request ids, and the attempt still
  * counts as possibly delivered: the sign that it is lost came with another message.
  */
-export function repeatAttempt(parts: ResendParts, attempt: Attempt): void {
+export function resendAttempt(parts: ResendParts, attempt: Attempt): void {
   attempt.failureNoted = true;
   attempt.upload?.end();
   stopAwaiting(attempt);
@@ -84,7 +84,7 @@ export function repeatAttempt(parts: ResendParts, attempt: Attempt): void {
 }
 
 /** Resends the attempts that left before `sent_ms` and are probed on `subject`: their member may be gone. */
-export function repeatSentBefore(
+export function resendSentBefore(
   parts: ResendParts & Pick<ConnectionState, 'attempts' | 'cluster'>,
   subject: string,
   sent_ms: number,
@@ -93,7 +93,7 @@ export function repeatSentBefore(
   for (const attempt of attempts.values()) {
     if (attempt.sent_ms >= sent_ms || probeSubjectOf(parts, attempt) !== subject) continue;
     if (attempt.member !== undefined) members.markSilent(attempt.member, clock.now_ms());
-    repeatAttempt(parts, attempt);
+    resendAttempt(parts, attempt);
   }
 }
 
@@ -120,16 +120,16 @@ export function endAttempt(state: ConnectionState, attempt: Attempt, error: unkn
   attempt.isEnded = true;
   attempt.upload?.end();
   state.attempts.delete(attempt);
-  if (queue.inChunks === attempt) queue.inChunks = undefined;
   const reason = reasonOf(error);
   // An attempt that the deadline ended before it was overdue does not show whether the subject is served.
   const isCutShort = reason === 'timeout' && attempt.responses === 0 && !attempt.failureNoted;
-  if (!isCutShort) queue.unserved = reason === 'noResponders';
+  if (reason === 'noResponders') queue.backoff.noteUnserved();
+  else if (!isCutShort) queue.backoff.clearUnserved();
   // A list of members that only serves to find the nearest is optional: a NATS import may not pass it on.
   const isOptional = state.discovery.seeksNearest && attempt.calls[0] === state.discovery.call;
   for (const call of attempt.calls) if (!call.settled) handleOpenCall(state, attempt, call, error, isOptional);
   if (reason === 'noResponders') {
-    repeatSentBefore(state, subject, attempt.sent_ms);
+    resendSentBefore(state, subject, attempt.sent_ms);
     const isForOneMember = attempt.member !== undefined || namesMember(queue.destination);
     if (!isForOneMember && !isOptional) state.link.unserved?.(subject, state.identity.header);
   }

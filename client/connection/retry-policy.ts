@@ -117,7 +117,7 @@ export function deadlineError(call: Call, connected: boolean, linkError: LinkErr
   if (call.possibleDeliveries > 0 && !isUnservedRead(call))
     return withMaybeApplied(call, errorOf('Timeout'), true, cause);
   if (!connected) return withMaybeApplied(call, errorOf('TimeoutDueToConnectionLost'), false, cause);
-  if (!call.queue.unserved) return withMaybeApplied(call, errorOf('Timeout'), false, cause);
+  if (!call.queue.backoff.isUnserved) return withMaybeApplied(call, errorOf('Timeout'), false, cause);
   const { destination } = call.queue;
   const member = destination.type === 'member' || destination.type === 'single' ? destination.member : undefined;
   if (member === undefined) return withMaybeApplied(call, errorOf('NoLeader'), false, cause);
@@ -126,7 +126,7 @@ export function deadlineError(call: Call, connected: boolean, linkError: LinkErr
 
 /** All but one of the read's attempts got "no responders". Retries are so quick that the last may still be open. */
 const isUnservedRead = ({ write, queue, attempts, possibleDeliveries }: Call): boolean =>
-  !write && queue.unserved && attempts > 1 && possibleDeliveries === 1;
+  !write && queue.backoff.isUnserved && attempts > 1 && possibleDeliveries === 1;
 
 /** The call's cluster was replaced. */
 export const replacedError = (call: Call): QuorateError =>

@@ -1,4 +1,7 @@
-/** The parts of a client's connection. Each part keeps its own state private; connection.ts puts them together. */
+/**
+ * The parts of a client's connection, which connection.ts puts together. Each keeps its state private, except for the
+ * records of call.ts, which pass from part to part.
+ */
 import type { Principal } from '../../common/api/principal.js';
 import type { Clock, Random } from '../../common/base/clock.js';
 import type { TransientMap } from '../../common/base/transient-map.js';

@@ -5,7 +5,6 @@ import type { Request } from '../../transport/ports/client-api.js';
 import { onAbort } from './wait.js';
 import { type Call, type Submission, UNTIL_OUTCOME } from './call.js';
 import { abortError, closedError } from './retry-policy.js';
-import { enqueue } from './send/send-queue.js';
 import type { ConnectionState } from './state.js';
 
 /** Upper bound on the wire size of the field names and numbers of one request or operation. */
@@ -53,7 +52,7 @@ export function submit(state: ConnectionState, submission: Submission): Call {
   if (!submission.isInternal) calls.requireCapacity(call);
   if (lifecycle.isClosed) throw closedError(call, lifecycle.closedBy);
   calls.add(call);
-  enqueue(call.queue, call);
+  call.queue.waiting.add(call);
   state.wake();
   state.scheduleSweep();
   if (request.op === 'lease.grant' || request.op === 'lease.keepalive') state.link.markUrgent?.();

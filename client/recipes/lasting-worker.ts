@@ -1,4 +1,11 @@
-/** A task worker that has its own sessions, and opens a new one whenever it has lost the last. */
+/**
+ * A task worker that has its own sessions, and opens a new one whenever it has lost the last. It ends in two ways:
+ *
+ * - Its `signal` aborts. It finishes the current task, and then revokes its lease.
+ * - The client closes. The task's signal aborts, and `close` waits for the task and the revocation (shutdown.ts).
+ *
+ * During an outage, neither waits for the revocation beyond a grace period. The lease then expires.
+ */
 import { isError } from '../../common/api/errors.js';
 import { checkFunction } from '../arguments/kinds.js';
 import { type OptionNames, optionsOf } from '../arguments/options.js';
@@ -19,7 +26,7 @@ export interface LastingWorkerOptions<Work = unknown> extends WorkerOptions<Work
 const OPTIONS: OptionNames<LastingWorkerOptions> = { ...WORKER_OPTIONS, ttlMs: true };
 const DEFAULT_TTL_MS = 15_000;
 
-/** Resolves only when `signal` has aborted. */
+/** Resolves only when `signal` has aborted. Rejects if the client closes first. */
 export async function workUntilStopped(
   client: Client,
   prefix: string,
@@ -31,6 +38,7 @@ export async function workUntilStopped(
   /** What the latest task's `run` has returned: usually a promise. */
   let running: unknown;
   const runAndRemember: typeof run = (task, hold) => {
+    // Called on `given`, because `run` may be a method that uses `this`.
     running = given.run(task, hold);
     return running;
   };

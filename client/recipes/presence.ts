@@ -47,57 +47,89 @@ export async function openPresence(
   atClose: 'leaves' | 'expires' = 'leaves',
 ): Promise<Presence> {
   const { ttlMs = DEFAULT_TTL_MS, inspect } = optionsOf('register, join or startWork', options, OPTIONS);
-  const shutdown = shutdownOf(client);
   const leaving = new AbortController();
-  let latestValue = value;
-  let registration: Registration;
-  const register = async (): Promise<void> => {
-    const session = await openSession(client, { ttlMs, inspect, signal: leaving.signal });
-    const registered: Registration = { session, exists: false };
-    registration = registered;
+  const kept = new KeptKey(client, key, value, { ttlMs, inspect, signal: leaving.signal });
+  await kept.register();
+  if (atClose === 'leaves') {
+    const unhook = shutdownOf(client).onBegin(() => leaving.abort());
+    onAbort(leaving.signal, unhook);
+  }
+  const leave = (): Promise<void> => {
+    leaving.abort();
+    return kept.revoke();
+  };
+  const presence: Omit<Presence, keyof Closing> = {
+    get here() {
+      return kept.exists;
+    },
+    update: (next) => kept.update(next),
+    leave,
+  };
+  // Disposal never throws: a lease that cannot be revoked expires.
+  return disposable(presence, () => leave().catch(() => undefined));
+}
+
+/** Keeps a key on the lease of one session after another, until the sessions' signal aborts. */
+class KeptKey {
+  #value: Bytes;
+  /** Set by the first `register`, which comes before any other use. */
+  #current!: Registration;
+
+  constructor(
+    private readonly client: Client,
+    private readonly key: string,
+    value: Bytes,
+    private readonly sessionOptions: PresenceOptions & { readonly signal: AbortSignal },
+  ) {
+    this.#value = value;
+  }
+
+  get exists(): boolean {
+    return this.#current.exists && this.#current.session.alive;
+  }
+
+  /** Puts the key under a new session, which is replaced when it is lost. */
+  async register(): Promise<void> {
+    const session = await openSession(this.client, this.sessionOptions);
+    this.#current = { session, exists: false };
     try {
-      const put = () => client.kv.put(key, latestValue, { lease: session.lease });
-      const { header } = await shutdown.waitFor(withinLimits(client, put));
-      void keepKey(registered, key, () => latestValue, header.revision);
+      const revision = await shutdownOf(this.client).waitFor(this.#put());
+      void keepKey(this.#current, this.key, () => this.#value, revision);
     } catch (error) {
       // The put may have been applied.
       session.close().catch(() => undefined);
       throw error;
     }
-    void session.lost.then(registerAgain);
-  };
-  const registerAgain = async (): Promise<void> => {
-    while (!leaving.signal.aborted) {
+    void session.lost.then(() => this.#replaceSession());
+  }
+
+  async update(value: Bytes): Promise<void> {
+    this.#value = value;
+    await this.#put();
+  }
+
+  revoke(): Promise<void> {
+    return this.#current.session.close();
+  }
+
+  /** Waits out a rate limit, and returns the revision of the put. */
+  async #put(): Promise<number> {
+    const put = () => this.client.kv.put(this.key, this.#value, { lease: this.#current.session.lease });
+    const { header } = await withinLimits(this.client, put);
+    return header.revision;
+  }
+
+  async #replaceSession(): Promise<void> {
+    const { signal } = this.sessionOptions;
+    while (!signal.aborted) {
       try {
-        return await register();
+        return await this.register();
       } catch (error) {
         if (isCanceled(error)) return;
-        await pause(clockOf(client), PAUSE_MS, leaving.signal).catch(() => undefined);
+        await pause(clockOf(this.client), PAUSE_MS, signal).catch(() => undefined);
       }
     }
-  };
-  await register();
-  if (atClose === 'leaves') {
-    const unhook = shutdown.onBegin(() => leaving.abort());
-    onAbort(leaving.signal, unhook);
   }
-  const presence: Omit<Presence, keyof Closing> = {
-    get here() {
-      return registration.exists && registration.session.alive;
-    },
-    update: async (next) => {
-      latestValue = next;
-      await withinLimits(client, () => client.kv.put(key, latestValue, { lease: registration.session.lease }));
-    },
-    leave: async () => {
-      leaving.abort();
-      await registration.session.close();
-    },
-  };
-  return disposable(presence, async () => {
-    leaving.abort();
-    await registration.session[Symbol.asyncDispose]();
-  });
 }
 
 /** The key's state under one session. A lost session is replaced, together with this record. */

@@ -2,7 +2,7 @@
  * Finds out that NATS passes on only one response for each request, so that no event could arrive on a stream.
  * connection/checks/one-response.ts names such set-ups. The sign is a first message that no second one follows.
  */
-import { passesOneResponse } from '../../transport/wire/probe.js';
+import { isLimitedToOneResponse } from '../../transport/wire/probe.js';
 import type { ConnectionState } from '../connection/state.js';
 import type { MemberLink } from './member-link.js';
 
@@ -36,7 +36,7 @@ export class SecondMessageCheck {
     const hasOnlyFirstMessage = subject !== null && link.session !== null;
     if (!hasOnlyFirstMessage || now_ms - link.received_ms < SECOND_MESSAGE_MS) return;
     this.#unprovenSubject = null;
-    const isLimited = await passesOneResponse(connection.link, subject);
+    const isLimited = await isLimitedToOneResponse(connection.link, subject);
     if (!isLimited) return;
     connection.watchResponseLimit.noteFound(connection.clock.now_ms());
     // The stream may have moved to another member during the test.

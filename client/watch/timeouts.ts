@@ -1,6 +1,6 @@
 /** How long a stream waits: for its member before it counts as lost, and before the next opening. */
 import { limits } from '../../common/limits.js';
-import { backoffPause } from '../connection/send/send-queue.js';
+import { backoffPause } from '../connection/send/backoff.js';
 import type { ConnectionState } from '../connection/state.js';
 import type { HistoryGate } from './history-gate.js';
 import type { MemberLink } from './member-link.js';

@@ -4,7 +4,7 @@ import type { Examination } from './rules/examination.js';
 import { readAddress } from '../../transport/nats/server-urls.js';
 import type { ClientLink } from '../../transport/ports/link.js';
 import { clusterSubject } from '../../transport/subjects.js';
-import { passesOneResponse } from '../../transport/wire/probe.js';
+import { isLimitedToOneResponse } from '../../transport/wire/probe.js';
 import { discoverReplicas } from '../../transport/wire/replica-status.js';
 import { realClock, within } from '../process/clock.js';
 import { localNode } from './local-node.js';
@@ -94,7 +94,7 @@ async function oneResponseSubjects(
   probes: NonNullable<Examination['probes']>,
 ): Promise<readonly string[]> {
   const subjects = probes.filter((each) => each.is_needed && !each.is_denied).map(({ subject }) => subject);
-  const isLimited = await Promise.all(subjects.map((subject) => passesOneResponse(link, subject)));
+  const isLimited = await Promise.all(subjects.map((subject) => isLimitedToOneResponse(link, subject)));
   return subjects.filter((_, at) => isLimited[at]);
 }
 

@@ -38,7 +38,7 @@ const REPEATED_PROBES = 3;
 const REPEATS_WITHIN_MS = 5_000;
 
 /** Whether NATS passes on only the first response to a request on the subject. False if that is not certain. */
-export async function passesOneResponse(link: Pick<ClientLink, 'requestMany'>, subject: string): Promise<boolean> {
+export async function isLimitedToOneResponse(link: Pick<ClientLink, 'requestMany'>, subject: string): Promise<boolean> {
   let isRefuted = false;
   for (let count = 0; count < REPEATED_PROBES && !isRefuted; count++) {
     await new Promise<void>((resolve) => {

@@ -12,7 +12,7 @@ import { LinkError } from '../../../transport/ports/link.js';
 import type { Attempt } from '../call.js';
 import { fetchHeader } from '../members/fetch-header.js';
 import { noteTerm } from '../receive.js';
-import { postponeResend, probeSubjectOf, repeatAttempt, repeatSentBefore } from '../resend.js';
+import { postponeResend, probeSubjectOf, resendAttempt, resendSentBefore } from '../resend.js';
 import type { LocalMember } from '../server-options.js';
 import type { ConnectionState } from '../state.js';
 
@@ -23,7 +23,8 @@ const LATE_MAX_MS = 500;
 const LATE_MIN_MS = 10;
 /** A node notices a dead leader itself. Its probes only have to find lost messages and a frozen NATS server. */
 const LATE_AT_NODE_MS = 50;
-/** The pause between two probes grows with the wait, up to this time. */
+/** The pause between two probes is this share of the wait so far, up to PAUSE_MAX_MS. */
+const PAUSE_SHARE = 1 / 4;
 const PAUSE_MAX_MS = 100;
 /** A probe times out after this long, or after PROBE_ROUND_TRIPS if those take longer. */
 export const PROBE_TIMEOUT_MS = 250;
@@ -53,13 +54,19 @@ export class LateResponseCheck {
   run(now_ms: number): void {
     const state = this.#state;
     for (const attempt of state.attempts.values()) {
+      // The time that a slow link is known to add does not count.
       const waited_ms = now_ms - attempt.sent_ms - (state.slack_ms?.() ?? 0);
       if (!isLate(attempt, waited_ms, state.localMember)) continue;
       const subject = probeSubjectOf(state, attempt);
       if (subject === undefined) this.#suspectServer(attempt, waited_ms, now_ms);
-      else if (attempt.term < state.log.term) repeatAttempt(state, attempt);
+      else if (this.#isOfEarlierTerm(attempt)) resendAttempt(state, attempt);
       else this.#probeIfDue(attempt, subject, waited_ms, now_ms);
     }
+  }
+
+  /** Whether the client has heard of a later term since it sent the attempt. */
+  #isOfEarlierTerm(attempt: Attempt): boolean {
+    return attempt.term < this.#state.log.term;
   }
 
   /** For an attempt that has no subject to probe, such as a wait for a lock. */
@@ -74,7 +81,7 @@ export class LateResponseCheck {
     const probes = this.#probesBySubject.get(subject) ?? { open: [], last_ms: -Infinity };
     this.#probesBySubject.set(subject, probes);
     // The probe leaves at the first check after the pause, which may be one interval later.
-    const pause_ms = Math.min(PAUSE_MAX_MS - LATE_MIN_MS, waited_ms / 4);
+    const pause_ms = Math.min(PAUSE_MAX_MS - LATE_MIN_MS, PAUSE_SHARE * waited_ms);
     if (now_ms - probes.last_ms < pause_ms) return;
     const timeout_ms = Math.max(PROBE_TIMEOUT_MS, Math.ceil(PROBE_ROUND_TRIPS * queue.roundTrip.least_ms));
     void this.#probe(subject, probes, now_ms, timeout_ms);
@@ -88,16 +95,16 @@ export class LateResponseCheck {
       const header = await fetchHeader(state, subject, timeout_ms);
       if (header === undefined) return;
       noteTerm(state, header.raft_term);
-      this.#repeatEarlierTerms();
+      this.#resendEarlierTerms();
       const [oldest_ms = sent_ms] = probes.open;
       if (sent_ms - oldest_ms < OVERTAKEN_MS) return;
       // An earlier probe was lost. The calls may be lost too, as when the member has just left a frozen NATS server.
       probes.open = probes.open.filter((each) => each > sent_ms);
-      repeatSentBefore(state, subject, sent_ms);
+      resendSentBefore(state, subject, sent_ms);
     } catch (error) {
       // A rejection, or a response that cannot be decoded, says nothing about the late calls.
       if (!(error instanceof LinkError)) return;
-      if (error.reason === 'noResponders') repeatSentBefore(state, subject, sent_ms);
+      if (error.reason === 'noResponders') resendSentBefore(state, subject, sent_ms);
       if (error.reason === 'timeout') this.#handleSilence(subject);
     } finally {
       probes.open = probes.open.filter((each) => each !== sent_ms);
@@ -105,10 +112,10 @@ export class LateResponseCheck {
   }
 
   /** Resends the attempts of earlier terms, because their leader may be gone. */
-  #repeatEarlierTerms(): void {
+  #resendEarlierTerms(): void {
     const state = this.#state;
     for (const attempt of state.attempts.values()) {
-      if (attempt.term < state.log.term && probeSubjectOf(state, attempt) !== undefined) repeatAttempt(state, attempt);
+      if (this.#isOfEarlierTerm(attempt) && probeSubjectOf(state, attempt) !== undefined) resendAttempt(state, attempt);
     }
   }
 
@@ -118,8 +125,8 @@ export class LateResponseCheck {
     link.suspect?.();
     for (const attempt of attempts.values()) {
       const isBulkToLeader = attempt.upload !== undefined && attempt.queue.destination.type === 'leader';
-      if (isBulkToLeader && attempt.subject === subject && !attempt.failureNoted)
-        postponeResend(attempt, clock.now_ms());
+      const isUnderWay = attempt.subject === subject && !attempt.failureNoted;
+      if (isBulkToLeader && isUnderWay) postponeResend(attempt, clock.now_ms());
     }
   }
 }

@@ -65,7 +65,7 @@ export class LeaderLossCheck {
     members.noteRunning(status.name);
     for (const queue of queues.values()) {
       if (!waitsForLeader(queue)) continue;
-      for (const call of [...queue.waiting])
+      for (const call of [...queue.waiting.all])
         if (mayFailEarly(call)) calls.fail(call, outcomeError(call, errorOf('NoLeader')));
     }
     this.#next_ms = 0;
@@ -75,7 +75,7 @@ export class LeaderLossCheck {
 const mayFailEarly = (call: Call): boolean => !call.settled && !awaitsOutcome(call);
 
 /** Whether the queue's calls wait for a leader, and the NATS server says that there is none. */
-const waitsForLeader = ({ destination, unserved, waiting }: SendQueue): boolean =>
-  unserved &&
-  waiting.some(mayFailEarly) &&
+const waitsForLeader = ({ destination, backoff, waiting }: SendQueue): boolean =>
+  backoff.isUnserved &&
+  waiting.all.some(mayFailEarly) &&
   (destination.type === 'leader' || (destination.type === 'single' && destination.member === undefined));

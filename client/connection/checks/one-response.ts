@@ -4,9 +4,9 @@
  * second response follows the first. Calls then travel one to a message, and what needs several responses fails.
  */
 import { oneResponseError } from '../../../common/api/one-response.js';
-import { passesOneResponse } from '../../../transport/wire/probe.js';
+import { isLimitedToOneResponse } from '../../../transport/wire/probe.js';
 import type { Attempt } from '../call.js';
-import { repeatAttempt, type ResendParts } from '../resend.js';
+import { resendAttempt, type ResendParts } from '../resend.js';
 import type { ConnectionState } from '../state.js';
 
 /** An attempt this old with a single response causes a test. */
@@ -37,27 +37,30 @@ export class OneResponseCheck {
   async #test(subject: string): Promise<void> {
     const { link, clock, attempts, callResponseLimit } = this.#parts;
     this.#next_ms = Infinity;
-    const isLimited = await passesOneResponse(link, subject);
+    const isLimited = await isLimitedToOneResponse(link, subject);
     this.#next_ms = clock.now_ms() + (isLimited ? 0 : PAUSE_MS);
     if (!isLimited) return;
     callResponseLimit.noteFound(clock.now_ms());
     for (const attempt of attempts.values()) {
-      if (attempt.subject === subject && awaitsSecondResponse(attempt)) this.#giveUp(attempt);
+      if (attempt.subject === subject && awaitsSecondResponse(attempt)) this.#resendOrFail(attempt);
     }
   }
 
-  #giveUp(attempt: Attempt): void {
-    attempt.isTested = true;
-    if (!attempt.requestsOneResponse) return repeatAttempt(this.#parts, attempt);
+  /** Handles an attempt whose second response will never arrive. */
+  #resendOrFail(attempt: Attempt): void {
+    attempt.losesLaterResponses = true;
+    // It was sent before the limit was known. Now each of its calls gets a message, and asks for a single response.
+    if (!attempt.requestsOneResponse) return resendAttempt(this.#parts, attempt);
     const [call] = attempt.calls;
+    // Only a response in chunks can never get through. Any other open call is resent when it is overdue.
     if (call === undefined || !attempt.hasChunkedResponse) return;
     const error = oneResponseError('a response above the maximum message size');
     call.lastError = error;
     // [safety] A write has been applied. Its next attempt gets the short response that the cluster has kept.
-    if (call.write) repeatAttempt(this.#parts, attempt);
+    if (call.write) resendAttempt(this.#parts, attempt);
     else this.#parts.calls.fail(call, error);
   }
 }
 
 const awaitsSecondResponse = (attempt: Attempt): boolean =>
-  attempt.responses === 1 && !attempt.isTested && attempt.calls.some((call) => call.attempt === attempt);
+  attempt.responses === 1 && !attempt.losesLaterResponses && attempt.calls.some((call) => call.attempt === attempt);

@@ -13,9 +13,15 @@ const HEADER_READ: Request = {
   body: rangeRequest(NUL, { limit: 1, keysOnly: true, serializable: true }),
 };
 
+/** `number` and `since` form the request id of a write. A read needs none. */
+const BATCHED_READ = { number: 0, since: 0, request: HEADER_READ };
+
 export type FetchParts = Pick<ConnectionState, 'link' | 'calls' | 'identity'>;
 
-/** Undefined if the member rejects, or belongs to another cluster. Rejects without a response that can be decoded. */
+/**
+ * `subject` is one for batches, or one for `kv.range`. Returns undefined if the member responds with an error, or
+ * belongs to another cluster. Throws if no response arrives, or if it cannot be decoded.
+ */
 export async function fetchHeader(
   { link, calls, identity }: FetchParts,
   subject: string,
@@ -23,7 +29,7 @@ export async function fetchHeader(
 ): Promise<Header | undefined> {
   const isBatched = !subject.endsWith('.kv.range');
   const request = isBatched
-    ? encodeBatch({ client: calls.clientId, requests: [{ number: 0, since: 0, request: HEADER_READ }] }, 'msgpack')
+    ? encodeBatch({ client: calls.clientId, requests: [BATCHED_READ] }, 'msgpack')
     : encodeRequest(HEADER_READ, 'msgpack');
   const headers = new Map<string, string>([[headerNames.timeoutMs, String(timeout_ms)]]);
   identity.addTo(headers);

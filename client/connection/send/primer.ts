@@ -30,7 +30,7 @@ export function refreshIndex(state: ConnectionState, queue: SendQueue, now_ms: n
   if (age_ms <= refresh_after_ms) return 'usable';
   const local = state.localCommit?.();
   if (local) useNearIndex(state, queue, local.cluster, local.commit);
-  if (!queue.waiting.some(isNewWrite)) return 'usable';
+  if (!queue.waiting.all.some(isNewWrite)) return 'usable';
   if (queue.primer === undefined && !queue.awaitsNearIndex) requestIndex(state, queue);
   return age_ms > INDEX_FRESH_MS ? 'awaited' : 'usable';
 }
@@ -47,7 +47,7 @@ function useNearIndex(
   index: number,
 ): void {
   if (!identity.pin(cluster)) return;
-  for (const call of waiting) {
+  for (const call of waiting.all) {
     if (!isNewWrite(call) || call.attempts !== 0) continue;
     call.since = Math.max(index, log.index);
     call.hasNearIndex = true;
@@ -63,7 +63,7 @@ function requestIndex(state: ConnectionState, queue: SendQueue): void {
   // Until the leader has responded, a primer is needed anyway: it shows whether NATS permits the writes' subject. A
   // write that NATS denies would fail with `maybe_applied`.
   const { hasReachedLeader } = state.members;
-  const isRetry = queue.waiting.some((call) => isNewWrite(call) && call.attempts !== 0);
+  const isRetry = queue.waiting.all.some((call) => isNewWrite(call) && call.attempts !== 0);
   const nearHeader = hasReachedLeader && !isRetry ? fetchNearHeader(state) : undefined;
   if (nearHeader === undefined) {
     queue.primer = submitPrimer(state, queue);
@@ -106,8 +106,8 @@ function handlePrimerFailure(
   error: QuorateError,
 ): void {
   const denial = denialIn(error);
-  const isReplicaCutOff = replica !== undefined && !queue.unserved && isError(error, 'NoLeader');
-  for (const call of [...queue.waiting]) {
+  const isReplicaCutOff = replica !== undefined && !queue.backoff.isUnserved && isError(error, 'NoLeader');
+  for (const call of [...queue.waiting.all]) {
     call.lastError = error;
     if (call.settled) continue;
     if (denial !== undefined) calls.fail(call, deniedError(call, denial));

@@ -1,13 +1,13 @@
-/** The queues of calls, one for each destination: when a queue's next message may be sent, and how it backs off. */
+/** The queues of calls, one for each destination, and when a queue's next message may be sent. */
 import type { Clock, Random } from '../../../common/base/clock.js';
 import { RoundTrip } from '../../../common/network/round-trip.js';
 import type { Operation } from '../../../transport/ports/client-api.js';
-import type { Attempt, Call, SendQueue } from '../call.js';
+import type { Attempt, SendQueue } from '../call.js';
 import { type Destination, sendQueueName, unbatchedDestination } from '../destination.js';
+import { Backoff } from './backoff.js';
+import { ChunkedRequests } from './chunked-requests.js';
+import { WaitingCalls } from './waiting-calls.js';
 
-/** The first and the longest pause of a queue's backoff. */
-const WAIT_FIRST_MS = 10;
-const WAIT_MAX_MS = 200;
 /**
  * A queue has one message in flight, and calls made meanwhile share the next, because a message costs every member
  * about as much as dozens of the calls in it. A second message is sent early if both are small, or if it is large.
@@ -18,11 +18,6 @@ const LARGE_CALLS = 128;
 const SLOW_FACTOR = 3;
 const SLOW_MIN_MS = 10;
 const SLOW_MAX_MS = 100;
-/** The longest pause after "no responders". That costs a node nothing, and frequent retries find a new leader fast. */
-const UNSERVED_WAIT_MAX_MS = 30;
-/** The first retries after "no responders" are quicker still, to cover the election after a leader exits. */
-const QUICK_RETRIES = 30;
-const QUICK_WAIT_MS = 4;
 /** A round trip counts as at most twice the mean plus this, so that one stalled response delays resends little. */
 const SAMPLE_EXCESS_MS = { first: 250, later: 25 };
 
@@ -47,7 +42,7 @@ export class SendQueues {
 
   /** Whether the last attempt of some queue got NATS's "no responders". */
   get isAnyUnserved(): boolean {
-    return [...this.values()].some(({ unserved }) => unserved);
+    return [...this.values()].some(({ backoff }) => backoff.isUnserved);
   }
 
   isAnyDue(now_ms: number): boolean {
@@ -81,42 +76,20 @@ export class SendQueues {
 
 const newSendQueue = (destination: Destination, clock: Clock): SendQueue => ({
   destination,
-  waiting: [],
-  sorted: true,
-  awaited: [],
-  inChunks: undefined,
-  ahead: undefined,
+  waiting: new WaitingCalls(),
+  backoff: new Backoff(),
+  chunked: new ChunkedRequests(),
   roundTrip: new RoundTrip(clock),
+  awaited: [],
   isThrottled: false,
   hasGapTimer: false,
-  not_before_ms: 0,
-  failures: 0,
-  unserved: false,
   primer: undefined,
   awaitsNearIndex: false,
 });
 
-export function enqueue(queue: SendQueue, call: Call): void {
-  const last = queue.waiting.at(-1);
-  if (last !== undefined && last.number > call.number) queue.sorted = false;
-  queue.waiting.push(call);
-}
-
-/** Empties the queue, and returns its open calls in the order issued. */
-export function takeWaiting(queue: SendQueue): readonly Call[] {
-  const calls = queue.waiting.filter((call) => !call.settled);
-  if (!queue.sorted) calls.sort((a, b) => a.number - b.number);
-  queue.waiting = [];
-  queue.sorted = true;
-  return calls;
-}
-
 /** Calls wait, and the queue is not backing off. */
 export const isDue = (queue: SendQueue, now_ms: number): boolean =>
-  queue.waiting.length > 0 && queue.not_before_ms <= now_ms;
-
-/** Later calls must not overtake a request in chunks, so they wait until its last chunk is sent, or it has failed. */
-export const isSendingChunks = ({ inChunks }: SendQueue): boolean => inChunks?.upload?.isEnded === false;
+  queue.waiting.size > 0 && queue.backoff.isOver(now_ms);
 
 /** The next message need not wait for attempts that have ended, or that take much longer than usual. */
 export function pruneAwaited(queue: SendQueue, now_ms: number): void {
@@ -132,7 +105,7 @@ export function maySend(queue: SendQueue, atOnce = false): boolean {
   const [first, second] = queue.awaited;
   if (first === undefined || atOnce) return true;
   if (second !== undefined) return false;
-  return queue.waiting.length >= LARGE_CALLS || first.calls.length + queue.waiting.length <= SMALL_CALLS;
+  return queue.waiting.size >= LARGE_CALLS || first.calls.length + queue.waiting.size <= SMALL_CALLS;
 }
 
 /** When the next message to a far destination may leave without a response. Infinity for a near or busy one. */
@@ -163,27 +136,7 @@ export function stopAwaiting(attempt: Attempt): void {
   attempt.queue.awaited = attempt.queue.awaited.filter((each) => each !== attempt);
 }
 
-/** Exponential backoff with jitter: between half and all of a pause that doubles with each failure, up to `max_ms`. */
-export function backoffPause(failures: number, max_ms: number, random: Random): number {
-  const half_ms = Math.min(max_ms, WAIT_FIRST_MS * 2 ** failures) / 2;
-  return half_ms + random.below(0, Math.ceil(half_ms) + 1);
-}
-
-export function backOff(queue: SendQueue, now_ms: number, random: Random): void {
-  const unserved_ms = queue.failures < QUICK_RETRIES ? QUICK_WAIT_MS : UNSERVED_WAIT_MAX_MS;
-  queue.not_before_ms = now_ms + backoffPause(queue.failures, queue.unserved ? unserved_ms : WAIT_MAX_MS, random);
-  queue.failures++;
-  queue.ahead = undefined;
-}
-
-/** Holds the queue back while its first calls probe whether the destination is available again. */
-export function awaitProbe(queue: SendQueue, now_ms: number): void {
-  queue.not_before_ms = now_ms + UNSERVED_WAIT_MAX_MS;
-}
-
-/** Called on a successful response. */
-export function resetBackoff(queue: SendQueue): void {
-  queue.failures = 0;
-  queue.not_before_ms = 0;
-  queue.unserved = false;
+export function backOff({ backoff, chunked }: SendQueue, now_ms: number, random: Random): void {
+  backoff.begin(now_ms, random);
+  chunked.forgetAnnouncement();
 }

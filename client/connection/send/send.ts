@@ -20,17 +20,7 @@ import { endAttempt } from '../resend.js';
 import type { ConnectionState } from '../state.js';
 import { wholeBytes } from './large-request.js';
 import { refreshIndex } from './primer.js';
-import {
-  awaitProbe,
-  enqueue,
-  isDue,
-  isSendingChunks,
-  maySend,
-  noteSent,
-  overlapTime,
-  pruneAwaited,
-  takeWaiting,
-} from './send-queue.js';
+import { isDue, maySend, noteSent, overlapTime, pruneAwaited } from './send-queue.js';
 import { transmit } from './transmit.js';
 import { type Uplink, Upload } from './uplink.js';
 import { CHUNK_BYTES_MIN } from '../../../common/network/flow-window.js';
@@ -82,7 +72,7 @@ function sendAfterGap(state: ConnectionState, queue: SendQueue, now_ms: number):
 }
 
 /** Bulk data is under way, so only a few small calls may leave. */
-const isBlocked = (uplink: Uplink, queue: SendQueue): boolean => isSendingChunks(queue) || !uplink.window.isOpen;
+const isBlocked = (uplink: Uplink, queue: SendQueue): boolean => queue.chunked.isSending || !uplink.window.isOpen;
 
 /** Whether the client can choose a member for this destination, and so needs the members' names. */
 function needsMembers(discovery: MemberDiscovery, destination: Destination): boolean {
@@ -95,7 +85,7 @@ function needsMembers(discovery: MemberDiscovery, destination: Destination): boo
 /** Packs the queue's calls into batches and sends those. Calls that may not leave yet go back into the queue. */
 function flushQueue(state: ConnectionState, queue: SendQueue, now_ms: number): void {
   const { discovery, uplink, inFlight, login } = state;
-  if (needsMembers(discovery, queue.destination)) discovery.refresh(now_ms, queue.waiting[0]?.principal);
+  if (needsMembers(discovery, queue.destination)) discovery.refresh(now_ms, queue.waiting.all[0]?.principal);
   const lacksIndex = refreshIndex(state, queue, now_ms) === 'awaited';
   const bytes_max = Math.min(wholeBytes(state.link), uplink.batch_bytes);
   const isUnbatched = queue.destination.type === 'single' || state.callResponseLimit.applies(now_ms);
@@ -107,13 +97,13 @@ function flushQueue(state: ConnectionState, queue: SendQueue, now_ms: number): v
   // Exists only while bulk data holds the queue back.
   let lane = isBlocked(uplink, queue) ? new PassingLane(queue, state.unordered) : undefined;
   queue.isThrottled = false;
-  for (const call of takeWaiting(queue)) {
+  for (const call of queue.waiting.take()) {
     // Once a call finds no space in the window or the probe, no later one does.
     const hasSpace = inFlight.admits(call, batch.length, bytes);
-    isProbeFull ||= queue.unserved && batch.length > 0 && bytes + call.bytes > PROBE_BYTES;
+    isProbeFull ||= queue.backoff.isUnserved && batch.length > 0 && bytes + call.bytes > PROBE_BYTES;
     const awaitsIndex = lacksIndex && call.since < 0 && call !== queue.primer;
     if (!hasSpace || isProbeFull || awaitsIndex || call.principal === loggingIn) {
-      queue.waiting.push(call);
+      queue.waiting.add(call);
       continue;
     }
     const isBatchFull = batch.length === calls_max || (batch.length > 0 && bytes + call.bytes > bytes_max);
@@ -125,13 +115,13 @@ function flushQueue(state: ConnectionState, queue: SendQueue, now_ms: number): v
     }
     if (lane !== undefined && !lane.admits(call)) {
       queue.isThrottled = true;
-      enqueue(queue, call);
+      queue.waiting.add(call);
       continue;
     }
     batch.push(call);
     bytes += call.bytes;
   }
-  if (isProbeFull) awaitProbe(queue, now_ms);
+  if (isProbeFull) queue.backoff.awaitProbe(now_ms);
   if (batch.length > 0) sendBatch(state, queue, batch, now_ms);
 }
 
@@ -153,7 +143,7 @@ class PassingLane {
   constructor(queue: SendQueue, isUnordered = false) {
     this.#queue = queue;
     this.#isUnordered = isUnordered;
-    this.#hasWaitingCall = isSendingChunks(queue);
+    this.#hasWaitingCall = queue.chunked.isSending;
   }
 
   admits(call: Call): boolean {
@@ -203,7 +193,7 @@ function sendBatch(state: ConnectionState, queue: SendQueue, calls: readonly Cal
     responses: 0,
     hasChunkedResponse: false,
     requestsOneResponse: state.callResponseLimit.applies(now_ms),
-    isTested: false,
+    losesLaterResponses: false,
     isEnded: false,
     failureNoted: false,
   };
@@ -261,7 +251,7 @@ const withToken = ({ number, since, request, principal }: Call): BatchRequest =>
 function splitBatch(state: ConnectionState, queue: SendQueue, calls: readonly Call[], now_ms: number): void {
   const half = calls.length >> 1;
   sendBatch(state, queue, calls.slice(0, half), now_ms);
-  if (isSendingChunks(queue)) for (const call of calls.slice(half)) enqueue(queue, call);
+  if (queue.chunked.isSending) for (const call of calls.slice(half)) queue.waiting.add(call);
   else sendBatch(state, queue, calls.slice(half), now_ms);
 }
 

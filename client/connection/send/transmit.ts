@@ -27,7 +27,7 @@ export function transmit(
   const request = { subject, body, headers: requestHeaders(state, attempt, token, origins, timeout_ms) };
   const isInChunks = body.length > wholeBytes(link) || (calls.length === 1 && uplink.prefersChunks(body.length));
   if (upload === undefined || !isInChunks) return sendLast(state, attempt, request, timeout_ms);
-  queue.inChunks = attempt;
+  queue.chunked.begin(upload);
   const announced = takeAnnounced(state, attempt, body.length);
   // The response to an earlier announcement does not show this attempt's round trip.
   attempt.isMeasured = announced !== undefined;
@@ -42,7 +42,7 @@ export function transmit(
       announceNext(state, queue, request);
     },
     send: (last) => {
-      if (queue.inChunks === attempt) queue.inChunks = undefined;
+      queue.chunked.noteLastChunk(upload);
       state.wake();
       return sendLast(state, attempt, last, timeout_ms);
     },
@@ -55,12 +55,12 @@ function announceNext(
   queue: SendQueue,
   current: Outgoing,
 ): void {
-  if (queue.ahead !== undefined || queue.destination.type !== 'leader') return;
-  const next = queue.waiting.find((call) => !call.settled && uplink.prefersChunks(call.bytes));
+  if (queue.chunked.announcement !== undefined || queue.destination.type !== 'leader') return;
+  const next = queue.waiting.all.find((call) => !call.settled && uplink.prefersChunks(call.bytes));
   if (next === undefined) return;
   const bytes = next.bytes + bounds.headers_bytes;
   const response = announce(link, current, bytes, AHEAD_MS_MAX);
-  queue.ahead = { number: next.number, response, bytes, term: log.term, sent_ms: clock.now_ms() };
+  queue.chunked.noteAnnounced({ number: next.number, response, bytes, term: log.term, sent_ms: clock.now_ms() });
   // It may never be used.
   response.catch(() => undefined);
 }
@@ -71,8 +71,8 @@ function takeAnnounced(
   { queue, calls }: Attempt,
   bytes: number,
 ): Promise<LinkMessage> | undefined {
-  const { ahead } = queue;
-  queue.ahead = undefined;
+  const ahead = queue.chunked.announcement;
+  queue.chunked.forgetAnnouncement();
   if (ahead?.term !== log.term || ahead.number !== calls[0]?.number || ahead.bytes < bytes) return undefined;
   return clock.now_ms() - ahead.sent_ms < AHEAD_MS_MAX ? ahead.response : undefined;
 }
