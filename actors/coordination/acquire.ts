@@ -26,7 +26,7 @@ import { limits } from '../../common/limits.js';
 import type { Answer, PendingRequest } from '../../transport/ports/client-api.js';
 import type { EnterTxn } from './contenders.js';
 import type { LockContext } from './context.js';
-import { respondWith, type Transacted } from './local-client.js';
+import { finalResponse, type Transacted } from './local-client.js';
 import { awaitTurn } from './turn.js';
 import { drawLeaseId } from '../../common/operations/new-leases.js';
 
@@ -64,7 +64,7 @@ export async function acquire(
       if (won === null && !contest.keyExisted) throw sessionExpired();
     } while (won === null);
     queuedKeys.release(contest.contender.waiting_lease);
-    return respondWith(won.response, result({ revision: won.result.revision, key, rev: contest.rev, lease }));
+    return finalResponse(won.response, result({ revision: won.result.revision, key, rev: contest.rev, lease }));
   } catch (error) {
     const wasLastRequest = queuedKeys.release(contest.contender.waiting_lease);
     if (wasLastRequest) await withdraw(context, caller, contest, error);

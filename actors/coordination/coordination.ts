@@ -13,7 +13,7 @@ import type { Answer, PendingRequest } from '../../transport/ports/client-api.js
 import { acquire, undoEnter } from './acquire.js';
 import { Contenders, QueuedKeys } from './contenders.js';
 import type { LockContext, CoordinationInput } from './context.js';
-import { LocalClient, respondWith, revisionOf } from './local-client.js';
+import { LocalClient, finalResponse, revisionOf } from './local-client.js';
 import { Waits } from './waits.js';
 import type { CoordinationMessage } from '../shared/messages/coordination.js';
 import { leaderOf, observe } from './election-observer.js';
@@ -83,7 +83,7 @@ async function responseTo(context: LockContext, caller: PendingRequest, request:
       });
     case 'lock.unlock': {
       const done = await unlock(context, caller, request.body.key);
-      return respondWith(done, { op: request.op, body: { revision: revisionOf(done) } });
+      return finalResponse(done, { op: request.op, body: { revision: revisionOf(done) } });
     }
     case 'lock.hold':
     case 'election.hold':
@@ -91,7 +91,7 @@ async function responseTo(context: LockContext, caller: PendingRequest, request:
     case 'lock.leave':
     case 'election.leave': {
       const done = await leaveQueue(context.client, caller, request.body);
-      return respondWith(done, { op: request.op, body: { revision: revisionOf(done) } });
+      return finalResponse(done, { op: request.op, body: { revision: revisionOf(done) } });
     }
     case 'kv.register':
       return register(context, caller, request.body);
@@ -99,17 +99,17 @@ async function responseTo(context: LockContext, caller: PendingRequest, request:
       const { leader, value } = request.body;
       const done = await context.client.transact(caller, proclaim(leader.key, leader.rev, value));
       if (!done.result.succeeded) throw errorOf('ElectionNotLeader');
-      return respondWith(done.response, { op: request.op, body: { revision: done.result.revision } });
+      return finalResponse(done.response, { op: request.op, body: { revision: done.result.revision } });
     }
     case 'election.resign': {
       const { leader } = request.body;
       const done = await context.client.transact(caller, leave(leader.key, leader.rev));
-      return respondWith(done.response, { op: request.op, body: { revision: done.result.revision } });
+      return finalResponse(done.response, { op: request.op, body: { revision: done.result.revision } });
     }
     case 'election.leader': {
       const { response, kv } = await leaderOf(context.client, caller, request.body.name);
       if (kv === undefined) throw errorOf('ElectionNoLeader');
-      return respondWith(response, { op: request.op, body: { revision: revisionOf(response), kv } });
+      return finalResponse(response, { op: request.op, body: { revision: revisionOf(response), kv } });
     }
     case 'election.observe':
       return observe(context, caller, request.body);

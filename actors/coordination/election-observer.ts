@@ -7,7 +7,7 @@ import { errorOf, isError } from '../../common/api/errors.js';
 import { limits } from '../../common/limits.js';
 import type { Answer, PendingRequest } from '../../transport/ports/client-api.js';
 import type { LockContext } from './context.js';
-import { type KeyRead, type LocalClient, respondWith, resultOf, revisionOf } from './local-client.js';
+import { type KeyRead, type LocalClient, finalResponse, resultOf, revisionOf } from './local-client.js';
 
 /**
  * Responds once the leader differs from the one at `after_revision`; throws a QuorateError at the deadline. A
@@ -27,7 +27,7 @@ export async function observe(
     try {
       const { response, kv } = await leaderOf(client, caller, name);
       if (kv !== undefined && hasLeaderChanged(kv, before)) {
-        return respondWith(response, { op: 'election.observe', body: { revision: revisionOf(response), kv } });
+        return finalResponse(response, { op: 'election.observe', body: { revision: revisionOf(response), kv } });
       }
       const end = await change.ended;
       if (end === 'late') throw errorOf('DeadlineExceeded');

@@ -18,7 +18,7 @@ import { join, type NamedContender, type Place, placeOf, untake } from '../../co
 import type { Request } from '../../common/operations/registry.js';
 import type { Answer, PendingRequest } from '../../transport/ports/client-api.js';
 import type { LockContext } from './context.js';
-import { type LocalClient, respondWith, resultOf, revisionOf, type Succeeded } from './local-client.js';
+import { type LocalClient, finalResponse, resultOf, revisionOf, type Succeeded } from './local-client.js';
 import { awaitTurn } from './turn.js';
 
 type HoldRequest = Request<'lock.hold' | 'election.hold'>;
@@ -57,7 +57,7 @@ interface KeptPlace {
 
 function responseOf({ op }: HoldRequest, { key, lease }: Place, read: Succeeded, held: KeptPlace | null): Answer {
   const tenure = { held: held !== null, rev: held?.rev ?? 0, valid_ms: held?.ttl_ms ?? 0 };
-  return respondWith(read, { op, body: { revision: revisionOf(read), ...tenure, key, lease } });
+  return finalResponse(read, { op, body: { revision: revisionOf(read), ...tenure, key, lease } });
 }
 
 /**

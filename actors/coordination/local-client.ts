@@ -23,6 +23,7 @@ export interface KeyRead {
   readonly kv: KeyValue | undefined;
 }
 
+/** One of the reads and writes that make up a caller's request. */
 type Step = Pick<PendingRequest, 'principal' | 'request' | 'timeout_ms' | 'id'>;
 
 const CLIENT_ID_BYTES = 16;
@@ -62,7 +63,10 @@ export class LocalClient {
     return this.#send(stepOf(caller, request, id)).then(succeeded);
   }
 
-  /** For the writes of a repeated request. The request itself is free: a rejected renewal would end its lease. */
+  /**
+   * Like `perform`, but counts against the caller's rates. It is for the writes of hold.ts and register.ts. Their own
+   * requests count against no rate, because a rejected renewal would end its lease.
+   */
   performWithinRates(caller: PendingRequest, request: Request): Promise<Succeeded> {
     return this.#send(stepOf(caller, request), 'admitWithinRates').then(succeeded);
   }
@@ -127,7 +131,7 @@ export function resultOf<Op extends Operation>(response: Succeeded, op: Op): Res
 export const revisionOf = (response: Succeeded): Revision => response.header.revision as Revision;
 
 /** The response to the caller: the header of the last step, with the result of the whole request. */
-export const respondWith = (lastStep: Succeeded, result: CoordinationResult): Answer => ({
+export const finalResponse = (lastStep: Succeeded, result: CoordinationResult): Answer => ({
   ok: true,
   header: lastStep.header,
   result,

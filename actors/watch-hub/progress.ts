@@ -3,8 +3,7 @@
  * and by heartbeats. A notification at revision R promises that all the watcher's events up to R were sent (B-36 in
  * docs/reference/semantics.md).
  */
-import { NO_WATCH_ID, watchResponse } from '../../common/api/watch-types.js';
-import { limits } from '../../common/limits.js';
+import { watchResponse } from '../../common/api/watch-types.js';
 import { advance, hasBegun } from '../../machines/watchers.js';
 import type { Channels } from './channels.js';
 import type { WatchedStore } from './input.js';
@@ -25,11 +24,9 @@ export class Progress {
 
   /** Responds to a progress request, once all the session's watchers have reached the same revision. */
   notifyIfRequested(session: Session): void {
-    if (!session.progressRequested) return;
+    if (!session.awaitsProgress) return;
     const revision = this.#commonRevision(session);
-    if (revision === null) return;
-    session.progressRequested = false;
-    session.enqueue(watchResponse([NO_WATCH_ID], revision));
+    if (revision !== null) session.respondWithProgress(revision);
   }
 
   /** The revision up to which every watcher of the session was sent its events. Null if there is none right now. */
@@ -62,9 +59,9 @@ export class Progress {
 
   /** Each second: cancels compacted watchers. The heartbeat has the delivered revision, and the watchers behind it. */
   sendHeartbeatIfDue(session: Session, now_ms: number): void {
-    if (now_ms - session.heartbeat_ms < limits.watch_heartbeat_ms) return;
+    if (!session.isHeartbeatDue(now_ms)) return;
     const { kv, sessions, channels, status } = this.parts;
-    session.heartbeat_ms = now_ms;
+    session.noteHeartbeat(now_ms);
     const { compact_revision } = kv.applied;
     const behind: number[] = [];
     for (const watcher of [...session.watchers.values()]) {

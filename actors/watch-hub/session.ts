@@ -1,6 +1,13 @@
 /** The watch hub's records: sessions, bundles, watchers, groups and transfers. watch-hub.ts shows how they relate. */
 import { limits } from '../../common/limits.js';
-import type { KeyRange, WatchCreate, WatchRequest, WatchResponse } from '../../common/api/watch-types.js';
+import {
+  type KeyRange,
+  NO_WATCH_ID,
+  type WatchCreate,
+  type WatchRequest,
+  type WatchResponse,
+  watchResponse,
+} from '../../common/api/watch-types.js';
 import type { StoreEvent } from '../../common/api/store-types.js';
 import { advance, type Watcher } from '../../machines/watchers.js';
 import { eventsBytes, grouped } from '../../common/api/sizes.js';
@@ -85,16 +92,44 @@ export class Session extends ServedStream<WatcherRecord> {
   readonly notified = new Set<WatcherRecord>();
   /** A `create` that waits for the state to reach its index, and the requests after it, in order. */
   readonly waiting: WaitingRequest[] = [];
-  /** One of its watchers is being sent a large revision. */
-  transferring = false;
   /** When it was last sent a heartbeat. */
-  heartbeat_ms: number;
-  progressRequested = false;
-  ended = false;
+  #heartbeat_ms: number;
+  #awaitsProgress = false;
+  #ended = false;
 
   constructor(stream: WatchStream, window_bytes: number, now_ms: number) {
     super(stream, window_bytes);
-    this.heartbeat_ms = now_ms;
+    this.#heartbeat_ms = now_ms;
+  }
+
+  get ended(): boolean {
+    return this.#ended;
+  }
+
+  /** Its client has sent a progress request, which has no response yet. */
+  get awaitsProgress(): boolean {
+    return this.#awaitsProgress;
+  }
+
+  noteEnded(): void {
+    this.#ended = true;
+  }
+
+  requestProgress(): void {
+    this.#awaitsProgress = true;
+  }
+
+  respondWithProgress(revision: number): void {
+    this.#awaitsProgress = false;
+    this.enqueue(watchResponse([NO_WATCH_ID], revision));
+  }
+
+  isHeartbeatDue(now_ms: number): boolean {
+    return now_ms - this.#heartbeat_ms >= limits.watch_heartbeat_ms;
+  }
+
+  noteHeartbeat(now_ms: number): void {
+    this.#heartbeat_ms = now_ms;
   }
 }
 

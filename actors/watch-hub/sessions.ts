@@ -63,7 +63,7 @@ export class Sessions {
 
   end(session: Session): void {
     if (session.ended) return;
-    session.ended = true;
+    session.noteEnded();
     this.#byStream.delete(session.stream);
     for (const watcher of [...session.watchers.values()]) this.#removeWatcher(watcher);
     for (const { request } of session.waiting.splice(0)) {

@@ -108,7 +108,7 @@ export class StreamRequests {
         break;
       }
       case 'progress':
-        session.progressRequested = true;
+        session.requestProgress();
         progress.notifyIfRequested(session);
         break;
       case 'acknowledge':

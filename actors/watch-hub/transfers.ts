@@ -14,7 +14,7 @@ import { type HistoryReads, responseOf } from './history-reads.js';
 import type { WatchedStore } from './input.js';
 import { postToHub, type Reading } from './messages.js';
 import type { ReportedStatus } from './reported-status.js';
-import { type Group, openWatchers, type Transfer } from './session.js';
+import { type Group, openWatchers, type Session, type Transfer } from './session.js';
 import type { Sessions } from './sessions.js';
 import type { WatchTraffic } from './watch-traffic.js';
 
@@ -36,6 +36,8 @@ const readSameRevision = (a: Group, b: Group): boolean => a.bundle === b.bundle 
 export class Transfers {
   /** In the order of their next turns. */
   readonly #all = new Set<Transfer>();
+  /** The sessions that have a transfer under way. */
+  readonly #busySessions = new Set<Session>();
   #isReadingPart = false;
   /** A transfer is assembling one response for watchers that accept no fragments. */
   #isJoining = false;
@@ -93,7 +95,7 @@ export class Transfers {
     // One that has begun needs space in the window, unless its parts are only being joined.
     if (transfer.phase !== 'queued') return transfer.whole !== null || session.isHalfFree;
     // Memory is bounded because a stream has one transfer at a time, and a member joins one response at a time.
-    if (session.transferring || (this.#isJoining && !create.fragment) || !session.isHalfFree) return false;
+    if (this.#busySessions.has(session) || (this.#isJoining && !create.fragment) || !session.isHalfFree) return false;
     // A mass delete is in memory until it is flushed, and its response may be as large again.
     if (this.parts.kv.unflushed_bytes > limits.unflushed_bytes_max) return false;
     // Wait for similar groups that are still reading: they will reach the same revision, and can share the transfer.
@@ -102,7 +104,7 @@ export class Transfers {
 
   #begin(transfer: Transfer): void {
     const { session, create } = transfer.bundle;
-    session.transferring = true;
+    this.#busySessions.add(session);
     if (create.fragment) return;
     this.#isJoining = true;
     transfer.whole = session.stream.beginResponse();
@@ -160,7 +162,7 @@ export class Transfers {
 
   #end(transfer: Transfer): void {
     this.#all.delete(transfer);
-    if (transfer.phase !== 'queued') transfer.bundle.session.transferring = false;
+    if (transfer.phase !== 'queued') this.#busySessions.delete(transfer.bundle.session);
     if (transfer.whole !== null) this.#isJoining = false;
     this.parts.reads.finish(transfer);
   }

@@ -9,6 +9,7 @@
  *   two, because watchers with `prev_kv` wait for a read that must not delay the others (channels.ts).
  * - A group is those watchers of a bundle that catch up from the same revision. It lasts for one read (catch-up.ts).
  * - A transfer is a group that has met a revision too large for one read, and gets it part by part (transfers.ts).
+ * - A poll is a single request that waits for a write to its keys. It has no session, and is only woken (polls.ts).
  *
  *     applied ─▶ delivery ─▶ channel ─▶ bundle ─┐
  *                                               ├─▶ session ─▶ client

@@ -53,7 +53,7 @@ test('a member shows its own URLs at once, and sends them when it sees a new lea
   assert.equal(reported.length, 2, 'after a time without one, others may have begun');
 });
 
-test('it sends them every few seconds: a message may be lost', () => {
+test('a member sends its URLs every few seconds, in case a message was lost', () => {
   const { addresses, told: reported } = begin();
   addresses.tick(limits.client_urls_interval_ms - 1);
   assert.equal(reported.length, 0);
@@ -78,7 +78,7 @@ test('the URLs of a later boot win, from any sender; those of an earlier one do 
   assert.deepEqual(shown(), { n1: ['http://one'], n2: ['http://two'], n3: [] });
 });
 
-test('nobody speaks for this member, or for one that is none', () => {
+test('URLs that a peer reports for this member, or for an unknown one, are ignored', () => {
   const { addresses, shown } = begin();
   addresses.receive(two, [entry(two, 1), entry(one, 9, 'http://other'), entry(7n as MemberId, 1, 'http://seven')]);
   assert.deepEqual(shown(), { n1: ['http://one'], n2: [] });

@@ -23,7 +23,7 @@ function gather(items_max = 10, group_max = Infinity) {
   return { actor, writes, written, errors, turn, add: (...items: string[]) => actor.send({ type: 'add', items }) };
 }
 
-test('what comes while a write is under way goes with the next one, all of it at once and in order', async () => {
+test('items that arrive during a write all go into the next write, in order', async () => {
   const { writes, written, add, turn } = gather();
   add('a');
   add('b');
@@ -46,7 +46,7 @@ test('what comes while a write is under way goes with the next one, all of it at
   assert.equal(writes.length, 2, 'nothing waits, nothing is written');
 });
 
-test('what exceeds a group waits, ahead of what comes later', async () => {
+test('items that do not fit into a group wait ahead of later items', async () => {
   const { writes, add, turn } = gather(10, 2);
   add('a', 'b', 'c');
   add('d', 'e');
@@ -73,7 +73,7 @@ test('a write that fails ends the actor with its reason, and is not tried again'
   assert.deepEqual(written, []);
 });
 
-test('more than the bound is a broken promise of the senders, not a silent loss', () => {
+test('a queue that exceeds its bound fails, rather than losing items', () => {
   const { actor, errors, add } = gather(2);
   add('a');
   add('b', 'c');
@@ -82,7 +82,7 @@ test('more than the bound is a broken promise of the senders, not a silent loss'
   assert.match(String(errors[0]), /more than 2 items/);
 });
 
-test('what comes at once is bounded too, also where nothing is under way', () => {
+test('too many items at once exceed the bound, even if no write is under way', () => {
   const { actor, errors, add } = gather(2);
   add('a', 'b', 'c');
   assert.equal(actor.getSnapshot().status, 'error');

@@ -60,6 +60,7 @@ export class Admission {
     const now_ms = ports.clock.now_ms();
     const state = this.#state();
     for (const given of requests) {
+      // A renewal or a revocation keeps its leases from expiring from now on, unless its caller may not make it.
       const pending = permissions.leaseDenial(given) === null ? holdLeases(system, given) : given;
       try {
         this.#carryOut(checks.decide(pending, state), pending, batch, now_ms);
@@ -92,12 +93,12 @@ export class Admission {
 
   /** Ends the waits for a rate that are over. */
   checkRates(): void {
-    this.#rateGate.check(false);
+    this.#rateGate.check({ admitsAll: false });
   }
 
   /** Admits every request that waits for a rate. */
   drain(): void {
-    this.#rateGate.check(true);
+    this.#rateGate.check({ admitsAll: true });
   }
 
   close(): void {
@@ -127,6 +128,7 @@ export class Admission {
     switch (decision.type) {
       case 'propose':
       case 'refuse':
+        // A refused write is logged too, with its error as the outcome.
         batch.lastWrite = proposer.propose(pending, decision, now_ms);
         return;
       case 'linearizableRead':
@@ -136,6 +138,7 @@ export class Admission {
       case 'delegate':
         return handleAtLeader({ system: this.context.system, transfers }, pending, now_ms);
       case 'invalid':
+        // This bypasses the responder, which could log the error as a denial.
         return pending.answer({ ok: false, error: decision.error });
       case 'reject':
         return responder.fail(pending, decision.error);
@@ -194,14 +197,15 @@ export class Admission {
     const { ports, services, status } = this.context;
     const { id } = pending;
     const fail = (error: QuorateError): void => this.parts.responder.fail(pending, error);
-    if (id === null || !isWrite(pending.request)) return fail(services.rates.refuse(meter));
+    if (id === null || !isWrite(pending.request)) return fail(services.rates.reject(meter));
     const term = pending.term ?? status.serving;
     const afterRead = (read: Answer): void => {
       if (!read.ok) return fail(read.error);
       if (term === null || status.serving !== term) return fail(errorOf('NotLeader'));
       if (ports.kv.hasApplied(id)) return this.#admitAgain(pending);
-      const { code, message } = services.rates.refuse(meter);
-      fail(stacklessError(code, message, true));
+      const { code, message } = services.rates.reject(meter);
+      const maybe_applied = true;
+      fail(stacklessError(code, message, maybe_applied));
     };
     this.parts.reads.addLinearizable(barrierFor(pending, afterRead), ports.clock.now_ms(), null);
   }

@@ -90,7 +90,7 @@ export class RateGate {
   }
 
   /** Ends the waits that are over. `admitsAll`: the member is shutting down. */
-  check(admitsAll: boolean): void {
+  check({ admitsAll }: { readonly admitsAll: boolean }): void {
     const now_ms = this.ports.clock.now_ms();
     const waiters = this.#waiters;
     this.clear();

@@ -86,7 +86,7 @@ export class Rates {
   }
 
   /** Counts and logs a rejection by this meter, and returns its error. */
-  refuse(meter: Meter): QuorateError {
+  reject(meter: Meter): QuorateError {
     const error = meter.refuse(this.ports.clock.now_ms());
     this.log.note(error.message, { reason: error.message });
     return error;
@@ -101,7 +101,7 @@ export class Rates {
     if (meters === null) return null;
     const rates = beginsInPast ? [...meters.bytes, ...meters.reads] : [];
     const full = meters.watchers.find(({ open, limit }) => open >= limit) ?? rates.find(({ limit }) => limit === 0);
-    return full === undefined ? null : this.refuse(full);
+    return full === undefined ? null : this.reject(full);
   }
 
   addWatcher(watcher: RatedWatcher, beginsInPast: boolean): void {
