@@ -19,6 +19,8 @@ export class Drain {
     const mayStillHandOver = isLeading && this.#leading_ticks <= limits.transfer_ticks_max;
     if (mayStillHandOver || waiting > 0) return;
     this.#isDone = true;
+    // Nobody has taken over, so nothing else ends the waits for locks and elections.
+    if (status.serving !== null) postIfOpen(system, 'coordination', { type: 'stopServing', term: status.serving });
     ports.clientApi.drain().then(() => postIfOpen(system, 'node', { type: 'drained' }), failIn(system, 'requests'));
   }
 }

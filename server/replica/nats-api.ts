@@ -1,5 +1,6 @@
 /** Serves a replica's NATS clients from its router. */
 import { createLogThrottle } from '../../actors/shared/logging/log-throttle.js';
+import { onAbort } from '../../client/internal.js';
 import { asQuorateError, errorOf } from '../../common/api/errors.js';
 import type { ReplicaStatus } from '../../common/api/replica-status.js';
 import { toName } from '../../common/api/ranges.js';
@@ -45,9 +46,10 @@ export async function serveOverNats(parts: NatsApiParts): Promise<{ isConnected(
     isConnected: () => replica.isConnected,
     positions: () => replica.positions,
   };
+  const stop = new AbortController();
   const handlers: ClientApiHandlers = {
     ...onlyForMembers,
-    received: requestsTo(router, clock),
+    received: requestsTo(router, clock, stop.signal),
     watching: (stream, { create, window_bytes }, principal) => {
       const merged = new MergedStream(source, stream, window_bytes);
       if (source.streams.size <= limits.watch_sessions_max) merged.received({ type: 'create', create }, principal);
@@ -81,6 +83,7 @@ export async function serveOverNats(parts: NatsApiParts): Promise<{ isConnected(
     isConnected: () => api.connected,
     close: () => {
       for (const stream of source.streams) stream.end('the replica is shutting down');
+      stop.abort();
       return api.close();
     },
   };
@@ -95,8 +98,16 @@ const onlyForMembers = {
   link: () => undefined,
 };
 
+/** A long wait would delay the replica's stop, and then leave its caller without an answer. */
+function unlessStopped(answer: Promise<Answer>, stopped: AbortSignal, maybe_applied: boolean): Promise<Answer> {
+  return new Promise((resolve, reject) => {
+    const unhook = onAbort(stopped, () => reject(errorOf('Stopped', maybe_applied)));
+    answer.then(resolve, reject).finally(unhook);
+  });
+}
+
 /** As at the leader, a linearizable read sees the writes that its client has sent before it. */
-function requestsTo(router: NatsApiParts['router'], clock: Clock): ClientApiHandlers['received'] {
+function requestsTo(router: NatsApiParts['router'], clock: Clock, stopped: AbortSignal): ClientApiHandlers['received'] {
   /** By client: settles when all of its open writes have their answers. */
   const openWrites = new Map<string, Promise<unknown>>();
   const noteWrite = (client: string, answered: Promise<void>): void => {
@@ -110,7 +121,8 @@ function requestsTo(router: NatsApiParts['router'], clock: Clock): ClientApiHand
     const deadline_ms = clock.now_ms() + pending.timeout_ms;
     if (after !== undefined) await after;
     const timeout_ms = Math.max(1, deadline_ms - clock.now_ms());
-    return router.request(request, { principal, origin, id: id ?? undefined, timeout_ms });
+    const answer = router.request(request, { principal, origin, id: id ?? undefined, timeout_ms });
+    return 'wait_ms' in request.body ? unlessStopped(answer, stopped, request.op !== 'watch.follow') : answer;
   };
   return (requests) => {
     for (const pending of requests) {

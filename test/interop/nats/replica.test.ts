@@ -204,3 +204,24 @@ test('while it is cut off, clients connect and read, writes are refused, and wat
   while (view.stale || !view.has('in/after')) await pause(50);
   assert.equal((await late.kv.get('in/refused')).count, 0);
 });
+
+for (const [who, at, stop] of [
+  ['a replica', AT, () => replica.kill('SIGTERM') && exited],
+  ['a leader without a successor', 'test', () => cluster.kill('n1', 'SIGTERM')],
+] as const) {
+  test(`${who} that stops tells the waiting loops to retry`, async () => {
+    const { token } = await request('test.auth.authenticate', { name: 'root', password: 'secret' });
+    const send = (op: string, body: Body) => request(`${at}.${op}`, body, { 'Quorate-Token': String(token) });
+    const lock = { name: `out/stop/${who}`, ttl: 600, wait_ms: 60_000 };
+    await send('lock.lock', { ...lock, holder: 'a' });
+    const waiting = [];
+    for (const key of ['in/idle', 'out/idle']) {
+      const { cursor } = await send('watch.history', { key, cursor: '' });
+      waiting.push(send('watch.history', { key, cursor, wait_ms: 60_000 }));
+    }
+    waiting.push(send('lock.lock', { ...lock, holder: 'b' }));
+    await keysOf(direct.watch(lock.name, { prefix: true, initialState: true }), 2);
+    await stop();
+    for (const response of await Promise.all(waiting)) assert.match(JSON.stringify(response), /"retry":true/);
+  });
+}
