@@ -111,6 +111,22 @@ test('a ping that waits behind an upload does not cost the link its socket', asy
   assert.equal(await answer, 'noResponders');
 });
 
+for (const history of ['no member has answered yet', 'the member that answered last is gone']) {
+  test(`a slow upload keeps its socket if ${history}`, async (t) => {
+    const member = await connectRaw({ servers: nats.urls[0] as string });
+    t.after(() => member.close());
+    member.subscribe('once', { max: 1, callback: (_, message) => void message.respond() });
+    member.subscribe('served', { callback: (_, message) => void message.respond() });
+    await member.flush();
+    const { link, hold } = await heldLink(t, (isUpload) => isUpload, 5);
+    if (history.endsWith('gone')) await link.request('once', EMPTY, new Map(), 600_000);
+    hold();
+    const answer = link.request('served', EMPTY, new Map(), 600_000);
+    link.suspect?.();
+    await assert.doesNotReject(answer);
+  });
+}
+
 test('a silent socket is kept while a full server would refuse its replacement', async (t) => {
   const full = await startNatsServer({ config: 'max_connections: 1' });
   t.after(() => full.stop());

@@ -40,7 +40,7 @@ export async function connectLink(options: ConnectionOptions, clock: Clock, name
 
 async function linkOver(nats: NatsConnection, newInbox: () => string, clock: Clock): Promise<NatsLink> {
   const first = diallerOf(nats).server;
-  const serverCheck = new ServerCheck(nats, clock, (other) => link.echo(other));
+  const serverCheck = new ServerCheck(nats, clock, (other) => link.requestAnyEcho(other));
   const routeCheck = new RouteCheck(nats, newInbox, clock);
   const link: NatsLink = new NatsLink(nats, newInbox(), clock, {
     server: () => shownServer(first, diallerOf(nats).server),

@@ -6,7 +6,6 @@ import { RoundTrip } from '../../common/network/round-trip.js';
 import { GREETING_TIMEOUT_MS } from '../ports/reconnect-policy.js';
 import { diallerOf, visitOther } from './connection.js';
 import { bytesReceivedBy } from './dial/handshake.js';
-import type { Resident } from './nearest.js';
 import { STAGGER_MS } from './waiting.js';
 
 /** How long the servers get to greet, and the pause before they are dialled again. */
@@ -30,7 +29,7 @@ export class ServerCheck {
   constructor(
     private readonly nats: NatsConnection,
     private readonly clock: Clock,
-    private readonly echo?: Resident['echo'],
+    private readonly echo?: (other: NatsConnection) => Promise<void> | void,
     private readonly roundTrip = new RoundTrip(clock),
   ) {}
 
@@ -87,7 +86,7 @@ export class ServerCheck {
     try {
       const sent_ms = this.clock.now_ms();
       // The echo's arrival shows at the socket.
-      this.echo?.(other).catch(() => undefined);
+      this.echo?.(other)?.catch(() => undefined);
       const flushed = other.flush().then(() => this.clock.now_ms() - sent_ms);
       return await orTimeout(this.clock, GREETING_TIMEOUT_MS, flushed);
     } finally {

@@ -62,6 +62,8 @@ export class NatsLink extends BaseLink {
   /** The last subject on which a member answered, and the last on which none did, although one should. */
   private served: string | undefined;
   private missed: string | undefined;
+  /** The subject of the latest request, among those that take probes. */
+  private asked: string | undefined;
   private onEcho = (): void => undefined;
   private reportEnd: (error: LinkError) => void = () => undefined;
   readonly ended = new Promise<LinkError>((resolve) => (this.reportEnd = resolve));
@@ -177,12 +179,22 @@ export class NatsLink extends BaseLink {
 
   /** Resolves if members answer, at this link, probes that are sent over `other`. That needs no further permission. */
   async echo(other: NatsConnectionLike): Promise<void> {
-    const options = { reply: `${this.inbox}.${ECHO_TOKEN}`, headers: toNatsHeaders(PROBE_HEADERS) };
     for (const subject of new Set([this.served, this.missed])) {
       if (subject === undefined) continue;
-      other.publish(subject, PROBE_BODY, options);
+      this.probeOver(other, subject);
       await new Promise<void>((resolve) => (this.onEcho = resolve));
     }
+  }
+
+  /** Asks for an echo from any member. The one that answered last may be gone, or none may have answered yet. */
+  requestAnyEcho(other: NatsConnectionLike): void {
+    for (const subject of new Set([this.served, this.asked])) {
+      if (subject !== undefined) this.probeOver(other, subject);
+    }
+  }
+
+  private probeOver(other: NatsConnectionLike, subject: string): void {
+    other.publish(subject, PROBE_BODY, { reply: `${this.inbox}.${ECHO_TOKEN}`, headers: toNatsHeaders(PROBE_HEADERS) });
   }
 
   visit(visited: Set<string>): Promise<ClientLink> {
@@ -200,6 +212,7 @@ export class NatsLink extends BaseLink {
   }
 
   protected send(token: string, { subject, body, headers }: LinkMessage): LinkError | undefined {
+    if (subject !== this.asked && !TAKES_NO_PROBES.test(subject)) this.asked = subject;
     try {
       if (this.isInboxRefused) this.listen();
       const reply = `${this.inbox}.${token}`;
