@@ -5,6 +5,7 @@ import { optionsOf } from '../arguments/options.js';
 import { clockOf } from '../clock.js';
 import { compare, op } from '../txn.js';
 import type { CallOptions, Client } from '../types.js';
+import { shutdownOf } from './shutdown.js';
 import { awaitDeletion } from './wait-for-event.js';
 import { retryAcrossRestores, WAIT_OPTIONS, type WaitOptions, withinLimits, withTimeout } from '../connection/wait.js';
 
@@ -32,7 +33,7 @@ export function createBarrier(client: Client, key: string): Barrier {
       if (!succeeded) throw new QuorateError('FailedPrecondition', `quorate: the barrier ${key} is already held`);
     },
     release: async (options) => {
-      await withinLimits(client, () => client.kv.delete(key, options), options);
+      await shutdownOf(client).waitFor(withinLimits(client, () => client.kv.delete(key, options), options));
     },
     wait: async (given) => {
       const options = optionsOf('barrier.wait', given, WAIT_OPTIONS);

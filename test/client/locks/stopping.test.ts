@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { type TestCluster, testCluster } from 'quorate/testing';
 import {
   type Client,
+  createBarrier,
   createDoubleBarrier,
   createElection,
   createLivenessProbe,
@@ -215,6 +216,15 @@ test('close() completes the releases that are under way, or that an abort is abo
   const held = await createMutex(await openSession(client), 'job').acquire();
   void held.release();
   await client.close();
+  assert.deepEqual(await keysOf(admin), []);
+});
+
+test('close() completes the release of a barrier, which no lease would end', async () => {
+  await using cluster = await testCluster({ members: 1, seed: 1 });
+  const [admin, client] = [await cluster.client(), await cluster.client()];
+  const barrier = createBarrier(client, 'job/barrier');
+  await barrier.hold();
+  await Promise.all([barrier.release(), client.close()]);
   assert.deepEqual(await keysOf(admin), []);
 });
 
