@@ -2,7 +2,7 @@
 import type { Drill, InspectionFrame } from '../../common/api/inspection.js';
 import type { DrillAnswer, FeedMessage, PutAnswer } from '../feed.js';
 import { readRecordedLine } from './model/feed.js';
-import { createFreshnessTracker } from './model/freshness.js';
+import { createFreshnessTracker, member_silent_ms } from './model/freshness.js';
 import { createRecording, type Recording } from './model/recording.js';
 import { createEventLog, type EventLog } from './model/event-log.js';
 import { requestDrill, requestPut } from './orders.js';
@@ -130,7 +130,12 @@ async function readFile(name: string, lines: AsyncIterable<string>): Promise<Kno
   let number = 0;
   for await (const line of lines) {
     number++;
-    if (line.trim() !== '') add(read, readRecordedLine(line, number), line.length);
+    if (line.trim() === '') continue;
+    const frame = readRecordedLine(line, number);
+    // A file has only frames, so a silence shows only in their times.
+    const { roles, until_ms } = read.eventLog.of(frame.member);
+    if (roles.at(-1)?.role && frame.at_ms - until_ms > member_silent_ms) read.eventLog.gap(frame.member);
+    add(read, frame, line.length);
   }
   if (read.recording.size.frames === 0) throw new Error(`${name} contains no recorded events`);
   const heard = read.eventLog.members.map((member) => ({ name: member, heard: true, silent_ms: 0, drill: false }));

@@ -34,6 +34,8 @@ export interface EventLog {
   heard(member: string, isReporting: boolean, at_ms: number): void;
   /** Leaves a gap in every member's roles until it reports again, and logs no silence. */
   suspend(): void;
+  /** The same for one member, from its last report on. */
+  gap(member: string): void;
   note(member: string, text: string, at_ms: number): void;
   /** Drops older entries. */
   forget(before_ms: number): void;
@@ -136,7 +138,8 @@ export function createEventLog(): EventLog {
       // Its next reports will give its role.
       if (!isReporting) history.roles.push({ at_ms, role: isRemoved ? 'removed' : '', term: termOf(history) });
     },
-    suspend: () => members.forEach(beginGap),
+    suspend: () => members.forEach(suspend),
+    gap: (member) => beginGap(historyOf(member)),
     note: log,
     forget(before_ms) {
       entries = entries.filter(({ at_ms }) => at_ms >= before_ms);
@@ -163,9 +166,13 @@ function forgetBefore(history: TrackedHistory, before_ms: number): void {
   history.summaries = start < 0 ? history.summaries.slice(-1) : history.summaries.slice(start);
 }
 
-function beginGap(history: TrackedHistory): void {
+function suspend(history: TrackedHistory): void {
   if (history.isReporting !== true) return;
   history.isReporting = undefined;
+  beginGap(history);
+}
+
+function beginGap(history: TrackedHistory): void {
   history.roles.push({ at_ms: history.until_ms, role: '', term: termOf(history) });
 }
 

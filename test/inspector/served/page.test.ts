@@ -7,6 +7,7 @@ import { findBrowser, pictureAt, startBrowser } from '../../process/support/brow
 import { startTestCluster, type TestCluster } from '../../process/support/cluster.js';
 import { type Inspecting, startInspect } from '../../process/support/inspecting.js';
 import { takePicture } from '../pictures.js';
+import { frame, summary } from '../frames.js';
 
 const wait_ms = 60_000;
 const executable = findBrowser();
@@ -156,6 +157,21 @@ describe('the inspector’s page', { skip }, () => {
     for (const name of cluster.names) await card(name).locator('svg.picture').waitFor();
     await page.getByRole('button', { name: 'Back to the cluster' }).click();
     await page.locator('[data-moment="live"]').waitFor();
+  });
+
+  test('does not show a member as the leader while its recording has no reports of it', async () => {
+    const frames = [
+      frame('n1', 1, 1_000, [summary({ role: 'leader' })]),
+      frame('n1', 2, 2_000, []),
+      frame('n1', 1, 9_000, [summary({ role: 'follower' })], { life: 'second' }),
+    ];
+    const buffer = Buffer.from(frames.map((each) => JSON.stringify(each)).join('\n'));
+    await page.locator('input[type="file"]').setInputFiles({ name: 'crash.ndjson', mimeType: 'text/plain', buffer });
+    await page.getByText('recording, at').waitFor();
+    const bands = await page.locator('[data-lane="n1"] .band').all();
+    const roles = await Promise.all(bands.map((band) => band.getAttribute('data-role')));
+    await page.getByRole('button', { name: 'Back to the cluster' }).click();
+    assert.deepEqual(roles, ['leader', 'silent', 'follower']);
   });
 
   // Would be red if the page's policy stopped a part of it, or a part failed while it was used.
