@@ -4,7 +4,7 @@
  */
 import { createReadStream } from 'node:fs';
 import { findShortage, type Write } from '../../../../client/history/undo-capacity.js';
-import { errors } from '../../../../common/api/errors.js';
+import { errors, QuorateError } from '../../../../common/api/errors.js';
 import { counted, grouped, plural } from '../../../../common/text/amounts.js';
 import { shownBytes } from '../../../../common/text/escaping.js';
 import { loginOf } from '../../../../server/config/client-settings.js';
@@ -85,7 +85,7 @@ class Import {
       await this.#compare(destination);
       await this.#check(destination);
     } catch (error) {
-      throw withOutcome(error, 'nothing was written');
+      throw withOutcome(asNotApplied(error), 'nothing was written');
     }
     if (!flags.dryRun) await this.#write(destination);
     await context.print(countsOutput, { dry_run: flags.dryRun, ...this.#counts });
@@ -168,6 +168,10 @@ class Import {
 function* writesOf(changes: Iterable<Change>): Generator<Write> {
   for (const { key, value, seen } of changes) yield { key, value, action: seen === 0 ? 'put_back' : 'change' };
 }
+
+/** The client doubts the outcome of any unanswered transaction, but those that compare and check change no key. */
+const asNotApplied = (error: unknown): unknown =>
+  error instanceof QuorateError ? new QuorateError(error.code, error.message) : error;
 
 function withOutcome(error: unknown, outcome: string): CommandFailure {
   const exitCode = error instanceof CommandFailure ? error.exitCode : exitCodes.error;

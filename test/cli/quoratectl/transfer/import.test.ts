@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { detailedError, errorOf } from '../../../../common/api/errors.js';
+import { detailedError, errorOf, errors, QuorateError } from '../../../../common/api/errors.js';
 import { fakeCluster, status } from '../fake-cluster.js';
 import { numbered, pass, withStore } from './store.js';
 
@@ -118,6 +118,15 @@ test('[safety] a key that changes between the comparison and the write keeps its
   const { stdout } = await ctl('import - --overwrite', fileOf(['a', 'b', 'c']), 1);
   assert.match(stdout, /meanwhile\) "a"\n.*meanwhile\) "b"\nCreated 1 key and replaced 0/);
   assert.deepEqual(await state(), { a: 'theirs', b: 'theirs', c: 'v' });
+});
+
+test('a timeout leaves a doubt only once the import is writing', async (t) => {
+  const { ctl, beforeTxn } = await withStore(t);
+  const timeOut = () => Promise.reject(new QuorateError(errors.Timeout.code, errors.Timeout.message, true));
+  beforeTxn.push(timeOut);
+  assert.match((await ctl('import -', fileOf(['a']), 1)).stderr, /nothing was written; no answer .* the cause\n$/);
+  beforeTxn.push(pass, pass, timeOut);
+  assert.match((await ctl('import -', fileOf(['a']), 1)).stderr, /run it again.*it may have been applied\n$/);
 });
 
 test('an import continues after a break, and outlasts the limits of requests and rates', async (t) => {
