@@ -10,6 +10,7 @@ import { NUL } from '../../../common/base/bytes.js';
 import type { ClusterId } from '../../../common/raft-types.js';
 import { rangeRequest } from '../../convert/requests.js';
 import type { Call, SendQueue } from '../call.js';
+import { TO_LEADER } from '../destination.js';
 import { fetchAnyHeaders, fetchNearHeader } from '../members/nearby.js';
 import { denialIn, deniedError, isContested, unsentError } from '../retry-policy.js';
 import { backOff } from './send-queue.js';
@@ -88,7 +89,8 @@ function submitPrimer(state: ConnectionState, queue: SendQueue): Call {
     request: { op: 'kv.range', body: rangeRequest(NUL, { limit: 1, keysOnly: true }) },
     write: false,
     isInternal: true,
-    destination: queue.destination,
+    // The subject of an unbatched write, such as `lock.lock`, takes no read.
+    destination: queue.destination.type === 'single' ? TO_LEADER : queue.destination,
     // Only the response's header is needed, and every user may read that.
     options: { principal: ANONYMOUS },
     succeed: done,

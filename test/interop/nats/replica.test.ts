@@ -68,6 +68,14 @@ test('it names the right subject for a guessed one, and releases a lock whose ca
   assert.equal((await keysOf(watcher, 1)).length, 1);
 });
 
+test('a replica that has been idle passes on a request for a lock', async () => {
+  // After a second, its client must fetch a log index before it writes.
+  await pause(1_500);
+  const { key } = await request(`${AT}.lock.lock`, { name: 'idle', ttl: 60 }, { 'Quorate-Timeout-Ms': '20000' });
+  assert.match(String(key), /^idle\//);
+  assert.equal((await request(`${AT}.lock.unlock`, { key }))['error'], undefined);
+});
+
 test('it is found as a replica, and not as a member', async (t) => {
   const link = await connectLink({ servers: cluster.servers }, realClock);
   t.after(() => link.close());
