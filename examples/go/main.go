@@ -75,12 +75,13 @@ func lead(ctx context.Context, nc *nats.Conn, name string) {
 	holder := nats.NewInbox() // any name that no other process has
 	for ctx.Err() == nil {
 		r, sent := call(ctx, nc, "election.campaign", fields{"name": "boss", "holder": holder, "value": name, "ttl": 10, "wait_ms": 2000})
-		if r.Held && time.Since(sent) < time.Duration(r.Valid_ms)*time.Millisecond {
+		if r.Held && time.Since(sent)+time.Second < time.Duration(r.Valid_ms)*time.Millisecond {
 			fmt.Println("leading with token", r.Rev)
 			time.Sleep(time.Second) // one step of work, which must end within valid_ms
 		}
 	}
-	leaving, _ := context.WithTimeout(context.Background(), 2*time.Second)
+	leaving, cancel := context.WithTimeout(context.Background(), 2*time.Second)
+	defer cancel()
 	call(leaving, nc, "election.resign", fields{"name": "boss", "holder": holder})
 }
 

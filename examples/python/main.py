@@ -56,7 +56,7 @@ async def lead(nc, name):
             response, sent = await call(
                 nc, "election.campaign", name="boss", holder=holder, value=name, ttl=10, wait_ms=2000
             )
-            if response["held"] and time.monotonic() < sent + response["valid_ms"] / 1000:
+            if response["held"] and time.monotonic() + 1 < sent + response["valid_ms"] / 1000:
                 print("leading with token", response["rev"], flush=True)
                 await asyncio.sleep(1)  # one step of work, which must end within valid_ms
     finally:
