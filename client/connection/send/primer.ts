@@ -10,7 +10,6 @@ import { NUL } from '../../../common/base/bytes.js';
 import type { ClusterId } from '../../../common/raft-types.js';
 import { rangeRequest } from '../../convert/requests.js';
 import type { Call, SendQueue } from '../call.js';
-import { TO_LEADER } from '../destination.js';
 import { fetchAnyHeaders, fetchNearHeader } from '../members/nearby.js';
 import { denialIn, deniedError, isContested, unsentError } from '../retry-policy.js';
 import { backOff } from './send-queue.js';
@@ -31,6 +30,8 @@ export function refreshIndex(state: ConnectionState, queue: SendQueue, now_ms: n
   if (age_ms <= refresh_after_ms) return 'usable';
   const local = state.localCommit?.();
   if (local) useNearIndex(state, queue, local.cluster, local.commit);
+  // An unbatched write, such as `lock.lock`, carries no request id, and its subject would not take a primer.
+  if (queue.destination.type === 'single') return 'usable';
   if (!queue.waiting.all.some(isNewWrite)) return 'usable';
   if (queue.primer === undefined && !queue.awaitsNearIndex) requestIndex(state, queue);
   return age_ms > INDEX_FRESH_MS ? 'awaited' : 'usable';
@@ -89,8 +90,7 @@ function submitPrimer(state: ConnectionState, queue: SendQueue): Call {
     request: { op: 'kv.range', body: rangeRequest(NUL, { limit: 1, keysOnly: true }) },
     write: false,
     isInternal: true,
-    // The subject of an unbatched write, such as `lock.lock`, takes no read.
-    destination: queue.destination.type === 'single' ? TO_LEADER : queue.destination,
+    destination: queue.destination,
     // Only the response's header is needed, and every user may read that.
     options: { principal: ANONYMOUS },
     succeed: done,

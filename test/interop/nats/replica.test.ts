@@ -69,7 +69,7 @@ test('it names the right subject for a guessed one, and releases a lock whose ca
 });
 
 test('a replica that has been idle passes on a request for a lock', async () => {
-  // After a second, its client must fetch a log index before it writes.
+  // After a second, its client's log index is too old for a write with a request id.
   await pause(1_500);
   const { key } = await request(`${AT}.lock.lock`, { name: 'idle', ttl: 60 }, { 'Quorate-Timeout-Ms': '20000' });
   assert.match(String(key), /^idle\//);
