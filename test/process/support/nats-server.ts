@@ -142,8 +142,8 @@ export async function startNatsCluster(count: number, options: NatsClusterOption
   const routeAddresses: string[] = [];
   for (const port of ports.slice(0, count))
     routeAddresses.push(`127.0.0.1:${(await options.routeProxy?.(port)) ?? port}`);
-  const settings = (index: number, password = 'first'): NatsServerOptions => {
-    const others = indexes.filter((other) => other !== index);
+  const allBut = (...left: number[]): number[] => indexes.filter((index) => !left.includes(index));
+  const settings = (index: number, { password = 'first', others = allBut(index) } = {}): NatsServerOptions => {
     const lines = [
       `http: "${address(count + index)}"`,
       `cluster { name: test, listen: "${address(index)}", no_advertise: ${options.isUnadvertised === true}`,
@@ -165,6 +165,13 @@ export async function startNatsCluster(count: number, options: NatsClusterOption
   const meshed = async (): Promise<void> => {
     while ((await routeCounts()).some((routes) => routes !== count - 1)) await pause(20);
   };
+  /** When both ends have dialled at once, NATS 2.9 can keep the incoming route despite a new password. */
+  const hangUpOn = async (index: number): Promise<void> => {
+    for (const other of allBut(index)) {
+      await servers[other]?.reload(settings(other, { others: allBut(other, index) }));
+      await servers[other]?.reload(settings(other));
+    }
+  };
   await meshed();
   return {
     urls: servers.map(({ url }) => url),
@@ -180,8 +187,8 @@ export async function startNatsCluster(count: number, options: NatsClusterOption
     },
     whileCutOff: async (index, work) => {
       const server = servers[index] as TestNatsServer;
-      await server.reload(settings(index, 'second'));
-      while ((await routeCounts())[index] !== 0) await pause(20);
+      await server.reload(settings(index, { password: 'second' }));
+      while ((await routeCounts())[index] !== 0) await hangUpOn(index);
       // NATS 2.9 can lose the subscriptions of a route that it opens during a reload, and never recovers them.
       await work().finally(() => server.restart(settings(index)));
       await meshed();
