@@ -6,6 +6,7 @@ import { shownBytes } from '../../../../common/text/escaping.js';
 import { CommandFailure, exitCodes } from '../../command-error.js';
 import type { Pair } from './spool.js';
 
+const BATCH_BYTES = 256 * 1024;
 const PARALLEL_BATCHES = 8;
 const PARALLEL_BYTES = 2 * 1024 * 1024;
 
@@ -13,8 +14,11 @@ const PARALLEL_BYTES = 2 * 1024 * 1024;
 type Request<Item, Result> = (batch: readonly Item[]) => Promise<readonly Result[]>;
 
 export class Batches {
-  // Fewer than the default of --max-txn-ops, which nested transactions share.
-  readonly #limits = new BatchLimits(120, 256 * 1024);
+  readonly #limits: BatchLimits;
+
+  constructor(keys_max: number) {
+    this.#limits = new BatchLimits(keys_max, BATCH_BYTES);
+  }
 
   /** Yields results in order, and how many items are done. After a failure, no request is still under way. */
   async *send<Item extends Pair, Result>(items: Iterable<Item>, request: Request<Item, Result>) {

@@ -15,9 +15,12 @@ export interface Change extends Pair {
 
 /** No key has this revision, so a write that expects it is checked by the members, but not made. */
 const NEVER = Number.MAX_SAFE_INTEGER;
+/** Within the default of --max-txn-ops. */
+const BATCH_KEYS = 120;
 
 export class Destination {
-  readonly #batches = new Batches();
+  readonly #batches = new Batches(BATCH_KEYS);
+  readonly #singles = new Batches(1);
   readonly #kv: Kv;
   readonly #paced: Paced;
   #written = 0;
@@ -34,22 +37,14 @@ export class Destination {
     return this.#written;
   }
 
-  /** Yields the pairs that differ. The members compare the values, so large old values take no memory here. */
+  /**
+   * Yields the pairs that differ. The members compare the values, so large old values take no memory here. A nested
+   * transaction could compare each key of a batch, but would go through the Raft log with all its values.
+   */
   differences(pairs: Spool<Pair>): AsyncIterable<readonly Change[]> {
     return this.#sendAll('compared', pairs, async (batch) => {
-      const reads = batch.map(({ key, value }) =>
-        op.txn([compare.value(key).equals(value)], [], [op.get(key, { keysOnly: true })]),
-      );
-      const { responses } = await this.#paced(() =>
-        this.#kv
-          .txn()
-          .then(...reads)
-          .commit(),
-      );
-      return batch.flatMap(({ key, value }, at) => {
-        const seen = revisionIfDifferent(responses[at]);
-        return seen === undefined ? [] : [{ key, value, seen }];
-      });
+      const suspects = await this.#unlessAllEqual(batch);
+      return batch.length === 1 ? suspects : this.#compareEach(suspects);
     });
   }
 
@@ -61,7 +56,10 @@ export class Destination {
     for (const change of changes) {
       if (largest === undefined || sizeOf(change) > sizeOf(largest)) largest = change;
     }
-    if (largest !== undefined) await this.#batches.sendOne([largest], (batch) => this.#tryOut(batch));
+    if (largest === undefined) return;
+    // The attempt stays in the members' logs, and the value may be a secret.
+    const blank = { ...largest, value: new Uint8Array(largest.value.length) };
+    await this.#batches.sendOne([blank], (batch) => this.#tryOut(batch));
   }
 
   /** Throws if the user may not write one of the keys. */
@@ -94,6 +92,29 @@ export class Destination {
     }
   }
 
+  /** Returns nothing if the cluster has all the pairs. Otherwise it returns them all, each with its key's revision. */
+  async #unlessAllEqual(batch: readonly Pair[]): Promise<readonly Change[]> {
+    const { succeeded, responses } = await this.#paced(() =>
+      this.#kv
+        .txn()
+        .if(...batch.map(({ key, value }) => compare.value(key).equals(value)))
+        .else(...batch.map(({ key }) => op.get(key, { keysOnly: true })))
+        .commit(),
+    );
+    if (succeeded) return [];
+    return batch.map(({ key, value }, at) => ({ key, value, seen: modRevisionIn(responses[at]) }));
+  }
+
+  async #compareEach(suspects: readonly Change[]): Promise<readonly Change[]> {
+    const request = async (single: readonly Change[]): Promise<readonly Change[]> => {
+      const isMissing = single[0]?.seen === 0;
+      return isMissing ? single : this.#unlessAllEqual(single);
+    };
+    const changes: Change[] = [];
+    for await (const { results } of this.#singles.send(suspects, request)) changes.push(...results);
+    return changes;
+  }
+
   async #tryOut(batch: readonly Change[]): Promise<readonly Change[]> {
     await this.#transact(batch.map((change) => ({ ...change, seen: NEVER })));
     return [];
@@ -111,10 +132,7 @@ export class Destination {
   }
 }
 
-/** Undefined if the key has the value already. */
-function revisionIfDifferent(response: OpResponse | undefined): number | undefined {
-  if (response?.type !== 'txn') throw new Error('the cluster did not answer a comparison');
-  if (response.succeeded) return undefined;
-  const [read] = response.responses;
-  return read?.type === 'get' ? (read.kvs[0]?.modRevision ?? 0) : 0;
+function modRevisionIn(response: OpResponse | undefined): number {
+  if (response?.type !== 'get') throw new Error('the cluster did not answer a comparison');
+  return response.kvs[0]?.modRevision ?? 0;
 }

@@ -3,14 +3,15 @@ import { hash } from 'node:crypto';
 import { compareBytes, EMPTY } from '../../../../common/base/bytes.js';
 import type { Pair, Spool } from './spool.js';
 
-/** A list that is not sorted takes 8 bytes for each key. */
-export function findDuplicate(pairs: Spool<Pair>): Uint8Array | undefined {
+/** A list that is not sorted takes 8 bytes for each key, and calls `onProgress` with the number of keys so far. */
+export function findDuplicate(pairs: Spool<Pair>, onProgress: (done: number) => void): Uint8Array | undefined {
   if (isAscending(pairs)) return undefined;
   const hashes = new BigUint64Array(pairs.length);
   let filled = 0;
   for (const { key } of pairs) {
     hashes[filled] = hashOf(key);
     filled += 1;
+    onProgress(filled);
   }
   hashes.sort();
   for (let at = 1; at < hashes.length; at++) {

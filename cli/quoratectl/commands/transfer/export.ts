@@ -37,6 +37,9 @@ export async function exportKeys(context: CommandContext, prefix: string, includ
   terminal.out('\n  ]\n}\n');
   await terminal.drain();
   terminal.complain(`Exported ${counted(exported, 'key')} at revision ${first?.header.revision}.\n`);
+  if (exported + leased === 0 && prefix !== '') {
+    terminal.complain(`No key starts with ${jsonOf(fromText(prefix))}.\n`);
+  }
   if (leased > 0) terminal.complain(`Left out ${counted(leased, 'key')} with a lease; --include-leased adds them.\n`);
 }
 

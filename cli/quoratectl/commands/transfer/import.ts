@@ -103,7 +103,9 @@ class Import {
       else this.#pairs.add({ key, value });
       if (this.#pairs.length % REPORT_KEYS === 0) this.#report(`read ${counted(this.#pairs.length, 'key')}`);
     });
-    const duplicate = findDuplicate(this.#pairs);
+    const duplicate = findDuplicate(this.#pairs, (done) => {
+      if (done % REPORT_KEYS === 0) this.#report(`checked ${counted(done, 'key')} for duplicates`);
+    });
     if (duplicate !== undefined) {
       const problem = `cannot import: the key "${shownBytes(duplicate)}" appears more than once`;
       throw new CommandFailure(exitCodes.invalidInput, `${problem}; keep only one of its entries`);
@@ -169,7 +171,7 @@ function* writesOf(changes: Iterable<Change>): Generator<Write> {
   for (const { key, value, seen } of changes) yield { key, value, action: seen === 0 ? 'put_back' : 'change' };
 }
 
-/** The client doubts the outcome of any unanswered transaction, but those that compare and check change no key. */
+/** The client doubts the outcome of any unanswered write, but those that are only tried out change no key. */
 const asNotApplied = (error: unknown): unknown =>
   error instanceof QuorateError ? new QuorateError(error.code, error.message) : error;
 

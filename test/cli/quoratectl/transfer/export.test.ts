@@ -28,6 +28,7 @@ test('an export has a line for each key, and leaves out the keys with a lease', 
     stderr: 'Exported 2 keys at revision 5.\nLeft out 1 key with a lease; --include-leased adds them.\n',
   });
   assert.match((await ctl('export a/ --include-leased')).stdout, /"a\/leased", "value": "v", "leased": true/);
+  assert.match((await ctl('export out.json')).stderr, /No key starts with "out.json"/);
 });
 
 test('every byte survives an export and an import, also above the size that stays in memory', async (t) => {

@@ -111,10 +111,23 @@ test('equal values are not written, different ones only with --overwrite, and a 
   assert.deepEqual([await state(), await revision()], [{ new: '', other: '', same: '' }, 5]);
 });
 
+test('the comparison of a file with the cluster adds nothing to the log', async (t) => {
+  const { kv, ctl, fill } = await withStore(t);
+  const logIndex = async (): Promise<number> => (await kv.put('mark', '')).header.raftIndex;
+  const keys = numbered('k', 300);
+  await fill(keys);
+  await fill(['k1007', 'k1299'], 'other');
+  const before = await logIndex();
+  const { stdout } = await ctl('import - --dry-run', fileOf(keys));
+  assert.match(stdout, /"k1007"\n.*"k1299"\n.*298 already/);
+  assert.equal(await logIndex(), before + 1);
+});
+
 test('[safety] a key that changes between the comparison and the write keeps its new value', async (t) => {
   const { kv, ctl, state, beforeTxn, fill } = await withStore(t);
   await kv.put('b', 'old');
-  beforeTxn.push(pass, () => fill(['a', 'b'], 'theirs'));
+  // The comparisons of the batch and of b.
+  beforeTxn.push(pass, pass, () => fill(['a', 'b'], 'theirs'));
   const { stdout } = await ctl('import - --overwrite', fileOf(['a', 'b', 'c']), 1);
   assert.match(stdout, /meanwhile\) "a"\n.*meanwhile\) "b"\nCreated 1 key and replaced 0/);
   assert.deepEqual(await state(), { a: 'theirs', b: 'theirs', c: 'v' });
