@@ -58,7 +58,7 @@ export const toTimeToLive = (header: ResponseHeader, result: LeaseTimeToLiveResu
     id: result.id,
     ttlMs: result.ttl_ms,
     grantedTtlMs: result.granted_ttl_ms,
-    keys: withJson([...result.keys]),
+    keys: [...result.keys],
   });
 
 export const toLeases = (header: ResponseHeader, { leases }: ResultBody<'lease.list'>): LeasesResponse => ({

@@ -2,7 +2,6 @@
 import { compareBytes, EMPTY, toText } from '../../common/base/bytes.js';
 import type { Bytes } from '../base-types.js';
 import { toBytes } from '../convert/requests.js';
-import { withJson } from '../convert/to-json.js';
 import { diffJson } from './diff-json.js';
 import type { ByteChange, Difference, Hunk, HunkLine } from '../history-types.js';
 import { editsBetween, makeNumbering, newBudget } from './edits.js';
@@ -15,7 +14,7 @@ export function diffValues(before: Bytes | null, after: Bytes | null): Differenc
   const beforeText = textOfValue(beforeBytes);
   const afterText = textOfValue(afterBytes);
   if (beforeText === undefined || afterText === undefined) {
-    return { kind: 'binary', changes: diffBytes(beforeBytes, afterBytes).map(withJson) };
+    return { kind: 'binary', changes: diffBytes(beforeBytes, afterBytes) };
   }
   const changes = diffJson(beforeText, afterText);
   return changes === undefined ? { kind: 'text', hunks: diffLines(beforeText, afterText) } : { kind: 'json', changes };

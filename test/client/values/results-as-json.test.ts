@@ -5,17 +5,19 @@ import { testCluster } from 'quorate/testing';
 import { z } from 'zod';
 import * as quorate from '../../../client/index.js';
 import { type Client, op } from '../../../client/index.js';
+import { bytesAsJson } from '../../../common/base/bytes.js';
 import { printText } from '../../../transport/wire/values.js';
 
 const BINARY = new Uint8Array([0xff, 0]);
-const parsed = (value: unknown): unknown => JSON.parse(JSON.stringify(value));
+const encodeBytes = (_: string, value: unknown): unknown => (value instanceof Uint8Array ? bytesAsJson(value) : value);
+const parsed = (value: unknown): unknown => JSON.parse(JSON.stringify(value, encodeBytes));
 
 /** Checks the result, and each object and array in it, against the JSON that a node would send for the same data. */
 function checkJson(result: unknown, path: string): void {
   if (typeof result !== 'object' || result === null || ArrayBuffer.isView(result)) return;
   if (result instanceof Error) return assert.doesNotThrow(() => JSON.stringify(result), path);
   if (!JSON.stringify(result).includes('"QuorateError"'))
-    assert.equal(JSON.stringify(result), printText(structuredClone(result) as never), path);
+    assert.equal(JSON.stringify(result, encodeBytes), printText(structuredClone(result) as never), path);
   for (const [name, part] of Object.entries(result)) checkJson(part, `${path}.${name}`);
 }
 
@@ -163,6 +165,16 @@ test('a bigint from a schema or from failed work does not break an entry or an e
   const lost = (await quorate.exclusively(client, 'job', work).catch((error: unknown) => error)) as Error;
   assert.equal(lost.cause, thrown);
   assert.match(JSON.stringify(lost), /"code":"Aborted"/);
+});
+
+test("a program's replacer gets keys and values as bytes", async () => {
+  await using cluster = await testCluster({ members: 1, seed: 1 });
+  const client = await cluster.client();
+  await client.kv.put('k', 'v');
+  const asBase64 = (_: string, value: unknown): unknown =>
+    value instanceof Uint8Array ? Buffer.from(value).toString('base64') : value;
+  const text = JSON.stringify(await client.kv.get('k'), asBase64);
+  assert.match(text, /"key":"aw==".*"value":"dg=="/);
 });
 
 test('results are still equal to plain objects, and no global prototype has changed', async () => {
