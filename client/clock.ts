@@ -43,6 +43,21 @@ function soonByMessage(run: () => void): void {
   port2.postMessage(null);
 }
 
+const initialSetImmediate = globalThis.setImmediate;
+
+/** If a test has mocked or restored the timers since this module was loaded, either function may be the real one. */
+function soonByImmediate(run: () => void): void {
+  if (setImmediate === initialSetImmediate) return void setImmediate(run);
+  let hasRun = false;
+  const runOnce = (): void => {
+    if (hasRun) return;
+    hasRun = true;
+    run();
+  };
+  setImmediate(runOnce);
+  initialSetImmediate(runOnce);
+}
+
 /** In a page or one of its workers. */
 const isInBrowser = 'isSecureContext' in globalThis;
 const monotonic_ms = (): number => performance.now();
@@ -54,7 +69,7 @@ export const clientClock: Clock = {
     setTimeout: (run, delay_ms) => setTimeout(run, delay_ms),
     clearTimeout: (id) => clearTimeout(id as NodeJS.Timeout),
   }),
-  soon: typeof setImmediate === 'function' ? (run) => void setImmediate(run) : soonByMessage,
+  soon: typeof setImmediate === 'function' ? soonByImmediate : soonByMessage,
 };
 
 export const clientRandom: Random = {

@@ -70,3 +70,14 @@ test("a browser's time counts the sleep of the device, and never runs backward w
   assert.equal(after(10, 30_010), 30_010, 'asleep after that');
   assert.equal(after(10, 0) + after(10, 20), 20, 'rounding does not add up');
 });
+
+test('a clock that was loaded under mocked timers works after they are restored', async (t) => {
+  t.mock.timers.enable();
+  const copy = new URL('../../client/clock.js?mocked', import.meta.url);
+  const loaded = (await import(copy.href)) as { clientClock: typeof clientClock };
+  t.mock.timers.reset();
+  const run = t.mock.fn();
+  loaded.clientClock.soon(run);
+  await turn();
+  assert.equal(run.mock.callCount(), 1);
+});
