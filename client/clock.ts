@@ -47,7 +47,10 @@ const initialSetImmediate = globalThis.setImmediate;
 
 /** If a test has mocked or restored the timers since this module was loaded, either function may be the real one. */
 function soonByImmediate(run: () => void): void {
-  if (setImmediate === initialSetImmediate) return void setImmediate(run);
+  if (setImmediate === initialSetImmediate) {
+    setImmediate(run);
+    return;
+  }
   let hasRun = false;
   const runOnce = (): void => {
     if (hasRun) return;
