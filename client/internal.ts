@@ -7,7 +7,7 @@ export { adoptCluster } from './connection/lost-history.js';
 export { type Connection, dialConnection, undialled } from './connection/connection.js';
 export { destinationOf, forwardingDestination, needsRequestId, subjectOf } from './connection/destination.js';
 export { requestLeaderlessStatus } from './connection/checks/leaderless.js';
-export { isOutcome } from './connection/retry-policy.js';
+export { isOutcome } from './connection/errors.js';
 export { FORWARDING, type LocalMember, type WatchSession } from './connection/server-options.js';
 export { noteHeader } from './connection/receive.js';
 export type { ConnectionState } from './connection/state.js';

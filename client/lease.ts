@@ -3,7 +3,7 @@ import { badRequest, errorOf } from '../common/api/errors.js';
 import { checkCallOptions } from './arguments/option-names.js';
 import { checkOptions, type OptionNames } from './arguments/options.js';
 import type { Connection } from './connection/connection.js';
-import { closedClient } from './connection/retry-policy.js';
+import { closedClient } from './connection/errors.js';
 import { leaseId, ttlMs } from './convert/requests.js';
 import { toGrant, toRenewed, toLeases, toTimeToLive } from './convert/responses.js';
 import { withJson } from './convert/to-json.js';

@@ -1,19 +1,13 @@
-/**
- * The connection's records: a call, an attempt that carries several calls, and the queue in which calls wait.
- * connection.ts explains these terms, and the path of a call.
- */
+/** A call: one request of the program, from its submission until it is settled. connection.ts describes its path. */
 import type { QuorateError } from '../../common/api/errors.js';
-import type { RequestId } from '../../common/api/store-types.js';
+import type { Origin } from '../../common/api/origin.js';
 import type { Principal } from '../../common/api/principal.js';
+import type { RequestId } from '../../common/api/store-types.js';
+import { invariant } from '../../common/base/invariant.js';
 import type { Answer, Request } from '../../transport/ports/client-api.js';
 import type { CallOptions } from '../base-types.js';
 import type { Destination } from './destination.js';
-import type { Origin } from '../../common/api/origin.js';
-import type { RoundTrip } from '../../common/network/round-trip.js';
-import type { Backoff } from './send/backoff.js';
-import type { ChunkedRequests } from './send/chunked-requests.js';
-import type { Upload } from './send/uplink.js';
-import type { WaitingCalls } from './send/waiting-calls.js';
+import { isForeign } from './errors.js';
 
 export const MiB = 1024 * 1024;
 
@@ -60,104 +54,237 @@ export interface Submission {
 
 export type Submit = (submission: Submission) => Call;
 
-export interface Call {
+/** What the connection gives a new call. */
+interface Terms {
+  readonly number: number;
+  readonly principal: Principal;
+  readonly bytes: number;
+  readonly budget_ms: number;
+  readonly now_ms: number;
+}
+
+/** The connection's open calls (open-calls.ts). */
+interface Owner {
+  readonly inFlight: { add(bytes: number): void; remove(bytes: number): void };
+  remove(call: Call): void;
+}
+
+export class Call {
   /** Identifies the call across attempts. Together with the client's id, it forms a write's request id. */
   readonly number: number;
   /** The request id that is sent in place of the client's id and `number`. */
-  readonly passedId?: RequestId | undefined;
+  readonly passedId: RequestId | undefined;
   readonly request: Request;
   readonly write: boolean;
   readonly principal: Principal;
-  readonly origin?: Origin | undefined;
-  /** The number of completed logins when a member first rejected its token, or -1 if none has. */
-  loginsBefore: number;
-  queue: SendQueue;
+  readonly origin: Origin | undefined;
   /** Size counted against `bounds`: at least the size on the wire. */
   readonly bytes: number;
   /** The call's timeout. */
   readonly budget_ms: number;
-  deadline_ms: number;
-  /** See `RequestOptions[UNTIL_OUTCOME]`. */
   readonly untilOutcome: boolean;
-  /** When to resend it, if the newest attempt has no response. */
-  overdue_ms: number;
-  /** [safety] The highest log index seen when this was first sent; the same in every attempt. -1: not sent yet. */
-  since: number;
-  /** `since` came from a member other than the leader, which may lag. */
-  hasNearIndex: boolean;
+
+  readonly #owner: Owner;
+  /** Null once settled, so that the result can be collected. */
+  #caller: Pick<Submission, 'succeed' | 'fail'> | null;
+  #unhook: (() => void) | undefined;
+  #destination: Destination;
+  #deadline_ms: number;
+  #since: number;
+  #hasNearIndex = false;
+  #possibleDeliveries: number;
+  #attempts = 0;
+  #loginsBefore = -1;
+  #lastError: Error | undefined;
   /** The newest attempt, while it is under way. */
-  attempt: Attempt | null;
-  /** The member holds that attempt back for a rate limit. It is not late, and does not count as in flight. */
-  isHeld: boolean;
-  /** Each attempt doubles the time for which the next may be silent. A lost connection resets the count. */
-  attempts: number;
+  #attempt: object | null = null;
+  #overdue_ms = Infinity;
+  #isInFlight = false;
+
+  constructor(submission: Submission, terms: Terms, owner: Owner) {
+    const { options, attempted } = submission;
+    this.number = terms.number;
+    this.passedId = options?.passedId;
+    this.request = submission.request;
+    this.write = submission.write;
+    this.principal = terms.principal;
+    this.origin = options?.origin;
+    this.bytes = terms.bytes;
+    this.budget_ms = terms.budget_ms;
+    this.untilOutcome = options?.[UNTIL_OUTCOME] === true;
+    this.#owner = owner;
+    this.#caller = submission;
+    this.#destination = submission.destination;
+    this.#deadline_ms = terms.now_ms + terms.budget_ms;
+    this.#since = (this.passedId ?? attempted)?.since ?? -1;
+    this.#possibleDeliveries = attempted === undefined ? 0 : 1;
+  }
+
+  get settled(): boolean {
+    return this.#caller === null;
+  }
+
+  get destination(): Destination {
+    return this.#destination;
+  }
+
+  get deadline_ms(): number {
+    return this.#deadline_ms;
+  }
+
+  /** When to resend it, if the newest attempt has no response. */
+  get overdue_ms(): number {
+    return this.#overdue_ms;
+  }
+
+  /** [safety] The highest log index seen when this was first sent; the same in every attempt. -1: none yet. */
+  get since(): number {
+    return this.#since;
+  }
+
+  /** `since` came from a member other than the leader, which may lag. */
+  get hasNearIndex(): boolean {
+    return this.#hasNearIndex;
+  }
+
   /** [safety] Attempts that may have reached a node: published, and not known to be undelivered. */
-  possibleDeliveries: number;
+  get possibleDeliveries(): number {
+    return this.#possibleDeliveries;
+  }
+
+  /** Each attempt doubles the time for which the next may be silent. */
+  get attempts(): number {
+    return this.#attempts;
+  }
+
+  /** The number of completed logins when a member first rejected its token, or -1 if none has. */
+  get loginsBefore(): number {
+    return this.#loginsBefore;
+  }
+
   /** The last error that did not settle the call. */
-  lastError: Error | undefined;
-  settled: boolean;
-  /** Cleared when settled, so that the result can be collected. */
-  succeed: (answer: Succeeded) => void;
-  fail: (error: QuorateError) => void;
-  /** Stops listening to the caller's abort signal. */
-  unhook: (() => void) | undefined;
-}
+  get lastError(): Error | undefined {
+    return this.#lastError;
+  }
 
-/** One message that carried calls. A late response still counts, even when a newer attempt is under way. */
-export interface Attempt {
-  readonly queue: SendQueue;
-  readonly calls: readonly Call[];
-  readonly subject: string;
-  /** The highest term that the client knew when it was sent. 0: none. */
-  term: number;
-  /** The member it was addressed to. */
-  readonly member: string | undefined;
-  /** The number of completed logins when it was sent, which shows whether its token is the newest. */
-  readonly logins: number;
-  readonly sent_ms: number;
-  /** Its share of the uplink's window. A small message needs none. */
-  readonly upload: Upload | undefined;
-  /** When the first of its calls is overdue. */
-  overdue_ms: number;
-  /** Its round trip was added to `queue.roundTrip`. */
-  isMeasured: boolean;
-  /** The messages that have arrived for it, chunks included. */
-  responses: number;
-  hasChunkedResponse: boolean;
-  /** It has one call, and asks the member for a single response. */
-  readonly requestsOneResponse: boolean;
-  /** NATS was found to drop all responses after its first (checks/one-response.ts). */
-  losesLaterResponses: boolean;
-  /** The link has stopped listening for its responses. */
-  isEnded: boolean;
-  /** One of its calls has failed. The queue backs off once for all of them. */
-  failureNoted: boolean;
-}
+  /** Neither its deadline nor the lack of a leader ends this call. */
+  get awaitsOutcome(): boolean {
+    return this.untilOutcome && this.#possibleDeliveries > 0 && !isForeign(this.#lastError);
+  }
 
-export interface SendQueue {
-  readonly destination: Destination;
-  readonly waiting: WaitingCalls<Call>;
-  readonly backoff: Backoff;
-  readonly chunked: ChunkedRequests;
-  /** The time to a message's first response. For a write, that includes its commit. */
-  readonly roundTrip: RoundTrip;
+  /** It is in no attempt. */
+  get isQueued(): boolean {
+    return this.#attempt === null;
+  }
 
-  /* ---- written by send/send-queue.ts ---- */
+  /** The member holds its newest attempt back, as for a rate limit. It is not late, and does not count as in flight. */
+  get isHeld(): boolean {
+    return this.#attempt !== null && !this.#isInFlight;
+  }
 
-  /** Attempts without any response yet. Empty for unbatched calls, which gain nothing by waiting. */
-  awaited: readonly Attempt[];
+  /** Whether this is its newest attempt, and still under way. */
+  isIn(attempt: object): boolean {
+    return this.#attempt === attempt;
+  }
 
-  /* ---- written by send/send.ts ---- */
+  /** Sets `since`, unless the call has one. */
+  useIndex(index: number, source: 'seen' | 'nearMember'): void {
+    if (this.#since >= 0) return;
+    this.#since = index;
+    this.#hasNearIndex = source === 'nearMember';
+  }
 
-  /** Calls wait because bulk data fills the uplink's window. */
-  isThrottled: boolean;
-  /** A timer will send the next message to a far destination, without waiting for the responses to `awaited`. */
-  hasGapTimer: boolean;
+  /** [safety] Only a write that was certainly not applied may get a later `since`. */
+  forgetIndex(): void {
+    invariant(this.#possibleDeliveries === 0, 'a write that may have been applied keeps its request id', this.number);
+    this.#since = -1;
+    this.#hasNearIndex = false;
+  }
 
-  /* ---- written by send/primer.ts ---- */
+  /** [safety] From here on it may have been applied, unless every attempt turns out to be undelivered. */
+  sent(attempt: object, overdue_ms: number): void {
+    invariant(this.#attempt === null, 'a call leaves one attempt before it joins the next', this.number);
+    this.#attempt = attempt;
+    this.#overdue_ms = overdue_ms;
+    this.#attempts++;
+    this.#possibleDeliveries++;
+    this.#isInFlight = true;
+    this.#owner.inFlight.add(this.bytes);
+  }
 
-  /** A read that fetches the cluster's id and log index before a write is sent. */
-  primer: Call | undefined;
-  /** The id and index are being fetched from a nearby member, in place of a primer. */
-  awaitsNearIndex: boolean;
+  /** One of its attempts has certainly had no effect. */
+  notDelivered(): void {
+    this.#possibleDeliveries--;
+  }
+
+  /** Its attempt is alive, so it is not overdue before this time. */
+  progressed(until_ms: number): void {
+    this.#overdue_ms = Math.max(this.#overdue_ms, until_ms);
+  }
+
+  held(until_ms: number): void {
+    this.progressed(until_ms);
+    this.#leaveWindow();
+  }
+
+  noteError(error: Error): void {
+    this.#lastError = error;
+  }
+
+  noteRejectedToken(logins: number): void {
+    if (this.#loginsBefore < 0) this.#loginsBefore = logins;
+  }
+
+  /** The next attempt gets the timeout of a first one, or half of that. */
+  resetTimeout(to: 'first' | 'half'): void {
+    this.#attempts = to === 'first' ? 0 : -1;
+  }
+
+  /** Leaves its attempt, to be sent again. */
+  requeued(destination: Destination): void {
+    this.#leaveAttempt();
+    this.#destination = destination;
+  }
+
+  /** Whether its time is up. A call that must learn its outcome gets a new deadline instead. */
+  checkDeadline(now_ms: number): 'expired' | 'open' {
+    if (this.#deadline_ms > now_ms) return 'open';
+    if (!this.awaitsOutcome) return 'expired';
+    this.#deadline_ms = now_ms + this.budget_ms;
+    return 'open';
+  }
+
+  /** `unhook` stops listening to the caller's abort signal. */
+  onSettled(unhook: () => void): void {
+    this.#unhook = unhook;
+  }
+
+  succeed(answer: Succeeded): void {
+    this.#settle()?.succeed(answer);
+  }
+
+  fail(error: QuorateError): void {
+    this.#settle()?.fail(error);
+  }
+
+  /** Returns the caller, or null if the call was settled before. */
+  #settle(): Pick<Submission, 'succeed' | 'fail'> | null {
+    const caller = this.#caller;
+    if (caller === null) return null;
+    this.#caller = null;
+    this.#leaveAttempt();
+    this.#unhook?.();
+    this.#owner.remove(this);
+    return caller;
+  }
+
+  #leaveAttempt(): void {
+    this.#leaveWindow();
+    this.#attempt = null;
+  }
+
+  #leaveWindow(): void {
+    if (this.#isInFlight) this.#owner.inFlight.remove(this.bytes);
+    this.#isInFlight = false;
+  }
 }

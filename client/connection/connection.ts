@@ -1,16 +1,14 @@
 /**
  * A client's connection: puts its parts together, dials, and takes calls.
  *
- * A *call* is one request of the program, from `submit` until it is *settled* with a result or an error. An *attempt*
- * is one message that carries calls; a call may need several. An *outcome* is a response that settles a call: its
- * result, or an error that a retry would not change (retry-policy.ts). A call goes this way:
+ * client/README.md defines the terms. A call goes this way:
  *
  * 1. submit.ts gives it a number and a deadline, and puts it into the queue for its destination.
  * 2. send/ takes the waiting calls at the end of the turn, in the order of their numbers, and sends them as attempts. A
  *    call waits while its queue backs off, the in-flight window is full, or its user is logging in. A new write also
- *    waits for a recent log index, its `since` (send/primer.ts), and the other new calls of its queue wait with it.
- * 3. receive.ts settles it with an outcome. After any other response, a failed attempt or too long a silence, resend.ts
- *    puts it back into its queue, and it goes on at step 2.
+ *    waits for a recent log index, its `since` (send/log-index.ts), and the other new calls of its queue wait with it.
+ * 3. receive.ts settles it with a result. After an error, a failed attempt or too long a silence, `decide` in
+ *    retry-policy.ts says what follows, and resend.ts does that: it fails the call, or queues it again for step 2.
  * 4. The sweep in scheduler.ts fails it at its deadline. The checks in checks/ end a useless wait earlier.
  *
  * Invariants:
@@ -19,8 +17,8 @@
  *   a new `since`.
  * - A call belongs to at most one attempt, its newest. An outcome counts from any attempt, but only a failure of the
  *   newest causes a resend.
- * - `Call.possibleDeliveries` counts the attempts that may have reached a node. It falls only when the link or the
- *   responder rules a delivery out. If a write ends without an outcome while the count is above 0, its error has
+ * - `Call.possibleDeliveries` counts the attempts that may have reached a node. It falls only when `decide` rules
+ *   a delivery out. If a write ends without an outcome while the count is above 0, its error has
  *   `maybe_applied`.
  *
  * Example: the leader commits put 7 and dies before it responds. The call is resent, and NATS reports "no responders",
@@ -44,9 +42,9 @@ import { forgetHistory } from './lost-history.js';
 import { MemberDiscovery } from './members/discovery.js';
 import { KnownMembers } from './members/known.js';
 import { nearDestination } from './members/nearby.js';
-import { InFlightWindow, OpenCalls } from './open-calls.js';
+import { OpenCalls } from './open-calls.js';
 import { CALL_LIMIT_KEPT_MS, ResponseLimit, WATCH_LIMIT_KEPT_MS } from './response-limit.js';
-import { closedError } from './retry-policy.js';
+import { closedClient, noOutcomeError } from './errors.js';
 import { Scheduler } from './scheduler.js';
 import { SeenLog } from './seen-log.js';
 import { SendQueues } from './send/send-queue.js';
@@ -136,8 +134,7 @@ function createState(settings: ConnectionSettings, credentials: Credentials | un
   const { clock, random, localMember } = settings;
   const wake = (): void => scheduler.scheduleSend();
   const submitCall: Submit = (submission) => submit(state, submission);
-  const inFlight = new InFlightWindow();
-  const calls = new OpenCalls(random.bytes(16), inFlight, wake);
+  const calls = new OpenCalls(random.bytes(16), wake);
   const queues = new SendQueues(clock);
   const identity = new ClusterIdentity();
   const members = new KnownMembers(random.below(0, 1024), localMember?.name);
@@ -146,7 +143,7 @@ function createState(settings: ConnectionSettings, credentials: Credentials | un
     sendWaiting: wake,
     forgetSilence: () => members.forgetSilence(),
     endCalls: () => {
-      for (const call of calls.values()) calls.fail(call, closedError(call, lifecycle.closedBy));
+      for (const call of calls.values()) call.fail(noOutcomeError(call, lifecycle.closedBy ?? closedClient()));
     },
   });
   const state: DiallingState = {
@@ -157,7 +154,6 @@ function createState(settings: ConnectionSettings, credentials: Credentials | un
     principal: settings.principal ?? login?.principal ?? ANONYMOUS,
     calls,
     queues,
-    inFlight,
     attempts: new TransientMap(),
     uplink: new Uplink(clock, wake),
     wake,

@@ -72,13 +72,17 @@ export function sendQueueName(destination: Destination): string {
 export const namesMember = (destination: Destination): boolean =>
   'member' in destination && destination.member !== undefined;
 
-/** The prefix of the cluster, or of the client's replica if it has one. A request for a named member bypasses that. */
-export function subjectPrefixOf(
-  { cluster, replica }: { readonly cluster: string; readonly replica?: string | undefined },
-  destination: Destination,
-): string {
-  return replica === undefined || namesMember(destination) ? cluster : replicaRoot(cluster, replica);
+interface Route {
+  readonly cluster: string;
+  readonly replica?: string | undefined;
 }
+
+/** The prefix of the cluster, or of the client's replica if it has one. A request for a named member bypasses that. */
+export const subjectPrefixOf = ({ cluster, replica }: Route, destination: Destination): string =>
+  replica === undefined || namesMember(destination) ? cluster : replicaRoot(cluster, replica);
+
+export const isViaReplica = ({ replica }: Route, destination: Destination): boolean =>
+  replica !== undefined && !namesMember(destination);
 
 /** `chosen` is the member picked for this attempt at `anyMember`. Without one, NATS picks. */
 export function subjectOf(prefix: string, destination: Destination, chosen: string | undefined): string {

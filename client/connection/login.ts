@@ -4,7 +4,7 @@ import { ANONYMOUS, type Principal } from '../../common/api/principal.js';
 import { isJwt, isOwnToken } from '../../common/auth/tokens.js';
 import type { Call, Submit, Succeeded } from './call.js';
 import type { OpenCalls } from './open-calls.js';
-import { isForeign, isOutcome, unsentError } from './retry-policy.js';
+import { isForeign, isOutcome, noOutcomeError } from './errors.js';
 import type { ServerOptions } from './server-options.js';
 
 /** The calls' timeout may be shorter than bcrypt takes. */
@@ -22,12 +22,6 @@ interface LoginParts extends Pick<ServerOptions, 'currentPassword'> {
   readonly calls: OpenCalls;
   readonly submit: Submit;
   readonly wake: () => void;
-}
-
-/** A call or a watcher. */
-interface TokenUser {
-  /** How many logins were completed when its token was first rejected; -1 until then. */
-  loginsBefore: number;
 }
 
 export class Login {
@@ -81,10 +75,12 @@ export class Login {
     return this.#pending;
   }
 
-  /** Records that a member has rejected the token. Returns whether a further login may still help. */
-  noteRejectedToken(user: TokenUser): boolean {
-    if (user.loginsBefore < 0) user.loginsBefore = this.#completed;
-    return this.#completed - user.loginsBefore < LOGINS_MAX;
+  /**
+   * Whether a further login may help a call or a watcher whose token is rejected. `loginsBefore` were completed when
+   * that first happened; -1: it has not happened before.
+   */
+  mayHelp(loginsBefore: number): boolean {
+    return loginsBefore < 0 || this.#completed - loginsBefore < LOGINS_MAX;
   }
 
   forgetToken(): void {
@@ -128,7 +124,7 @@ export class Login {
   #failWaiting(rejection: QuorateError): void {
     const { calls } = this.#parts;
     for (const call of calls.values()) {
-      if (call.principal === this.#principal && call.attempt === null) calls.fail(call, unsentError(call, rejection));
+      if (call.principal === this.#principal && call.isQueued) call.fail(noOutcomeError(call, rejection));
     }
   }
 }

@@ -2,8 +2,8 @@
  * Ends the work that rests on a history that is lost. Either another cluster of the same name has replaced the
  * client's (cluster-identity.ts), or the client's cluster went back to older data (timelines.ts).
  */
-import { errors, QuorateError } from '../../common/api/errors.js';
-import { replacedError } from './retry-policy.js';
+import { errorOf, errors, QuorateError } from '../../common/api/errors.js';
+import { noOutcomeError } from './errors.js';
 import type { ConnectionState } from './state.js';
 
 type HistoryParts = Pick<ConnectionState, 'history' | 'log' | 'lifecycle'>;
@@ -39,7 +39,7 @@ function resetConnection(parts: ClusterParts): void {
   const { identity, login, calls, members } = parts;
   identity.forget();
   login?.forgetToken();
-  for (const call of calls.values()) calls.fail(call, replacedError(call));
+  for (const call of calls.values()) call.fail(noOutcomeError(call, errorOf('ClusterIDMismatch')));
   members.forget();
   forgetHistory(parts);
 }

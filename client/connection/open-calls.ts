@@ -1,17 +1,13 @@
 /** The calls that have no outcome yet, and the window that limits how many of them are in flight. */
 import { QuorateError } from '../../common/api/errors.js';
 import type { RequestId } from '../../common/api/store-types.js';
-import { invariant } from '../../common/base/invariant.js';
 import { TransientMap } from '../../common/base/transient-map.js';
-import { type Attempt, bounds, type Call, MiB, type Succeeded } from './call.js';
-import { awaitsOutcome } from './retry-policy.js';
-
-const ignore = (): void => undefined;
+import { bounds, type Call, MiB } from './call.js';
 
 export class OpenCalls {
   /** [safety] 128 random bits: no other process, and no earlier run of this one, has the same request ids. */
   readonly clientId: Uint8Array;
-  readonly #inFlight: InFlightWindow;
+  readonly inFlight = new InFlightWindow();
   readonly #wake: () => void;
   readonly #byNumber = new TransientMap<number, Call>();
   #lastNumber = 0;
@@ -21,9 +17,8 @@ export class OpenCalls {
   /** No call has an earlier deadline. */
   #earliest_ms = Infinity;
 
-  constructor(clientId: Uint8Array, inFlight: InFlightWindow, wake: () => void) {
+  constructor(clientId: Uint8Array, wake: () => void) {
     this.clientId = clientId;
-    this.#inFlight = inFlight;
     this.#wake = wake;
   }
 
@@ -72,42 +67,27 @@ export class OpenCalls {
     this.#earliest_ms = Math.min(this.#earliest_ms, call.deadline_ms);
   }
 
-  succeed(call: Call, answer: Succeeded): void {
-    this.#remove(call);
-    call.succeed(answer);
-    call.succeed = ignore;
-    call.fail = ignore;
-  }
-
-  fail(call: Call, error: QuorateError): void {
-    this.#remove(call);
-    call.fail(error);
-  }
-
-  /** Fails the calls whose deadline has passed. A call that must learn its outcome gets a new deadline instead. */
+  /** Fails the calls whose deadline has passed. */
   failExpired(now_ms: number, errorFor: (call: Call) => QuorateError): void {
     if (this.#earliest_ms > now_ms) return;
     this.#earliest_ms = Infinity;
     for (const call of this.values()) {
-      if (call.deadline_ms <= now_ms && awaitsOutcome(call)) call.deadline_ms = now_ms + call.budget_ms;
-      if (call.deadline_ms > now_ms) this.#earliest_ms = Math.min(this.#earliest_ms, call.deadline_ms);
-      else this.fail(call, errorFor(call));
+      if (call.checkDeadline(now_ms) === 'expired') call.fail(errorFor(call));
+      else this.#earliest_ms = Math.min(this.#earliest_ms, call.deadline_ms);
     }
   }
 
-  #remove(call: Call): void {
-    call.settled = true;
-    this.#inFlight.remove(call);
+  /** A call removes itself when it is settled. */
+  remove(call: Call): void {
     this.#byNumber.delete(call.number);
     this.#held_bytes -= call.bytes;
     if (call.write) this.#writes--;
-    call.unhook?.();
-    if (this.#inFlight.isFull) this.#wake();
+    if (this.inFlight.isFull) this.#wake();
   }
 }
 
-/** Counts the calls that are sent and have no response. It alone sets `Call.attempt` and `Call.isHeld`. */
-export class InFlightWindow {
+/** Counts the calls that are sent and have no response. */
+class InFlightWindow {
   #count = 0;
   #bytes = 0;
   #isFull = false;
@@ -131,28 +111,13 @@ export class InFlightWindow {
     return !this.#isFull;
   }
 
-  add(call: Call, attempt: Attempt): void {
-    invariant(call.attempt === null, 'a call leaves one attempt before it joins the next', call.number);
-    call.attempt = attempt;
-    call.isHeld = false;
+  add(bytes: number): void {
     this.#count++;
-    this.#bytes += call.bytes;
+    this.#bytes += bytes;
   }
 
-  /** Frees the call's share of the window, though the call stays in its attempt. */
-  markHeld(call: Call): void {
-    if (call.isHeld) return;
-    call.isHeld = true;
+  remove(bytes: number): void {
     this.#count--;
-    this.#bytes -= call.bytes;
-    invariant(this.#count >= 0, 'only a call in flight frees a share of the window', call.number);
-  }
-
-  /** Takes the call out of its attempt, if it is in one. */
-  remove(call: Call): void {
-    if (call.attempt === null) return;
-    // Frees its share, unless that was done when the member held it back.
-    this.markHeld(call);
-    call.attempt = null;
+    this.#bytes -= bytes;
   }
 }

@@ -1,141 +1,181 @@
-/** Decides whether an error settles a call or is retried, and builds the errors that callers get. */
-import {
-  errorOf,
-  errors,
-  isError,
-  isOverRate,
-  needsLogin,
-  QuorateError,
-  stacklessError,
-  silentMember,
-} from '../../common/api/errors.js';
+/**
+ * Decides what a failure means for a call: it is settled with an error, or resent, perhaps elsewhere or after a login.
+ * Everything here is pure. resend.ts gathers the facts, and carries out the decision.
+ */
+import { errorOf, isError, isOverRate, needsLogin, type QuorateError, silentMember } from '../../common/api/errors.js';
 import { LinkError } from '../../transport/ports/link.js';
 import type { Call } from './call.js';
+import { type Destination, TO_LEADER, unbatchedDestination } from './destination.js';
+import { deniedError, isForeign, isOutcome, outcomeError, noOutcomeError, withMaybeApplied } from './errors.js';
+import { errorFor } from './login.js';
+import { rejectionIn } from './send/large-request.js';
 
-/** Errors that are not about the request itself: another member, or the same one later, may serve it. */
-const TRANSIENT: ReadonlySet<string> = new Set([
-  errors.NotLeader.message,
-  errors.LeaderChanged.message,
-  errors.RequestTooManyRequests.message,
-]);
+/** Why an attempt has brought no result for a call. */
+export type Failure =
+  /** A member or a replica has responded with an error. */
+  | { readonly type: 'rejected'; readonly error: QuorateError }
+  /** The attempt will get no more responses: all have arrived, or the link's error says why not. */
+  | { readonly type: 'ended'; readonly error: Error | undefined }
+  /** No response has come in time. */
+  | { readonly type: 'overdue' }
+  /** Another message has shown that the member is gone, or that the response will not come. */
+  | { readonly type: 'lost' };
 
-/**
- * Whether the error settles its call. [safety] An outcome is a decision of the state machine, or a check that looks at
- * the request alone. A member that is not the leader cannot know what became of a request: another may have received it
- * too.
- */
-export const isOutcome = (error: QuorateError): boolean =>
-  (error.code !== 'Unavailable' && !TRANSIENT.has(error.message)) || isRejectedChange(error);
+export interface Facts {
+  /** `possibleDeliveries` still counts the failed attempt. */
+  readonly call: Pick<Call, 'request' | 'write' | 'principal' | 'untilOutcome' | 'hasNearIndex' | 'possibleDeliveries'>;
+  /** Where the failed attempt went. */
+  readonly destination: Destination;
+  /** The member that the client itself chose for that attempt. */
+  readonly member: string | undefined;
+  readonly isViaReplica: boolean;
+  /** The call is in that attempt. Otherwise it has been queued again already. */
+  readonly isNewest: boolean;
+  /** The call has the token of the client's login, and has not been rejected after too many logins. */
+  readonly mayLogIn: boolean;
+  /** Of the client's own calls: one that the client can do without, or the read of a log index for writes. */
+  readonly role: 'optional' | 'indexRead' | undefined;
+}
 
-/** The leader rejected a membership change because members are missing. Its caller needs to see which. */
-const isRejectedChange = ({ message }: QuorateError): boolean => message.startsWith(`${errors.Unhealthy.message};`);
+/** What precedes a resend. After `reconnect`, the queue backs off, and the next attempt has a short timeout. */
+export type Preparation = 'nothing' | 'backoff' | 'reconnect' | 'login' | 'newIndex';
 
-/** Codes which show that this attempt was not applied. After any other, a sent write may have been. */
-const DECIDED_CODES: ReadonlySet<string> = new Set([
-  'InvalidArgument',
-  'OutOfRange',
-  'NotFound',
-  'FailedPrecondition',
-  'ResourceExhausted',
-  'PermissionDenied',
-  'Unauthenticated',
-  'Unimplemented',
-]);
+type Step =
+  | { readonly type: 'fail'; readonly error: QuorateError }
+  /** A later attempt decides. */
+  | { readonly type: 'wait' }
+  | { readonly type: 'resend'; readonly to: Destination; readonly after: Preparation };
 
-/** Errors about the member that responded: another member may have accepted this attempt or an earlier one. */
-const MEMBER_SPECIFIC: ReadonlySet<string> = new Set([
-  errors.ClusterIDMismatch.message,
-  errors.NotSupportedForLearner.message,
-]);
+export interface Decision {
+  /** [safety] The attempt has certainly had no effect. Nothing else lowers `Call.possibleDeliveries`. */
+  readonly isUndelivered: boolean;
+  readonly step: Step;
+}
 
-/** Errors that depend on a member's flags: a member with higher limits may have accepted an earlier attempt. */
-const MEMBER_LIMITS: ReadonlySet<string> = new Set([errors.RequestTooLarge.message, errors.TooManyOps.message]);
-
-/** The request reached another cluster with the same name. */
-export const isForeign = (error: unknown): boolean => isError(error, 'ClusterIDMismatch');
-
-/** Two clusters serve under the name, and the request named neither. */
-export const isContested = (error: Error): error is QuorateError => isError(error, 'NameContested');
-
-/**
- * The error that the caller gets for an outcome, with the right `maybe_applied`. `possibleDeliveries` includes the
- * attempt that got this error, so above 1 it means that another attempt may have reached a node too.
- */
-export function outcomeError(call: Call, error: QuorateError): QuorateError {
-  if (isRejectedChange(error)) return withMaybeApplied(call, error, call.possibleDeliveries > 1);
-  if (isOverRate(error)) {
-    // [safety] `too many requests` promises that nothing was applied, but another attempt may still be.
-    const mayBeApplied = call.write && call.possibleDeliveries > 1;
-    return mayBeApplied
-      ? withMaybeApplied(call, errorOf('Timeout'), true, error)
-      : stacklessError(error.code, error.message, false);
+export function decide(failure: Failure, facts: Facts): Decision {
+  switch (failure.type) {
+    case 'rejected':
+      return decideRejected(failure.error, facts);
+    case 'ended':
+      return decideEnded(failure.error, facts);
+    case 'overdue':
+      return mayBeDelivered(resend(facts, 'backoff'));
+    case 'lost':
+      return mayBeDelivered(resend(facts, 'nothing'));
   }
-  const isUndecided = error.maybe_applied || !DECIDED_CODES.has(error.code) || MEMBER_SPECIFIC.has(error.message);
-  // An earlier attempt may have come while its token was valid, or while auth was disabled.
-  const hadEarlierChance = (MEMBER_LIMITS.has(error.message) || needsLogin(error)) && call.possibleDeliveries > 1;
-  return withMaybeApplied(call, error, hadEarlierChance || (isUndecided && call.possibleDeliveries > 0));
 }
 
-/**
- * [safety] The client rejected the call, not a node. An earlier attempt, sent while the NATS server allowed larger
- * messages, may still have been applied.
- */
-export const unsentError = (call: Call, error: QuorateError): QuorateError =>
-  withMaybeApplied(call, error, call.possibleDeliveries > 0);
+const mayBeDelivered = (step: Step): Decision => ({ isUndelivered: false, step });
 
-/** The error with `maybe_applied` set if the call is a write that may have been delivered, and cleared otherwise. */
-function withMaybeApplied(
-  call: Call,
-  error: QuorateError,
-  mayBeDelivered: boolean,
-  cause: unknown = error.cause,
-): QuorateError {
-  const maybe_applied = call.write && mayBeDelivered;
-  if (maybe_applied === error.maybe_applied && cause === error.cause) return error;
-  return new QuorateError(error.code, error.message, maybe_applied, cause === undefined ? undefined : { cause });
+const fail = (error: QuorateError): Step => ({ type: 'fail', error });
+
+/** Only a failure of the newest attempt causes a resend. The leader takes over from a near member. */
+function resend({ isNewest, destination }: Facts, after: Preparation, to = destination): Step {
+  return isNewest ? { type: 'resend', to: to.type === 'near' ? TO_LEADER : to, after } : { type: 'wait' };
 }
 
-/** NATS permissions forbid this message. An earlier attempt may have been let through. */
-export const deniedError = (call: Call, error: LinkError): QuorateError =>
-  new QuorateError('PermissionDenied', error.message, call.write && call.possibleDeliveries > 0, { cause: error });
+/** The call's deliveries once the decision is carried out. */
+const deliveriesAfter = ({ call }: Facts, isUndelivered: boolean) => ({
+  write: call.write,
+  possibleDeliveries: call.possibleDeliveries - (isUndelivered ? 1 : 0),
+});
 
-/** The denial by NATS that has caused the error, if any. */
-export const denialIn = ({ cause }: QuorateError): LinkError | undefined =>
-  cause instanceof LinkError && cause.reason === 'denied' ? cause : undefined;
+/* ---- an error in a response ------------------------------------------------------------------------------------- */
 
-/** Neither its deadline nor the lack of a leader ends this call. */
-export const awaitsOutcome = (call: Call): boolean =>
-  call.untilOutcome && call.possibleDeliveries > 0 && !isForeign(call.lastError);
+function decideRejected(error: QuorateError, facts: Facts): Decision {
+  if (needsLogin(error)) return decideRejectedToken(error, facts);
+  if (hadStaleIndex(error, facts)) return { isUndelivered: true, step: resend(facts, 'newIndex') };
+  if (isNearMemberUnfit(error, facts)) return mayBeDelivered(resend(facts, 'backoff'));
+  if (isOutcome(error)) return mayBeDelivered(fail(outcomeError(facts.call, error)));
+  if (facts.isViaReplica && isError(error, 'NoLeader')) return decideCutOffReplica(error, facts);
+  return mayBeDelivered(resend(facts, 'backoff'));
+}
 
-/**
- * The timeout error. [safety] A write is certainly unapplied only if it was never sent, or always got "no responders".
- */
-export function deadlineError(call: Call, connected: boolean, linkError: LinkError | undefined): QuorateError {
-  // A write that waits for its queue's primer reports the primer's error.
-  const cause = call.lastError ?? call.queue.primer?.lastError ?? linkError;
-  if (isForeign(cause)) return replacedError(call);
-  if (call.possibleDeliveries > 0 && !isUnservedRead(call))
-    return withMaybeApplied(call, errorOf('Timeout'), true, cause);
-  if (!connected) return withMaybeApplied(call, errorOf('TimeoutDueToConnectionLost'), false, cause);
-  if (!call.queue.backoff.isUnserved) return withMaybeApplied(call, errorOf('Timeout'), false, cause);
-  const { destination } = call.queue;
+/** [safety] The call keeps its request id, because an earlier attempt may have been applied. */
+function decideRejectedToken(error: QuorateError, facts: Facts): Decision {
+  const { call, mayLogIn, isNewest } = facts;
+  // Adding a user without a name gets the same error as a missing token, and no login mends it.
+  const addsUserWithoutName = call.request.op === 'auth.useradd' && call.request.body.name === '';
+  if (!mayLogIn || addsUserWithoutName)
+    return mayBeDelivered(fail(outcomeError(call, errorFor(call.principal, error))));
+  return { isUndelivered: isNewest && !error.maybe_applied, step: resend(facts, 'login') };
+}
+
+/** The leader has rejected the only copy of a write, whose `since` came from a member that lags far behind. */
+const hadStaleIndex = (error: QuorateError, { call, isNewest }: Facts): boolean =>
+  isError(error, 'RequestExpired') && call.hasNearIndex && isNewest && call.possibleDeliveries === 1;
+
+/** The near member is short of memory or has become a learner, so the leader is asked. A rate limit does not count. */
+function isNearMemberUnfit(error: QuorateError, { destination }: Facts): boolean {
+  const isShortOfMemory = error.code === 'ResourceExhausted' && !isOverRate(error);
+  return destination.type === 'near' && (isShortOfMemory || isError(error, 'NotSupportedForLearner'));
+}
+
+/** A replica has already waited through an election, and says whether it passed this attempt on. */
+function decideCutOffReplica(error: QuorateError, facts: Facts): Decision {
+  const isUndelivered = !error.maybe_applied;
+  const deliveries = deliveriesAfter(facts, isUndelivered);
+  const awaitsOutcome = facts.call.untilOutcome && deliveries.possibleDeliveries > 0;
+  const goesOn = awaitsOutcome || !facts.isNewest;
+  return { isUndelivered, step: goesOn ? resend(facts, 'backoff') : fail(outcomeError(deliveries, error)) };
+}
+
+/* ---- an error of the link --------------------------------------------------------------------------------------- */
+
+function decideEnded(error: Error | undefined, facts: Facts): Decision {
+  if (!(error instanceof LinkError)) return mayBeDelivered(resend(facts, 'backoff'));
+  switch (error.reason) {
+    case 'noResponders':
+      return { isUndelivered: true, step: afterNoResponders(facts) };
+    case 'tooLarge': {
+      const rejection = rejectionIn(error);
+      const step = rejection ? fail(noOutcomeError(deliveriesAfter(facts, true), rejection)) : resend(facts, 'backoff');
+      return { isUndelivered: true, step };
+    }
+    case 'denied':
+      return mayBeDelivered(afterDenial(error, facts));
+    case 'disconnected':
+      return mayBeDelivered(resend(facts, 'reconnect'));
+    default:
+      return mayBeDelivered(resend(facts, 'backoff'));
+  }
+}
+
+function afterNoResponders(facts: Facts): Step {
+  const { call, destination, role } = facts;
+  if (role === 'optional') return fail(errorOf('NoLeader'));
+  // A leaf node or an import may pass on only reads. Watchers wait for a timeline's check, so it is resent as a read.
+  const isTimelineCheck = call.request.op === 'kv.timeline';
+  return resend(facts, 'backoff', isTimelineCheck ? unbatchedDestination('kv.timeline', destination) : destination);
+}
+
+/** A read-only NATS user may not send batches, since they can carry writes. Its reads are then sent one by one. */
+function afterDenial(error: LinkError, facts: Facts): Step {
+  const { call, destination, member, role } = facts;
+  // The client chose this member itself, and goes on without it.
+  if (member !== undefined) return resend(facts, 'backoff');
+  const unbatched = role === 'indexRead' ? destination : unbatchedDestination(call.request.op, destination);
+  return unbatched === destination ? fail(deniedError(call, error)) : resend(facts, 'backoff', unbatched);
+}
+
+/* ---- the deadline ----------------------------------------------------------------------------------------------- */
+
+interface DeadlineFacts {
+  readonly isConnected: boolean;
+  /** The last attempt of the call's queue got "no responders". */
+  readonly isUnserved: boolean;
+  readonly cause: Error | undefined;
+}
+
+/** [safety] A write is certainly unapplied only if it was never sent, or no attempt was delivered. */
+export function deadlineError(call: Call, { isConnected, isUnserved, cause }: DeadlineFacts): QuorateError {
+  const { write, attempts, possibleDeliveries, destination } = call;
+  if (isForeign(cause)) return noOutcomeError(call, errorOf('ClusterIDMismatch'));
+  // All but one of a read's attempts got "no responders". Retries are so quick that the last may still be open.
+  const isUnservedRead = !write && isUnserved && attempts > 1 && possibleDeliveries === 1;
+  if (possibleDeliveries > 0 && !isUnservedRead) return withMaybeApplied(call, errorOf('Timeout'), true, cause);
+  if (!isConnected) return withMaybeApplied(call, errorOf('TimeoutDueToConnectionLost'), false, cause);
+  if (!isUnserved) return withMaybeApplied(call, errorOf('Timeout'), false, cause);
   const member = destination.type === 'member' || destination.type === 'single' ? destination.member : undefined;
-  if (member === undefined) return withMaybeApplied(call, errorOf('NoLeader'), false, cause);
-  return silentMember(member);
+  return member === undefined ? withMaybeApplied(call, errorOf('NoLeader'), false, cause) : silentMember(member);
 }
-
-/** All but one of the read's attempts got "no responders". Retries are so quick that the last may still be open. */
-const isUnservedRead = ({ write, queue, attempts, possibleDeliveries }: Call): boolean =>
-  !write && queue.backoff.isUnserved && attempts > 1 && possibleDeliveries === 1;
-
-/** The call's cluster was replaced. */
-export const replacedError = (call: Call): QuorateError =>
-  withMaybeApplied(call, errorOf('ClusterIDMismatch'), call.possibleDeliveries > 0);
-
-export const abortError = (call: Call, reason: unknown): QuorateError =>
-  withMaybeApplied(call, errorOf('Canceled'), call.possibleDeliveries > 0, reason);
-
-export const closedClient = (): QuorateError => new QuorateError('Canceled', 'quorate: the client is closed');
-
-export const closedError = (call: Call, reason = closedClient()): QuorateError =>
-  withMaybeApplied(call, reason, call.possibleDeliveries > 0);

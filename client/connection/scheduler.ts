@@ -70,19 +70,21 @@ export class Scheduler {
     lifecycle.noteLink(state.link.connected);
     const now_ms = clock.now_ms();
     resetIfReplaced(state, now_ms);
-    state.calls.failExpired(now_ms, this.#timeoutError);
-    for (const attempt of state.attempts.values()) {
-      if (attempt.overdue_ms <= now_ms) resendOverdue(state, attempt, now_ms);
-    }
+    state.calls.failExpired(now_ms, (call) => timeoutError(state, call));
+    for (const attempt of state.attempts.values()) resendOverdue(state, attempt, now_ms);
     if (lifecycle.isPublishing) {
       if (state.queues.isAnyDue(now_ms)) this.scheduleSend();
       for (const check of this.#checks) check.run(clock.now_ms());
     }
     this.scheduleSweep();
   };
+}
 
-  readonly #timeoutError = (call: Call): QuorateError => {
-    const { lifecycle, link, search } = this.#state;
-    return search.explain(deadlineError(call, lifecycle.isPublishing, link.trouble));
-  };
+/** The error of a call whose deadline has passed. */
+export function timeoutError({ lifecycle, link, queues, search }: ConnectionState, call: Call): QuorateError {
+  const { backoff, indexRead } = queues.to(call.destination);
+  // A write that waits for a log index reports the error of that read.
+  const cause = call.lastError ?? indexRead?.lastError ?? link.trouble;
+  const facts = { isConnected: lifecycle.isPublishing, isUnserved: backoff.isUnserved, cause };
+  return search.explain(deadlineError(call, facts));
 }

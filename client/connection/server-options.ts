@@ -25,7 +25,7 @@ export interface ServerOptions {
    * reach. [safety] Only for a connection that makes no write and no serializable read.
    */
   readonly ignoresSeenIndex?: boolean;
-  /** How much longer responses and heartbeats may take now, on a slow link. */
+  /** How much longer responses and heartbeats may take now, on a slow network. */
   readonly slack_ms?: () => number;
   /** Gives the password for each login, in place of the one in the credentials. */
   readonly currentPassword?: () => string;

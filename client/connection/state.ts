@@ -1,19 +1,16 @@
-/**
- * The parts of a client's connection, which connection.ts puts together. Each keeps its state private, except for the
- * records of call.ts, which pass from part to part.
- */
+/** The parts of a client's connection, which connection.ts puts together. Each keeps its state private. */
 import type { Principal } from '../../common/api/principal.js';
 import type { Clock, Random } from '../../common/base/clock.js';
 import type { TransientMap } from '../../common/base/transient-map.js';
 import type { ClientLink } from '../../transport/ports/link.js';
-import type { Attempt } from './call.js';
+import type { Attempt } from './attempt.js';
 import type { ClusterSearch } from './checks/cluster-search.js';
 import type { ClusterIdentity } from './cluster-identity.js';
 import type { Lifecycle } from './lifecycle.js';
 import type { Login } from './login.js';
 import type { MemberDiscovery } from './members/discovery.js';
 import type { KnownMembers } from './members/known.js';
-import type { InFlightWindow, OpenCalls } from './open-calls.js';
+import type { OpenCalls } from './open-calls.js';
 import type { ResponseLimit } from './response-limit.js';
 import type { SeenLog } from './seen-log.js';
 import type { SendQueues } from './send/send-queue.js';
@@ -47,7 +44,6 @@ export interface ConnectionState extends ConnectionSettings {
 
   readonly calls: OpenCalls;
   readonly queues: SendQueues;
-  readonly inFlight: InFlightWindow;
   /** The attempts that may still get a response. */
   readonly attempts: TransientMap<Attempt, Attempt>;
   readonly uplink: Uplink;

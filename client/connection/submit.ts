@@ -1,10 +1,10 @@
 /** Creates a call: gives it a number, a deadline and a size, and queues it. */
-import { badRequest } from '../../common/api/errors.js';
+import { badRequest, errorOf, type QuorateError } from '../../common/api/errors.js';
 import { pairBytes, rangeBytes, txnBytes } from '../../common/api/sizes.js';
 import type { Request } from '../../transport/ports/client-api.js';
 import { onAbort } from './wait.js';
-import { type Call, type Submission, UNTIL_OUTCOME } from './call.js';
-import { abortError, closedError } from './retry-policy.js';
+import { Call, type Submission } from './call.js';
+import { closedClient, noOutcomeError } from './errors.js';
 import type { ConnectionState } from './state.js';
 
 /** Upper bound on the wire size of the field names and numbers of one request or operation. */
@@ -19,46 +19,28 @@ export function submit(state: ConnectionState, submission: Submission): Call {
   const { request, options, attempted } = submission;
   const given_ms = options?.timeoutMs ?? state.timeout_ms;
   if (!(given_ms > 0)) throw badRequest(`client: timeoutMs is ${String(given_ms)}; it must be above 0`);
-  const budget_ms = Math.min(given_ms, BUDGET_MAX_MS);
-  const passedId = options?.passedId;
-  const call: Call = {
+  const terms = {
     number: attempted?.number ?? calls.takeNumber(),
-    passedId,
-    request,
-    write: submission.write,
     principal: options?.principal ?? state.principal,
-    origin: options?.origin,
-    loginsBefore: -1,
-    queue: queues.to(submission.destination),
     bytes: bytesOf(request),
-    budget_ms,
-    deadline_ms: state.clock.now_ms() + budget_ms,
-    untilOutcome: options?.[UNTIL_OUTCOME] === true,
-    overdue_ms: Infinity,
-    since: (passedId ?? attempted)?.since ?? -1,
-    hasNearIndex: false,
-    attempt: null,
-    isHeld: false,
-    attempts: 0,
-    possibleDeliveries: attempted === undefined ? 0 : 1,
-    lastError: undefined,
-    settled: false,
-    succeed: submission.succeed,
-    fail: submission.fail,
-    unhook: undefined,
+    budget_ms: Math.min(given_ms, BUDGET_MAX_MS),
+    now_ms: state.clock.now_ms(),
   };
+  const call = new Call(submission, terms, calls);
   const signal = options?.signal ?? undefined;
   if (signal?.aborted) throw abortError(call, signal.reason);
   if (!submission.isInternal) calls.requireCapacity(call);
-  if (lifecycle.isClosed) throw closedError(call, lifecycle.closedBy);
+  if (lifecycle.isClosed) throw noOutcomeError(call, lifecycle.closedBy ?? closedClient());
   calls.add(call);
-  call.queue.waiting.add(call);
+  queues.add(call);
   state.wake();
   state.scheduleSweep();
   if (request.op === 'lease.grant' || request.op === 'lease.keepalive') state.link.markUrgent?.();
-  if (signal !== undefined) call.unhook = onAbort(signal, () => calls.fail(call, abortError(call, signal.reason)));
+  if (signal !== undefined) call.onSettled(onAbort(signal, () => call.fail(abortError(call, signal.reason))));
   return call;
 }
+
+const abortError = (call: Call, reason: unknown): QuorateError => noOutcomeError(call, errorOf('Canceled'), reason);
 
 /* ---- sizes, a little too large rather than too small ----------------------------------------------------------- */
 

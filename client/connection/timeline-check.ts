@@ -2,8 +2,8 @@
  * Asks the cluster whether a position is still part of its history. timelines.ts explains the terms.
  *
  * The ordinary way is a `kv.timeline` request. But NATS may pass on only a client's watch subjects, and drop its other
- * requests silently. So a client that watches also sends *probes* with the same question to the watch subject. The
- * first verdict counts.
+ * requests silently. So a client that watches also asks the same question on the watch subject. The first
+ * verdict counts.
  */
 import { defaultRange } from '../../common/api/default-requests.js';
 import { QuorateError } from '../../common/api/errors.js';
@@ -20,13 +20,13 @@ import type { ConnectionState } from './state.js';
 import { submit } from './submit.js';
 import { isFinal, pause } from './wait.js';
 
-/** The timeout of the ordinary request. On a slow link, its response may wait behind a whole window of events. */
+/** The timeout of the ordinary request. On a slow network, its response may wait behind a whole window of events. */
 const CHECK_MS = 40_000;
-/** The pause before each probe. Most checks are over by then. */
-const PROBE_AFTER_MS = 250;
-const PROBE_TIMEOUT_MS = 5_000;
+/** The pause before each question on the watch subject. Most checks are over by then. */
+const ASK_AFTER_MS = 250;
+const ASK_TIMEOUT_MS = 5_000;
 /**
- * Members of 0.4.0 respond to a probe without a verdict. After so many such responses in a row, the ordinary request is
+ * Members of 0.4.0 respond there without a verdict. After so many such responses in a row, the ordinary request is
  * taken to be dropped by NATS, and the check gives up.
  */
 const EMPTY_RESPONSES_MAX = 16;
@@ -34,7 +34,7 @@ const EMPTY_RESPONSES_MAX = 16;
 /** A read for its header alone. It stands in for `kv.timeline` where there are no timelines. */
 const REVISION_READ: Request = { op: 'kv.range', body: { ...defaultRange(NUL), keys_only: true, limit: 1 } };
 
-type ProbeParts = Pick<ConnectionState, 'link' | 'identity' | 'history' | 'cluster' | 'replica'>;
+type AskParts = Pick<ConnectionState, 'link' | 'identity' | 'history' | 'cluster' | 'replica'>;
 
 /** Asks linearizably. Without timelines, only a lower revision shows that the history went back. */
 export async function judgePosition(state: ConnectionState, position: Position): Promise<Verdict> {
@@ -48,13 +48,13 @@ export async function judgePosition(state: ConnectionState, position: Position):
   return result.body.verdict;
 }
 
-/** Races the ordinary request against the probes. */
+/** Races the ordinary request against the questions on the watch subject. */
 async function firstAnswer(state: ConnectionState, position: Position): Promise<Succeeded> {
   const loser = new AbortController();
   try {
     return await Promise.race([
       requestVerdict(state, position, loser.signal),
-      keepProbing(state, position, loser.signal),
+      keepAsking(state, position, loser.signal),
     ]);
   } finally {
     loser.abort();
@@ -68,20 +68,20 @@ async function requestVerdict(state: ConnectionState, position: Position, signal
   } catch (error) {
     if (!isFinal(error) || signal.aborted) throw error;
     // NATS has denied the subject, or a member or replica of an earlier version has rejected the operation.
-    const answer = await probe(state, position);
+    const answer = await askOnWatchSubject(state, position);
     return typeof answer === 'string' ? read(state, REVISION_READ, signal) : answer;
   }
 }
 
-async function keepProbing(
-  parts: ProbeParts & Pick<ConnectionState, 'clock'>,
+async function keepAsking(
+  parts: AskParts & Pick<ConnectionState, 'clock'>,
   position: Position,
   signal: AbortSignal,
 ): Promise<Succeeded> {
   let emptyResponses = 0;
   while (emptyResponses < EMPTY_RESPONSES_MAX) {
-    await pause(parts.clock, PROBE_AFTER_MS, signal, 'background');
-    const answer = await probe(parts, position);
+    await pause(parts.clock, ASK_AFTER_MS, signal, 'background');
+    const answer = await askOnWatchSubject(parts, position);
     if (typeof answer !== 'string') return answer;
     emptyResponses = answer === 'empty' ? emptyResponses + 1 : 0;
   }
@@ -89,14 +89,14 @@ async function keepProbing(
 }
 
 /** `empty`: the member is too old to give a verdict. */
-async function probe(parts: ProbeParts, position: Position): Promise<Succeeded | 'empty' | 'failed'> {
+async function askOnWatchSubject(parts: AskParts, position: Position): Promise<Succeeded | 'empty' | 'failed'> {
   const { history, identity, link } = parts;
   if (!history.isWatched) return 'failed';
   const subject = clusterSubject(subjectPrefixOf(parts, { type: 'anyMember' }), 'watch.create');
   const headers = new Map([...PROBE_HEADERS, [headerNames.timeline, JSON.stringify(position)]]);
   identity.addTo(headers);
   try {
-    const { body } = await link.request(subject, PROBE_BODY, headers, PROBE_TIMEOUT_MS);
+    const { body } = await link.request(subject, PROBE_BODY, headers, ASK_TIMEOUT_MS);
     if (body.length === 0) return 'empty';
     const answer = decodeAnswer('kv.timeline', body);
     return answer.ok ? answer : 'failed';

@@ -5,7 +5,7 @@ import { isOneResponseError } from '../../common/api/one-response.js';
 import type { OptionNames } from '../arguments/options.js';
 import { rejectAtCaller } from './caller-stack.js';
 import { clockOf, setAwaitedTimeout } from '../clock.js';
-import { isForeign } from './retry-policy.js';
+import { isForeign } from './errors.js';
 
 /* ---- aborts ------------------------------------------------------------------------------------------------------ */
 

@@ -7,7 +7,7 @@ import { checkClient } from '../arguments/kinds.js';
 import { type OptionNames, optionsOf } from '../arguments/options.js';
 import { rejectAtCaller } from '../connection/caller-stack.js';
 import { clockOf } from '../clock.js';
-import { closedClient } from '../connection/retry-policy.js';
+import { closedClient } from '../connection/errors.js';
 import { canceledError, onAbort, withinLimits } from '../connection/wait.js';
 import { withJson } from '../convert/to-json.js';
 import { type Closing, disposable } from '../disposable.js';

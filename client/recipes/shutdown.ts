@@ -4,7 +4,7 @@
  * stopped. What is left after the grace period expires with its lease.
  */
 import { type ClientClock, clockOf, setAwaitedTimeout } from '../clock.js';
-import { closedClient } from '../connection/retry-policy.js';
+import { closedClient } from '../connection/errors.js';
 import { whenAborted } from './signals.js';
 
 const GRACE_MS = 1_000;

@@ -10,7 +10,7 @@
 import { errorOf } from '../../common/api/errors.js';
 import { pairBytes } from '../../common/api/sizes.js';
 import { clockOf } from '../clock.js';
-import { isForeign } from '../connection/retry-policy.js';
+import { isForeign } from '../connection/errors.js';
 import { historyOf } from '../connection/timelines.js';
 import { isCompacted, orPolling } from '../watch/watcher.js';
 import { canceledError, needsPolling, pause, POLL_MS, retryUntilDone, withinLimits } from '../connection/wait.js';

@@ -9,7 +9,7 @@ import { errorOf, isError, isOverRate } from '../../common/api/errors.js';
 import { isOneResponseError } from '../../common/api/one-response.js';
 import { pairBytes } from '../../common/api/sizes.js';
 import type { Clock } from '../../common/base/clock.js';
-import { isForeign } from '../connection/retry-policy.js';
+import { isForeign } from '../connection/errors.js';
 import { isCompacted } from '../watch/watcher.js';
 
 export interface PageRequest {

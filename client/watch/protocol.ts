@@ -42,7 +42,7 @@ import { memberOfWatch } from '../../transport/subjects.js';
 import { encodeWatchRequest } from '../../transport/wire/watch-requests.js';
 import { decodeWatchMessage } from '../../transport/wire/watch-responses.js';
 import { followReplacement } from '../connection/lost-history.js';
-import { isForeign } from '../connection/retry-policy.js';
+import { isForeign } from '../connection/errors.js';
 import type { WatchSession } from '../connection/server-options.js';
 import type { ConnectionState } from '../connection/state.js';
 import { errorFor, tokenToSend } from '../connection/login.js';
@@ -312,7 +312,8 @@ function handleCancel(stream: StreamState, subscription: Subscription, response:
   // Any other error is final, unless a new token may help.
   const { login } = connection;
   if (login?.principal !== principal || !needsLogin(error)) return subscription.end(error);
-  if (!login.noteRejectedToken(subscription)) return subscription.end(error);
+  if (!login.mayHelp(subscription.loginsBefore)) return subscription.end(error);
+  if (subscription.loginsBefore < 0) subscription.loginsBefore = login.completed;
   if (!response.created) subscription.disconnected(error.message);
   const { completed } = login;
   void login.logIn().then((rejection) => {

@@ -7,7 +7,7 @@ import type { Header } from '../../common/api/store-types.js';
 import { type QuorateError, errorOf } from '../../common/api/errors.js';
 import type { Principal } from '../../common/api/principal.js';
 import type { WatchCreate, WatchResponse as WireResponse } from '../../common/api/watch-types.js';
-import { closedClient } from '../connection/retry-policy.js';
+import { closedClient } from '../connection/errors.js';
 import type { ConnectionState } from '../connection/state.js';
 import { toWatchResponse } from '../convert/responses.js';
 import type { WatchResponse } from '../watch-types.js';

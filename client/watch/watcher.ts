@@ -12,7 +12,7 @@ import type { WatchCreate } from '../../common/api/watch-types.js';
 import type { Principal } from '../../common/api/principal.js';
 import { brandClass } from '../../common/base/copies.js';
 import { onAbort } from '../connection/wait.js';
-import { closedClient } from '../connection/retry-policy.js';
+import { closedClient } from '../connection/errors.js';
 import type { ConnectionState } from '../connection/state.js';
 import { toHeader } from '../convert/responses.js';
 import { type Closing, disposable } from '../disposable.js';

@@ -1,7 +1,7 @@
 /** The etcd API on one port. It is a host of its own in the cluster's network, so a fault can hit its clients alone. */
 import { FORWARDING } from '../../client/connection/server-options.js';
 import type { Connection } from '../../client/connection/connection.js';
-import { awaitsOutcome, deadlineError } from '../../client/connection/retry-policy.js';
+import { timeoutError } from '../../client/connection/scheduler.js';
 import { type ClusterClient, clusterClientOn } from '../../server/cluster-client/cluster-client.js';
 import { createLeaseApi } from '../../client/lease.js';
 import { limits } from '../../common/limits.js';
@@ -88,14 +88,13 @@ const atLivingMember = (cluster: MemoryCluster, client: ClusterClient): ClusterC
 const withRealDeadlines = (connection: Connection): Connection => ({
   ...connection,
   request: (...given) => {
-    const { calls, lifecycle } = connection.state;
+    const { calls } = connection.state;
     const number = calls.nextNumber;
     const outcome = connection.request(...given);
     const call = calls.get(number);
     if (call === undefined) return outcome;
     const timer = realClock.setTimeout(() => {
-      if (!call.settled && !awaitsOutcome(call))
-        calls.fail(call, deadlineError(call, lifecycle.isPublishing, undefined));
+      if (!call.settled && !call.awaitsOutcome) call.fail(timeoutError(connection.state, call));
     }, call.budget_ms);
     return outcome.finally(() => realClock.clearTimeout(timer));
   },

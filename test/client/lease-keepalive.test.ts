@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { openKeeper, type Renewed } from '../../client/lease-keepalive.js';
-import { closedClient } from '../../client/connection/retry-policy.js';
+import { closedClient } from '../../client/connection/errors.js';
 import type { KeepAlive } from '../../client/lease-types.js';
 import { errorOf, QuorateError } from '../../common/api/errors.js';
 import { limits } from '../../common/limits.js';

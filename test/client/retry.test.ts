@@ -301,14 +301,14 @@ test('without a kept result, a put succeeds by its header and a delete says what
 test('[safety] no write leaves before the log index and the cluster id are known', async () => {
   const { client, sent } = await benchOf({ unprimed: true });
   const calls = [client.kv.put('a', '1'), client.kv.get('b')];
-  const [primer, ...others] = await sent();
+  const [indexRead, ...others] = await sent();
   assert.deepEqual(others, []);
   assert.deepEqual(
-    primer?.requests.map((one) => one.request.op),
+    indexRead?.requests.map((one) => one.request.op),
     ['kv.range'],
   );
-  assert.equal(primer?.headers.get('Quorate-Cluster-Id'), undefined);
-  primer?.answerAll();
+  assert.equal(indexRead?.headers.get('Quorate-Cluster-Id'), undefined);
+  indexRead?.answerAll();
   const [batch] = await sent();
   assert.deepEqual(
     batch?.requests.map((one) => one.request.op),
@@ -325,9 +325,9 @@ test('a client that was idle learns the log index anew before it writes', async 
   const { client, sent, clock } = await benchOf();
   await clock.pass(10_000);
   const call = client.kv.put('k', 'v');
-  const [primer] = await sent();
-  assert.equal(primer?.requests[0]?.request.op, 'kv.range');
-  primer?.answerAll();
+  const [indexRead] = await sent();
+  assert.equal(indexRead?.requests[0]?.request.op, 'kv.range');
+  indexRead?.answerAll();
   const [batch] = await sent();
   batch?.answerAll();
   await call;

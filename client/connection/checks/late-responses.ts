@@ -9,10 +9,10 @@
  * - No response: the NATS server may be frozen, so the link is told to check it (`link.suspect`).
  */
 import { LinkError } from '../../../transport/ports/link.js';
-import type { Attempt } from '../call.js';
+import type { Attempt } from '../attempt.js';
 import { fetchHeader } from '../members/fetch-header.js';
 import { noteTerm } from '../receive.js';
-import { postponeResend, probeSubjectOf, resendAttempt, resendSentBefore } from '../resend.js';
+import { probeSubjectOf, resendAttempt, resendSentBefore } from '../resend.js';
 import type { LocalMember } from '../server-options.js';
 import type { ConnectionState } from '../state.js';
 
@@ -54,7 +54,7 @@ export class LateResponseCheck {
   run(now_ms: number): void {
     const state = this.#state;
     for (const attempt of state.attempts.values()) {
-      // The time that a slow link is known to add does not count.
+      // The time that a slow network is known to add does not count.
       const waited_ms = now_ms - attempt.sent_ms - (state.slack_ms?.() ?? 0);
       if (!isLate(attempt, waited_ms, state.localMember)) continue;
       const subject = probeSubjectOf(state, attempt);
@@ -125,8 +125,8 @@ export class LateResponseCheck {
     link.suspect?.();
     for (const attempt of attempts.values()) {
       const isBulkToLeader = attempt.upload !== undefined && attempt.queue.destination.type === 'leader';
-      const isUnderWay = attempt.subject === subject && !attempt.failureNoted;
-      if (isBulkToLeader && isUnderWay) postponeResend(attempt, clock.now_ms());
+      const isUnderWay = attempt.subject === subject && !attempt.hasFailed;
+      if (isBulkToLeader && isUnderWay) attempt.progressed(clock.now_ms());
     }
   }
 }
@@ -134,11 +134,7 @@ export class LateResponseCheck {
 function isLate(attempt: Attempt, waited_ms: number, localMember: LocalMember | undefined): boolean {
   const { roundTrip, destination } = attempt.queue;
   const late_ms = Math.max(LATE_MIN_MS, Math.min(LATE_MAX_MS, LATE_ROUND_TRIPS * roundTrip.least_ms));
-  if (waited_ms < late_ms || isHeld(attempt)) return false;
+  if (waited_ms < late_ms || attempt.isHeld) return false;
   const hasSameLeader = destination.type === 'leader' && localMember?.leaderTerm() === attempt.term;
   return !hasSameLeader || waited_ms >= LATE_AT_NODE_MS;
 }
-
-/** The member has said that it holds all open calls of the attempt back for a rate limit. */
-const isHeld = (attempt: Attempt): boolean =>
-  attempt.responses > 0 && attempt.calls.every((call) => call.settled || (call.attempt === attempt && call.isHeld));

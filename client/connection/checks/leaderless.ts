@@ -6,8 +6,9 @@ import { errorOf } from '../../../common/api/errors.js';
 import type { StatusResult } from '../../../common/operations/status.js';
 import { leaderlessSubject } from '../../../transport/subjects.js';
 import { decodeAnswer, encodeRequest } from '../../../transport/wire/codec.js';
-import type { Call, SendQueue } from '../call.js';
-import { awaitsOutcome, outcomeError } from '../retry-policy.js';
+import type { Call } from '../call.js';
+import { outcomeError } from '../errors.js';
+import type { SendQueue } from '../send/send-queue.js';
 import type { ConnectionState } from '../state.js';
 
 const REQUEST_TIMEOUT_MS = 500;
@@ -15,7 +16,7 @@ const REQUEST_TIMEOUT_MS = 500;
 const RETRY_MS = 200;
 
 type StatusParts = Pick<ConnectionState, 'link' | 'cluster' | 'identity' | 'queues'>;
-type LeaderLossParts = StatusParts & Pick<ConnectionState, 'clock' | 'calls' | 'members'>;
+type LeaderLossParts = StatusParts & Pick<ConnectionState, 'clock' | 'members'>;
 
 /**
  * The status of a member that has had no leader for longer than an election takes. Null or rejects if there is none.
@@ -58,7 +59,7 @@ export class LeaderLossCheck {
   }
 
   async #failCallsIfLeaderless(): Promise<void> {
-    const { members, queues, calls } = this.#parts;
+    const { members, queues } = this.#parts;
     const status = await requestLeaderlessStatus(this.#parts);
     if (status === null) return;
     // This member can still serve requests that need no leader.
@@ -66,13 +67,13 @@ export class LeaderLossCheck {
     for (const queue of queues.values()) {
       if (!waitsForLeader(queue)) continue;
       for (const call of [...queue.waiting.all])
-        if (mayFailEarly(call)) calls.fail(call, outcomeError(call, errorOf('NoLeader')));
+        if (mayFailEarly(call)) call.fail(outcomeError(call, errorOf('NoLeader')));
     }
     this.#next_ms = 0;
   }
 }
 
-const mayFailEarly = (call: Call): boolean => !call.settled && !awaitsOutcome(call);
+const mayFailEarly = (call: Call): boolean => !call.settled && !call.awaitsOutcome;
 
 /** Whether the queue's calls wait for a leader, and the NATS server says that there is none. */
 const waitsForLeader = ({ destination, backoff, waiting }: SendQueue): boolean =>

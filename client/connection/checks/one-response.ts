@@ -5,8 +5,8 @@
  */
 import { oneResponseError } from '../../../common/api/one-response.js';
 import { isLimitedToOneResponse } from '../../../transport/wire/probe.js';
-import type { Attempt } from '../call.js';
-import { resendAttempt, type ResendParts } from '../resend.js';
+import type { Attempt } from '../attempt.js';
+import { resendAttempt } from '../resend.js';
 import type { ConnectionState } from '../state.js';
 
 /** An attempt this old with a single response causes a test. */
@@ -14,53 +14,48 @@ const SUSPECT_AFTER_MS = 250;
 /** The pause after a test that has found nothing. */
 const PAUSE_MS = 10_000;
 
-type OneResponseParts = ResendParts & Pick<ConnectionState, 'link' | 'attempts' | 'calls' | 'callResponseLimit'>;
-
 export class OneResponseCheck {
-  readonly #parts: OneResponseParts;
+  readonly #state: ConnectionState;
   /** Infinity while a test is under way. */
   #next_ms = -Infinity;
 
-  constructor(parts: OneResponseParts) {
-    this.#parts = parts;
+  constructor(state: ConnectionState) {
+    this.#state = state;
   }
 
   run(now_ms: number): void {
     if (now_ms < this.#next_ms) return;
-    for (const attempt of this.#parts.attempts.values()) {
-      if (now_ms - attempt.sent_ms < SUSPECT_AFTER_MS || !awaitsSecondResponse(attempt)) continue;
+    for (const attempt of this.#state.attempts.values()) {
+      if (now_ms - attempt.sent_ms < SUSPECT_AFTER_MS || !attempt.awaitsSecondResponse) continue;
       void this.#test(attempt.subject);
       return;
     }
   }
 
   async #test(subject: string): Promise<void> {
-    const { link, clock, attempts, callResponseLimit } = this.#parts;
+    const { link, clock, attempts, callResponseLimit } = this.#state;
     this.#next_ms = Infinity;
     const isLimited = await isLimitedToOneResponse(link, subject);
     this.#next_ms = clock.now_ms() + (isLimited ? 0 : PAUSE_MS);
     if (!isLimited) return;
     callResponseLimit.noteFound(clock.now_ms());
     for (const attempt of attempts.values()) {
-      if (attempt.subject === subject && awaitsSecondResponse(attempt)) this.#resendOrFail(attempt);
+      if (attempt.subject === subject && attempt.awaitsSecondResponse) this.#resendOrFail(attempt);
     }
   }
 
   /** Handles an attempt whose second response will never arrive. */
   #resendOrFail(attempt: Attempt): void {
-    attempt.losesLaterResponses = true;
+    attempt.noteLaterResponsesLost();
     // It was sent before the limit was known. Now each of its calls gets a message, and asks for a single response.
-    if (!attempt.requestsOneResponse) return resendAttempt(this.#parts, attempt);
+    if (!attempt.requestsOneResponse) return resendAttempt(this.#state, attempt);
     const [call] = attempt.calls;
     // Only a response in chunks can never get through. Any other open call is resent when it is overdue.
     if (call === undefined || !attempt.hasChunkedResponse) return;
     const error = oneResponseError('a response above the maximum message size');
-    call.lastError = error;
+    call.noteError(error);
     // [safety] A write has been applied. Its next attempt gets the short response that the cluster has kept.
-    if (call.write) resendAttempt(this.#parts, attempt);
-    else this.#parts.calls.fail(call, error);
+    if (call.write) resendAttempt(this.#state, attempt);
+    else call.fail(error);
   }
 }
-
-const awaitsSecondResponse = (attempt: Attempt): boolean =>
-  attempt.responses === 1 && !attempt.losesLaterResponses && attempt.calls.some((call) => call.attempt === attempt);

@@ -7,7 +7,7 @@ import { memberSubject } from '../../../transport/subjects.js';
 import { PROBE_BODY, PROBE_HEADERS } from '../../../transport/wire/probe.js';
 import type { Call, Submit, Succeeded } from '../call.js';
 import type { Lifecycle } from '../lifecycle.js';
-import { denialIn } from '../retry-policy.js';
+import { denialIn } from '../errors.js';
 import type { ServerOptions } from '../server-options.js';
 import { DENIED_MS, type KnownMembers } from './known.js';
 
@@ -59,9 +59,9 @@ export class MemberDiscovery {
     return this.#server !== this.#parts.link().server;
   }
 
-  /** The call that lists the members, while it is open. */
-  get call(): Call | undefined {
-    return this.#call;
+  /** Whether the call lists the members only to find the nearest. A NATS import may not pass that on. */
+  isOptional(call: Call | undefined): boolean {
+    return call !== undefined && call === this.#call && this.seeksNearest;
   }
 
   /**

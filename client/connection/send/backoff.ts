@@ -47,8 +47,8 @@ export class Backoff {
     this.#failures++;
   }
 
-  /** Holds the queue back while its first calls probe whether the destination is available again. */
-  awaitProbe(now_ms: number): void {
+  /** Holds the queue back while a trial batch shows whether the destination is available again. */
+  awaitTrial(now_ms: number): void {
     this.#end_ms = now_ms + UNSERVED_WAIT_MAX_MS;
   }
 

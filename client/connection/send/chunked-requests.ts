@@ -1,6 +1,6 @@
 /**
  * A send queue's requests that travel in chunks (large-request.ts): the one that is being sent, and the next. That is
- * announced early, so that the link is not idle between the two.
+ * announced early, so that the network is not idle between the two.
  */
 import type { LinkMessage } from '../../../transport/ports/link.js';
 import type { Upload } from './uplink.js';

@@ -2,13 +2,12 @@
  * Sends a request that exceeds one NATS message or the flow-control window (uplink.ts). It takes three steps:
  *
  * 1. An *announcement* with the request's size goes to the request's subject.
- * 2. The member that gets it responds with a subject of its own, a *session*.
+ * 2. The member that gets it responds with a subject of its own, an *upload subject*.
  * 3. The body follows there in chunks ("pieces" on the wire). The member acknowledges each but the last, which gets the
  *    request's responses.
  *
- * NATS may not let a client reach sessions, and says so only after it has read a whole chunk, if at all. So until a
- * session has acknowledged a chunk on this connection, one small *trial chunk* goes alone. That costs one round trip,
- * once.
+ * NATS may not let a client reach that subject, and says so only after it has read a whole chunk, if at all. So until a
+ * chunk has been acknowledged on this connection, one small *trial chunk* goes alone. That costs one round trip, once.
  */
 import { isAnyError } from '../../../common/base/realms.js';
 import { fromText } from '../../../common/base/bytes.js';
@@ -29,7 +28,7 @@ import { type Uplink, Upload } from './uplink.js';
 const UNKNOWN_FIELD = 'in_pieces';
 const ANNOUNCEMENT = fromText(`{"${UNKNOWN_FIELD}":true}`);
 
-/** The size of the first chunk, until a session has acknowledged one on this connection. */
+/** The size of the first chunk, until one has been acknowledged on this connection. */
 const TRIAL_CHUNK_BYTES = 1024;
 
 export type Outgoing = Omit<LinkMessage, 'reply'>;
@@ -56,7 +55,7 @@ export interface Sender {
 /** The largest body that is sent whole. */
 export const wholeBytes = (link: ClientLink): number => messageBytes(link.max_payload) - bounds.headers_bytes;
 
-/** Asks for a session that takes a request of up to `bytes`. */
+/** Asks for an upload subject for a request of up to `bytes`. */
 export function announce(
   link: ClientLink,
   { subject, headers }: Outgoing,
@@ -70,8 +69,8 @@ export function announce(
 }
 
 /**
- * Sends the request in chunks. If the member is too old for that, is of another cluster, or NATS denies its session, a
- * request that fits goes whole. Rejects with a LinkError, as `sender.send` does.
+ * Sends the request in chunks. If the member is too old for that, is of another cluster, or NATS denies its upload
+ * subject, a request that fits goes whole. Rejects with a LinkError, as `sender.send` does.
  */
 export async function sendLarge(
   link: ClientLink,
@@ -83,8 +82,8 @@ export async function sendLarge(
   const fitsWhole = (): boolean => body.length <= link.max_payload - bounds.headers_bytes;
   const response = await (sender.announced ?? announce(link, request, body.length, timeout_ms));
   if (sender.upload.isEnded) return;
-  const session = response.reply;
-  if (!session) {
+  const uploadSubject = response.reply;
+  if (!uploadSubject) {
     const rejection = response.headers.get(headerNames.error) ?? '';
     const isOldMember = rejection.includes(UNKNOWN_FIELD);
     // Another cluster of the same name may win every race to respond. A whole request waits for ours too.
@@ -96,12 +95,12 @@ export async function sendLarge(
   }
   sender.progressed?.();
   try {
-    await sendChunks(link, { ...request, subject: session }, timeout_ms, sender);
+    await sendChunks(link, { ...request, subject: uploadSubject }, timeout_ms, sender);
   } catch (error) {
-    // NATS permissions may allow the request's subject, but not those of sessions.
+    // NATS permissions may allow the request's subject, but not the upload subject.
     const isDenied = error instanceof LinkError && error.reason === 'denied';
     if (!isDenied || !fitsWhole()) throw error;
-    sender.upload.uplink.avoidSessions();
+    sender.upload.uplink.avoidChunks();
     await sender.send(request);
   }
 }
@@ -125,8 +124,8 @@ async function sendChunks(link: ClientLink, request: Outgoing, timeout_ms: numbe
     // Not awaited: as many chunks are under way as the window allows.
     void sendChunk(link, { subject, body, headers }, timeout_ms, sender, (failure) => failures.push(failure));
   }
-  // The upload has stopped early. A leaf node or an import may not pass on the messages to sessions.
-  if (!uplink.hasReachedSession) uplink.avoidSessions();
+  // The upload has stopped early. A leaf node or an import may not pass on the messages to upload subjects.
+  if (!uplink.hasDeliveredChunk) uplink.avoidChunks();
   const [failure] = failures;
   if (isAnyError(failure)) throw failure;
   if (failure !== undefined) sender.rejected(failure);
@@ -134,7 +133,7 @@ async function sendChunks(link: ClientLink, request: Outgoing, timeout_ms: numbe
 
 /** A chunk waits for room in the window, and for the acknowledgement of a trial chunk before it. */
 function maySendChunk(uplink: Uplink, index: number): boolean {
-  return uplink.window.isOpen && (index === 0 || uplink.hasReachedSession);
+  return uplink.window.isOpen && (index === 0 || uplink.hasDeliveredChunk);
 }
 
 /** Sends a chunk other than the last. Its outcome, good or bad, wakes the loop in `sendChunks` through the uplink. */
@@ -147,15 +146,15 @@ async function sendChunk(
 ): Promise<void> {
   const { upload } = sender;
   const { uplink } = upload;
-  // The trial chunk is too small to count against the window, or to show what the link carries.
-  const isTrial = !uplink.hasReachedSession;
+  // The trial chunk is too small to count against the window, or to show what the network carries.
+  const isTrial = !uplink.hasDeliveredChunk;
   const flight = isTrial ? undefined : upload.sent(body.length);
   const response = await link.request(subject, body, headers, timeout_ms).catch((error: Error) => error);
   if (isAnyError(response) || response.headers.has(headerNames.error)) {
     onFailure(response);
     return uplink.notify();
   }
-  uplink.noteSessionReached();
+  uplink.noteChunkDelivered();
   if (flight === undefined) uplink.notify();
   else upload.acknowledged(flight);
   if (!upload.isEnded) sender.progressed?.();
@@ -163,7 +162,7 @@ async function sendChunk(
 
 function cutIntoChunks(body: Uint8Array, link: ClientLink, uplink: Uplink): readonly Uint8Array[] {
   const chunk_bytes = Math.min(wholeBytes(link), Math.max(PIECE_BYTES_MIN, uplink.window.chunk_bytes));
-  if (uplink.hasReachedSession) return partsOf(body, chunk_bytes);
+  if (uplink.hasDeliveredChunk) return partsOf(body, chunk_bytes);
   const trial_bytes = Math.min(TRIAL_CHUNK_BYTES, chunk_bytes);
   return [body.subarray(0, trial_bytes), ...partsOf(body.subarray(trial_bytes), chunk_bytes)];
 }

@@ -2,7 +2,7 @@
 import type { Clock, Random } from '../../../common/base/clock.js';
 import { RoundTrip } from '../../../common/network/round-trip.js';
 import type { Operation } from '../../../transport/ports/client-api.js';
-import type { Attempt, SendQueue } from '../call.js';
+import type { Call } from '../call.js';
 import { type Destination, sendQueueName, unbatchedDestination } from '../destination.js';
 import { Backoff } from './backoff.js';
 import { ChunkedRequests } from './chunked-requests.js';
@@ -46,7 +46,7 @@ export class SendQueues {
   }
 
   isAnyDue(now_ms: number): boolean {
-    for (const queue of this.values()) if (isDue(queue, now_ms)) return true;
+    for (const queue of this.values()) if (queue.isDue(now_ms)) return true;
     return false;
   }
 
@@ -59,9 +59,13 @@ export class SendQueues {
     const name = sendQueueName(destination);
     const known = this.#byName.get(name);
     if (known !== undefined) return known;
-    const queue = newSendQueue(destination, this.#clock);
+    const queue = new SendQueue(destination, this.#clock);
     this.#byName.set(name, queue);
     return queue;
+  }
+
+  add(call: Call): void {
+    this.to(call.destination).waiting.add(call);
   }
 
   /** The destination to use for `wanted`, given what NATS has denied so far. */
@@ -74,69 +78,79 @@ export class SendQueues {
   }
 }
 
-const newSendQueue = (destination: Destination, clock: Clock): SendQueue => ({
-  destination,
-  waiting: new WaitingCalls(),
-  backoff: new Backoff(),
-  chunked: new ChunkedRequests(),
-  roundTrip: new RoundTrip(clock),
-  awaited: [],
-  isThrottled: false,
-  hasGapTimer: false,
-  primer: undefined,
-  awaitsNearIndex: false,
-});
-
-/** Calls wait, and the queue is not backing off. */
-export const isDue = (queue: SendQueue, now_ms: number): boolean =>
-  queue.waiting.size > 0 && queue.backoff.isOver(now_ms);
-
-/** The next message need not wait for attempts that have ended, or that take much longer than usual. */
-export function pruneAwaited(queue: SendQueue, now_ms: number): void {
-  if (queue.awaited.length === 0) return;
-  const slow_ms = Math.min(SLOW_MAX_MS, Math.max(SLOW_MIN_MS, SLOW_FACTOR * queue.roundTrip.mean_ms));
-  queue.awaited = queue.awaited.filter(
-    ({ responses, isEnded, sent_ms }) => responses === 0 && !isEnded && now_ms - sent_ms < slow_ms,
-  );
+/** What a queue needs to know of an attempt. */
+interface Sent {
+  readonly calls: readonly Call[];
+  readonly sent_ms: number;
+  readonly isAwaited: boolean;
 }
 
-/** Whether another message may be sent, given those that are still awaited. */
-export function maySend(queue: SendQueue, atOnce = false): boolean {
-  const [first, second] = queue.awaited;
-  if (first === undefined || atOnce) return true;
-  if (second !== undefined) return false;
-  return queue.waiting.size >= LARGE_CALLS || first.calls.length + queue.waiting.size <= SMALL_CALLS;
-}
+export class SendQueue {
+  readonly destination: Destination;
+  readonly waiting = new WaitingCalls();
+  readonly backoff = new Backoff();
+  readonly chunked = new ChunkedRequests();
+  /** The time to a message's first response. For a write, that includes its commit. */
+  readonly roundTrip: RoundTrip;
+  /** Attempts without any response yet. Empty for unbatched calls, which gain nothing by waiting. */
+  #awaited: readonly Sent[] = [];
 
-/** When the next message to a far destination may leave without a response. Infinity for a near or busy one. */
-export const overlapTime = ({ awaited, roundTrip }: SendQueue): number =>
-  (awaited.at(-1)?.sent_ms ?? 0) + roundTrip.batch_gap_ms;
+  /* ---- written by send.ts ---- */
 
-export function noteSent(attempt: Attempt): void {
-  const { queue } = attempt;
-  if (queue.destination.type !== 'single') queue.awaited = [...queue.awaited, attempt];
-}
+  /** Calls wait because bulk data fills the uplink's window. */
+  isThrottled = false;
+  /** A timer will send the next message to a far destination, without waiting for responses. */
+  hasGapTimer = false;
 
-export function noteResponded(attempt: Attempt, now_ms: number): void {
-  attempt.responses++;
-  measureRoundTrip(attempt, now_ms);
-}
+  /* ---- written by log-index.ts ---- */
 
-/** Only the first message that comes back for an attempt shows the round trip. */
-export function measureRoundTrip(attempt: Attempt, now_ms: number): void {
-  if (attempt.isMeasured) return;
-  attempt.isMeasured = true;
-  const { roundTrip } = attempt.queue;
-  const excess_ms = SAMPLE_EXCESS_MS[roundTrip.mean_ms === 0 ? 'first' : 'later'];
-  roundTrip.add(Math.min(now_ms - attempt.sent_ms, 2 * roundTrip.mean_ms + excess_ms));
-}
+  /** A read that fetches the cluster's id and log index before a write is sent. */
+  indexRead: Call | undefined;
+  /** The id and index are being fetched from a nearby member, in place of that read. */
+  awaitsNearIndex = false;
 
-/** The next message need not wait for a response to this attempt. */
-export function stopAwaiting(attempt: Attempt): void {
-  attempt.queue.awaited = attempt.queue.awaited.filter((each) => each !== attempt);
-}
+  constructor(destination: Destination, clock: Clock) {
+    this.destination = destination;
+    this.roundTrip = new RoundTrip(clock);
+  }
 
-export function backOff({ backoff, chunked }: SendQueue, now_ms: number, random: Random): void {
-  backoff.begin(now_ms, random);
-  chunked.forgetAnnouncement();
+  /** When the next message to a far destination may leave without a response. Infinity for a near or busy one. */
+  get overlap_ms(): number {
+    return (this.#awaited.at(-1)?.sent_ms ?? 0) + this.roundTrip.batch_gap_ms;
+  }
+
+  /** Calls wait, and the queue is not backing off. */
+  isDue(now_ms: number): boolean {
+    return this.waiting.size > 0 && this.backoff.isOver(now_ms);
+  }
+
+  /** The next message need not wait for attempts that have ended, or that take much longer than usual. */
+  pruneAwaited(now_ms: number): void {
+    if (this.#awaited.length === 0) return;
+    const slow_ms = Math.min(SLOW_MAX_MS, Math.max(SLOW_MIN_MS, SLOW_FACTOR * this.roundTrip.mean_ms));
+    this.#awaited = this.#awaited.filter(({ isAwaited, sent_ms }) => isAwaited && now_ms - sent_ms < slow_ms);
+  }
+
+  /** Whether another message may be sent, given those that are still awaited. */
+  get maySend(): boolean {
+    const [first, second] = this.#awaited;
+    if (first === undefined) return true;
+    if (second !== undefined) return false;
+    return this.waiting.size >= LARGE_CALLS || first.calls.length + this.waiting.size <= SMALL_CALLS;
+  }
+
+  noteSent(attempt: Sent): void {
+    if (this.destination.type !== 'single') this.#awaited = [...this.#awaited, attempt];
+  }
+
+  noteRoundTrip(elapsed_ms: number): void {
+    const { mean_ms } = this.roundTrip;
+    const excess_ms = SAMPLE_EXCESS_MS[mean_ms === 0 ? 'first' : 'later'];
+    this.roundTrip.add(Math.min(elapsed_ms, 2 * mean_ms + excess_ms));
+  }
+
+  backOff(now_ms: number, random: Random): void {
+    this.backoff.begin(now_ms, random);
+    this.chunked.forgetAnnouncement();
+  }
 }

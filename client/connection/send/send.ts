@@ -11,7 +11,8 @@ import { limits } from '../../../common/limits.js';
 import { declarationOf } from '../../../common/operations/registry.js';
 import { type BatchRequest, encodeBatch } from '../../../transport/wire/batch.js';
 import { encodeRequest, MESSAGE_BYTES_MAX } from '../../../transport/wire/codec.js';
-import { type Attempt, bounds, type Call, type SendQueue } from '../call.js';
+import { Attempt } from '../attempt.js';
+import { bounds, type Call } from '../call.js';
 import { type Destination, subjectOf, subjectPrefixOf } from '../destination.js';
 import { tokenToSend } from '../login.js';
 import type { MemberDiscovery } from '../members/discovery.js';
@@ -19,8 +20,8 @@ import type { KnownMembers } from '../members/known.js';
 import { endAttempt } from '../resend.js';
 import type { ConnectionState } from '../state.js';
 import { wholeBytes } from './large-request.js';
-import { refreshIndex } from './primer.js';
-import { isDue, maySend, noteSent, overlapTime, pruneAwaited } from './send-queue.js';
+import { refreshIndex } from './log-index.js';
+import type { SendQueue } from './send-queue.js';
 import { transmit } from './transmit.js';
 import { type Uplink, Upload } from './uplink.js';
 import { CHUNK_BYTES_MIN } from '../../../common/network/flow-window.js';
@@ -42,25 +43,25 @@ const WAITING_OPERATIONS: ReadonlySet<string> = new Set(['lock.lock', 'election.
 /** A cheap operation gets this many attempts of QUICK_ATTEMPT_MS. Then their time doubles. */
 const QUICK_ATTEMPTS = 10;
 const QUICK_ATTEMPT_MS = 200;
-/** After "no responders", only this many bytes of calls are sent, as a probe. The other calls wait. */
-const PROBE_BYTES = 64 * 1024;
+/** After "no responders", only this many bytes of calls are sent, as a trial. The other calls wait. */
+const TRIAL_BYTES = 64 * 1024;
 
 /** Sends the waiting calls of every queue that may send now. */
 export function sendWaiting(state: ConnectionState): void {
-  state.inFlight.reopen();
+  state.calls.inFlight.reopen();
   const now_ms = state.clock.now_ms();
   for (const queue of state.queues.values()) {
-    if (!isDue(queue, now_ms)) continue;
-    pruneAwaited(queue, now_ms);
+    if (!queue.isDue(now_ms)) continue;
+    queue.pruneAwaited(now_ms);
     const mayResume = queue.isThrottled && !isBlocked(state.uplink, queue);
-    if (mayResume || maySend(queue, state.sendsAtOnce)) flushQueue(state, queue, now_ms);
+    if (mayResume || state.sendsAtOnce || queue.maySend) flushQueue(state, queue, now_ms);
     else if (!queue.isThrottled) sendAfterGap(state, queue, now_ms);
   }
 }
 
 /** Messages to a far destination overlap, with a gap between them. */
 function sendAfterGap(state: ConnectionState, queue: SendQueue, now_ms: number): void {
-  const left_ms = overlapTime(queue) - now_ms;
+  const left_ms = queue.overlap_ms - now_ms;
   if (left_ms <= 0) return flushQueue(state, queue, now_ms);
   if (left_ms === Infinity || queue.hasGapTimer) return;
   queue.hasGapTimer = true;
@@ -84,7 +85,7 @@ function needsMembers(discovery: MemberDiscovery, destination: Destination): boo
 
 /** Packs the queue's calls into batches and sends those. Calls that may not leave yet go back into the queue. */
 function flushQueue(state: ConnectionState, queue: SendQueue, now_ms: number): void {
-  const { discovery, uplink, inFlight, login } = state;
+  const { discovery, uplink, calls, login } = state;
   if (needsMembers(discovery, queue.destination)) discovery.refresh(now_ms, queue.waiting.all[0]?.principal);
   const lacksIndex = refreshIndex(state, queue, now_ms) === 'awaited';
   const bytes_max = Math.min(wholeBytes(state.link), uplink.batch_bytes);
@@ -93,16 +94,16 @@ function flushQueue(state: ConnectionState, queue: SendQueue, now_ms: number): v
   const loggingIn = login?.isPending ? login.principal : undefined;
   let batch: Call[] = [];
   let bytes = 0;
-  let isProbeFull = false;
+  let isTrialFull = false;
   // Exists only while bulk data holds the queue back.
   let lane = isBlocked(uplink, queue) ? new PassingLane(queue, state.unordered) : undefined;
   queue.isThrottled = false;
   for (const call of queue.waiting.take()) {
-    // Once a call finds no space in the window or the probe, no later one does.
-    const hasSpace = inFlight.admits(call, batch.length, bytes);
-    isProbeFull ||= queue.backoff.isUnserved && batch.length > 0 && bytes + call.bytes > PROBE_BYTES;
-    const awaitsIndex = lacksIndex && call.since < 0 && call !== queue.primer;
-    if (!hasSpace || isProbeFull || awaitsIndex || call.principal === loggingIn) {
+    // Once a call finds no space in the window or the trial, no later one does.
+    const hasSpace = calls.inFlight.admits(call, batch.length, bytes);
+    isTrialFull ||= queue.backoff.isUnserved && batch.length > 0 && bytes + call.bytes > TRIAL_BYTES;
+    const awaitsIndex = lacksIndex && call.since < 0 && call !== queue.indexRead;
+    if (!hasSpace || isTrialFull || awaitsIndex || call.principal === loggingIn) {
       queue.waiting.add(call);
       continue;
     }
@@ -121,14 +122,14 @@ function flushQueue(state: ConnectionState, queue: SendQueue, now_ms: number): v
     batch.push(call);
     bytes += call.bytes;
   }
-  if (isProbeFull) queue.backoff.awaitProbe(now_ms);
+  if (isTrialFull) queue.backoff.awaitTrial(now_ms);
   if (batch.length > 0) sendBatch(state, queue, batch, now_ms);
 }
 
 /**
  * Chooses the few small calls that may leave while bulk data holds the queue back. It is given the calls in the order
- * issued. Once one has to wait, later ones wait too, with three exceptions: the queue's primer, a renewal whose lease
- * has no grant or revocation waiting, and the small calls of an `unordered` connection.
+ * issued. Once one has to wait, later ones wait too, with three exceptions: the queue's index read, a renewal whose
+ * lease has no grant or revocation waiting, and the small calls of an `unordered` connection.
  */
 class PassingLane {
   readonly #queue: SendQueue;
@@ -148,7 +149,7 @@ class PassingLane {
 
   admits(call: Call): boolean {
     const { op, body } = call.request;
-    if (call === this.#queue.primer) return true;
+    if (call === this.#queue.indexRead) return true;
     if (op === 'lease.keepalive' && !body.ids.some((id) => this.#waitingLeases.has(id))) return true;
     const mayOvertake = this.#isUnordered && call.passedId === undefined;
     const isSmall = call.bytes < Math.min(BULK_BYTES_MIN, this.#left_bytes);
@@ -173,13 +174,13 @@ function mayFollow(last: Call | undefined, { passedId }: Call): boolean {
 
 /** Sends the calls as one attempt, and sets the time at which each is resent if it has no response. */
 function sendBatch(state: ConnectionState, queue: SendQueue, calls: readonly Call[], now_ms: number): void {
-  for (const call of calls) if (call.since < 0) call.since = state.log.index;
+  for (const call of calls) call.useIndex(state.log.index, 'seen');
   const token = sharedToken(queue, calls);
   const body = encode(state.calls.clientId, queue, calls, token);
   if (body.length > wholeBytes(state.link) && calls.length > 1) return splitBatch(state, queue, calls, now_ms);
   const member = chooseMember(state.members, queue.destination, now_ms);
   const isSmall = body.length < Math.min(BULK_BYTES_MIN, wholeBytes(state.link));
-  const attempt: Attempt = {
+  const sending = {
     queue,
     calls,
     subject: subjectOf(subjectPrefixOf(state, queue.destination), queue.destination, member),
@@ -188,27 +189,13 @@ function sendBatch(state: ConnectionState, queue: SendQueue, calls: readonly Cal
     logins: state.login?.completed ?? 0,
     sent_ms: now_ms,
     upload: isSmall ? undefined : new Upload(state.uplink),
-    isMeasured: false,
-    overdue_ms: Infinity,
-    responses: 0,
-    hasChunkedResponse: false,
     requestsOneResponse: state.callResponseLimit.applies(now_ms),
-    losesLaterResponses: false,
-    isEnded: false,
-    failureNoted: false,
   };
-  noteSent(attempt);
-  let deadline_ms = now_ms;
-  for (const call of calls) {
-    call.attempts++;
-    // [safety] From here on it may have been applied, unless no attempt turns out to have been delivered.
-    call.possibleDeliveries++;
-    call.overdue_ms = now_ms + attemptTimeout(call) + Math.min(queue.roundTrip.timeout_ms, call.budget_ms / 3);
-    attempt.overdue_ms = Math.min(attempt.overdue_ms, call.overdue_ms);
-    deadline_ms = Math.max(deadline_ms, call.deadline_ms);
-    state.inFlight.add(call, attempt);
-  }
+  const round_trip_ms = queue.roundTrip.timeout_ms;
+  const attempt = new Attempt(sending, (call) => attemptTimeout(call) + Math.min(round_trip_ms, call.budget_ms / 3));
+  queue.noteSent(attempt);
   state.attempts.set(attempt, attempt);
+  const deadline_ms = calls.reduce((last_ms, call) => Math.max(last_ms, call.deadline_ms), now_ms);
   const timeout_ms = Math.max(1, Math.ceil(deadline_ms - now_ms));
   transmit(state, attempt, body, token ?? '', timeout_ms).then(
     () => endAttempt(state, attempt, undefined),
@@ -234,18 +221,16 @@ function encode(clientId: Uint8Array, queue: SendQueue, calls: readonly Call[], 
   const [first] = calls;
   if (queue.destination.type === 'single' && first !== undefined) return encodeRequest(first.request, 'msgpack');
   const passedId = first?.passedId;
-  // A write that is passed on travels under the number and `since` that its first client gave it.
-  const numbered = passedId === undefined ? calls : calls.map((call) => ({ ...call, ...call.passedId }));
-  const requests = shared === null ? numbered.map(withToken) : numbered;
+  const isPlain = passedId === undefined && shared !== null;
+  const requests = isPlain ? calls : calls.map((call) => batchRequestOf(call, shared));
   return encodeBatch({ client: passedId?.client ?? clientId, requests }, 'msgpack');
 }
 
-const withToken = ({ number, since, request, principal }: Call): BatchRequest => ({
-  number,
-  since,
-  request,
-  token: tokenToSend(principal),
-});
+function batchRequestOf(call: Call, sharedToken: string | null): BatchRequest {
+  // A write that is passed on travels under the number and `since` that its first client gave it.
+  const { number, since } = call.passedId ?? call;
+  return { number, since, request: call.request, token: sharedToken === null ? tokenToSend(call.principal) : '' };
+}
 
 /** Halves a batch that exceeds one message. */
 function splitBatch(state: ConnectionState, queue: SendQueue, calls: readonly Call[], now_ms: number): void {
@@ -255,18 +240,18 @@ function splitBatch(state: ConnectionState, queue: SendQueue, calls: readonly Ca
   else sendBatch(state, queue, calls.slice(half), now_ms);
 }
 
-/** The silence, beyond the round trip, before a resend: well under the call's timeout, and longer each time. */
+/** How long the next attempt may be silent, beyond the round trip: well under the call's timeout, and growing. */
 function attemptTimeout(call: Call): number {
   if (WAITING_OPERATIONS.has(call.request.op)) return call.budget_ms;
   if ('wait_ms' in call.request.body) return call.request.body.wait_ms + ATTEMPT_MS;
   const { attempt_ms } = declarationOf(call.request.op);
   if (attempt_ms !== undefined) return Math.min(attempt_ms, call.budget_ms / 2);
-  const { destination } = call.queue;
+  const { destination } = call;
   if (destination.type === 'single' && destination.member === undefined && CHEAP_OPERATIONS.has(destination.op)) {
-    return Math.min(QUICK_ATTEMPT_MS * 2 ** Math.max(0, call.attempts - QUICK_ATTEMPTS), call.budget_ms / 3);
+    return Math.min(QUICK_ATTEMPT_MS * 2 ** Math.max(0, call.attempts + 1 - QUICK_ATTEMPTS), call.budget_ms / 3);
   }
   const hasOtherMembers = destination.type === 'anyMember' || destination.type === 'near';
   const first_ms = hasOtherMembers ? ANY_MEMBER_ATTEMPT_MS : ATTEMPT_MS;
   const for_size_ms = Math.floor(call.bytes / MESSAGE_BYTES_MAX) * ATTEMPT_MS_PER_MESSAGE;
-  return Math.min((first_ms + for_size_ms) * 2 ** (call.attempts - 1), call.budget_ms / 3);
+  return Math.min((first_ms + for_size_ms) * 2 ** call.attempts, call.budget_ms / 3);
 }

@@ -3,14 +3,14 @@ import type { LinkMessage } from '../../../transport/ports/link.js';
 import { headerNames } from '../../../transport/wire/codec.js';
 import { writeOrigins } from '../../../transport/wire/origins.js';
 import { PROBE_BODY, PROBE_HEADERS } from '../../../transport/wire/probe.js';
-import { type Attempt, bounds, type SendQueue } from '../call.js';
+import type { Attempt } from '../attempt.js';
+import { bounds } from '../call.js';
 import { announce, type Outgoing, sendLarge, wholeBytes } from './large-request.js';
 import { receive, receiveChunk } from '../receive.js';
-import { postponeResend } from '../resend.js';
-import { measureRoundTrip } from './send-queue.js';
+import type { SendQueue } from './send-queue.js';
 import type { ConnectionState } from '../state.js';
 
-/** How long an announcement that was sent ahead stays usable. A member keeps an unused session twice as long. */
+/** How long an announcement that was sent ahead stays usable. A member keeps an unused upload subject twice as long. */
 const AHEAD_MS_MAX = 5_000;
 
 /** Settles when the attempt will get no more responses. */
@@ -30,15 +30,15 @@ export function transmit(
   queue.chunked.begin(upload);
   const announced = takeAnnounced(state, attempt, body.length);
   // The response to an earlier announcement does not show this attempt's round trip.
-  attempt.isMeasured = announced !== undefined;
+  if (announced !== undefined) attempt.skipRoundTrip();
   return sendLarge(link, request, timeout_ms, {
     upload,
     announced,
     rejected: (message) => receive(state, attempt, message),
     isWanted: () => calls.some((call) => !call.settled),
     progressed: () => {
-      measureRoundTrip(attempt, state.clock.now_ms());
-      postponeResend(attempt, state.clock.now_ms());
+      attempt.measureRoundTrip(state.clock.now_ms());
+      attempt.progressed(state.clock.now_ms());
       announceNext(state, queue, request);
     },
     send: (last) => {
@@ -49,7 +49,7 @@ export function transmit(
   });
 }
 
-/** Announces the next large request while this one is sent, so that the link is not idle between them. */
+/** Announces the next large request while this one is sent, so that the network is not idle between them. */
 function announceNext(
   { link, uplink, log, clock }: Pick<ConnectionState, 'link' | 'uplink' | 'log' | 'clock'>,
   queue: SendQueue,
@@ -86,7 +86,7 @@ function sendLast(state: ConnectionState, attempt: Attempt, last: Outgoing, time
   const { upload } = attempt;
   const flight = upload?.sent(last.body.length);
   const isProbed = flight !== undefined && flight.queued_bytes >= uplink.window.chunk_bytes;
-  // A small message behind a large one that has almost arrived would make the link look too fast.
+  // A small message behind a large one that has almost arrived would make the network look too fast.
   const showsRate = isProbed && flight.bytes >= flight.queued_bytes / 4;
   const arrived = (): void => {
     if (showsRate) upload?.acknowledged(flight);

@@ -3,23 +3,23 @@
  * the members' heartbeats travel. A member acknowledges each chunk of a request. A whole message is acknowledged by a
  * probe that follows it, because its response also waits for the commit.
  *
- * Chunks go to a *session*: a subject that a member opens for one large request (large-request.ts). NATS permissions or
- * a leaf node may keep a client from sessions, so the uplink also remembers whether they can be reached.
+ * Chunks go to an *upload subject*, which a member opens for one large request (large-request.ts). NATS permissions or
+ * a leaf node may keep a client from those subjects, so the uplink also remembers whether chunks get through.
  */
 import type { Clock } from '../../../common/base/clock.js';
 import { type Flight, FlowWindow } from '../../../common/network/flow-window.js';
 import { PIECE_BYTES_MIN } from '../../../transport/wire/piece-headers.js';
 
-/** After chunks have failed to reach a session, requests go whole for this long. NATS logs each denied message. */
-const WITHOUT_SESSIONS_MS = 60_000;
+/** After chunks have failed to get through, requests go whole for this long. NATS logs each denied message. */
+const WITHOUT_CHUNKS_MS = 60_000;
 
 export class Uplink {
   readonly #clock: Clock;
   readonly #wake: () => void;
   #window: FlowWindow;
   /** Until then, requests that fit into one message go whole. */
-  #avoid_sessions_until_ms = -Infinity;
-  #hasReachedSession = false;
+  #avoid_chunks_until_ms = -Infinity;
+  #hasDeliveredChunk = false;
   /** Resolves the promises of `changed`. */
   readonly #waiting: (() => void)[] = [];
 
@@ -41,7 +41,7 @@ export class Uplink {
   /** Whether a request of this size should go in chunks, even if it fits into one message. */
   prefersChunks(bytes: number): boolean {
     const exceedsWindow = bytes > PIECE_BYTES_MIN && bytes > this.#window.size_bytes;
-    return exceedsWindow && this.#clock.now_ms() >= this.#avoid_sessions_until_ms;
+    return exceedsWindow && this.#clock.now_ms() >= this.#avoid_chunks_until_ms;
   }
 
   /** Starts with a new window, because a new leader may be at another distance. */
@@ -50,16 +50,16 @@ export class Uplink {
     this.notify();
   }
 
-  noteSessionReached(): void {
-    this.#hasReachedSession = true;
+  noteChunkDelivered(): void {
+    this.#hasDeliveredChunk = true;
   }
 
-  get hasReachedSession(): boolean {
-    return this.#hasReachedSession;
+  get hasDeliveredChunk(): boolean {
+    return this.#hasDeliveredChunk;
   }
 
-  avoidSessions(): void {
-    this.#avoid_sessions_until_ms = this.#clock.now_ms() + WITHOUT_SESSIONS_MS;
+  avoidChunks(): void {
+    this.#avoid_chunks_until_ms = this.#clock.now_ms() + WITHOUT_CHUNKS_MS;
   }
 
   /** Resolves at the next `notify`. */

@@ -1,5 +1,7 @@
 /** The calls of a send queue that are in no attempt. They leave in the order issued, also after a resend. */
-export class WaitingCalls<Call extends { readonly number: number; readonly settled: boolean }> {
+import type { Call } from '../call.js';
+
+export class WaitingCalls {
   #calls: Call[] = [];
   #isSorted = true;
 

@@ -3,7 +3,7 @@ import { errorOf, QuorateError } from '../../../common/api/errors.js';
 import { SIGNAL_OPTION } from '../../arguments/option-names.js';
 import { checkClient, checkSession, objectOf } from '../../arguments/kinds.js';
 import { checkOptions, optionsOf } from '../../arguments/options.js';
-import { isForeign } from '../../connection/retry-policy.js';
+import { isForeign } from '../../connection/errors.js';
 import { type Closing, disposable } from '../../disposable.js';
 import { op } from '../../txn.js';
 import type { Bytes, CallOptions, Client, Comparison, GetOptions, KeyValue, ResponseHeader } from '../../types.js';

@@ -5,7 +5,7 @@ import { checkClient } from '../../arguments/kinds.js';
 import { type OptionNames, optionsOf } from '../../arguments/options.js';
 import { clockOf } from '../../clock.js';
 import { pause, retryAcrossRestores, type WaitOptions, withTimeout } from '../../connection/wait.js';
-import { isForeign } from '../../connection/retry-policy.js';
+import { isForeign } from '../../connection/errors.js';
 import type { Client, Comparison } from '../../types.js';
 import { openTimedSession, type Session, type TimedSession } from '../session.js';
 import { shutdownOf } from '../shutdown.js';

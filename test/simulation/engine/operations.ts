@@ -11,7 +11,7 @@ import type {
 import type { Command, CommandResult } from '../../../common/operations/commands.js';
 import { errors, type QuorateError } from '../../../common/api/errors.js';
 import { defaultCompare, defaultPut, defaultRange } from '../../../common/api/default-requests.js';
-import { isOutcome } from '../../../client/connection/retry-policy.js';
+import { isOutcome } from '../../../client/connection/errors.js';
 import type { Request, Result } from '../../../transport/ports/client-api.js';
 import type { Input, ModelKv, Output } from '../checks/model.js';
 

@@ -1,7 +1,7 @@
 /**
  * Gives new writes their `since`: a recent log index, because members remember request ids only for a limited number of
  * entries. It comes from a recent response of the leader, else from a member nearby, else from a read at the leader.
- * That read is the *primer* of the writes' queue.
+ * That is the *index read* of the writes' queue.
  */
 import { isError, type QuorateError } from '../../../common/api/errors.js';
 import { ANONYMOUS } from '../../../common/api/principal.js';
@@ -9,10 +9,10 @@ import type { Header } from '../../../common/api/store-types.js';
 import { NUL } from '../../../common/base/bytes.js';
 import type { ClusterId } from '../../../common/raft-types.js';
 import { rangeRequest } from '../../convert/requests.js';
-import type { Call, SendQueue } from '../call.js';
+import type { Call } from '../call.js';
 import { fetchAnyHeaders, fetchNearHeader } from '../members/nearby.js';
-import { denialIn, deniedError, isContested, unsentError } from '../retry-policy.js';
-import { backOff } from './send-queue.js';
+import { denialIn, deniedError, isContested, noOutcomeError } from '../errors.js';
+import type { SendQueue } from './send-queue.js';
 import type { ConnectionState } from '../state.js';
 import { submit } from '../submit.js';
 
@@ -25,22 +25,22 @@ const isNewWrite = (call: Call): boolean => call.write && call.since < 0 && !cal
 /** Fetches a recent log index if the queue's new writes need one. `awaited`: they must wait for it. */
 export function refreshIndex(state: ConnectionState, queue: SendQueue, now_ms: number): 'awaited' | 'usable' {
   const age_ms = state.log.indexAge(now_ms);
-  // Writes that wait for the window get their index early, so that the link is not idle while it is fetched.
+  // Writes that wait for the window get their index early, so that the network is not idle while it is fetched.
   const refresh_after_ms = queue.isThrottled ? INDEX_FRESH_MS / 4 : INDEX_FRESH_MS;
   if (age_ms <= refresh_after_ms) return 'usable';
   const local = state.localCommit?.();
   if (local) useNearIndex(state, queue, local.cluster, local.commit);
-  // An unbatched write, such as `lock.lock`, carries no request id, and its subject would not take a primer.
+  // An unbatched write, such as `lock.lock`, carries no request id, and its subject would not take the read.
   if (queue.destination.type === 'single') return 'usable';
   if (!queue.waiting.all.some(isNewWrite)) return 'usable';
-  if (queue.primer === undefined && !queue.awaitsNearIndex) requestIndex(state, queue);
+  if (queue.indexRead === undefined && !queue.awaitsNearIndex) requestIndex(state, queue);
   return age_ms > INDEX_FRESH_MS ? 'awaited' : 'usable';
 }
 
 /**
  * Gives the writes that were never sent the index of a member that need not be the leader.
  * [safety] New writes are logged after any index that a member has committed. If that member lags so far that the
- * leader rejects one, its retry gets a primer.
+ * leader rejects one, its retry gets an index read.
  */
 function useNearIndex(
   { identity, log }: Pick<ConnectionState, 'identity' | 'log'>,
@@ -50,26 +50,24 @@ function useNearIndex(
 ): void {
   if (!identity.pin(cluster)) return;
   for (const call of waiting.all) {
-    if (!isNewWrite(call) || call.attempts !== 0) continue;
-    call.since = Math.max(index, log.index);
-    call.hasNearIndex = true;
+    if (isNewWrite(call) && call.attempts === 0) call.useIndex(Math.max(index, log.index), 'nearMember');
   }
 }
 
-/** Asks a near member for the index, or else submits a primer. */
+/** Asks a near member for the index, or else submits an index read. */
 function requestIndex(state: ConnectionState, queue: SendQueue): void {
   const use = (header: Header | undefined): void => {
     if (header !== undefined) useNearIndex(state, queue, header.cluster_id, header.raft_index);
     state.wake();
   };
-  // Until the leader has responded, a primer is needed anyway: it shows whether NATS permits the writes' subject. A
-  // write that NATS denies would fail with `maybe_applied`.
+  // Until the leader has responded, the index read is needed anyway: it shows whether NATS permits the writes'
+  // subject. A write that NATS denies would fail with `maybe_applied`.
   const { hasReachedLeader } = state.members;
   const isRetry = queue.waiting.all.some((call) => isNewWrite(call) && call.attempts !== 0);
   const nearHeader = hasReachedLeader && !isRetry ? fetchNearHeader(state) : undefined;
   if (nearHeader === undefined) {
-    queue.primer = submitPrimer(state, queue);
-    // These requests leave after the primer, so that NATS reports a denial of the primer first.
+    queue.indexRead = submitIndexRead(state, queue);
+    // These requests leave after the index read, so that NATS reports a denial of that first.
     state.clock.soon(() => fetchAnyHeaders(state, use));
     return;
   }
@@ -81,9 +79,9 @@ function requestIndex(state: ConnectionState, queue: SendQueue): void {
 }
 
 /** Submits a read to learn the log index and the cluster's id, both of which a write must name. */
-function submitPrimer(state: ConnectionState, queue: SendQueue): Call {
+function submitIndexRead(state: ConnectionState, queue: SendQueue): Call {
   const done = (): void => {
-    queue.primer = undefined;
+    queue.indexRead = undefined;
     state.wake();
   };
   return submit(state, {
@@ -95,25 +93,24 @@ function submitPrimer(state: ConnectionState, queue: SendQueue): Call {
     options: { principal: ANONYMOUS },
     succeed: done,
     fail: (error) => {
-      handlePrimerFailure(state, queue, error);
+      handleReadFailure(state, queue, error);
       done();
     },
   });
 }
 
-/** Fails the waiting calls that another primer would not help. The others wait for the next one. */
-function handlePrimerFailure(
-  { calls, replica, clock, random }: Pick<ConnectionState, 'calls' | 'replica' | 'clock' | 'random'>,
+/** Fails the waiting calls that another index read would not help. The others wait for the next one. */
+function handleReadFailure(
+  { replica, clock, random }: Pick<ConnectionState, 'replica' | 'clock' | 'random'>,
   queue: SendQueue,
   error: QuorateError,
 ): void {
   const denial = denialIn(error);
   const isReplicaCutOff = replica !== undefined && !queue.backoff.isUnserved && isError(error, 'NoLeader');
   for (const call of [...queue.waiting.all]) {
-    call.lastError = error;
-    if (call.settled) continue;
-    if (denial !== undefined) calls.fail(call, deniedError(call, denial));
-    else if (isContested(error) || (isReplicaCutOff && isNewWrite(call))) calls.fail(call, unsentError(call, error));
+    call.noteError(error);
+    if (denial !== undefined) call.fail(deniedError(call, denial));
+    else if (isContested(error) || (isReplicaCutOff && isNewWrite(call))) call.fail(noOutcomeError(call, error));
   }
-  if (!isReplicaCutOff) backOff(queue, clock.now_ms(), random);
+  if (!isReplicaCutOff) queue.backOff(clock.now_ms(), random);
 }

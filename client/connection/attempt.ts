@@ -1,0 +1,148 @@
+/** An attempt: one message that carries calls. A late response still counts, even when a newer attempt is under way. */
+import type { Call } from './call.js';
+import type { SendQueue } from './send/send-queue.js';
+import type { Upload } from './send/uplink.js';
+
+/** A sign of progress, such as a chunk, postpones a resend by this time plus the round trip. */
+const PROGRESS_MS = 1_000;
+
+type Sending = Pick<
+  Attempt,
+  'queue' | 'calls' | 'subject' | 'term' | 'member' | 'logins' | 'sent_ms' | 'upload' | 'requestsOneResponse'
+>;
+
+export class Attempt {
+  readonly queue: SendQueue;
+  readonly calls: readonly Call[];
+  readonly subject: string;
+  /** The member that the client itself chose for it. */
+  readonly member: string | undefined;
+  /** The number of completed logins when it was sent, which shows whether its token is the newest. */
+  readonly logins: number;
+  readonly sent_ms: number;
+  /** Its share of the uplink's window. A small message needs none. */
+  readonly upload: Upload | undefined;
+  /** It has one call, and asks the member for a single response. */
+  readonly requestsOneResponse: boolean;
+
+  #term: number;
+  /** None of its calls is overdue before this. */
+  #overdue_ms = Infinity;
+  #isMeasured = false;
+  /** The messages that have arrived for it, chunks included. */
+  #responses = 0;
+  #hasChunkedResponse = false;
+  #losesLaterResponses = false;
+  #isAwaited = true;
+  #hasFailed = false;
+
+  /** Puts the calls in flight. Each is overdue after `timeoutOf` it. */
+  constructor(sending: Sending, timeoutOf: (call: Call) => number) {
+    this.queue = sending.queue;
+    this.calls = sending.calls;
+    this.subject = sending.subject;
+    this.member = sending.member;
+    this.logins = sending.logins;
+    this.sent_ms = sending.sent_ms;
+    this.upload = sending.upload;
+    this.requestsOneResponse = sending.requestsOneResponse;
+    this.#term = sending.term;
+    for (const call of this.calls) {
+      call.sent(this, this.sent_ms + timeoutOf(call));
+      this.#overdue_ms = Math.min(this.#overdue_ms, call.overdue_ms);
+    }
+  }
+
+  /** The highest term that the client knew when it was sent. 0: none. */
+  get term(): number {
+    return this.#term;
+  }
+
+  /** Some calls are neither settled nor queued again. */
+  get hasOpenCalls(): boolean {
+    return this.calls.some((call) => call.isIn(this));
+  }
+
+  /** It has no response and has not ended, so its queue's next message may wait for it. */
+  get isAwaited(): boolean {
+    return this.#isAwaited;
+  }
+
+  get hasResponse(): boolean {
+    return this.#responses > 0;
+  }
+
+  get hasChunkedResponse(): boolean {
+    return this.#hasChunkedResponse;
+  }
+
+  get awaitsSecondResponse(): boolean {
+    return this.#responses === 1 && !this.#losesLaterResponses && this.hasOpenCalls;
+  }
+
+  /** The member has said that it holds all open calls back. */
+  get isHeld(): boolean {
+    return this.hasResponse && this.calls.every((call) => call.settled || (call.isIn(this) && call.isHeld));
+  }
+
+  /** One of its calls was queued again. The queue backs off once for all of them. */
+  get hasFailed(): boolean {
+    return this.#hasFailed;
+  }
+
+  /** An attempt that left before any term was known belongs to the first. Otherwise a slow one would be repeated. */
+  noteTerm(term: number): void {
+    if (this.#term === 0) this.#term = term;
+  }
+
+  noteResponse(now_ms: number, part: 'whole' | 'chunk'): void {
+    this.#responses++;
+    this.#isAwaited = false;
+    this.#hasChunkedResponse ||= part === 'chunk';
+    this.measureRoundTrip(now_ms);
+  }
+
+  /** Only the first message that comes back shows the round trip. */
+  measureRoundTrip(now_ms: number): void {
+    if (!this.#isMeasured) this.queue.noteRoundTrip(now_ms - this.sent_ms);
+    this.#isMeasured = true;
+  }
+
+  skipRoundTrip(): void {
+    this.#isMeasured = true;
+  }
+
+  /** NATS was found to drop all responses after its first (checks/one-response.ts). */
+  noteLaterResponsesLost(): void {
+    this.#losesLaterResponses = true;
+  }
+
+  noteFailure(): void {
+    this.#hasFailed = true;
+  }
+
+  /** It has made progress, so these calls are not overdue yet. */
+  progressed(now_ms: number, calls = this.calls): void {
+    for (const call of calls) call.progressed(now_ms + PROGRESS_MS + this.queue.roundTrip.timeout_ms);
+  }
+
+  /** Returns the calls that have had no response in time. They must be queued again. */
+  takeOverdue(now_ms: number): readonly Call[] {
+    if (this.#overdue_ms > now_ms) return [];
+    const overdue: Call[] = [];
+    this.#overdue_ms = Infinity;
+    for (const call of this.calls) {
+      if (!call.isIn(this)) continue;
+      if (call.overdue_ms <= now_ms) overdue.push(call);
+      else this.#overdue_ms = Math.min(this.#overdue_ms, call.overdue_ms);
+    }
+    if (this.#overdue_ms === Infinity) this.upload?.end();
+    return overdue;
+  }
+
+  /** Nothing more of it is sent, and no other message waits for it. */
+  end(): void {
+    this.#isAwaited = false;
+    this.upload?.end();
+  }
+}
