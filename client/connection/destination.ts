@@ -6,8 +6,8 @@ import { declarationOf, endpointOf, isWrite, routeOf } from '../../common/operat
 export type Destination =
   /** The leader: writes and linearizable reads, in the order issued. */
   | { readonly type: 'leader' }
-  /** Any member: serializable reads. */
-  | { readonly type: 'anyMember' }
+  /** Any member: serializable reads. `preferred` gets them unless it is silent. */
+  | { readonly type: 'anyMember'; readonly preferred?: string }
   /** A member that is nearer than the leader: linearizable reads. They go to the leader if it fails. */
   | { readonly type: 'near'; readonly member: string }
   /** One member by name. */
@@ -58,8 +58,9 @@ export function unbatchedDestination(op: Operation, destination: Destination): D
 export function sendQueueName(destination: Destination): string {
   switch (destination.type) {
     case 'leader':
+      return 'leader';
     case 'anyMember':
-      return destination.type;
+      return `any ${destination.preferred ?? ''}`;
     case 'near':
       return `near ${destination.member}`;
     case 'member':

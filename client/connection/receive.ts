@@ -1,5 +1,5 @@
 /** Handles responses. A result settles its call, and an error goes to resend.ts. */
-import { asQuorateError, errorOf, isError } from '../../common/api/errors.js';
+import { asQuorateError, errorOf, isError, isOverRate } from '../../common/api/errors.js';
 import type { Header } from '../../common/api/store-types.js';
 import type { Answer } from '../../transport/ports/client-api.js';
 import type { LinkMessage } from '../../transport/ports/link.js';
@@ -67,6 +67,8 @@ function receiveBatch(state: ConnectionState, attempt: Attempt, body: Uint8Array
   const inAttempt = (numbers: readonly number[]): Call[] =>
     numbers.flatMap((number) => calls.get(number) ?? []).filter((call) => call.isIn(attempt));
   if (held) for (const call of inAttempt(held)) call.held(state.clock.now_ms() + HELD_MS);
+  // With `open`, the calls wait for a slow network, and not for a limit.
+  if (held && !open) noteLimit(state, attempt, 'held');
   if (open) attempt.progressed(state.clock.now_ms(), inAttempt(open));
   return done || attempt.calls.every((call) => call.settled) ? 'done' : 'more';
 }
@@ -84,7 +86,12 @@ function handleAnswer(state: ConnectionState, attempt: Attempt, call: Call | und
   // The replica is there, so the lack of a leader is its own report.
   if (isViaReplica(state, attempt.queue.destination) && isError(error, 'NoLeader'))
     attempt.queue.backoff.clearUnserved();
+  if (isOverRate(error)) noteLimit(state, attempt, 'rejected');
   handleFailure(state, attempt, call, { type: 'rejected', error });
+}
+
+function noteLimit({ members, clock }: ConnectionState, { queue, member }: Attempt, effect: 'held' | 'rejected'): void {
+  if (queue.destination.type === 'anyMember' && member !== undefined) members.noteLimit(member, effect, clock.now_ms());
 }
 
 /* ---- results ---------------------------------------------------------------------------------------------------- */

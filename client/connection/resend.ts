@@ -41,7 +41,17 @@ function factsOf(state: ConnectionState, attempt: Attempt, call: Call): Facts {
     isNewest: call.isIn(attempt),
     mayLogIn: login?.principal === call.principal && login.mayHelp(call.loginsBefore),
     role: roleOf(state, attempt, call),
+    spareMember: spareMemberFor(state, attempt, call),
   };
+}
+
+/** Clients that prefer the nearest member would otherwise share its limits, while the others are idle. */
+function spareMemberFor(state: ConnectionState, { queue, member }: Attempt, call: Call): string | undefined {
+  const { members, discovery, clock } = state;
+  if (queue.destination.type !== 'anyMember' || member === undefined || !discovery.seeksNearest) return undefined;
+  if (call.attempts >= members.names.length) return undefined;
+  const spare = members.nearestUnlimited(clock.now_ms());
+  return spare[call.number % spare.length];
 }
 
 function roleOf({ login, discovery }: ConnectionState, { queue }: Attempt, call: Call): Facts['role'] {

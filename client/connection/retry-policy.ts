@@ -9,6 +9,7 @@ import { type Destination, TO_LEADER, unbatchedDestination } from './destination
 import { deniedError, isForeign, isOutcome, outcomeError, noOutcomeError, withMaybeApplied } from './errors.js';
 import { errorFor } from './login.js';
 import { rejectionIn } from './send/large-request.js';
+import { isLimitedForNow } from './wait.js';
 
 /** Why an attempt has brought no result for a call. */
 export type Failure =
@@ -35,6 +36,8 @@ export interface Facts {
   readonly mayLogIn: boolean;
   /** Of the client's own calls: one that the client can do without, or the read of a log index for writes. */
   readonly role: 'optional' | 'indexRead' | undefined;
+  /** For a serializable read: another member that is worth a try after a rate limit has rejected it. */
+  readonly spareMember: string | undefined;
 }
 
 /** What precedes a resend. After `reconnect`, the queue backs off, and the next attempt has a short timeout. */
@@ -86,6 +89,9 @@ function decideRejected(error: QuorateError, facts: Facts): Decision {
   if (needsLogin(error)) return decideRejectedToken(error, facts);
   if (hadStaleIndex(error, facts)) return { isUndelivered: true, step: resend(facts, 'newIndex') };
   if (isNearMemberUnfit(error, facts)) return mayBeDelivered(resend(facts, 'backoff'));
+  if (isLimitedForNow(error) && facts.spareMember !== undefined) {
+    return mayBeDelivered(resend(facts, 'nothing', { type: 'anyMember', preferred: facts.spareMember }));
+  }
   if (isOutcome(error)) return mayBeDelivered(fail(outcomeError(facts.call, error)));
   if (facts.isViaReplica && isError(error, 'NoLeader')) return decideCutOffReplica(error, facts);
   return mayBeDelivered(resend(facts, 'backoff'));

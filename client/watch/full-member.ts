@@ -1,11 +1,11 @@
 /**
- * Handles a *full* member: one that has rejected a watcher because it has no memory for it. That watcher moves to a
- * stream at another member, and the stream's other watchers stay.
+ * Handles a *full* member: one that has rejected a watcher for lack of memory, or for a limit on watchers. That watcher
+ * moves to a stream at another member, and the stream's other watchers stay.
  *
  * If all members are full, a new watcher fails. One that a member has accepted before waits and is retried at
  * heartbeats, unless its owner can poll instead (`orPolling`).
  */
-import { noMemoryForWatcher } from '../../common/api/errors.js';
+import type { QuorateError } from '../../common/api/errors.js';
 import type { KnownMembers } from '../connection/members/known.js';
 import type { ConnectionState } from '../connection/state.js';
 import type { StreamState } from './stream-state.js';
@@ -14,12 +14,12 @@ import type { Subscription } from './subscription.js';
 /** While the members' names are unknown, NATS chooses the member, and a watcher is tried this many times. */
 const UNNAMED_TRIES_MAX = 3;
 
-export function handleFullMember(stream: StreamState, subscription: Subscription): void {
+export function handleFullMember(stream: StreamState, subscription: Subscription, error: QuorateError): void {
   const fullMembers = [...(subscription.fullMembers ?? []), stream.link.member ?? ''];
   const mayWait = subscription.wasAccepted && !subscription.canPoll;
   if (hasOtherMember(stream.connection, fullMembers)) move(stream, subscription, fullMembers);
   else if (mayWait) stream.watchers.waitForMemory(subscription);
-  else subscription.end(noMemoryForWatcher());
+  else subscription.end(error);
 }
 
 /** Lets the watchers that have waited longest try all members again. */

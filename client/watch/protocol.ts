@@ -31,6 +31,7 @@ import {
   isNoMemoryForWatcher,
   isOverRate,
   needsLogin,
+  noMemoryForWatcher,
   QuorateError,
   refusalByText,
 } from '../../common/api/errors.js';
@@ -292,18 +293,18 @@ function handleCancel(stream: StreamState, subscription: Subscription, response:
   const { id, principal } = subscription;
   watchers.noteCanceled(id);
   const wasMovedByClient = subscription.wasAccepted && (nearMember.isMoving || subscription.fullMembers !== null);
-  // A limit on watchers must not end one that the client itself has moved, so it counts as a full member there.
-  const isMemberFull =
-    isNoMemoryForWatcher(response.cancel_reason) || (wasMovedByClient && isLimitedForNow(errorIn(response)));
-  if (isMemberFull) {
+  const lacksMemory = isNoMemoryForWatcher(response.cancel_reason);
+  const error = lacksMemory ? noMemoryForWatcher() : errorFor(principal, errorIn(response));
+  // A limit on watchers must not end one that is at this member only by the client's choice.
+  const isAtChosenMember = wasMovedByClient || connection.discovery.seeksNearest;
+  if (lacksMemory || (isAtChosenMember && isLimitedForNow(error))) {
     if (wasMovedByClient && nearMember.isMoving) subscription.disconnected(response.cancel_reason);
-    return handleFullMember(stream, subscription);
+    return handleFullMember(stream, subscription, error);
   }
   const createAgain = (): void => {
     // A stream that has moved to another member has created all its watchers there.
     if (link.session === session && watchers.all.get(id) === subscription) sendCreate(stream, subscription);
   };
-  const error = errorFor(principal, errorIn(response));
   // A replica could not pass the watcher on to the cluster.
   if (connection.replica !== undefined && response.cancel_reason === errors.NoLeader.message) {
     if (!response.created) subscription.disconnected(error.message);

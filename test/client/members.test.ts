@@ -36,6 +36,17 @@ function measured(distances_ms: Record<string, number>) {
   return members;
 }
 
+test('after a rate limit, all members take turns for reads for a while, and watchers stay at the nearest', () => {
+  const members = measured({ n1: 1.3, n2: 0.3, n3: 1.4 });
+  const reads = (now_ms: number) => [1, 2, 3].map(() => members.nextForRead(now_ms, undefined)).sort();
+  members.noteLimit('n2', 'held', 0);
+  assert.deepEqual(reads(0), ['n1', 'n2', 'n3']);
+  assert.deepEqual(choose(members, 2), ['n2', 'n2']);
+  members.noteLimit('n2', 'rejected', 0);
+  assert.deepEqual(members.nearestUnlimited(0), ['n1', 'n3']);
+  assert.deepEqual(reads(3_000), ['n2', 'n2', 'n2']);
+});
+
 test('the nearest member is chosen, also among zones, and equally near ones take turns', () => {
   assert.deepEqual(choose(measured({ n1: 1.3, n2: 0.3, n3: 1.4 }), 3), ['n2', 'n2', 'n2']);
   assert.deepEqual(choose(measured({ n1: 0.2, n2: 0.3, n3: 0.6 }), 3), ['n1', 'n2', 'n3']);

@@ -2,6 +2,8 @@
 import { Distances } from './distances.js';
 
 const SILENT_MS = 3_000;
+/** For this long after a rate limit has held back or rejected a read, reads go to all members in turn. */
+const LIMITED_MS = 3_000;
 /** The NATS server logs every request that it forbids, so those are repeated only this often. */
 export const DENIED_MS = 600_000;
 
@@ -9,6 +11,9 @@ export class KnownMembers {
   readonly distances = new Distances();
   readonly #preferred: string | undefined;
   readonly #silent_until_ms = new Map<string, number>();
+  /** The members whose rate limit has recently rejected a read. */
+  readonly #limited_until_ms = new Map<string, number>();
+  #spread_until_ms = -Infinity;
   #names: readonly string[] = [];
   #namesById: ReadonlyMap<bigint, string> = new Map();
   /** The member that last responded as the leader. */
@@ -49,6 +54,19 @@ export class KnownMembers {
     const preferred = this.#preferred;
     if (preferred !== undefined && !this.isSilent(preferred, now_ms)) return preferred;
     return this.nextAmong(this.nearest(now_ms, avoided));
+  }
+
+  /** Like `next`, for a serializable read. Each member has its own rate limits, so busy readers need them all. */
+  nextForRead(now_ms: number, preferred: string | undefined): string | undefined {
+    if (preferred !== undefined && !this.isSilent(preferred, now_ms)) return preferred;
+    if (now_ms >= this.#spread_until_ms) return this.next(now_ms);
+    return this.nextAmong(this.#names.filter((name) => !this.isSilent(name, now_ms)));
+  }
+
+  /** The nearest of the members whose rate limits have not rejected a read lately. */
+  nearestUnlimited(now_ms: number): readonly string[] {
+    const limited = this.#names.filter((name) => (this.#limited_until_ms.get(name) ?? -Infinity) > now_ms);
+    return this.nearest(now_ms, limited);
   }
 
   /** The nearest of the members that are neither silent nor `avoided`. */
@@ -94,6 +112,12 @@ export class KnownMembers {
     const lags = distances.differ && distances.checkLag(shownIndex, highestIndex, now_ms) === 'lags';
     if (lags) this.markSilent(name, now_ms);
     return lags;
+  }
+
+  /** A rate limit of this member has met a serializable read. */
+  noteLimit(name: string, effect: 'held' | 'rejected', now_ms: number): void {
+    if (this.distances.differ) this.#spread_until_ms = now_ms + LIMITED_MS;
+    if (effect === 'rejected') this.#limited_until_ms.set(name, now_ms + LIMITED_MS);
   }
 
   forgetSilence(): void {

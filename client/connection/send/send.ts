@@ -206,7 +206,7 @@ function sendBatch(state: ConnectionState, queue: SendQueue, calls: readonly Cal
 /** The member that the client itself chooses, and skips for a while if it fails. */
 function chooseMember(members: KnownMembers, destination: Destination, now_ms: number): string | undefined {
   if (destination.type === 'near') return destination.member;
-  return destination.type === 'anyMember' ? members.next(now_ms) : undefined;
+  return destination.type === 'anyMember' ? members.nextForRead(now_ms, destination.preferred) : undefined;
 }
 
 /** The token for the message's header. Null: each call carries its own. */

@@ -1,5 +1,8 @@
 /** A client at the site of n2. The other members reach NATS over a slow link, and n1 leads. */
 import assert from 'node:assert/strict';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { connect } from 'nats';
 import type { Client, ConnectOptions, Watcher } from '../../../client/index.js';
@@ -24,9 +27,13 @@ const [near = ''] = nats.urls;
 const [port = 0] = await freePorts(1);
 const wan = new SiteLink();
 await wan.listen(port, nats.servers[1]?.port ?? 0);
+const directory = mkdtempSync(join(tmpdir(), 'quorate-near-'));
+after(() => rmSync(directory, { recursive: true }));
+const limits = join(directory, 'limits.yaml');
+writeFileSync(limits, 'prefixes: { /read/: { reads-per-second: 5 }, /watched/: { watchers: 1 } }');
 const cluster = await withCluster({
   servers: [near],
-  flags: (name) => ({ servers: name === 'n2' ? near : `nats://127.0.0.1:${port}` }),
+  flags: (name) => ({ servers: name === 'n2' ? near : `nats://127.0.0.1:${port}`, 'limits-file': limits }),
   steadyLeader: true,
 });
 after(() => nats.stop());
@@ -92,6 +99,27 @@ test('narrow permissions keep working, and keep their meaning', async () => {
   const unnamed = await clientOf({ user: 'unnamed', password: 'x' });
   await untilServedBy(n2, unnamed);
   await unnamed.watch('key').created;
+});
+
+test("serializable reads beyond the near member's rate go to the others, until all are at their limits", async () => {
+  const client = await clientOf();
+  await untilServedBy(n2, client);
+  const readAtOnce = (length: number) =>
+    Promise.all(Array.from({ length }, () => client.kv.get('/read/key', { serializable: true })));
+  const servers = new Set((await readAtOnce(14)).map(({ header }) => header.memberId));
+  assert.ok([...servers].some((id) => id !== n2));
+  await assert.rejects(readAtOnce(500), /too many requests; .*5 reads/);
+  await client.close();
+});
+
+test("watchers beyond the near member's limit go to the others, until all are at their limits", async () => {
+  const client = await clientOf();
+  await untilServedBy(n2, client);
+  const watch = () => client.watch('/watched/key').on('error', () => undefined).created;
+  await watch();
+  await watch();
+  await assert.rejects(Promise.all([watch(), watch()]), /too many requests; .*1 watcher/);
+  await client.close();
 });
 
 test('reads and watchers leave the near member while it is gone, and return', async () => {
