@@ -6,6 +6,8 @@ import (
 	"encoding/json"
 	"fmt"
 	"log"
+	"math"
+	"math/rand"
 	"os"
 	"os/signal"
 	"syscall"
@@ -27,34 +29,53 @@ type response struct {
 	Rev, Valid_ms         int64
 }
 
+var noLease time.Time
+
 // call repeats a request until it succeeds or ctx ends. It also returns when the last attempt was sent.
-func call(ctx context.Context, nc *nats.Conn, subject string, request fields) (response, time.Time) {
+func call(ctx context.Context, nc *nats.Conn, subject string, expires time.Time, request fields) (response, time.Time) {
 	body, _ := json.Marshal(request)
-	for ; ctx.Err() == nil; time.Sleep(250 * time.Millisecond) {
+	header := nats.Header{"Quorate-Timeout-Ms": {"3000"}}
+	for pause := 0.25; ctx.Err() == nil; pause = math.Min(2*pause, 4) {
 		var r response
 		sent := time.Now()
-		message, err := nc.Request("quorate."+subject, body, 3*time.Second)
-		if err != nil || json.Unmarshal(message.Data, &r) != nil {
-			continue
-		} else if r.Error == nil {
-			return r, sent
-		} else if r.Error["retry"] != true {
-			log.Fatal(r.Error)
+		message, err := nc.RequestMsg(&nats.Msg{Subject: "quorate." + subject, Header: header, Data: body}, 3*time.Second)
+		if err == nil {
+			err = json.Unmarshal(message.Data, &r)
 		}
+		if err != nil { // also a timeout, no responders, or no connection
+			log.Println(subject, "failed:", err)
+		} else if r.Error != nil {
+			log.Println(subject, "failed:", r.Error)
+		} else {
+			return r, sent
+		}
+		if time.Now().Before(expires) { // the caller's lease can still be saved
+			pause = math.Min(pause, 1)
+		}
+		sleep(ctx, pause/2, pause)
 	}
 	return response{}, time.Time{}
 }
 
+// sleep pauses for a random number of seconds, or until ctx ends.
+func sleep(ctx context.Context, least, most float64) {
+	select {
+	case <-time.After(time.Duration((least + rand.Float64()*(most-least)) * float64(time.Second))):
+	case <-ctx.Done():
+	}
+}
+
 func register(ctx context.Context, nc *nats.Conn, name string) {
-	for ; ctx.Err() == nil; time.Sleep(3 * time.Second) {
-		call(ctx, nc, "kv.put", fields{"key": "services/" + name, "value": "up", "ttl": 10, "renew": true})
+	for expires := noLease; ctx.Err() == nil; sleep(ctx, 2.5, 3.5) {
+		_, sent := call(ctx, nc, "kv.put", expires, fields{"key": "services/" + name, "value": "up", "ttl": 10, "renew": true})
+		expires = sent.Add(10 * time.Second)
 	}
 }
 
 func follow(ctx context.Context, nc *nats.Conn) {
 	config, cursor := map[string]any{}, ""
 	for ctx.Err() == nil {
-		r, _ := call(ctx, nc, "watch.history", fields{"key": "config/", "prefix": true, "cursor": cursor, "wait_ms": 2000})
+		r, _ := call(ctx, nc, "watch.history", noLease, fields{"key": "config/", "prefix": true, "cursor": cursor, "wait_ms": 2000})
 		if r.Reset {
 			config = map[string]any{}
 		}
@@ -73,8 +94,9 @@ func follow(ctx context.Context, nc *nats.Conn) {
 
 func lead(ctx context.Context, nc *nats.Conn, name string) {
 	holder := nats.NewInbox() // any name that no other process has
-	for ctx.Err() == nil {
-		r, sent := call(ctx, nc, "election.campaign", fields{"name": "boss", "holder": holder, "value": name, "ttl": 10, "wait_ms": 2000})
+	for expires := noLease; ctx.Err() == nil; {
+		r, sent := call(ctx, nc, "election.campaign", expires, fields{"name": "boss", "holder": holder, "value": name, "ttl": 10, "wait_ms": 2000})
+		expires = sent.Add(10 * time.Second)
 		if r.Held && time.Since(sent)+time.Second < time.Duration(r.Valid_ms)*time.Millisecond {
 			fmt.Println("leading with token", r.Rev)
 			time.Sleep(time.Second) // one step of work, which must end within valid_ms
@@ -82,11 +104,11 @@ func lead(ctx context.Context, nc *nats.Conn, name string) {
 	}
 	leaving, cancel := context.WithTimeout(context.Background(), 2*time.Second)
 	defer cancel()
-	call(leaving, nc, "election.resign", fields{"name": "boss", "holder": holder})
+	call(leaving, nc, "election.resign", noLease, fields{"name": "boss", "holder": holder})
 }
 
 func main() {
-	nc, err := nats.Connect(os.Getenv("QUORATE_SERVERS"), nats.MaxReconnects(-1))
+	nc, err := nats.Connect(os.Getenv("QUORATE_SERVERS"), nats.MaxReconnects(-1), nats.PingInterval(time.Second), nats.ReconnectBufSize(-1))
 	if err != nil {
 		log.Fatal(err)
 	}

@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { test, type TestContext } from 'node:test';
 import { fileURLToPath } from 'node:url';
+import { connect } from 'nats';
 import { blocks } from '../../examples/blocks.js';
 import { insist, inTime, until } from '../../process/chaos/patience.js';
 import { leaderOf } from '../../process/support/cluster.js';
@@ -91,17 +92,47 @@ async function runThroughFaults(t: TestContext, program: string, ...args: string
   }
 }
 
+async function runOnFullStore(t: TestContext, program: string, ...args: string[]): Promise<void> {
+  const flags = { 'quota-backend-bytes': '4MiB' };
+  const cluster = await withCluster({ clusterName: 'quorate', nodes: 1, steadyLeader: true, flags }, t);
+  const client = await cluster.connect();
+  await client.kv.put('config/state', 'full');
+  const fits = (key: string, bytes: number) => client.kv.put(key, new Uint8Array(bytes)).then(Boolean, () => false);
+  for (const bytes of [200_000, 10_000, 500, 1]) for (let i = 0; await fits(`filler/${bytes}/${i}`, bytes); i++);
+  const spy = await connect({ servers: [...cluster.servers] });
+  cluster.beforeStop(() => spy.close());
+  const timeouts = new Set<string | undefined>();
+  spy.subscribe('quorate.kv.put', { callback: (_, { headers }) => timeouts.add(headers?.get('Quorate-Timeout-Ms')) });
+  await spy.flush();
+
+  const env = { ...pythonEnvironment, QUORATE_SERVERS: cluster.servers.join() };
+  const child = spawn(program, [...args, 'a'], { env });
+  endWithThisProcess(child);
+  cluster.beforeStop(() => child.kill('SIGKILL'));
+  let output = '';
+  for (const stream of [child.stdout, child.stderr]) stream.on('data', (text: Buffer) => (output += text.toString()));
+  const untilShown = (pattern: RegExp) => until(`it shows ${pattern}`, () => pattern.test(output));
+  await untilShown(/kv.put failed: .*space exceeded/);
+  await untilShown(/election.campaign failed: .*space exceeded/);
+  await untilShown(/config .*full/);
+
+  const { header } = await client.kv.delete('filler/', { prefix: true });
+  await client.kv.compact(header.revision, { physical: true });
+  await untilShown(/leading with token/);
+  await until('it is registered', async () => (await client.kv.get('services/a')).count === 1);
+  assert.deepEqual([...timeouts], ['3000']);
+}
+
 const lacksPython = spawnSync('python3', ['-c', 'import nats.aio'], { env: pythonEnvironment }).status !== 0;
-test('Python', { skip: lacksPython && "Python's NATS client is not installed here (nats-py)" }, (t) =>
-  runThroughFaults(t, 'python3', python),
-);
+const withPython = { skip: lacksPython && "Python's NATS client is not installed here (nats-py)" };
+test('Python', withPython, (t) => runThroughFaults(t, 'python3', python));
+test('Python outlives a full store', withPython, (t) => runOnFullStore(t, 'python3', python));
 
 const lacksGo = !hasGoPackage('github.com/nats-io/nats.go') || spawnSync('go', ['version']).status !== 0;
-test(
-  'Go',
-  { skip: lacksGo && "Go's NATS client is not installed here (golang-github-nats-io-go-nats-dev)" },
-  async (t) => runThroughFaults(t, await buildGoProgram('examples/go', 'example-go')),
-);
+const withGo = { skip: lacksGo && "Go's NATS client is not installed here (golang-github-nats-io-go-nats-dev)" };
+const buildGo = () => buildGoProgram('examples/go', 'example-go');
+test('Go', withGo, async (t) => runThroughFaults(t, await buildGo()));
+test('Go outlives a full store', withGo, async (t) => runOnFullStore(t, await buildGo()));
 
 test("the guide's code is that of the Python program", () => {
   const quoted = blocks(readFileSync(join(root, 'docs', 'other-languages.md'), 'utf8'), 'python');
