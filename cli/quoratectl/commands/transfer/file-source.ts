@@ -1,4 +1,5 @@
 /** Reads the exports of Quorate, etcd and Consul. Where a file has its list of keys shows which of them it is. */
+import { isUtf8 } from 'node:buffer';
 import { listed } from '../../../../common/base/suggestions.js';
 import { counted, grouped } from '../../../../common/text/amounts.js';
 import { printable } from '../../../../common/text/escaping.js';
@@ -101,25 +102,60 @@ function etcdReader(): FormatReader {
   };
 }
 
-/** A folder of Consul is a key that ends with a slash and has no value. It is imported like any other key. */
+const CONSUL_FIELDS = ['key', 'flags', 'value', 'namespace', 'partition'];
+
+/**
+ * Takes what `consul kv import` takes: only the key is required, names have any case, and base64 may have line breaks.
+ * A folder of Consul is a key that ends with a slash and has no value. It is imported like any other key.
+ */
 function consulReader(): FormatReader {
   let flagged = 0;
+  let ignoredField: string | undefined;
   return {
-    entryOf(item) {
-      // [safety] Without this, a bare list of plain keys and values could pass for base64.
-      if (!('flags' in item)) throw new BadFile(`"flags" is missing, so ${UNKNOWN_FORMAT}`);
-      refuseOtherFields(item, ['key', 'flags', 'value', 'namespace', 'partition']);
-      if (!('value' in item)) throw new BadFile('"value" is missing');
-      if (Number(item['flags']) !== 0) flagged += 1;
-      return { key: bytesOf(item, 'key'), value: valueOf(item), isLeased: false };
+    entryOf(given) {
+      const item = withNames(given, CONSUL_FIELDS);
+      if ('value' in item) ignoredField ??= otherField(item, CONSUL_FIELDS);
+      else refuseOtherFields(item, CONSUL_FIELDS);
+      if (Number(item['flags'] ?? 0) !== 0) flagged += 1;
+      return { key: bytesOf(item, 'key'), value: consulValueOf(item), isLeased: false };
     },
-    finish: () => (flagged === 0 ? [] : [`Consul's flags of ${counted(flagged, 'key')} are not imported`]),
+    finish: () => [
+      ...(flagged === 0 ? [] : [`Consul's flags of ${counted(flagged, 'key')} are not imported`]),
+      ...(ignoredField === undefined ? [] : [`unknown fields such as ${printable(shown(ignoredField))} are ignored`]),
+    ],
   };
 }
 
+/** Renames the fields that differ from one of `names` only in case. */
+function withNames(item: Fields, names: readonly string[]): Fields {
+  const renamed = Object.create(null) as Record<string, unknown>;
+  for (const [given, value] of Object.entries(item)) {
+    const name = names.includes(given.toLowerCase()) ? given.toLowerCase() : given;
+    if (name in renamed) throw new BadFile(`the field "${name}" appears twice`);
+    renamed[name] = value;
+  }
+  return renamed;
+}
+
+/** [safety] A plain word such as "blue" is valid base64 too. An export has "flags", and never has plain values. */
+function consulValueOf(item: Fields): Uint8Array {
+  const given = item['value'];
+  if (typeof given !== 'string') return valueOf(item);
+  const value = valueOf({ value: given.replace(/[\r\n]/g, '') });
+  if ('flags' in item || /[=+]/.test(given) || isText(value)) return value;
+  const advice = 'encode it in base64, as Consul requires; if it is base64 of binary data, add "flags": 0';
+  throw new BadFile(`"value" of ${shown(item['key'] ?? '')} looks like plain text: ${advice}`);
+}
+
+const isText = (bytes: Uint8Array): boolean => isUtf8(bytes) && bytes.every(isTextByte);
+const isTextByte = (byte: number): boolean => byte >= 0x20 || byte === 0x09 || byte === 0x0a || byte === 0x0d;
+
+const otherField = (item: Fields, known: readonly string[]): string | undefined =>
+  Object.keys(item).find((name) => !known.includes(name));
+
 /** [safety] A misspelt "value" would otherwise pass for an empty value. */
 function refuseOtherFields(item: Fields, known: readonly string[]): void {
-  const unknown = Object.keys(item).find((name) => !known.includes(name));
+  const unknown = otherField(item, known);
   if (unknown !== undefined) throw new BadFile(`unknown field ${shown(unknown)}; expected ${listed(known)}`);
 }
 

@@ -46,6 +46,22 @@ test("Consul's export is imported with its folders and null values, and a warnin
   });
 });
 
+test('a file that was written by hand for Consul needs only keys, and may spell its fields in any case', async (t) => {
+  const { ctl, state } = await withStore(t);
+  const entries = [
+    { key: 'folder/' },
+    { key: 'unpadded', value: 'cmVk' },
+    { key: 'binary', value: 'AP8=' },
+    { key: 'word', value: 'blue', flags: 0 },
+    { Key: 'wrapped', Value: 'Ymx1\nZQ==\n', Flags: null },
+  ];
+  assert.equal((await ctl('import -', JSON.stringify(entries))).stderr, '');
+  const { stderr } = await ctl('import -', '[{"key": "noted", "value": "YQ==", "comment": "why"}]');
+  assert.match(stderr, /unknown fields such as "comment" are ignored/);
+  const expected = { 'folder/': '', unpadded: 'red', binary: '\x00\xff', word: 'n[\x9e', wrapped: 'blue', noted: 'a' };
+  assert.deepEqual(await state(), expected);
+});
+
 test('files in UTF-16, or with a byte order mark and CRLF, give the same keys', async (t) => {
   const { ctl, state } = await withStore(t);
   const text = fileOf(['é😀']).replaceAll('\n', '\r\n');
@@ -78,10 +94,11 @@ test('[safety] a bad file changes nothing, and the error says where it is bad', 
     ['{"header":{},"kvs":[{"key":"YQ==","version":1}],"count":1}', /--keys-only/],
     ['{"header":{},"kvs":[{"key":"YQ==","value":"YQ=="}],"more":true,"count":5}', /only some of the keys/],
     ['{"kvs":[{"key":"YQ==","value":"YQ=="},{"key":"Yg==","valeu":"YQ=="}]}', /unknown field "valeu"/],
-    ['[{"key": "a", "flags": 0, "Value": "YQ=="}]', /unknown field "Value"/],
-    ['[{"key": "a", "flags": 0}]', /"value" is missing/],
+    ['[{"key": "a", "flags": 0, "valeu": "YQ=="}]', /unknown field "valeu"/],
+    ['[{"key": "a", "value": "YQ==", "Value": "Yg=="}]', /"value" appears twice/],
+    ['[{"value": "YQ=="}]', /"key" is missing/],
     ['{"header":{},"deleted":1}', /not the output of/],
-    ['[{"key": "color", "value": "blue"}]', /"flags" is missing/],
+    ['[{"key": "color", "value": "blue"}]', /"value" of "color" looks like plain text/],
     ['{"color": "blue"}', /not the output of/],
     ['['.repeat(1001), /too many fields/],
   ];
