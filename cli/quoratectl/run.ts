@@ -14,12 +14,14 @@ import { buildProgram } from './program.js';
 import { type CommandContext, runOf } from './command-context.js';
 import { completeLogin, type Login } from './cluster/login.js';
 import { settingsBeside } from './settings/settings.js';
+import { sharedCredentials } from './settings/shared-credentials.js';
+import type { Environment, Settings } from '../../server/config/client-settings.js';
 import type { Terminal } from './terminal/terminal.js';
 import { usageOf } from './output/usage.js';
 
 export interface RunOptions {
   readonly terminal: Terminal;
-  readonly environment: Readonly<Record<string, string | undefined>>;
+  readonly environment: Environment;
   readonly connect: (globals: Globals) => Promise<Connection>;
 }
 
@@ -48,9 +50,7 @@ export async function runCommandLine(words: readonly string[], surroundings: Run
       return exitCodes.success;
     }
     warnOfVariables(program, surroundings);
-    const line = readCommandLine(program, words, (command, flags) =>
-      settingsBeside(program, environment, command, flags),
-    );
+    const line = await readLine(program, words, environment);
     await Promise.race([runCommand(program, line, { terminal, environment, connect }), interrupted]);
     return exitCodes.success;
   } catch (error) {
@@ -60,6 +60,18 @@ export async function runCommandLine(words: readonly string[], surroundings: Run
     for (const connection of connections) await connection.close();
     terminal.flush();
   }
+}
+
+async function readLine(program: Command, words: readonly string[], environment: Environment): Promise<CommandLine> {
+  const readWith = (added: Settings): CommandLine =>
+    readCommandLine(
+      program,
+      words,
+      (command, flags) => new Map([...settingsBeside(program, environment, command, flags), ...added]),
+    );
+  const line = readWith(new Map());
+  const shared = await sharedCredentials(line, environment);
+  return shared.size === 0 ? line : readWith(shared);
 }
 
 /** Variables that have no flag. */

@@ -102,6 +102,21 @@ describe('users and keys', () => {
     assert.ok(stderr.includes(`QUORATECTL_SERVERS=${deployment.nats.url}\n`), stderr);
   });
 
+  test('quoratectl takes the variables of quorate where its own settings do not get it in', async () => {
+    const node = { QUORATE_NATS_USER: 'node', QUORATE_NATS_PASSWORD: password };
+    const cases: readonly (readonly [string[], Record<string, string>])[] = [
+      [['--nats-user=node'], { QUORATE_NATS_PASSWORD: password }],
+      [[], node],
+      [[], { QUORATE_NATS_NKEY: seedFile }],
+      [[`--nats-nkey=${seedFile}`], { ...node, QUORATE_CACERT: ca }],
+      [['--nats-user=node'], { QUORATECTL_NATS_PASSWORD: password, QUORATE_NATS_PASSWORD: 'of another user' }],
+    ];
+    for (const [flags, variables] of cases) {
+      const { code, stderr } = await ctl(['get', 'x', ...at(deployment), ...flags], variables);
+      assert.deepEqual({ code, stderr }, { code: 0, stderr: '' });
+    }
+  });
+
   test('an nkey', async () => {
     await assertWelcome('nkey', [...at(deployment), `--nats-nkey=${seedFile}`], { ...target(), nkey: key.seed });
   });
@@ -174,6 +189,8 @@ describe('TLS', () => {
   test('credentials and the authority as content, in options and in variables', async () => {
     const [creds, pem] = [readFileSync(credentials, 'utf8'), authority.certificate];
     const variables = { QUORATECTL_NATS_CREDS: creds, QUORATECTL_CACERT: pem };
+    const shared = await ctl(['get', 'x', ...at(deployment)], { QUORATE_NATS_CREDS: creds, QUORATE_CACERT: pem });
+    assert.equal(shared.code, 0, shared.stderr);
     await assertWelcome('content', at(deployment), { ...target(), creds, tls: { ca: pem } }, variables);
     const reason = /the server rejected the credentials in the given content$/;
     await assertTurnedAway({ ...target(), creds: readFileSync(strange, 'utf8'), tls: { ca: pem } }, reason);
@@ -220,6 +237,9 @@ describe('TLS on both sides', () => {
     const flags = [`--servers=${deployment.nats.url}`, ...files];
     const options = { ...target(), tls: { ca, cert: ownCertificate, key: ownKey } };
     await assertWelcome('mutual', flags, options, { QUORATECTL_NATS_TOKEN: token });
+    const variables = { QUORATE_NATS_TOKEN: token, QUORATE_CACERT: ca, QUORATE_CERT: ownCertificate };
+    const shared = await ctl(['get', 'x', ...at(deployment)], { ...variables, QUORATE_KEY: ownKey });
+    assert.equal(shared.code, 0, shared.stderr);
     await assertWelcome(
       'token@',
       files,

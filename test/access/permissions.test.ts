@@ -176,6 +176,7 @@ test('a client that may not subscribe to its inbox gets an error when it connect
   const result = await ctl(['get', 'app', ...flagsOf('app').slice(0, 3)]);
   assert.equal(result.code, 2);
   assert.match(result.stderr, pattern);
+  assert.match(result.stderr, /; set it with --inbox-prefix\n$/);
 });
 
 test('a node with these permissions finds a cluster that has its name already', async () => {

@@ -10,6 +10,7 @@ import { principalOf } from '../../../common/api/principal.js';
 import type { Clock } from '../../../common/base/clock.js';
 import { type ConnectionOptions, wrongAccess } from '../../../transport/nats/credentials.js';
 import { poolOf } from '../../../transport/nats/dial/server-pool.js';
+import { consumeLatest, type Reading, type StreamMessage } from '../../../transport/nats/jetstream/consumer.js';
 import { connectLink } from '../../../transport/nats/link.js';
 import { type ClientLink, LinkError } from '../../../transport/ports/link.js';
 import { discoverReplicas } from '../../../transport/wire/replica-status.js';
@@ -45,6 +46,8 @@ export interface Connection extends Client {
   clusterWithoutLogin(): Cluster;
   /** A plain request to another service, on the same NATS connection. */
   requestNats(subject: string, body: Uint8Array): Promise<Uint8Array>;
+  /** The last message of each subject of a JetStream stream, by a consumer on a NATS connection of its own. */
+  consumeLatest(reading: Reading): AsyncIterable<StreamMessage>;
   top(members: readonly string[], timeout_ms: number): Promise<Top>;
   /** Resolves when the lock is held. */
   lock(name: string, options: HoldOptions): Promise<Held>;
@@ -89,6 +92,7 @@ export async function connectCluster(globals: Globals): Promise<Connection> {
     clusterWithoutLogin: () => createClusterApi(withToken(connection, '')),
     requestNats: async (subject, body) =>
       (await connection.state.link.request(subject, body, new Map(), globals.commandTimeout)).body,
+    consumeLatest: (reading) => consumeLatest(accessOf(options), realClock, reading, globals.commandTimeout),
     lock: (name, options) => lock(client, name, options),
     listLocks: (prefix) => listLocks(connection, prefix),
     campaign: (name, proposal, options) => campaign(client, name, proposal, options),
@@ -144,6 +148,19 @@ export function checkedOptions(globals: Globals): ConnectOptions {
   return options;
 }
 
+/** Whether the credentials are incomplete, or NATS rejects them. */
+export async function lacksCredentials(globals: Globals): Promise<boolean> {
+  const options = connectOptions(globals);
+  if (wrongAccess(accessOf(options), accessFlags).length > 0) return true;
+  try {
+    const link = await dial(options, globals.dialTimeout, realClock);
+    await link.close();
+    return false;
+  } catch (error) {
+    return error instanceof LinkError && (error.reason === 'refused' || error.reason === 'denied');
+  }
+}
+
 export const dial = async (options: ConnectOptions, timeout_ms: number, clock: Clock): Promise<ClientLink> =>
   dialWith(accessOf(options), options.name, timeout_ms, clock);
 
@@ -182,6 +199,7 @@ const noConnection = (globals: Globals, why: unknown): CommandFailure =>
 /** Names the settings to check. */
 function helpFor(why: unknown, globals: Globals): string {
   if (globals.dataDir !== '') return `; start the node of ${globals.dataDir}, or connect to another member`;
+  if (reasonOf(why).includes('inbox prefix')) return `; set it with --inbox-prefix${inContext(globals)}`;
   if (globals.context !== '') return inContext(globals);
   if (!(why instanceof LinkError) || why.reason !== 'refused') {
     return '; start a local cluster with quorate up, or check --servers';

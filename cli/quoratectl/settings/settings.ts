@@ -46,6 +46,11 @@ function check(option: Option, value: string, what: (shown: string) => string): 
 const offline: ReadonlySet<string | undefined> = new Set(['completion', 'context', 'help', 'version']);
 const isOffline = (path: readonly string[]): boolean => offline.has(path[0]) || path.join(' ') === 'snapshot restore';
 
+export function needsCluster(command: Command): boolean {
+  const path = pathOf(command);
+  return command.commands.length === 0 && path[0] !== 'archive' && !isOffline(path);
+}
+
 /** The variables, plus the context's values for settings that neither flags nor variables give. */
 export function settingsBeside(
   program: Command,
@@ -56,7 +61,7 @@ export function settingsBeside(
   const variables = variablesIn(program, environment, flags);
   // `archive` needs no cluster. Its `--user` selects an author, which the variable of a login must not do.
   if (pathOf(command)[0] === 'archive') return new Map([...variables].filter(([name]) => name !== 'user'));
-  if (command.commands.length > 0 || isOffline(pathOf(command))) return variables;
+  if (!needsCluster(command)) return variables;
   const readDirectory = command.name() === 'doctor' ? readAnyNode : readOwnServer;
   return new Map([...contextSettings(program, environment, flags, variables, readDirectory), ...variables]);
 }

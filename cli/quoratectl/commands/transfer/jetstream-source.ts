@@ -1,9 +1,13 @@
 /**
- * Reads a JetStream key-value bucket: the subjects of its stream, and the last message of each. These requests go to
- * the stream's leader, so no answer is stale, and they create no consumer.
+ * Reads a JetStream key-value bucket: the last message of each subject of its stream.
+ *
+ * Responses of JetStream's API may exceed `max_payload`, at which a leaf node drops its connection to the hub. So the
+ * subjects are never listed, and the messages come from a consumer. Only where there can be none, as for a NATS user
+ * who may not create one, is each message requested from the API.
  */
 import { fromText } from '../../../../common/base/bytes.js';
 import { counted } from '../../../../common/text/amounts.js';
+import type { StreamMessage } from '../../../../transport/nats/jetstream/consumer.js';
 import { LinkError } from '../../../../transport/ports/link.js';
 import type { Connection } from '../../cluster/connect.js';
 import { badArguments, CommandFailure, exitCodes } from '../../command-error.js';
@@ -11,8 +15,8 @@ import type { Source } from './entries.js';
 
 /** The answers of this many reads fit the NATS server's `max_pending`. */
 const PARALLEL_READS = 16;
-/** Pages of subjects are found by position, which shifts when keys expire. So they overlap by this many. */
-const OVERLAP_SUBJECTS = 1_000;
+/** Writers may be faster than the import. It follows them for at most this many messages beyond the bucket's size. */
+const EXTRA_MESSAGES_MAX = 10_000;
 const STREAM_NOT_FOUND = 10059;
 const MESSAGE_NOT_FOUND = 10037;
 /** A deleted, purged or expired key ends with a message that has one of these headers. */
@@ -23,16 +27,30 @@ interface Answer {
   readonly error?: { readonly err_code?: number; readonly description?: string };
 }
 
+/** A stream from which the bucket copies its messages. */
+interface Upstream extends Answer {
+  readonly name: string;
+  /** In messages. */
+  readonly lag: number;
+  /** The time since the last contact; negative if there was none. */
+  readonly active: number;
+}
+
 interface StreamInfo extends Answer {
-  readonly config: { readonly max_age?: number };
-  readonly state: { readonly last_seq: number; readonly subjects?: Readonly<Record<string, number>> };
-  /** The number of subjects on all pages. */
-  readonly total?: number;
+  readonly config: { readonly max_age?: number; readonly max_msgs_per_subject?: number };
+  readonly state: {
+    readonly messages: number;
+    readonly bytes: number;
+    readonly last_seq: number;
+    readonly num_subjects?: number;
+  };
+  readonly mirror?: Upstream;
+  readonly sources?: readonly Upstream[];
 }
 
 interface StoredMessage extends Answer {
   /** Headers and data are in base64. */
-  readonly message?: { readonly hdrs?: string; readonly data?: string };
+  readonly message?: { readonly subject: string; readonly seq: number; readonly hdrs?: string; readonly data?: string };
 }
 
 export function jetStreamSource(name: string, connect: () => Promise<Connection>): Source {
@@ -42,64 +60,103 @@ export function jetStreamSource(name: string, connect: () => Promise<Connection>
   return async (add) => {
     const bucket = new Bucket(name, await connect());
     const before = await bucket.info();
+    const problems = upstreamProblems(before);
+    if (before.state.messages === 0 && problems.length > 0) throw bucket.failure(`${problems[0]}, and is empty`);
+    const seen = new Set<string>();
     let expiring = 0;
-    const copy = async (subject: string): Promise<void> => {
-      const message = await bucket.lastMessage(subject);
-      const headers = Buffer.from(message?.hdrs ?? '', 'base64').toString();
-      if (message === undefined || IS_GONE.test(headers)) return;
+    let isChanged = false;
+    let left = 2 * before.state.messages + EXTRA_MESSAGES_MAX;
+    for await (const { subject, headers, data } of bucket.messages(before)) {
+      left -= 1;
+      if (left < 0) break;
+      const isRepeated = seen.has(subject);
+      seen.add(subject);
+      isChanged ||= isRepeated;
+      if (isRepeated || IS_GONE.test(headers)) continue;
       if (before.config.max_age || HAS_TTL.test(headers)) expiring += 1;
       // In a mirror, the subjects have the name of the original bucket.
-      const key = fromText(subject.replace(/^\$KV\.[^.]+\./, ''));
-      add({ key, value: Buffer.from(message.data ?? '', 'base64'), isLeased: false });
-    };
-    for await (const subjects of bucket.subjects()) {
-      for (let at = 0; at < subjects.length; at += PARALLEL_READS) {
-        await Promise.all(subjects.slice(at, at + PARALLEL_READS).map(copy));
-      }
+      add({ key: fromText(subject.replace(/^\$KV\.[^.]+\./, '')), value: data, isLeased: false });
     }
-    const after = await bucket.info();
-    const warnings: string[] = [];
+    const { last_seq, num_subjects = 0 } = (await bucket.info()).state;
+    isChanged ||= last_seq !== before.state.last_seq;
+    if (!isChanged && seen.size < num_subjects) {
+      throw bucket.failure(`only ${seen.size} of its ${counted(num_subjects, 'key')} have arrived; try again`);
+    }
+    const warnings = problems.map((problem) => `${problem}, so keys may be missing or old`);
     if (expiring > 0) warnings.push(`the TTL of ${counted(expiring, 'key')} is not imported: the copies never expire`);
-    if (after.state.last_seq !== before.state.last_seq) {
+    if (isChanged) {
       warnings.push('the bucket changed while it was read; stop its writers, and import it again with --overwrite');
     }
     return warnings;
   };
 }
 
+/** Why a bucket that mirrors other streams may lack keys. */
+function upstreamProblems({ mirror, sources = [] }: StreamInfo): string[] {
+  return [...(mirror ? [mirror] : []), ...sources].flatMap(({ name, lag, active, error }) => {
+    const source = `its source, the stream "${name}"`;
+    if (error !== undefined || active < 0) {
+      return `the bucket cannot reach ${source} (${error?.description ?? 'no contact yet'})`;
+    }
+    return lag > 0 ? `the bucket is ${counted(lag, 'message')} behind ${source}` : [];
+  });
+}
+
 class Bucket {
   constructor(
     private readonly name: string,
-    private readonly connection: Pick<Connection, 'requestNats'>,
+    private readonly connection: Pick<Connection, 'requestNats' | 'consumeLatest'>,
   ) {}
 
-  info(request = {}): Promise<StreamInfo> {
-    return this.#request('STREAM.INFO', request);
+  info(): Promise<StreamInfo> {
+    return this.#request('STREAM.INFO', {});
   }
 
-  /** Undefined if the key has expired since it was listed. */
-  async lastMessage(subject: string): Promise<StoredMessage['message']> {
-    const { message } = await this.#request<StoredMessage>('STREAM.MSG.GET', { last_by_subj: subject });
-    return message;
-  }
-
-  /** Yields each subject once, in pages. The server sorts them by their bytes. */
-  async *subjects(): AsyncGenerator<readonly string[]> {
-    let offset = 0;
-    let last = '';
-    for (;;) {
-      const { state, total = 0 } = await this.info({ subjects_filter: '>', offset });
-      const page = Object.keys(state.subjects ?? {});
-      const firstNew = page.findIndex((subject) => Buffer.compare(Buffer.from(subject), Buffer.from(last)) > 0);
-      const hasGap = offset > 0 && (firstNew === 0 || page.length === 0);
-      if (hasGap) throw this.#failure('too many of its keys were removed while it was read; try again');
-      if (firstNew >= 0) {
-        yield page.slice(firstNew);
-        last = page.at(-1) ?? last;
+  /** The last message of each subject. A subject that is written meanwhile may come again. */
+  async *messages(info: StreamInfo): AsyncGenerator<StreamMessage> {
+    if (info.state.messages === 0) return;
+    let hasConsumer = false;
+    try {
+      for await (const message of this.connection.consumeLatest({ stream: `KV_${this.name}`, state: info.state })) {
+        hasConsumer = true;
+        yield message;
       }
-      if (offset + page.length >= total) return;
-      offset += page.length - Math.min(OVERLAP_SUBJECTS, Math.floor(page.length / 2));
+    } catch (error) {
+      if (!(error instanceof LinkError)) throw error;
+      if (hasConsumer) throw this.failure(error.message);
+      yield* this.#requestEach(info);
     }
+  }
+
+  /** Walks through the stream. Requests for sequences in a gap all get the same message, so fewer are sent there. */
+  async *#requestEach({ config, state }: StreamInfo): AsyncGenerator<StreamMessage> {
+    const seen = new Set<string>();
+    let sequence = 1;
+    let length = 1;
+    for (;;) {
+      const requests = Array.from({ length }, (_, at) => this.#get({ seq: sequence + at, next_by_subj: '>' }));
+      const found = (await Promise.all(requests)).flat();
+      if (found.length === 0) return;
+      const bySubject = new Map(found.map((message) => [message.subject, message]));
+      const unseen = [...bySubject.values()].filter(
+        (each) => !seen.has(each.subject) || each.sequence > state.last_seq,
+      );
+      for (const { subject } of unseen) seen.add(subject);
+      if (config.max_msgs_per_subject === 1) yield* unseen;
+      else yield* (await Promise.all(unseen.map(({ subject }) => this.#get({ last_by_subj: subject })))).flat();
+      const sequences = new Set(found.map((message) => message.sequence));
+      sequence = Math.max(...sequences) + 1;
+      length = Math.min(PARALLEL_READS, 2 * sequences.size);
+    }
+  }
+
+  /** Empty if there is no such message. */
+  async #get(request: object): Promise<readonly StreamMessage[]> {
+    const { message } = await this.#request<StoredMessage>('STREAM.MSG.GET', request);
+    if (message === undefined) return [];
+    const { subject, seq, hdrs = '', data = '' } = message;
+    const headers = Buffer.from(hdrs, 'base64').toString();
+    return [{ subject, sequence: seq, headers, data: Buffer.from(data, 'base64') }];
   }
 
   async #request<T extends Answer>(operation: string, request: object): Promise<T> {
@@ -109,17 +166,16 @@ class Bucket {
       .catch((error: unknown) => {
         if (!(error instanceof LinkError)) throw error;
         const isOff = error.reason === 'noResponders';
-        throw this.#failure(isOff ? 'JetStream is not enabled for this NATS server or account' : error.message);
+        throw this.failure(isOff ? 'JetStream is not enabled for this NATS server or account' : error.message);
       });
     const answer = JSON.parse(Buffer.from(body).toString()) as T;
     const { error } = answer;
     if (error === undefined || error.err_code === MESSAGE_NOT_FOUND) return answer;
-    if (error.err_code === STREAM_NOT_FOUND)
-      throw this.#failure('this NATS account has no such bucket; see nats kv ls');
-    throw this.#failure(error.description ?? 'JetStream answered with an error');
+    if (error.err_code === STREAM_NOT_FOUND) throw this.failure('this NATS account has no such bucket; see nats kv ls');
+    throw this.failure(error.description ?? 'JetStream answered with an error');
   }
 
-  #failure(reason: string): CommandFailure {
+  failure(reason: string): CommandFailure {
     return new CommandFailure(exitCodes.error, `cannot read the JetStream bucket "${this.name}": ${reason}`);
   }
 }
