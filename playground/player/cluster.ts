@@ -16,16 +16,17 @@ import type {
 } from '../../common/raft-types.js';
 import { index, term } from '../../common/raft-types.js';
 import type { RaftContext } from '../../machines/raft/context.js';
-import { onRoleChange, playRaft, type RaftMachine, type RoleChange } from './raft-actor.js';
+import { onRoleChange, playRaft, type RaftMachine, type RaftSnapshot, type RoleChange } from './raft-actor.js';
 import { atBootstrap, MemoryLog } from './memory-log.js';
 import { Network, type Waiting } from './network.js';
-import { effectWords, messageWords, reportWords, stateName } from './format.js';
+import { dataOf, effectWords, messageWords, reportWords, stateName } from './format.js';
 
 export const defaultSettings = {
   heartbeat_ticks: 2,
   election_ticks: 10,
   log_entries_before_trim: 1000,
   log_entries_kept: 500,
+  pipelines: false,
   /** A node draws its election timeouts from this number times its id. */
   seed: 7,
 };
@@ -48,6 +49,12 @@ export interface Node {
   reports: RaftEvent[];
   /** Null while the node is stopped. */
   actor: Actor<RaftMachine> | null;
+}
+
+/** A node at one moment. Later steps do not change it. */
+export interface SavedNode extends Readonly<Omit<Node, 'actor'>> {
+  /** Null if the node is stopped. */
+  readonly snapshot: RaftSnapshot | null;
 }
 
 /** An event that a chart has handled, with the chart's state and context on both sides of it. */
@@ -89,7 +96,6 @@ export class Cluster {
   /** The order in which the nodes' clocks tick next. */
   private clocks: MemberId[] = [];
   private lastProposal = 0;
-  private lastSnapshot = 0;
   /** The error that has stopped a chart. */
   private broken: Error | undefined;
 
@@ -133,9 +139,28 @@ export class Cluster {
     return node;
   }
 
+  save(id: MemberId): SavedNode {
+    const { actor, log, state, jobs, reports } = this.node(id);
+    const snapshot = actor?.getSnapshot() ?? null;
+    return { id, log: log.copy(), state, jobs: [...jobs], reports: [...reports], snapshot };
+  }
+
+  /** Adds a node that continues where it was saved. */
+  restore({ snapshot, ...saved }: SavedNode): void {
+    const log = saved.log.copy();
+    const node = { ...saved, log, jobs: [...saved.jobs], reports: [...saved.reports], actor: null };
+    this.nodes.set(node.id, node);
+    if (snapshot !== null) this.run(node, { ...snapshot, context: { ...snapshot.context, log } });
+  }
+
   start(id: MemberId): void {
     const node = this.node(id);
     if (node.actor !== null) throw new Error(`${id} runs: crash it first`);
+    this.run(node);
+  }
+
+  private run(node: Node, snapshot?: RaftSnapshot): void {
+    const { id } = node;
     const input = {
       self: id,
       hardState: node.log.hardState,
@@ -149,7 +174,7 @@ export class Cluster {
     const failed = (error: Error): void => {
       this.broken = error;
     };
-    node.actor = playRaft(this.machine, input, (effect) => this.carryOut(node, effect), failed);
+    node.actor = playRaft(this.machine, input, (effect) => this.carryOut(node, effect), failed, snapshot);
     if (this.observer !== undefined) onRoleChange(node.actor, (change) => this.roleChanges.push(change));
     node.actor.start();
     if (this.broken !== undefined) throw this.broken;
@@ -162,6 +187,14 @@ export class Cluster {
     node.actor = null;
     node.jobs = [];
     node.reports = [];
+  }
+
+  /** Crashes the nodes whose charts have thrown, so that the others can go on. */
+  crashFailed(): void {
+    this.broken = undefined;
+    for (const { id, actor } of this.nodes.values()) {
+      if (actor?.getSnapshot().status === 'error') this.crash(id);
+    }
   }
 
   /** A stopped node loses all that it has applied, and keeps its log. */
@@ -217,9 +250,9 @@ export class Cluster {
     }
   }
 
-  propose(id: MemberId, texts: readonly string[], inTerm?: number): void {
+  propose(id: MemberId, texts: readonly string[], inTerm?: number, bytes_min = 0): void {
     const { actor } = this.node(id);
-    const batch = texts.map((text) => ({ id: this.nextProposalId(), data: new TextEncoder().encode(text) }));
+    const batch = texts.map((text) => ({ id: this.nextProposalId(), data: dataOf(text, bytes_min) }));
     if (actor === null) return;
     const { currentTerm } = actor.getSnapshot().context.hardState;
     this.send(id, { type: 'propose', term: term(inTerm ?? currentTerm), batch }, `is proposed ${texts.join(' ')}`);
@@ -373,8 +406,7 @@ export class Cluster {
   }
 
   private prepareSnapshot(node: Node, to: MemberId): void {
-    this.lastSnapshot += 1;
-    const snapshot = { ...node.state, id: `s${this.lastSnapshot}`, size_bytes: 1000 };
+    const snapshot = { ...node.state, id: `s${node.state.index}`, size_bytes: 1000 };
     node.reports.push({ type: 'snapshot.prepared', to, snapshot });
   }
 

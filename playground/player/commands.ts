@@ -1,6 +1,7 @@
 /** The commands of scenarios, of lessons and of the playground's buttons. */
 import type { Configuration, Entry, MemberId, ReadId } from '../../common/raft-types.js';
 import { index, memberId, term } from '../../common/raft-types.js';
+import { electionElapsed, otherVoters } from '../../machines/raft/election.js';
 import { roleOf } from '../../machines/raft/raft.machine.js';
 import { type ChangeType, Cluster, defaultSettings, type Observer } from './cluster.js';
 import type { Waiting } from './network.js';
@@ -55,6 +56,8 @@ function addNodes(scene: Scene, { plain, named }: Words): void {
   const settings = {
     ...defaultSettings,
     heartbeat_ticks: Number(named.get('heartbeat') ?? defaultSettings.heartbeat_ticks),
+    election_ticks: Number(named.get('election') ?? defaultSettings.election_ticks),
+    pipelines: named.get('pipelines') === 'true',
     log_entries_before_trim: trim,
     log_entries_kept: Number(named.get('kept') ?? Math.floor(trim / 2)),
     seed: Number(named.get('seed') ?? defaultSettings.seed),
@@ -120,12 +123,46 @@ function campaign({ cluster }: Scene, { plain }: Words): void {
   for (const line of lines) cluster.print(line);
 }
 
+/** Ticks one node until its election timer runs out, and prints only the last tick. */
+function timeout({ cluster }: Scene, { plain }: Words): void {
+  const id = asId(plain[0] ?? '');
+  const context = cluster.node(id).actor?.getSnapshot().context;
+  if (context === undefined) return;
+  for (let left = context.timeout_ticks - electionElapsed(context); left > 1; left--) {
+    cluster.outputOf(() => cluster.tick(id));
+  }
+  cluster.tick(id, 'times out');
+}
+
+/** A node times out and wins the pre-vote, whatever the others would have answered. Safety must not depend on them. */
+function nominate(scene: Scene, words: Words): void {
+  const { cluster } = scene;
+  const id = asId(words.plain[0] ?? '');
+  timeout(scene, words);
+  const context = cluster.node(id).actor?.getSnapshot().context;
+  if (context === undefined) return;
+  const grant = { term: term(context.hardState.currentTerm + 1), campaign: context.campaign, voteGranted: true };
+  for (const from of otherVoters(context)) {
+    if (cluster.node(id).actor?.getSnapshot().matches('preCandidate') !== true) return;
+    cluster.send(id, { type: 'preVoteResponse', from, ...grant }, `is given the pre-vote of ${from}`);
+  }
+}
+
+/** The command that follows a verb such as `quietly`. */
+const innerCommand = ({ plain, named }: Words): string =>
+  [...plain, ...[...named].map(([key, value]) => `${key}=${value}`)].join(' ');
+
 const verbs: Readonly<Record<string, (scene: Scene, words: Words) => void>> = {
-  /** nodes 3 [learners=4] [outside=5] [log=1,1,2] [log2=…] [term2=…] [trim=… kept=…] [heartbeat=…] [seed=…] */
+  /**
+   * nodes 3 [learners=4] [outside=5] [log=1,1,2] [log2=…] [term2=…] [trim=… kept=…] [heartbeat=…] [election=…]
+   * [pipelines=true] [seed=…]
+   */
   nodes: addNodes,
   tick,
   elapse,
   campaign,
+  timeout,
+  nominate,
   wait({ cluster }, { plain }) {
     cluster.wait(idsOf(cluster, plain));
   },
@@ -142,10 +179,16 @@ const verbs: Readonly<Record<string, (scene: Scene, words: Words) => void>> = {
       cluster.stabilize(idsOf(cluster, plain));
     }
   },
+  /** propose 1 a b [term=…] [bytes=…]: node 1 is proposed two commands, each padded to this size. */
   propose({ cluster }, { plain, named }) {
     const [id = '', ...texts] = plain;
     const inTerm = named.get('term');
-    cluster.propose(asId(id), texts, inTerm === undefined ? undefined : Number(inTerm));
+    cluster.propose(
+      asId(id),
+      texts,
+      inTerm === undefined ? undefined : Number(inTerm),
+      Number(named.get('bytes') ?? 0),
+    );
   },
   write({ cluster }, { plain, named }) {
     for (const id of idsOf(cluster, plain)) cluster.write(id, Number(named.get('count') ?? Number.POSITIVE_INFINITY));
@@ -187,9 +230,17 @@ const verbs: Readonly<Record<string, (scene: Scene, words: Words) => void>> = {
     cluster.stabilize(idsOf(cluster, plain));
   },
   /** Runs a command and prints none of its output. */
-  quietly(scene, { plain, named }) {
-    const options = [...named].map(([key, value]) => `${key}=${value}`);
-    scene.cluster.outputOf(() => runCommand(scene, [...plain, ...options].join(' ')));
+  quietly(scene, words) {
+    scene.cluster.outputOf(() => runCommand(scene, innerCommand(words)));
+  },
+  /** Runs a command that may fail, and prints the error. A node whose chart has thrown stops. */
+  try(scene, words) {
+    try {
+      runCommand(scene, innerCommand(words));
+    } catch (error) {
+      scene.cluster.print(`  error: ${error instanceof Error ? error.message : String(error)}`);
+      scene.cluster.crashFailed();
+    }
   },
   crash({ cluster }, { plain }) {
     for (const id of plain) cluster.crash(asId(id));
@@ -203,6 +254,11 @@ const verbs: Readonly<Record<string, (scene: Scene, words: Words) => void>> = {
       cluster.start(asId(id));
       cluster.print(statusWords(cluster.node(asId(id))));
     }
+  },
+  /** The node crashes and restarts at once. */
+  reboot(scene, { plain: [id = ''] }) {
+    runCommand(scene, `crash ${id}`);
+    runCommand(scene, `restart ${id}`);
   },
   status({ cluster }, { plain }) {
     for (const id of idsOf(cluster, plain)) cluster.print(statusWords(cluster.node(id)));

@@ -14,7 +14,20 @@ import type {
 /** `3/t2` is index 3 in term 2. */
 export const mark = ({ index, term }: LogPosition): string => `${index}/t${term}`;
 
-export const textOf = (data: Uint8Array): string => new TextDecoder().decode(data);
+const decoder = new TextDecoder();
+
+/** A command's text, without the zeros that pad a large one. */
+export function textOf(data: Uint8Array): string {
+  const end = data.indexOf(0);
+  return decoder.decode(end < 0 ? data : data.subarray(0, end));
+}
+
+export function dataOf(text: string, bytes_min: number): Uint8Array {
+  const encoded = new TextEncoder().encode(text);
+  const data = new Uint8Array(Math.max(encoded.length, bytes_min));
+  data.set(encoded);
+  return data;
+}
 
 export function entryWords(entry: Entry): string {
   if (entry.kind === 'empty') return `${mark(entry)} empty`;

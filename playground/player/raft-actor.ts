@@ -1,11 +1,12 @@
 /** Runs raft charts and passes on their effects. Each chart is provided once, since that is slow. */
-import { createActor, StateMachine, type Actor } from 'xstate';
+import { createActor, StateMachine, type Actor, type SnapshotFrom } from 'xstate';
 import type { Effect } from '../../common/raft-types.js';
 import { guardName, raftCauses } from '../../machines/chart-labels.js';
 import type { RaftInput } from '../../machines/raft/context.js';
 import { raftChart } from '../../machines/raft/raft.machine.js';
 
 export type RaftMachine = typeof raftChart;
+export type RaftSnapshot = SnapshotFrom<RaftMachine>;
 
 const listeners = new WeakMap<object, (effect: Effect) => void>();
 const ready = ({ self }: { self: object }, { effects }: { readonly effects: readonly Effect[] }): void => {
@@ -24,16 +25,28 @@ export function machineOf(config: object, moreActions: Record<string, () => void
   return machine;
 }
 
-/** Not started yet; `failed` receives the error that stops it. */
+const resumable = new WeakMap<RaftMachine, RaftMachine>();
+
+/** The same chart, which takes a live snapshot as it is. XState would revive it, and visit each byte of its log. */
+function resuming(machine: RaftMachine): RaftMachine {
+  const restoreSnapshot = { value: (snapshot: RaftSnapshot) => snapshot };
+  const chart = resumable.get(machine) ?? (Object.create(machine, { restoreSnapshot }) as RaftMachine);
+  resumable.set(machine, chart);
+  return chart;
+}
+
+/** Not started yet; `failed` receives the error that stops it. With a `snapshot`, it continues from there. */
 export function playRaft(
   machine: RaftMachine,
   input: RaftInput,
   onEffect: (effect: Effect) => void,
   failed: (error: Error) => void,
+  snapshot?: RaftSnapshot,
 ): Actor<RaftMachine> {
   const played = provided.get(machine) ?? machine.provide({ actions: { ready } });
   provided.set(machine, played);
-  const actor = createActor(played, { input });
+  const actor =
+    snapshot === undefined ? createActor(played, { input }) : createActor(resuming(played), { input, snapshot });
   listeners.set(actor, onEffect);
   actor.subscribe({ error: (reason) => failed(reason instanceof Error ? reason : new Error(String(reason))) });
   return actor;

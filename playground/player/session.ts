@@ -44,9 +44,10 @@ export class Session {
     lost: (envelope) => this.lost.push(envelope),
     stepped: () => this.stepped(),
   };
-  private readonly scene: Scene = { machine: raftChart, cluster: new Cluster(raftChart), observer: this.observer };
+  private readonly scene: Scene;
 
-  constructor(blocks: readonly Block[]) {
+  constructor(blocks: readonly Block[], machine = raftChart) {
+    this.scene = { machine, cluster: new Cluster(machine), observer: this.observer };
     let narration = '';
     let unshown: string[] = [];
     for (const { comment, commands } of blocks) {
