@@ -32,7 +32,7 @@ const file_max_ms = 15 * 60_000;
 const stop_max_ms = 10_000;
 
 /** These only compute. In a whole run they get a low priority: they use the idle time and delay no heartbeat. */
-const computesOnly = /^(simulation|machines|scenarios)\//;
+const computesOnly = /^(simulation|machines|model-check|scenarios)\//;
 /** These count elections under load, which other tests' load would cause. They run last, one at a time. */
 const runsAlone = /^process\/sites\//;
 /** Long files start first, so that the run does not end with one of them alone. */

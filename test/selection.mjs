@@ -16,6 +16,7 @@ const standard = [
   'deploy/files.',
   'inspector/',
   'machines/',
+  'model-check/',
   'playground/session.',
   'process/chaos/checks/',
   'process/chaos/schedule.',

@@ -1,4 +1,4 @@
-/** All that a reader can load: the guide's lessons, two new clusters, and the scenarios of the tests. */
+/** All that a reader can load: the guide's lessons, two new clusters, the tests' scenarios and counterexamples. */
 import guide from '../../docs/raft-step-by-step.md?raw';
 import type { ScriptName } from '../course/address.js';
 import { lessonsOf, parseLessonScript } from '../course/lessons.js';
@@ -9,11 +9,14 @@ const lessonFiles = import.meta.glob<string>('../course/scripts/*.txt', {
   import: 'default',
   eager: true,
 });
-const scenarioFiles = import.meta.glob<string>('../../test/scenarios/*/*.txt', {
-  query: '?raw',
-  import: 'default',
-  eager: true,
-});
+const scenarioFiles = import.meta.glob<string>(
+  ['../../test/scenarios/*/*.txt', '../../test-artefacts/counterexamples/*.txt'],
+  {
+    query: '?raw',
+    import: 'default',
+    eager: true,
+  },
+);
 
 const newCluster = (size: number): string =>
   `# This cluster is yours. Play lets it run. Select a member to send it a write, stop it or cut it off.
@@ -25,7 +28,9 @@ export const lessons = lessonsOf(guide);
 export const scenarios: ReadonlyMap<string, string> = new Map([
   ['new/three-members', newCluster(3)],
   ['new/five-members', newCluster(5)],
-  ...Object.entries(scenarioFiles).map(([path, text]) => [path.replace(/^.*\/scenarios\/|\.txt$/g, ''), text] as const),
+  ...Object.entries(scenarioFiles).map(
+    ([path, text]) => [path.replace(/^.*\/(scenarios|test-artefacts)\/|\.txt$/g, ''), text] as const,
+  ),
 ]);
 
 export const firstLesson: ScriptName = { kind: 'lesson', name: 'election' };

@@ -83,7 +83,8 @@ describe('the playground', { skip }, () => {
     // With reduced motion, the picture does not show the step before while messages arrive.
     assert.equal(await page.locator('.node[data-role="preCandidate"]').count(), 1);
     await page.locator('.statechart [data-state="raft.preCandidate"][data-active="true"]').waitFor();
-    assert.equal(await page.locator('option:not([hidden])').count(), scenarioNames().length + 2);
+    const options = page.locator('option:not([hidden])', { hasNotText: 'counterexamples/' });
+    assert.equal(await options.count(), scenarioNames().length + 2);
     await page.getByRole('slider').press('End');
     await page.locator('[data-state="raft.leader.serving"][data-active="true"]').waitFor();
 
