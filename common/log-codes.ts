@@ -13,6 +13,8 @@ export type LogCode =
   | 'name-claimed'
   | 'leader-lost'
   | 'member-silent'
+  /** Logged by the member itself. */
+  | 'member-behind'
   | 'peer-unreachable'
   | 'peer-refused'
   | 'nats-unreachable'

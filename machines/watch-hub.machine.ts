@@ -8,6 +8,8 @@ import { notProvided } from '../common/base/invariant.js';
 type WatchHubEvent =
   /** Raft's status has changed. */
   | { readonly type: 'reportStatus'; readonly isJoining: boolean; readonly isLearner: boolean }
+  /** This member has fallen behind the others, or is back. */
+  | { readonly type: 'lagChanged'; readonly isBehind: boolean }
   /** The node is shutting down. */
   | { readonly type: 'drain' };
 
@@ -16,11 +18,21 @@ const reports =
   ({ event }: { readonly event: WatchHubEvent }): boolean =>
     event.type === 'reportStatus' && event.isJoining === wanted.isJoining && event.isLearner === wanted.isLearner;
 
+const stopsVoting = {
+  reportStatus: [
+    { guard: 'isLearner', target: 'learner' },
+    { guard: 'joinsAsVoter', target: 'joining.asVoter' },
+    { guard: 'joinsAsLearner', target: 'joining.asLearner' },
+  ],
+} as const;
+
 export const watchHubMachine = setup({
   // In a state with the tag `learner`, the streams that are already open take no new watchers either.
   types: { events: {} as WatchHubEvent, tags: {} as 'learner' },
-  actions: { endStreams: () => notProvided('endStreams') },
+  actions: { endStreams: () => notProvided('endStreams'), sendAway: () => notProvided('sendAway') },
   guards: {
+    isBehind: ({ event }) => event.type === 'lagChanged' && event.isBehind,
+    isBack: ({ event }) => event.type === 'lagChanged' && !event.isBehind,
     isVoter: reports({ isJoining: false, isLearner: false }),
     isLearner: reports({ isJoining: false, isLearner: true }),
     joinsAsVoter: reports({ isJoining: true, isLearner: false }),
@@ -33,13 +45,15 @@ export const watchHubMachine = setup({
     serving: {
       description: 'Clients can open streams. Each applied write is sent to the watchers of its keys.',
       on: {
-        reportStatus: [
-          { guard: 'isLearner', target: 'learner' },
-          { guard: 'joinsAsVoter', target: 'joining.asVoter' },
-          { guard: 'joinsAsLearner', target: 'joining.asLearner' },
-        ],
+        ...stopsVoting,
+        lagChanged: { guard: 'isBehind', target: 'behind' },
         drain: 'draining',
       },
+    },
+    behind: {
+      description: 'This member makes no progress while others do. It has ended its streams, and rejects new ones.',
+      entry: 'sendAway',
+      on: { ...stopsVoting, lagChanged: { guard: 'isBack', target: 'serving' }, drain: 'draining' },
     },
     joining: {
       description: 'This member is still joining the cluster, so it rejects new streams.',

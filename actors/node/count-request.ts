@@ -17,7 +17,14 @@ const HOUSEKEEPING: ReadonlySet<Operation> = new Set([
   'auth.renew',
 ]);
 /** After these errors the request goes to another member, which counts it. */
-const PASSED_ON = ['NotLeader', 'NoLeader', 'LeaderChanged', 'CatchingUp', 'NotSupportedForLearner'] as const;
+const PASSED_ON = [
+  'NotLeader',
+  'NoLeader',
+  'LeaderChanged',
+  'CatchingUp',
+  'MemberBehind',
+  'NotSupportedForLearner',
+] as const;
 
 export function countRequest(traffic: TrafficCounter, pending: PendingRequest, answer: Answer): void {
   const { request } = pending;

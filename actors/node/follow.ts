@@ -11,6 +11,7 @@ import type { Clock } from '../../common/base/clock.js';
 import type { Position } from '../../common/operations/timeline.js';
 import type { Answer, PendingRequest, Request } from '../../transport/ports/client-api.js';
 import { post, type System } from '../shared/messages/dispatch.js';
+import { statusNow } from '../shared/views/status.js';
 import type { FollowRequest, FollowResult } from '../requests/reads/follow-page.js';
 
 const LONG_WAIT_MS = 10_000;
@@ -104,6 +105,7 @@ class MemberSteps implements FollowSteps {
   #send(request: Request, type: Admit): Promise<Answer> {
     return new Promise((resolve, reject) => {
       if (this.system.get('requests') === undefined) throw errorOf('NoLeader');
+      if (statusNow(this.system)?.isBehind() === true) throw errorOf('MemberBehind');
       const answer = (given: Answer): void => (given.ok ? resolve(given) : reject(given.error));
       post(this.system, 'requests', { type, requests: [{ ...this.pending, request, answer }] });
     });

@@ -38,6 +38,7 @@ export function peerHandlers(
     membership: (from, message) => toPeers({ type: 'membership', from, message }),
     wrongKey: (of, from) => toPeers({ type: 'wrongKey', of, from }),
     addresses: (from, reports, wall_ms) => toPeers({ type: 'addresses', from, reports, wall_ms }),
+    progress: (from, report) => toPeers({ type: 'progress', from, report }),
     dropped: (reason, from) => toPeers({ type: 'dropped', reason, from }),
     hash: (from, report) => postIfOpen(system, 'hashCheck', { type: 'hashed', from, report }),
     backupReport: (from, report) => postIfOpen(system, 'backupSchedule', { type: 'reported', from, report }),

@@ -1,7 +1,8 @@
 /**
  * The actor that sends Raft's messages to the other members, and handles what arrives from them beside Raft's own work.
  * Its parts delay commit notices (commit-notices.ts), detect a dead leader early (leader-probe.ts), gossip URLs
- * (client-urls.ts), and record the members' health (observer.ts).
+ * (client-urls.ts), record the members' health (observer.ts), and notice that this member is behind
+ * (progress-reports.ts).
  */
 import { unreachable } from '../../common/base/invariant.js';
 import type { ClusterId, Configuration, EffectOf, Member, MemberId } from '../../common/raft-types.js';
@@ -21,13 +22,14 @@ import type { NodePorts, NodeSettings } from '../shared/ports.js';
 import type { PeersView } from '../shared/views/peers.js';
 import { withView } from '../shared/views/with-view.js';
 import { Observer } from './observer.js';
+import { ProgressReports } from './progress-reports.js';
 import { findMember } from '../../common/api/members.js';
 import { offerSummary } from '../shared/views/summaries.js';
 import type { BriefSummary } from '../../common/api/actor-summaries.js';
 import { sizeText } from '../../common/text/amounts.js';
 
 export interface PeersInput {
-  readonly ports: Pick<NodePorts, 'peers' | 'log' | 'identity' | 'secrets' | 'clock' | 'logger'>;
+  readonly ports: Pick<NodePorts, 'peers' | 'log' | 'kv' | 'identity' | 'secrets' | 'clock' | 'logger'>;
   readonly services: Pick<NodeServices, 'time' | 'nats'>;
   readonly settings: NodeSettings;
   readonly self: Self;
@@ -44,6 +46,7 @@ function openPeers(input: PeersInput, system: System) {
     hadLeader: false,
     clientUrls: new ClientUrls({ ...input, time: services.time }),
     observer: new Observer(input, system),
+    progress: new ProgressReports(input, system),
     notices: new CommitNotices(ports.clock, (envelopes) => ports.peers.send(envelopes)),
     waitingReports: new WaitingReports(self.member.id, ports.clock),
     leaderProbe: new LeaderProbe(ports.clock, ports.peers, settings, (event) => post(system, 'raft', event)),
@@ -112,6 +115,7 @@ function statusChanged(state: PeersState, status: EffectOf<'reportStatus'>): voi
   state.waitingReports.statusChanged(status);
   state.leaderProbe.statusChanged(status);
   state.observer.statusChanged(status);
+  state.progress.statusChanged(status);
   if (configuration !== state.configuration) state.ports.peers.join(state.cluster, configuration);
   state.ports.peers.lead(status.role === 'leader' ? status.term : null);
   state.configuration = configuration;
@@ -125,6 +129,7 @@ function tick(state: PeersState, now_ms: number): void {
   state.services.nats.tick();
   state.clientUrls.tick(now_ms);
   state.leaderProbe.tick(now_ms);
+  state.progress.tick();
   const isProbeDue = state.ticks % state.settings.heartbeat_ticks === 0;
   state.ticks++;
   if (!isProbeDue) return;
@@ -140,6 +145,7 @@ function received(state: PeersState, event: PeerEvent): void {
     case 'heard':
       observer.received(event.message);
       leaderProbe.received(event.message);
+      state.progress.received(event.message);
       if (reportsWatching(event.message)) state.notices.markWatching(event.message.from);
       return;
     case 'noResponders':
@@ -157,6 +163,8 @@ function received(state: PeersState, event: PeerEvent): void {
       return post(system, 'members', { type: 'wrongKey' });
     case 'addresses':
       return state.clientUrls.receive(event.from, event.reports, event.wall_ms);
+    case 'progress':
+      return state.progress.receive(event.from, event.report);
     case 'dropped':
       return frameDropped(state, event.reason, event.from);
     default:

@@ -12,6 +12,7 @@ export class MemberStatus {
   #serving: Term | null = null;
   #servingFrom = 0;
   #draining = false;
+  #behind = false;
   /** Ticks without a leader. Negative while the count has yet to begin. */
   #leaderless_ticks = 0;
 
@@ -62,6 +63,11 @@ export class MemberStatus {
     return this.#draining;
   }
 
+  /** The member applies nothing while others are ahead, or has only just recovered from that (peers/lag.ts). */
+  get behind(): boolean {
+    return this.#behind;
+  }
+
   /** Records Raft's report. Returns true if it names a new leader. */
   update(report: EffectOf<'reportStatus'>): boolean {
     const leaderBefore = this.leader;
@@ -88,6 +94,10 @@ export class MemberStatus {
 
   startDraining(): void {
     this.#draining = true;
+  }
+
+  lagChanged(isBehind: boolean): void {
+    this.#behind = isBehind;
   }
 
   /** No election can happen over a silent connection, so the count of leaderless ticks restarts when it is back. */

@@ -8,6 +8,7 @@
  *
  * auth/ and limits/ have what admission checks, and status/ has the member's reports about itself.
  */
+import { errorOf } from '../../common/api/errors.js';
 import { unreachable } from '../../common/base/invariant.js';
 import type { EffectOf, Term } from '../../common/raft-types.js';
 import type { RequestsMessage } from '../shared/messages/requests.js';
@@ -77,6 +78,8 @@ function handle(parts: Parts, message: RequestsMessage): void {
       return statusChanged(parts, message);
     case 'linkChanged':
       return status.linkChanged(message.isSilent);
+    case 'lagChanged':
+      return lagChanged(parts, message.isBehind);
     case 'tick':
       return tick(parts, message.now_ms);
     case 'drain':
@@ -109,11 +112,21 @@ function statusChanged({ context, status, transfers }: Parts, report: EffectOf<'
   const { ports, owner } = context;
   const hasNewLeader = status.update(report);
   if (hasNewLeader) ports.vitals.counts.leader_changes++;
-  const isReady = status.leader !== null && !status.joining;
-  if (isReady) owner.leaderKnown();
+  if (status.leader !== null && !status.joining) owner.leaderKnown();
   transfers.statusChanged();
-  // A learner serves only requests that name it.
-  ports.clientApi.noteLeader(isReady && status.role !== 'learner' && !status.draining);
+  updateQueueGroup(context);
+}
+
+function lagChanged({ context, status, reads }: Parts, isBehind: boolean): void {
+  status.lagChanged(isBehind);
+  updateQueueGroup(context);
+  if (isBehind) reads.rejectAwaitingState(errorOf('MemberBehind'));
+}
+
+/** A learner, or a member that is behind, serves only requests that name it. */
+function updateQueueGroup({ ports, status }: Parts['context']): void {
+  const isVoter = !status.joining && status.role !== 'learner';
+  ports.clientApi.noteLeader(isVoter && status.leader !== null && !status.draining && !status.behind);
 }
 
 function startDraining({ context, status, admission }: Parts): void {

@@ -12,6 +12,7 @@ export function statusViewOf(parts: Parts): StatusView {
   const { context, status, reader, reads, writes, writeLimits, logFormat, timeline } = parts;
   return {
     isLearner: () => status.role === 'learner' && !status.joining,
+    isBehind: () => status.behind,
     isAwaited: (index) => writes.awaits(index),
     knowsPermissions: () => {
       // Auth cannot be enabled without a peer key.
@@ -30,7 +31,7 @@ function routingOf({ cluster, system, status }: Context): NodeStatus | null {
   const commit = raftNow(system)?.context.hardState.commitIndex;
   if (commit === undefined) return null;
   const isVoter = role !== 'learner' && role !== 'removed' && !joining && !draining;
-  const isReady = isVoter && leader !== null && !isFetchingState(system);
+  const isReady = isVoter && leader !== null && !status.behind && !isFetchingState(system);
   return { cluster, term, commit, isReady, isLeader: serving !== null && !draining };
 }
 

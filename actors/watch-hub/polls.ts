@@ -81,7 +81,12 @@ export class Polls {
   tick(now_ms: number, hasLeader: boolean): void {
     if (hasLeader) this.#leaderSeen_ms = now_ms;
     if (now_ms - this.#leaderSeen_ms < LEADERLESS_MS_MAX || this.#waiting.size === 0) return;
-    if (this.#backlog.isEmpty) this.#backlog.add(this.#rejectAll(errorOf('NoLeader')), []);
+    if (this.#backlog.isEmpty) this.sendAway(errorOf('NoLeader'));
+  }
+
+  /** Rejects the waiting polls, a few in each turn of the event loop. */
+  sendAway(error: QuorateError): void {
+    this.#backlog.add(this.#rejectAll(error), []);
   }
 
   close(): void {

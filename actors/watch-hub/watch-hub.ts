@@ -64,7 +64,8 @@ class WatchHub {
     private readonly system: System,
     start: StartChart<Chart>,
   ) {
-    this.chart = start(watchHubMachine.provide({ actions: { endStreams: () => this.#endStreams() } }));
+    const actions = { endStreams: () => this.#endStreams(), sendAway: () => this.#sendAway() };
+    this.chart = start(watchHubMachine.provide({ actions }));
     this.#parts = buildParts(input, system, () => this.chart.snapshot.hasTag('learner'));
     this.#ticked_ms = input.ports.clock.now_ms();
     offerSummary(system, 'watchHub', () => hubSummary(this.#parts));
@@ -114,6 +115,7 @@ class WatchHub {
         return catchUp.startReads();
       case 'reportStatus':
         return this.#updateStatus(message);
+      case 'lagChanged':
       case 'drain':
         return this.chart.send(message);
       case 'tick':
@@ -148,6 +150,7 @@ class WatchHub {
     const { snapshot } = this.chart;
     const { ports, self } = this.input;
     if (snapshot.matches('draining')) return errorOf('Stopped');
+    if (snapshot.matches('behind')) return errorOf('MemberBehind');
     const isNew = snapshot.matches('joining') || !ports.kv.hasAdmitted(self.member.id);
     if (isNew || isFetchingState(this.system)) return errorOf('CatchingUp');
     return snapshot.matches('learner') ? errorOf('NotSupportedForLearner') : null;
@@ -199,10 +202,20 @@ class WatchHub {
   }
 
   #endStreams(): void {
-    const { polls, sessions, status } = this.#parts;
-    polls.close();
+    this.#parts.polls.close();
+    this.#endSessions('the member is shutting down');
+  }
+
+  #sendAway(): void {
+    this.#parts.polls.sendAway(errorOf('MemberBehind'));
+    this.#endSessions('the member is behind the others');
+  }
+
+  /** Clients of every version resume at another member. */
+  #endSessions(reason: string): void {
+    const { sessions, status } = this.#parts;
     for (const session of [...sessions.all()]) {
-      session.sendControl(status.header(), { heartbeat: null, ended: 'the member is shutting down' });
+      session.sendControl(status.header(), { heartbeat: null, ended: reason });
       sessions.end(session);
     }
   }

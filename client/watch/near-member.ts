@@ -1,6 +1,7 @@
 /**
  * Moves a watch stream to a nearer member. A stream may be at a far one because the distances were not measured yet
- * when it opened, or because the near one was down. It also leaves a member that lags behind the others.
+ * when it opened, or because the near one was down. It also leaves a near member that lags: a member ends its streams
+ * only if it makes no progress at all, and one of 0.5.0 or earlier never does.
  *
  * A member's *distance* is its round-trip time, which discovery measures (connection/members/). To move, the stream
  * drops its link, and the next opening chooses a member as usual. Its watchers notice only a move that fails.

@@ -126,6 +126,7 @@ export const errors = {
   /* Quorate's own. */
   RequestExpired: { code: 'Aborted', message: 'quorate: request expired: its outcome is no longer remembered' },
   CatchingUp: { code: 'Unavailable', message: 'quorate: this member is still joining the cluster' },
+  MemberBehind: { code: 'Unavailable', message: 'quorate: this member is behind the others; try another member' },
   NameContested: { code: 'Aborted', message: 'quorate: two clusters serve under this name; stop one of them' },
   RequestIdReused: { code: 'InvalidArgument', message: 'quorate: request id was used for another request' },
   AnswerTooLarge: { code: 'ResourceExhausted', message: 'quorate: the answer is too large for one message; use limit' },

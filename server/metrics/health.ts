@@ -71,6 +71,7 @@ export function createHealth(node: CheckedNode, settings: NodeSettings, readines
       non_learner: async () => (node.stats()?.status.is_learner === true ? 'this member is a learner' : null),
       nats_connected: () => withoutNats(node),
       not_draining: async () => (node.stats()?.draining === true ? 'this member is draining' : null),
+      not_behind: async () => (node.stats()?.behind === true ? isBehind : null),
       ...readiness,
     },
   };
@@ -132,6 +133,7 @@ async function withoutNats(node: CheckedNode): Promise<string | null> {
 }
 
 const notInCluster = 'this member is not in its cluster';
+const isBehind = 'this member is behind the others';
 
 function noteCheck(rows: readonly CheckCount[], type: HealthKind, name: string, ok: boolean): void {
   const row = rows.find((each) => each.type === type && each.name === name);
@@ -167,7 +169,10 @@ async function wrongOverall(
 function reader(node: CheckedNode, { election_ticks, tick_ms }: NodeSettings): Reader {
   const timeout_ms = 5_000 + 2 * election_ticks * tick_ms;
   return async (serializable) => {
-    if (node.stats()?.rebuilding === true) return 'this member is rebuilding or fetching its state';
+    const stats = node.stats();
+    if (stats?.rebuilding === true) return 'this member is rebuilding or fetching its state';
+    // The read would only wait for its timeout.
+    if (stats?.behind === true && !serializable) return isBehind;
     const answer = await within(
       timeout_ms + 1_000,
       send(node, { op: 'kv.range', body: probe(serializable) }, timeout_ms),

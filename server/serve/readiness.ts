@@ -5,7 +5,7 @@ import type { Answer } from '../../transport/ports/client-api.js';
 import { pause, within } from '../process/clock.js';
 import { MEMBER } from '../../common/api/principal.js';
 
-type Node = Pick<RunningNode, 'serving' | 'request' | 'isLearner'>;
+type Node = Pick<RunningNode, 'serving' | 'request' | 'isLearner' | 'stats'>;
 
 const BETWEEN_MS = 20;
 
@@ -20,7 +20,10 @@ export async function untilCaughtUp(
     [...ports.peers.meters.links, ...ports.clientApi.meters.links].every((link) => link.connected);
   // A read that takes longer shows only that the node has reached what was committed long ago.
   const isReady = async (): Promise<boolean> =>
-    isConnected() && !(await ports.host?.etcdApiTrouble?.()) && hasCaughtUp(node, 2 * election_ticks * tick_ms);
+    isConnected() &&
+    node.stats()?.behind !== true &&
+    !(await ports.host?.etcdApiTrouble?.()) &&
+    hasCaughtUp(node, 2 * election_ticks * tick_ms);
   while (!(await isReady())) await pause(BETWEEN_MS);
 }
 

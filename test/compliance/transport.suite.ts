@@ -16,7 +16,13 @@ import {
   term,
   type Round,
 } from '../../common/raft-types.js';
-import type { BootstrapMessage, ClientAddresses, PeerHandlers, PeerTransport } from '../../transport/ports/peers.js';
+import type {
+  BootstrapMessage,
+  ClientAddresses,
+  PeerHandlers,
+  PeerTransport,
+  ProgressReport,
+} from '../../transport/ports/peers.js';
 
 /** One implementation: transports that can reach each other. */
 export interface TransportWorld {
@@ -62,6 +68,7 @@ export function listener(pieces: PeerHandlers['piece'] = async () => null) {
   const hashes: { from: MemberId; told: StateHash }[] = [];
   const backups: { from: MemberId; report: BackupReport }[] = [];
   const addresses: { from: MemberId; known: readonly ClientAddresses[]; wall_ms: number | undefined }[] = [];
+  const progress: { from: MemberId; report: ProgressReport }[] = [];
   const dropped: string[] = [];
   const refused: string[] = [];
   const links: string[] = [];
@@ -81,6 +88,7 @@ export function listener(pieces: PeerHandlers['piece'] = async () => null) {
     hash: (from, told) => note(hashes, { from, told }),
     backupReport: (from, report) => note(backups, { from, report }),
     addresses: (from, known, wall_ms) => note(addresses, { from, known, wall_ms }),
+    progress: (from, report) => note(progress, { from, report }),
     piece: pieces,
     link: (link, state) => note(links, `${link} ${state}`),
     dropped: (reason) => note(dropped, reason),
@@ -91,7 +99,7 @@ export function listener(pieces: PeerHandlers['piece'] = async () => null) {
       waiting.push({ ready, resolve });
       look();
     });
-  return { messages, bootstraps, backups, hashes, addresses, dropped, refused, links, handlers, until };
+  return { messages, bootstraps, backups, hashes, addresses, progress, dropped, refused, links, handlers, until };
 }
 
 export function transportSuite(name: string, begin: () => Promise<TransportWorld>): void {
@@ -265,6 +273,10 @@ export function transportSuite(name: string, begin: () => Promise<TransportWorld
       await received.until(() => received.addresses.length > 1);
       const sent = [undefined, 2 ** 41].map((wall_ms) => ({ from: alice.id, known, wall_ms }));
       assert.deepEqual(received.addresses, sent);
+      const progress = { applied_index: 2 ** 40, is_stuck: true, takes_watchers: false };
+      a.sendProgress([bob.id], progress);
+      await received.until(() => received.progress.length > 0);
+      assert.deepEqual([received.progress, received.addresses], [[{ from: alice.id, report: progress }], sent]);
       for (const compact_revision of [-1, 7]) {
         const told = { revision: 9, compact_revision, hash: 2 ** 32 - 1 };
         a.sendHash([bob.id], told);

@@ -107,7 +107,7 @@ describe('/livez and /readyz', () => {
     assert.equal(
       (await get('/readyz?verbose')).body,
       '[+]data_corruption ok\n[+]serializable_read ok\n[+]linearizable_read ok\n[+]non_learner ok\n' +
-        '[+]nats_connected ok\n[+]not_draining ok\nok\n',
+        '[+]nats_connected ok\n[+]not_draining ok\n[+]not_behind ok\nok\n',
     );
     assert.equal((await get('/livez/serializable_read')).body, 'ok\n');
   });

@@ -6,13 +6,14 @@ import { BACKUP_PHASES, type BackupReport, type StateHash } from '../../common/o
 import { type Lineage, PREDECESSORS_MAX, type RestoredState } from '../../common/lineage.js';
 import { limits } from '../../common/limits.js';
 import type { ClusterId, Epoch, MemberId } from '../../common/raft-types.js';
-import type { BootstrapMessage, ClientAddresses } from '../ports/peers.js';
+import type { BootstrapMessage, ClientAddresses, ProgressReport } from '../ports/peers.js';
 import { MalformedError, type Value } from '../../common/decoding/msgpack-decode.js';
 import { CATCH_UP_PHASES, type CatchUp, type MembershipMessage } from '../../common/api/members.js';
 
 export interface Gossip {
   readonly known: readonly ClientAddresses[];
   readonly wall_ms?: number;
+  readonly progress?: ProgressReport;
 }
 
 export interface PullRequest {
@@ -173,8 +174,21 @@ export const addressesBody = (known: readonly ClientAddresses[], wall_ms?: numbe
 });
 
 export function readAddresses(value: Value): Gossip {
-  const { known, wall_ms } = mapOf(value);
-  return { known: readKnown(known), ...(wall_ms !== undefined && { wall_ms: countOf(wall_ms) }) };
+  const { known, wall_ms, progress } = mapOf(value);
+  return {
+    known: readKnown(known),
+    ...(wall_ms !== undefined && { wall_ms: countOf(wall_ms) }),
+    ...(progress !== undefined && { progress: readProgress(progress) }),
+  };
+}
+
+function readProgress(value: Value): ProgressReport {
+  const body = mapOf(value);
+  return {
+    applied_index: countOf(body['applied_index']),
+    is_stuck: body['is_stuck'] === true,
+    takes_watchers: body['takes_watchers'] === true,
+  };
 }
 
 const readKnown = (value: Value | undefined): readonly ClientAddresses[] =>

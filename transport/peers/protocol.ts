@@ -24,6 +24,7 @@ import type {
   PeerHandlers,
   PeerMeters,
   PeerTransport,
+  ProgressReport,
   Self,
 } from '../ports/peers.js';
 import { checkName, type JoinRoute } from '../subjects.js';
@@ -149,6 +150,11 @@ export abstract class PeerProtocol implements PeerTransport {
     this.sendValue(to, 'addresses', 'addresses', addressesBody(known, wall_ms));
   }
 
+  /** Travels as gossip without URLs: that needs no further NATS permission, and earlier versions accept it. */
+  sendProgress(to: readonly MemberId[], progress: ProgressReport): void {
+    this.sendValue(to, 'addresses', 'addresses', { known: [], progress });
+  }
+
   sendHash(to: readonly MemberId[], { revision, compact_revision, hash, auth }: StateHash): void {
     this.sendValue(to, 'hashes', 'hash', { revision, compact_revision, hash, ...(auth && { auth: { ...auth } }) });
   }
@@ -206,6 +212,7 @@ export abstract class PeerProtocol implements PeerTransport {
         if (opened.id === self.member.id) return;
         return handlers.membership?.({ id: opened.id, name: opened.name }, opened.message);
       case 'addresses':
+        if (opened.progress !== undefined) return handlers.progress?.(opened.from, opened.progress);
         return handlers.addresses(opened.from, opened.known, opened.wall_ms);
       case 'hash':
         return handlers.hash(opened.from, opened.hash);

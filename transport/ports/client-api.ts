@@ -202,7 +202,7 @@ export interface ClientApi {
   findServing(): Promise<ServingMember | null>;
   /** Opens the member's own endpoints. Throws if a cluster with another id uses the same name. */
   serve(cluster: ClusterId): Promise<void>;
-  /** Joins or leaves the queue group of the members that know a leader. */
+  /** Joins or leaves the queue group of the members that know a leader and are not behind. */
   noteLeader(hasLeader: boolean): void;
   /** Serves the `leaderless` subject while the member has had no leader for longer than an election takes. */
   missLeader(missed: boolean): void;

@@ -7,7 +7,7 @@ export interface NodeStatus {
   readonly cluster: ClusterId;
   readonly term: Term;
   readonly commit: Index;
-  /** It is a voter, knows a leader, and has a state to serve from. */
+  /** It is a voter, knows a leader, has a state to serve from, and is not behind the others. */
   readonly isReady: boolean;
   /** It accepts writes. */
   readonly isLeader: boolean;

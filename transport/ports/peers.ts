@@ -44,6 +44,14 @@ export type BootstrapMessage =
 
 export type { ClientAddresses };
 
+/** How far a voter has got, as it tells the other voters. */
+export interface ProgressReport {
+  readonly applied_index: number;
+  /** It cannot apply what is committed. */
+  readonly is_stuck: boolean;
+  readonly takes_watchers: boolean;
+}
+
 /** A message to another member. */
 export interface Outgoing {
   readonly to: MemberId;
@@ -60,6 +68,7 @@ export interface PeerHandlers {
   wrongKey?(of: 'request' | 'answer', from?: string): void;
   /** `wall_ms` is the sender's wall clock. Earlier versions do not send it. */
   addresses(from: MemberId, known: readonly ClientAddresses[], wall_ms?: number): void;
+  progress?(from: MemberId, report: ProgressReport): void;
   /** Another member reports the hash of its state. */
   hash(from: MemberId, report: StateHash): void;
   backupReport?(from: MemberId, report: BackupReport): void;
@@ -139,6 +148,8 @@ export interface PeerTransport {
   epochOf(member: MemberId): Epoch;
   /** Sends all client URLs that this member knows. Members of earlier versions neither receive nor send them. */
   sendClientUrls(to: readonly MemberId[], known: readonly ClientAddresses[], wall_ms?: number): void;
+  /** Members of 0.5.0 and earlier ignore it, and send none. */
+  sendProgress(to: readonly MemberId[], report: ProgressReport): void;
   /** Sends the hash of this member's state. Members of earlier versions do not receive it. */
   sendHash(to: readonly MemberId[], report: StateHash): void;
   /** Sends the state of this member's backup schedule. Members of earlier versions do not receive it. */

@@ -119,6 +119,11 @@ export class PendingReads {
     for (const read of reads) this.#serveOrKeep(read);
   }
 
+  /** Fails the reads that wait for a state that has stopped advancing, so that their callers go elsewhere. */
+  rejectAwaitingState(error: QuorateError): void {
+    for (const read of this.#awaitingState.splice(0)) reject(read, error);
+  }
+
   expire(now_ms: number): void {
     this.#awaitingState = withoutExpired(this.#awaitingState, now_ms);
     for (const [id, round] of this.#awaitingIndex) {

@@ -38,6 +38,7 @@ export function nodeStatsOf(node: Context & UsageSources, applied: Index, propos
     leases: kv.leases.size,
     proposals_pending,
     draining: status.draining,
+    behind: status.behind,
     rebuilding: applied < node.committed || isFetchingState(system),
     partners: partnersOf(status, self.member.id),
     backup: scheduledBackupNow(system),

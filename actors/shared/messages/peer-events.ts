@@ -1,7 +1,7 @@
 /** What the peer transport has received, as messages. `PeerHandlers` describes their fields. */
 import type { ClientAddresses, MembershipMessage } from '../../../common/api/members.js';
 import type { Member, MemberId, PeerMessage } from '../../../common/raft-types.js';
-import type { BootstrapMessage } from '../../../transport/ports/peers.js';
+import type { BootstrapMessage, ProgressReport } from '../../../transport/ports/peers.js';
 
 export type PeerEvent =
   /** A message for Raft, which gets it next. */
@@ -16,4 +16,5 @@ export type PeerEvent =
       readonly reports: readonly ClientAddresses[];
       readonly wall_ms: number | undefined;
     }
+  | { readonly type: 'progress'; readonly from: MemberId; readonly report: ProgressReport }
   | { readonly type: 'dropped'; readonly reason: string; readonly from: string | undefined };

@@ -52,6 +52,8 @@ export type WatchHubMessage =
   | { readonly type: 'failed'; readonly error: unknown }
   /** Asks for the open watchers, for `maintenance.traffic`. */
   | { readonly type: 'sample'; answer(watchers: WatcherSample): void }
+  /** This member has fallen behind the others, or is back. */
+  | { readonly type: 'lagChanged'; readonly isBehind: boolean }
   | { readonly type: 'drain' }
   | EffectOf<'reportStatus'>
   | Tick;

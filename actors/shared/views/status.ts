@@ -21,6 +21,8 @@ export interface NodeStats extends WatchStats {
   readonly proposals_pending: number;
   /** The node rejects new requests and finishes those it has. */
   readonly draining: boolean;
+  /** It is behind the others, and sends watchers to them. */
+  readonly behind: boolean;
   /** It fetches its state from another member, or has not applied again what it had before it started. */
   readonly rebuilding: boolean;
   /** The members it expects messages from: all others while it leads, otherwise its leader. */
@@ -35,6 +37,8 @@ export interface NodeStats extends WatchStats {
 export interface StatusView {
   /** This member is a learner until a command promotes it. */
   isLearner(): boolean;
+  /** This member is behind the others, and sends watchers to them. */
+  isBehind(): boolean;
   /** Whether a write at this member waits for the result of that entry. */
   readonly isAwaited: (index: Index) => boolean;
   /** False while the state is so incomplete that it may show auth as off although it is on. */

@@ -40,14 +40,15 @@ function withoutRoutine(all: readonly Placed[]): readonly Placed[] {
   return rest.every((placed) => steps_of_read.test(contentOf(placed).type ?? '')) ? [] : rest;
 }
 
-/** Ticks cause `waiting` and the gossip of `addresses`. Health checks cause the last four. */
-const routine_types = /^(heartbeat|xstate\.|link\.|(tick|waiting|addresses|times|sample|report|waitingLeases)$)/;
+/** Ticks cause `waiting` and the gossip of `addresses` and `progress`. Health checks cause the last four. */
+const routine_types =
+  /^(heartbeat|xstate\.|link\.|(tick|waiting|addresses|progress|times|sample|report|waitingLeases)$)/;
 
 function isRoutine({ type = '', id, messages, requests, request }: Content): boolean {
   if (type === 'send' && messages) return messages.every(({ message }) => isRoutine(message ?? {}));
   if (type === 'arrived' && requests) return requests.every((each) => isHealthCheck(each.request ?? {}));
-  // With this id, a follower reminds the leader each second that it has watchers.
-  if (type.startsWith('readIndex')) return id === 0;
+  // With these ids, a follower says each second that it has watchers, or asks an older leader for its commit index.
+  if (type.startsWith('readIndex')) return id === 0 || id === 2 ** 32;
   // A client acknowledges each heartbeat of its watch stream.
   if (type === 'received') return request?.type === 'acknowledge';
   return routine_types.test(type);

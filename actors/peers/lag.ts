@@ -1,0 +1,111 @@
+/**
+ * Decides whether this member is *behind*: alive, but applying nothing while another member is ahead of it. Such a
+ * member sends its watchers to the others, and fails `/readyz`.
+ *
+ * Only the applied index counts, so the cause does not matter: a hung log, a hung flush, a snapshot, or entries that
+ * do not arrive. A slow member that still advances is not behind. Nor is one whose peers are stuck too, because its
+ * watchers would gain nothing by moving.
+ *
+ * A member that is behind returns once it has kept up for a while. That time doubles with each relapse, so a disk that
+ * works now and then does not move the watchers back and forth.
+ */
+import type { Logger } from '../shared/ports.js';
+
+/** A member is behind once it has applied nothing for so long, while another was ahead. */
+const STALL_MS = 3_000;
+/** A member keeps up while it reaches the others' index within this time. */
+const KEEP_UP_MS = 2_000;
+/** How long it must keep up before it returns. */
+const PROBATION_FIRST_MS = 3_000;
+const PROBATION_MAX_MS = 60_000;
+/** After this long without a relapse, the probation starts over. */
+const PROBATION_RESET_MS = 600_000;
+/** It returns without having caught up if no member was worth moving to for so long. This outlasts an election. */
+const ALONE_MS = 5_000;
+
+/** The other voters that have a leader and are not stuck. */
+export interface Others {
+  /** The highest index that one of them has applied. */
+  readonly applied_index: number;
+  /** Whether one of them takes watchers. */
+  readonly takeWatchers: boolean;
+}
+
+export class Lag {
+  #isBehind = false;
+  #applied = 0;
+  /** When this member last applied an entry, or had no member ahead of it. */
+  #advanced_ms = 0;
+  /** An index that another member has applied and this one has not, and since when. */
+  #awaited: { readonly index: number; readonly since_ms: number } | null = null;
+  /** Since when it has reached each such index in time. Null while it is late. */
+  #keepsUp_ms: number | null = null;
+  /** When there last were `Others`. */
+  #othersSeen_ms = 0;
+  #probation_ms = 0;
+  #changed_ms = -Infinity;
+
+  constructor(
+    private readonly logger: Logger,
+    private readonly onChange: (isBehind: boolean) => void,
+  ) {}
+
+  get isBehind(): boolean {
+    return this.#isBehind;
+  }
+
+  /** Called at each tick. */
+  check(now_ms: number, applied: number, others: Others | null): void {
+    const isAnyAhead = others !== null && others.applied_index > applied;
+    if (applied !== this.#applied || !isAnyAhead) this.#advanced_ms = now_ms;
+    this.#applied = applied;
+    if (others !== null) this.#othersSeen_ms = now_ms;
+
+    if (this.#isBehind) this.#considerReturn(now_ms, others);
+    else if (isAnyAhead && now_ms - this.#advanced_ms >= STALL_MS) this.#fallBehind(now_ms, others.applied_index);
+  }
+
+  #fallBehind(now_ms: number, others_index: number): void {
+    const isRelapse = now_ms - this.#changed_ms < PROBATION_RESET_MS;
+    this.#probation_ms = isRelapse ? Math.min(PROBATION_MAX_MS, 2 * this.#probation_ms) : PROBATION_FIRST_MS;
+    this.#awaited = { index: others_index, since_ms: this.#advanced_ms };
+    this.#keepsUp_ms = null;
+    this.logger.warn('this member is behind and makes no progress: sending its watchers to other members', {
+      code: 'member-behind',
+      applied_index: this.#applied,
+      cluster_index: others_index,
+    });
+    this.#change(now_ms, true);
+  }
+
+  #considerReturn(now_ms: number, others: Others | null): void {
+    if (others === null) {
+      if (now_ms - this.#othersSeen_ms >= ALONE_MS) this.#return(now_ms, 'no other member is making progress');
+      return;
+    }
+    const awaited = this.#awaited;
+    if (awaited !== null && now_ms - awaited.since_ms > KEEP_UP_MS) this.#keepsUp_ms = null;
+    if (awaited !== null && this.#applied < awaited.index) return;
+
+    const isLevel = this.#applied >= others.applied_index;
+    const wasInTime = awaited !== null && now_ms - awaited.since_ms <= KEEP_UP_MS;
+    this.#awaited = isLevel ? null : { index: others.applied_index, since_ms: now_ms };
+    if (!isLevel && !wasInTime) return;
+    this.#keepsUp_ms ??= now_ms;
+    // The probation must not leave the watchers without any member.
+    const hasPassed = now_ms - this.#keepsUp_ms >= this.#probation_ms || !others.takeWatchers;
+    if (hasPassed) this.#return(now_ms, 'this member has caught up');
+  }
+
+  #return(now_ms: number, reason: string): void {
+    const fields = { applied_index: this.#applied, lasted_ms: now_ms - this.#changed_ms };
+    this.logger.info(`${reason}: accepting watchers again`, fields);
+    this.#change(now_ms, false);
+  }
+
+  #change(now_ms: number, isBehind: boolean): void {
+    this.#isBehind = isBehind;
+    this.#changed_ms = now_ms;
+    this.onChange(isBehind);
+  }
+}

@@ -1,0 +1,159 @@
+/**
+ * Each voter tells the others once a second how far it has applied the log, and lag.ts compares that with this member.
+ * Raft's own messages cannot show it: a heartbeat's commit index stops at what its receiver has acknowledged.
+ *
+ * Members of 0.5.0 and earlier send no reports, so they are taken to have applied what they know to be committed. A
+ * follower asks such a leader for its commit index, and a leader knows how much such a follower has stored.
+ */
+import { hasVoter, isJoining } from '../../common/api/members.js';
+import type { EffectOf, MemberId, PeerMessage, ReadId } from '../../common/raft-types.js';
+import type { RaftContext } from '../../machines/raft/context.js';
+import type { ProgressReport } from '../../transport/ports/peers.js';
+import { post, type System } from '../shared/messages/dispatch.js';
+import type { NodePorts, NodeSettings } from '../shared/ports.js';
+import { isFetchingState, isResponsive, raftNow } from '../shared/views/raft.js';
+import { statusNow } from '../shared/views/status.js';
+import { Lag, type Others } from './lag.js';
+
+const INTERVAL_MS = 1_000;
+/** A report counts for so long, so one may be lost. */
+const VALID_MS = 2_500;
+/** A member reports that it is stuck once committed entries have waited so long without any being applied. */
+const STUCK_MS = 1_000;
+/** [safety] No read has this id (requests/reads/pending-reads.ts), so Raft ignores the response. */
+const COMMIT_QUERY = (2 ** 32) as ReadId;
+
+interface Input {
+  readonly ports: Pick<NodePorts, 'peers' | 'logger'> & { readonly kv: Pick<NodePorts['kv'], 'applied'> };
+  readonly settings: Pick<NodeSettings, 'tick_ms'>;
+  readonly self: { readonly member: { readonly id: MemberId } };
+}
+
+interface Received extends ProgressReport {
+  readonly from: MemberId;
+  readonly at_ms: number;
+}
+
+export class ProgressReports {
+  readonly #self: MemberId;
+  readonly #lag: Lag;
+  /** The last report of each other voter. */
+  readonly #reports = new Map<MemberId, Received>();
+  /** Stands in for the report of a leader that sends none. */
+  #leaderCommit: Received | null = null;
+  #status: EffectOf<'reportStatus'> | null = null;
+  /** Counts ticks, so that a pause of this process neither outdates the reports nor looks like a stall. */
+  #now_ms = 0;
+  #sent_ms = 0;
+  /** When the status last changed. The others get some time to report after that. */
+  #changed_ms = 0;
+  /** The applied index, and when it last rose or had reached the commit index. */
+  #applied = { index: 0, at_ms: 0 };
+
+  constructor(
+    private readonly input: Input,
+    private readonly system: System,
+  ) {
+    this.#self = input.self.member.id;
+    this.#lag = new Lag(input.ports.logger, (isBehind) => {
+      // This comes first, so that NATS does not hand the watchers back to this member.
+      post(system, 'requests', { type: 'lagChanged', isBehind });
+      post(system, 'watchHub', { type: 'lagChanged', isBehind });
+    });
+  }
+
+  statusChanged(status: EffectOf<'reportStatus'>): void {
+    this.#status = status;
+    this.#changed_ms = this.#now_ms;
+    for (const id of this.#reports.keys()) if (!hasVoter(status.configuration, id)) this.#reports.delete(id);
+  }
+
+  receive(from: MemberId, report: ProgressReport): void {
+    this.#reports.set(from, { ...report, from, at_ms: this.#now_ms });
+  }
+
+  received(message: PeerMessage): void {
+    if (message.type !== 'readIndexResponse' || message.id !== COMMIT_QUERY || message.index === null) return;
+    this.#leaderCommit = this.#assumed(message.from, message.index);
+  }
+
+  tick(): void {
+    const { ports, settings } = this.input;
+    this.#now_ms += settings.tick_ms;
+    const status = this.#status;
+    const raft = raftNow(this.system)?.context;
+    if (status === null || raft === undefined) return;
+    const { index } = ports.kv.applied;
+    const isWaiting = index === this.#applied.index && index < raft.hardState.commitIndex;
+    if (!isWaiting) this.#applied = { index, at_ms: this.#now_ms };
+
+    // Any other member takes no watchers anyway.
+    const isVoter = hasVoter(status.configuration, this.#self) && !isJoining(status, this.#self);
+    const working = isVoter ? this.#working(status, raft) : [];
+    this.#lag.check(this.#now_ms, index, summaryOf(working));
+    if (!isVoter || this.#now_ms - this.#sent_ms < INTERVAL_MS) return;
+    this.#sent_ms = this.#now_ms;
+    this.#send(status);
+    if (status.role === 'leader' && this.#lag.isBehind && this.#isStuck) this.#handOver(working);
+  }
+
+  get #isStuck(): boolean {
+    return this.#now_ms - this.#applied.at_ms >= STUCK_MS;
+  }
+
+  /** A leader that applies nothing serves no write and no linearizable read, which a view needs after its move. */
+  #handOver(working: readonly Received[]): void {
+    const successor = working.find(({ takes_watchers }) => takes_watchers);
+    if (successor !== undefined) post(this.system, 'raft', { type: 'transferLeadership', target: successor.from });
+  }
+
+  #send({ configuration, leader, term }: EffectOf<'reportStatus'>): void {
+    const { peers } = this.input.ports;
+    // Clients leave a member that has no leader, so nobody should be sent there.
+    if (leader === null) return;
+    const voters = configuration.voters.filter(({ id, unstarted }) => id !== this.#self && !unstarted);
+    peers.sendProgress(
+      voters.map(({ id }) => id),
+      {
+        applied_index: this.#applied.index,
+        is_stuck: this.#isStuck || isFetchingState(this.system),
+        takes_watchers: statusNow(this.system)?.routing()?.isReady === true,
+      },
+    );
+    if (leader === this.#self || !this.#sendsNoReports(leader)) return;
+    peers.send([{ to: leader, message: { type: 'readIndex', from: this.#self, term, id: COMMIT_QUERY } }]);
+  }
+
+  /** The valid reports of the members that are not stuck. */
+  #working(status: EffectOf<'reportStatus'>, raft: RaftContext): readonly Received[] {
+    const all = [...this.#reports.values(), ...this.#standIns(status, raft)];
+    return all.filter(({ at_ms, is_stuck }) => !is_stuck && this.#now_ms - at_ms < VALID_MS);
+  }
+
+  /** What Raft shows of the members that send no reports. */
+  #standIns({ role, configuration }: EffectOf<'reportStatus'>, raft: RaftContext): readonly Received[] {
+    if (role !== 'leader') return this.#leaderCommit === null ? [] : [this.#leaderCommit];
+    return configuration.voters.flatMap(({ id }) => {
+      const progress = raft.progress.get(id);
+      if (progress === undefined || !this.#sendsNoReports(id) || !isResponsive(raft, progress)) return [];
+      return [this.#assumed(id, Math.min(progress.matchIndex, raft.hardState.commitIndex))];
+    });
+  }
+
+  #sendsNoReports(member: MemberId): boolean {
+    const last_ms = Math.max(this.#changed_ms, this.#reports.get(member)?.at_ms ?? 0);
+    return this.#now_ms - last_ms >= VALID_MS;
+  }
+
+  #assumed(from: MemberId, applied_index: number): Received {
+    return { from, applied_index, is_stuck: false, takes_watchers: true, at_ms: this.#now_ms };
+  }
+}
+
+function summaryOf(working: readonly Received[]): Others | null {
+  if (working.length === 0) return null;
+  return {
+    applied_index: Math.max(...working.map(({ applied_index }) => applied_index)),
+    takeWatchers: working.some(({ takes_watchers }) => takes_watchers),
+  };
+}

@@ -1,0 +1,220 @@
+/** A member that makes no progress sends its watchers to the others, and only such a member does. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { errors } from '../../../common/api/errors.js';
+import type { Member } from '../../../test-kit/testing/member.js';
+import {
+  etcdWatcher,
+  followersAt,
+  plainClient,
+  readiness,
+  type Scene,
+  type Stall,
+  stalledCluster,
+  watchersAt,
+} from './stalled-cluster.js';
+
+const HUNG_MS = 1e9;
+const AWAY = 'this member is behind and makes no progress: sending its watchers to other members';
+const BACK = 'this member has caught up: accepting watchers again';
+
+/** Stalls the member while at least one write is applied elsewhere. Returns the function that ends the stall. */
+type Staller = (scene: Scene, member: Member) => Promise<() => void>;
+
+const hungLog: Staller = async ({ write }, member) => {
+  member.slowDisk(HUNG_MS);
+  await write();
+  return () => member.slowDisk(0);
+};
+
+const noEntries: Staller = async ({ write, stallsOf }, member) => {
+  stallsOf(member).begin('entries');
+  await write();
+  return () => stallsOf(member).end('entries');
+};
+
+/** A leader that applies nothing responds to no write, so the test cannot wait for them. */
+const hungFlush: Staller = async ({ client, cluster, stallsOf }, member) => {
+  stallsOf(member).begin('flush');
+  for (let i = 0; i < 15; i++) {
+    void client.text.put('other', '').catch(() => undefined);
+    await cluster.advance(20);
+  }
+  return () => stallsOf(member).end('flush');
+};
+
+const stuckSnapshot =
+  (stall: Stall): Staller =>
+  async ({ write, stallsOf, until }, member) => {
+    stallsOf(member).begin(stall);
+    stallsOf(member).begin('entries');
+    await write(90, 10);
+    stallsOf(member).end('entries');
+    await until(() => member.node?.stats()?.rebuilding === true, 1_000);
+    return () => stallsOf(member).end(stall);
+  };
+
+type Versions = 'current' | 'released';
+
+const cases: readonly (readonly [string, 'leader' | 'follower', Staller, others: Versions, members?: number])[] = [
+  ['a hung log', 'follower', hungLog, 'current'],
+  ['a hung log', 'leader', hungLog, 'current'],
+  ['a hung flush', 'follower', hungFlush, 'current'],
+  ['a hung flush', 'leader', hungFlush, 'current'],
+  ['a snapshot that does not arrive', 'follower', stuckSnapshot('download'), 'current'],
+  ['a snapshot that cannot be opened', 'follower', stuckSnapshot('switch'), 'current'],
+  ['heartbeats but no entries', 'follower', noEntries, 'current'],
+  ['heartbeats but no entries', 'follower', noEntries, 'released', 5],
+  ['a hung log', 'follower', hungLog, 'released'],
+  ['a hung flush', 'leader', hungFlush, 'released'],
+];
+
+for (const [what, role, stall, others, members = 3] of cases) {
+  test(`a ${role} with ${what} sends every kind of watcher to ${others} members, and comes back`, async (t) => {
+    const scene = await stalledCluster(t, { members });
+    const { cluster, lines, write, behind, until } = scene;
+    const member = cluster.member(role);
+    if (others === 'released') for (const each of cluster.members) if (each !== member) scene.released.add(each.name);
+    const followers = await followersAt(scene, member);
+    await cluster.advance(3_000);
+    const expectAllAt = async (last: string): Promise<void> => {
+      await cluster.advance(1_000);
+      const all = Array.from({ length: Number(last) }, (_, at) => String(at + 1));
+      for (const [name, seen] of followers) {
+        const values = seen().filter((value) => value !== '0');
+        assert.deepEqual(values, name.startsWith('view') ? [last] : all, name);
+      }
+    };
+
+    const heal = await stall(scene, member);
+    await until(() => behind().includes(member.name), 5_000);
+    await until(() => ![member, undefined].includes(cluster.leader()), 2_000);
+    await expectAllAt(await write(2));
+    const asked_ms = cluster.now_ms;
+    assert.match((await readiness(scene, member)).text, /\[-\]not_behind failed: this member is behind the others/);
+    assert.equal(cluster.now_ms, asked_ms, 'no check waits for its timeout');
+    await cluster.advance(10_000);
+    assert.equal(watchersAt(member), 0);
+
+    heal();
+    await until(() => behind().length === 0, 15_000);
+    assert.equal((await readiness(scene, member)).ok, true);
+    // The watcher of its etcd API returns.
+    await until(() => watchersAt(member) > 0, 5_000);
+    await expectAllAt(await write(2));
+    assert.deepEqual(lines, [`${member.name}: ${AWAY}`, `${member.name}: ${BACK}`]);
+  });
+}
+
+test('a member that is behind serves serializable reads by name, and nothing that follows keys', async (t) => {
+  const scene = await stalledCluster(t);
+  const { cluster, run, behind, until } = scene;
+  const member = cluster.member('follower');
+  const { send } = plainClient(scene, 'plain');
+  const at = `member.${member.name}`;
+  const old = await run(send('watch.history', { key: 'config/x', cursor: '' }));
+  await hungLog(scene, member);
+  const ahead = await run(
+    send(`member.${cluster.member('leader').name}.watch.history`, { key: 'config/x', cursor: '' }),
+  );
+  // This request waits for the member to reach its cursor.
+  const waiting = send(`${at}.watch.history`, { key: 'config/x', cursor: ahead.cursor, wait_ms: 50_000 });
+  await until(() => behind().length > 0, 5_000);
+
+  const rejections = [
+    waiting,
+    send(`${at}.watch.history`, { key: 'config/x', cursor: old.cursor }),
+    send(`${at}.watch.create`, { key: 'config/x' }),
+  ];
+  for (const { error } of await run(Promise.all(rejections))) {
+    assert.deepEqual([error?.message, error?.retry], [errors.MemberBehind.message, true]);
+  }
+  const { kvs } = await run(send(`${at}.kv.range`, { key: 'config/x', serializable: true }));
+  assert.equal(kvs[0]?.value, '0');
+  for (let i = 0; i < 6; i++) {
+    assert.equal((await run(send('watch.history', { key: 'config/x', cursor: old.cursor }))).events[0]?.kv.value, '1');
+  }
+
+  const seen = await etcdWatcher(scene, member);
+  await cluster.advance(1_000);
+  await scene.write(1, 100);
+  assert.deepEqual(seen(), ['2']);
+});
+
+test('a disk that works only now and then does not bring its member back each time', async (t) => {
+  const scene = await stalledCluster(t);
+  const member = scene.cluster.member('follower');
+  for (let round = 0; round < 5; round++) {
+    member.slowDisk(HUNG_MS);
+    await scene.write(10, 500);
+    member.slowDisk(0);
+    await scene.write(3, 500);
+  }
+  assert.deepEqual(scene.lines, [`${member.name}: ${AWAY}`]);
+});
+
+test('a member that is behind takes watchers again once no other member makes progress', async (t) => {
+  const scene = await stalledCluster(t);
+  const { cluster, behind, until } = scene;
+  const member = cluster.member('follower');
+  await noEntries(scene, member);
+  await until(() => behind().length > 0, 5_000);
+  for (const other of cluster.members) if (other !== member) other.kill();
+  await until(() => behind().length === 0, 10_000);
+  await etcdWatcher(scene, member);
+  await until(() => watchersAt(member) > 0, 5_000);
+});
+
+const harmless: Record<string, (scene: Scene) => Promise<void>> = {
+  'a disk hangs, but nothing is written': async ({ cluster }) => {
+    cluster.member('follower').slowDisk(HUNG_MS);
+  },
+  'all logs hang': async ({ cluster, writeBlindly }) => {
+    for (const member of cluster.members) member.slowDisk(HUNG_MS);
+    writeBlindly();
+  },
+  'all flushes hang, and the members stop at different entries': async (scene) => {
+    const { cluster, stallsOf, write, writeBlindly } = scene;
+    stallsOf(cluster.member('follower')).begin('flush');
+    await write(5, 100);
+    for (const member of cluster.members) stallsOf(member).begin('flush');
+    for (let i = 0; i < 30; i++) {
+      writeBlindly();
+      await cluster.advance(20);
+    }
+    assert.ok(new Set(cluster.members.map((member) => member.status().revision)).size > 1);
+  },
+  'a member was paused': async ({ cluster, write }) => {
+    const member = cluster.member('follower');
+    member.pause();
+    await write(10, 1_000);
+    member.resume();
+  },
+  'the quorum is lost just after a write that one member missed': async (scene) => {
+    const member = scene.cluster.member('follower');
+    await noEntries(scene, member);
+    await scene.cluster.advance(1_500);
+    for (const other of scene.cluster.members) if (other !== member) other.kill();
+  },
+};
+
+for (const [what, cause] of Object.entries(harmless)) {
+  test(`nobody is sent away if ${what}`, async (t) => {
+    const scene = await stalledCluster(t);
+    await cause(scene);
+    await scene.cluster.advance(15_000);
+    assert.deepEqual(scene.lines, []);
+  });
+}
+
+test('nobody is sent away if all disks are slow, and one is slower still', async (t) => {
+  const { cluster, writeBlindly, lines } = await stalledCluster(t, { hasSmallLimits: false });
+  const slowest = cluster.member('follower');
+  for (const member of cluster.members) member.slowDisk(member === slowest ? 1_000 : 150);
+  for (let i = 0; i < 150; i++) {
+    writeBlindly();
+    await cluster.advance(200);
+  }
+  assert.ok(slowest.status().revision < cluster.member('leader').status().revision);
+  assert.deepEqual(lines, []);
+});
