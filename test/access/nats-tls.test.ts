@@ -96,6 +96,26 @@ test('a server that greets only after it was taken for one that waits is dialled
   await assert.rejects(dial(t, await slowAtFirst(plain.port), ca), /TLS is configured here, but the server has none/);
 });
 
+test('[safety] plain bytes behind the greeting do not count as received over TLS', async (t) => {
+  const { port } = await start(t, 'authorization { token: "secret" }');
+  const info = {
+    server_id: 'front',
+    version: '2.10.0',
+    proto: 1,
+    headers: true,
+    max_payload: 1024,
+    tls_required: true,
+  };
+  const greeting = (plain: string) => (socket: Socket) => {
+    socket.write(`INFO ${JSON.stringify(info)}\r\n${plain}`);
+    return handshakeFirst(socket);
+  };
+  const refusal = /authoriz|login|credentials/i;
+  await assert.rejects(dial(t, await inFront(t, port, greeting('')), ca), refusal);
+  // A PONG is how a server accepts a login.
+  await assert.rejects(dial(t, await inFront(t, port, greeting('PONG\r\n')), ca), refusal);
+});
+
 test('where only the server asks for TLS, its certificate must have the dialled address too', async (t) => {
   const [right, wrong] = await Promise.all([start(t, tlsLines(forAddress)), start(t, tlsLines(forName))]);
   assert.equal(await objection(right.url), '');

@@ -18,7 +18,7 @@ import { start } from '../limits/limited-cluster.js';
 import type { Response } from '../loops/plain-client.js';
 
 /** `entries`: appends do not arrive. `download`, `switch`: the two halves of installing a snapshot. */
-export type Stall = 'flush' | 'entries' | 'download' | 'switch';
+export type Stall = 'apply' | 'flush' | 'entries' | 'download' | 'switch';
 
 const KEY = 'config/x';
 const ignore = (): void => undefined;
@@ -59,6 +59,7 @@ function stallablePorts({ kv, peers }: NodePorts, stalls: Stalls, isReleased: ()
   });
   return {
     kv: replace(kv, {
+      apply: (...entries) => stalls.after('apply', () => kv.apply(...entries)),
       flush: () => stalls.after('flush', () => kv.flush()),
       switchTo: (directory) => stalls.after('switch', () => kv.switchTo(directory)),
     }),
@@ -87,7 +88,7 @@ export async function stalledCluster(t: TestContext, { members = 3, hasSmallLimi
       members,
       settings: hasSmallLimits ? { log_entries_before_trim: 8, log_entries_kept: 2 } : {},
       morePorts: (ports, name) => {
-        const own = new Stalls();
+        const own = stalls.get(name) ?? new Stalls();
         stalls.set(name, own);
         return stallablePorts(ports, own, () => released.has(name));
       },
