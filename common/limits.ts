@@ -53,6 +53,21 @@ export const limits = {
   /** What applying a write reads for its answer. Recorded outcomes depend on it. */
   write_read_bytes_max: 256 * MiB,
 
+  /* overload */
+  /** The time in each turn of the event loop for requests that have just arrived, and again for those that wait. */
+  client_slice_ms: 24,
+  /** The time in each turn for reading clients' messages from NATS. */
+  client_reading_ms: 48,
+  /** What the request queue takes from clients that have requests in it. From the others it takes as much again. */
+  queued_requests_max: 262_144,
+  queued_bytes_max: 96 * MiB,
+  /** Clients' writes that a leader has proposed and not applied. The longer a round takes, the more it allows. */
+  writes_in_flight_min: 1_024,
+  /** The same for a member, a gateway or a replica that forwards writes. */
+  writes_forwarded_min: 512,
+  writes_in_flight_max: 4_096,
+  write_bytes_in_flight_max: 8 * MiB,
+
   /* answers */
   /** Keys and values that one read may bring together. */
   read_bytes_max: 128 * MiB,
@@ -251,6 +266,7 @@ invariant(
   'the state writes before it is full',
   limits,
 );
+invariant(limits.writes_in_flight_max < limits.apply_lag_entries_max, 'writes wait before any is rejected', limits);
 invariant(limits.bytes_per_append_max <= limits.bytes_in_flight_max, 'one append fits the window', limits);
 invariant(limits.answer_bytes_max <= limits.answers_unsent_bytes_max, 'one answer can be sent', limits);
 invariant(

@@ -20,6 +20,7 @@ export type LogCode =
   | 'nats-unreachable'
   | 'nats-refused'
   | 'nats-slow-consumer'
+  | 'overloaded'
   | 'disk-slow'
   | 'quota-full'
   | 'memory-low'

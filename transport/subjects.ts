@@ -35,6 +35,9 @@ const servedBy = (server: 'leader' | 'member' | 'named'): readonly Operation[] =
   declarations.filter((each) => each.servedBy === server).map(({ name }) => name);
 
 export const OPERATIONS: readonly Operation[] = [...servedBy('leader'), ...servedBy('member'), ...servedBy('named')];
+const OPERATION_SET: ReadonlySet<unknown> = new Set(OPERATIONS);
+
+export const isOperation = (name: unknown): name is Operation => OPERATION_SET.has(name);
 
 /** Only the leader serves these on the cluster's subjects; see nats/client-api.ts for reads. */
 export const LEADER_ENDPOINTS: readonly Endpoint[] = [...servedBy('leader'), 'batch'];

@@ -20,7 +20,7 @@ import { counted, percent } from '../../common/text/amounts.js';
 import { durationText } from '../../common/text/durations.js';
 
 export interface CompactorInput {
-  readonly ports: Pick<NodePorts, 'kv' | 'clock' | 'logger' | 'vitals' | 'limits'>;
+  readonly ports: Pick<NodePorts, 'kv' | 'clientApi' | 'clock' | 'logger' | 'vitals' | 'limits'>;
   readonly settings: NodeSettings;
 }
 

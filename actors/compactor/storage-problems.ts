@@ -8,7 +8,7 @@ const CHECK_EVERY_MS = 1_000;
 
 /** Returns the function to call at each tick. */
 export function logStorageProblems(
-  ports: Pick<NodePorts, 'kv' | 'limits' | 'logger' | 'vitals'>,
+  ports: Pick<NodePorts, 'kv' | 'clientApi' | 'limits' | 'logger' | 'vitals'>,
   { quota_bytes, election_ticks, tick_ms }: NodeSettings,
 ): (now_ms: number) => void {
   const { logger } = ports;
@@ -38,7 +38,8 @@ export function logStorageProblems(
     checked_ms = now_ms;
     const vitals = ports.vitals.read();
     const { log_sync_p50_ms, log_sync_under_way_ms, store_write_p50_ms, store_write_under_way_ms } = vitals;
-    const isSlow = diskTrouble(vitals, election_ticks * tick_ms) !== null;
+    const { wasBusy } = ports.clientApi.queue.status;
+    const isSlow = diskTrouble(vitals, election_ticks * tick_ms, wasBusy) !== null;
     disk(now_ms, isSlow, { log_sync_p50_ms, log_sync_under_way_ms, store_write_p50_ms, store_write_under_way_ms });
     const db_size_in_use = quotaUsed(ports);
     quota(now_ms, fillsQuota(db_size_in_use, quota_bytes), { db_size_in_use, quota_bytes });

@@ -24,7 +24,7 @@ export interface KeyRead {
 }
 
 /** One of the reads and writes that make up a caller's request. */
-type Step = Pick<PendingRequest, 'principal' | 'request' | 'timeout_ms' | 'id'>;
+type Step = Pick<PendingRequest, 'principal' | 'request' | 'timeout_ms' | 'id' | 'origin' | 'caller_timeout_ms'>;
 
 const CLIENT_ID_BYTES = 16;
 
@@ -65,10 +65,11 @@ export class LocalClient {
 
   /**
    * Like `perform`, but counts against the caller's rates. It is for the writes of hold.ts and register.ts. Their own
-   * requests count against no rate, because a rejected renewal would end its lease.
+   * requests count against no rate, and go first in the request queue, because a rejected renewal would end its lease.
    */
   performWithinRates(caller: PendingRequest, request: Request): Promise<Succeeded> {
-    return this.#send(stepOf(caller, request), 'admitWithinRates').then(succeeded);
+    const { origin, caller_timeout_ms } = caller;
+    return this.#send({ ...stepOf(caller, request), origin, caller_timeout_ms }, 'admitWithinRates').then(succeeded);
   }
 
   async transact(caller: PendingRequest, body: TxnRequest, id?: RequestId): Promise<Transacted> {

@@ -12,6 +12,7 @@ export function ownNodeOf(system: System, ports: NodePorts, services: NodeServic
   const handlers = clientHandlers(system, ports, services);
   return {
     status: () => statusNow(system)?.routing() ?? null,
+    queue: () => clientApi.queue,
     request: (pending) => {
       const began_ms = clock.now_ms();
       const answer: typeof pending.answer = (given) => {

@@ -1,6 +1,10 @@
 /** Builds the parts of the requests actor. Each keeps its own state, and is given only the parts that it calls. */
 import { failIn, type System } from '../shared/messages/dispatch.js';
+import { limits } from '../../common/limits.js';
+import { WriteWindow } from '../../common/overload/write-window.js';
+import { overloadWarning } from '../shared/logging/overload-warning.js';
 import { Admission } from './admission/admission.js';
+import { WriteGate } from './admission/write-gate.js';
 import { Checks } from './admission/checks.js';
 import { Permissions } from './auth/permissions.js';
 import { openAuthLog } from './auth/auth-log.js';
@@ -39,6 +43,8 @@ export function createParts({ applied, ...input }: RequestsInput, system: System
   const proposer = new Proposer(context, { writes, logFormat, permissions, responder, authLog });
 
   const checks = new Checks(context, { permissions, logFormat, writeLimits, reads });
+  const window = new WriteWindow(limits.writes_in_flight_min);
+  const writeGate = new WriteGate(context, { writes, window, responder });
   return {
     context,
     status,
@@ -51,9 +57,20 @@ export function createParts({ applied, ...input }: RequestsInput, system: System
     logFormat,
     timeline,
     proposer,
-    admission: new Admission(context, { checks, permissions, proposer, writes, reads, transfers, responder }),
-    rounds: new Rounds(context, writes, reads, timeline),
+    writeGate,
+    admission: new Admission(context, {
+      writeGate,
+      checks,
+      permissions,
+      proposer,
+      writes,
+      reads,
+      transfers,
+      responder,
+    }),
+    rounds: new Rounds(context, writes, reads, timeline, window),
     drain: new Drain(context),
+    logOverload: overloadWarning(ports.logger, ports.clientApi.queue),
     isHeartbeatTick: onceIn(settings.heartbeat_ticks),
   };
 }

@@ -26,12 +26,14 @@ function start(parts: Parts): void {
   offerSummary(parts.context.system, 'requests', () => summaryOf(parts));
 }
 
-function summaryOf({ status, writes, reads, admission }: Parts): BriefSummary {
+function summaryOf({ context, status, writes, reads, admission }: Parts): BriefSummary {
+  const { isOverloaded, waiting, shed } = context.ports.clientApi.queue.status;
   const serving = status.serving === null ? 'serving reads' : 'serving';
+  const state = isOverloaded ? 'overloaded' : serving;
   return {
-    state: status.draining ? 'draining' : serving,
-    queued: admission.waiting,
-    facts: { 'pending writes': writes.size, 'pending reads': reads.size },
+    state: status.draining ? 'draining' : state,
+    queued: admission.waiting + waiting,
+    facts: { 'pending writes': writes.size, 'pending reads': reads.size, 'in the queue': waiting, 'shed so far': shed },
   };
 }
 
@@ -43,6 +45,9 @@ function handle(parts: Parts, message: RequestsMessage): void {
       return rounds.schedule();
     case 'admit':
       admission.admit(message.requests);
+      return rounds.schedule();
+    case 'dequeued':
+      message.admit();
       return rounds.schedule();
     case 'checkRates':
       admission.checkRates();
@@ -62,6 +67,7 @@ function handle(parts: Parts, message: RequestsMessage): void {
       rounds.writesApplied(message.index);
       writes.applied(message.entries);
       reads.advanceTo(message.index);
+      parts.context.ports.clientApi.queue.resume();
       return rounds.schedule();
     case 'answerRead':
       rounds.readIndexReceived(message.id);
@@ -138,7 +144,10 @@ function startDraining({ context, status, admission }: Parts): void {
 function tick(parts: Parts, now_ms: number): void {
   const { context, status } = parts;
   const { ports, services } = context;
-  if (parts.isHeartbeatTick()) ports.clientApi.probe();
+  if (parts.isHeartbeatTick()) {
+    ports.clientApi.probe();
+    parts.logOverload(now_ms);
+  }
   const missesLeader = status.countLeaderlessTick();
   ports.clientApi.missLeader(missesLeader && !status.draining);
   parts.timeline.proposeIfDue();
@@ -150,11 +159,13 @@ function tick(parts: Parts, now_ms: number): void {
   services.logs.failed.tick();
   parts.authLog.tick();
   services.rates.tick(now_ms);
-  if (status.draining) parts.drain.tick(parts.admission.waiting);
+  if (status.draining) parts.drain.tick(parts.admission.waiting + ports.clientApi.queue.size);
 }
 
-function close({ context, rounds, admission }: Parts): void {
+function close({ context, rounds, admission, reads, writeGate }: Parts): void {
   rounds.cancelTimers();
+  writeGate.close();
+  reads.close();
   admission.close();
   context.owner.steppedDown();
 }

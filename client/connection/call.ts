@@ -34,6 +34,8 @@ export interface RequestOptions extends CallOptions {
   readonly origin?: Origin | undefined;
   /** [safety] A write that is passed on keeps the id that its first client gave it, so a retry is applied once. */
   readonly passedId?: RequestId | undefined;
+  /** Called when a member reports that it holds the call back, as for a rate limit. */
+  readonly onHeld?: (() => void) | undefined;
 }
 
 export type Succeeded = Extract<Answer, { readonly ok: true }>;
@@ -86,7 +88,7 @@ export class Call {
 
   readonly #owner: Owner;
   /** Null once settled, so that the result can be collected. */
-  #caller: Pick<Submission, 'succeed' | 'fail'> | null;
+  #caller: Submission | null;
   #unhook: (() => void) | undefined;
   #destination: Destination;
   #deadline_ms: number;
@@ -225,6 +227,7 @@ export class Call {
   held(until_ms: number): void {
     this.progressed(until_ms);
     this.#leaveWindow();
+    this.#caller?.options?.onHeld?.();
   }
 
   noteError(error: Error): void {
@@ -268,7 +271,7 @@ export class Call {
   }
 
   /** Returns the caller, or null if the call was settled before. */
-  #settle(): Pick<Submission, 'succeed' | 'fail'> | null {
+  #settle(): Submission | null {
     const caller = this.#caller;
     if (caller === null) return null;
     this.#caller = null;

@@ -185,9 +185,16 @@ export const detailedError = (name: ErrorName, detail: string): QuorateError =>
 export const isError = (error: unknown, name: ErrorName): boolean =>
   error instanceof QuorateError && error.message === errors[name].message;
 
-/** A rule of the limits file has refused the request. Unlike the plain error, clients do not retry it. */
+/** A limit or an overload has refused the request. Unlike the plain error, clients do not retry it. */
 export const isOverRate = (error: unknown): boolean =>
   error instanceof QuorateError && error.message.startsWith(`${errors.RequestTooManyRequests.message}; `);
+
+const OVERLOAD = `${errors.RequestTooManyRequests.message}; this member is overloaded, so retry after a pause`;
+
+/** It begins like the refusal by a limit. No released client repeats such a call by itself, behind its later ones. */
+export const overloadError = (): QuorateError => stacklessError('ResourceExhausted', OVERLOAD, false);
+
+export const isOverload = (error: unknown): boolean => error instanceof QuorateError && error.message === OVERLOAD;
 
 /** A rule of the limits file allows none of it, so waiting does not help. */
 const isForbiddenByRule = (error: unknown): boolean =>

@@ -42,6 +42,7 @@ export const authOperations = [
     servedBy: 'member',
     route: 'local',
     effect: 'read',
+    urgent: true,
     needs: 'user',
   }),
   operation('auth.status', {

@@ -58,6 +58,7 @@ export const leaseOperations = [
     servedBy: 'leader',
     route: 'leaderRead',
     effect: 'idempotent',
+    urgent: true,
     needs: mayWriteLeases,
     batched: true,
   }),

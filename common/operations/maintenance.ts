@@ -35,6 +35,19 @@ const natsServer = field.optionalMap('NATS server', {
   round_trip_ms: field.number,
 });
 
+const queue = field.optionalMap('request queue', {
+  /** More requests arrive than it can serve, so it rejects some. */
+  overloaded: field.flag,
+  /** Requests have had to wait for long in the last minute. */
+  was_busy: field.flag,
+  /** The requests that wait, their clients, and the wait of the oldest. They are up to a second old. */
+  waiting: field.integer,
+  clients: field.integer,
+  delay_ms: field.number,
+  /** The requests that it has rejected since the start. */
+  shed: field.integer,
+});
+
 const peer = field.map('peer', {
   id: field.memberId,
   name: field.text,
@@ -76,6 +89,8 @@ const status = message('status', {
   nats_server: natsServer,
   /** Not in etcd, and from a leader only: the other members that answer it. Empty from 0.4.0 and earlier. */
   peers: field.list(peer),
+  /** Not in etcd: where requests wait under load. Null from 0.5.0 and earlier. */
+  queue,
 });
 
 export const maintenanceOperations = [
@@ -85,6 +100,7 @@ export const maintenanceOperations = [
     servedBy: 'member',
     route: 'local',
     effect: 'read',
+    urgent: true,
     needs: 'nothing',
   }),
   operation('maintenance.report', {
@@ -93,6 +109,7 @@ export const maintenanceOperations = [
     servedBy: 'named',
     route: 'local',
     effect: 'read',
+    urgent: true,
     needs: 'root',
   }),
   operation('maintenance.traffic', {
@@ -101,6 +118,7 @@ export const maintenanceOperations = [
     servedBy: 'named',
     route: 'local',
     effect: 'read',
+    urgent: true,
     needs: 'user',
   }),
   operation('maintenance.hashkv', {
@@ -146,6 +164,7 @@ export const maintenanceOperations = [
     route: 'transfer',
     // A target that already leads answers with success at once.
     effect: 'idempotent',
+    urgent: true,
     needs: 'root',
     grpc: { service: 'Maintenance', method: 'MoveLeader', names: { targetID: 'target' }, header: 'none' },
   }),

@@ -66,9 +66,11 @@ export const longestWriteMs = (vitals: VitalSigns): number =>
   Math.max(vitals.log_sync_under_way_ms, vitals.store_write_under_way_ms);
 
 /** A node's log and `doctor` judge a disk by this one rule. */
-export function diskTrouble(vitals: VitalSigns, election_timeout_ms: number): 'stuck' | 'slow' | null {
+export function diskTrouble(vitals: VitalSigns, election_timeout_ms: number, wasBusy = false): 'stuck' | 'slow' | null {
   if (longestWriteMs(vitals) >= election_timeout_ms) return 'stuck';
-  const usual_ms = Math.max(vitals.log_sync_p50_ms, vitals.store_write_p50_ms / 4) - vitals.event_loop_delay_p50_ms;
+  // A write's end is seen only in the next turn of the event loop, and under load most writes fall into long turns.
+  const late_ms = wasBusy ? 2 * vitals.event_loop_delay_p99_ms : vitals.event_loop_delay_p50_ms;
+  const usual_ms = Math.max(vitals.log_sync_p50_ms, vitals.store_write_p50_ms / 4) - late_ms;
   return usual_ms < SLOW_DISK_MS ? null : 'slow';
 }
 

@@ -40,6 +40,14 @@ groups:
           runbook: docs/troubleshooting.md#leader-changes
           summary: '{{ $labels.instance }} saw {{ $value | humanize }} changes of leader in 15 minutes'
           description: Slow disks, a slow event loop, or connections to NATS that break.
+      - alert: QuorateOverloaded
+        expr: max_over_time(quorate_overloaded{job="quorate"}[1m]) == 1
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          runbook: docs/troubleshooting.md#overloaded
+          summary: '{{ $labels.instance }} is overloaded, and rejects some requests'
+          description: More requests arrive than it can serve. `quoratectl top` shows who sends them.
       - alert: QuorateLogSyncSlow
         expr: >-
           histogram_quantile(0.99, sum by (instance, le) (rate(etcd_disk_wal_fsync_duration_seconds_bucket{job="quorate"}[5m]))) > 0.1

@@ -51,7 +51,24 @@ const nodeRows: Record<keyof typeof limits, LimitDescription> = {
   txn_depth_max: ['the nesting of transactions', 'InvalidArgument'],
   apply_lag_entries_max: ['entries appended and not yet applied', BUSY],
   request_timeout_ms: ['the default timeout of a request', '`etcdserver: request timed out`'],
-  requests_waiting_max: ['unanswered requests', BUSY],
+  client_slice_ms: [
+    'work on new requests in one turn of the event loop, and again on queued ones',
+    'they wait in the [request queue](../overload.md)',
+  ],
+  client_reading_ms: ['reading clients’ messages from NATS in one turn', 'the rest is read in the next turn'],
+  writes_in_flight_min: [
+    'clients’ writes that are proposed and not applied; 25 for each millisecond of a commit, if that is more',
+    'the next wait in the request queue',
+  ],
+  writes_forwarded_min: ['the same for the writes that a member, a gateway or a replica forwards', 'the same'],
+  writes_in_flight_max: ['both of these, at most', 'the same'],
+  write_bytes_in_flight_max: ['the size of those writes', 'the same'],
+  queued_requests_max: [
+    'requests in the request queue, or fewer in a small heap. Twice as many for a client that has none in it',
+    BUSY,
+  ],
+  queued_bytes_max: ['their size, in the same way', BUSY],
+  requests_waiting_max: ['unanswered requests that have left the request queue', BUSY],
   requests_waiting_bytes_max: [
     'the size of the messages with unanswered requests',
     '`etcdserver: too many requests`, for the whole message',

@@ -1,6 +1,7 @@
 /** Implements the etcd API's `ClusterPort`: with the client, and on a node with direct calls to that node. */
 import type { WatchCreate } from '../../common/api/watch-types.js';
 import type { Clock } from '../../common/base/clock.js';
+import { RequestQueue } from '../../common/overload/request-queue.js';
 import type { ClusterPort, Contender } from '../../transport/etcd-api/cluster-port.js';
 import type { ClientLink } from '../../transport/ports/link.js';
 import {
@@ -23,6 +24,7 @@ import {
 } from '../../client/internal.js';
 import type { OwnNode } from '../../transport/ports/own-node.js';
 import { certifiedCallers } from './certified-callers.js';
+import { Forwarding } from './forwarding.js';
 import { contend } from './lock-by-lease.js';
 import { ownCalls } from './own-calls.js';
 import { ownWatches } from './own-watches.js';
@@ -30,6 +32,8 @@ import { permissionsOf } from './permissions.js';
 import { WatchAdapter, type WatchObserver } from './watch-adapter.js';
 
 export interface ClusterClient extends ClusterPort {
+  /** The request queue of a gateway or a replica. A node has its own. */
+  readonly queue: RequestQueue;
   /** Calls back whenever the cluster is replaced by a new one of the same name. */
   onReplaced(listener: () => void): void;
   /** Uses this cluster from now on, without waiting for the previous one to fall silent. */
@@ -61,7 +65,8 @@ export async function openClusterClient(
   if (own === null) return remote;
   const { state } = connection;
   const overNats = certifiedCallers(own.node);
-  const request = ownCalls({ ...own, connection, checkPermission, overNats });
+  const forwarding = new Forwarding(clock, () => own.node.queue?.() ?? remote.queue);
+  const request = ownCalls({ ...own, connection, checkPermission, overNats, forwarding });
   /** A client that runs the steps of a lock in the name of its caller. */
   const clientOf = ({ principal, origin }: Contender): Client => {
     const direct: Connection['request'] = (given, _write, _destination, options, read) =>
@@ -95,6 +100,8 @@ interface ClusterClientOptions {
 export function clusterClientOn(connection: Connection, client: Client, options: ClusterClientOptions): ClusterClient {
   const { streams = createStreamPool(connection), observe, observeWatcher = (watcher) => watcher } = options;
   const { state } = connection;
+  const queue = new RequestQueue(state.clock);
+  const forwarding = new Forwarding(state.clock, () => queue);
   const takeStream = (create: WatchCreate) => streams.take(create, false);
   const clientOf = ({ principal, origin }: Contender): Client => {
     const request: Connection['request'] = (given, write, destination, how, read) =>
@@ -107,11 +114,14 @@ export function clusterClientOn(connection: Connection, client: Client, options:
     };
   };
   return {
+    queue,
     request: async (request, how) => {
       const write = needsRequestId(request);
       const destination = forwardingDestination(request, how.member);
-      const call = { timeoutMs: how.timeout_ms, signal: how.signal, principal: how.principal, origin: how.origin };
-      return connection.request(request, write, destination, { ...call, passedId: how.id }, (answer) => answer);
+      const call = { signal: how.signal, principal: how.principal, origin: how.origin, passedId: how.id };
+      return forwarding.inTurn(request, how, (timeoutMs, onHeld) =>
+        connection.request(request, write, destination, { ...call, timeoutMs, onHeld }, (answer) => answer),
+      );
     },
     hasLostLeader: () =>
       requestLeaderlessStatus(state).then(

@@ -20,6 +20,7 @@ import {
   subjectOf,
   UNTIL_OUTCOME,
 } from '../../client/internal.js';
+import type { Forwarding } from './forwarding.js';
 import type { CheckPermission } from './permissions.js';
 
 /** A read at the node may be waiting for a leader that is gone. It is forwarded after this time. */
@@ -33,6 +34,7 @@ interface Parts {
   readonly connection: Connection;
   readonly node: OwnNode;
   readonly name: string;
+  readonly forwarding: Forwarding;
   readonly checkPermission: CheckPermission;
   /** Converts a caller's principal to one that can be sent over NATS. */
   readonly overNats: (principal: Principal) => Principal;
@@ -97,7 +99,16 @@ async function callLeader(router: Router, call: Call): Promise<Answered> {
   const result = await new Promise<Answer>((answer) => {
     openAtLeader.set(id.number, answer);
     const writeId = needsRequestId(request) ? id : null;
-    node.request({ request, principal, origin, id: writeId, timeout_ms, term: null, answer });
+    node.request({
+      request,
+      principal,
+      origin,
+      id: writeId,
+      timeout_ms,
+      caller_timeout_ms: timeout_ms,
+      term: null,
+      answer,
+    });
   });
   openAtLeader.delete(id.number);
   // [safety] A forwarded retry keeps the id, so the write is applied at most once.
@@ -142,9 +153,20 @@ function requestAtNode(
   wait_ms: number,
 ): Promise<Answer> {
   const { principal, origin } = options;
-  const timeout_ms = Math.min(options.timeout_ms, wait_ms);
+  const caller_timeout_ms = options.timeout_ms;
+  const timeout_ms = Math.min(caller_timeout_ms, wait_ms);
   return new Promise((answer) =>
-    node.request({ request, principal, origin, id: null, timeout_ms, term: null, after_index, answer }),
+    node.request({
+      request,
+      principal,
+      origin,
+      id: null,
+      timeout_ms,
+      caller_timeout_ms,
+      term: null,
+      after_index,
+      answer,
+    }),
   );
 }
 
@@ -169,7 +191,6 @@ function forward(router: Router, call: Call, id?: RequestId): Promise<Answered> 
   const { request, options } = call;
   const destination = forwardingDestination(request, options.member);
   const callOptions = {
-    timeoutMs: Math.max(1, timeLeft(router, call)),
     signal: options.signal,
     principal: router.overNats(options.principal),
     origin: options.origin,
@@ -180,5 +201,17 @@ function forward(router: Router, call: Call, id?: RequestId): Promise<Answered> 
     if (index > router.lastForwarded.index) router.lastForwarded = { index, at_ms: connection.state.clock.now_ms() };
     return answer;
   };
-  return connection.request(request, needsRequestId(request), destination, callOptions, noteIndex, id);
+  const send = (timeoutMs: number, onHeld?: () => void): Promise<Answered> =>
+    connection.request(
+      request,
+      needsRequestId(request),
+      destination,
+      { ...callOptions, timeoutMs, onHeld },
+      noteIndex,
+      id,
+    );
+  const timeout_ms = Math.max(1, timeLeft(router, call));
+  // [safety] A write that the node has tried may be applied, and the queue's errors would deny that.
+  if (id !== undefined || options.untilOutcome) return send(timeout_ms);
+  return router.forwarding.inTurn(request, { origin: options.origin, timeout_ms }, send);
 }

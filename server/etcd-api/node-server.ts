@@ -37,6 +37,7 @@ export async function openNodeEtcdApi(
   let steppedDown = (): void => undefined;
   const own: OwnNode = {
     status: () => node?.own.status() ?? null,
+    queue: () => node?.own.queue?.(),
     request: (pending) => node?.own.request(pending),
     watch: (...opening) => (node as RunningNode).own.watch(...opening),
     vouchFor: (user) => node?.own.vouchFor(user) ?? null,

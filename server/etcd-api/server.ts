@@ -1,6 +1,7 @@
 /** A process's etcd API server: it binds its ports first, connects as a client of the cluster, and closes cleanly. */
 import { once } from 'node:events';
 import { createLogThrottle } from '../../actors/shared/logging/log-throttle.js';
+import { overloadWarning } from '../../actors/shared/logging/overload-warning.js';
 import type { Logger } from '../../actors/shared/ports.js';
 import { openClusterClient } from '../cluster-client/cluster-client.js';
 import type { ClusterClient } from '../cluster-client/cluster-client.js';
@@ -26,6 +27,7 @@ import { keepTlsCurrent, TLS_CHECK_MS, tlsOptions } from '../tls/tls-files.js';
 
 /** The time that open calls get when the server closes; streams never end by themselves. */
 const GRACE_MS = 5_000;
+const OVERLOAD_CHECK_MS = 1_000;
 
 /** Operators search etcd's log for these words. */
 const REJECTED = 'rejected connection on client endpoint';
@@ -70,6 +72,9 @@ export async function openEtcdApi(settings: EtcdApiSettings): Promise<EtcdApi & 
   cluster.onReplaced(() =>
     logger.warn('cluster ID mismatch: switching to the new cluster with this name', { cluster: clusterName }),
   );
+  // A node logs its own overload.
+  const logOverload = overloadWarning(logger, client.queue);
+  if (own === null) every(OVERLOAD_CHECK_MS, () => logOverload(realClock.now_ms()));
   return { ...(await serveEtcdApi(cluster, settings)), link };
 }
 

@@ -2,6 +2,7 @@
 import { collectDefaultMetrics, type Metric as PromMetric, Registry } from 'prom-client';
 import { lagMetrics, resetLags } from './event-loop-lag.js';
 import { grpcMetrics } from './grpc-metrics.js';
+import { queueMetrics } from './queue-metrics.js';
 import { networkMetrics } from './network-metrics.js';
 import type { Metric, View } from './metric.js';
 import { serverMetrics } from './server-metrics.js';
@@ -13,6 +14,7 @@ import { limitMetrics } from './limit-metrics.js';
 export const allMetrics: readonly Metric[] = [
   ...serverMetrics,
   ...storeMetrics,
+  ...queueMetrics,
   ...grpcMetrics,
   ...networkMetrics,
   ...backupMetrics,

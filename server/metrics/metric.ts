@@ -3,6 +3,7 @@ import type { NodeStats } from '../../actors/shared/views/status.js';
 import type { Counts, NodeSettings } from '../../actors/shared/ports.js';
 import type { Buckets } from '../../common/base/histogram.js';
 import type { VitalSigns } from '../../common/operations/status.js';
+import type { QueueStatus } from '../../common/overload/request-queue.js';
 import type { MethodMeters } from '../../transport/grpc/metrics.js';
 import type { ClientApiMeters } from '../../transport/ports/client-api.js';
 import type { LinkMeters, PeerMeters } from '../../transport/ports/peers.js';
@@ -16,6 +17,7 @@ export interface View {
   readonly counts: Counts;
   readonly signs: VitalSigns;
   readonly clientApi: Pick<ClientApiMeters, 'served' | 'streams_opened' | 'misdirected'>;
+  readonly queue: QueueStatus;
   readonly grpc: readonly MethodMeters[];
   readonly peers: Pick<PeerMeters, 'members' | 'heartbeats_unsent'>;
   readonly links: readonly LinkMeters[];

@@ -51,6 +51,7 @@ function look(
     counts: vitals.counts,
     signs: vitals.read(),
     clientApi,
+    queue: ports.clientApi.queue.status,
     grpc,
     peers,
     links: linksOf(ports),

@@ -3,6 +3,7 @@ import type { Logger } from '../../actors/shared/ports.js';
 import { unlessAborted } from '../../client/internal.js';
 import { isError } from '../../common/api/errors.js';
 import { fromText } from '../../common/base/bytes.js';
+import type { RequestQueue } from '../../common/overload/request-queue.js';
 import { SocketLock } from '../../store/engine/directory-lock.js';
 import { ReplicaStore } from '../../store/replica/replica-store.js';
 import { connectLink } from '../../transport/nats/link.js';
@@ -99,19 +100,32 @@ async function serveUntilStopped(setup: Setup, stopped: AbortSignal): Promise<vo
   const dial = () => connectLink(access, clock, `${cluster_name} replica ${name}`);
   const link = await unlessAborted(openLink(dial, store.hasCopy, logger), stopped);
   const cluster = keep(await openClusterClient(link, cluster_name, null));
+  const { queue } = cluster;
   const stale_reads_ms = values['stale-reads'] ?? 0;
   const afresh = `stop this replica, run mv ${quoted(directory)} ${quoted(`${directory}.old`)}, and start it again`;
   const replica = keep(
-    await Replica.start({ name, store, link, cluster_name, prefixes, login, stale_reads_ms, afresh, clock, logger }),
+    await Replica.start({
+      queue,
+      name,
+      store,
+      link,
+      cluster_name,
+      prefixes,
+      login,
+      stale_reads_ms,
+      afresh,
+      clock,
+      logger,
+    }),
   );
 
   const router = new Router(replica, cluster);
   let servesNats = (): boolean => false;
-  await openPorts(setup, replica, router, () => servesNats());
+  await openPorts(setup, replica, router, queue, () => servesNats());
   const request_bytes_max = values['max-request-bytes'];
   const warn: Logger['warn'] = (...line) => logger.warn(...line);
   const api = { cluster_name, name, connection: access, clock, request_bytes_max, router, replica, isNew, warn };
-  const natsApi = keep(await unlessAborted(serveOverNats(api), stopped));
+  const natsApi = keep(await unlessAborted(serveOverNats({ ...api, queue }), stopped));
   servesNats = () => natsApi.isConnected();
   void replica.ready().then(() => {
     if (stopped.aborted) return undefined;
@@ -143,12 +157,16 @@ async function openPorts(
   { values, logger, keep }: Setup,
   replica: Replica,
   router: Router,
+  queue: RequestQueue,
   servesNats: () => boolean,
 ): Promise<void> {
   const listeners = etcdApiListeners(values);
   const http = httpSettings(values);
   let grpc: EtcdApi['meters'] = [];
-  const pages = replicaPages(() => ({ ...replica.status(), counts: router.counts, grpc }), servesNats);
+  const pages = replicaPages(
+    () => ({ ...replica.status(), counts: router.counts, grpc, queue: queue.status }),
+    servesNats,
+  );
   const metrics = keep(await listen(values['listen-metrics-urls'] ?? [], metricsTls(values, listeners), http, logger));
   metrics.answer(pages);
   if (listeners === null) return;

@@ -8,11 +8,12 @@ import { grpcMetrics } from '../metrics/grpc-metrics.js';
 import { type Health, healthOf } from '../metrics/health.js';
 import { counters, gauge, gauges, type Metric, type View } from '../metrics/metric.js';
 import { answerPage } from '../metrics/pages.js';
+import { queueMetrics } from '../metrics/queue-metrics.js';
 import { etcdVersion } from '../process/version.js';
 import { disconnection, obstacleToReads } from './router/own-answers.js';
 import type { Router } from './router/router.js';
 
-type ReplicaView = ReplicaStatus & Pick<View, 'grpc'> & Pick<Router, 'counts'>;
+type ReplicaView = ReplicaStatus & Pick<View, 'grpc' | 'queue'> & Pick<Router, 'counts'>;
 
 export const replicaMetrics: readonly Metric<ReplicaView>[] = [
   gauge(
@@ -51,7 +52,7 @@ export const replicaMetrics: readonly Metric<ReplicaView>[] = [
 /** `servesNats`: whether the connection for its NATS clients is up, which is not the one that follows the cluster. */
 export function replicaPages(look: () => ReplicaView, servesNats: () => boolean): HttpListener {
   sampleLags();
-  const exposition = expositionOf([...replicaMetrics, ...grpcMetrics], look);
+  const exposition = expositionOf([...replicaMetrics, ...queueMetrics, ...grpcMetrics], look);
   const pages = {
     health: replicaHealth(look, servesNats),
     exposition,

@@ -125,6 +125,7 @@ const leaderlessStatus: StatusResult = {
   leader_lost: true,
   own_nats: false,
   nats_server: null,
+  queue: null,
   peers: [],
   memory_in_use: 7,
   memory_limit: 9,

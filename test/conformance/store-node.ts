@@ -143,6 +143,7 @@ async function resultOf(store: MvccStore, request: Request): Promise<Result> {
           leader: SELF,
           leader_lost: false,
           own_nats: false,
+          queue: null,
           nats_server: null,
           peers: [],
           memory_in_use: 7,

@@ -12,6 +12,8 @@ import { etcdApiListeners } from '../../server/options/listeners.js';
 import { exitCodes } from '../../server/process/exit-codes.js';
 import { version } from '../../server/process/version.js';
 import { replicaMetrics } from '../../server/replica/pages.js';
+import { RequestQueue } from '../../common/overload/request-queue.js';
+import { realClock } from '../../server/process/clock.js';
 import { createExposition, allMetrics } from '../../server/metrics/exposition.js';
 import { findNatsServer } from '../../server/nats-server/program.js';
 import { nodeSettings, serveOptions } from '../../server/options/node-options.js';
@@ -181,6 +183,7 @@ describe('alerts and dashboard', () => {
       counts: newCounts(),
       signs: stillSigns,
       grpc: [],
+      queue: new RequestQueue(realClock).status,
       links: [],
     };
     const rest = {

@@ -4,6 +4,8 @@ import { createServer } from 'node:http';
 import { after, before, beforeEach, describe, test } from 'node:test';
 import { newCounts } from '../../actors/shared/services/metric-counters.js';
 import type { NodeStats } from '../../actors/shared/views/status.js';
+import { RequestQueue } from '../../common/overload/request-queue.js';
+import { realClock } from '../../server/process/clock.js';
 import { createExposition, allMetrics } from '../../server/metrics/exposition.js';
 import { createHealth } from '../../server/metrics/health.js';
 import { answerPage } from '../../server/metrics/pages.js';
@@ -84,6 +86,7 @@ beforeEach(() => {
     clientApi: { served: new Map(), streams_opened: 0, misdirected: 0 },
     peers: { members: new Map(), heartbeats_unsent: 0 },
     grpc: [],
+    queue: new RequestQueue(realClock).status,
     links: [],
     log_written_bytes: 0,
     health: health.counts,

@@ -1,4 +1,6 @@
 /** Stands in for the node behind a request handler. */
+import { RequestQueue } from '../../common/overload/request-queue.js';
+import { realClock } from '../../server/process/clock.js';
 import assert from 'node:assert/strict';
 import type { ClientApiHandlers, PendingRequest } from '../../transport/ports/client-api.js';
 import { uninspected } from '../model/uninspected.js';
@@ -12,3 +14,6 @@ export const collectingInto = (pending: PendingRequest[]): ClientApiHandlers => 
   refused: () => undefined,
   stats: () => ({}),
 });
+
+/** Its time stands still, so it passes every message on at once. */
+export const idleQueue = (): RequestQueue => new RequestQueue({ ...realClock, now_ms: () => 0 });

@@ -9,7 +9,7 @@ import type { PendingRequest } from '../../transport/ports/client-api.js';
 import { headerNames } from '../../transport/wire/codec.js';
 import { partsOf, pieceHeaders } from '../../transport/wire/piece-headers.js';
 import { manualClock } from '../client/manual-clock.js';
-import { collectingInto } from './collecting-handlers.js';
+import { collectingInto, idleQueue } from './collecting-handlers.js';
 
 const MiB = 1024 * 1024;
 const put = fromText('{"key":"k","value":"0123456789"}');
@@ -19,6 +19,7 @@ function openHandler() {
   const clock = manualClock();
   let sessions = 0;
   const handler = createRequestHandler({
+    queue: idleQueue(),
     handlers: collectingInto(pending),
     clock,
     sessionName: () => String(++sessions),

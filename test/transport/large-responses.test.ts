@@ -17,7 +17,7 @@ import { writeAnswer } from '../../transport/wire/responses.js';
 import { decodeBatchAnswers, encodeBatch } from '../../transport/wire/batch.js';
 import { encodeAnswer, headerNames } from '../../transport/wire/codec.js';
 import { turn } from '../client/manual-clock.js';
-import { collectingInto } from './collecting-handlers.js';
+import { collectingInto, idleQueue } from './collecting-handlers.js';
 
 const MiB = 1024 * 1024;
 const header = { cluster_id: 1n as ClusterId, member_id: memberId(2n), revision: 3, raft_term: 4, raft_index: 5 };
@@ -97,6 +97,7 @@ function openHandler(max_payload = MiB) {
   let receive: (() => void) | undefined;
   // Time stands still, so only acknowledgements open the window.
   const handler = createRequestHandler({
+    queue: idleQueue(),
     handlers: collectingInto(pending),
     clock: { ...realClock, now_ms: () => 0, setTimeout: () => undefined },
     sessionName: () => 'session',

@@ -10,7 +10,7 @@ import type { Endpoint } from '../../transport/subjects.js';
 import { type BatchAnswer, decodeBatchAnswers, encodeBatch } from '../../transport/wire/batch.js';
 import { decodeAnswer, encodeRequest } from '../../transport/wire/codec.js';
 import { putRequest, rangeRequest } from '../store/kv-steps.js';
-import { collectingInto } from './collecting-handlers.js';
+import { collectingInto, idleQueue } from './collecting-handlers.js';
 
 const MiB = 1024 * 1024;
 const header = { cluster_id: 1n as ClusterId, member_id: memberId(2n), revision: 3, raft_term: 4, raft_index: 5 };
@@ -18,6 +18,7 @@ const header = { cluster_id: 1n as ClusterId, member_id: memberId(2n), revision:
 function openHandler(unsent = 0) {
   const pending: PendingRequest[] = [];
   const handler = createRequestHandler({
+    queue: idleQueue(),
     handlers: collectingInto(pending),
     clock: realClock,
     sessionName: () => 'session',

@@ -11,7 +11,7 @@ import type { PendingRequest, WatchOpening } from '../../transport/ports/client-
 import type { Endpoint } from '../../transport/subjects.js';
 import { decodeDrill } from '../../transport/wire/inspection.js';
 import { type Encoding, parse, print } from '../../transport/wire/values.js';
-import { collectingInto } from './collecting-handlers.js';
+import { collectingInto, idleQueue } from './collecting-handlers.js';
 
 /** Returns the body that the node gets, or the text of the refusal. */
 function send(endpoint: Endpoint, fields: object, encoding: Encoding = 'json', headers: Record<string, string> = {}) {
@@ -23,6 +23,7 @@ function send(endpoint: Endpoint, fields: object, encoding: Encoding = 'json', h
     return { received: () => undefined, gone: () => undefined };
   };
   const handler = createRequestHandler({
+    queue: idleQueue(),
     handlers: { ...collectingInto(pending), watching },
     clock: realClock,
     sessionName: () => 'session',

@@ -168,6 +168,7 @@ const answers: readonly (readonly [Operation, Answer])[] = [
           own_nats: true,
           nats_server: { address: 'east.example:4222', name: 'east', round_trip_ms: 0.25 },
           peers: [{ id: memberId(2n), name: 'n2', round_trip_ms: 40.5 }],
+          queue: { overloaded: true, was_busy: true, waiting: 3, clients: 2, delay_ms: 1.5, shed: 4 },
           memory_in_use: 7,
           memory_limit: 9,
           is_successor: true,

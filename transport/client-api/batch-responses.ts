@@ -85,10 +85,10 @@ export class BatchAnswers {
     });
   }
 
-  /** Only a request that is costly to resend, or that no other member could serve, is worth waiting for. */
-  reportProgress(isSlow: boolean): void {
+  /** A request is worth waiting for if no other member could serve it, or if a copy would cost much. */
+  reportProgress(isSlow: boolean, isBusy: boolean): void {
     const { term, body } = this.message;
-    const isWorthWaiting = term !== null || body.length >= PIECE_BYTES_MIN;
+    const isWorthWaiting = term !== null || body.length >= PIECE_BYTES_MIN || isBusy;
     if (this.in_flight === 0 && !(isSlow && isWorthWaiting)) return;
     const answered = new Set(this.answered);
     const open = [...this.operations.keys()].filter((number) => !answered.has(number));

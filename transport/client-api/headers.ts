@@ -4,6 +4,7 @@ import { badRequest, errorOf } from '../../common/api/errors.js';
 import { type Principal, principalOf } from '../../common/api/principal.js';
 import { limits } from '../../common/limits.js';
 import type { ClusterId } from '../../common/raft-types.js';
+import type { PendingRequest } from '../ports/client-api.js';
 import type { RequestMessage, SessionMessage } from './types.js';
 import { encodingOf, formatClusterId, headerNames, parseCount, parseRequestId } from '../wire/codec.js';
 import { type Origin, originOf } from '../../common/api/origin.js';
@@ -11,11 +12,22 @@ import { readOrigins } from '../wire/origins.js';
 
 const TIMEOUT_MAX_MS = 3_600_000;
 
-/** How long the client waits. */
-export function timeout(message: RequestMessage): number {
+/** How long the client says that it waits. */
+export function givenTimeout(message: RequestMessage): number | undefined {
   const text = message.header(headerNames.timeoutMs);
-  if (text === '') return limits.request_timeout_ms;
-  return Math.min(parseCount(headerNames.timeoutMs, text), TIMEOUT_MAX_MS);
+  return text === '' ? undefined : Math.min(parseCount(headerNames.timeoutMs, text), TIMEOUT_MAX_MS);
+}
+
+export const timeout = (message: RequestMessage): number => givenTimeout(message) ?? limits.request_timeout_ms;
+
+/** What is left after a wait in the request queue. The default is not the client's, and begins only after the wait. */
+export function timeoutsAfter(
+  message: RequestMessage,
+  waited_ms: number,
+): Pick<PendingRequest, 'timeout_ms' | 'caller_timeout_ms'> {
+  const given_ms = givenTimeout(message);
+  if (given_ms === undefined) return { timeout_ms: limits.request_timeout_ms, caller_timeout_ms: undefined };
+  return { timeout_ms: given_ms - waited_ms, caller_timeout_ms: given_ms - waited_ms };
 }
 
 /** [safety] A request id needs the log index that its client had seen, or a late retry could be applied again. */

@@ -1,20 +1,24 @@
 /** Tells clients at intervals which of their requests are still open, so that they resend only what was lost. */
 import type { Clock } from '../../common/base/clock.js';
 import { TransientMap } from '../../common/base/transient-map.js';
+import type { RequestQueue } from '../../common/overload/request-queue.js';
 
 /** Shorter than the time after which a client resends a request. */
 const INTERVAL_MS = 200;
 
 interface OpenBatch {
-  /** `isSlow`: it has been open for a whole interval. */
-  reportProgress(isSlow: boolean): void;
+  /** `isSlow`: it has been open for a whole interval. `isBusy`: requests wait in the member's queue. */
+  reportProgress(isSlow: boolean, isBusy: boolean): void;
 }
 
 export class ProgressNotices {
   readonly #batches = new TransientMap<OpenBatch, { readonly arrived_ms: number; readonly timeout_ms: number }>();
   #isScheduled = false;
 
-  constructor(private readonly clock: Clock) {}
+  constructor(
+    private readonly clock: Clock,
+    private readonly queue: Pick<RequestQueue, 'size'>,
+  ) {}
 
   add(batch: OpenBatch, arrived_ms: number, timeout_ms: number): void {
     this.#batches.set(batch, { arrived_ms, timeout_ms });
@@ -37,7 +41,7 @@ export class ProgressNotices {
     for (const [batch, { arrived_ms, timeout_ms }] of this.#batches) {
       const age_ms = now_ms - arrived_ms;
       if (age_ms >= timeout_ms) this.#batches.delete(batch);
-      else batch.reportProgress(age_ms >= INTERVAL_MS);
+      else batch.reportProgress(age_ms >= INTERVAL_MS, this.queue.size > 0);
     }
     this.#schedule();
   }

@@ -6,10 +6,20 @@ import { errorOf, type QuorateError, badRequest } from '../../common/api/errors.
 import { EMPTY, fromText } from '../../common/base/bytes.js';
 import { invariant } from '../../common/base/invariant.js';
 import type { ClusterId } from '../../common/raft-types.js';
+import { RequestQueue } from '../../common/overload/request-queue.js';
 import { BatchAnswers } from './batch-responses.js';
 import { createRequestMemory, type RequestMemory } from './request-memory.js';
 import { type Outbound, replyError, replyOne } from './responses.js';
-import { acknowledges, checkCluster, mayBeOurClient, originsIn, principalIn, requestId, timeout } from './headers.js';
+import {
+  acknowledges,
+  checkCluster,
+  mayBeOurClient,
+  originsIn,
+  principalIn,
+  requestId,
+  timeoutsAfter,
+} from './headers.js';
+import { Intake, type ReplyTarget } from './intake.js';
 import { createClientApiCounter, type EndpointTally, newTally } from './metrics.js';
 import { ProgressNotices } from './progress-notices.js';
 import { OpenRequests } from './open-requests.js';
@@ -35,7 +45,7 @@ import { openWatch } from './watch.js';
 import { drillOf, type Endpoint, isDrillEndpoint } from '../subjects.js';
 import { decodeBatch } from '../wire/batch.js';
 import { acknowledgingStream } from '../wire/jetstream-ack.js';
-import { decodeRequest, encodingOf, headerNames } from '../wire/codec.js';
+import { decodeRequest, type Encoding, encodingOf, headerNames } from '../wire/codec.js';
 import { PROBE_REPEATS } from '../wire/probe.js';
 import { tooLarge } from '../ports/message-size.js';
 import { declarationOf } from '../../common/operations/registry.js';
@@ -68,18 +78,21 @@ interface HandlerState {
   readonly sessions: Sessions;
   readonly largeRequests: LargeRequests;
   readonly open: OpenRequests;
+  readonly intake: Intake;
   readonly leaderWaiters: LeaderWaiters;
 }
 
 export function createRequestHandler(options: RequestHandlerOptions): RequestHandler {
+  const { clock, handlers, queue = new RequestQueue(clock) } = options;
+  const open = new OpenRequests(clock);
   const sessions: Sessions = new Map();
   const large = createLargeAnswers(options, sessions);
   const sendLarge = (answer: LargeAnswer): void => {
     const ended = (): void => {
       answer.ended();
-      state.open.end();
+      open.end();
     };
-    state.open.begin();
+    open.begin();
     large.send({ ...answer, ended });
   };
   const state: HandlerState = {
@@ -88,7 +101,14 @@ export function createRequestHandler(options: RequestHandlerOptions): RequestHan
     counter: createClientApiCounter(),
     cluster: null,
     requiresClusterId: false,
-    open: new OpenRequests(options.clock),
+    open,
+    intake: new Intake({
+      queue,
+      open,
+      hasCapacity: () => handlers.takesWrites?.() ?? true,
+      decode: (message, waited_ms) => decode(state, message, waited_ms),
+      reject: (target, error, encoding) => reject(state, target, error, encoding),
+    }),
     leaderWaiters: new LeaderWaiters(options.clock),
     memory: createRequestMemory(options.request_memory_bytes_max),
     outbound: {
@@ -97,7 +117,7 @@ export function createRequestHandler(options: RequestHandlerOptions): RequestHan
       unsentBytes: () => options.unsentBytes(),
       failure: (error) => failure(options.handlers, error),
       large: { ...large, send: sendLarge },
-      notices: new ProgressNotices(options.clock),
+      notices: new ProgressNotices(clock, queue),
     },
     sessions,
     outlets: new Outlets(options.clock),
@@ -124,18 +144,28 @@ export function createRequestHandler(options: RequestHandlerOptions): RequestHan
 }
 
 function receive(state: HandlerState, message: RequestMessage, joined: boolean): void {
-  const { options, sessions } = state;
-  const { endpoint } = message;
   try {
     if (message.header(headerNames.probe) !== '') return answerProbe(state, message);
     checkCluster(message, state.cluster, state.requiresClusterId);
+    if (joined || message.header(headerNames.requestBytes) === '') return state.intake.receive(message);
     state.memory.check(message.body.length);
-    if (!joined && message.header(headerNames.requestBytes) !== '') state.largeRequests.begin(message);
-    else if (endpoint === 'batch' || endpoint === 'batch.read') receiveBatch(state, message);
+    state.largeRequests.begin(message);
+  } catch (error) {
+    refuse(state, message, error);
+  }
+}
+
+/** `waited_ms`: how long the message was in the request queue. */
+function decode(state: HandlerState, message: RequestMessage, waited_ms: number): void {
+  const { options, sessions } = state;
+  const { endpoint } = message;
+  try {
+    state.memory.check(message.body.length);
+    if (endpoint === 'batch' || endpoint === 'batch.read') receiveBatch(state, message, waited_ms);
     else if (endpoint === 'watch.create') openStream(state, message);
     else if (endpoint === 'inspect.start') openInspection(options, sessions, message);
     else if (isDrillEndpoint(endpoint)) runDrill(options, message, drillOf(endpoint));
-    else receiveOne(state, message, endpoint);
+    else receiveOne(state, message, endpoint, waited_ms);
   } catch (error) {
     refuse(state, message, error);
   }
@@ -145,7 +175,7 @@ function answerProbe(state: HandlerState, message: RequestMessage): void {
   const position = message.header(headerNames.timeline);
   if (position !== '') {
     checkCluster(message, state.cluster, state.requiresClusterId);
-    return receiveOne(state, { ...message, body: fromText(position) }, 'kv.timeline');
+    return receiveOne(state, { ...message, body: fromText(position) }, 'kv.timeline', 0);
   }
   if (message.header(headerNames.nextLeader) !== '') {
     const isWaiting = state.leaderWaiters.add(message);
@@ -162,9 +192,12 @@ function answerRepeatedly(message: RequestMessage): void {
 }
 
 function refuse(state: HandlerState, message: RequestMessage, thrown: unknown): void {
-  const error = failure(state.options.handlers, thrown);
-  countError(state, message, error);
-  replyError(message, error, encodingOf(message.body));
+  reject(state, message, failure(state.options.handlers, thrown), encodingOf(message.body));
+}
+
+function reject(state: HandlerState, target: ReplyTarget, error: QuorateError, encoding: Encoding): void {
+  countError(state, target, error);
+  replyError(target, error, encoding);
 }
 
 function receiveAtSession(state: HandlerState, name: string, message: SessionMessage): void {
@@ -187,7 +220,7 @@ function openStream({ options, sessions, counter, outlets }: HandlerState, messa
   counter.streamOpened();
 }
 
-function receiveOne(state: HandlerState, message: RequestMessage, op: Operation): void {
+function receiveOne(state: HandlerState, message: RequestMessage, op: Operation, waited_ms: number): void {
   const { options } = state;
   const { request: given, encoding } = decodeRequest(op, message.body, !mayBeOurClient(message));
   const request = given.op === 'watch.follow' ? inOneMessage(given, wholeBytes(message, options.maxPayload())) : given;
@@ -196,13 +229,14 @@ function receiveOne(state: HandlerState, message: RequestMessage, op: Operation)
   const id = requestId(message);
   const principal = principalIn(message);
   const origin = originsIn(message)(0);
-  const timeout_ms = timeout(message);
+  const { timeout_ms, caller_timeout_ms } = timeoutsAfter(message, waited_ms);
   const release = state.memory.hold(message.body.length, [request]);
-  const answer = answerOnce(state, message, kindOf(request), options.clock.now_ms(), release, (result) => {
+  const answer = answerOnce(state, message, kindOf(request), options.clock.now_ms() - waited_ms, release, (result) => {
     const releasing = releasingUnclaimed(options, state.sessions, message, { request, principal, origin }, result);
     replyOne(releasing ?? message, request.op, result, encoding, state.outbound);
   });
-  options.handlers.received([{ request, principal, origin, id, timeout_ms, term: message.term, answer }]);
+  const { term } = message;
+  options.handlers.received([{ request, principal, origin, id, timeout_ms, caller_timeout_ms, term, answer }]);
 }
 
 function inOneMessage({ op, body }: Request<'watch.follow'>, message_bytes: number): Request {
@@ -210,10 +244,10 @@ function inOneMessage({ op, body }: Request<'watch.follow'>, message_bytes: numb
   return { op, body: { ...body, max_bytes } };
 }
 
-function receiveBatch(state: HandlerState, message: RequestMessage): void {
+function receiveBatch(state: HandlerState, message: RequestMessage, waited_ms: number): void {
   const { handlers, request_bytes_max, clock } = state.options;
   const { client, items, encoding } = decodeBatch(message.body, !mayBeOurClient(message));
-  const timeout_ms = timeout(message);
+  const { timeout_ms, caller_timeout_ms } = timeoutsAfter(message, waited_ms);
   const originAt = originsIn(message);
   const shared = principalIn(message);
   const principals = items.map((item) => ('token' in item ? principalIn(message, item.token) : shared));
@@ -223,9 +257,9 @@ function receiveBatch(state: HandlerState, message: RequestMessage): void {
   const refused: (() => void)[] = [];
   const decoded = items.map((item) => ('error' in item ? null : item.request));
   const release = state.memory.hold(message.body.length, decoded);
-  const arrived_ms = clock.now_ms();
+  const arrived_ms = clock.now_ms() - waited_ms;
   const takesNotices = mayBeOurClient(message) && acknowledges(message) && message.mayGetOneResponse !== true;
-  if (takesNotices) state.outbound.notices.add(answers, arrived_ms, timeout_ms);
+  if (takesNotices) state.outbound.notices.add(answers, arrived_ms, waited_ms + timeout_ms);
   const held = (request: Request) => answers.hold(items[decoded.indexOf(request)]?.number ?? 0);
   const batch = {
     orderedBy: message.header(headerNames.unordered) === '' ? client : null,
@@ -251,6 +285,7 @@ function receiveBatch(state: HandlerState, message: RequestMessage): void {
       id: client !== null && isWrite(item.request) ? { client, number, since: item.since } : null,
       batch,
       timeout_ms,
+      caller_timeout_ms,
       term: message.term,
       answer: answerOnce(state, message, kind, arrived_ms, release, (given) => {
         const releasing = releasingUnclaimed(state.options, state.sessions, message, pending, given);
@@ -299,12 +334,12 @@ function totalOf({ totals }: HandlerState, endpoint: Endpoint): EndpointTally {
   return total;
 }
 
-function talliesOf(state: HandlerState, { endpoint, tally }: RequestMessage): readonly EndpointTally[] {
+function talliesOf(state: HandlerState, { endpoint, tally }: ReplyTarget): readonly EndpointTally[] {
   const total = totalOf(state, endpoint);
   return tally === undefined ? [total] : [total, tally];
 }
 
-function countError(state: HandlerState, message: RequestMessage, error: QuorateError): void {
+function countError(state: HandlerState, message: ReplyTarget, error: QuorateError): void {
   for (const tally of talliesOf(state, message)) {
     tally.errors += 1;
     tally.last_error = error.message;

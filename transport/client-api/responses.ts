@@ -1,6 +1,7 @@
 /** Sends an answer: whole, in pieces, or shortened if the client accepts no pieces. */
 import { errorOf, type QuorateError } from '../../common/api/errors.js';
 import { limits } from '../../common/limits.js';
+import { OVERLOADED } from '../../common/overload/job.js';
 import type { Clock } from '../../common/base/clock.js';
 import type { RequestMessage, SessionMessage } from './types.js';
 import { isLarge, rowsOf, weightOf } from '../ports/message-size.js';
@@ -90,9 +91,12 @@ export function encodeIfPossible<T>(encode: () => T): T | null {
   }
 }
 
+/** An overload sends the same error thousands of times a second. */
+const encodedOverload = { json: encodeError(OVERLOADED, 'json'), msgpack: encodeError(OVERLOADED, 'msgpack') };
+
 /** Sends an error in place of an answer. */
-export function replyError(message: SessionMessage, error: QuorateError, encoding: Encoding): void {
-  const { body, headers } = encodeError(error, encoding);
+export function replyError(message: Pick<SessionMessage, 'reply'>, error: QuorateError, encoding: Encoding): void {
+  const { body, headers } = error === OVERLOADED ? encodedOverload[encoding] : encodeError(error, encoding);
   message.reply(body, headers);
 }
 

@@ -1,6 +1,7 @@
 /** The types through which an adapter (NATS or memory) hands messages to the request handler. */
 import type { Clock } from '../../common/base/clock.js';
 import type { Principal } from '../../common/api/principal.js';
+import type { RequestQueue } from '../../common/overload/request-queue.js';
 import type { Term } from '../../common/raft-types.js';
 import type { ClientApiHandlers } from '../ports/client-api.js';
 import type { Endpoint } from '../subjects.js';
@@ -21,13 +22,13 @@ export interface RequestMessage {
   /**
    * Publishes a message to the client, with the subject of `session` as its reply subject. False if it was not sent.
    */
-  reply(body: Uint8Array, headers: ReadonlyMap<string, string>, session?: string): boolean;
+  readonly reply: (body: Uint8Array, headers: ReadonlyMap<string, string>, session?: string) => boolean;
   /** Whether this is NATS's own report that a message with this reply subject had no subscriber. */
   isNoResponders?(): boolean;
   /** Identifies the client's connection, if the adapter knows it. */
   readonly inbox?: string;
   /** The endpoint's counters for `$SRV.STATS`. */
-  readonly tally?: EndpointTally;
+  readonly tally?: EndpointTally | undefined;
   /** For adapters that subscribe to each session separately. */
   listen?(session: string): void;
   unlisten?(session: string): void;
@@ -39,6 +40,8 @@ export type SessionMessage = Omit<RequestMessage, 'endpoint' | 'term' | 'tally' 
 export interface RequestHandlerOptions {
   readonly handlers: ClientApiHandlers;
   readonly clock: Clock;
+  /** By default the handler has its own. */
+  readonly queue?: RequestQueue;
   readonly request_bytes_max: number;
   /** Where the heap allows less than the limit of that name. */
   readonly request_memory_bytes_max?: number | undefined;

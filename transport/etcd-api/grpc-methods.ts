@@ -42,10 +42,7 @@ function unaryMethod(method: UnaryMethod, { request, response }: MethodSchema, p
           call.sendParts(await writeLong(response, message, pacer.turn));
         });
       } else {
-        if (pacer.isSpent) await pacer.turn();
-        const bytes = encodeMessage(response, message);
-        pacer.spend(bytes.length);
-        call.send(bytes);
+        call.send(encodeMessage(response, message));
       }
       call.end();
     } catch (error) {

@@ -3,11 +3,13 @@ import type { Clock } from '../../common/base/clock.js';
 import type { Budget, ChunkBudget } from './budget.js';
 import type { FrameWriter } from './frame-writer.js';
 import type { Http2Limits } from './limits.js';
+import type { ReadTurns } from './read-turns.js';
 
 export interface ServerContext {
   readonly clock: Clock;
   readonly limits: Http2Limits;
   readonly writer: FrameWriter;
+  readonly readTurns: ReadTurns;
   readonly heads: Budget;
   readonly unfinished: Budget;
   readonly unsent: ChunkBudget;

@@ -1,4 +1,4 @@
-/** Splits a socket's bytes into frames. It uses only a slice of each event loop turn, to leave time for heartbeats. */
+/** Splits a socket's bytes into frames. It reads in short slices, in turns with the other connections. */
 import type { Duplex } from 'node:stream';
 import type { ServerContext } from './context.js';
 import {
@@ -26,8 +26,6 @@ export class FrameReader {
   private at = 0;
   private hasPreface = false;
   private isStopped = false;
-  private spent_ms = 0;
-  private awaitsTurn = false;
   private readonly deferred = new Set<() => void>();
 
   constructor(
@@ -45,13 +43,16 @@ export class FrameReader {
     // [safety] Buffers are never reused, because messages are views of them.
     this.bytes = this.at === this.bytes.length ? chunk : Buffer.concat([this.bytes.subarray(this.at), chunk]);
     this.at = 0;
-    this.read();
+    const { readTurns } = this.context;
+    if (readTurns.mayRead()) return this.read();
+    this.socket.pause();
+    readTurns.wait(this.read);
   }
 
   /** Runs work on bytes that arrived earlier, within the connection's slice and before further frames. */
   defer(work: () => void): void {
     this.deferred.add(work);
-    this.awaitTurn();
+    this.context.readTurns.wait(this.read);
   }
 
   /** Further bytes are discarded. Left unread, they would make TCP reset the connection and lose the last frames. */
@@ -61,13 +62,16 @@ export class FrameReader {
     this.socket.resume();
   }
 
-  read(): void {
-    const { clock, limits } = this.context;
-    const start_ms = clock.now_ms() - this.spent_ms;
+  readonly read = (): void => {
+    const { clock, limits, readTurns } = this.context;
+    const start_ms = clock.now_ms();
+    let spent_ms = 0;
     try {
       while (!this.isStopped) {
-        if (this.spent_ms >= limits.read_slice_ms || this.sink.isCongested) {
+        const isSliceOver = spent_ms >= limits.read_slice_ms;
+        if (isSliceOver || this.sink.isCongested) {
           this.socket.pause();
+          if (isSliceOver) readTurns.wait(this.read);
           return;
         }
         let hasWorked = this.runDeferred();
@@ -76,24 +80,11 @@ export class FrameReader {
           this.socket.resume();
           return;
         }
-        this.spent_ms = clock.now_ms() - start_ms;
-        this.awaitTurn();
+        spent_ms = clock.now_ms() - start_ms;
       }
     } catch (error) {
       this.sink.fail(error);
     }
-  }
-
-  private awaitTurn(): void {
-    if (this.awaitsTurn) return;
-    this.awaitsTurn = true;
-    this.context.clock.soon(this.beginTurn);
-  }
-
-  private readonly beginTurn = (): void => {
-    this.awaitsTurn = false;
-    this.spent_ms = 0;
-    if (this.deferred.size > 0 || this.socket.isPaused()) this.read();
   };
 
   private runDeferred(): boolean {

@@ -9,6 +9,7 @@ export const http2Limits = {
   handshakes_per_turn: 8,
   handshake_ms: 20_000,
   read_slice_ms: 1,
+  read_total_ms: 24,
   aborts_per_turn: 64,
   streams_max: 65_536,
   calls_max: 16_384,

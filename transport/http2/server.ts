@@ -7,6 +7,7 @@ import type { ServerContext } from './context.js';
 import { FrameWriter } from './frame-writer.js';
 import { Code } from './frames.js';
 import { type Http2Limits, http2Limits } from './limits.js';
+import { ReadTurns } from './read-turns.js';
 import type { Router } from './types.js';
 
 export interface Http2ServerOptions {
@@ -36,6 +37,7 @@ class Server implements Http2Server, ServerContext {
   readonly clock: Clock;
   readonly limits: Http2Limits;
   readonly writer: FrameWriter;
+  readonly readTurns: ReadTurns;
   readonly heads: Budget;
   readonly unfinished: Budget;
   readonly unsent: ChunkBudget;
@@ -51,6 +53,7 @@ class Server implements Http2Server, ServerContext {
     this.clock = options.clock;
     this.limits = { ...http2Limits, ...options.limits };
     this.writer = new FrameWriter(this.limits.write_bytes_max);
+    this.readTurns = new ReadTurns(this.clock, this.limits.read_total_ms);
     this.heads = new Budget(this.limits.head_total_bytes_max);
     this.unfinished = new Budget(this.limits.unfinished_total_bytes_max);
     this.unsent = new ChunkBudget(this.limits.unsent_total_bytes_max);

@@ -2,6 +2,7 @@
 import { EMPTY } from '../../common/base/bytes.js';
 import { userBy } from '../../common/api/principal.js';
 import type { Clock } from '../../common/base/clock.js';
+import { RequestQueue } from '../../common/overload/request-queue.js';
 import type { ClusterId } from '../../common/raft-types.js';
 import { BaseClientApi, type OpenedApi } from '../client-api/base-client-api.js';
 import { createFeed } from '../client-api/event-feed.js';
@@ -22,6 +23,7 @@ interface Opened extends OpenedApi {
 const NO_HEADERS: ReadonlyMap<string, string> = new Map();
 
 export class MemoryClientApi extends BaseClientApi<Opened> implements ClientApi {
+  readonly queue: RequestQueue;
   private sessions = 0;
   private readonly sessionSubscriptions = new Map<string, () => void>();
   private readonly plans = new Map<string, readonly (() => void)[]>();
@@ -31,6 +33,7 @@ export class MemoryClientApi extends BaseClientApi<Opened> implements ClientApi 
     private readonly clock: Clock,
   ) {
     super();
+    this.queue = new RequestQueue(clock);
   }
 
   async open(self: Self, handlers: ClientApiHandlers): Promise<void> {
@@ -39,6 +42,7 @@ export class MemoryClientApi extends BaseClientApi<Opened> implements ClientApi 
     const handler = createRequestHandler({
       handlers,
       clock,
+      queue: this.queue,
       request_bytes_max,
       sessionName: () => {
         this.sessions += 1;

@@ -18,6 +18,7 @@ import { randomBytes } from 'node:crypto';
 import { nuid } from 'nats';
 import { limits } from '../../common/limits.js';
 import { type Clock, orTimeout } from '../../common/base/clock.js';
+import { RequestQueue } from '../../common/overload/request-queue.js';
 import type { ClusterId } from '../../common/raft-types.js';
 import { BaseClientApi, type OpenedApi } from '../client-api/base-client-api.js';
 import { createFeed } from '../client-api/event-feed.js';
@@ -59,12 +60,14 @@ export class NatsClientApi extends BaseClientApi<Opened> implements ClientApi {
   private measured: number | null = null;
   private routeCheck: RouteCheck | null = null;
   private missesLeader = false;
+  readonly queue: RequestQueue;
 
   constructor(
     private readonly settings: NatsSettings,
     private readonly clock: Clock,
   ) {
     super();
+    this.queue = new RequestQueue(clock, settings.request_memory_bytes_max);
   }
 
   async open(self: Self, handlers: ClientApiHandlers): Promise<void> {
@@ -90,6 +93,7 @@ export class NatsClientApi extends BaseClientApi<Opened> implements ClientApi {
     const handler = createRequestHandler({
       handlers,
       clock: this.clock,
+      queue: this.queue,
       request_bytes_max: this.settings.request_bytes_max,
       request_memory_bytes_max: this.settings.request_memory_bytes_max,
       isMemoryScarce: this.settings.isMemoryScarce,
@@ -114,6 +118,7 @@ export class NatsClientApi extends BaseClientApi<Opened> implements ClientApi {
       line,
       credentials,
       clock,
+      queue: this.queue,
       misdirected: 0,
     };
     const running: RunningServices = new RunningServices(receiver, settings.version);

@@ -29,11 +29,15 @@ export function headersOf(message: Msg): MsgHdrs | undefined {
   }
 }
 
+const NO_HEADERS: ReadonlyMap<string, readonly string[]> = new Map();
+
+const toMap = (headers: MsgHdrs | undefined) => (headers === undefined ? NO_HEADERS : new Map(headers));
+
 /** Looks up one header's value, '' when there is none. The first lookup parses the headers, and may throw. */
 export function headerReader(message: Msg): (name: string) => string {
   let headers: ReadonlyMap<string, readonly string[]> | undefined;
   return (name) => {
-    headers ??= new Map(headersOf(message));
+    headers ??= toMap(headersOf(message));
     const values = headers.get(name) ?? [];
     if (values.length > 1) throw badRequest(`header ${name} is given ${values.length} times; it must be given once`);
     return values[0] ?? '';

@@ -4,6 +4,7 @@ import { EMPTY } from '../../common/base/bytes.js';
 import type { Clock } from '../../common/base/clock.js';
 import { badRequest, QuorateError } from '../../common/api/errors.js';
 import { ANONYMOUS, type Principal, userBy } from '../../common/api/principal.js';
+import type { RequestQueue } from '../../common/overload/request-queue.js';
 import { failure } from '../client-api/failure.js';
 import type { RequestHandler } from '../client-api/request-handler.js';
 import { replyError } from '../client-api/responses.js';
@@ -43,6 +44,7 @@ export interface Responder {
   readonly link: ProbedConnection;
   readonly line: ControlLine;
   readonly clock: Clock;
+  readonly queue: RequestQueue;
   /** Requests that were dropped for their reply subject. */
   misdirected: number;
 }
@@ -120,6 +122,8 @@ function receiveFromUser(receiver: Receiver, service: Service, message: Msg, use
 
 function serve(receiver: Responder, { plan, endpoints }: Served, message: Msg, target: Target): void {
   const { self, handler, line, sessionSubject } = receiver;
+  // One turn could read megabytes of small messages.
+  if (!receiver.queue.mayRead()) receiver.link.pauseReading();
   const { subject, root, sender } = target;
   const { reply = '' } = message;
   const request = toSessionMessage(receiver, message, root);
@@ -187,37 +191,42 @@ export function admitReply(receiver: Responder, { subject, reply = '' }: Msg): b
   return false;
 }
 
-function toSessionMessage(
-  { sessionSubject, link, line, clock }: Responder,
-  message: Msg,
-  root: string,
-): SessionMessage {
+function toSessionMessage(responder: Responder, message: Msg, root: string): SessionMessage {
   const { reply = '' } = message;
   const imported = isImported(reply);
   const header = headerReader(message);
+  return {
+    // A client has one inbox per connection, and appends a token per request.
+    inbox: (imported && connectionOf(header)) || reply.slice(0, reply.lastIndexOf('.')),
+    mayGetOneResponse: imported || responder.link.wasDeniedLike(reply),
+    body: plainBytes(message.data),
+    header,
+    isNoResponders: () => isNoResponders(message),
+    reply: replyingTo(responder, reply, root),
+  };
+}
+
+/** The result does not keep the message in memory. */
+function replyingTo(
+  { sessionSubject, link, line, clock }: Responder,
+  reply: string,
+  root: string,
+): SessionMessage['reply'] {
   let replied_ms = -Infinity;
   const withSession = (given: ReadonlyMap<string, string>, session: string) => {
     const subject = sessionSubject(root, session);
     const fits = line.fits(reply, subject);
-    if (fits && !imported) return { reply: subject, ...(given.size > 0 && { headers: toNatsHeaders(given) }) };
+    if (fits && !isImported(reply)) return { reply: subject, ...(given.size > 0 && { headers: toNatsHeaders(given) }) };
     const headers = toNatsHeaders(new Map([...given, [headerNames.session, withoutCluster(subject)]]));
     if (!fits || clock.now_ms() - replied_ms < IMPORTED_REPLY_EVERY_MS) return { headers };
     replied_ms = clock.now_ms();
     return { reply: subject, headers };
   };
-  return {
-    // A client has one inbox per connection, and appends a token per request.
-    inbox: (imported && connectionOf(header)) || reply.slice(0, reply.lastIndexOf('.')),
-    mayGetOneResponse: imported || link.wasDeniedLike(reply),
-    body: plainBytes(message.data),
-    header,
-    isNoResponders: () => isNoResponders(message),
-    reply: (body, given, session) => {
-      // The bound may have fallen since the request came.
-      if (reply === '' || !line.fits(reply)) return false;
-      if (session !== undefined) return link.publish(reply, body, withSession(given, session));
-      return link.publish(reply, body, given.size === 0 ? {} : { headers: toNatsHeaders(given) });
-    },
+  return (body, given, session) => {
+    // The bound may have fallen since the request came.
+    if (reply === '' || !line.fits(reply)) return false;
+    if (session !== undefined) return link.publish(reply, body, withSession(given, session));
+    return link.publish(reply, body, given.size === 0 ? {} : { headers: toNatsHeaders(given) });
   };
 }
 

@@ -121,6 +121,14 @@ export class ProbedConnection {
     return this.connection;
   }
 
+  /** Reads nothing more in this turn of the event loop. */
+  pauseReading(): void {
+    const socket = this.connection === null ? undefined : diallerOf(this.connection).socket;
+    if (socket === undefined || socket.isPaused()) return;
+    socket.pause();
+    this.options.clock.soon(() => socket.resume());
+  }
+
   /** False, and nothing is sent, while disconnected. */
   publish(subject: string, bytes: Uint8Array, options?: PublishOptions): boolean {
     if (!this.put(subject, bytes, options)) return false;

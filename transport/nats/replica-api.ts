@@ -11,6 +11,7 @@ import { type Msg, type NatsConnection, nuid, type Subscription } from 'nats';
 import { type Clock, orTimeout } from '../../common/base/clock.js';
 import { fromText, toText } from '../../common/base/bytes.js';
 import { limits } from '../../common/limits.js';
+import type { RequestQueue } from '../../common/overload/request-queue.js';
 import type { ClusterId } from '../../common/raft-types.js';
 import { newTally } from '../client-api/metrics.js';
 import { createRequestHandler } from '../client-api/request-handler.js';
@@ -45,6 +46,7 @@ export interface ReplicaApiOptions {
   readonly connection: ConnectionOptions;
   readonly clock: Clock;
   readonly request_bytes_max: number;
+  readonly queue: RequestQueue;
   readonly handlers: ClientApiHandlers;
   /** The cluster of the replica's copy; null before it has one. */
   cluster(): ClusterId | null;
@@ -68,7 +70,7 @@ export class NatsReplicaApi {
   private measured: number | null = null;
 
   constructor(private readonly options: ReplicaApiOptions) {
-    const { cluster_name, connection, clock, handlers, request_bytes_max } = options;
+    const { cluster_name, connection, clock, handlers, queue, request_bytes_max } = options;
     const root = replicaRoot(cluster_name, options.name);
     this.root = root;
     const name = `${cluster_name} replica ${options.name}`;
@@ -87,6 +89,7 @@ export class NatsReplicaApi {
     const handler = createRequestHandler({
       handlers,
       clock,
+      queue,
       request_bytes_max,
       sessionName: () => randomBytes(12).toString('hex'),
       maxPayload: () => link.max_payload,
@@ -94,7 +97,17 @@ export class NatsReplicaApi {
     });
     const line = new ControlLine(connection, `${name} line test`, `${probe_subject}.`, clock);
     const sessionSubject = (_root: string, session: string): string => `${root}.watch.${session}`;
-    this.responder = { self: { cluster_name }, sessionSubject, handlers, handler, link, line, clock, misdirected: 0 };
+    this.responder = {
+      self: { cluster_name },
+      sessionSubject,
+      handlers,
+      handler,
+      link,
+      line,
+      clock,
+      queue,
+      misdirected: 0,
+    };
   }
 
   /** Resolves after the first attempt to connect. If that fails, it keeps trying. */

@@ -10,6 +10,7 @@ import { isReadOnly } from '../../common/api/transactions.js';
 import type { Principal } from '../../common/api/principal.js';
 import type { LinkMeters, Refused, Self } from './peers.js';
 import type { Origin } from '../../common/api/origin.js';
+import type { RequestQueue } from '../../common/overload/request-queue.js';
 import type { Tally } from '../../common/api/cost.js';
 
 export type { Operation, Request, Result };
@@ -33,6 +34,8 @@ export interface PendingRequest<Op extends Operation = Operation> {
   readonly id: RequestId | null;
   /** How long the client waits, counted from arrival. */
   readonly timeout_ms: number;
+  /** How long the caller says that it waits, which bounds a wait in the request queue. Undefined: it has not said. */
+  readonly caller_timeout_ms?: number | undefined;
   /** The term of the leader endpoint that received it; null for an endpoint that every member has. */
   readonly term: Term | null;
   /** The client has seen the state at this log index, so it must not be answered from an older state. */
@@ -118,6 +121,8 @@ export interface ClientApiHandlers {
   watching(stream: WatchStream, opening: WatchOpening, principal: Principal): WatchListener;
   /** The requests of one message, in order. */
   received(requests: readonly PendingRequest[]): void;
+  /** False while a write would have to wait in the request queue. */
+  takesWrites?(): boolean;
   link(state: 'silent' | 'heard'): void;
   /** The data that `$SRV.STATS` shows beside the counters. */
   stats(): Record<string, unknown>;
@@ -195,6 +200,8 @@ export interface ServingMember {
 
 /** The API that a node offers its clients: NATS services and their endpoints. */
 export interface ClientApi {
+  /** Where the node's requests wait under load, whichever way they have come. */
+  readonly queue: RequestQueue;
   /** Usable after open(). */
   readonly feed: EventFeed;
   open(self: Self, handlers: ClientApiHandlers): Promise<void>;

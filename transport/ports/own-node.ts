@@ -1,5 +1,6 @@
 /** The port through which a node's etcd API reaches that node. Everything passes as objects. */
 import type { UserPrincipal } from '../../common/api/principal.js';
+import type { RequestQueue } from '../../common/overload/request-queue.js';
 import type { ClusterId, Index, Term } from '../../common/raft-types.js';
 import type { ClientApiHandlers, PendingRequest } from './client-api.js';
 
@@ -16,6 +17,8 @@ export interface NodeStatus {
 export interface OwnNode {
   /** Null while the node's actors are not running. */
   status(): NodeStatus | null;
+  /** Undefined until the node runs. */
+  queue?(): RequestQueue | undefined;
   /** Only while there is a status. The request may stay unanswered if the node ends. */
   request(pending: PendingRequest): void;
   /** Only while there is a status. */

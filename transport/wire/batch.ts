@@ -18,7 +18,7 @@ import { type WriteList, propertiesOf } from '../../common/fields/message.js';
 import { writeLater } from './long-lists.js';
 import { type Answer, isWrite, type Operation, type Request } from '../ports/client-api.js';
 import type { LateFields } from './sliced-encoding.js';
-import { OPERATIONS } from '../subjects.js';
+import { isOperation, OPERATIONS } from '../subjects.js';
 import { readAnswer, readError, writeAnswer } from './responses.js';
 import { readHeader, writeHeader } from './response-header.js';
 import { type Encoding, encodingOf, parse, parseAnswer, print } from './values.js';
@@ -54,7 +54,6 @@ export const batchProperties = {
 };
 const BATCH_FIELDS = new Set(Object.keys(batchProperties));
 const ITEM_FIELDS = new Set(['number', 'op', 'body', 'since', 'token']);
-const OPERATION_SET: ReadonlySet<string> = new Set(OPERATIONS);
 const CLIENT_BYTES = 16;
 
 export function encodeBatch(batch: Batch, encoding: Encoding): Uint8Array {
@@ -118,8 +117,6 @@ function checkRequestId(id: Pick<BatchRequest, 'number' | 'since'>): void {
   const name = id.number < 0 ? 'number' : 'since';
   if (id[name] < 0) throw badRequest(`batch: field "${name}": ${id[name]} given; for a write it must be 0 or more`);
 }
-
-const isOperation = (op: Value | undefined): op is Operation => typeof op === 'string' && OPERATION_SET.has(op);
 
 /**
  * Encodes the answers as messages of at most `bytes_max`, in order; only the last says `done`. An answer that is too

@@ -6,6 +6,7 @@ import { badRequest, httpStatus, QuorateError } from '../../common/api/errors.js
 import type { ClusterId } from '../../common/raft-types.js';
 import { shortName } from '../../common/operations/operation.js';
 import { selectedOperation } from '../../common/operations/registry.js';
+import type { Value } from '../../common/decoding/msgpack-decode.js';
 import { isMap } from '../../common/decoding/read-fields.js';
 import { type Answer, isWrite, type Operation, type Request } from '../ports/client-api.js';
 import { readAnswer, writeAnswer } from './responses.js';
@@ -89,9 +90,27 @@ export function decodeRequest(
   strict = false,
 ): { readonly request: Request; readonly encoding: Encoding } {
   const value = parse(shortName(op), body);
-  const meant = selectedOperation(op, (name) => isMap(value) && value[name] !== undefined);
-  return { request: readRequest(meant, value, strict), encoding: encodingOf(body) };
+  return { request: readRequest(meantBy(op, value), value, strict), encoding: encodingOf(body) };
 }
+
+/** The operation that a message to the subject of `op` means. Throws as `decodeRequest` does, but reads less. */
+export function operationIn(op: Operation, body: Uint8Array): Operation {
+  const mayBeVariant = selectedOperation(op, (name) => includesAscii(body, name)) !== op;
+  return mayBeVariant ? meantBy(op, parse(shortName(op), body)) : op;
+}
+
+function includesAscii(bytes: Uint8Array, text: string): boolean {
+  const first = text.charCodeAt(0);
+  for (let at = bytes.indexOf(first); at !== -1; at = bytes.indexOf(first, at + 1)) {
+    let same = 1;
+    while (same < text.length && bytes[at + same] === text.charCodeAt(same)) same++;
+    if (same === text.length) return true;
+  }
+  return false;
+}
+
+const meantBy = (op: Operation, value: Value): Operation =>
+  selectedOperation(op, (name) => isMap(value) && value[name] !== undefined);
 
 export const encodeRequest = (request: Request, encoding: Encoding): Uint8Array =>
   print(writeRequest(request), encoding);

@@ -1,11 +1,11 @@
-/** Takes each request through the rates of `--limits-file` and through checks.ts, and carries out the decision. */
+/** Takes each request through the rate limits, write-gate.ts and checks.ts, and carries out the decision. */
 import { errorOf, type QuorateError, stacklessError } from '../../../common/api/errors.js';
 import { unreachable } from '../../../common/base/invariant.js';
 import { isWrite, validate } from '../../../common/operations/registry.js';
 import type { AdmissionState } from '../../../machines/admission.js';
 import type { Meter } from '../../../machines/limits/meter.js';
 import type { Answer, PendingRequest } from '../../../transport/ports/client-api.js';
-import { postIfOpen } from '../../shared/messages/dispatch.js';
+import { post, postIfOpen } from '../../shared/messages/dispatch.js';
 import { quotaUsed } from '../../shared/limits/quota.js';
 import { isCorruptNow } from '../../shared/views/hash-check.js';
 import type { Context } from '../context.js';
@@ -18,10 +18,12 @@ import type { Proposer } from '../writes/proposer.js';
 import type { Checks, Decision } from './checks.js';
 import { holdLeases } from './hold-leases.js';
 import { handleAtLeader } from './leader-handlers.js';
+import type { GatedBatch, WriteGate } from './write-gate.js';
 import { withHash, type WithPassword } from '../auth/new-passwords.js';
 import type { Permissions } from '../auth/permissions.js';
 
 interface Parts {
+  readonly writeGate: WriteGate;
   readonly checks: Checks;
   readonly permissions: Permissions;
   readonly proposer: Proposer;
@@ -31,13 +33,18 @@ interface Parts {
   readonly responder: Responder;
 }
 
-/** The requests of one message. A read sees the earlier writes of its batch, also if a rate has delayed either. */
-interface Batch {
+/** The requests of one message. A read sees the earlier writes of its batch, also if either had to wait. */
+interface Batch extends GatedBatch {
   lastWrite: PrecedingWrite;
 }
 
+const newBatch = (): Batch => ({ lastWrite: null, renewals: null });
+
+const MAY_QUEUE = { mayQueue: true };
+
 export class Admission {
   readonly #rateGate: RateGate;
+  #isClosed = false;
 
   constructor(
     private readonly context: Pick<Context, 'ports' | 'settings' | 'services' | 'system' | 'status'>,
@@ -54,12 +61,16 @@ export class Admission {
   }
 
   /** Admits the requests of one message, in order. */
-  admit(requests: readonly PendingRequest[], batch: Batch = { lastWrite: null }): void {
+  admit(requests: readonly PendingRequest[], batch = newBatch(), { mayQueue } = { mayQueue: false }): void {
     const { ports, system } = this.context;
-    const { checks, permissions, responder } = this.parts;
+    const { checks, permissions, responder, writeGate } = this.parts;
     const now_ms = ports.clock.now_ms();
     const state = this.#state();
     for (const given of requests) {
+      if (mayQueue && writeGate.mustQueue(given, batch)) {
+        writeGate.queue(given, batch, (dequeued) => this.#admitDequeued(dequeued, batch));
+        continue;
+      }
       // A renewal or a revocation keeps its leases from expiring from now on, unless its caller may not make it.
       const pending = permissions.leaseDenial(given) === null ? holdLeases(system, given) : given;
       try {
@@ -70,13 +81,13 @@ export class Admission {
     }
   }
 
-  /** Like `admit`, but a request that exceeds a rate waits first, and is rejected if it waits too long. */
+  /** Like `admit`, but a request may have to wait for a rate and in the request queue, and be rejected there. */
   admitWithinRates(requests: readonly PendingRequest[]): void {
-    if (!this.#rateGate.isActive || this.context.status.draining) return this.admit(requests);
+    const batch = newBatch();
+    if (!this.#rateGate.isActive || this.context.status.draining) return this.admit(requests, batch, MAY_QUEUE);
     const now_ms = this.context.ports.clock.now_ms();
-    const batch: Batch = { lastWrite: null };
     const exits: Exits = {
-      admit: (passed) => this.admit(passed, batch),
+      admit: (passed) => this.admit(passed, batch, MAY_QUEUE),
       reject: (pending, meter) => this.#rejectForRate(pending, meter),
     };
     const passed: PendingRequest[] = [];
@@ -102,6 +113,7 @@ export class Admission {
   }
 
   close(): void {
+    this.#isClosed = true;
     this.#rateGate.clear();
   }
 
@@ -151,6 +163,12 @@ export class Admission {
       default:
         return unreachable(decision);
     }
+  }
+
+  /** After a repair, the actor that gets the message is not the one that has queued the request. */
+  #admitDequeued(pending: PendingRequest, batch: Batch): void {
+    if (this.#isClosed) return pending.answer({ ok: false, error: errorOf('NoLeader') });
+    post(this.context.system, 'requests', { type: 'dequeued', admit: () => this.admit([pending], batch) });
   }
 
   #admitAgain(pending: PendingRequest): void {

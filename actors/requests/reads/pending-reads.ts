@@ -1,12 +1,15 @@
 /**
  * The reads that cannot be served yet. A linearizable read is gathered for the next round, waits for that round's read
- * index, and then for the state to reach that index. A local read waits only for the state.
+ * index, and then for the state to reach that index. A local read waits only for the state. Under load, either
+ * then waits in the request queue, because one read index can release thousands of expensive reads.
  */
-import { defaultRange } from '../../../common/api/default-requests.js';
+import { defaultRange, isHeaderProbe } from '../../../common/api/default-requests.js';
 import { errorOf, type QuorateError } from '../../../common/api/errors.js';
 import { indexOf, MEMBER } from '../../../common/api/principal.js';
 import { NUL } from '../../../common/base/bytes.js';
 import { TransientMap } from '../../../common/base/transient-map.js';
+import { declarationOf } from '../../../common/operations/registry.js';
+import type { Job, Lane } from '../../../common/overload/job.js';
 import { bootCount, index, type Index, type ReadId } from '../../../common/raft-types.js';
 import type { PendingRequest } from '../../../transport/ports/client-api.js';
 import { postIfOpen } from '../../shared/messages/dispatch.js';
@@ -16,6 +19,8 @@ import type { Reader } from './reader.js';
 
 /** The last write before a read in the same message, which the read must see. It has no index until it is appended. */
 export type PrecedingWrite = { readonly index: Index | null } | null;
+
+const DUE_READS: Lane = {};
 
 interface PendingRead {
   readonly pending: PendingRequest;
@@ -32,6 +37,7 @@ export class PendingReads {
   #gathered: PendingRead[] = [];
   readonly #awaitingIndex = new TransientMap<ReadId, readonly PendingRead[]>();
   #awaitingState: PendingRead[] = [];
+  #isClosed = false;
 
   constructor(
     private readonly context: Pick<Context, 'ports' | 'system' | 'status' | 'self' | 'committed'>,
@@ -137,6 +143,10 @@ export class PendingReads {
     }
   }
 
+  close(): void {
+    this.#isClosed = true;
+  }
+
   /** A token may be newer than the state, so its index counts too. */
   #serveWhenReached(read: PendingRead, needed: number): void {
     read.index = index(Math.max(needed, indexOf(read.pending.principal)));
@@ -145,9 +155,33 @@ export class PendingReads {
 
   /** Every read passes through here. [safety] None is served before its index is applied. */
   #serveOrKeep(read: PendingRead): void {
-    const isServed = read.index <= this.#applied && this.reader.tryToServe(read.pending);
+    const { queue } = this.context.ports.clientApi;
+    if (read.index > this.#applied) this.#awaitingState.push(read);
+    else if (skipsQueue(read.pending) || queue.mayStart(DUE_READS, read.pending.origin)) this.#serve(read);
+    else queue.add(DUE_READS, this.#jobFor(read));
+  }
+
+  #serve(read: PendingRead): void {
+    const isServed = this.reader.tryToServe(read.pending);
     if (!isServed) this.#awaitingState.push(read);
   }
+
+  #jobFor(read: PendingRead): Job {
+    const { origin = '', timeout_ms, caller_timeout_ms } = read.pending;
+    const waited_ms = this.context.ports.clock.now_ms() - (read.deadline_ms - timeout_ms);
+    return {
+      client: origin,
+      timeout_ms: caller_timeout_ms === undefined ? undefined : caller_timeout_ms - waited_ms,
+      bytes: 0,
+      run: () => (this.#isClosed ? reject(read, errorOf('NoLeader')) : this.#serve(read)),
+      reject: (error) => reject(read, error),
+    };
+  }
+}
+
+/** A read without an origin is a step of a request that has begun. A probe that is late makes its client resend. */
+function skipsQueue({ origin, request: { op, body } }: PendingRequest): boolean {
+  return origin === undefined || declarationOf(op).urgent === true || (op === 'kv.range' && isHeaderProbe(body));
 }
 
 /** A read of nothing, by which a request waits for the state. It has the request's timeout, and its own `answer`. */
@@ -155,6 +189,7 @@ export const barrierFor = (pending: PendingRequest, answer: PendingRequest['answ
   ...pending,
   request: { op: 'kv.range', body: defaultRange(NUL) },
   principal: MEMBER,
+  origin: undefined,
   id: null,
   answer,
 });

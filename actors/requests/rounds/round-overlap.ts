@@ -42,11 +42,13 @@ export class RoundOverlap {
     this.cancel();
   }
 
-  /** All rounds up to this number have ended. */
-  ended(number: number): void {
-    if (this.#timed === null || number < this.#timed.number) return;
-    this.#roundTrip.add(this.clock.now_ms() - this.#timed.started_ms);
+  /** All rounds up to this number have ended. Returns how long the timed one took, if it is among them. */
+  ended(number: number): number | null {
+    if (this.#timed === null || number < this.#timed.number) return null;
+    const took_ms = this.clock.now_ms() - this.#timed.started_ms;
+    this.#roundTrip.add(took_ms);
     this.#timed = null;
+    return took_ms;
   }
 
   cancel(): void {

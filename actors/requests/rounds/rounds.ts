@@ -2,6 +2,7 @@
  * Hands the gathered requests to Raft in rounds. The writes of a round share one append and one sync, and its reads
  * share one read index.
  */
+import type { WriteWindow } from '../../../common/overload/write-window.js';
 import type { Index, ReadId } from '../../../common/raft-types.js';
 import { post, postIfOpen } from '../../shared/messages/dispatch.js';
 import type { Context } from '../context.js';
@@ -19,10 +20,11 @@ export class Rounds {
   #isScheduled = false;
 
   constructor(
-    private readonly context: Pick<Context, 'ports' | 'system'>,
+    private readonly context: Pick<Context, 'ports' | 'system' | 'status'>,
     private readonly writes: PendingWrites,
     private readonly reads: PendingReads,
     private readonly timeline: Timeline,
+    private readonly window: WriteWindow,
   ) {
     const { clock } = context.ports;
     const schedule = (): void => this.schedule();
@@ -54,7 +56,8 @@ export class Rounds {
 
   /** Call this before the writes get their outcomes, because their number is the size of the next round. */
   writesApplied(last: Index): void {
-    this.#writeOverlap.ended(last);
+    const took_ms = this.#writeOverlap.ended(last);
+    if (took_ms !== null) this.window.noteRoundTrip(this.context.status.term, took_ms);
     this.#writeDelay.roundEnded(this.writes.size);
   }
 

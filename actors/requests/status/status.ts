@@ -26,6 +26,7 @@ export function statusOf(node: Node, applied: Index): StatusResult {
   const vitals = ports.vitals.read();
   const db_size_in_use = quotaUsed(ports);
   const { memory } = kv;
+  const { isOverloaded, wasBusy, waiting, clients, delay_ms, shed } = ports.clientApi.queue.status;
   const hasNoSpace = fillsQuota(db_size_in_use, settings.quota_bytes) || fillsMemory(memory);
   return {
     name: settings.name,
@@ -50,6 +51,7 @@ export function statusOf(node: Node, applied: Index): StatusResult {
     vitals,
     nats_server: ports.peers.natsServer,
     peers: timedPeers(node),
+    queue: { overloaded: isOverloaded, was_busy: wasBusy, waiting, clients, delay_ms, shed },
   };
 }
 

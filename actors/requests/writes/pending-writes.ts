@@ -84,6 +84,11 @@ export class PendingWrites {
     return this.#appended.size + this.#overdue.length;
   }
 
+  /** With those that have timed out, and those that are not appended yet. */
+  get unapplied(): number {
+    return this.size + this.#overdue.length;
+  }
+
   get unapplied_bytes(): number {
     return this.#unapplied_bytes;
   }

@@ -8,7 +8,7 @@ const CALM_MS = 5_000;
 /** Returns the function to call at each check of the problem. `begins` and `ends` are the texts of the two lines. */
 export function ongoingWarning(logger: Logger, code: LogCode, begins: string, ends: string) {
   let span: { readonly first_ms: number; readonly last_ms: number } | null = null;
-  return (now_ms: number, isPresent: boolean, figures: Record<string, number>): void => {
+  return (now_ms: number, isPresent: boolean, figures: Record<string, number | string>): void => {
     if (isPresent) {
       if (span === null) logger.warn(begins, { code, ...figures });
       span = { first_ms: span?.first_ms ?? now_ms, last_ms: now_ms };

@@ -10,6 +10,8 @@ export type RequestsMessage =
   | { readonly type: 'admitWithinRates'; readonly requests: readonly PendingRequest[] }
   /** Requests that count against no rate: those of other actors, and those that are admitted a second time. */
   | { readonly type: 'admit'; readonly requests: readonly PendingRequest[] }
+  /** A request leaves the request queue. `admit` continues its admission. */
+  | { readonly type: 'dequeued'; readonly admit: () => void }
   /** The requests that wait for a rate may be tried again. */
   | { readonly type: 'checkRates' }
   | { readonly type: 'propose'; readonly proposals: readonly InternalProposal[] }

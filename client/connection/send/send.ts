@@ -8,6 +8,7 @@
  */
 import { ANONYMOUS } from '../../../common/api/principal.js';
 import { limits } from '../../../common/limits.js';
+import { PassingRenewals } from '../../../common/overload/passing-renewals.js';
 import { declarationOf } from '../../../common/operations/registry.js';
 import { type BatchRequest, encodeBatch } from '../../../transport/wire/batch.js';
 import { encodeRequest, MESSAGE_BYTES_MAX } from '../../../transport/wire/codec.js';
@@ -95,15 +96,17 @@ function flushQueue(state: ConnectionState, queue: SendQueue, now_ms: number): v
   let batch: Call[] = [];
   let bytes = 0;
   let isTrialFull = false;
+  const renewals = new PassingRenewals();
   // Exists only while bulk data holds the queue back.
   let lane = isBlocked(uplink, queue) ? new PassingLane(queue, state.unordered) : undefined;
   queue.isThrottled = false;
   for (const call of queue.waiting.take()) {
-    // Once a call finds no space in the window or the trial, no later one does.
-    const hasSpace = calls.inFlight.admits(call, batch.length, bytes);
+    // Once a call finds no space in the window or the trial, no later one does. A renewal needs none in the window.
+    const hasSpace = calls.inFlight.admits(call, batch.length, bytes) || renewals.mayPass(call.request);
     isTrialFull ||= queue.backoff.isUnserved && batch.length > 0 && bytes + call.bytes > TRIAL_BYTES;
     const awaitsIndex = lacksIndex && call.since < 0 && call !== queue.indexRead;
     if (!hasSpace || isTrialFull || awaitsIndex || call.principal === loggingIn) {
+      renewals.noteWaiting(call.request);
       queue.waiting.add(call);
       continue;
     }
@@ -114,7 +117,8 @@ function flushQueue(state: ConnectionState, queue: SendQueue, now_ms: number): v
       bytes = 0;
       if (isBlocked(uplink, queue)) lane ??= new PassingLane(queue, state.unordered);
     }
-    if (lane !== undefined && !lane.admits(call)) {
+    if (lane !== undefined && !renewals.mayPass(call.request) && !lane.admits(call)) {
+      renewals.noteWaiting(call.request);
       queue.isThrottled = true;
       queue.waiting.add(call);
       continue;
@@ -128,14 +132,12 @@ function flushQueue(state: ConnectionState, queue: SendQueue, now_ms: number): v
 
 /**
  * Chooses the few small calls that may leave while bulk data holds the queue back. It is given the calls in the order
- * issued. Once one has to wait, later ones wait too, with three exceptions: the queue's index read, a renewal whose
- * lease has no grant or revocation waiting, and the small calls of an `unordered` connection.
+ * issued. Once one has to wait, later ones wait too, with two exceptions: the queue's index read, and the small calls
+ * of an `unordered` connection.
  */
 class PassingLane {
   readonly #queue: SendQueue;
   readonly #isUnordered: boolean;
-  /** The leases whose grant or revocation waits. */
-  readonly #waitingLeases = new Set<bigint>();
   /** The bytes of calls that may still pass. */
   #left_bytes = CHUNK_BYTES_MIN;
   /** An earlier call is held back, or is still being sent in chunks. */
@@ -148,9 +150,7 @@ class PassingLane {
   }
 
   admits(call: Call): boolean {
-    const { op, body } = call.request;
     if (call === this.#queue.indexRead) return true;
-    if (op === 'lease.keepalive' && !body.ids.some((id) => this.#waitingLeases.has(id))) return true;
     const mayOvertake = this.#isUnordered && call.passedId === undefined;
     const isSmall = call.bytes < Math.min(BULK_BYTES_MIN, this.#left_bytes);
     if (isSmall && (mayOvertake || !this.#hasWaitingCall)) {
@@ -158,7 +158,6 @@ class PassingLane {
       return true;
     }
     this.#hasWaitingCall = true;
-    if (op === 'lease.grant' || op === 'lease.revoke') this.#waitingLeases.add(body.id);
     return false;
   }
 }

@@ -4,16 +4,16 @@ import { type FollowedStore, type FollowRequest, readFollowed } from '../../../a
 import { isError, QuorateError } from '../../../common/api/errors.js';
 import { fromText } from '../../../common/base/bytes.js';
 import { digest64 } from '../../../common/base/digest.js';
+import { isShed } from '../../../common/overload/job.js';
 import type { ReplicaStore } from '../../../store/replica/replica-store.js';
-import { catchUp, cutOff, type ReadParts, requireStaleReads } from './local-reads.js';
-import type { WaitLimit } from './waiters.js';
+import { catchUp, cutOff, inTurnToRead, type ReadLimit, type ReadParts, requireStaleReads } from './local-reads.js';
 
 /** The copy must hold all keys of the request. Returns null if the cluster has to answer. */
 export async function followLocally(
   parts: ReadParts,
   name: string,
   request: FollowRequest,
-  limit: WaitLimit,
+  limit: ReadLimit,
 ): Promise<Followed | null> {
   const { store, tracker } = parts;
   const { cursor } = request;
@@ -22,9 +22,10 @@ export async function followLocally(
   if (!store.hasCopy) throw cutOff('has no copy');
   if (cursor === null && !isCurrent) requireStaleReads(parts);
   try {
-    const body = await readFollowed(followedCopy(store, name), request);
+    const body = await inTurnToRead(parts, limit, () => readFollowed(followedCopy(store, name), request));
     return { ok: true, header: parts.header(body.revision), result: { op: 'watch.follow', body } };
   } catch (error) {
+    if (isShed(error)) throw error;
     if (!(error instanceof QuorateError)) tracker.fail(error);
     if (tracker.isConnected) return null;
     // [safety] Starting over must not take the caller back to an older state.

@@ -9,10 +9,14 @@
  */
 import { isHeaderProbe } from '../../../common/api/default-requests.js';
 import { detailedError, isError, QuorateError } from '../../../common/api/errors.js';
+import type { Origin } from '../../../common/api/origin.js';
 import type { Header } from '../../../common/api/store-types.js';
 import { isSerializable } from '../../../common/api/transactions.js';
 import type { KeyRange } from '../../../common/api/watch-types.js';
 import type { Clock } from '../../../common/base/clock.js';
+import { inTurn } from '../../../common/overload/in-turn.js';
+import type { Lane } from '../../../common/overload/job.js';
+import type { RequestQueue } from '../../../common/overload/request-queue.js';
 import type { KvStore } from '../../../store/ports.js';
 import type { ReplicaStore } from '../../../store/replica/replica-store.js';
 import type { Answered } from '../../../transport/etcd-api/cluster-port.js';
@@ -23,7 +27,12 @@ import type { Waiters, WaitLimit } from './waiters.js';
 export type Read = Request<'kv.range'> | Request<'kv.txn'>;
 export type LocalAnswer = Answered & { readonly age_ms: number | null };
 
+export interface ReadLimit extends WaitLimit {
+  readonly origin?: Origin | undefined;
+}
+
 export interface ReadParts {
+  readonly queue: RequestQueue;
   readonly store: ReplicaStore;
   readonly tracker: Tracker;
   readonly waiters: Waiters;
@@ -42,15 +51,34 @@ export function readsOnlyHeldKeys({ op, body }: Read, holds: (range: KeyRange) =
 }
 
 /** The copy must hold all keys of the read. Returns null if the cluster has to answer. */
-export async function readLocally(parts: ReadParts, request: Read, limit: WaitLimit): Promise<LocalAnswer | null> {
-  const { store, tracker } = parts;
+export async function readLocally(parts: ReadParts, request: Read, limit: ReadLimit): Promise<LocalAnswer | null> {
+  const { tracker } = parts;
   const serializable = request.op === 'kv.range' ? request.body.serializable : isSerializable(request.body);
   const needsNoWait = serializable && tracker.revision > 0 && tracker.revision >= tracker.floor;
   const isCurrent = needsNoWait || (await catchUp(parts, serializable, limit));
   if (tracker.isConnected && !isCurrent) return null;
+  const mayBeStale = !isCurrent && !serializable;
+  const { state } = tracker;
+  // [safety] The replica may have lost its cluster or its copy during a wait in the queue.
+  return inTurnToRead(parts, limit, () =>
+    tracker.state === state ? readCopy(parts, request, mayBeStale) : readLocally(parts, request, limit),
+  );
+}
+
+const LOCAL_READS: Lane = {};
+
+/** One probe can release thousands of expensive reads, so they take turns in the request queue. */
+export const inTurnToRead = <Result>(
+  { queue }: ReadParts,
+  { origin = '', timeout_ms }: ReadLimit,
+  read: () => Promise<Result>,
+): Promise<Result> => inTurn(queue, LOCAL_READS, { client: origin, timeout_ms, bytes: 0 }, read);
+
+async function readCopy(parts: ReadParts, request: Read, mayBeStale: boolean): Promise<LocalAnswer | null> {
+  const { store, tracker } = parts;
   if (!store.hasCopy) throw cutOff('has no copy');
   const age_ms = tracker.age.ms;
-  if (!isCurrent && !serializable) requireStaleReads(parts);
+  if (mayBeStale) requireStaleReads(parts);
   try {
     const result = await readStore(store.kv, request);
     return { ok: true, header: parts.header(result.body.revision), result, age_ms };

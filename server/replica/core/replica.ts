@@ -25,6 +25,8 @@ import type { KeyRange, WatchCreate } from '../../../common/api/watch-types.js';
 import { hex16, toHex, toText } from '../../../common/base/bytes.js';
 import { limits } from '../../../common/limits.js';
 import type { Position } from '../../../common/operations/timeline.js';
+import { overloadWarning } from '../../../actors/shared/logging/overload-warning.js';
+import type { RequestQueue } from '../../../common/overload/request-queue.js';
 import type { ClusterId, MemberId } from '../../../common/raft-types.js';
 import type { Answered, ClusterWatch, WatchListener } from '../../../transport/etcd-api/cluster-port.js';
 import type { Request } from '../../../transport/ports/client-api.js';
@@ -32,7 +34,7 @@ import type { ClientLink } from '../../../transport/ports/link.js';
 import { ownWatches } from '../../cluster-client/own-watches.js';
 import { WatchAdapter } from '../../cluster-client/watch-adapter.js';
 import { followLocally } from './local-follow.js';
-import { cutOff, type LocalAnswer, type Read, readLocally, type ReadParts } from './local-reads.js';
+import { cutOff, type LocalAnswer, type Read, type ReadLimit, readLocally, type ReadParts } from './local-reads.js';
 import { LocalWatches } from './local-watches.js';
 import { Tracker, type TrackerOptions } from './tracker.js';
 import { Waiters, type WaitLimit } from './waiters.js';
@@ -45,6 +47,8 @@ interface ReplicaOptions extends TrackerOptions {
   readonly prefixes: readonly Uint8Array[];
   readonly login?: { readonly username: string; readonly password: () => string } | undefined;
   readonly stale_reads_ms: number;
+  /** The process's request queue, in which local reads wait under load. */
+  readonly queue: RequestQueue;
   readonly watch_progress_ms?: number | undefined;
 }
 
@@ -69,6 +73,7 @@ export class Replica {
   /** Woken at each tick, and when the state or the revision changes. */
   readonly #waiters: Waiters;
   readonly #readParts: ReadParts;
+  readonly #logOverload: (now_ms: number) => void;
   /** The cluster whose revisions the local watchers have. */
   #watchedCluster: ClusterId | null;
   #timer: unknown;
@@ -131,7 +136,9 @@ export class Replica {
         for (const subscriber of this.#subscribers) subscriber();
       },
     });
-    this.#readParts = { store, clock, stale_reads_ms, header, tracker: this.#tracker, waiters: this.#waiters };
+    const { queue } = options;
+    this.#logOverload = overloadWarning(options.logger, queue);
+    this.#readParts = { queue, store, clock, stale_reads_ms, header, tracker: this.#tracker, waiters: this.#waiters };
     this.#streams = createStreamPool(local);
     this.#tick();
   }
@@ -209,7 +216,7 @@ export class Replica {
   }
 
   /** The copy must hold all keys of the read. Returns null if the cluster has to answer. */
-  read(request: Read, limit: WaitLimit): Promise<LocalAnswer | null> {
+  read(request: Read, limit: ReadLimit): Promise<LocalAnswer | null> {
     return readLocally(this.#readParts, request, limit);
   }
 
@@ -274,7 +281,7 @@ export class Replica {
   }
 
   /** `passOn` has the cluster read a page that the copy cannot give. */
-  follow(request: FollowRequest, limit: WaitLimit, passOn: (page: FollowRequest) => Promise<Followed>) {
+  follow(request: FollowRequest, limit: ReadLimit, passOn: (page: FollowRequest) => Promise<Followed>) {
     const { name, clock } = this.options;
     const caller = { ranges: request.ranges, principal: ANONYMOUS, origin: undefined };
     const steps: FollowSteps = {
@@ -329,5 +336,6 @@ export class Replica {
     this.#tracker.tick(clock.now_ms());
     this.#watches.tick(clock.now_ms());
     this.#waiters.wake();
+    this.#logOverload(clock.now_ms());
   }
 }

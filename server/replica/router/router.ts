@@ -3,7 +3,7 @@ import type { Followed } from '../../../actors/node/follow.js';
 import type { FollowRequest } from '../../../actors/requests/reads/follow-page.js';
 import { needsRequestId, onAbort, unlessAborted } from '../../../client/internal.js';
 import { isHeaderProbe } from '../../../common/api/default-requests.js';
-import { asQuorateError, errorOf, isRefusal, withoutDetail } from '../../../common/api/errors.js';
+import { asQuorateError, errorOf, isOverRate, isRefusal, withoutDetail } from '../../../common/api/errors.js';
 import { MEMBER } from '../../../common/api/principal.js';
 import { forEachOperation } from '../../../common/api/transactions.js';
 import type { KeyRange } from '../../../common/api/watch-types.js';
@@ -106,7 +106,7 @@ export class Router implements ClusterPort {
     if (invalid !== null) throw invalid;
     const answered = await this.replica.read(request, how).catch((error: unknown) => {
       // Clients know an error by its exact text, so the reason is only in the replica's status.
-      throw withoutDetail(asQuorateError(error, 'Internal'));
+      throw isOverRate(error) ? error : withoutDetail(asQuorateError(error, 'Internal'));
     });
     return answered && { ...answered, header: withAge(answered.header, answered.age_ms) };
   }

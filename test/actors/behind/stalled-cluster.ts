@@ -9,6 +9,7 @@ import { fromText, toText } from '../../../common/base/bytes.js';
 import { limits } from '../../../common/limits.js';
 import { openClusterClient } from '../../../server/cluster-client/cluster-client.js';
 import { createHealth } from '../../../server/metrics/health.js';
+import { RequestQueue } from '../../../common/overload/request-queue.js';
 import { Replica } from '../../../server/replica/core/replica.js';
 import { defaultSettings, type Member } from '../../../test-kit/testing/member.js';
 import type { PeerHandlers } from '../../../transport/ports/peers.js';
@@ -206,7 +207,7 @@ async function replicaWatcher({ cluster, run, until }: Scene, name: string): Pro
   const store = await memoryDirectory().open({ prefixes });
   const logger = { info: ignore, warn: ignore, error: ignore };
   const settings = { name, cluster_name: 'quorate', prefixes, stale_reads_ms: 0, afresh: '', logger };
-  const replica = await run(Replica.start({ ...settings, link, clock, store }));
+  const replica = await run(Replica.start({ ...settings, link, clock, store, queue: new RequestQueue(clock) }));
   await until(() => replica.status().state === 'following', 10_000);
   const { listener, seen } = recorder();
   replica.watch(toCreate(KEY, {}), listener);

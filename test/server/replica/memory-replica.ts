@@ -56,8 +56,9 @@ export async function edge(t: TestContext, byPrefix: Record<string, LimitValues>
   const start = async (state: ReplicaState = 'following', options: Options = {}) => {
     const store = options.store ?? (await directory.open({ prefixes: options.prefixes ?? prefixes }));
     const host = faultyHost(cluster, `edge${starts++}`, faults);
-    const replica = await run(Replica.start({ ...settings, ...host, store, ...options }));
-    const router = new Router(replica, await openClusterClient(host.link, 'quorate', null, host.clock));
+    const client = await openClusterClient(host.link, 'quorate', null, host.clock);
+    const replica = await run(Replica.start({ ...settings, ...host, store, queue: client.queue, ...options }));
+    const router = new Router(replica, client);
     const becomes = (wanted: ReplicaState) => until(() => replica.status().state === wanted);
     await becomes(state);
     const stop = () => run(replica.close().then(() => store.close()));

@@ -94,16 +94,6 @@ test('a large value is sent without a copy', async () => {
   }
 });
 
-test('responses of medium size use up a turn, and small ones do not', async () => {
-  const pacer = new Pacer(realClock);
-  for (let n = 0; n < 2_000; n++) pacer.spend(1_000);
-  assert.equal(pacer.isSpent, false);
-  for (let n = 0; n < 40; n++) pacer.spend(50_000);
-  assert.equal(pacer.isSpent, true);
-  await pacer.turn();
-  assert.equal(pacer.isSpent, false);
-});
-
 test('long responses wait for their readers as far as the heap allows; a write is not called refused', async () => {
   const pacer = new Pacer(realClock, new HeldMessages(4_000_000));
   const sent = (): Promise<void> => Promise.resolve();

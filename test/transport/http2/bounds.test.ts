@@ -49,30 +49,47 @@ test('docs/reference/limits.md has each bound with its value', () => {
   }
 });
 
+/** New frames and waiting ones each get a slice, whose timing begins after a few reads. */
+const MS_PER_TURN_MAX = 2 * http2Limits.read_total_ms + 16;
 const gzipped = message(gzipSync('x'), 1);
 const floods = {
-  calls: times(40, (index) => call(2 * index + 1, 'Echo')),
+  calls: times(400, (index) => call(2 * index + 1, 'Echo')),
   'compressed messages in one frame': [
     open(1, 'Chat', { 'grpc-encoding': 'gzip' }),
-    data(1, Buffer.concat(times(40, () => gzipped))),
+    data(1, Buffer.concat(times(400, () => gzipped))),
   ],
 };
 for (const [kind, frames] of Object.entries(floods)) {
-  test(`${kind} get 1 ms and one write a turn`, async () => {
+  test(`${kind} get a slice and one write a turn`, async () => {
     const { connect, begun, clock } = fixture();
     const served = (): number => begun.flatMap(({ messages }) => messages).length;
-    clock.now_ms = () => served() / 4;
+    clock.now_ms = () => served();
     const client = connect();
     await client.send();
     for (const frame of frames) client.socket.push(frame);
-    for (let turns = 1; turns <= 10; turns++) {
-      assert.ok(served() <= 4 * turns && client.writes.length <= turns, `${served()} served in ${turns} turns`);
+    for (let turns = 1; turns <= 20; turns++) {
+      assert.ok(
+        served() <= MS_PER_TURN_MAX * turns && client.writes.length <= turns,
+        `${served()} served in ${turns} turns`,
+      );
       await new Promise(setImmediate);
     }
     await client.send();
-    assert.equal(served(), 40);
+    assert.equal(served(), 400);
   });
 }
+
+test('many connections share that slice, and take turns', async () => {
+  const { connect, begun, clock } = fixture();
+  clock.now_ms = () => begun.length;
+  const clients = times(200, () => connect());
+  await Promise.all(clients.map((client) => client.send()));
+  for (const client of clients) client.socket.push(Buffer.concat([call(1, 'Echo'), call(3, 'Echo')].flat()));
+  for (let turns = 1; begun.length < 400; turns++) {
+    assert.ok(begun.length <= MS_PER_TURN_MAX * turns, `${begun.length} served in ${turns} turns`);
+    await new Promise(setImmediate);
+  }
+});
 
 test('the calls of a lost connection end 64 in a turn, and count until then', async () => {
   const { connect, begun, server } = fixture();

@@ -91,8 +91,7 @@ async function answerOnce(
     if (isLong(answer)) {
       await pacer.holding(answer, () => sendLongJson(response, toJson(route.response, answer), pacer.turn));
     } else {
-      if (pacer.isSpent) await pacer.turn();
-      pacer.spend(sendJson(response, 200, toJson(route.response, answer)));
+      sendJson(response, 200, toJson(route.response, answer));
     }
   } catch (error) {
     sendError(response, asQuorateError(error));
@@ -129,11 +128,9 @@ function hold(request: HttpRequest, bytes: number): void {
   if (request.http2?.hold(bytes) === false) throw errorOf('RequestTooManyRequests');
 }
 
-/** Returns the length of the body. */
-function sendJson(response: HttpResponse, code: number, body: unknown): number {
+function sendJson(response: HttpResponse, code: number, body: unknown): void {
   const text = JSON.stringify(body);
   response.writeHead(code, { 'content-type': 'application/json', 'content-length': Buffer.byteLength(text) }).end(text);
-  return text.length;
 }
 
 function sendError(response: HttpResponse, { code, message }: QuorateError): void {

@@ -1,0 +1,16 @@
+/** The request queue for code that works with promises. */
+import type { Job, Lane } from './job.js';
+import type { RequestQueue } from './request-queue.js';
+
+/** Calls `start` at once, or when its turn has come. Rejects without calling it if it is shed. */
+export function inTurn<Result>(
+  queue: RequestQueue,
+  lane: Lane,
+  job: Pick<Job, 'client' | 'timeout_ms' | 'bytes'>,
+  start: (waited_ms: number) => Promise<Result>,
+): Promise<Result> {
+  if (queue.mayStart(lane)) return start(0);
+  return new Promise((resolve, reject) => {
+    queue.add(lane, { ...job, run: (waited_ms) => resolve(start(waited_ms)), reject });
+  });
+}

@@ -1,0 +1,66 @@
+/** Delays the errors of shed jobs. A caller that is rejected at once comes back at once, and multiplies the load. */
+import type { QuorateError } from '../api/errors.js';
+import { Fifo } from '../base/fifo.js';
+import type { Job, QueuedJob } from './job.js';
+
+/** The time from a job's arrival to its error. It varies, or the callers would come back in waves. */
+const DELAY_MS = { least: 2_000, most: 4_000 };
+/** The same as a share of the caller's timeout, if that gives less. */
+const SHARE_OF_TIMEOUT = { least: 0.7, most: 0.95 };
+/** The multiples of the golden ratio spread evenly between 0 and 1. */
+const SPREAD_STEP = 0.618_034;
+/** Several requests may be shed for each that is served. */
+const PER_STEP = 4;
+/** What a rejection takes beside its request. */
+const OVERHEAD_BYTES = 512;
+/** Beyond this, errors are not delayed. */
+const BYTES_MAX = 64 * 1024 * 1024;
+
+interface Rejection {
+  readonly reject: Job['reject'];
+  readonly error: QuorateError;
+  readonly due_ms: number;
+  readonly bytes: number;
+}
+
+const between = ({ least, most }: typeof DELAY_MS, share: number): number => least + share * (most - least);
+
+export class Rejections {
+  #delayed: Rejection[] = [];
+  #delayed_bytes = 0;
+  #spread = 0;
+  readonly #due = new Fifo<Rejection>();
+
+  get size(): number {
+    return this.#delayed.length + this.#due.size;
+  }
+
+  add({ job, queued_ms }: QueuedJob, error: QuorateError): void {
+    this.#spread = (this.#spread + SPREAD_STEP) % 1;
+    const share_ms = between(SHARE_OF_TIMEOUT, this.#spread) * (job.timeout_ms ?? Infinity);
+    const due_ms = Math.floor(queued_ms + Math.min(between(DELAY_MS, this.#spread), share_ms));
+    const bytes = OVERHEAD_BYTES + (job.isRejectLight === true ? 0 : job.bytes);
+    const rejection = { reject: job.reject, error, due_ms, bytes };
+    if (this.#delayed_bytes + bytes > BYTES_MAX) return this.#due.push(rejection);
+    this.#delayed.push(rejection);
+    this.#delayed_bytes += bytes;
+  }
+
+  advanceTo(now_ms: number): void {
+    for (const rejection of this.#delayed) {
+      if (rejection.due_ms > now_ms) continue;
+      this.#due.push(rejection);
+      this.#delayed_bytes -= rejection.bytes;
+    }
+    this.#delayed = this.#delayed.filter(({ due_ms }) => due_ms > now_ms);
+  }
+
+  /** Sends a few of the errors that are due, and returns whether more are. */
+  sendSome(): boolean {
+    for (let left = Math.min(PER_STEP, this.#due.size); left > 0; left--) {
+      const { reject, error } = this.#due.shift() as Rejection;
+      reject(error);
+    }
+    return this.#due.size > 0;
+  }
+}

@@ -1,0 +1,61 @@
+/**
+ * Keeps the writes that a member, a gateway or a replica forwards in the request queue while enough are on their way.
+ * The connection sends in the order of arrival, so a flood in there would delay everybody's renewals.
+ */
+import type { Clock } from '../../common/base/clock.js';
+import { limits } from '../../common/limits.js';
+import { routeOf } from '../../common/operations/registry.js';
+import { inTurn } from '../../common/overload/in-turn.js';
+import type { Lane } from '../../common/overload/job.js';
+import type { RequestQueue } from '../../common/overload/request-queue.js';
+import { WriteWindow } from '../../common/overload/write-window.js';
+import type { Answered, RequestOptions } from '../../transport/etcd-api/cluster-port.js';
+import type { Request } from '../../transport/ports/client-api.js';
+import { requestBytes } from '../../transport/ports/message-size.js';
+
+/** `timeout_ms` is the time that the request has left. `onHeld` is for the option of that name. */
+type Send = (timeout_ms: number, onHeld?: () => void) => Promise<Answered>;
+
+export class Forwarding {
+  #writes = 0;
+  #bytes = 0;
+  readonly #window = new WriteWindow(limits.writes_forwarded_min);
+  readonly #lane: Lane = { hasCapacity: () => this.#window.admitsMore(this.#writes, this.#bytes) };
+
+  /** A node has its queue only once it runs. */
+  constructor(
+    private readonly clock: Clock,
+    private readonly queueOf: () => RequestQueue,
+  ) {}
+
+  inTurn(request: Request, options: Pick<RequestOptions, 'origin' | 'timeout_ms'>, send: Send): Promise<Answered> {
+    const { origin = '', timeout_ms } = options;
+    if (routeOf(request) !== 'propose') return send(timeout_ms);
+    const bytes = requestBytes(request);
+    return inTurn(this.queueOf(), this.#lane, { client: origin, timeout_ms, bytes }, async (waited_ms) => {
+      // A write that waits for a rate limit at the leader must not keep those of other teams out.
+      const release = this.#hold(bytes);
+      const sent_ms = this.clock.now_ms();
+      try {
+        const answered = await send(Math.max(1, timeout_ms - waited_ms), release);
+        this.#window.noteRoundTrip(answered.header.raft_term, this.clock.now_ms() - sent_ms);
+        return answered;
+      } finally {
+        release();
+      }
+    });
+  }
+
+  #hold(bytes: number): () => void {
+    let isHeld = true;
+    this.#writes++;
+    this.#bytes += bytes;
+    return () => {
+      if (!isHeld) return;
+      isHeld = false;
+      this.#writes--;
+      this.#bytes -= bytes;
+      this.queueOf().resume();
+    };
+  }
+}

@@ -1,0 +1,199 @@
+/** The request queue under bursts and floods, in virtual time. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { isOverload, isRetryable, type QuorateError } from '../../../common/api/errors.js';
+import { limits } from '../../../common/limits.js';
+import { EXPIRED, type Lane, QUEUE_FULL } from '../../../common/overload/job.js';
+import { RequestQueue } from '../../../common/overload/request-queue.js';
+import { EventLoop } from './event-loop.js';
+
+const ORDINARY: Lane = {};
+const URGENT: Lane = { isUrgent: true };
+
+interface Sending {
+  readonly client?: string;
+  readonly lane?: Lane;
+  readonly timeout_ms?: number | undefined;
+  readonly bytes?: number;
+}
+
+/** A server whose requests each take `cost_ms`. */
+function serverOf(cost_ms: number) {
+  const loop = new EventLoop();
+  const queue = new RequestQueue(loop);
+  const send = (sending: Sending, respond: (error: QuorateError | null) => void): void => {
+    const { client = 'one', lane = ORDINARY, timeout_ms, bytes = 0 } = sending;
+    const run = (): void => {
+      loop.spend(cost_ms);
+      respond(null);
+    };
+    if (queue.mayStart(lane)) run();
+    else queue.add(lane, { client, timeout_ms, bytes, run, reject: respond });
+  };
+  return { loop, queue, send };
+}
+type Server = ReturnType<typeof serverOf>;
+
+interface Fleet extends Sending {
+  readonly callers: number;
+  readonly connections: number;
+  /** How long a caller waits. The server knows it only from `timeout_ms`. */
+  readonly patience_ms: number;
+  readonly pause_ms?: number;
+}
+
+/** Callers that ask again 250 ms after an error or a timeout. */
+function startFleet({ loop, send }: Server, fleet: Fleet) {
+  const seen = { served: 0, sent: 0, errors: [] as QuorateError[], slowest_ms: 0, isStopped: false };
+  const call = (caller: number): void => {
+    if (seen.isStopped) return;
+    seen.sent++;
+    const sent_ms = loop.now_ms();
+    let isOpen = true;
+    const next = (pause_ms: number): void => {
+      if (isOpen) loop.setTimeout(() => call(caller), pause_ms);
+      isOpen = false;
+    };
+    loop.setTimeout(() => next(250), fleet.patience_ms);
+    send({ ...fleet, client: `${fleet.client} ${caller % fleet.connections}` }, (error) => {
+      if (error !== null) seen.errors.push(error);
+      else if (isOpen) seen.served++;
+      seen.slowest_ms = Math.max(seen.slowest_ms, loop.now_ms() - sent_ms);
+      next(error === null ? (fleet.pause_ms ?? 0) : 250);
+    });
+  };
+  for (let caller = 0; caller < fleet.callers; caller++) {
+    loop.setTimeout(() => call(caller), (1_000 * caller) / fleet.callers);
+  }
+  return seen;
+}
+
+const MODEST = { client: 'modest', callers: 1, connections: 1, patience_ms: 60_000, pause_ms: 100 };
+
+for (const [cost_ms, count] of [
+  [0.1, 100_000],
+  [5, 2_000],
+] as const) {
+  test(`a burst of requests that take ${cost_ms} ms is served in full and in order, in short turns`, () => {
+    const { loop, queue, send } = serverOf(cost_ms);
+    const outcomes: unknown[] = [];
+    for (let n = 0; n < count; n++) {
+      loop.setTimeout(() => send({}, (error) => outcomes.push(error ?? n)), (2_000 * n) / count);
+    }
+    loop.run(20_000);
+    assert.deepEqual(outcomes, [...Array(count).keys()]);
+    assert.ok(loop.longest_turn_ms < 100, `a turn took ${loop.longest_turn_ms} ms`);
+    assert.equal(queue.status.isOverloaded, false);
+  });
+}
+
+for (const [callers, timeout_ms] of [
+  [2_000, undefined],
+  [8_000, 60_000],
+] as const) {
+  test(`${callers} callers that wait for their responses lose nothing, though the queue stands`, () => {
+    const server = serverOf(1);
+    const seen = startFleet(server, { callers, connections: 20, patience_ms: 60_000, timeout_ms });
+    server.loop.run(30_000);
+    assert.deepEqual(seen.errors, []);
+    assert.ok(seen.slowest_ms > 0.9 * callers);
+  });
+}
+
+for (const [name, fleet] of Object.entries({
+  'on a few connections': { connections: 20, patience_ms: 3_000 },
+  'on one connection': { connections: 1, patience_ms: 3_000 },
+  'that each have a connection': { connections: 6_000, patience_ms: 3_000 },
+  'that give up as fast as they are served': { callers: 3_250, connections: 20, patience_ms: 3_000 },
+  'with short timeouts': { connections: 20, patience_ms: 500 },
+  'that name their timeouts': { connections: 20, patience_ms: 1_000, timeout_ms: 1_000 },
+})) {
+  test(`too many callers ${name} still get nearly all that the server can do`, () => {
+    const server = serverOf(1);
+    const seen = startFleet(server, { callers: 6_000, ...fleet });
+    server.loop.run(10_000);
+    seen.served = 0;
+    server.loop.run(10_000);
+    assert.ok(seen.served > 9_000, `${seen.served} of 10,000 were served in time`);
+    assert.ok(seen.errors.some(isOverload) && seen.errors.every(isRetryable));
+    assert.equal(server.queue.status.isOverloaded, true);
+
+    seen.isStopped = true;
+    server.loop.run(1_500);
+    assert.equal(server.queue.mayStart(ORDINARY), true);
+    server.loop.run(10_000);
+    assert.deepEqual([server.queue.size, server.queue.status.isOverloaded], [0, false]);
+  });
+}
+
+test('a flood neither delays nor sheds a modest client, and is named', () => {
+  const server = serverOf(1);
+  startFleet(server, { client: 'flood', callers: 6_000, connections: 20, patience_ms: 3_000 });
+  const modest = startFleet(server, MODEST);
+  server.loop.run(20_000);
+  assert.deepEqual(modest.errors, []);
+  assert.ok(modest.slowest_ms < 100, `it waited for ${modest.slowest_ms} ms`);
+  assert.match(server.queue.status.busiest?.client ?? '', /^flood/);
+});
+
+test('rejections do not bring callers back much sooner than their timeouts would', () => {
+  const server = serverOf(1);
+  const seen = startFleet(server, { callers: 6_000, connections: 20, patience_ms: 3_000 });
+  server.loop.run(10_000);
+  Object.assign(seen, { sent: 0, served: 0 });
+  server.loop.run(9_000);
+  assert.ok(seen.sent - seen.served <= 3 * 6_000, `${seen.sent - seen.served} requests failed`);
+});
+
+test("renewals pass their own client's flood", () => {
+  const server = serverOf(1);
+  startFleet(server, { callers: 6_000, connections: 1, patience_ms: 3_000 });
+  const renewals = startFleet(server, {
+    lane: URGENT,
+    callers: 500,
+    connections: 1,
+    patience_ms: 3_000,
+    pause_ms: 1_000,
+  });
+  server.loop.run(20_000);
+  assert.deepEqual(renewals.errors, []);
+  assert.ok(renewals.slowest_ms < 100, `one waited for ${renewals.slowest_ms} ms`);
+});
+
+test('a flood of renewals leaves some time for other requests', () => {
+  const server = serverOf(1);
+  startFleet(server, { lane: URGENT, callers: 6_000, connections: 20, patience_ms: 3_000 });
+  const modest = startFleet(server, MODEST);
+  server.loop.run(20_000);
+  assert.deepEqual(modest.errors, []);
+  assert.ok(modest.served > 100);
+});
+
+test('in a lane without capacity only requests whose timeouts pass are shed, and that is no overload', () => {
+  const { loop, queue, send } = serverOf(1);
+  let hasCapacity = false;
+  const lane = { hasCapacity: () => hasCapacity };
+  const outcomes: unknown[] = [];
+  send({ lane, timeout_ms: 500 }, (error) => outcomes.push(error));
+  for (let n = 0; n < 10; n++) {
+    send({ lane }, (error) => outcomes.push(error ?? n));
+    loop.run(1_000);
+  }
+  assert.deepEqual(outcomes, [EXPIRED]);
+  hasCapacity = true;
+  queue.resume();
+  loop.run(20);
+  assert.deepEqual(outcomes, [EXPIRED, ...Array(10).keys()]);
+});
+
+test('a full queue rejects the client that fills it, and still takes another', () => {
+  const { loop, queue, send } = serverOf(1);
+  const lane = { hasCapacity: () => false };
+  const errors: unknown[] = [];
+  const bytes = 0.3 * limits.queued_bytes_max;
+  for (let n = 0; n < 4; n++) send({ lane, bytes }, (error) => errors.push([n, error]));
+  send({ lane, bytes, client: 'other' }, (error) => errors.push(['other', error]));
+  loop.run(5_000);
+  assert.deepEqual(errors, [[3, QUEUE_FULL]]);
+  assert.equal(queue.size, 4);
+});
