@@ -35,6 +35,7 @@ export class Attempt {
   #losesLaterResponses = false;
   #isAwaited = true;
   #hasFailed = false;
+  #reported_ms = -Infinity;
 
   /** Puts the calls in flight. Each is overdue after `timeoutOf` it. */
   constructor(sending: Sending, timeoutOf: (call: Call) => number) {
@@ -88,6 +89,16 @@ export class Attempt {
   /** One of its calls was queued again. The queue backs off once for all of them. */
   get hasFailed(): boolean {
     return this.#hasFailed;
+  }
+
+  /** When the member last reported that it works on the calls. */
+  get reported_ms(): number {
+    return this.#reported_ms;
+  }
+
+  reportedOpen(now_ms: number, calls: readonly Call[]): void {
+    this.#reported_ms = now_ms;
+    this.progressed(now_ms, calls);
   }
 
   /** An attempt that left before any term was known belongs to the first. Otherwise a slow one would be repeated. */

@@ -69,7 +69,7 @@ function receiveBatch(state: ConnectionState, attempt: Attempt, body: Uint8Array
   if (held) for (const call of inAttempt(held)) call.held(state.clock.now_ms() + HELD_MS);
   // With `open`, the calls wait for a slow network, and not for a limit.
   if (held && !open) noteLimit(state, attempt, 'held');
-  if (open) attempt.progressed(state.clock.now_ms(), inAttempt(open));
+  if (open) attempt.reportedOpen(state.clock.now_ms(), inAttempt(open));
   return done || attempt.calls.every((call) => call.settled) ? 'done' : 'more';
 }
 

@@ -1,6 +1,6 @@
 /** Aborts, timeouts and retries, on the client's clock. */
 import type { Clock } from '../../common/base/clock.js';
-import { errorOf, isOverRate, QuorateError } from '../../common/api/errors.js';
+import { errorOf, isOverload, isOverRate, QuorateError } from '../../common/api/errors.js';
 import { isOneResponseError } from '../../common/api/one-response.js';
 import type { OptionNames } from '../arguments/options.js';
 import { rejectAtCaller } from './caller-stack.js';
@@ -58,6 +58,17 @@ export const WAIT_OPTIONS: OptionNames<WaitOptions> = { timeoutMs: true, signal:
 
 /** The pause between two tries in the retry loops below. */
 const PAUSE_MS = 100;
+const OVERLOAD_PAUSE_MAX_MS = 4_000;
+
+/**
+ * Under overload the pause doubles with each failure, and varies by half, so that callers do not return together. The
+ * microseconds of the clock vary it: they differ between processes, and repeat in a simulation.
+ */
+function pauseAfter(error: unknown, failures: number, clock: Clock): number {
+  if (!isOverload(error)) return PAUSE_MS;
+  const spread = (Math.imul(clock.now_ms() * 1_000, 0x9e3779b1) >>> 0) / 2 ** 32;
+  return (Math.min(OVERLOAD_PAUSE_MAX_MS, PAUSE_MS * 2 ** failures) * (1 + spread)) / 2;
+}
 
 export const canceledError = (reason: unknown): QuorateError =>
   new QuorateError('Canceled', errorOf('Canceled').message, false, { cause: reason });
@@ -119,12 +130,13 @@ export const isLimitedForNow = (error: unknown): boolean =>
 export async function withinLimits<T>(client: object, request: () => Promise<T>, options?: WaitOptions): Promise<T> {
   const clock = clockOf(client);
   const deadline_ms = clock.now_ms() + (options?.timeoutMs ?? Infinity);
-  for (;;) {
+  for (let failures = 1; ; failures++) {
     try {
       return await request();
     } catch (error) {
-      if (!isLimitedForNow(error) || clock.now_ms() + PAUSE_MS >= deadline_ms) throw error;
-      await pause(clock, PAUSE_MS, options?.signal);
+      const pause_ms = pauseAfter(error, failures, clock);
+      if (!isLimitedForNow(error) || clock.now_ms() + pause_ms >= deadline_ms) throw error;
+      await pause(clock, pause_ms, options?.signal);
     }
   }
 }
@@ -147,12 +159,12 @@ export const isFinal = (error: unknown): boolean => !isTemporary(error) && !isFo
 
 /** Retries until there is an outcome. `request` must be idempotent. */
 export async function retryUntilDone<T>(clock: Clock, signal: AbortSignal, request: () => Promise<T>): Promise<T> {
-  for (;;) {
+  for (let failures = 1; ; failures++) {
     try {
       return await request();
     } catch (error) {
       if (signal.aborted || !isTemporary(error)) throw error;
-      await pause(clock, PAUSE_MS, signal);
+      await pause(clock, pauseAfter(error, failures, clock), signal);
     }
   }
 }

@@ -16,11 +16,13 @@ import { probeSubjectOf, resendAttempt, resendSentBefore } from '../resend.js';
 import type { LocalMember } from '../server-options.js';
 import type { ConnectionState } from '../state.js';
 
-/** A response counts as late after so many of the shortest round trips, between LATE_MIN_MS and LATE_MAX_MS. */
+/** A response counts as late after so many of the usual round trips, between LATE_MIN_MS and LATE_MAX_MS. */
 const LATE_ROUND_TRIPS = 1.5;
 const LATE_MAX_MS = 500;
 /** The lower bound, which is also the interval of the check. */
 const LATE_MIN_MS = 10;
+/** A busy member reports five times a second which calls are open. Probes would only add to its load. */
+const REPORT_VALID_MS = 450;
 /** A node notices a dead leader itself. Its probes only have to find lost messages and a frozen NATS server. */
 const LATE_AT_NODE_MS = 50;
 /** The pause between two probes is this share of the wait so far, up to PAUSE_MAX_MS. */
@@ -56,7 +58,7 @@ export class LateResponseCheck {
     for (const attempt of state.attempts.values()) {
       // The time that a slow network is known to add does not count.
       const waited_ms = now_ms - attempt.sent_ms - (state.slack_ms?.() ?? 0);
-      if (!isLate(attempt, waited_ms, state.localMember)) continue;
+      if (!isLate(attempt, waited_ms, state.localMember) || now_ms - attempt.reported_ms < REPORT_VALID_MS) continue;
       const subject = probeSubjectOf(state, attempt);
       if (subject === undefined) this.#suspectServer(attempt, waited_ms, now_ms);
       else if (this.#isOfEarlierTerm(attempt)) resendAttempt(state, attempt);
@@ -82,7 +84,9 @@ export class LateResponseCheck {
     this.#probesBySubject.set(subject, probes);
     // The probe leaves at the first check after the pause, which may be one interval later.
     const pause_ms = Math.min(PAUSE_MAX_MS - LATE_MIN_MS, PAUSE_SHARE * waited_ms);
-    if (now_ms - probes.last_ms < pause_ms) return;
+    // Where responses are slow anyway, as under load, probes are no more frequent than they are.
+    const usual_ms = Math.min(LATE_MAX_MS, queue.roundTrip.mean_ms - queue.roundTrip.least_ms);
+    if (now_ms - probes.last_ms < Math.max(pause_ms, usual_ms)) return;
     const timeout_ms = Math.max(PROBE_TIMEOUT_MS, Math.ceil(PROBE_ROUND_TRIPS * queue.roundTrip.least_ms));
     void this.#probe(subject, probes, now_ms, timeout_ms);
   }
@@ -133,7 +137,7 @@ export class LateResponseCheck {
 
 function isLate(attempt: Attempt, waited_ms: number, localMember: LocalMember | undefined): boolean {
   const { roundTrip, destination } = attempt.queue;
-  const late_ms = Math.max(LATE_MIN_MS, Math.min(LATE_MAX_MS, LATE_ROUND_TRIPS * roundTrip.least_ms));
+  const late_ms = Math.max(LATE_MIN_MS, Math.min(LATE_MAX_MS, LATE_ROUND_TRIPS * roundTrip.mean_ms));
   if (waited_ms < late_ms || attempt.isHeld) return false;
   const hasSameLeader = destination.type === 'leader' && localMember?.leaderTerm() === attempt.term;
   return !hasSameLeader || waited_ms >= LATE_AT_NODE_MS;
