@@ -8,7 +8,7 @@ import type { Member } from '../model/member.js';
 export interface Problem {
   readonly member: string;
   /** The actor whose panel has the details. */
-  readonly actor: 'log' | 'apply' | 'watchHub';
+  readonly actor: 'requests' | 'log' | 'apply' | 'watchHub';
   readonly title: string;
   readonly text: string;
 }
@@ -38,14 +38,26 @@ function slowSyncOf({ summary, at_ms }: Member): number {
 /** `members`: those that are reporting. Problems that delay writes come first. */
 export function problemsOf(members: readonly Member[], clientName: (alias: string) => string): readonly Problem[] {
   const leaderFirst = members.toSorted((a, b) => Number(isLeader(b)) - Number(isLeader(a)));
+  const overloads = leaderFirst.flatMap(overload);
+  // An overload makes any disk look slow.
+  const judged = overloads.length === 0 ? leaderFirst : leaderFirst.filter(hasStalledSync);
   return [
-    ...leaderFirst.flatMap((member) => slowDisk(member, members)),
+    ...overloads,
+    ...judged.flatMap((member) => slowDisk(member, members)),
     ...leaderFirst.flatMap(slowFlush),
     ...members.flatMap((member) => slowReader(member, clientName)),
   ];
 }
 
 const isLeader = ({ summary }: Member): boolean => summary?.role === 'leader';
+
+const hasStalledSync = ({ summary }: Member): boolean => (summary?.actors?.log?.syncing_ms ?? 0) >= stalled_ms;
+
+function overload({ name, summary }: Member): readonly Problem[] {
+  if (summary?.actors?.requests?.state !== 'overloaded') return [];
+  const text = `${name} gets more requests than it can serve, and rejects some. The Clients tab shows who sends them.`;
+  return [{ member: name, actor: 'requests', title: 'A member is overloaded', text }];
+}
 
 function slowDisk(member: Member, members: readonly Member[]): readonly Problem[] {
   const sync_ms = slowSyncOf(member);

@@ -45,7 +45,7 @@ export function diagnose(examination: Examination): Diagnosis {
   return { health, verdict: printable(verdictOf(view, findings)), findings, facts, logged, is_unreached };
 }
 
-const isBusyClient = ({ kind }: Finding): boolean => kind === 'busy-client';
+const isBusyClient = ({ kind }: Finding): boolean => kind === 'busy-client' || kind === 'overloaded';
 
 /** A cause comes before what it causes: stalled disks before a missing leader, a flood before a slow member. */
 function rankOf(finding: Finding): number {

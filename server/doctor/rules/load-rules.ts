@@ -3,7 +3,7 @@ import { toName } from '../../../common/api/ranges.js';
 import { fromText, toText } from '../../../common/base/bytes.js';
 import { costOf } from '../../../common/traffic/load.js';
 import type { TopRow } from '../../../common/traffic/top.js';
-import { percent, sizeText } from '../../../common/text/amounts.js';
+import { counted, listed, percent, sizeText } from '../../../common/text/amounts.js';
 import { durationText } from '../../../common/text/durations.js';
 import { type ClusterView, highest, type Reported, type Rule, warning } from './cluster-view.js';
 import { OVERLOADED } from './connection-rules.js';
@@ -26,6 +26,7 @@ const FILLING_SHARE = 0.1;
 export const QUOTA_WARNING_SHARE = 0.8;
 
 const STOP_PROGRAM = 'Stop the program that causes the load, or slow it down.';
+const SEE_TOP = 'Run `quoratectl top` to see all clients, users and prefixes.';
 export const SET_LIMITS = "Limit the program's prefix or user with --limits-file (docs/sharing-a-cluster.md).";
 
 /** The names are empty for a viewer who may not see them. */
@@ -68,6 +69,41 @@ function causeOf({ total, clients, users, prefixes }: NonNullable<ClusterView['t
   return 'many clients cause a heavy load together';
 }
 
+const isOverloaded = ({ status }: MemberAnswer): boolean => status.queue?.overloaded === true;
+
+export const hasOverload = ({ own }: ClusterView): boolean => own.some(isOverloaded);
+
+const busiestOf = (top: NonNullable<ClusterView['top']>): readonly string[] => [
+  ...top.clients
+    .slice(0, CLIENTS_SHOWN)
+    .filter((row) => costOf(row) >= costOf(top.total) / 100)
+    .map(activityOf),
+  `These are ${top.estimated ? 'estimates' : 'averages'} for the last ${durationText(top.window_ms)}.`,
+];
+
+function backlogOf({ status: { name, queue } }: MemberAnswer): string {
+  const { waiting = 0, clients = 0, shed = 0 } = queue ?? {};
+  const backlog = `${counted(waiting, 'request')} of ${counted(clients, 'client')} in its queue`;
+  return `${name} has ${backlog}, and has rejected ${counted(shed, 'request')} since its start.`;
+}
+
+export const overloaded: Rule = ({ own, top }) => {
+  const members = own.filter(isOverloaded);
+  if (members.length === 0) return [];
+  const names = members.map(({ status }) => status.name);
+  const what = `${listed(names)} ${names.length === 1 ? 'is' : 'are'} overloaded`;
+  return warning('overloaded', top === undefined ? `${what}.` : `${what}, and ${causeOf(top)}.`, {
+    members: names,
+    evidence: [...members.map(backlogOf), ...(top === undefined ? [] : busiestOf(top))],
+    remedy: [
+      SEE_TOP,
+      STOP_PROGRAM,
+      SET_LIMITS,
+      'If this load is normal, give the members more CPU (docs/planning.md).',
+    ],
+  });
+};
+
 const tooBusy = warning('busy-client', 'The leader responds too slowly to be checked.', {
   evidence: ['It is still the leader, and has served a request.'],
   remedy: [OVERLOADED, STOP_PROGRAM, SET_LIMITS],
@@ -78,20 +114,19 @@ export const busyClient =
   (symptoms: readonly Rule[]): Rule =>
   (view) => {
     const { top } = view;
+    if (hasOverload(view)) return [];
     if (view.is_serving && (view.is_unfinished || !view.has_read)) return tooBusy;
     if (top === undefined || (costOf(top.total) < HEAVY_LOAD && top.total.watchers < MANY_WATCHERS)) return [];
     const delays = delaysOf(view);
     const hasSymptoms = symptoms.some((rule) => rule(view).length > 0);
     if (delays.length === 0 && !hasSymptoms) return [];
-    const shown = top.clients.slice(0, CLIENTS_SHOWN).filter((row) => costOf(row) >= costOf(top.total) / 100);
     return warning('busy-client', `Requests are slow, and ${causeOf(top)}.`, {
       evidence: [
-        ...shown.map(activityOf),
-        `These are ${top.estimated ? 'estimates' : 'averages'} for the last ${durationText(top.window_ms)}.`,
+        ...busiestOf(top),
         ...delays,
         ...(hasSymptoms ? ['Load also slows disks, event loops and links, so reduce it first.'] : []),
       ],
-      remedy: ['Run `quoratectl top` to see all clients, users and prefixes.', STOP_PROGRAM, SET_LIMITS],
+      remedy: [SEE_TOP, STOP_PROGRAM, SET_LIMITS],
     });
   };
 

@@ -8,7 +8,7 @@ import type { ClusterView } from './cluster-view.js';
 const RECENT_MS = 150_000;
 /** These are common while a member starts or restarts, and other rules see whether they last. */
 const PASSING =
-  /^(waiting|nats|memory)-|^(name-taken|leader-lost|member-(silent|behind)|peer-unreachable|disk-slow|quota-full)$/;
+  /^(waiting|nats|memory|member-(silent|behind)|name-taken|leader-lost|peer-unreachable|overloaded|disk-slow|quota)/;
 /** These end when the node enters a cluster. Until then another rule has the remedy. */
 const BEFORE_ENTERING = /^(cluster-exists|restored-beside-cluster|restored-states-differ|member-lists-differ)$/;
 /** The fields of the refusals that `doctor` itself causes when it runs without the role root. */

@@ -6,7 +6,7 @@ import { quorumSize } from '../../../machines/raft/quorum.js';
 import { absentVoters, type ClusterView, finding, type Rule, warning } from './cluster-view.js';
 import { farServer, slowLink } from './distance-rules.js';
 import { limitRules } from './limit-rules.js';
-import { busyClient, fillingUp } from './load-rules.js';
+import { busyClient, fillingUp, hasOverload, overloaded } from './load-rules.js';
 import { memoryRules } from './memory-rules.js';
 import { noCompaction, quota } from './quota-rules.js';
 
@@ -31,9 +31,9 @@ export function disksThatStopWrites(view: ClusterView): readonly string[] {
 }
 
 const slowDisk: Rule = (view) =>
-  view.own.flatMap(({ status: { name, vitals } }) => {
+  view.own.flatMap(({ status: { name, vitals, queue } }) => {
     if (vitals === null) return [];
-    const trouble = diskTrouble(vitals, view.election_timeout_ms);
+    const trouble = diskTrouble(vitals, view.election_timeout_ms, queue?.was_busy);
     if (trouble === null) return [];
     const what =
       trouble === 'stuck'
@@ -116,11 +116,18 @@ const backups: Rule = ({ reports, own }) => {
   });
 };
 
-const speedRules = [slowDisk, lateLoop, slowLink];
+/** An overload explains late event loops and late heartbeats. */
+const unlessOverloaded =
+  (rule: Rule): Rule =>
+  (view) =>
+    hasOverload(view) ? [] : rule(view);
+
+const speedRules = [slowDisk, unlessOverloaded(lateLoop), unlessOverloaded(slowLink)];
 
 export const resourceRules: readonly Rule[] = [
   quota,
   ...memoryRules,
+  overloaded,
   busyClient(speedRules),
   fillingUp,
   ...limitRules,
