@@ -4,7 +4,7 @@
  *   --only put,get,… --skip big    parts: put, get, get-serializable, mixed, txn, range, delay, idle, watch, stalled,
  *                                  leases, election, bulk, big, real; only if --only names them: kubernetes, crash,
  *                                  start, join, backup, rewind, memory, auth, hop, limits, archive, replica,
- *                                  followers, http2, sites, three-sites, soak; none measures nothing
+ *                                  followers, overload, http2, sites, three-sites, soak; none measures nothing
  *   --systems quorate,etcd-api,etcd,jetstream   --callers 1,10,100,1000   --rounds 1   --connections N
  *   --seconds 5 (of a case; warm-ups and the other timed parts go by it)
  *   --leases 100000 (with `--only leases`: so many, and what they cost the puts beside them)
@@ -41,6 +41,7 @@ import { recordsOf, type Run } from './figures/records.js';
 import { refusalOfNats } from './figures/shipped-nats.js';
 import { benchFollowers } from './real-work/followers.js';
 import { benchHttp2 } from './real-work/http2.js';
+import { benchOverload } from './real-work/overload.js';
 import { measureIdle } from './idle.js';
 import { findJetStream } from './jetstream.js';
 import { benchJoin, joinAsMarkdown } from './join.js';
@@ -152,6 +153,7 @@ function save(...remarks: readonly string[]): string {
     (report.replica ?? '') +
     (report.http2 ?? '') +
     (report.followers ?? '') +
+    (report.overload ?? '') +
     (report.archive ?? '') +
     (report.sites ?? '') +
     (report.threeSites ?? '') +
@@ -248,6 +250,7 @@ if (options.archive) await part('archive', async () => ({ archive: await benchAr
 if (options.limits) await part('limits', async () => ({ limits: await benchLimits(options) }));
 if (options.replica_keys > 0) await part('replica', async () => ({ replica: await benchReplica(options) }));
 if (options.followers) await part('followers', async () => ({ followers: await benchFollowers() }));
+if (options.overload) await part('overload', async () => ({ overload: await benchOverload(systems) }));
 if (options.http2) await part('http2', async () => ({ http2: await benchHttp2() }));
 if (options.hop_cases.length > 0) await part('hop', async () => ({ hop: await benchSecondHop(options) }));
 if (options.sites.rows.length > 0)

@@ -21,6 +21,7 @@ const namedParts = [
   'auth',
   'hop',
   'followers',
+  'overload',
   'http2',
   'limits',
   'replica',
@@ -81,6 +82,7 @@ export interface BenchOptions {
   readonly sites: SitesOptions;
   readonly threeSites: boolean;
   readonly followers: boolean;
+  readonly overload: boolean;
   readonly http2: boolean;
   readonly real: boolean;
   /** Of steady load on each cluster of `real` before its cases; 0: none. */
@@ -174,6 +176,7 @@ export function readOptions(args: readonly string[] = process.argv.slice(2)): Be
       isShort: values.quick,
     },
     followers: only?.includes('followers') === true,
+    overload: only?.includes('overload') === true,
     http2: only?.includes('http2') === true,
     threeSites: only?.includes('three-sites') === true,
     real: chosen.includes('real'),

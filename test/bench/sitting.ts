@@ -34,6 +34,7 @@ export const steps: readonly Step[] = [
   },
   { parts: 'delay,idle,watch,stalled,leases', flags: `--seconds 2 ${withoutJetStream}`, minutes: 3 },
   { parts: 'followers', flags: '--systems quorate', minutes: 2 },
+  { parts: 'overload', flags: withoutJetStream, minutes: 6 },
   { parts: 'http2', flags: '--systems quorate', minutes: 1 },
   { parts: 'crash', flags: '--restarts 3', minutes: 2 },
   { parts: 'big,bulk', flags: '--restarts 3', minutes: 3 },

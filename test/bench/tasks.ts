@@ -31,6 +31,15 @@ export interface SteadyTask extends Omit<Plan, 'warm_seconds'> {
   readonly watched: boolean;
 }
 
+/** More callers than can be served, which give up and try again. Only the program with etcd's Go client does this. */
+export interface FleetTask {
+  readonly mode: 'fleet';
+  readonly callers: number;
+  readonly seconds: number;
+  readonly timeout_ms: number;
+  readonly value_bytes: number;
+}
+
 /** Puts all keys, many in a transaction. */
 export interface FillTask {
   readonly mode: 'fill';
@@ -118,6 +127,7 @@ export interface OneCallerTask {
 export type Task =
   | LoadTask
   | SteadyTask
+  | FleetTask
   | FillTask
   | ElectionTask
   | WatchTask
@@ -130,6 +140,8 @@ export type Task =
 export interface Results {
   readonly load: Measured;
   readonly steady: Measured;
+  /** For each second: the puts that succeeded in time. */
+  readonly fleet: { readonly served: readonly number[] };
   readonly fill: { readonly seconds: number };
   readonly election: { readonly took_ms: number };
   readonly delay: { readonly taken_ms: readonly number[] };

@@ -42,6 +42,7 @@ type task struct {
 	WarmSeconds float64 `json:"warm_seconds"`
 	Seconds     float64 `json:"seconds"`
 	Rate        float64 `json:"rate"`
+	TimeoutMs   float64 `json:"timeout_ms"`
 	Pid         int     `json:"pid"`
 	Signal      string  `json:"signal"`
 	Idle        bool    `json:"idle"`
@@ -76,6 +77,8 @@ func main() {
 		result = load(spec.Target.Servers, spec.Task)
 	case "steady":
 		result = steady(spec.Target.Servers, spec.Task)
+	case "fleet":
+		result = fleet(spec.Target.Servers, spec.Task)
 	case "fill":
 		result = fill(spec.Target.Servers, spec.Task)
 	case "election":

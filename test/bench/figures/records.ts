@@ -16,6 +16,7 @@ export interface Run extends Report {
   readonly hop?: string;
   readonly http2?: string;
   readonly followers?: string;
+  readonly overload?: string;
   readonly limits?: string;
   readonly replica?: string;
   readonly archive?: string;
@@ -62,6 +63,7 @@ export const parts: Readonly<Record<string, Part>> = {
   watch: { title: 'Many watchers' },
   stalled: { title: 'A watcher that never reads' },
   followers: { title: 'Callers that follow keys in a loop', details: (run) => run.followers },
+  overload: { title: 'More callers than can be served', details: (run) => run.overload },
   leases: { title: 'Leases' },
   idle: { title: 'An idle cluster' },
   election: { title: 'Failover', details: (run) => electionTable(run.elections) },

@@ -93,6 +93,7 @@ async function perform(): Promise<Results[Task['mode']]> {
       await client.close();
       return { took_ms };
     }
+    case 'fleet':
     case 'oneCaller':
       throw new Error(`${task.mode} is measured with etcd's client`);
   }

@@ -2,6 +2,7 @@
 import type { Round } from '../round.js';
 import { cutRoutes, setClockBack, slowLogins } from './connections.js';
 import { fillBackupDisk, fillMemberDisk, fillReplicaDisk } from './disks.js';
+import { returnAtOnce } from './fleet.js';
 import { compactEverything, undoDocuments } from './history.js';
 import { breakLink, memberLink, narrowLink, siteLink, slowLink } from './links.js';
 import { addMember, removeMember, replaceMember } from './members.js';
@@ -24,6 +25,7 @@ export const faults = {
   'kill the leader': { ...endsMembers, run: async (round) => killAndRestart(round, await round.deployment.leader()) },
   'kill two': { ...endsMembers, run: processes.killTwo },
   'kill all': { ...endsMembers, run: processes.killAll },
+  'a fleet returns at once': { ...endsMembers, run: returnAtOnce },
   'kill one and pause another': { ...endsMembers, run: processes.killOneAndPauseAnother },
   'lose the quorum': { ...endsMembers, run: processes.loseQuorum },
   'flip a bit': { ...endsMembers, run: processes.flipBit },
