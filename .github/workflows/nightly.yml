@@ -30,3 +30,22 @@ jobs:
           name: counterexamples
           path: test-artefacts/counterexamples
           if-no-files-found: ignore
+
+  simulate:
+    name: simulate at level ${{ matrix.level }}
+    strategy:
+      fail-fast: false
+      matrix:
+        level: [raft, cluster, members]
+    runs-on: ubuntu-latest
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 24
+      - run: node scripts/setup.mjs --dependencies && node scripts/transpile.mjs
+      # Each run takes the next million seeds. A seed that fails is printed with the command that repeats it.
+      - run: npm run simulate -- --level ${{ matrix.level }} --minutes 20 --from $((GITHUB_RUN_NUMBER * 1000000))

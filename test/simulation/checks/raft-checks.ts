@@ -33,6 +33,8 @@ export interface RaftChecks {
   applied(by: Witness, entries: readonly Entry[]): void;
   /** A log is about to forget what lies before `mark`; the state would come back at `state`. */
   trimming(by: Witness, state: number, mark: number): void;
+  /** A snapshot at `mark` is about to replace a state that has applied `state`. */
+  installing(by: Witness, state: number, mark: number): void;
   announced(by: Witness, role: Role, term: Term): void;
   /** The highest index that may have been acknowledged to a client. */
   readonly committed: number;
@@ -41,10 +43,10 @@ export interface RaftChecks {
   readonly terms: number;
 }
 
-/** `votersOf`: the voters of the configuration in force at a member. */
+/** `votersOf`: the voters whose quorum must hold the entry `at`, which a member is the first to apply. */
 export function createRaftChecks(
   witnesses: () => readonly Witness[],
-  votersOf: (by: Witness) => readonly MemberId[],
+  votersOf: (by: Witness, at: number) => readonly MemberId[],
 ): RaftChecks {
   /** (index, term) → the entry, its predecessor's term: enough for log matching, by induction. */
   const matching = new Map<string, { before: number | undefined; digest: number }>();
@@ -142,7 +144,7 @@ export function createRaftChecks(
         must(holds(by, entry.index, entry.term), 'a state never runs ahead of its own log', facts);
         if (other !== undefined) must(other.digest === digest, 'state machine safety', facts);
         else {
-          const voters = votersOf(by);
+          const voters = votersOf(by, entry.index);
           const keepers = witnesses().filter((one) => voters.includes(one.id) && holds(one, entry.index, entry.term));
           const enough = 2 * keepers.length > voters.length;
           must(enough, 'what is applied is durable on a quorum', { ...facts, keepers: keepers.map((one) => one.id) });
@@ -154,6 +156,10 @@ export function createRaftChecks(
     },
     trimming(by, state, mark) {
       must(mark <= state, 'a log is trimmed only below a durable state', { by: by.id, mark, state });
+    },
+    installing(by, state, mark) {
+      const { start } = by.log;
+      must(mark >= Math.max(state, start.index), 'a snapshot never takes a member back', { by: by.id, mark, state });
     },
     announced(by, role, term) {
       if (role !== 'leader') return;

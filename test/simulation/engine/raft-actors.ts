@@ -54,11 +54,7 @@ export function createLogActor(
       disk.log.trim(job.lastIncluded);
     }
     if (job.type !== 'install') return;
-    const { log, state } = disk;
-    const needsSnapshot = state.index < log.start.index;
-    if (job.mark.index < (needsSnapshot ? log.start.index : Math.max(state.index, log.hardState.commitIndex) + 1)) {
-      return out.send({ type: 'snapshot.failed', index: job.mark.index, reason: 'late' });
-    }
+    checks.installing(disk, disk.state.index, job.mark.index);
     disk.log.install(job.mark);
     disk.state = job.mark;
     out.send({ type: 'snapshot.installed', lastIncluded: job.mark });

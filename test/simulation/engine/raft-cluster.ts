@@ -44,6 +44,8 @@ export interface RaftCluster {
   /** How long writes take: changed by faults. */
   pace: { log_ms: number; state_ms: number; snapshot_ms: number };
   readonly counts: { proposed: number; acknowledged: number; reads: number; answered: number };
+  /** Each offer of a snapshot arrives once more after this time. Null while none is repeated. */
+  repeatOffers_ms: number | null;
   failure: SimulationFailure | null;
   /** Called for each member that becomes leader, so that a fault can target it. */
   elected: (member: RaftMember) => void;
@@ -71,19 +73,22 @@ const answers = new Set<PeerMessage['type']>([
   'readIndexResponse',
 ]);
 
-export function createRaftCluster(seed: number, size: number, twist: RaftTwist = {}): RaftCluster {
+/** The first `size` nodes are voters. The `spares` run too, but are no members until they are added. */
+export function createRaftCluster(seed: number, size: number, twist: RaftTwist = {}, spares = 0): RaftCluster {
   const world = createWorld(seed);
   const network = createNetwork(world);
-  const ids = Array.from({ length: size }, (_, i) => memberId(BigInt(i + 1)));
+  const ids = Array.from({ length: size + spares }, (_, i) => memberId(BigInt(i + 1)));
+  const firstVoters = ids.slice(0, size);
   const members: RaftMember[] = ids.map((id) => ({
     name: `n${id}`,
-    disk: bootstrappedDisk(id, ids),
+    disk: bootstrappedDisk(id, firstVoters),
     node: null,
     epochsSeen: new Map(),
   }));
+  const committers = [firstVoters, firstVoters];
   const checks = createRaftChecks(
     () => members.map((member) => member.disk),
-    () => ids,
+    (_by, at) => committers[at] ?? [],
   );
   const counts = { proposed: 0, acknowledged: 0, reads: 0, answered: 0 };
   const asked = new Map<string, number>();
@@ -101,7 +106,9 @@ export function createRaftCluster(seed: number, size: number, twist: RaftTwist =
     if (sender === undefined || receiver === undefined) return;
     const epoch = sender.disk.epoch;
     const askedBy = answers.has(message.type) ? sender.epochsSeen.get(to) : undefined;
-    for (const delay_ms of network.deliveries(sender.name, receiver.name)) {
+    const delays_ms = [...network.deliveries(sender.name, receiver.name)];
+    if (message.type === 'installSnapshot' && cluster.repeatOffers_ms !== null) delays_ms.push(cluster.repeatOffers_ms);
+    for (const delay_ms of delays_ms) {
       world.after(delay_ms, () =>
         receiver.node?.incarnation.reach(() => arrive(sender, receiver, message, epoch, askedBy)),
       );
@@ -123,7 +130,7 @@ export function createRaftCluster(seed: number, size: number, twist: RaftTwist =
   };
 
   const proposals = new Map<ProposalId, Uint8Array>();
-  const watch = watchOf({ counts, checks, asked, members, proposals, twist });
+  const watch = watchOf({ counts, checks, asked, members, proposals, committers, twist });
   const ports: RaftPorts = {
     world,
     checks,
@@ -156,6 +163,7 @@ export function createRaftCluster(seed: number, size: number, twist: RaftTwist =
     members,
     pace: { log_ms: 0.5, state_ms: 0.3, snapshot_ms: 10 },
     counts,
+    repeatOffers_ms: null,
     failure: null,
     elected: () => undefined,
     start(member) {
@@ -216,15 +224,25 @@ interface Bookkeeping {
   readonly asked: Map<string, number>;
   readonly members: readonly RaftMember[];
   readonly proposals: ReadonlyMap<ProposalId, Uint8Array>;
+  /** For each index, the voters of the leader that committed it. */
+  readonly committers: (readonly MemberId[])[];
   readonly twist: RaftTwist;
 }
 
 /** Answers to clients, judged as they are given. */
-function watchOf({ counts, checks, asked, members, proposals, twist }: Bookkeeping): RaftWatch {
+function watchOf({ counts, checks, asked, members, proposals, committers, twist }: Bookkeeping): RaftWatch {
   const awaited = new Map<string, { readonly id: ProposalId; readonly term: number }>();
   return {
+    stepped({ hardState, configurations }) {
+      while (committers.length <= hardState.commitIndex) {
+        committers.push(configurations.at(-1)?.configuration.voters.map(({ id }) => id) ?? []);
+      }
+    },
     appended(id, { ids, first, term }) {
-      ids.forEach((proposal, i) => awaited.set(`${id}/${first + i}`, { id: proposal, term }));
+      for (const [i, proposal] of ids.entries()) {
+        // No client waits for a change of members.
+        if (proposals.has(proposal)) awaited.set(`${id}/${first + i}`, { id: proposal, term });
+      }
     },
     refused: () => undefined,
     applied(id, entries) {

@@ -55,8 +55,9 @@ export function startRaftNode(disk: RaftDisk, ports: RaftPorts): RaftNode {
   const sendEvent = (event: RaftEvent): void => {
     if (incarnation.state !== 'running') return incarnation.reach(() => sendEvent(event));
     actor.send(event);
-    if (event.type !== 'log.persisted' || incarnation.state !== 'running') return;
     const { context } = actor.getSnapshot();
+    ports.watch.stepped(context);
+    if (event.type !== 'log.persisted' || incarnation.state !== 'running') return;
     checks.believes(disk, context.persistedIndex, termAt(context, context.persistedIndex));
   };
 

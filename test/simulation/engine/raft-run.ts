@@ -1,10 +1,13 @@
 /** One seed of the raft cluster: faults drawn by swarm, load all along, then peace, in which it must make progress. */
+import { isMember } from '../../../machines/raft/membership.js';
+import type { Chance } from '../../../test-kit/testing/simulated/random.js';
 import { controlled } from './globals.js';
 import { SimulationFailure } from '../checks/failure.js';
 import { disturb, drawKinds, endFaults, type Stage } from '../faults/faults.js';
 import { falseHints } from '../faults/false-hints.js';
 import { loseStates } from '../faults/lost-states.js';
-import { createRaftCluster, type RaftCluster, type RaftTwist } from './raft-cluster.js';
+import { changeMembers } from '../faults/member-changes.js';
+import { createRaftCluster, type RaftCluster, type RaftMember, type RaftTwist } from './raft-cluster.js';
 
 export interface Report {
   readonly seed: number;
@@ -26,21 +29,29 @@ export interface RunOptions {
 }
 
 const peace_ms_max = 30_000;
+const SPARES = 3;
 
 export function runRaft(seed: number, options: RunOptions = {}): Promise<Report> {
   const size = seed % 4 === 0 ? 5 : 3;
-  const cluster = createRaftCluster(seed, size, options.twist);
+  // Learners and voters come and go on every third seed, unless the faults are given.
+  const changesMembers = seed % 3 === 0 && options.kinds === undefined;
+  const cluster = createRaftCluster(seed, size, options.twist, changesMembers ? SPARES : 0);
   const { world } = cluster;
   const stage = stageOf(cluster);
-  const kinds = options.kinds ?? drawKinds(stage);
+  const kinds = options.kinds ?? [...drawKinds(stage), ...(changesMembers ? ['repeatOffers'] : [])];
   // Chosen by name only: with one more kind to draw from, every seed would be another history.
-  const others = { ...stage.others, loseStates: loseStates(cluster, stage.actors) };
+  const others = {
+    ...stage.others,
+    loseStates: loseStates(cluster, stage.actors),
+    repeatOffers: repeatOffers(cluster),
+  };
   return controlled(world, () => {
     for (const member of cluster.members) cluster.start(member);
     const trace = (what: string): void => options.trace?.(`${world.now_ms().toFixed(1).padStart(9)}  ${what}`);
     const faulty_ms = options.faulty_ms ?? 20_000;
     try {
       load(cluster, faulty_ms);
+      if (changesMembers) changeMembers(cluster, faulty_ms, trace);
       disturb({ ...stage, others }, kinds, faulty_ms, trace);
       advance(cluster, faulty_ms);
       makePeace(cluster, stage, trace);
@@ -59,6 +70,12 @@ export function runRaft(seed: number, options: RunOptions = {}): Promise<Report>
     };
   });
 }
+
+/** Snapshots are rare, so the weather alone seldom brings an offer after its snapshot is installed. */
+const repeatOffers = (cluster: RaftCluster) => (chance: Chance) => {
+  cluster.repeatOffers_ms = chance.pick([100, 500, 2000]);
+  return `after ${cluster.repeatOffers_ms} ms`;
+};
 
 function advance(cluster: RaftCluster, until_ms: number): void {
   while (cluster.failure === null && cluster.world.step(until_ms));
@@ -173,7 +190,7 @@ function depose(cluster: RaftCluster): string {
 }
 
 /**
- * No fault any more: within a bound of virtual time a write must reach every state, and every node must answer a read.
+ * No fault any more: within a bound of virtual time a write must reach the state of every member.
  */
 function makePeace(cluster: RaftCluster, stage: Stage, trace: (what: string) => void): void {
   if (cluster.failure !== null) return;
@@ -187,7 +204,10 @@ function makePeace(cluster: RaftCluster, stage: Stage, trace: (what: string) => 
     for (const member of members) if (member.node?.serving) cluster.propose(member, 1);
     advance(cluster, world.now_ms() + 250);
     if (cluster.failure !== null) return;
-    const level = members.every((member) => member.disk.state.index === cluster.checks.committed);
+    const { committed } = cluster.checks;
+    const latest = members.find(({ disk }) => disk.state.index === committed)?.disk.state.configuration;
+    const isLevel = ({ disk }: RaftMember) => disk.state.index === committed || (latest && !isMember(latest, disk.id));
+    const level = members.every(isLevel);
     if (level && cluster.counts.acknowledged > before + 3) return;
     if (world.now_ms() - began_ms > peace_ms_max) {
       throw new SimulationFailure('the cluster makes progress once faults have stopped', {

@@ -10,6 +10,8 @@ import { commitTo } from '../../../machines/raft/commit.js';
 import { advanceFlushedIndex } from '../../../machines/raft/extensions/log-trimming.js';
 import { isStalled } from '../../../machines/raft/extensions/stall-check.js';
 import { sendHeartbeats, becomeLeader } from '../../../machines/raft/leadership.js';
+import { activeConfiguration } from '../../../machines/raft/membership.js';
+import { quorumSize } from '../../../machines/raft/quorum.js';
 import { raftChart } from '../../../machines/raft/raft.machine.js';
 import { step } from '../../../machines/raft/setup.js';
 import { fetchSnapshot } from '../../../machines/raft/snapshots.js';
@@ -314,10 +316,30 @@ export const raftVariants: readonly RaftVariant[] = [
     level: 'raft',
     name: 'late snapshot rewinds',
     breaks: 'an offer is taken whatever is committed already',
-    check: 'scenario snapshots/snapshot-late.txt',
+    check: 'a snapshot never takes a member back',
     twist: { machine: raftChart.provide({ guards: { snapshotIsNewer: () => true } }) },
-    seeds: 1,
-    play: playScenario('snapshots/snapshot-late.txt'),
+    seeds: 20,
+    kinds: ['repeatOffers', 'crash'],
+  },
+  {
+    level: 'raft',
+    name: 'a learner counts for a commit',
+    breaks: "a learner's acknowledgement counts like a voter's",
+    check: 'what is applied is durable on a quorum',
+    twist: {
+      machine: raftChart.provide({
+        actions: {
+          advanceCommitIndex: step((c) => {
+            const matches = [c.persistedIndex, ...[...c.progress.values()].map(({ matchIndex }) => matchIndex)];
+            const held =
+              matches.sort((a, b) => b - a)[quorumSize(activeConfiguration(c).voters.length) - 1] ?? index(0);
+            const isNew = held > c.hardState.commitIndex && termAt(c, held) === c.hardState.currentTerm;
+            return isNew ? commitTo(c, held) : nothing;
+          }),
+        },
+      }),
+    },
+    seeds: 60,
   },
   {
     level: 'raft',
