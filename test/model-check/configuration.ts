@@ -50,10 +50,11 @@ export function startOf({ nodes, start }: Configuration): readonly Block[] {
 
 /** What may happen, in one line. */
 export function boundsText(configuration: Configuration): string {
-  const { events, slowDisks, preVotes } = configuration;
+  const { nodes, events, slowDisks, preVotes } = configuration;
   const { term, campaigns, rounds, writes } = boundsOf(configuration);
   const allowed = Object.entries(events).map(([event, times]) => `${times} × ${event}`);
   const parts = [
+    `nodes ${nodes}`,
     allowed.length === 0 ? 'only deliveries' : allowed.join(', '),
     `up to term ${term}, campaign ${campaigns}, round ${rounds}`,
   ];

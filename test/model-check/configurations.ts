@@ -24,6 +24,7 @@ const elections: readonly Configuration[] = [
     bounds: { term: 3 },
   },
   {
+    // Two candidates can each get half of the votes.
     name: 'elections-of-four',
     nodes: '4',
     start: '',
@@ -38,6 +39,7 @@ const elections: readonly Configuration[] = [
     bounds: { term: 2 },
   },
   {
+    // The longest log is not the most up-to-date one.
     name: 'uneven-logs',
     nodes: '3 log1=1,2,2 log2=1,2 log3=1,3 term1=3 term2=3',
     start: '',
@@ -52,6 +54,7 @@ const elections: readonly Configuration[] = [
     bounds: { term: 2, campaigns: 2 },
   },
   {
+    // A voter may crash between two requests of the same term.
     name: 'vote-and-crash',
     nodes: '3',
     start: '',
@@ -60,6 +63,7 @@ const elections: readonly Configuration[] = [
     bounds: { term: 3 },
   },
   {
+    // A candidate may crash, and be asked for the vote that it gave itself.
     name: 'candidate-and-crash',
     nodes: '3',
     start: '',
@@ -104,6 +108,7 @@ const replication: readonly Configuration[] = [
     events: { 'propose 1 a': 1, 'propose 1 b': 1 },
   },
   {
+    // Both the old and the new leader accept a write.
     name: 'failover',
     nodes: '3',
     start: firstLeader,
@@ -119,12 +124,14 @@ const replication: readonly Configuration[] = [
     events: { 'nominate 2': 1, 'timeout 3': 1 },
   },
   {
+    // Heartbeats carry the commit index, and make the leader resend entries.
     name: 'heartbeats',
     nodes: '3',
     start: firstLeader,
     events: { 'propose 1 a': 1, 'tick 1': 3, 'reboot 2': 1 },
   },
   {
+    // A commit needs both slow disks, since member 3 is cut off.
     name: 'write-and-crash',
     nodes: '3',
     start: `${firstLeader}
@@ -142,6 +149,7 @@ const replication: readonly Configuration[] = [
     slowDisks: [1],
   },
   {
+    // A large entry is resent as an empty append, which proves only part of the log to match.
     name: 'conflicting-logs',
     nodes: '3',
     start: `${firstLeader}
@@ -160,6 +168,7 @@ const replication: readonly Configuration[] = [
     slowDisks: [1],
   },
   {
+    // The leader's disk is slow, so it sends its old entry without its new one.
     name: 'figure-8',
     nodes: '3 log1=1,2 log3=1,3 term1=3 term2=3',
     start: `
@@ -243,18 +252,21 @@ const replication: readonly Configuration[] = [
 
 const reads: readonly Configuration[] = [
   {
+    // A leader is asked for a read while it is being replaced.
     name: 'reads',
     nodes: '3',
     start: firstLeader,
     events: { 'read 1|2|3 1': 1, 'tick 1': 2, 'nominate 2': 1, 'timeout 3': 1, 'reboot 1|3': 1 },
   },
   {
+    // A new leader may not know yet that the last write is committed.
     name: 'read-after-write',
     nodes: '3',
     start: firstLeader,
     events: { 'read 1|2|3 1': 1, 'propose 1 a': 1, 'nominate 2': 1, 'timeout 3': 1 },
   },
   {
+    // A second read arrives while the round of the first is on its way.
     name: 'two-reads',
     nodes: '3',
     start: firstLeader,
@@ -284,6 +296,7 @@ const reads: readonly Configuration[] = [
     events: { 'read 1|2|3 1': 1, 'tick 1': 1, 'nominate 2': 1, 'timeout 3': 1 },
   },
   {
+    // The leader and one follower are no quorum here.
     name: 'reads-of-five',
     nodes: '5',
     start: `${firstLeader}
@@ -328,6 +341,7 @@ const membership: readonly Configuration[] = [
     events: { 'nominate 2|4': 1 },
   },
   {
+    // After two removals at once, the old and the new quorum would not overlap.
     name: 'remove-members',
     nodes: '3',
     start: firstLeader,
@@ -354,6 +368,7 @@ const membership: readonly Configuration[] = [
     events: { 'nominate 1': 1, 'timeout 3|4': 2 },
   },
   {
+    // Each leader makes only one change, but the two results have quorums that do not overlap.
     name: 'changes-of-two-leaders',
     nodes: '4',
     start: `${firstLeader}

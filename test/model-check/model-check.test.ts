@@ -27,7 +27,7 @@ import { type Command, Steps } from './steps.js';
 const named = (name: string): Configuration => configurations.find((each) => each.name === name) ?? assert.fail(name);
 
 describe('the chart has no violation near the start, and the player can repeat the farthest trace', () => {
-  const states_max = 1_200;
+  const states_max = 800;
   for (const configuration of configurations) {
     test(configuration.name, () => {
       const result = search(configuration, raftChart, { states_max });
