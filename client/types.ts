@@ -59,6 +59,8 @@ export interface ConnectOptions {
   readonly tls?: TlsOptions | undefined;
   /** Answers come to subjects below it; default `_INBOX.<natsUser>`, or that of `nats`, or `_INBOX`. */
   readonly inboxPrefix?: string | undefined;
+  /** Connects only to `servers`, and to none of the servers that they announce. Default: false. */
+  readonly ignoreAnnouncedServers?: boolean | undefined;
   /** Quorate's own transport, for simulations; the client closes it. A NATS connection goes in `nats`. */
   readonly link?: ClientLink | undefined;
   /** Time for tests and simulations; the real one by default. */

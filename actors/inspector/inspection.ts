@@ -40,6 +40,8 @@ interface StatelyReport {
 
 export interface InspectionParts {
   readonly root: InspectedActor;
+  /** The charts of the connections to NATS. Each is an actor system of its own. */
+  readonly connections: readonly InspectedActor[];
   readonly request: InspectionRequest;
   readonly createInspector: CreateInspector;
   readonly frames_per_second: number;
@@ -85,7 +87,7 @@ export class Inspection {
       { serialize: (report) => this.#withName(report) },
     );
     this.#budget = createEventBudget(parts.request.filter.per_second / parts.frames_per_second);
-    this.#announce(parts.root);
+    for (const actor of [parts.root, ...parts.connections]) this.#announce(actor);
   }
 
   /** Takes the events of `system.inspect`. */

@@ -30,6 +30,8 @@ interface OpenSystem extends System {
   inspect(observer: (event: InspectionEvent) => void): { unsubscribe(): void };
 }
 
+type ConnectionChart = InspectedActor & { readonly system: OpenSystem };
+
 interface InspectorState extends InspectorInput {
   readonly system: OpenSystem;
   /** The open inspections, each with the function that ends it. */
@@ -91,8 +93,10 @@ function begin(
   if (root === undefined || !state.open.has(stream)) return;
   const { ports, self, system } = state;
   const { clock } = ports;
+  const connections = (ports.peers.charts ?? []) as readonly ConnectionChart[];
   const inspection = new Inspection({
     root,
+    connections,
     request,
     createInspector,
     frames_per_second: 1_000 / limits.inspection_frame_ms,
@@ -102,12 +106,13 @@ function begin(
     actorSummaries: (isWanted) => summariesNow(system, ports.logger, isWanted),
     wall_ms: () => clock.wall_ms(),
   });
-  const subscription = system.inspect((event) => inspection.observe(event));
+  const systems = [system, ...connections.map((chart) => chart.system)];
+  const subscriptions = systems.map((each) => each.inspect((event) => inspection.observe(event)));
   const until_ms = clock.now_ms() + request.for_ms;
   let timer: unknown = null;
   /** [safety] Without its right, the client does not get the events since the last frame. */
   const end = (why: string, withEvents = true): void => {
-    subscription.unsubscribe();
+    for (const subscription of subscriptions) subscription.unsubscribe();
     clock.clearTimeout(timer);
     sendFrame(state, stream, withEvents ? inspection.frame() : { events: [], untold: 0 }, why);
     stream.close();

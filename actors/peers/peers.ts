@@ -133,7 +133,7 @@ function tick(state: PeersState, now_ms: number): void {
   const isProbeDue = state.ticks % state.settings.heartbeat_ticks === 0;
   state.ticks++;
   if (!isProbeDue) return;
-  state.ports.peers.probe();
+  state.ports.peers.sendEchoes();
   state.observer.tick();
   // Until it has known a leader, a member looks for one at each heartbeat.
   if (!state.hadLeader) post(state.system, 'raft', { type: 'discoverLeader' });

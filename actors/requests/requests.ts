@@ -145,7 +145,7 @@ function tick(parts: Parts, now_ms: number): void {
   const { context, status } = parts;
   const { ports, services } = context;
   if (parts.isHeartbeatTick()) {
-    ports.clientApi.probe();
+    ports.clientApi.sendEchoes();
     parts.logOverload(now_ms);
   }
   const missesLeader = status.countLeaderlessTick();

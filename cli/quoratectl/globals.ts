@@ -32,6 +32,7 @@ export interface Globals {
   readonly natsNkey: string;
   readonly natsCreds: string;
   readonly inboxPrefix: string;
+  readonly ignoreAnnouncedServers: boolean;
   readonly cacert: string;
   readonly cert: string;
   readonly key: string;
@@ -71,6 +72,7 @@ export const globalFlags = (): readonly Option[] => [
     fileFlag('--nats-nkey', 'NATS nkey seed file'),
     fileFlag('--nats-creds', 'NATS credentials file'),
     nameFlag('--inbox-prefix <prefix>', '', 'Prefix of reply subjects (default: _INBOX)'),
+    boolFlag('--ignore-announced-servers', false, 'Use only --servers, and none that they announce'),
     fileFlag('--cacert', 'CA file for verifying NATS servers'),
     fileFlag('--cert', 'Client certificate for NATS'),
     fileFlag('--key', 'Private key for --cert'),

@@ -23,6 +23,7 @@ const CONNECT_OPTIONS: OptionNames<ConnectOptions> = {
   creds: true,
   tls: true,
   inboxPrefix: true,
+  ignoreAnnouncedServers: true,
   link: true,
   clock: true,
   random: true,

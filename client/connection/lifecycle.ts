@@ -1,19 +1,19 @@
-/** Whether a connection may publish or is closed. It runs the connection's chart, and owns what ends with it. */
-import { type Actor, createActor } from 'xstate';
+/** Whether a client may publish or is closed, and what ends with it. It follows its link, which does the dialling. */
 import type { QuorateError } from '../../common/api/errors.js';
 import type { Clock } from '../../common/base/clock.js';
-import { connectionMachine } from '../../machines/client/connection.machine.js';
 
-/** The actions of the chart, which describes them. */
 interface LifecycleActions {
+  /** Sends the queued requests. */
   readonly sendWaiting: () => void;
+  /** The members that were silent may be reachable by the new connection. */
   readonly forgetSilence: () => void;
+  /** Fails every pending call, with an error that states whether it may have been applied. */
   readonly endCalls: () => void;
 }
 
 export class Lifecycle {
   readonly #clock: Clock;
-  readonly #chart: Actor<typeof connectionMachine>;
+  readonly #actions: LifecycleActions;
   readonly #timers = new Set<unknown>();
   readonly #cutOffListeners = new Set<(error: QuorateError) => void>();
   #isPublishing = false;
@@ -22,16 +22,7 @@ export class Lifecycle {
 
   constructor(clock: Clock, actions: LifecycleActions) {
     this.#clock = clock;
-    const endCalls = (): void => {
-      this.#isClosed = true;
-      this.#clearTimers();
-      actions.endCalls();
-    };
-    this.#chart = createActor(connectionMachine.provide({ actions: { ...actions, endCalls } }));
-    this.#chart.subscribe((snapshot) => {
-      this.#isPublishing = snapshot.hasTag('publishing');
-    });
-    this.#chart.start();
+    this.#actions = actions;
   }
 
   get isPublishing(): boolean {
@@ -49,19 +40,26 @@ export class Lifecycle {
 
   /** Reports the result of the first dial. */
   noteDial(result: 'opened' | 'refused'): void {
-    this.#chart.send({ type: result });
+    if (result === 'opened') this.noteLink(true);
+    else this.close();
   }
 
-  /** A link has only a `connected` flag. This turns its changes into events for the chart. */
+  /** Nothing is published while the link is down. */
   noteLink(isConnected: boolean): void {
     if (this.#isPublishing === isConnected || this.#isClosed) return;
-    this.#chart.send({ type: isConnected ? 'restored' : 'lost' });
+    this.#isPublishing = isConnected;
+    if (!isConnected) return;
+    this.#actions.forgetSilence();
+    this.#actions.sendWaiting();
   }
 
   close(cause?: QuorateError): void {
     if (this.#isClosed) return;
     this.#closedBy = cause;
-    this.#chart.send({ type: 'closed' });
+    this.#isClosed = true;
+    this.#isPublishing = false;
+    this.#clearTimers();
+    this.#actions.endCalls();
   }
 
   /** `listener` is called when watchers and leases cannot go on: their history is lost, or the link has ended. */

@@ -14,8 +14,15 @@ type ClusterParts = HistoryParts & Pick<ConnectionState, 'identity' | 'login' | 
  * Records that another cluster rejected a request meant for ours. Returns true if ours has been silent long enough to
  * count as replaced: then all open work has failed, and new requests go to the other cluster.
  */
-export function followReplacement(parts: ClusterParts & Pick<ConnectionState, 'localMember' | 'clock'>): boolean {
+export function followReplacement(
+  parts: ClusterParts & Pick<ConnectionState, 'localMember' | 'clock' | 'link'>,
+): boolean {
   if (parts.localMember !== undefined) return false;
+  // [safety] Only the given servers say which cluster is the user's. An announced address may lead anywhere.
+  if (parts.link.isAtAnnouncedServer === true) {
+    parts.link.misled?.(parts.identity.header);
+    return false;
+  }
   const now_ms = parts.clock.now_ms();
   parts.identity.noteRejection(now_ms);
   return resetIfReplaced(parts, now_ms);

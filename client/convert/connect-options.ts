@@ -19,6 +19,7 @@ export function accessOf(options: ConnectOptions): ConnectionOptions {
     nkey_seed: options.nkey,
     credentials_file: options.creds,
     inbox_prefix: options.inboxPrefix ?? (natsUser === undefined ? undefined : userInbox(natsUser)),
+    ...(options.ignoreAnnouncedServers === true && { ignores_announced: true }),
     ...(tls === undefined ? {} : { tls: { ca_file: tls.ca, cert_file: tls.cert, key_file: tls.key } }),
   };
 }

@@ -7,7 +7,16 @@ import type { NatsConnectionLike } from '../../transport/ports/nats-connection.j
 import { userInbox } from '../../transport/subjects.js';
 import type { ConnectOptions } from '../types.js';
 
-const DIAL_OPTIONS = ['servers', 'user', 'password', 'token', 'nkey', 'creds', 'tls'] as const;
+const DIAL_OPTIONS = [
+  'servers',
+  'user',
+  'password',
+  'token',
+  'nkey',
+  'creds',
+  'tls',
+  'ignoreAnnouncedServers',
+] as const;
 const METHODS = ['publish', 'subscribe', 'status', 'flush', 'isClosed', 'isDraining'] as const;
 const SUBJECT = /^[^\s.*>]+(\.[^\s.*>]+)*$/;
 

@@ -21,12 +21,17 @@ const PAUSE_RESET_MS = 2 * PAUSE_MAX_MS;
 export class NearMember {
   #mayMove = true;
   #isMoving = false;
+  /** The client's NATS server when the stream was opened. */
+  #server: string | undefined;
   /** How often, and when last, the stream has moved. */
   #moves = 0;
   #moved_ms = -Infinity;
 
   constructor(
-    private readonly connection: Pick<ConnectionState, 'members' | 'discovery' | 'log' | 'clock' | 'login'>,
+    private readonly connection: Pick<
+      ConnectionState,
+      'members' | 'discovery' | 'log' | 'clock' | 'login' | 'link' | 'localMember'
+    >,
     private readonly watchers: Pick<StreamWatchers, 'all' | 'accepted'>,
   ) {}
 
@@ -38,6 +43,7 @@ export class NearMember {
   /** A stream may not move if it avoids a full member, or if NATS chooses its member. */
   noteOpening(mayMove: boolean): void {
     this.#mayMove = mayMove;
+    this.#server = this.connection.link.server;
   }
 
   /**
@@ -45,8 +51,14 @@ export class NearMember {
    * must then drop its link.
    */
   considerMove(member: string | undefined, header: Header): boolean {
-    const { members, discovery, log, clock } = this.connection;
+    const { members, discovery, log, clock, link, localMember } = this.connection;
     const [first] = this.watchers.accepted.values();
+    // A client that has moved to another NATS server keeps its old login for as long as the stream uses it.
+    const isLocal = member !== undefined && member === localMember?.name;
+    if (this.#server !== link.server && !isLocal && first !== undefined && this.#canResumeAll()) {
+      this.#isMoving = true;
+      return true;
+    }
     if (!discovery.seeksNearest || member === undefined || first === undefined || !this.#mayMove) return false;
 
     const now_ms = clock.now_ms();

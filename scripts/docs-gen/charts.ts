@@ -1,5 +1,5 @@
 /** The statecharts other than Raft's, from which docs/reference/diagrams.md is generated. */
-import { connectionMachine } from '../../machines/client/connection.machine.js';
+import { connectionMachine } from '../../machines/nats/connection.machine.js';
 import { contenderMachine } from '../../machines/client/contender.machine.js';
 import { sessionMachine } from '../../machines/client/session.machine.js';
 import { taskMachine } from '../../machines/client/task.machine.js';
@@ -53,8 +53,8 @@ const charts: readonly Drawn[] = [
     root: replicaMachine.root,
   },
   {
-    source: 'machines/client/connection.machine.ts',
-    purpose: 'A client’s connection: nothing is published while it is lost.',
+    source: 'machines/nats/connection.machine.ts',
+    purpose: 'A connection to NATS, of a node, a replica or a client. [NATS servers](nats-servers.md) has its rules.',
     root: connectionMachine.root,
   },
   {

@@ -5,7 +5,8 @@ import { type Row, section, withDefault } from './help-page.js';
 /** A flag is listed under the first heading that matches its name. */
 const subjects: Readonly<Record<string, RegExp>> = {
   'Membership and elections': /^(initial-|force-new-cluster|max-learners|heartbeat-|election-)/,
-  'Connection to NATS': /^(servers|cluster-name|inbox-prefix|nats-(user|password|token|nkey|creds)|cacert|cert|key)$/,
+  'Connection to NATS':
+    /^(servers|ignore-announced-.*|cluster-name|inbox-prefix|nats-(user|password|token|nkey|creds)|cacert|cert|key)$/,
   'Built-in NATS server': /^(listen-(peer|nats)-|peer-|auto-peer-key|nats-server-path)/,
   'etcd API': /-client-(http-)?urls$|^(insecure-listen|enable-grpc-|max-concurrent-|host-whitelist|cors)/,
   'TLS for etcd clients': /^(cert-file|key-file|trusted-ca-|client-c|cipher-|tls-|auto-tls|self-signed-)/,

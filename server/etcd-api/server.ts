@@ -8,7 +8,7 @@ import type { ClusterClient } from '../cluster-client/cluster-client.js';
 import type { ClusterPort } from '../../transport/etcd-api/cluster-port.js';
 import { openEtcdServer } from '../../transport/etcd-api/server.js';
 import type { ConnectionOptions } from '../../transport/nats/credentials.js';
-import { connectLink } from '../../transport/nats/link.js';
+import { connectLink, connectLinkOrWait } from '../../transport/nats/link.js';
 import type { HttpSettings } from '../../transport/etcd-api/json/gateway.js';
 import type { HttpListener } from '../../transport/etcd-api/json/http-types.js';
 import type { MethodMeters } from '../../transport/grpc/metrics.js';
@@ -21,7 +21,6 @@ import { memoryShareBytes } from '../process/heap.js';
 import { isMemoryScarce } from '../process/memory-pressure.js';
 import { listenAtUrl } from '../process/listen.js';
 import { etcdVersion } from '../process/version.js';
-import { linkNowOrLater } from './late-link.js';
 import { type EtcdApiListener, listenFlag, socketsOf, hasTwin } from '../options/listeners.js';
 import { keepTlsCurrent, TLS_CHECK_MS, tlsOptions } from '../tls/tls-files.js';
 
@@ -63,10 +62,10 @@ export async function openEtcdApi(settings: EtcdApiSettings): Promise<EtcdApi & 
   const { clusterName, own, logger } = settings;
   const member = own?.name ?? null;
   const owner = member ?? 'gateway';
-  const dial = () => connectLink(settings.access, realClock, `${clusterName} ${owner} etcd door`);
-  const logRefusal = ({ message }: Error) => logger.warn('etcd API: NATS refused the connection', { reason: message });
+  const dial = [settings.access, realClock, `${clusterName} ${owner} etcd door`] as const;
+  const refused = ({ message }: Error) => logger.warn('etcd API: NATS refused the connection', { reason: message });
   // A node waits for its NATS servers, and serves its health pages here meanwhile.
-  const link = member === null ? await dial() : await linkNowOrLater(dial, realClock, logRefusal);
+  const link = member === null ? await connectLink(...dial) : await connectLinkOrWait(...dial, { refused });
   const client = await openClusterClient(link, clusterName, own);
   const cluster = settings.wrap?.(client) ?? client;
   cluster.onReplaced(() =>

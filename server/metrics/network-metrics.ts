@@ -60,7 +60,7 @@ export const networkMetrics: readonly Metric[] = [
   ),
   gauges(
     'quorate_nats_connected',
-    'Whether a connection to NATS is up and receives its own probes.',
+    'Whether a connection to NATS is up and receives its own test messages.',
     ['connection'],
     ({ links }) => links.map(({ link, connected }) => [{ connection: link }, connected ? 1 : 0]),
   ),

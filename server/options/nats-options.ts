@@ -10,7 +10,7 @@ import type { clusterOptions } from './node-options.js';
 type AccessValues = Pick<
   Values<typeof clusterOptions>,
   'nats-user' | 'nats-password' | 'nats-token' | 'nats-nkey' | 'nats-creds' | 'cacert' | 'cert' | 'key'
->;
+> & { readonly 'ignore-announced-servers'?: boolean | undefined };
 
 export const accessFlags: AccessNames = {
   servers: '--servers',
@@ -35,6 +35,7 @@ export function natsAccess(values: AccessValues, servers: readonly string[]): Co
     token: values['nats-token'],
     nkey_seed: readSeed(values['nats-nkey'], (text) => new ConfigError(text)),
     credentials_file: values['nats-creds'],
+    ...(values['ignore-announced-servers'] === true && { ignores_announced: true }),
     ...(Object.values(tls).some((file) => file !== undefined) ? { tls } : {}),
   };
   const wrong = wrongAccess(access, accessFlags);

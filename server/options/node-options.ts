@@ -36,7 +36,7 @@ import { authOptions } from './auth-options.js';
 
 const MiB = 1024 * 1024;
 
-/** Credentials and TLS for NATS. */
+/** Credentials, TLS and the choice of servers for NATS. */
 export const natsOptions = {
   'nats-user': { help: 'NATS user name', kind: anyText },
   'nats-password': { help: 'NATS password', kind: secretText },
@@ -46,6 +46,11 @@ export const natsOptions = {
   cacert: { help: 'CA file for verifying NATS servers', kind: pathOrContent },
   cert: { help: 'Client certificate for NATS', kind: pathOrContent },
   key: { help: 'Private key for --cert', kind: pathOrContent },
+  'ignore-announced-servers': {
+    help: 'Use only --servers, and none that they announce',
+    kind: yesOrNo,
+    preset: false,
+  },
 } satisfies Options;
 
 /** For commands that connect to NATS as clients, not as members. */

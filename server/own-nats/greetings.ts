@@ -5,9 +5,10 @@
 import { fromText, toText } from '../../common/base/bytes.js';
 import { isMemberName } from '../../common/api/members.js';
 import { limits } from '../../common/limits.js';
-import { connectNats } from '../../transport/nats/connection.js';
+import { Connection } from '../../transport/nats/connection/connection.js';
 import type { ConnectionOptions } from '../../transport/nats/credentials.js';
 import { greetingsSubject } from '../../transport/subjects.js';
+import { realClock } from '../process/clock.js';
 
 export interface Greeting {
   readonly name: string;
@@ -39,25 +40,31 @@ export async function openGreetings(
   cluster_name: string,
   receive: (greeting: Greeting) => void,
 ): Promise<Greetings> {
-  const nats = await connectNats(access, `${cluster_name} greetings`);
   const subject = greetingsSubject(cluster_name);
-  nats.subscribe(subject, {
-    callback: (error, message) => {
-      const greeting = error === null ? greetingIn(message.data) : undefined;
-      if (greeting !== undefined) receive(greeting);
+  const connection = new Connection(
+    { options: access, name: `${cluster_name} greetings`, id: 'nats.greetings', clock: realClock },
+    {
+      attach: ({ nats }) =>
+        void nats.subscribe(subject, {
+          callback: (error, message) => {
+            const greeting = error === null ? greetingIn(message.data) : undefined;
+            if (greeting !== undefined) receive(greeting);
+          },
+        }),
     },
-  });
+  );
+  await connection.open();
   return {
     send: (greeting) => {
-      // Without `info` it is reconnecting, and would buffer the message.
-      if (!nats.isClosed() && nats.info !== undefined) nats.publish(subject, fromText(JSON.stringify(greeting)));
+      const { nats } = connection;
+      if (nats?.isClosed() === false) nats.publish(subject, fromText(JSON.stringify(greeting)));
     },
-    ping: () =>
-      nats.flush().then(
+    ping: async () =>
+      (await connection.nats?.flush().then(
         () => true,
         () => false,
-      ),
-    close: () => nats.close(),
+      )) ?? false,
+    close: () => connection.close(),
   };
 }
 

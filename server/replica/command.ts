@@ -6,12 +6,10 @@ import { fromText } from '../../common/base/bytes.js';
 import type { RequestQueue } from '../../common/overload/request-queue.js';
 import { SocketLock } from '../../store/engine/directory-lock.js';
 import { ReplicaStore } from '../../store/replica/replica-store.js';
-import { connectLink } from '../../transport/nats/link.js';
-import type { ClientLink } from '../../transport/ports/link.js';
+import { connectLinkOrWait } from '../../transport/nats/link.js';
 import { openClusterClient } from '../cluster-client/cluster-client.js';
 import { type Given, required, resolveOptions } from '../config/config.js';
 import { quoted } from '../config/spellings.js';
-import { linkLater, linkNowOrLater } from '../etcd-api/late-link.js';
 import { type EtcdApi, serveEtcdApi } from '../etcd-api/server.js';
 import { nameGateway } from '../gateway/gateway-members.js';
 import { listen } from '../metrics/listener.js';
@@ -19,7 +17,7 @@ import { defaultDirectory, prepareDirectory } from '../options/data-directory.js
 import { advertisedUrls, etcdApiListeners, httpSettings, metricsTls } from '../options/listeners.js';
 import { natsAccess } from '../options/nats-options.js';
 import { warnOfEmptyConfig, warnOfUnprotectedAccess, warnOfVariables } from '../options/startup-warnings.js';
-import { realClock, within } from '../process/clock.js';
+import { realClock } from '../process/clock.js';
 import { exitCodes } from '../process/exit-codes.js';
 import { openLogger } from '../process/logger.js';
 import { onStop, surviveHangup } from '../process/process-control.js';
@@ -97,8 +95,12 @@ async function serveUntilStopped(setup: Setup, stopped: AbortSignal): Promise<vo
   const isNew = store.cluster === null;
 
   const login = checkedLogin(values, directory);
-  const dial = () => connectLink(access, clock, `${cluster_name} replica ${name}`);
-  const link = await unlessAborted(openLink(dial, store.hasCopy, logger), stopped);
+  const linking = connectLinkOrWait(access, clock, `${cluster_name} replica ${name}`, {
+    refused: ({ message }) => logger.error('NATS refused the connection', { reason: message }),
+    // A copy is served even if no NATS server answers, or none lets the replica in.
+    wait_ms: store.hasCopy ? FIRST_DIAL_MS : undefined,
+  });
+  const link = await unlessAborted(linking, stopped);
   const cluster = keep(await openClusterClient(link, cluster_name, null));
   const { queue } = cluster;
   const stale_reads_ms = values['stale-reads'] ?? 0;
@@ -135,21 +137,6 @@ async function serveUntilStopped(setup: Setup, stopped: AbortSignal): Promise<vo
 
   const guards = values['allow-anonymous-reads'] ? [] : [refuseAuth(replica, cluster, directory)];
   await unlessAborted(Promise.race(guards), stopped);
-}
-
-/** A copy is served even if no NATS server answers, or none lets the replica in. */
-async function openLink(dial: () => Promise<ClientLink>, hasCopy: boolean, logger: Logger): Promise<ClientLink> {
-  const refused = ({ message }: Error) => logger.error('NATS refused the connection', { reason: message });
-  if (!hasCopy) return linkNowOrLater(dial, realClock, refused);
-  // `linkLater` dials at once, and again after each failure. Only the first attempt is awaited.
-  let attempt: Promise<ClientLink> | undefined;
-  const dialAndNote = (): Promise<ClientLink> => {
-    attempt = dial();
-    return attempt;
-  };
-  const link = linkLater(dialAndNote, realClock, refused);
-  await within(FIRST_DIAL_MS, Promise.allSettled([attempt]));
-  return link;
 }
 
 /** Opens the port of the metrics, and those of the etcd API if the flags name any. */

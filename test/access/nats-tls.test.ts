@@ -6,9 +6,11 @@ import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { after, test, type TestContext } from 'node:test';
 import { TLSSocket } from 'node:tls';
-import { Events, type NatsConnection } from 'nats';
+import { until } from '../transport/reconnect/support.js';
 import { freePorts } from '../process/support/ports.js';
-import { connectNats } from '../../transport/nats/connection.js';
+import { realClock } from '../../server/process/clock.js';
+import type { DialledLink } from '../../transport/nats/dialled-link.js';
+import { connectLink } from '../../transport/nats/link.js';
 import { startNatsServer } from '../process/support/nats-server.js';
 import { makeRealDirectory } from '../process/support/real-directory.js';
 import { type Certified, newAuthority } from './certificates.js';
@@ -40,13 +42,9 @@ async function start(t: TestContext, config = '') {
 
 async function dial(t: TestContext, server: string, ca_file?: string) {
   const tls = ca_file === undefined ? undefined : { ca_file };
-  const connection = await connectNats({ servers: [server], tls, dial_timeout_ms: 30_000 }, 'test');
+  const connection = await connectLink({ servers: [server], tls, dial_timeout_ms: 30_000 }, realClock);
   t.after(() => connection.close());
   return connection;
-}
-
-async function status(connection: NatsConnection, wanted: Events): Promise<void> {
-  for await (const { type } of connection.status()) if (type === wanted) return;
 }
 
 /** A listener in front of `port`, for what only NATS 2.10 and newer can do. `accept` returns the socket to pass on. */
@@ -144,7 +142,8 @@ test('a server that joins later and is named by its address may have the certifi
     );
   const first = await member(one);
   const connection = await dial(t, `localhost:${first.port}`, ca);
-  const [, second] = await Promise.all([status(connection, Events.Update), member(other)]);
-  await Promise.all([status(connection, Events.Reconnect), first.stop()]);
-  assert.equal(connection.info?.port, second.port);
+  const second = await member(other);
+  await until(() => (connection as DialledLink).connection.nats?.info?.connect_urls?.length === 2);
+  await first.stop();
+  await until(() => connection.server === `127.0.0.1:${second.port}`);
 });

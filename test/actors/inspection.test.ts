@@ -62,6 +62,7 @@ function inspect(root: AnyActor, filter: Partial<InspectionRequest['filter']> = 
   const inspection = new Inspection({
     root: root as unknown as InspectedActor,
     request: { for_ms: 1_000, filter: { actors: [], kinds: INSPECTION_KINDS, per_second: 100, ...filter } },
+    connections: [],
     createInspector: createInspector as unknown as CreateInspector,
     frames_per_second: 10,
     self: memberId(1n),

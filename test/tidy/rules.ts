@@ -32,11 +32,15 @@ export const layers: readonly Layer[] = [
     },
   },
   {
+    prefix: 'transport/nats/',
+    imports: ['transport/', 'machines/nats/', 'common/'],
+    packages: { 'node:': all, nats: all, xstate: /\/connection\.ts$/ },
+  },
+  {
     prefix: 'transport/',
     imports: ['transport/', 'common/'],
     packages: {
       'node:': all,
-      nats: /^transport\/nats\//,
       '@msgpack/msgpack': all,
       '@node-rs/crc32': all,
       protobufjs: /^transport\/etcd-api\//,

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { connectNats, diallerOf } from '../../transport/nats/connection.js';
+import { Dialler } from '../../transport/nats/dial/dialler.js';
 import { startNatsServer } from '../process/support/nats-server.js';
 
 test('a dial that times out closes its socket', { timeout: 30_000 }, async (t) => {
@@ -14,7 +14,7 @@ test('a dial that times out closes its socket', { timeout: 30_000 }, async (t) =
   const closed = once(server, 'connection').then(([socket]) => once((socket as Socket).resume(), 'close'));
   const servers = [`nats://127.0.0.1:${(server.address() as AddressInfo).port}`];
   await assert.rejects(
-    connectNats({ servers, dial_timeout_ms: 200 }, 'test'),
+    new Dialler({ servers, dial_timeout_ms: 200 }, 'test').dial(t.signal),
     /cannot connect to NATS at \S+: no answer in time$/,
   );
   await closed;
@@ -23,8 +23,7 @@ test('a dial that times out closes its socket', { timeout: 30_000 }, async (t) =
 test('a connection that is closed just after a write to an ended socket throws no error at the process', async (t) => {
   const server = await startNatsServer();
   t.after(() => server.stop());
-  const nats = await connectNats({ servers: [server.url] }, 'test');
-  const { socket } = diallerOf(nats);
+  const { nats, socket } = await new Dialler({ servers: [server.url] }, 'test').dial(t.signal);
   socket.end();
   nats.publish('too.late');
   await Promise.resolve();

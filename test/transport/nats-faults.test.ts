@@ -188,8 +188,8 @@ test('a server that falls silent is noticed by each connection, and so is its re
   const peers = await enter(alice, inbox, 200);
   const clientApi = await openApi(answerPut, states, 200);
   const probing = setInterval(() => {
-    peers.probe();
-    clientApi.probe();
+    peers.sendEchoes();
+    clientApi.sendEchoes();
   }, 20);
   try {
     process.kill(server.pid, 'SIGSTOP');

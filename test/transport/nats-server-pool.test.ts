@@ -7,9 +7,9 @@ import { connect as connectRaw } from 'nats';
 import { pause, realClock } from '../../server/process/clock.js';
 import { EMPTY } from '../../common/base/bytes.js';
 import { connectLink } from '../../transport/nats/link.js';
-import { ProbedConnection } from '../../transport/nats/probed-connection.js';
 import type { ClientLink } from '../../transport/ports/link.js';
 import { startNatsCluster, startNatsServer } from '../process/support/nats-server.js';
+import { nodeConnection } from './reconnect/support.js';
 
 const nats = await startNatsCluster(3);
 after(() => nats.stop());
@@ -141,21 +141,12 @@ test("a node's dropped socket is replaced, however long the connection may be si
   let isDropped = false;
   const url = await relay(t, (write, connection) => (isDropped && connection === 0 ? undefined : write()));
   const states: string[] = [];
-  const link = new ProbedConnection({
-    connection: { servers: [url] },
-    name: t.name,
-    probe_subject: 'probe',
-    silence_ms: 10_000,
-    clock: realClock,
-    attach: () => undefined,
-    state: (state) => states.push(state),
-    refused: () => undefined,
-  });
+  const link = nodeConnection([url], { silence_ms: 10_000, state: (state) => void states.push(state) });
   t.after(() => link.close());
   await link.open();
   isDropped = true;
   while (link.meters.reconnects === 0) {
-    link.probe();
+    link.tick();
     await pause(100);
   }
   assert.deepEqual(states, []);

@@ -1,24 +1,14 @@
 /** A connection knows how much it was given that has not passed the server, where nothing else bounds it. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { realClock } from '../../server/process/clock.js';
-import { ProbedConnection } from '../../transport/nats/probed-connection.js';
 import { startNatsServer } from '../process/support/nats-server.js';
+import { nodeConnection } from './reconnect/support.js';
 
 const MiB = 1024 * 1024;
 
 test('what a server that stands still has not taken is counted, and gone once it goes on', async () => {
   const server = await startNatsServer();
-  const connection = new ProbedConnection({
-    connection: { servers: [server.url] },
-    name: 'unsent',
-    probe_subject: 'probe',
-    silence_ms: 60_000,
-    clock: realClock,
-    attach: () => undefined,
-    state: () => undefined,
-    refused: () => undefined,
-  });
+  const connection = nodeConnection([server.url]);
   try {
     await connection.open();
     process.kill(server.pid, 'SIGSTOP');
@@ -27,7 +17,7 @@ test('what a server that stands still has not taken is counted, and gone once it
     assert.equal(connection.unsent_bytes, 32 * MiB);
     process.kill(server.pid, 'SIGCONT');
     while (connection.unsent_bytes > 4 * MiB) await connection.nats?.flush();
-    connection.probe();
+    connection.tick();
     while (connection.unsent_bytes > 0) await connection.nats?.flush();
   } finally {
     process.kill(server.pid, 'SIGCONT');

@@ -8,6 +8,10 @@ export class OpenRequests {
 
   constructor(private readonly clock: Clock) {}
 
+  get isIdle(): boolean {
+    return this.count === 0;
+  }
+
   begin(): void {
     this.count += 1;
   }

@@ -61,6 +61,7 @@ export interface RequestHandler {
   readonly sessions: Sessions;
   /** Resolves when every request has its answer, or after limits.drain_max_ms. */
   settled(): Promise<void>;
+  isIdle(): boolean;
   /** The counters of an endpoint on all its subjects, since the node started. */
   readonly total: (endpoint: Endpoint) => EndpointTally;
   readonly counter: ClientApiCounter;
@@ -138,6 +139,7 @@ export function createRequestHandler(options: RequestHandlerOptions): RequestHan
     },
     receiveAtSession: (name, message) => receiveAtSession(state, name, message),
     settled: () => state.open.settled(),
+    isIdle: () => state.open.isIdle,
     total: (endpoint) => totalOf(state, endpoint),
     counter: state.counter,
   };

@@ -8,7 +8,7 @@ import { BaseClientApi, type OpenedApi } from '../client-api/base-client-api.js'
 import { createFeed } from '../client-api/event-feed.js';
 import { createRequestHandler } from '../client-api/request-handler.js';
 import type { SessionMessage } from '../client-api/types.js';
-import { SelfProbe } from './self-probe.js';
+import { MemoryEchoes } from './echoes.js';
 import type { MemoryNetwork, MemoryRequest } from './network.js';
 import { memberService, nameInUse, type Plan, planKey } from '../client-api/services.js';
 import type { ClientApi, ClientApiHandlers, ClientApiMeters, ServingMember } from '../ports/client-api.js';
@@ -17,7 +17,7 @@ import { probeSubject, splitUserSubject, watchSubject } from '../subjects.js';
 import { formatClusterId } from '../wire/codec.js';
 
 interface Opened extends OpenedApi {
-  readonly selfProbe: SelfProbe;
+  readonly echoes: MemoryEchoes;
 }
 
 const NO_HEADERS: ReadonlyMap<string, string> = new Map();
@@ -52,7 +52,7 @@ export class MemoryClientApi extends BaseClientApi<Opened> implements ClientApi 
       unsentBytes: () => 0,
     });
     const address = probeSubject(self.cluster_name, self.member.id, 'door', String(self.epoch));
-    const selfProbe = new SelfProbe(network, clock, self.member.name, address, 'door', (state) => handlers.link(state));
+    const echoes = new MemoryEchoes(network, clock, self.member.name, address, 'door', (state) => handlers.link(state));
     const feed = createFeed(self.cluster_name, {
       max_payload,
       unsent_bytes: 0,
@@ -62,7 +62,7 @@ export class MemoryClientApi extends BaseClientApi<Opened> implements ClientApi 
         return true;
       },
     });
-    this.opened = { self, handlers, handler, selfProbe, feed };
+    this.opened = { self, handlers, handler, echoes, feed };
   }
 
   get meters(): ClientApiMeters {
@@ -90,8 +90,8 @@ export class MemoryClientApi extends BaseClientApi<Opened> implements ClientApi 
     this.add(memberService(self, handlers.drills));
   }
 
-  probe(): void {
-    this.opened?.selfProbe.probe();
+  sendEchoes(): void {
+    this.opened?.echoes.sendEchoes();
   }
 
   async drain(): Promise<void> {
@@ -106,7 +106,7 @@ export class MemoryClientApi extends BaseClientApi<Opened> implements ClientApi 
     for (const stop of this.sessionSubscriptions.values()) stop();
     this.sessionSubscriptions.clear();
     this.network.serving.delete(this);
-    this.opened?.selfProbe.close();
+    this.opened?.echoes.close();
     this.opened = null;
   }
 

@@ -7,7 +7,7 @@ import type { PeerHandlers, Self } from '../ports/peers.js';
 import { CHANNELS, JOIN_ROUTES, type JoinRoute, joinSubject, peerSubject, probeSubject } from '../subjects.js';
 import { pack as packValue } from '../wire/msgpack-encode.js';
 import type { MemoryNetwork } from './network.js';
-import { SelfProbe } from './self-probe.js';
+import { MemoryEchoes } from './echoes.js';
 
 const replyAddress = ({ cluster_name, member, epoch }: Self): string =>
   probeSubject(cluster_name, member.id, 'leader', String(epoch));
@@ -15,7 +15,7 @@ const replyAddress = ({ cluster_name, member, epoch }: Self): string =>
 export class MemoryPeers extends PeerProtocol {
   readonly natsServer = null;
   protected readonly links = [];
-  private selfProbes: readonly SelfProbe[] = [];
+  private channels: readonly MemoryEchoes[] = [];
   private stops: readonly (() => void)[] = [];
 
   constructor(
@@ -39,21 +39,21 @@ export class MemoryPeers extends PeerProtocol {
       ...controlSubjects(self).map((subject) => listen(subject)),
       ...JOIN_ROUTES.map((route) => listen(`${joinSubject(cluster_name, route)}.${member.id}`, route)),
     ];
-    this.selfProbes = CHANNELS.map((channel) => {
+    this.channels = CHANNELS.map((channel) => {
       const address = probeSubject(cluster_name, member.id, channel, String(self.epoch));
-      return new SelfProbe(network, clock, member.name, address, channel, (state) => handlers.link(channel, state));
+      return new MemoryEchoes(network, clock, member.name, address, channel, (state) => handlers.link(channel, state));
     });
   }
 
-  probe(): void {
-    for (const selfProbe of this.selfProbes) selfProbe.probe();
+  sendEchoes(): void {
+    for (const echoes of this.channels) echoes.sendEchoes();
   }
 
   protected async disconnect(): Promise<void> {
     for (const stop of this.stops) stop();
-    for (const selfProbe of this.selfProbes) selfProbe.close();
+    for (const echoes of this.channels) echoes.close();
     this.stops = [];
-    this.selfProbes = [];
+    this.channels = [];
   }
 
   protected messageBytesMax(): number {

@@ -24,17 +24,17 @@ import { BaseClientApi, type OpenedApi } from '../client-api/base-client-api.js'
 import { createFeed } from '../client-api/event-feed.js';
 import { createRequestHandler } from '../client-api/request-handler.js';
 import { ANSWERS_WITHIN_MS, FAR_ANSWERS_WITHIN_MS, findForeignCluster, reachesOnlyOthers } from './discovery.js';
-import { serverOf } from './connection.js';
+import { NodeConnection } from './connection/node-connection.js';
 import { ControlLine } from './control-line.js';
 import { CredentialsCheck } from './credentials-check.js';
 import type { Receiver } from './inbound.js';
-import { ProbedConnection } from './probed-connection.js';
-import { RouteCheck } from './route-check.js';
+import { withLink } from './link/nats-link.js';
+import { leaving } from './leaving.js';
 import { RunningServices } from './running-services.js';
 import { type NatsSettings } from './peers.js';
 import { LinkError } from '../ports/link.js';
 import type { ClientApi, ClientApiHandlers, ClientApiMeters, ServingMember } from '../ports/client-api.js';
-import type { Self } from '../ports/peers.js';
+import type { Self, Waiting } from '../ports/peers.js';
 import { checkName, probeSubject, watchSubject } from '../subjects.js';
 import { formatClusterId } from '../wire/codec.js';
 import * as services from '../client-api/services.js';
@@ -42,7 +42,7 @@ import * as services from '../client-api/services.js';
 interface Opened extends OpenedApi {
   readonly receiver: Receiver;
   readonly running: RunningServices;
-  readonly feedLink: ProbedConnection | null;
+  readonly feedLink: NodeConnection | null;
 }
 
 /** NATS stalls a publisher until it drops the frozen subscriber, by default after 10 seconds. */
@@ -56,9 +56,7 @@ export class NatsClientApi extends BaseClientApi<Opened> implements ClientApi {
   private search_ms = FAR_ANSWERS_WITHIN_MS;
   private cluster: ClusterId | null = null;
   private silent = false;
-  /** The link's count of interruptions when the control line was measured; null before the first probe. */
-  private measured: number | null = null;
-  private routeCheck: RouteCheck | null = null;
+  private hasTicked = false;
   private missesLeader = false;
   readonly queue: RequestQueue;
 
@@ -70,20 +68,23 @@ export class NatsClientApi extends BaseClientApi<Opened> implements ClientApi {
     this.queue = new RequestQueue(clock, settings.request_memory_bytes_max);
   }
 
-  async open(self: Self, handlers: ClientApiHandlers): Promise<void> {
+  async open(self: Self, handlers: ClientApiHandlers, waiting?: Waiting): Promise<void> {
     const cluster_name = checkName('cluster name', self.cluster_name);
     const name = checkName('member name', self.member.name);
-    const link = new ProbedConnection({
-      connection: this.settings.connection,
+    const link = new NodeConnection({
+      options: this.settings.connection,
+      id: 'nats.clients',
+      patience: waiting === undefined ? 'none' : 'untilRefused',
+      waiting,
       name: `${cluster_name} ${name} door`,
-      probe_subject: probeSubject(cluster_name, self.member.id, 'door', nuid.next()),
+      echo_subject: probeSubject(cluster_name, self.member.id, 'door', nuid.next()),
       silence_ms: this.settings.silence_ms,
       clock: this.clock,
-      attach: (connection) => {
-        this.routeCheck = new RouteCheck(connection, () => inboxOf(self), this.clock);
-        running.attach(connection);
+      attach: (nats) => {
+        running.attach(nats);
+        line.measure();
       },
-      broke: () => running.regroup(),
+      leave: (old) => leaving(receiver, running.detach(old)),
       state: (state) => {
         this.silent = state === 'silent';
         handlers.link(state);
@@ -104,7 +105,7 @@ export class NatsClientApi extends BaseClientApi<Opened> implements ClientApi {
     });
     const { clock, settings } = this;
     const prefix = `${probeSubject(cluster_name, self.member.id, 'control', nuid.next())}.`;
-    const line = new ControlLine(settings.connection, `${cluster_name} ${name} line test`, prefix, clock);
+    const line: ControlLine = new ControlLine(link.connection, `${cluster_name} ${name} line test`, prefix, clock);
     const feedLink = settings.event_feed ? this.feedConnection(self, handlers) : null;
     const feed = createFeed(cluster_name, feedLink ?? link, (subject) => line.fits(subject));
     const credentials = new CredentialsCheck(link, settings.connection, `${cluster_name} ${name} credentials test`);
@@ -124,19 +125,19 @@ export class NatsClientApi extends BaseClientApi<Opened> implements ClientApi {
     const running: RunningServices = new RunningServices(receiver, settings.version);
     this.opened = { self, handlers, handler, feed, receiver, running, feedLink };
     await link.open();
-    await Promise.all([line.measure(serverOf(link.nats)), feedLink?.openOrRetry()]);
+    await Promise.all([line.measured, feedLink?.connection.openOrWait()]);
   }
 
   /** The event feed has its own connection, so that answers never wait behind events that NATS has stalled. */
-  private feedConnection(self: Self, handlers: ClientApiHandlers): ProbedConnection {
-    return new ProbedConnection({
-      connection: this.settings.connection,
+  private feedConnection(self: Self, handlers: ClientApiHandlers): NodeConnection {
+    return new NodeConnection({
+      options: this.settings.connection,
+      id: 'nats.feed',
+      patience: 'endless',
       name: `${self.cluster_name} ${self.member.name} feed`,
-      probe_subject: inboxOf(self),
+      echo_subject: inboxOf(self),
       silence_ms: Math.max(FEED_SILENCE_MS, this.settings.silence_ms),
       clock: this.clock,
-      attach: () => undefined,
-      state: () => undefined,
       // The other connections report when an outage begins and ends.
       refused: (kind, reason, trouble) => {
         if (trouble !== 'unreachable') handlers.refused(kind, reason, trouble);
@@ -165,7 +166,7 @@ export class NatsClientApi extends BaseClientApi<Opened> implements ClientApi {
   private async findOutside(own: ClusterId | null): Promise<ServingMember | null> {
     const { self, link } = this.whenOpen().receiver;
     const { nats } = link;
-    if (nats === null) return null;
+    if (nats === undefined) return null;
     const found = await findForeignCluster(nats, inboxOf(self), self.cluster_name, own, this.clock, this.search_ms);
     if (found === null) this.search_ms = ANSWERS_WITHIN_MS;
     return found;
@@ -180,27 +181,24 @@ export class NatsClientApi extends BaseClientApi<Opened> implements ClientApi {
     this.add(services.memberService(self, handlers.drills));
   }
 
-  probe(): void {
+  sendEchoes(): void {
     if (this.opened === null) return;
-    const { link, line, handlers } = this.opened.receiver;
+    const { link, handlers } = this.opened.receiver;
     // A subscription may have been refused before the node's actors ran.
-    if (this.measured === null && this.silent) handlers.link('silent');
-    link.probe();
-    this.opened.feedLink?.probe();
+    if (!this.hasTicked && this.silent) handlers.link('silent');
+    this.hasTicked = true;
+    link.tick();
+    this.opened.feedLink?.tick();
     if (this.missesLeader) this.checkRoutes();
-    this.measured ??= 0;
-    if (!link.connected || link.interruptions === this.measured) return;
-    // After a reconnect, the server or its settings may be different.
-    this.measured = link.interruptions;
-    void line.measure(serverOf(link.nats));
   }
 
   /** The other members may be at servers to which this member's server has lost its routes. */
   private checkRoutes(): void {
-    const { self } = this.whenOpen();
-    this.routeCheck?.report({
+    const { self, link } = this.whenOpen().receiver;
+    link.connection.unserved({
       isCutOff: () => Promise.resolve(this.missesLeader),
-      isReached: (other) => reachesOnlyOthers(other, self, this.cluster),
+      isReached: ({ nats }) =>
+        withLink(nats, inboxOf(self), this.clock, (other) => reachesOnlyOthers(other, self, this.cluster)),
     });
   }
 

@@ -5,9 +5,9 @@
  */
 import type { NatsConnection } from 'nats';
 import { type Clock, orTimeout } from '../../common/base/clock.js';
+import type { Server } from '../../machines/nats/connection.machine.js';
 import { LinkError } from '../ports/link.js';
-import { connectNats } from './connection.js';
-import type { ConnectionOptions } from './credentials.js';
+import type { Connection } from './connection/connection.js';
 import { refusalIn } from './errors.js';
 
 /** NATS's default, and the most that is used. */
@@ -23,8 +23,11 @@ const MEASURE_MS = 2_000;
 export class ControlLine {
   bytes_max = LINE_BYTES_MAX;
 
+  /** Resolves when the last measurement has ended. */
+  measured = Promise.resolve();
+
   constructor(
-    private readonly connection: ConnectionOptions,
+    private readonly connection: Connection,
     private readonly name: string,
     /** The start of subjects that may be published to, and that nobody subscribes to. */
     private readonly prefix: string,
@@ -35,11 +38,15 @@ export class ControlLine {
     return Buffer.byteLength(subject) + Buffer.byteLength(reply) + SIZES_BYTES <= this.bytes_max;
   }
 
-  /** Measures at `server` (host:port) if that is among the configured ones. A failure leaves the bound as it is. */
-  async measure(server: string): Promise<void> {
-    const same = this.connection.servers.filter((url) => url.endsWith(server));
+  /** For each login, because the server or its settings may be new. A failure leaves the bound as it is. */
+  measure(): void {
+    const { server } = this.connection;
+    if (server !== undefined) this.measured = this.measureAt(server);
+  }
+
+  private async measureAt(server: Server): Promise<void> {
     try {
-      const nats = await connectNats({ ...this.connection, ...(same.length > 0 && { servers: same }) }, this.name);
+      const { nats } = await this.connection.visit(server, this.name);
       await orTimeout(this.clock, MEASURE_MS, this.tryLengths(nats));
       await nats.close();
     } catch (error) {

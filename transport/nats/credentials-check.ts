@@ -3,9 +3,9 @@
  * subjects of any user.
  */
 import { ErrorCode, type NatsConnection, type NatsError } from 'nats';
-import { connectNats, serverOf } from './connection.js';
 import type { ConnectionOptions } from './credentials.js';
-import type { ProbedConnection } from './probed-connection.js';
+import type { NodeConnection } from './connection/node-connection.js';
+import { Dialler } from './dial/dialler.js';
 import { secretsIn, withoutSecrets } from './server-urls.js';
 
 /** Null: it could not be found out. */
@@ -17,7 +17,7 @@ export class CredentialsCheck {
     { readonly interruptions: number; verdict: Verdict; waiting: ((isGuarded: Verdict) => void)[] } | undefined;
 
   constructor(
-    private readonly link: Pick<ProbedConnection, 'nats' | 'interruptions'>,
+    private readonly link: Pick<NodeConnection, 'nats' | 'server' | 'interruptions'>,
     private readonly connection: ConnectionOptions,
     private readonly name: string,
   ) {}
@@ -41,7 +41,7 @@ export class CredentialsCheck {
   }
 
   /** A server with `no_auth_user` may say `auth_required` and still admit anybody, so that is tried. */
-  private async isGuarded(nats: NatsConnection | null): Promise<Verdict> {
+  private async isGuarded(nats: NatsConnection | undefined): Promise<Verdict> {
     if (nats?.info === undefined) return null;
     if (nats.info.auth_required !== true) return false;
     const { servers, tls, user, token, nkey_seed, credentials_file } = this.connection;
@@ -49,9 +49,10 @@ export class CredentialsCheck {
     if ((user ?? token ?? nkey_seed ?? credentials_file ?? secretsIn(servers)) === undefined)
       return nats.info.tls_verify === true;
     const all = servers.map(withoutSecrets);
-    const same = all.filter((url) => url.endsWith(serverOf(nats)));
+    const same = all.filter((url) => url.endsWith(this.link.server));
     try {
-      await (await connectNats({ servers: same.length > 0 ? same : all, tls }, this.name)).close();
+      const dialler = new Dialler({ servers: same.length > 0 ? same : all, tls }, this.name);
+      await (await dialler.dial(new AbortController().signal)).nats.close();
       return false;
     } catch (error) {
       const { code } = Object((error as Error).cause) as Partial<NatsError>;

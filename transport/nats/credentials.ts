@@ -26,6 +26,8 @@ export interface ConnectionOptions {
   readonly dial_timeout_ms?: number | undefined;
   /** A server that reloads its configuration refuses the connections that have not logged in yet. Default: 0. */
   readonly refusal_retries?: number;
+  /** Only `servers` are used, and none that they announce. */
+  readonly ignores_announced?: boolean | undefined;
 }
 
 interface TlsFiles {
@@ -36,8 +38,26 @@ interface TlsFiles {
 
 /** What callers call these options: flags on a command line, fields in code. */
 export type AccessNames = Readonly<
-  Record<Exclude<keyof ConnectionOptions, 'tls' | 'dial_timeout_ms' | 'refusal_retries'> | keyof TlsFiles, string>
+  Record<
+    | Exclude<keyof ConnectionOptions, 'tls' | 'dial_timeout_ms' | 'refusal_retries' | 'ignores_announced'>
+    | keyof TlsFiles,
+    string
+  >
 >;
+
+/** The names in the client's API. */
+export const optionNames: AccessNames = {
+  servers: 'servers',
+  user: 'user',
+  password: 'password',
+  token: 'token',
+  nkey_seed: 'nkey',
+  credentials_file: 'creds',
+  ca_file: 'tls.ca',
+  cert_file: 'tls.cert',
+  key_file: 'tls.key',
+  inbox_prefix: 'inboxPrefix',
+};
 
 function wrongAddresses(servers: readonly string[], name: string): readonly string[] {
   // A list is split at commas, also at one in a password. No "@" then marks the first part as secret.

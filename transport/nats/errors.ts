@@ -1,6 +1,7 @@
 /** Turns NATS connection and permission errors into readable messages. */
 import type { NatsError } from 'nats';
 import { messageOf } from '../../common/base/realms.js';
+import type { Failure } from '../../machines/nats/backoff.js';
 import { LinkError } from '../ports/link.js';
 import type { NatsConnectionLike } from '../ports/nats-connection.js';
 import type { Refused } from '../ports/peers.js';
@@ -18,6 +19,23 @@ interface DialFailure {
 }
 
 const refused = (why: string): DialFailure => ({ reason: 'refused', why });
+
+/** A failed dial. */
+export class DialError extends LinkError {
+  /** `backoff` is the kind of pause that follows. It takes `turns` dials until each server has had one. */
+  constructor(
+    readonly failure: Failure,
+    readonly backoff: Failure,
+    readonly turns: number,
+    ...error: ConstructorParameters<typeof LinkError>
+  ) {
+    super(...error);
+  }
+}
+
+/** Whether a process that starts should keep dialling. An auth callout that runs out of time causes a refusal too. */
+export const mayPass = (error: LinkError): boolean =>
+  error.reason === 'disconnected' || (error instanceof DialError && error.failure === 'overloaded');
 
 /** The socket was closed between the server's greeting and the end of the login. */
 export class LoginEnded extends Error {
@@ -66,6 +84,10 @@ export function reportFailedDial(error: unknown, report: Refused): void {
     report('dial', text);
   else report('dial', text, 'unreachable');
 }
+
+/** A login has failed or ended, as any may. Other errors are bugs. */
+export const isLoss = (error: unknown): boolean =>
+  error instanceof LinkError || (error instanceof Error && error.name === 'NatsError');
 
 export const isTimeout = (error: unknown): boolean => codeOf(error).includes('TIMEOUT');
 

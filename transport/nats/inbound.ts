@@ -1,5 +1,5 @@
 /** Passes on the NATS messages of clients: requests, messages to sessions, and questions of service discovery. */
-import { headers as natsHeaders, type Msg } from 'nats';
+import { headers as natsHeaders, type Msg, type NatsConnection } from 'nats';
 import { EMPTY } from '../../common/base/bytes.js';
 import type { Clock } from '../../common/base/clock.js';
 import { badRequest, QuorateError } from '../../common/api/errors.js';
@@ -33,7 +33,7 @@ import type { ControlLine } from './control-line.js';
 import type { CredentialsCheck } from './credentials-check.js';
 import { headerReader, toNatsHeaders } from './headers.js';
 import { isNoResponders, NO_RESPONDERS, plainBytes } from './messages.js';
-import type { ProbedConnection } from './probed-connection.js';
+import type { NodeConnection } from './connection/node-connection.js';
 
 /** A member or a replica. */
 export interface Responder {
@@ -41,7 +41,7 @@ export interface Responder {
   readonly sessionSubject: (root: string, session: string) => string;
   readonly handlers: ClientApiHandlers;
   readonly handler: RequestHandler;
-  readonly link: ProbedConnection;
+  readonly link: NodeConnection;
   readonly line: ControlLine;
   readonly clock: Clock;
   readonly queue: RequestQueue;
@@ -123,7 +123,7 @@ function receiveFromUser(receiver: Receiver, service: Service, message: Msg, use
 function serve(receiver: Responder, { plan, endpoints }: Served, message: Msg, target: Target): void {
   const { self, handler, line, sessionSubject } = receiver;
   // One turn could read megabytes of small messages.
-  if (!receiver.queue.mayRead()) receiver.link.pauseReading();
+  if (!receiver.queue.mayRead()) receiver.link.connection.pauseReading();
   const { subject, root, sender } = target;
   const { reply = '' } = message;
   const request = toSessionMessage(receiver, message, root);
@@ -145,7 +145,9 @@ function serve(receiver: Responder, { plan, endpoints }: Served, message: Msg, t
     const error = badRequest(`${text} a NATS protocol line would exceed ${line.bytes_max} bytes (max_control_line)`);
     return replyError(request, error, encodingOf(request.body));
   }
-  handler.receive({ endpoint, term: plan.term, tally, sender, ...request });
+  // A stream outlasts a move, and goes on over the new login.
+  const replying = isStream ? replyingTo(receiver, reply, root) : request.reply;
+  handler.receive({ endpoint, term: plan.term, tally, sender, ...request, reply: replying });
 }
 
 /** Answers a request that matched a wildcard, but no endpoint. */
@@ -202,7 +204,7 @@ function toSessionMessage(responder: Responder, message: Msg, root: string): Ses
     body: plainBytes(message.data),
     header,
     isNoResponders: () => isNoResponders(message),
-    reply: replyingTo(responder, reply, root),
+    reply: replyingTo(responder, reply, root, responder.link.nats),
   };
 }
 
@@ -211,6 +213,7 @@ function replyingTo(
   { sessionSubject, link, line, clock }: Responder,
   reply: string,
   root: string,
+  received_on?: NatsConnection,
 ): SessionMessage['reply'] {
   let replied_ms = -Infinity;
   const withSession = (given: ReadonlyMap<string, string>, session: string) => {
@@ -225,8 +228,8 @@ function replyingTo(
   return (body, given, session) => {
     // The bound may have fallen since the request came.
     if (reply === '' || !line.fits(reply)) return false;
-    if (session !== undefined) return link.publish(reply, body, withSession(given, session));
-    return link.publish(reply, body, given.size === 0 ? {} : { headers: toNatsHeaders(given) });
+    if (session !== undefined) return link.publish(reply, body, withSession(given, session), received_on);
+    return link.publish(reply, body, given.size === 0 ? {} : { headers: toNatsHeaders(given) }, received_on);
   };
 }
 

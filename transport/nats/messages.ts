@@ -3,6 +3,7 @@ import type { Msg, MsgHdrs } from 'nats';
 import { messageOf } from '../../common/base/realms.js';
 import { headersOf, toNatsHeaders } from './headers.js';
 import { LinkError, type LinkMessage } from '../ports/link.js';
+import type { NatsConnectionLike } from '../ports/nats-connection.js';
 import { headerNames, MESSAGE_BYTES_MAX } from '../wire/codec.js';
 
 export const NO_RESPONDERS = 503;
@@ -29,6 +30,12 @@ export const guarded =
       });
     }
   };
+
+/** Resolves when the server has handled what was sent. Rejects with a LinkError if the connection is lost first. */
+export const flushed = (connection: NatsConnectionLike): Promise<void> =>
+  connection.flush().catch((cause: unknown) => {
+    throw new LinkError('disconnected', 'the connection to the NATS server was lost', { cause });
+  });
 
 /** Whether this is NATS's reply for a subject without subscribers. */
 export const isNoResponders = (message: Msg): boolean =>

@@ -7,7 +7,7 @@ import { type Clock } from '../../common/base/clock.js';
 import type { NatsServerStatus } from '../../common/operations/status.js';
 import { PeerProtocol } from '../peers/protocol.js';
 import { channelOf, controlSubjects, type Route } from '../peers/routes.js';
-import type { PeerHandlers, PeerMeters, Self } from '../ports/peers.js';
+import type { PeerHandlers, PeerMeters, Self, Waiting } from '../ports/peers.js';
 import {
   type Channel,
   CHANNELS,
@@ -18,15 +18,15 @@ import {
   probeSubject,
 } from '../subjects.js';
 import { messageBytes } from '../wire/codec.js';
-import { serverOf } from './connection.js';
+import { NodeConnection } from './connection/node-connection.js';
 import type { ConnectionOptions } from './credentials.js';
+import { poolOf } from './dial/server-pool.js';
 import { guarded, isNoResponders, plainBytes } from './messages.js';
-import { ProbedConnection } from './probed-connection.js';
 
 /** What a node's NATS adapters are given. */
 export interface NatsSettings {
   readonly connection: ConnectionOptions;
-  /** A connection whose probes do not return for so long is dialled anew: an election timeout. */
+  /** A connection whose echoes do not return for so long is dialled anew: an election timeout. */
   readonly silence_ms: number;
   /** The cluster's secret; null: peer frames are not authenticated. */
   readonly peer_key: Uint8Array | null;
@@ -43,7 +43,7 @@ export interface NatsSettings {
 const ROUTES_UP_MS = 250;
 
 export class NatsPeers extends PeerProtocol {
-  private connections: Record<Channel, ProbedConnection> | null = null;
+  private connections: Record<Channel, NodeConnection> | null = null;
   /** The reply subjects of `probeMember` are this one, followed by the probe's number. */
   private replyPrefix = '';
   private control = { reconnects: 0, since_ms: -Infinity };
@@ -55,12 +55,12 @@ export class NatsPeers extends PeerProtocol {
     super(clock, settings.peer_key);
   }
 
-  protected async connect(self: Self, handlers: PeerHandlers): Promise<void> {
+  protected async connect(self: Self, handlers: PeerHandlers, waiting?: Waiting): Promise<void> {
     this.replyPrefix = `${probeSubject(self.cluster_name, self.member.id, 'leader', nuid.next())}.`;
     this.connections = {
-      control: this.connectionFor('control', self, handlers),
-      bulk: this.connectionFor('bulk', self, handlers),
-      snapshot: this.connectionFor('snapshot', self, handlers),
+      control: this.connectionFor('control', self, handlers, waiting),
+      bulk: this.connectionFor('bulk', self, handlers, waiting),
+      snapshot: this.connectionFor('snapshot', self, handlers, waiting),
     };
     try {
       await Promise.all(Object.values(this.connections).map((connection) => connection.open()));
@@ -70,8 +70,8 @@ export class NatsPeers extends PeerProtocol {
     }
   }
 
-  probe(): void {
-    for (const channel of CHANNELS) this.connections?.[channel].probe();
+  sendEchoes(): void {
+    for (const channel of CHANNELS) this.connections?.[channel].tick();
     this.noteReconnect();
   }
 
@@ -87,7 +87,11 @@ export class NatsPeers extends PeerProtocol {
     if (control?.connected !== true || info === undefined) return null;
     // A server without a name gives its random id as one.
     const name = info.server_name === info.server_id ? '' : info.server_name;
-    return { address: serverOf(control.nats), name, round_trip_ms: control.round_trip_ms };
+    return { address: control.server, name, round_trip_ms: control.round_trip_ms };
+  }
+
+  get charts(): readonly object[] {
+    return Array.from(poolOf(this.settings.connection.servers).users, ({ chart }) => chart);
   }
 
   protected get links(): PeerMeters['links'] {
@@ -99,12 +103,15 @@ export class NatsPeers extends PeerProtocol {
     await Promise.all(Object.values(this.connections ?? {}).map((connection) => connection.close()));
   }
 
-  private connectionFor(channel: Channel, self: Self, handlers: PeerHandlers): ProbedConnection {
+  private connectionFor(channel: Channel, self: Self, handlers: PeerHandlers, waiting?: Waiting): NodeConnection {
     const { cluster_name, member } = self;
-    return new ProbedConnection({
-      connection: this.settings.connection,
+    return new NodeConnection({
+      options: this.settings.connection,
+      id: `nats.${channel}`,
+      patience: waiting === undefined ? 'none' : 'untilRefused',
+      waiting,
       name: `${cluster_name} ${member.name} ${channel}`,
-      probe_subject: probeSubject(cluster_name, member.id, channel, nuid.next()),
+      echo_subject: probeSubject(cluster_name, member.id, channel, nuid.next()),
       silence_ms: this.settings.silence_ms,
       clock: this.clock,
       attach: (connection) => this.listen(connection, channel, self, handlers),

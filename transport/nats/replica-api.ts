@@ -17,16 +17,15 @@ import { newTally } from '../client-api/metrics.js';
 import { createRequestHandler } from '../client-api/request-handler.js';
 import type { ClientApiHandlers } from '../ports/client-api.js';
 import { clusterSubject, LEADER_ENDPOINTS, MEMBER_ENDPOINTS, replicaRoot, replicasSubject } from '../subjects.js';
-import { serverOf } from './connection.js';
+import { NodeConnection } from './connection/node-connection.js';
 import { ControlLine } from './control-line.js';
 import type { ConnectionOptions } from './credentials.js';
 import { readStatus } from '../wire/replica-status.js';
 import { admitReply, receiveAtReplica, type Responder } from './inbound.js';
-import { guarded } from './messages.js';
-import { ProbedConnection } from './probed-connection.js';
-import { flushed } from './waiting.js';
+import { flushed, guarded } from './messages.js';
+import { leaving, stopTakingWrites } from './leaving.js';
 
-const PROBE_MS = 500;
+const TICK_MS = 500;
 /** The connection counts as lost after this silence. It is long, because the NATS server may be beyond a slow link. */
 const SILENCE_MS = 10_000;
 /** The wait after NATS denies a subject. A replica for etcd's clients may never get it, and NATS logs each refusal. */
@@ -59,30 +58,30 @@ export interface ReplicaApiOptions {
 export class NatsReplicaApi {
   private readonly root: string;
   private readonly responder: Responder;
-  private probeTimer: unknown = null;
+  private tickTimer: unknown = null;
   private isClosed = false;
   /** Null while the replica does not have its name. */
   private serving: { readonly rank: string; readonly subscriptions: readonly Subscription[] } | null = null;
   /** The first check of the name on the present connection. */
   private nameCheck = Promise.resolve();
   private nameTimer: unknown = null;
-  /** The link's count of interruptions when the control line was measured. */
-  private measured: number | null = null;
 
   constructor(private readonly options: ReplicaApiOptions) {
     const { cluster_name, connection, clock, handlers, queue, request_bytes_max } = options;
     const root = replicaRoot(cluster_name, options.name);
     this.root = root;
     const name = `${cluster_name} replica ${options.name}`;
-    const probe_subject = `${root}.probe.${nuid.next()}`;
-    const link = new ProbedConnection({
-      connection,
+    const echo_subject = `${root}.probe.${nuid.next()}`;
+    const link = new NodeConnection({
+      options: connection,
+      patience: 'endless',
       name,
-      probe_subject,
+      echo_subject,
       silence_ms: SILENCE_MS,
-      denied_wait_ms: DENIED_WAIT_MS,
+      denied_ms: DENIED_WAIT_MS,
       clock,
       attach: (nats) => this.attach(nats),
+      leave: (old) => leaving(this.responder, stopTakingWrites(old, this.serving?.subscriptions ?? [])),
       state: (state) => handlers.link(state),
       refused: handlers.refused,
     });
@@ -95,7 +94,7 @@ export class NatsReplicaApi {
       maxPayload: () => link.max_payload,
       unsentBytes: () => link.unsent_bytes,
     });
-    const line = new ControlLine(connection, `${name} line test`, `${probe_subject}.`, clock);
+    const line = new ControlLine(link.connection, `${name} line test`, `${echo_subject}.`, clock);
     const sessionSubject = (_root: string, session: string): string => `${root}.watch.${session}`;
     this.responder = {
       self: { cluster_name },
@@ -112,8 +111,8 @@ export class NatsReplicaApi {
 
   /** Resolves after the first attempt to connect. If that fails, it keeps trying. */
   async open(): Promise<void> {
-    await this.responder.link.openOrRetry();
-    this.probe();
+    await this.responder.link.connection.openOrWait();
+    this.tick();
     await this.nameCheck;
   }
 
@@ -124,29 +123,26 @@ export class NatsReplicaApi {
   async close(): Promise<void> {
     const { link, handler, clock } = this.responder;
     this.isClosed = true;
-    clock.clearTimeout(this.probeTimer);
+    clock.clearTimeout(this.tickTimer);
     clock.clearTimeout(this.nameTimer);
     await handler.settled();
     if (link.connected) await orTimeout(clock, limits.drain_max_ms, Promise.allSettled([link.nats?.flush()]));
     await link.close();
   }
 
-  private probe(): void {
+  private tick(): void {
     if (this.isClosed) return;
-    const { link, line, clock } = this.responder;
-    if (!link.isDenied) link.probe();
-    if (link.connected && link.interruptions !== this.measured) {
-      // This may be another server, or one with other settings.
-      this.measured = link.interruptions;
-      void line.measure(serverOf(link.nats));
-    }
-    this.probeTimer = clock.setTimeout(() => this.probe(), PROBE_MS);
+    const { link, clock } = this.responder;
+    link.tick();
+    this.tickTimer = clock.setTimeout(() => this.tick(), TICK_MS);
   }
 
   private attach(nats: NatsConnection): void {
+    for (const subscription of this.serving?.subscriptions ?? []) subscription.unsubscribe();
     // A replica that had its name takes it up again at once.
     if (this.serving !== null) this.serving = { ...this.serving, subscriptions: this.subscribe(nats) };
     this.nameCheck = this.checkName(nats);
+    this.responder.line.measure();
   }
 
   private async checkName(nats: NatsConnection): Promise<void> {
@@ -159,7 +155,7 @@ export class NatsReplicaApi {
       for (const subscription of this.serving?.subscriptions ?? []) subscription.unsubscribe();
       this.serving = null;
       this.options.nameTaken();
-    } else if (this.serving === null) {
+    } else if (this.serving === null && !link.connection.isHolding) {
       const rank = `${Math.floor(clock.wall_ms())} ${nuid.next()}`;
       this.serving = { rank, subscriptions: this.subscribe(nats) };
       await flushed(nats).catch(() => undefined);

@@ -1,12 +1,12 @@
-/** The services that a node runs, and their subscriptions, which are made again on every connection that is dialled. */
+/** The services that a node runs, and their subscriptions, which are made again on every login. */
 import { randomBytes } from 'node:crypto';
 import type { Msg, NatsConnection, Subscription } from 'nats';
 import { newTally } from '../client-api/metrics.js';
 import { ALL_SERVICES, discoverySubjects, type Service } from '../client-api/service-discovery.js';
 import { type Plan, planKey, serviceId } from '../client-api/services.js';
 import { probeSubject, userRoot, watchSubject } from '../subjects.js';
-import { markSoleMember } from './dial/handover.js';
-import { guarded } from './messages.js';
+import { guarded, isNoResponders } from './messages.js';
+import { stopTakingWrites } from './leaving.js';
 import { SUBSCRIPTIONS_MAX } from './errors.js';
 import { type Receiver, receiveAtService, receiveDiscovery } from './inbound.js';
 
@@ -55,9 +55,7 @@ export class RunningServices {
   async drain(): Promise<void> {
     const member = this.running.get(MEMBER_KEY);
     for (const { plan } of [...this.running.values()]) this.remove(plan);
-    const { self } = this.receiver;
-    for (const root of [self.cluster_name, userRoot(self.cluster_name, '*')]) {
-      const sessions = watchSubject(root, self.member.name, '*');
+    for (const sessions of this.sessionSubjects()) {
       if (member !== undefined) this.subscribe(sessions, '', (sent) => receiveAtService(this.receiver, member, sent));
     }
     await Promise.allSettled([...this.stopping]);
@@ -72,21 +70,37 @@ export class RunningServices {
   attach(connection: NatsConnection): void {
     const { cluster_name, member } = this.receiver.self;
     const subject = probeSubject(cluster_name, member.id, 'door', 'spare');
-    // With the probe's, as many as a leader holds: a limit that is too low shows now, and not after each election.
+    // With that for echoes, as many as a leader holds: a limit that is too low shows now, and not after each election.
     const spare = Array.from({ length: SUBSCRIPTIONS_MAX - 1 }, () =>
       connection.subscribe(subject, { callback: () => undefined }),
     );
     for (const subscription of spare) subscription.unsubscribe();
+    // [safety] A move may end before a slow server has confirmed `detach`. No request must arrive on both logins.
+    for (const subscription of [...this.subscriptions.values()].flat()) subscription.unsubscribe();
     for (const [key, service] of this.running) this.start(key, service);
   }
 
-  /** Renews the leader's subscriptions while the connection is down, so that they come back in a new queue group. */
-  regroup(): void {
-    for (const [key, service] of this.running) {
-      if (service.plan.term === null) continue;
-      for (const subscription of this.subscriptions.get(key) ?? []) subscription.unsubscribe();
-      this.start(key, service);
-    }
+  /** For a move. The leader's subjects go first, so that the others are unserved as briefly as possible. */
+  async detach(old: NatsConnection): Promise<void> {
+    const { receiver } = this;
+    const ofLeader = [...this.running].flatMap(([key, { plan }]) => (plan.term === null ? [] : key));
+    const writes = ofLeader.flatMap((key) => this.subscriptions.get(key) ?? []);
+    const all = [...this.subscriptions.values()].flat();
+    if (writes.length > 0) await stopTakingWrites(old, writes);
+    const drained = all.map((subscription) => subscription.drain());
+    // NATS reports a response that reaches nobody only to the login that has sent it.
+    const member = this.running.get(MEMBER_KEY);
+    const callback = guarded((error, message) => {
+      if (error === null && member !== undefined && isNoResponders(message))
+        receiveAtService(receiver, member, message);
+    });
+    for (const subject of this.sessionSubjects()) old.subscribe(subject, { callback });
+    await Promise.allSettled([...drained, old.flush()]);
+  }
+
+  private sessionSubjects(): readonly string[] {
+    const { cluster_name, member } = this.receiver.self;
+    return [cluster_name, userRoot(cluster_name, '*')].map((root) => watchSubject(root, member.name, '*'));
   }
 
   /**
@@ -106,7 +120,6 @@ export class RunningServices {
     const discover = (subject: string, services: () => Iterable<Service>) =>
       this.subscribe(subject, '', (message) => receiveDiscovery(receiver, services(), message));
     const served = subscriptions.flatMap((subject) => this.subscribe(subject, queue, serve));
-    if (service.plan.term !== null) served.forEach(markSoleMember);
     this.subscriptions.set(key, [
       ...served,
       ...(key === MEMBER_KEY ? discover(ALL_SERVICES, () => this.running.values()) : []),
@@ -114,10 +127,10 @@ export class RunningServices {
     ]);
   }
 
-  /** None without a connection. The link notices a refusal, and then counts as silent. */
+  /** None without a login, or on one that is being left. The link notices a refusal, and then counts as silent. */
   private subscribe(subject: string, queue: string, receive: (message: Msg) => void): readonly Subscription[] {
-    const { nats } = this.receiver.link;
-    if (nats === null || nats.isClosed()) return [];
+    const { nats, connection } = this.receiver.link;
+    if (nats === undefined || nats.isClosed() || connection.isHolding) return [];
     const callback = guarded((error, message) => {
       if (error === null) receive(message);
     });

@@ -26,6 +26,7 @@ import type {
   PeerTransport,
   ProgressReport,
   Self,
+  Waiting,
 } from '../ports/peers.js';
 import { checkName, type JoinRoute } from '../subjects.js';
 import { pack } from '../wire/msgpack-encode.js';
@@ -73,23 +74,23 @@ export abstract class PeerProtocol implements PeerTransport {
     private readonly key: Uint8Array | null,
   ) {}
 
-  protected abstract connect(self: Self, handlers: PeerHandlers): Promise<void>;
+  protected abstract connect(self: Self, handlers: PeerHandlers, waiting?: Waiting): Promise<void>;
   protected abstract disconnect(): Promise<void>;
   /** The largest message that the route takes now; 0 while it is disconnected. */
   protected abstract messageBytesMax(route: Route): number;
   /** False: the message is lost already. `probe`: the number to report if nobody listens at the subject. */
   protected abstract publish(self: Self, subject: string, route: Route, message: Uint8Array, probe?: number): boolean;
   protected abstract readonly links: PeerMeters['links'];
-  abstract probe(): void;
+  abstract sendEchoes(): void;
 
-  async open(self: Self, handlers: PeerHandlers): Promise<void> {
+  async open(self: Self, handlers: PeerHandlers, waiting?: Waiting): Promise<void> {
     const { key, clock } = this;
     checkName('cluster name', self.cluster_name);
     checkName('member name', self.member.name);
     const auth = createFrameAuth(self, key);
     const pack = createFramePacker(self.member.id, self.epoch, key);
     this.running = { self, handlers, auth, pack, counter: createPeerCounter(clock), pulls: createPendingPulls(clock) };
-    await this.connect(self, handlers);
+    await this.connect(self, handlers, waiting);
   }
 
   close(): Promise<void> {

@@ -8,7 +8,7 @@ import type { Buckets } from '../../common/base/histogram.js';
 import type { ClusterId, Revision, Term } from '../../common/raft-types.js';
 import { isReadOnly } from '../../common/api/transactions.js';
 import type { Principal } from '../../common/api/principal.js';
-import type { LinkMeters, Refused, Self } from './peers.js';
+import type { LinkMeters, Refused, Self, Waiting } from './peers.js';
 import type { Origin } from '../../common/api/origin.js';
 import type { RequestQueue } from '../../common/overload/request-queue.js';
 import type { Tally } from '../../common/api/cost.js';
@@ -204,7 +204,7 @@ export interface ClientApi {
   readonly queue: RequestQueue;
   /** Usable after open(). */
   readonly feed: EventFeed;
-  open(self: Self, handlers: ClientApiHandlers): Promise<void>;
+  open(self: Self, handlers: ClientApiHandlers, waiting?: Waiting): Promise<void>;
   /** Before serve(): any member that serves under this cluster name. Throws a LinkError while disconnected. */
   findServing(): Promise<ServingMember | null>;
   /** Opens the member's own endpoints. Throws if a cluster with another id uses the same name. */
@@ -219,7 +219,7 @@ export interface ClientApi {
   lead(term: Term): void;
   /** Drains the leader's endpoints. Requests in flight still arrive, marked with their term. */
   retire(term: Term): void;
-  probe(): void;
+  sendEchoes(): void;
   readonly meters: ClientApiMeters;
   /** Usable after open(). */
   readonly counter: ClientApiCounter;

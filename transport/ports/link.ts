@@ -36,6 +36,8 @@ export interface ClientLink {
   readonly hasNoRoutes?: boolean;
   /** The server as `host:port`, if the link has dialled it. */
   readonly server?: string | undefined;
+  /** Its server is none of the given ones, so it may be part of another system. */
+  readonly isAtAnnouncedServer?: boolean;
   /** The JetStream streams that have stored a request of this link. */
   readonly streams?: ReadonlySet<string>;
   /** One answer; rejects with NoResponders, Timeout or Disconnected (LinkError). */
@@ -70,6 +72,8 @@ export interface ClientLink {
    * `cluster_id` is as in the header; if it is empty, any cluster will do.
    */
   unserved?(subject: string, cluster_id: string): void;
+  /** Another cluster answers at an announced server. If that lasts, the link goes to a given one, or its cluster. */
+  misled?(cluster_id: string): void;
   /** Opens a link to another known server, whose address it adds to `visited`. Rejects if none is left. */
   visit?(visited: Set<string>): Promise<ClientLink>;
   /** Resolves when the server has answered a ping. Rejects if the link is down, or may not receive answers. */

@@ -91,6 +91,9 @@ export interface PeerHandlers {
  */
 export type Refused = (kind: string, reason: string, trouble?: 'unreachable' | 'slow') => void;
 
+/** With this, `open` keeps dialling while NATS is unreachable, and reports each failure. A prompt refusal is final. */
+export type Waiting = (reason: Error) => void;
+
 /** The counters of one connection to NATS. */
 export interface LinkMeters {
   /** `door` is the clients' connection. Subjects, logs and metric labels have that name. */
@@ -129,7 +132,7 @@ export interface PeerMeters {
  * of the receiver, is addressed to a later one, or has a bad signature.
  */
 export interface PeerTransport {
-  open(self: Self, handlers: PeerHandlers): Promise<void>;
+  open(self: Self, handlers: PeerHandlers, waiting?: Waiting): Promise<void>;
   /** From now on frames carry this cluster's id, and gossip is accepted only from members of `configuration`. */
   join(cluster: ClusterId, configuration: Configuration): void;
   /**
@@ -162,8 +165,10 @@ export interface PeerTransport {
   /** For a drill: no frame comes in or goes out for so long. */
   isolate(for_ms: number): void;
   /** Tests each connection with a message to itself. Called every heartbeat. */
-  probe(): void;
+  sendEchoes(): void;
   readonly meters: PeerMeters;
+  /** The XState actors of all the node's connections to NATS, for the inspector. */
+  readonly charts?: readonly object[];
   /** The server that carries the heartbeats; null while there is none. */
   readonly natsServer: NatsServerStatus | null;
   close(): Promise<void>;

@@ -154,6 +154,14 @@ export abstract class BaseLink implements ClientLink {
     return waiting;
   }
 
+  protected isOpen(token: string): boolean {
+    return this.waiting.get(token) !== undefined;
+  }
+
+  protected openTokens(): readonly string[] {
+    return Array.from(this.waiting, ([token]) => token);
+  }
+
   /** False: there was nothing to reject. */
   protected rejectAll(error: LinkError, subject?: string): boolean {
     let isFound = false;

@@ -238,6 +238,7 @@ export function connectOptions(globals: Globals): ConnectOptions {
     nkey: readSeed(given(globals.natsNkey), badArguments),
     creds: given(globals.natsCreds),
     inboxPrefix: given(globals.inboxPrefix),
+    ignoreAnnouncedServers: globals.ignoreAnnouncedServers,
     tls: Object.values(tls).some((file) => file !== undefined) ? tls : undefined,
   };
 }

@@ -13,6 +13,11 @@ const entries = ['entry', 'entries'] as const;
 const requests = ['request', 'requests'] as const;
 const messages = ['message', 'messages'] as const;
 
+const connection = (carries: string): ActorInfo => ({
+  job: `The connection to NATS that carries ${carries}. Its chart decides when to dial, and when to leave a server.`,
+  unit: messages,
+});
+
 const catalog: Readonly<Record<string, ActorInfo>> = {
   requests: {
     job: 'Admits clients’ requests, proposes the writes to Raft in batches, and answers each when it is applied.',
@@ -93,6 +98,13 @@ const catalog: Readonly<Record<string, ActorInfo>> = {
     unit: ['event', 'events'],
     trigger: ['Start the nodes with', '--event-feed'],
   },
+  'nats.control': connection('heartbeats and votes'),
+  'nats.bulk': connection('Raft’s entries'),
+  'nats.snapshot': connection('snapshots'),
+  'nats.clients': connection('the clients’ requests and responses'),
+  'nats.feed': connection('the event feed'),
+  'nats.etcdApi': connection('the calls that the etcd API forwards'),
+  'nats.greetings': connection('the greetings between nodes with their own servers'),
   inspector: { job: 'Sends the reports that this page shows, and runs drills.', unit: messages },
   ticker: { job: 'Sends a tick to each actor that keeps time.', unit: messages },
   node: { job: 'Opens the stores, enters the cluster, starts the actors, and stops them in order.', unit: messages },

@@ -43,7 +43,7 @@ export function FlowPanel({ view, member, names, reporting, chosen, problems }: 
       <details className="housekeeping">
         <summary>
           Housekeeping{' '}
-          <span className="quiet">{others.length} more actors, for locks, membership, backups and upkeep</span>
+          <span className="quiet">{others.length} more actors, for NATS, locks, membership, backups and upkeep</span>
         </summary>
         <div>
           {others.map((actor) => (

@@ -65,6 +65,11 @@ test('every actor is reported, a put can be followed through them, and its value
   for (const actor of ['node', 'log', 'apply', 'state', 'requests', 'peers', 'watchHub', 'leaseTicker', 'snapshot']) {
     assert.ok(actors?.includes(actor), `${actor} is not among ${actors?.join(', ')}`);
   }
+  for (const name of ['nats.control', 'nats.bulk', 'nats.snapshot', 'nats.clients']) {
+    for (const each of looks) await each.until(() => has(each, name));
+    const report = looks[0]?.events.find((event) => event.type === '@xstate.actor' && event.name === name);
+    assert.match(JSON.stringify(report), /natsConnection.*"value":\{"open"/);
+  }
   const watcher = client.watch('looked', { prefix: true, prevKv: true });
   await client.kv.put('looked/at', SECRET, { prevKv: true });
   await client.kv.put('looked/at', `${SECRET} again`, { prevKv: true });

@@ -1,7 +1,10 @@
 /** An address that a client knows leads to another NATS system, with a cluster of the same name. */
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
+import { connect } from 'nats';
+import { relay, until } from '../../transport/reconnect/support.js';
 import { startNatsServer } from '../support/nats-server.js';
+import { freePorts } from '../support/ports.js';
 import { withCluster } from '../support/with-cluster.js';
 
 const [own, other] = await Promise.all([startNatsServer(), startNatsServer()]);
@@ -18,4 +21,43 @@ test('a client does not move there while its own cluster is down', async () => {
   await assert.rejects(client.kv.get('key', { timeoutMs: 4_000 }), { code: 'Unavailable' });
   await ours.start('n1');
   assert.equal(await client.text.get('key'), 'ours');
+});
+
+test('a cluster at an announced address is not taken for a restored one, and gets no write', async (t) => {
+  const routes = await freePorts(3);
+  const inCluster = (index: number, more = '') =>
+    `cluster { name: nats, listen: "127.0.0.1:${routes[index]}" ${more} }`;
+  const stranger = await startNatsServer();
+  const detour = await relay(t, stranger.url);
+  const announced = `client_advertise: "${detour.address}"\n`;
+  // Its greeting does not give it away.
+  await stranger.restart({ config: announced + inCluster(0) });
+  const given = await startNatsServer({ config: announced + inCluster(1) });
+  // Only a server with a route announces addresses.
+  const route = `, routes: ["nats://127.0.0.1:${routes[1]}"]`;
+  const second = await startNatsServer({ config: announced + inCluster(2, route) });
+  const plain = await connect({ servers: given.url, reconnect: false });
+  await until(() => plain.info?.connect_urls !== undefined);
+  await plain.close();
+  const real = await withCluster(
+    { nodes: 1, servers: [given.url], flags: () => ({ 'ignore-announced-servers': 'true' }) },
+    t,
+  );
+  const theirs = await withCluster(
+    { nodes: 1, servers: [stranger.url], flags: { 'ignore-announced-servers': 'true' } },
+    t,
+  );
+  t.after(() => Promise.all([stranger, given, second].map((server) => server.stop())));
+  const tunnel = await relay(t, given.url);
+  const user = await real.connect({ servers: tunnel.url, timeoutMs: 60_000 });
+  await user.kv.put('key', 'ours');
+  tunnel.isOpen = false;
+  tunnel.drop();
+  await until(() => detour.logins > 0);
+  // A cluster at a given address would be followed after three seconds.
+  await assert.rejects(user.kv.put('lost', '', { timeoutMs: 4_000 }));
+  await assert.rejects(user.kv.put('lost', '', { timeoutMs: 500 }));
+  tunnel.isOpen = true;
+  assert.equal(await user.text.get('key'), 'ours');
+  assert.equal((await (await theirs.connect()).kv.get('', { prefix: true })).count, 0);
 });

@@ -8,7 +8,8 @@ import { test } from 'node:test';
 import { connect as connectNats } from 'nats';
 import { readOwnServer } from '../../../server/own-nats/client-access.js';
 import { commandLineOf } from '../../../server/process/process-control.js';
-import { connectNats as dialNats } from '../../../transport/nats/connection.js';
+import { realClock } from '../../../server/process/clock.js';
+import { connectLink } from '../../../transport/nats/link.js';
 import { type Authority, newAuthority } from '../../access/certificates.js';
 import { listOf, OwnNodes, startAll, until } from './nodes.js';
 
@@ -110,7 +111,7 @@ test('with a peer key', async (t) => {
     const found = readOwnServer(n1.directory, new Map(), Error);
     n1.signal('SIGSTOP');
     const access = { servers: found.get('servers')?.split(',') ?? [], user, password: found.get('nats-password') };
-    await (await dialNats(access, 'test')).close();
+    await (await connectLink({ ...access, inbox_prefix: inboxPrefix }, realClock)).close();
   });
 });
 

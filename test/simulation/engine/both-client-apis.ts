@@ -38,7 +38,7 @@ export const bothClientApis = (simulated: Omit<ClientApi, 'queue'>, own: ClientA
   get feed() {
     return own.feed;
   },
-  probe: () => simulated.probe(),
+  sendEchoes: () => simulated.sendEchoes(),
   get counter() {
     return own.counter;
   },

@@ -150,7 +150,7 @@ const clientApiOf = (endpoint: Endpoint): Omit<ClientApi, 'queue'> => ({
   missLeader: () => undefined,
   lead: (term) => void endpoint.terms.add(term),
   retire: (term) => void endpoint.terms.delete(term),
-  probe: () => undefined,
+  sendEchoes: () => undefined,
   counter: createClientApiCounter(),
   meters: { served: new Map(), streams_opened: 0, misdirected: 0, links: [] },
   drain() {

@@ -5,16 +5,15 @@ import { EventEmitter, once } from 'node:events';
 import { syncBuiltinESMExports } from 'node:module';
 import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { describe, test, type TestContext } from 'node:test';
-import { Events, type NatsConnection } from 'nats';
 import { connect } from '../../../client/index.js';
-import { linkNowOrLater } from '../../../server/etcd-api/late-link.js';
 import { pause, realClock } from '../../../server/process/clock.js';
-import { connectNats, diallerOf, serverOf, visitOther } from '../../../transport/nats/connection.js';
-import { connectLink } from '../../../transport/nats/link.js';
-import { ProbedConnection } from '../../../transport/nats/probed-connection.js';
-import { flushed } from '../../../transport/nats/waiting.js';
+import { Connection } from '../../../transport/nats/connection/connection.js';
+import { Dialler, SLOW_LOGIN_MS } from '../../../transport/nats/dial/dialler.js';
+import type { DialError } from '../../../transport/nats/errors.js';
+import { connectLink, connectLinkOrWait } from '../../../transport/nats/link.js';
+import { flushed } from '../../../transport/nats/messages.js';
 import { LinkError } from '../../../transport/ports/link.js';
-import { Backoff, type DialError, SLOW_LOGIN_MS } from '../../../transport/ports/reconnect-policy.js';
+import { nodeConnection, until } from './support.js';
 
 type Login = (socket: Socket) => unknown;
 
@@ -41,19 +40,31 @@ async function scriptedServer(t: TestContext) {
   return Object.assign(script, { port, url: `nats://127.0.0.1:${port}`, drop });
 }
 
-async function open(t: TestContext, ...servers: string[]): Promise<NatsConnection> {
-  const nats = await connectNats({ servers }, 'test');
-  t.after(() => nats.close());
-  return nats;
+/** Emits `attach`, `failed`, and `news` for each message on that subject. */
+const events = new WeakMap<Connection, EventEmitter>();
+
+async function open(t: TestContext, ...servers: string[]): Promise<Connection> {
+  const emitter = new EventEmitter();
+  const connection = new Connection(
+    { options: { servers }, name: 'test', clock: realClock },
+    {
+      attach: ({ nats }) => {
+        nats.subscribe('news', { callback: () => void emitter.emit('news') });
+        emitter.emit('attach');
+      },
+      failed: (error) => void emitter.emit('failed', error),
+    },
+  );
+  events.set(connection, emitter);
+  t.after(() => connection.close());
+  await connection.open();
+  return connection;
 }
 
-async function reconnected(nats: NatsConnection): Promise<void> {
-  for await (const { type } of nats.status()) if (type === Events.Reconnect) return;
-  assert.fail('the connection was closed');
-}
-
-const nextFailure = (nats: NatsConnection): Promise<DialError> =>
-  new Promise((resolve) => (diallerOf(nats).onFailure = resolve));
+const next = (connection: Connection, event: string) => once(events.get(connection) as EventEmitter, event);
+const reconnected = (connection: Connection): Promise<unknown> => next(connection, 'attach');
+const nextFailure = async (connection: Connection) => (await next(connection, 'failed'))[0] as DialError;
+const serverOf = ({ server }: Connection): string | undefined => server?.name;
 
 test('a connection comes back after the wall clock was set back', { timeout: 60_000 }, async (t) => {
   const server = await scriptedServer(t);
@@ -79,9 +90,12 @@ test('a name that hangs in DNS is looked up once, and hides no other server', { 
     syncBuiltinESMExports();
   });
   const [down, up] = [`down.test:${server.port}`, `up.test:${server.port}`];
-  await assert.rejects(connectNats({ servers: [down], dial_timeout_ms: 50 }, 'test'), /no answer in time/);
-  const all = await Promise.all(Array.from({ length: 20 }, () => open(t, down, up)));
-  assert.deepEqual(new Set(all.map(serverOf)), new Set([up]));
+  await assert.rejects(connectLink({ servers: [down], dial_timeout_ms: 50 }, realClock), /no answer in time/);
+  const all = await Promise.all(
+    Array.from({ length: 20 }, () => connectLink({ servers: [down, up], dial_timeout_ms: 50_000 }, realClock)),
+  );
+  await Promise.all(all.map((link) => link.close()));
+  assert.deepEqual(new Set(all.map(({ server }) => server)), new Set([up]));
   assert.deepEqual(hung, ['down.test']);
 });
 
@@ -90,7 +104,7 @@ test('a client with a lease does not back off after its first logins that time o
   const client = await connect({ servers: [server.url] });
   t.after(() => client.close());
   await assert.rejects(client.lease.grant(10_000, { timeoutMs: 1 }));
-  const pauses = t.mock.method(Backoff.prototype, 'next_ms');
+  const dials = t.mock.method(Dialler.prototype, 'dial');
   const logins = new EventEmitter();
   server.login = (socket) => logins.emit('login', socket);
   server.drop();
@@ -98,41 +112,31 @@ test('a client with a lease does not back off after its first logins that time o
   await once(logins, 'login');
   refuse(socket, 'Authentication Timeout');
   await once(logins, 'login');
-  assert.ok(pauses.mock.calls.every(({ arguments: [failure] }) => failure === 'unreachable'));
+  await assert.rejects(async () => dials.mock.calls[0]?.result, { failure: 'overloaded', backoff: 'unreachable' });
 });
 
 describe('logins', { concurrency: true, timeout: 60_000 }, () => {
   test("a node's connection waits for a slow login, although it repeats it", async (t) => {
     const server = await scriptedServer(t);
-    const connection = new ProbedConnection({
-      connection: { servers: [server.url] },
-      name: 'test',
-      probe_subject: 'probe',
-      silence_ms: 100,
-      clock: realClock,
-      attach: () => undefined,
-      state: () => undefined,
-      refused: () => undefined,
-    });
+    const connection = nodeConnection([server.url], { silence_ms: 100 });
     t.after(() => connection.close());
     await connection.open();
     const logins = new EventEmitter();
     server.login = (socket) => logins.emit('login', socket);
     server.drop();
     const [socket] = (await once(logins, 'login')) as [Socket];
-    const probing = setInterval(() => connection.probe(), 20);
+    const probing = setInterval(() => connection.tick(), 20);
     const [repeat] = (await once(logins, 'login')) as [Socket];
     const discarded = once(repeat, 'close');
     clearInterval(probing);
     accept(socket);
-    await reconnected(connection.nats ?? assert.fail('it was given up'));
+    await until(() => connection.connected);
     await discarded;
   });
 
   test('a login that the server has dropped is overtaken by a repeat, which gets the subscriptions', async (t) => {
     const server = await scriptedServer(t);
     const nats = await open(t, server.url);
-    const messages = nats.subscribe('news')[Symbol.asyncIterator]();
     const failed = nextFailure(nats).then(assert.ifError);
     const dropOne: Login = () => {
       server.login = (socket) =>
@@ -141,8 +145,8 @@ describe('logins', { concurrency: true, timeout: 60_000 }, () => {
     for (let outage = 0; outage < 2; outage++) {
       server.login = dropOne;
       server.drop();
-      await Promise.race([failed, messages.next()]);
-      await nats.flush();
+      await Promise.race([failed, next(nats, 'news')]);
+      await nats.nats?.flush();
     }
   });
 
@@ -174,8 +178,7 @@ describe('logins', { concurrency: true, timeout: 60_000 }, () => {
 
   test('a refusal ends a start, unless it came after a long wait', async (t) => {
     const server = await scriptedServer(t);
-    const start = () =>
-      linkNowOrLater(() => connectLink({ servers: [server.url] }, realClock), realClock, assert.ifError);
+    const start = () => connectLinkOrWait({ servers: [server.url] }, realClock, 'test', { refused: assert.ifError });
     server.login = (socket) => refuse(socket, 'Authorization Violation');
     await assert.rejects(start(), { reason: 'refused' });
     server.login = async (socket) => {
@@ -204,9 +207,9 @@ describe('logins', { concurrency: true, timeout: 60_000 }, () => {
     const nats = await open(t, ...servers.map(({ url }) => url));
     const other = servers.find(({ logins }) => logins === 0) ?? assert.fail('two logins');
     other.login = (socket) => nats.close().then(() => accept(socket));
-    const visiting = visitOther(nats, new Set()).then((visit) => visit.close());
+    const visiting = nats.visit({ own: nats.server, visited: new Set() });
     await assert.rejects(visiting, LinkError);
-    await assert.rejects(visitOther(nats, new Set()), { reason: 'closed' });
+    await assert.rejects(nats.visit({ own: nats.server, visited: new Set() }), { reason: 'closed' });
   });
 
   test('a visit fails if its server goes away right after the login', async (t) => {
@@ -228,7 +231,7 @@ describe('logins', { concurrency: true, timeout: 60_000 }, () => {
   test('closing a connection fails the flush that its server has not answered', async (t) => {
     const server = await scriptedServer(t);
     server.login = (socket) => socket.write('PONG\r\n');
-    const nats = await open(t, server.url);
+    const { nats } = await new Dialler({ servers: [server.url] }, 'test').dial(t.signal);
     const failed = assert.rejects(flushed(nats), { reason: 'disconnected' });
     await nats.close();
     await failed;

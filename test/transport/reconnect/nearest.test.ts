@@ -1,182 +1,126 @@
-/** Connections move to a nearer NATS server, and lose no message on the way. */
+/** Connections move to a nearer NATS server, and cost little where there is none. */
 import assert from 'node:assert/strict';
-import { once } from 'node:events';
-import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { after, test, type TestContext } from 'node:test';
-import type { Msg } from 'nats';
+import { connect, type Msg } from 'nats';
 import { EMPTY, fromText } from '../../../common/base/bytes.js';
+import type { Server } from '../../../machines/nats/connection.machine.js';
 import { pause, realClock } from '../../../server/process/clock.js';
-import { connectNats, diallerOf, serverOf } from '../../../transport/nats/connection.js';
-import { Distances } from '../../../transport/nats/dial/distances.js';
-import { markSoleMember } from '../../../transport/nats/dial/handover.js';
-import type { Server } from '../../../transport/nats/dial/server-pool.js';
+import { isBetter } from '../../../transport/nats/connection/nearest.js';
 import { connectLink } from '../../../transport/nats/link.js';
-import { keepNear } from '../../../transport/nats/nearest.js';
-import { ProbedConnection } from '../../../transport/nats/probed-connection.js';
+import type { ClientLink } from '../../../transport/ports/link.js';
 import { startNatsCluster, startNatsServer } from '../../process/support/nats-server.js';
+import { nodeConnection, relay, until } from './support.js';
 
 const nats = await startNatsCluster(2, { isUnadvertised: true });
 after(() => nats.stop());
 const [first = '', second = ''] = nats.urls;
 const PATIENT = { dial_timeout_ms: 600_000 };
 
-const bare = (url: string): string => url.replace('nats://', '');
-const serverAt = (address: string): Server => ({ name: address, address, isConfigured: true });
+const serverAt = (address: string): Server => ({ name: address, address, isGiven: true });
 
-async function until(isDone: () => boolean | Promise<boolean>): Promise<void> {
-  while (!(await isDone())) await pause(20);
+/** Answers at `subject`, unless `receive` takes the message. */
+async function serve(t: TestContext, subject: string, receive = (_: Msg): boolean => false): Promise<void> {
+  const member = await connect({ servers: second });
+  t.after(() => member.close());
+  member.subscribe(subject, { callback: (_, message) => void (receive(message) || message.respond(fromText('{}'))) });
+  await member.flush();
 }
 
-/** A way to a server, with a delay in each direction. It hangs up on those who dial it while `isOpen` is false. */
-async function relay(t: TestContext, url: string, delay_ms: number, isOpen = () => true): Promise<string> {
-  const server = createServer({ noDelay: true }, (near) => {
-    if (!isOpen()) return void near.destroy();
-    const far = connect({ port: Number(new URL(url).port), host: '127.0.0.1', noDelay: true });
-    const forward = (from: Socket, to: Socket): void => {
-      from.on('data', (bytes) => setTimeout(() => to.write(bytes), delay_ms));
-      from.on('error', () => undefined).on('close', () => setTimeout(() => to.destroy(), delay_ms));
-    };
-    forward(near, far);
-    forward(far, near);
-  }).listen(0, '127.0.0.1');
-  t.after(() => server.close());
-  await once(server, 'listening');
-  return `nats://127.0.0.1:${(server.address() as AddressInfo).port}`;
+async function open(t: TestContext, ...servers: string[]): Promise<ClientLink> {
+  const link = await connectLink({ servers, ...PATIENT }, realClock, t.name);
+  t.after(() => link.close());
+  return link;
 }
 
-async function open(t: TestContext, servers: readonly string[]) {
-  const connection = await connectNats({ servers, ...PATIENT }, t.name);
-  t.after(() => connection.close());
-  return connection;
-}
+const ask = (link: ClientLink, subject: string, text = '') => link.request(subject, fromText(text), new Map(), 600_000);
 
-test('a move delivers each message once and in order, in both directions', async (t) => {
-  const [mover, other] = await Promise.all([open(t, [await relay(t, first, 20)]), open(t, [second])]);
-  const received = { in: [] as number[], out: [] as number[] };
-  mover.subscribe('in', { callback: (_, message) => received.in.push(Number(message.string())) });
-  other.subscribe('out', { callback: (_, message) => received.out.push(Number(message.string())) });
-  await until(() => {
-    other.publish('in', '-1');
-    mover.publish('out', '-1');
-    return received.in.length > 0 && received.out.length > 0;
+test('a client that moves keeps the order of its requests, and ends an open one at the old server', async (t) => {
+  const [far, near] = [await relay(t, first, 75), await relay(t, second, 0, false)];
+  const received: string[] = [];
+  let waiting: Msg | undefined;
+  await serve(t, 'ordered', (message) => {
+    if (message.string() === 'wait') waiting = message;
+    else if (message.headers === undefined) received.push(message.string());
+    return message === waiting;
   });
-  const sent: number[] = [];
-  const send = (): void => {
-    other.publish('in', String(sent.length));
-    mover.publish('out', String(sent.length));
-    sent.push(sent.length);
-  };
-  const timer = setInterval(send, 2);
-  await diallerOf(mover).moveTo(serverAt(bare(second)), 1_000, () => undefined);
+  const link = await open(t, far.url, near.url);
+  await until(() => ask(link, 'ordered', 'first').then(Boolean, () => false));
+  const slow = ask(link, 'ordered', 'wait');
+  near.isOpen = true;
+  const responses: Promise<unknown>[] = [];
+  const timer = setInterval(() => responses.push(ask(link, 'ordered', String(responses.length))), 5);
+  await until(() => link.server === near.address);
   clearInterval(timer);
-  send();
-  await until(() => Object.values(received).every((numbers) => numbers.includes(sent.length - 1)));
-  assert.equal(serverOf(mover), bare(second));
-  const counted = (numbers: number[]): number[] => numbers.filter((number) => number >= 0);
-  assert.deepEqual(counted(received.in), sent);
-  // A stalled route may still be overtaken.
-  assert.deepEqual(
-    counted(received.out).sort((a, b) => a - b),
-    sent,
-  );
-  await until(async () => String(await nats.placesOf(t.name)) === '1,1');
+  await Promise.all(responses);
+  assert.deepEqual(received, ['first', ...responses.map((_, index) => String(index))]);
+  assert.deepEqual(await nats.placesOf(t.name), [0, 1]);
+  waiting?.respond(EMPTY);
+  await slow;
+  await until(async () => String(await nats.placesOf(t.name)) === '1');
+  assert.equal(near.logins, 1);
 });
 
-test('the only member of a queue group gets its messages in order during a move', async (t) => {
-  const [mover, other] = await Promise.all([open(t, [await relay(t, first, 20)]), open(t, [second])]);
-  const received: number[] = [];
-  const callback = (_: unknown, message: Msg) => void received.push(Number(message.string()));
-  markSoleMember(mover.subscribe('writes', { queue: 'leader', callback }));
-  await until(() => {
-    other.publish('writes', '-1');
-    return received.length > 0;
-  });
-  const sent: number[] = [];
-  const send = (): void => {
-    other.publish('writes', String(sent.length));
-    sent.push(sent.length);
-  };
-  const timer = setInterval(send, 2);
-  await diallerOf(mover).moveTo(serverAt(bare(second)), 1_000, () => undefined);
-  clearInterval(timer);
-  send();
-  await until(() => received.includes(sent.length - 1));
-  assert.deepEqual(received.slice(received.lastIndexOf(-1) + 1), sent);
+test('a client at equally far servers dials each once, and after a single call none', async (t) => {
+  await serve(t, 'equal');
+  const ways = async () => [await relay(t, first, 40), await relay(t, second, 40)];
+  const [busy, idle] = [await ways(), await ways()];
+  const link = await open(t, ...busy.map(({ url }) => url));
+  await until(() => ask(link, 'equal').then(Boolean, () => false));
+  await ask(await open(t, ...idle.map(({ url }) => url)), 'equal');
+  await until(() => ask(link, 'equal').then(() => busy.every(({ dials }) => dials > 0)));
+  // The next three comparisons.
+  await pause(5_000);
+  assert.deepEqual(
+    busy.map(({ dials }) => dials),
+    [1, 1],
+  );
+  assert.deepEqual(busy.map(({ logins }) => logins).sort(), [0, 1]);
+  assert.deepEqual(idle.map(({ dials }) => dials).sort(), [0, 1]);
 });
 
 test('a server without TLS does not replace one with it', () => {
-  const distances = new Distances({ server_id: 'own', cluster: 'c', tls_required: true }, [serverAt('b')]);
-  distances.addOwn(40);
-  distances.add(distances.candidates[0] as Server, { round_trip_ms: 1, info: { server_id: 'b', cluster: 'c' } });
-  assert.deepEqual(distances.ranked(), []);
+  const own = { round_trip_ms: 40, info: { server_id: 'own', cluster: 'c', tls_required: true } };
+  const greetings = [{ round_trip_ms: 1, info: { server_id: 'b', cluster: 'c' } }];
+  assert.ok(!isBetter({ server: serverAt('b'), greetings }, own));
 });
 
-test('a connection stays where it is if the other server refuses its login', async (t) => {
-  const strict = await startNatsServer({ config: 'authorization { user: u, password: p }' });
-  t.after(() => strict.stop());
-  const connection = await open(t, [first]);
-  await diallerOf(connection).moveTo(serverAt(bare(strict.url)), 0, () => assert.fail('moved'));
-  await connection.flush();
-  assert.equal(serverOf(connection), bare(first));
+test("a node's connections return to the near server together once it is back", async (t) => {
+  const [far, near] = [await relay(t, first, 75), await relay(t, second, 0, false)];
+  const options = { servers: [far.url, near.url], ...PATIENT };
+  const all = ['a', 'b', 'c'].map((name) => nodeConnection([], { options, name: t.name, echo_subject: name }));
+  for (const each of all) t.after(() => each.close());
+  await Promise.all(all.map((each) => each.open()));
+  near.isOpen = true;
+  await until(async () => String(await nats.placesOf(t.name)) === '1,1,1');
+  assert.ok(all.every(({ server, meters }) => server === near.address && meters.reconnects === 0));
+  assert.equal(near.logins, 3);
 });
 
-test('a node and a client return to the near server once it is back', async (t) => {
-  let isBack = false;
-  const urls = [await relay(t, first, 100), await relay(t, second, 0, () => isBack)];
-  const member = await open(t, [first]);
-  member.subscribe('member', { callback: (_, message) => message.respond(fromText('{}')) });
-  await member.flush();
-  const link = await connectLink({ servers: [...urls], ...PATIENT }, realClock);
-  t.after(() => link.close());
-  const node = new ProbedConnection({
-    connection: { servers: [...urls], ...PATIENT },
-    name: 'node',
-    probe_subject: 'probe',
-    silence_ms: 600_000,
-    clock: realClock,
-    attach: () => undefined,
-    state: () => undefined,
-    refused: () => undefined,
+for (const [what, config] of [
+  ['has no route', ''],
+  ['refuses the login', 'authorization { user: u, password: p }'],
+] as const) {
+  test(`a near server that ${what} is tested, but not used`, async (t) => {
+    const alone = await startNatsServer({ config });
+    t.after(() => alone.stop());
+    const [far, near] = [await relay(t, first, 75), await relay(t, alone.url, 0, false)];
+    const node = nodeConnection([], { options: { servers: [far.url, near.url], ...PATIENT } });
+    t.after(() => node.close());
+    await node.open();
+    near.isOpen = true;
+    await until(() => near.logins > 0 && node.connection.chart.getSnapshot().matches({ open: 'connected' }));
+    assert.deepEqual([node.server, node.interruptions], [far.address, 0]);
   });
-  t.after(() => node.close());
-  await node.open();
-  isBack = true;
-  await until(async () => {
-    await link.request('member', EMPTY, new Map(), 600_000);
-    return [link.server, serverOf(node.nats)].every((server) => server === bare(urls[1] ?? ''));
-  });
-  assert.equal(node.meters.reconnects, 0);
-});
-
-test('a near server without a route is visited, but not used', async (t) => {
-  const alone = await startNatsServer();
-  t.after(() => alone.stop());
-  let isBack = false;
-  const far = await relay(t, first, 100);
-  const connection = await open(t, [far, await relay(t, alone.url, 0, () => isBack)]);
-  isBack = true;
-  let visits = 0;
-  const echo = async (other: typeof connection): Promise<void> => {
-    visits++;
-    const subscription = connection.subscribe('echo', { max: 1 });
-    other.publish('echo');
-    await subscription[Symbol.asyncIterator]().next();
-  };
-  keepNear({ nats: connection, clock: realClock, canEcho: () => true, echo });
-  await until(() => visits >= 2 || serverOf(connection) !== bare(far));
-  assert.equal(serverOf(connection), bare(far));
-});
+}
 
 test('only a stable server that is clearly nearer, and has all routes, is chosen', () => {
   const own = { server_id: 'own', cluster: 'c', connect_urls: ['a', 'b'] };
   const chosen = (own_ms: number, ...looks: { ms: number; server_id?: string; connect_urls?: string[] }[]): boolean => {
-    const server = serverAt('b');
-    const distances = new Distances(own, [server]);
-    distances.addOwn(own_ms);
-    for (const { ms, ...info } of looks)
-      distances.add(server, { round_trip_ms: ms, info: { ...own, server_id: 'b', ...info } });
-    distances.narrow();
-    return distances.ranked().length > 0;
+    const greetings = looks.map(({ ms, ...info }) => ({
+      round_trip_ms: ms,
+      info: { ...own, server_id: 'b', ...info },
+    }));
+    return isBetter({ server: serverAt('b'), greetings }, { info: own, round_trip_ms: own_ms });
   };
   assert.ok(chosen(1, { ms: 9 }, { ms: 0.3 }));
   assert.ok(!chosen(0.4, { ms: 0.1 }));

@@ -1,6 +1,7 @@
 /** Opens a socket to a NATS server and reads its greeting, with TLS before or after that, as the server is set up. */
 import { once } from 'node:events';
 import { connect, isIP, type Socket } from 'node:net';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { checkServerIdentity, connect as connectTls, type PeerCertificate, type SecureContextOptions } from 'node:tls';
 import { ErrorCode, NatsError, type ServerInfo } from 'nats';
 import type { RoundTrip } from '../../../common/network/round-trip.js';
@@ -27,7 +28,7 @@ export interface Target {
   readonly roundTrip?: RoundTrip;
 }
 
-export interface Greeted {
+interface Greeted {
   /** Paused. */
   readonly socket: Socket;
   /** The line `INFO {…}`, and any bytes received after it. */
@@ -56,7 +57,7 @@ export async function handshake(
   const round_trip_ms = Math.min(ROUND_TRIP_MS_MAX, Math.round(connect_ms));
   target.roundTrip?.add(round_trip_ms);
   const wait_ms = round_trip_ms + GREETING_MS[target.tls === undefined ? 'otherwise' : 'tlsDemanded'];
-  const greeting = await readUntil('\r\n', plain, wait_ms);
+  const greeting = await readGreeting(plain, wait_ms);
   if (greeting === null) return { ...(await tlsFirst(plain, target, signal, guessFailed)), round_trip_ms: connect_ms };
   const greeting_ms = connect_ms + performance.now() - connected_ms;
   return { ...(await afterGreeting({ socket: plain, greeting }, target)), round_trip_ms: greeting_ms / 2 };
@@ -89,7 +90,7 @@ export async function open({ host, port }: Pick<Target, 'host' | 'port'>, signal
 }
 
 /** Null if nothing has come in `wait_ms`; 0 is no limit. */
-function readUntil(end: string, socket: Socket, wait_ms: number): Promise<Buffer | null> {
+function readGreeting(socket: Socket, wait_ms: number): Promise<Buffer | null> {
   let received = Buffer.alloc(0);
   return new Promise((resolve, reject) => {
     const closed = (): void => reject(NatsError.errorForCode(ErrorCode.ConnectionRefused));
@@ -98,12 +99,11 @@ function readUntil(end: string, socket: Socket, wait_ms: number): Promise<Buffer
       socket.pause().setTimeout(0).off('data', read).off('timeout', silent).off('error', reject).off('close', closed);
       resolve(greeting);
     };
-    const silent = (): void => {
-      if (received.length === 0) finish(null);
-    };
+    // After a stall, the timer runs before the greeting is read.
+    const silent = (): void => void nextTurn().then(() => received.length === 0 && finish(null));
     const read = (bytes: Buffer): void => {
       received = Buffer.concat([received, bytes]);
-      if (received.includes(end) || received.length > BYTES_MAX) finish(received);
+      if (received.includes('\r\n') || received.length > BYTES_MAX) finish(received);
     };
     socket.setTimeout(wait_ms).on('data', read).on('timeout', silent).on('error', reject).on('close', closed);
   });
@@ -111,12 +111,8 @@ function readUntil(end: string, socket: Socket, wait_ms: number): Promise<Buffer
 
 const greeted = async (socket: Socket): Promise<Greeted> => ({
   socket,
-  greeting: (await readUntil('\r\n', socket, 0)) as Buffer,
+  greeting: (await readGreeting(socket, 0)) as Buffer,
 });
-
-/** Resolves with what the server has sent when it accepts a login. Rejects if it closes the socket instead. */
-export const awaitLogin = async (socket: Socket): Promise<Buffer> =>
-  (await readUntil('PONG\r\n', socket.resume(), 0)) as Buffer;
 
 export function infoIn(greeting: Buffer): Partial<ServerInfo> {
   const [, json] = /^INFO\s+(\{.*)\r\n/i.exec(greeting.toString()) ?? [];
@@ -124,7 +120,7 @@ export function infoIn(greeting: Buffer): Partial<ServerInfo> {
   return JSON.parse(json) as ReturnType<typeof infoIn>;
 }
 
-const refusalIn = (text: string): string | undefined => /^-ERR '(.*)'/m.exec(text)?.[1];
+export const refusalIn = (text: string): string | undefined => /^-ERR '(.*)'/m.exec(text)?.[1];
 
 async function afterGreeting({ socket, greeting }: Greeted, target: Target): Promise<Greeted> {
   try {
@@ -164,5 +160,9 @@ async function secure(plain: Socket, { identities, tls }: Target): Promise<Socke
 
 const plainSockets = new WeakMap<Socket, Socket>();
 
-/** Includes an incomplete TLS record, which takes seconds on a very slow link. */
-export const bytesReceivedBy = (socket: Socket): number => (plainSockets.get(socket) ?? socket).bytesRead;
+/** The result says whether the socket has received nothing since this call, not even part of a TLS record. */
+export function silenceOf(socket: Socket): () => boolean {
+  const plain = plainSockets.get(socket) ?? socket;
+  const { bytesRead } = plain;
+  return () => plain.bytesRead === bytesRead;
+}

@@ -10,7 +10,7 @@ const RUNNER_UP_MS = 10;
 
 export const isLoopback = (address: string): boolean => /^(127\.|\[::1\])/.test(address);
 
-export interface Entrant<Server> extends Opened {
+export interface Accepted<Server> extends Opened {
   readonly server: Server;
   /** Destroys the socket. */
   readonly abort: () => void;
@@ -20,19 +20,19 @@ export interface Entrant<Server> extends Opened {
 export async function race<Server extends { readonly address: string }>(
   servers: readonly Server[],
   signal: AbortSignal,
-  dismiss: (loser: Entrant<Server>) => void,
-): Promise<Entrant<Server> | undefined> {
+  dismiss: (loser: Accepted<Server>) => void,
+): Promise<Accepted<Server> | undefined> {
   if (signal.aborted || servers.length < 2 || servers.every(({ address }) => isLoopback(address))) return undefined;
-  const accepted = new Map<Server, Entrant<Server>>();
+  const accepted = new Map<Server, Accepted<Server>>();
   const pending = new Set<AbortController>();
   const abortPending = (): void => pending.forEach((end) => end.abort());
-  const enter = async (server: Server): Promise<Entrant<Server>> => {
+  const enter = async (server: Server): Promise<Accepted<Server>> => {
     const end = new AbortController();
     pending.add(end);
-    const entrant = { ...(await open(hostAndPort(server.address), end.signal)), server, abort: () => end.abort() };
+    const opened = { ...(await open(hostAndPort(server.address), end.signal)), server, abort: () => end.abort() };
     pending.delete(end);
-    accepted.set(server, entrant);
-    return entrant;
+    accepted.set(server, opened);
+    return opened;
   };
   signal.addEventListener('abort', abortPending, { once: true });
   const entries = servers.map(enter);
@@ -43,8 +43,8 @@ export async function race<Server extends { readonly address: string }>(
   // Others may have accepted in the same turn of the event loop.
   await nextTurn();
   const [winner] = servers.flatMap((server) => accepted.get(server) ?? []);
-  const dismissIfLoser = (entrant: Entrant<Server>): void => {
-    if (entrant !== winner) dismiss(entrant);
+  const dismissIfLoser = (each: Accepted<Server>): void => {
+    if (each !== winner) dismiss(each);
   };
   for (const entry of entries) entry.then(dismissIfLoser, () => undefined);
   // After a stall, the event loop must poll first.

@@ -1,75 +1,63 @@
 /**
- * The NATS servers that a node or a client knows, in the order in which it tries them. All its connections share one
- * pool, so they use one server: the failure of another then does not touch it.
+ * The NATS servers that a node or a client knows, and the order in which it tries them: the one in use, the given ones,
+ * then the announced ones. All its connections share one pool, so they use one server: the failure of another then does
+ * not touch it.
  */
 import { randomInt } from 'node:crypto';
-import type { LookupAddress } from 'node:dns';
-import { lookup } from 'node:dns/promises';
 import { isIP, type Socket } from 'node:net';
 import { setTimeout as delay } from 'node:timers/promises';
 import { type ConnectionOptions as NatsOptions, ErrorCode, type ServerInfo } from 'nats';
 import { isAnyError } from '../../../common/base/realms.js';
 import { RoundTrip } from '../../../common/network/round-trip.js';
-import { GREETING_TIMEOUT_MS } from '../../ports/reconnect-policy.js';
+import type { ConnectionEvent, Server } from '../../../machines/nats/connection.machine.js';
+import { hostAndPort, isAddress, readAddress } from '../server-urls.js';
+import { childOf, firstOf } from './attempts.js';
 import { handshake, infoIn, type Measured, open, type Opened, type Target } from './handshake.js';
-import { type Entrant, race } from './race.js';
-import { hostAndPort, readAddress } from '../server-urls.js';
-import { firstOf } from '../waiting.js';
-
-export interface Server {
-  /** Both are `host:port`. A name may have several addresses. */
-  readonly name: string;
-  readonly address: string;
-  /** Otherwise another server has named it. */
-  readonly isConfigured: boolean;
-}
+import { lookUp, lookUpAnnounced, lookUpInBackground } from './lookup.js';
+import { type Accepted, race } from './race.js';
 
 export interface Reached extends Measured {
   readonly server: Server;
 }
 
-/** What a server's greeting shows. */
-export interface Sighting {
+export interface Greeting {
   readonly info: Partial<ServerInfo>;
   readonly round_trip_ms: number;
 }
 
-interface Dial {
+export interface Dial {
   readonly tls: NatsOptions['tls'];
+  /** Destroys the sockets. */
   readonly signal: AbortSignal;
   readonly guessFailed?: (error: unknown) => void;
 }
 
-/** A look at another server than the one in use. */
-export interface Visit {
-  /** The address of the server in use. */
-  readonly own: string;
-  /** The addresses that have had their turn. The one that greets is added. */
-  readonly visited: Set<string>;
-  /** If given, no other is tried. */
-  readonly only?: Server | undefined;
-  /** Ends its dial or login, which would keep the process from exiting. */
-  readonly signal: AbortSignal;
+/** A connection, as its pool and the pool's other connections see it. */
+export interface PoolUser {
+  readonly chart: object;
+  readonly server: Server | undefined;
+  /** It can test a nearer server. */
+  readonly mayMove: boolean;
+  /** Closes its socket, so that it dials again. */
+  drop(): void;
+  send(event: ConnectionEvent): void;
 }
 
+/** A server that does not greet is probably down. */
+export const GREETING_TIMEOUT_MS = 2_000;
 const RANDOM_RANKS = 2 ** 30;
-/** Discovered addresses come and go. The ranks of more than this many are forgotten, the oldest first. */
+/** Announced addresses come and go. The ranks of more than this many are forgotten, the oldest first. */
 const RANKS_MAX = 1024;
 const ANNOUNCED_MAX = 32;
-/** A name that takes longer to resolve is left out of the first dial's race; of a measurement. */
-const LOOKUP_MS = { race: 50, measurement: 2_000 };
+/** A name that takes longer to resolve is left out of the first dial's race. */
+const RACE_LOOKUP_MS = 50;
+/** About the pause between dials if no address keeps them waiting. */
+const GIVEN_AGAIN_MS = 100;
+/** NATS makes up a name of this form for a cluster that has none. It changes when servers restart. */
+const GENERATED_NAME = /^[0-9A-Za-z]{22}$/;
 
-/** Stands for the winner of a race among all addresses. */
-const NEAREST = Symbol('nearest');
-
-const lookups = new Map<string, Promise<readonly LookupAddress[]>>();
-
-/** A lookup cannot be cancelled, and Node.js runs only two at once. So a name that hangs may occupy only one. */
-function sharedLookup(host: string): Promise<readonly LookupAddress[]> {
-  const running = lookups.get(host) ?? lookup(host, { all: true }).finally(() => lookups.delete(host));
-  lookups.set(host, running);
-  return running;
-}
+type Greet = (server: Server, signal: AbortSignal) => Promise<Reached>;
+type Attempt = (signal: AbortSignal) => Promise<Reached>;
 
 const pools = new WeakMap<readonly string[], ServerPool>();
 
@@ -83,162 +71,226 @@ export function poolOf(urls: readonly string[]): ServerPool {
 export class ServerPool {
   /** To the servers that were dialled, whether or not they greeted. */
   readonly roundTrip = new RoundTrip({ now_ms: () => performance.now() });
-  /** Servers that another has named. They may be unreachable from here, so they begin behind the configured ones. */
-  #discovered: readonly string[] = [];
-  /** Also those that were named earlier, the latest first: a server that loses its routes stops naming the others. */
+  readonly users = new Set<PoolUser>();
+  readonly #given: readonly string[];
   #announced: readonly string[] = [];
-  readonly #configured: readonly string[];
+  /** Also the earlier ones, the latest first: a server that loses its routes stops naming the others. */
+  #everAnnounced: readonly string[] = [];
+  /** The name of the NATS cluster that has announced them. */
+  #cluster: string | undefined;
+  /** The name of the server in use. */
+  #preferred: string | undefined;
   /** Of names and addresses; the lowest is tried first. */
   readonly #ranks = new Map<string, number>();
-  #moves = 2 * RANDOM_RANKS;
-  readonly #sockets = new Map<Socket, Server>();
+  #reorderings = RANDOM_RANKS;
+  /** The last greeting from each address, since the servers last changed. It is missing if none came. */
+  readonly #greetings = new Map<string, { readonly at_ms: number; readonly greeting?: Greeting }>();
+  /** Also if they are ignored, because they show when a given server is back. */
+  #lastAnnounced: readonly string[] | undefined;
+  #hasChanged = false;
   /** The host name by which a server was last reached. */
   #hostname = '';
-  /** How many addresses took part in the first dial's race. */
-  #raced = 0;
+  /** How many addresses took part in the first dial's race; undefined until a server has greeted. */
+  #raced: number | undefined;
   /** The other dials wait for the first, and follow it. */
   #firstDial: Promise<unknown> | undefined;
 
   constructor(urls: readonly string[]) {
-    this.#configured = urls.flatMap((url) => readAddress(url)?.bare ?? []).map((url) => join(hostAndPort(url)));
+    this.#given = urls.flatMap((url) => readAddress(url)?.bare ?? []).map((url) => join(hostAndPort(url)));
   }
 
-  /** How many names of servers it knows. */
+  /** How many servers it knows. A given name may have several addresses. */
   get size(): number {
-    return new Set([...this.#configured, ...this.#discovered]).size;
+    return Math.max(new Set([...this.#given, ...this.#announced]).size, this.#raced ?? 0);
   }
 
-  /** A race always finds the same server first. If that refuses the login, each other address needs its turn. */
-  get racedCount(): number {
-    return this.#raced;
+  /** A server has failed or joined since the start. */
+  get hasChanged(): boolean {
+    return this.#hasChanged;
   }
 
-  /** Takes the servers that the one in use announces now. */
-  discover(names: readonly string[]): void {
-    this.#discovered = names;
-    this.#announced = [...new Set([...names, ...this.#announced])].slice(0, ANNOUNCED_MAX);
+  /** Takes the servers that the one in use announces. Returns whether one has joined. */
+  announce({ connect_urls, cluster }: Partial<ServerInfo>, isIgnored = false): boolean {
+    const before = this.#lastAnnounced;
+    const names = connect_urls?.filter(isAddress) ?? before ?? [];
+    const hasJoined = before !== undefined && names.some((name) => !before.includes(name));
+    if (hasJoined) this.noteChange();
+    this.#lastAnnounced = names;
+    if (isIgnored || connect_urls === undefined) return hasJoined;
+    this.#announced = names;
+    this.#everAnnounced = [...new Set([...names, ...this.#everAnnounced])].slice(0, ANNOUNCED_MAX);
+    this.#cluster = cluster;
+    return hasJoined;
   }
 
-  /** Resolves with the first server that greets. Those that were tried before it go last. */
+  noteChange(): void {
+    this.#hasChanged = true;
+    this.#greetings.clear();
+  }
+
+  /** Resolves with the first server that greets. Those that were tried in vain go last. */
   async dial(dial: Dial): Promise<Reached> {
     while (this.#firstDial !== undefined) await this.#firstDial;
-    if (this.#sockets.size > 0) return this.#dialAmong(this.#names(), dial);
-    const dialling = this.#dialAmong([NEAREST, ...this.#names()], dial);
-    this.#firstDial = Promise.allSettled([dialling]).then(() => (this.#firstDial = undefined));
+    const dialling = this.#dialInOrder(dial);
+    if (this.#raced === undefined)
+      this.#firstDial = Promise.allSettled([dialling]).then(() => (this.#firstDial = undefined));
     return dialling;
   }
 
-  async #dialAmong(choices: readonly (string | typeof NEAREST)[], dial: Dial): Promise<Reached> {
+  async #dialInOrder(dial: Dial): Promise<Reached> {
     const tried: Server[] = [];
-    const raced: string[] = [];
-    const greet: Greet = (server, signal, opened) => {
+    const raceWinner: string[] = [];
+    const greet = (server: Server, signal: AbortSignal, opened?: Opened): Promise<Reached> => {
       tried.push(server);
-      if (opened !== undefined) raced.push(server.address);
-      return this.#greet(server, dial, signal, opened);
+      if (opened !== undefined) raceWinner.push(server.address);
+      return this.#greetAsOurs(server, { ...dial, signal }, opened);
     };
+    const nearest: Attempt = (signal) => this.#raceGiven({ ...dial, signal }, greet);
+    const attempts = this.#inOrder(this.#announced, greet, raceWinner);
     try {
-      const reached = await firstOf(choices, dial.signal, (choice, signal) =>
-        choice === NEAREST ? this.#dialNearest(dial, signal, greet) : this.#dialName(choice, signal, greet, raced),
-      );
+      const reached = await firstToSucceed(this.#raced === undefined ? [nearest, ...attempts] : attempts, dial.signal);
       for (const server of tried.slice(0, tried.indexOf(reached.server))) this.tryLast(server);
-      this.use(reached);
+      this.#raced ??= 0;
+      this.prefer(reached.server);
       return reached;
     } catch (error) {
+      // The time ran out, perhaps before each had its turn.
+      if (dial.signal.aborted) for (const server of tried) this.tryLast(server);
       throw mostTelling(error);
     }
   }
 
-  /** A connection uses this socket from now on. The next dials try its server first. */
-  use({ server, socket }: Reached): void {
-    this.#tryFirst(server);
-    for (const each of this.#sockets.keys()) if (each.destroyed) this.#sockets.delete(each);
-    this.#sockets.set(socket, server);
+  /**
+   * The attempts of one dial. While announced addresses keep it waiting, the given ones are dialled again, so that no
+   * number of them delays the return to a given server.
+   */
+  #inOrder(announced: readonly string[], greet: Greet, except: readonly string[]): readonly Attempt[] {
+    const first = [...new Set([this.#preferred ?? [], this.#sorted(this.#given)].flat())];
+    const rest = this.#sorted(announced.filter((name) => !first.includes(name)));
+    const running = new Set<string>();
+    const attemptAt =
+      (name: string): Attempt =>
+      (signal) => {
+        running.add(name);
+        return this.#dialName(name, signal, greet, except).finally(() => running.delete(name));
+      };
+    const givenAgain: Attempt = async (signal) => {
+      while ([...running].some((name) => !this.#given.includes(name))) {
+        const failed = this.#given.filter((name) => !running.has(name));
+        const reached = await firstToSucceed(failed.map(attemptAt), signal).catch(() => undefined);
+        if (reached !== undefined) return reached;
+        await delay(GIVEN_AGAIN_MS, undefined, { signal });
+      }
+      throw new AggregateError([]);
+    };
+    return [...first.map(attemptAt), (signal) => firstToSucceed(rest.map(attemptAt), signal), givenAgain];
   }
 
   /** Dials one server. It does not change the order. */
-  reach(server: Server, dial: Dial): Promise<Reached> {
-    return this.#greet(server, dial, dial.signal);
-  }
-
-  /** Reads a server's greeting, and hangs up without a login. Undefined if it does not greet. */
-  async sight(server: Server, { tls, signal }: Dial): Promise<Sighting | undefined> {
-    if (signal.aborted) return undefined;
-    const end = new AbortController();
-    const abort = (): void => end.abort();
-    AbortSignal.timeout(GREETING_TIMEOUT_MS).addEventListener('abort', abort);
-    signal.addEventListener('abort', abort);
-    try {
-      const { socket, greeting, round_trip_ms } = await this.reach(server, { tls, signal: end.signal });
-      hangUp(socket);
-      return { info: infoIn(greeting), round_trip_ms };
-    } catch {
-      end.abort();
-      return undefined;
-    } finally {
-      signal.removeEventListener('abort', abort);
-    }
-  }
-
-  /** All known servers but `own`, in random order. */
-  async others(own: Server): Promise<readonly Server[]> {
-    const servers = await this.#resolveAll([...this.#configured, ...this.#discovered], LOOKUP_MS.measurement);
-    return shuffled(servers.filter(({ address }) => address !== own.address));
+  async reach(server: Server, { tls, signal, guessFailed }: Dial, opened?: Opened): Promise<Reached> {
+    const { host: named } = hostAndPort(server.name);
+    // Servers name each other by address, and usually share a certificate for the name by which they were found.
+    const isNameless = !server.isGiven && isIP(named) !== 0 && this.#hostname !== '';
+    const identities: Target['identities'] = isNameless ? [this.#hostname, named] : [named];
+    const target = { ...hostAndPort(server.address), identities, tls: tls ?? undefined, roundTrip: this.roundTrip };
+    const socket = opened ?? (await open(target, signal));
+    const measured = await handshake(socket, target, signal, guessFailed);
+    if (isIP(identities[0]) === 0) this.#hostname = identities[0];
+    this.#noteGreeting(server, { info: infoIn(measured.greeting), round_trip_ms: measured.round_trip_ms });
+    return { ...measured, server };
   }
 
   /** Like `dial`, among the servers that are left to visit. It does not change their order. */
-  async visit({ own, visited, only }: Visit, dial: Dial): Promise<Reached> {
-    if (only !== undefined) return this.reach(only, dial);
-    const greet: Greet = (server, signal) => this.#greet(server, dial, signal);
-    const names = new Set([...this.#names(), ...this.#announced]);
-    const reached = await firstOf([...names], dial.signal, (name, signal) =>
-      this.#dialName(name, signal, greet, [own, ...visited]),
+  async reachNext(own: Server | undefined, visited: Set<string>, dial: Dial): Promise<Reached> {
+    const greet: Greet = (server, signal) => this.reach(server, { ...dial, signal });
+    const reached = await firstToSucceed(
+      this.#inOrder(this.#everAnnounced, greet, [own?.address ?? '', ...visited]),
+      dial.signal,
     );
     visited.add(reached.server.address);
     return reached;
   }
 
-  /**
-   * Dials `own`, and the others after it. If one of those greets first, every connection to `own` moves there. Resolves
-   * with whether `own` greeted first.
-   */
-  async leaveIfSilent(own: Server, dial: Dial): Promise<boolean> {
-    const greet: Greet = (server, signal) => this.#greet(server, dial, signal);
-    const others = this.#names().filter((name) => name !== own.address);
-    const reached = await firstOf([own, ...others], dial.signal, (choice, signal) =>
-      typeof choice === 'string' ? this.#dialName(choice, signal, greet, [own.address]) : greet(own, signal),
-    ).catch(() => undefined);
-    reached?.socket.destroy();
-    if (reached === undefined || dial.signal.aborted) return false;
-    if (reached.server !== own) this.move(own, reached.server);
-    return reached.server === own;
+  /** Dials `own`, and the others after it, without a login. Undefined if none greets in time. */
+  async firstToGreet(own: Server, dial: Dial): Promise<Server | undefined> {
+    const greet: Greet = (server, signal) => this.#greetAsOurs(server, { ...dial, signal });
+    const others = this.#inOrder(this.#announced, greet, [own.address]);
+    const { signal } = childOf(dial.signal, GREETING_TIMEOUT_MS + 4 * this.roundTrip.least_ms);
+    const reached = await firstToSucceed([(each) => greet(own, each), ...others], signal).catch(() => undefined);
+    if (reached !== undefined) hangUp(reached.socket);
+    return reached?.server;
   }
 
-  /** Has every connection to `own` reconnect, to `other` first. */
-  move(own: Server, other: Server): void {
-    if (!this.#names().includes(other.name)) this.#discovered = [...this.#discovered, other.name];
+  /** Reads a server's greeting without a login, unless the last one is young enough. Undefined if it does not greet. */
+  async greetingOf(server: Server, dial: Dial, age_ms_max = 0): Promise<Greeting | undefined> {
+    const known = this.#greetings.get(server.address);
+    if (known !== undefined && performance.now() - known.at_ms < age_ms_max) return known.greeting;
+    const { signal } = childOf(dial.signal, GREETING_TIMEOUT_MS);
+    this.#noteGreeting(server);
+    try {
+      hangUp((await this.reach(server, { ...dial, signal })).socket);
+    } catch (error) {
+      // It costs a server nothing while it is down.
+      if (isRefused(error as NodeJS.ErrnoException)) this.#greetings.delete(server.address);
+    }
+    return this.#greetings.get(server.address)?.greeting;
+  }
+
+  /** All known servers but `own`, in random order. A server that has greeted is not listed under its other name. */
+  async others(own: Server, signal: AbortSignal): Promise<readonly Server[]> {
+    const aliases = [...this.#greetings].flatMap(([address, { greeting }]) => {
+      const name = join({ host: greeting?.info.host ?? '', port: greeting?.info.port ?? 0 });
+      return this.#given.includes(address) && name !== address ? [name] : [];
+    });
+    const names = [...this.#given, ...this.#announced.filter((name) => !aliases.includes(name))];
+    const servers = await this.#resolveAll(names, (host) => lookUpInBackground(host, signal));
+    const ranked = servers.map((server) => ({ server, rank: randomInt(RANDOM_RANKS) }));
+    return ranked
+      .sort((a, b) => a.rank - b.rank)
+      .flatMap(({ server }) => (server.address === own.address ? [] : server));
+  }
+
+  /** Has every connection to `own` dial again, `other` first. */
+  leave(own: Server, other: Server): void {
     this.tryLast(own);
-    this.#tryFirst(other);
-    // Unlike nats.js's reconnect(), this does not wait until a frozen server has taken what was written.
-    for (const [socket, { address }] of this.#sockets) if (address === own.address) socket.destroy();
+    this.prefer(other);
+    for (const user of this.users) if (user.server?.address === own.address) user.drop();
+  }
+
+  prefer({ name, address }: Server): void {
+    this.#preferred = name;
+    this.#reorderings++;
+    for (const key of [name, address]) this.#setRank(key, -this.#reorderings);
   }
 
   tryLast({ name, address }: Server): void {
-    for (const key of [name, address]) {
-      this.#moves++;
-      this.#setRank(key, this.#moves);
-    }
+    if (this.#preferred === name) this.#preferred = undefined;
+    this.#reorderings++;
+    for (const key of [name, address]) this.#setRank(key, this.#reorderings);
   }
 
-  #tryFirst({ name, address }: Server): void {
-    for (const key of [name, address]) {
-      this.#moves++;
-      this.#setRank(key, -this.#moves);
-    }
+  /** [safety] Seen from here, an announced address may lead to another NATS system. Its greeting often shows that. */
+  async #greetAsOurs(server: Server, dial: Dial, opened?: Opened): Promise<Reached> {
+    const reached = await this.reach(server, dial, opened);
+    if (server.isGiven) return reached;
+    const { cluster, connect_urls = [] } = infoIn(reached.greeting);
+    const isSameName = GENERATED_NAME.test(this.#cluster ?? '') ? cluster !== undefined : cluster === this.#cluster;
+    const others = connect_urls.filter((name) => name !== server.name);
+    if (isSameName && (others.length === 0 || others.some((name) => this.#everAnnounced.includes(name))))
+      return reached;
+    hangUp(reached.socket);
+    throw new AggregateError([]);
+  }
+
+  #noteGreeting({ address }: Server, greeting?: Greeting): void {
+    this.#greetings.set(address, { at_ms: performance.now(), ...(greeting && { greeting }) });
   }
 
   /** Without a winner it rejects with no reason, which the dials by name then find. */
-  async #dialNearest(dial: Dial, signal: AbortSignal, greet: Greet): Promise<Reached> {
-    const servers = await this.#resolveAll(this.#names(), LOOKUP_MS.race);
+  async #raceGiven(dial: Dial, greet: (...given: [...Parameters<Greet>, Opened]) => Promise<Reached>) {
+    const { signal } = dial;
+    const late = delay(RACE_LOOKUP_MS, [], { ref: false });
+    const servers = await this.#resolveAll(this.#sorted(this.#given), (host) => Promise.race([lookUp(host), late]));
     const winner = await race(servers, signal, (loser) => this.#dismiss(loser, dial));
     if (winner === undefined) throw new AggregateError([]);
     this.#raced = servers.length;
@@ -247,54 +299,36 @@ export class ServerPool {
     return greet(winner.server, signal, winner);
   }
 
-  /** NATS logs an error if a connection ends before its TLS handshake. */
-  #dismiss(loser: Entrant<Server>, { tls }: Dial): void {
+  /** NATS logs an error if a connection ends before its TLS handshake. The greeting spares a comparison its dial. */
+  #dismiss(loser: Accepted<Server>, { tls }: Dial): void {
     const signal = AbortSignal.timeout(GREETING_TIMEOUT_MS);
     signal.addEventListener('abort', loser.abort);
     loser.socket.unref();
-    this.#greet(loser.server, { tls, signal }, signal, loser).then(({ socket }) => hangUp(socket), loser.abort);
+    this.#noteGreeting(loser.server);
+    this.reach(loser.server, { tls, signal }, loser).then(({ socket }) => hangUp(socket), loser.abort);
   }
 
-  async #dialName(name: string, signal: AbortSignal, greet: Greet, except: string[] = []): Promise<Reached> {
-    const choices = (await this.#resolve(name)).filter(({ address }) => !except.includes(address));
+  async #dialName(name: string, signal: AbortSignal, greet: Greet, except: readonly string[]): Promise<Reached> {
+    const find = this.#given.includes(name) ? lookUp : (host: string) => lookUpAnnounced(host, signal);
+    const choices = (await this.#resolve(name, find)).filter(({ address }) => !except.includes(address));
     return firstOf(choices, signal, greet);
   }
 
-  async #resolve(name: string): Promise<readonly Server[]> {
+  async #resolve(name: string, find: typeof lookUp): Promise<readonly Server[]> {
     const { host, port } = hostAndPort(name);
-    const addresses = (await sharedLookup(host)).map(({ address }) => join({ host: address, port }));
-    return this.#sorted(addresses).map((address) => ({ name, address, isConfigured: this.#configured.includes(name) }));
+    const addresses = (await find(host)).map((address) => join({ host: address, port }));
+    return this.#sorted(addresses).map((address) => ({ name, address, isGiven: this.#given.includes(name) }));
   }
 
   /** Each address once, under the first of its names. */
-  async #resolveAll(names: readonly string[], wait_ms: number): Promise<readonly Server[]> {
-    const late = delay(wait_ms, [], { ref: false });
-    const lists = await Promise.all(names.map((name) => Promise.race([this.#resolve(name).catch(() => []), late])));
-    const servers = lists.flat();
+  async #resolveAll(names: readonly string[], find: typeof lookUp): Promise<readonly Server[]> {
+    const servers = (await Promise.all(names.map((name) => this.#resolve(name, find).catch(() => [])))).flat();
     return servers.filter((server) => server === servers.find(({ address }) => address === server.address));
-  }
-
-  async #greet(server: Server, { tls, guessFailed }: Dial, signal: AbortSignal, opened?: Opened): Promise<Reached> {
-    const { host: named } = hostAndPort(server.name);
-    // Servers name each other by address, and usually share a certificate for the name by which they were found.
-    const isNameless = !server.isConfigured && isIP(named) !== 0 && this.#hostname !== '';
-    const identities: Target['identities'] = isNameless ? [this.#hostname, named] : [named];
-    const target = { ...hostAndPort(server.address), identities, tls: tls ?? undefined, roundTrip: this.roundTrip };
-    const greeted = await handshake(opened ?? (await open(target, signal)), target, signal, guessFailed);
-    if (isIP(identities[0]) === 0) this.#hostname = identities[0];
-    return { ...greeted, server };
-  }
-
-  #names(): readonly string[] {
-    return this.#sorted([...this.#configured, ...this.#discovered]);
   }
 
   /** What has no rank yet gets a random one, which spreads nodes and clients over the servers. */
   #sorted(keys: readonly string[]): readonly string[] {
-    for (const key of keys) {
-      const behind = this.#discovered.includes(key) && !this.#configured.includes(key) ? RANDOM_RANKS : 0;
-      if (!this.#ranks.has(key)) this.#setRank(key, behind + randomInt(RANDOM_RANKS));
-    }
+    for (const key of keys) if (!this.#ranks.has(key)) this.#setRank(key, randomInt(RANDOM_RANKS));
     return [...new Set(keys)].sort((a, b) => (this.#ranks.get(a) ?? 0) - (this.#ranks.get(b) ?? 0));
   }
 
@@ -306,18 +340,13 @@ export class ServerPool {
   }
 }
 
-type Greet = (server: Server, signal: AbortSignal, opened?: Opened) => Promise<Reached>;
+const firstToSucceed = (attempts: readonly Attempt[], signal: AbortSignal): Promise<Reached> =>
+  firstOf(attempts, signal, (attempt, own) => attempt(own));
 
 /** Unlike `destroy`, this lets the end of a TLS handshake reach the server. The dial's signal still destroys it. */
 function hangUp(socket: Socket): void {
   socket.unref().resume().end();
 }
-
-const shuffled = <Item>(items: readonly Item[]): Item[] =>
-  items
-    .map((item) => ({ item, rank: randomInt(RANDOM_RANKS) }))
-    .sort((a, b) => a.rank - b.rank)
-    .map(({ item }) => item);
 
 const join = ({ host, port }: { host: string; port: number }): string =>
   isIP(host) === 6 ? `[${host}]:${port}` : `${host}:${port}`;
@@ -325,11 +354,12 @@ const join = ({ host, port }: { host: string; port: number }): string =>
 const reasonsIn = (error: unknown): unknown[] =>
   isAnyError(error) && 'errors' in error ? (error.errors as unknown[]).flatMap(reasonsIn) : [error];
 
+const isRefused = ({ code }: NodeJS.ErrnoException): boolean => code === (ErrorCode.ConnectionRefused as string);
+
 /** The error of a server that was reached, if there is one: a wrong certificate says more than a closed port. */
 function mostTelling(error: unknown): unknown {
   const errors = reasonsIn(error) as NodeJS.ErrnoException[];
-  const isRefused = ({ code }: NodeJS.ErrnoException): boolean => code === (ErrorCode.ConnectionRefused as string);
   const wasReached = (each: NodeJS.ErrnoException): boolean =>
-    !isRefused(each) && each.syscall !== 'connect' && each.syscall !== 'getaddrinfo';
+    !isRefused(each) && !/^(connect|getaddrinfo|query)/.test(each.syscall ?? '');
   return errors.find(wasReached) ?? errors.find(isRefused) ?? errors[0] ?? error;
 }

@@ -5,7 +5,7 @@
 import { createInbox, type NatsConnection, nanos, nuid } from 'nats';
 import { type Clock, orTimeout } from '../../../common/base/clock.js';
 import { LinkError } from '../../ports/link.js';
-import { connectNats } from '../connection.js';
+import { Connection } from '../connection/connection.js';
 import type { ConnectionOptions } from '../credentials.js';
 
 /**
@@ -41,7 +41,9 @@ export async function* consumeLatest(
   { stream, state }: Reading,
   timeout_ms: number,
 ): AsyncGenerator<StreamMessage> {
-  const nats = await connectNats(options, 'quoratectl');
+  const connection = new Connection({ options, name: 'quoratectl', clock });
+  await connection.open();
+  const nats = connection.nats as NatsConnection;
   const name = `quorate-${nuid.next()}`;
   const consumer = `${stream}.${name}`;
   try {
@@ -53,7 +55,7 @@ export async function* consumeLatest(
       await nats.request(`$JS.API.CONSUMER.DELETE.${consumer}`, '', { timeout: PULL_MS }).catch(() => undefined);
     }
   } finally {
-    await nats.close();
+    await connection.close();
   }
 }
 
@@ -87,6 +89,7 @@ async function* pullAll(
   const pull = JSON.stringify({ batch, expires: nanos(PULL_MS) });
   let delivered = 0;
   for (;;) {
+    if (nats.isClosed()) throw new LinkError('disconnected', 'the connection to the NATS server was lost');
     nats.publish(`$JS.API.CONSUMER.MSG.NEXT.${consumer}`, pull, { reply: inbox });
     for (let count = 0; count < batch; count++) {
       const next = await orTimeout(clock, PULL_MS + timeout_ms, messages.next()).catch(() => undefined);

@@ -14,16 +14,11 @@ export function inboxPrefixOf(nats: NatsConnectionLike): string | undefined {
 }
 
 /** Rejects if the inbox subscription is refused. A connection that is reconnecting is taken: calls wait for it. */
-export async function borrowLink(nats: NatsConnectionLike, inbox_prefix: string, clock: Clock): Promise<ClientLink> {
-  const link = new NatsLink(nats, `${inbox_prefix}.${uniqueToken()}`, clock);
+export function borrowLink(nats: NatsConnectionLike, inbox_prefix: string, clock: Clock): Promise<ClientLink> {
+  const link = new NatsLink(clock);
+  link.attach(nats, `${inbox_prefix}.${uniqueToken()}`);
   const admitted = link.admitted().catch((error: LinkError) => {
     if (error.reason !== 'disconnected') throw error;
   });
-  try {
-    await orTimeout(clock, ADMISSION_MS, admitted);
-    return link;
-  } catch (error) {
-    await link.close();
-    throw error;
-  }
+  return link.closeUnless(orTimeout(clock, ADMISSION_MS, admitted));
 }

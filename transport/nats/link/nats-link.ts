@@ -1,27 +1,15 @@
 /** A client's link over a NATS connection, its own or the program's: requests and their answers, on one inbox. */
-import type { Msg } from 'nats';
+import type { Msg, NatsConnection } from 'nats';
 import { EMPTY, toHex } from '../../../common/base/bytes.js';
 import type { Clock } from '../../../common/base/clock.js';
 import { BaseLink } from '../../wire/base-link.js';
 import { type ClientLink, LinkError, type LinkMessage } from '../../ports/link.js';
 import type { NatsConnectionLike } from '../../ports/nats-connection.js';
 import { acknowledgement } from '../../wire/piece-headers.js';
-import { PROBE_BODY, PROBE_HEADERS } from '../../wire/probe.js';
 import { notAllowed, type Refusal, refusalIn } from '../errors.js';
 import { toNatsHeaders } from '../headers.js';
-import { guarded, isNoResponders, requestHeaders, toLinkMessage, unsent } from '../messages.js';
-import { flushed } from '../waiting.js';
+import { flushed, guarded, isNoResponders, requestHeaders, toLinkMessage, unsent } from '../messages.js';
 import { clientLabel } from '../../../common/api/origin.js';
-
-/** What a link may do only with a connection that was dialled for it. */
-interface Dialled {
-  server(): string;
-  suspect(): void;
-  markUrgent(): void;
-  unserved(subject: string, cluster_id: string): void;
-  visit(visited: Set<string>): Promise<ClientLink>;
-  close(): Promise<void>;
-}
 
 /** Without `stop`, which the NATS packages have but do not declare, a reader can leave only at the next status. */
 type Statuses = ReturnType<NatsConnectionLike['status']> & { stop?(): void };
@@ -30,11 +18,6 @@ export const uniqueToken = (): string => toHex(crypto.getRandomValues(new Uint8A
 
 /** A member limits what is under way to one connection, so the links that share one give the same name. */
 const names = new WeakMap<NatsConnectionLike, string>();
-
-/** Service discovery and sessions take no probes. */
-const TAKES_NO_PROBES = /^\$|\.watch\.[0-9a-f]{24}$/;
-/** No request has this token. */
-const ECHO_TOKEN = '-';
 
 export const DEFAULT_NAME = 'quorate client';
 
@@ -47,9 +30,12 @@ function labelOf(nats: NatsConnectionLike): string {
 }
 
 export class NatsLink extends BaseLink {
-  private readonly name: string;
-  private readonly statuses: Statuses;
-  private label: string;
+  /** Undefined while a dialled link has no login. */
+  protected nats: NatsConnectionLike | undefined;
+  protected inbox = '';
+  private name = '';
+  private statuses: Statuses | undefined;
+  private label = '';
   private online = true;
   private isClosed = false;
   private answers: ReturnType<NatsConnectionLike['subscribe']> | null = null;
@@ -59,52 +45,68 @@ export class NatsLink extends BaseLink {
   private isInboxProven = false;
   /** Where a large answer was last acknowledged; null: the server refuses that. */
   private acknowledged: string | null = '';
-  /** The last subject on which a member answered, and the last on which none did, although one should. */
-  private served: string | undefined;
-  private missed: string | undefined;
-  /** The subject of the latest request, among those that take probes. */
-  private asked: string | undefined;
-  private onEcho = (): void => undefined;
   private reportEnd: (error: LinkError) => void = () => undefined;
   readonly ended = new Promise<LinkError>((resolve) => (this.reportEnd = resolve));
   /** The server's latest refusal, until the next reconnect. */
   trouble: LinkError | undefined;
 
+  /** It `owns` nothing of the program's connection, the one login of a visit, or a connection that dials again. */
   constructor(
-    private readonly nats: NatsConnectionLike,
-    private readonly inbox: string,
     clock: Clock,
-    private readonly dialled?: Dialled,
+    private readonly owns: 'nothing' | 'login' | 'connection' = 'nothing',
   ) {
     super(clock);
-    this.name = names.get(nats) ?? uniqueToken();
+  }
+
+  /** Sends and receives over `nats` from now on. */
+  attach(nats: NatsConnectionLike, inbox: string): void {
+    this.nats = nats;
+    this.inbox = inbox;
+    this.name ||= names.get(nats) ?? uniqueToken();
     names.set(nats, this.name);
-    this.label = labelOf(nats);
-    this.listen();
+    this.noteOnline(nats);
+    this.answers = null;
+    this.listen(nats);
     this.statuses = nats.status();
-    void this.followStatus();
+    void this.followStatus(nats, this.statuses);
+  }
+
+  /** Resolves with the link if `opening` succeeds. */
+  async closeUnless(opening: Promise<unknown>): Promise<this> {
+    try {
+      await opening;
+      return this;
+    } catch (error) {
+      await this.close();
+      throw error;
+    }
   }
 
   /** Rejects when the server does not allow the inbox subscription. */
   async admitted(): Promise<void> {
-    await flushed(this.nats);
+    const { nats } = this;
+    if (nats === undefined) throw this.offlineError();
+    await flushed(nats);
     // The program's connection may be at its limit of subscriptions. That refusal is read only after the first flush.
-    if (this.dialled === undefined) await flushed(this.nats);
+    if (this.owns === 'nothing') await flushed(nats);
+    this.throwIfRefused();
+  }
+
+  throwIfRefused(): void {
     if (this.isInboxRefused && this.trouble !== undefined) throw this.trouble;
   }
 
   async check(): Promise<void> {
-    if (!this.connected) throw this.offlineError();
-    if (this.isInboxRefused) this.listen();
-    this.suspect();
+    if (!this.connected || this.nats === undefined) throw this.offlineError();
+    if (this.isInboxRefused) this.listen(this.nats);
     await this.admitted();
   }
 
   /** After a refusal this is retried with each request, because permissions can change. */
-  private listen(): void {
+  private listen(nats: NatsConnectionLike): void {
     const callback = guarded((error, message) => this.onMessage(error, message));
     this.answers?.unsubscribe();
-    const answers = this.nats.subscribe(`${this.inbox}.*`, { callback });
+    const answers = nats.subscribe(`${this.inbox}.*`, { callback });
     this.answers = answers;
     this.isInboxRefused = false;
     this.isInboxProven = false;
@@ -113,36 +115,33 @@ export class NatsLink extends BaseLink {
   }
 
   private noteEnd(): void {
-    if (this.isClosed) return;
-    const how = this.nats.isDraining() ? 'drained' : 'closed';
+    if (this.isClosed || this.owns === 'connection') return;
+    const how = this.nats?.isDraining() ? 'drained' : 'closed';
     this.reportEnd(new LinkError('closed', `quorate: the client's NATS connection was ${how}; create a new client`));
   }
 
   get max_payload(): number {
-    return this.nats.info?.max_payload ?? 0;
+    return this.nats?.info?.max_payload ?? 0;
   }
 
   get isOpenToAll(): boolean {
-    const { info } = this.nats;
+    const info = this.nats?.info;
     return info !== undefined && info.auth_required !== true && info.tls_verify !== true;
   }
 
   get isClustered(): boolean {
-    const { cluster, connect_urls } = this.nats.info ?? {};
+    const { cluster, connect_urls } = this.nats?.info ?? {};
     return cluster !== undefined && connect_urls?.length !== 1;
   }
 
   get hasNoRoutes(): boolean {
-    const { cluster, connect_urls } = this.nats.info ?? {};
+    const { cluster, connect_urls } = this.nats?.info ?? {};
     return cluster !== undefined && connect_urls?.length === 1;
-  }
-
-  get server(): string | undefined {
-    return this.dialled?.server();
   }
 
   get connected(): boolean {
     const { nats } = this;
+    if (nats === undefined) return false;
     if (!nats.isClosed() && !nats.isDraining()) return this.online && !this.isClosed && nats.info !== undefined;
     // The subscription reports a drain only a round trip later, and nothing while it is refused.
     this.noteEnd();
@@ -152,56 +151,12 @@ export class NatsLink extends BaseLink {
   publish(subject: string, body: Uint8Array, headers?: ReadonlyMap<string, string>): boolean {
     if (!this.connected) return false;
     try {
-      this.nats.publish(subject, body, headers === undefined ? {} : { headers: toNatsHeaders(headers) });
+      this.nats?.publish(subject, body, headers === undefined ? {} : { headers: toNatsHeaders(headers) });
       return true;
     } catch {
       // Closed since, or too large: lost, as any message may be.
       return false;
     }
-  }
-
-  markUrgent(): void {
-    this.dialled?.markUrgent();
-  }
-
-  suspect(): void {
-    if (this.connected) this.dialled?.suspect();
-  }
-
-  unserved(subject: string, cluster_id: string): void {
-    this.missed = subject;
-    this.dialled?.unserved(subject, cluster_id);
-  }
-
-  get canEcho(): boolean {
-    return this.served !== undefined;
-  }
-
-  /** Resolves if members answer, at this link, probes that are sent over `other`. That needs no further permission. */
-  async echo(other: NatsConnectionLike): Promise<void> {
-    for (const subject of new Set([this.served, this.missed])) {
-      if (subject === undefined) continue;
-      this.probeOver(other, subject);
-      await new Promise<void>((resolve) => (this.onEcho = resolve));
-    }
-  }
-
-  /** Asks for an echo from any member. The one that answered last may be gone, or none may have answered yet. */
-  requestAnyEcho(other: NatsConnectionLike): void {
-    for (const subject of new Set([this.served, this.asked])) {
-      if (subject !== undefined) this.probeOver(other, subject);
-    }
-  }
-
-  private probeOver(other: NatsConnectionLike, subject: string): void {
-    other.publish(subject, PROBE_BODY, { reply: `${this.inbox}.${ECHO_TOKEN}`, headers: toNatsHeaders(PROBE_HEADERS) });
-  }
-
-  visit(visited: Set<string>): Promise<ClientLink> {
-    return (
-      this.dialled?.visit(visited) ??
-      Promise.reject(new LinkError('denied', 'cannot switch servers on a connection that the application owns'))
-    );
   }
 
   /** If acknowledging is not permitted, the member falls back to a fixed rate. */
@@ -212,13 +167,14 @@ export class NatsLink extends BaseLink {
   }
 
   protected send(token: string, { subject, body, headers }: LinkMessage): LinkError | undefined {
-    if (subject !== this.asked && !TAKES_NO_PROBES.test(subject)) this.asked = subject;
+    const { nats } = this;
+    if (nats === undefined) return this.offlineError();
     try {
-      if (this.isInboxRefused) this.listen();
+      if (this.isInboxRefused) this.listen(nats);
       const reply = `${this.inbox}.${token}`;
-      if (headers.size === 0) this.nats.publish(subject, body, { reply });
+      if (headers.size === 0) nats.publish(subject, body, { reply });
       else
-        this.nats.publish(subject, body, {
+        nats.publish(subject, body, {
           reply,
           headers: requestHeaders(headers, this.name, this.label, this.max_payload),
         });
@@ -231,9 +187,9 @@ export class NatsLink extends BaseLink {
   async close(): Promise<void> {
     this.isClosed = true;
     this.rejectAll(new LinkError('closed', 'the connection was closed'));
-    this.statuses.stop?.();
-    if (this.dialled === undefined) this.answers?.unsubscribe();
-    else await this.dialled.close();
+    this.statuses?.stop?.();
+    if (this.owns === 'nothing') this.answers?.unsubscribe();
+    if (this.owns === 'login') await (this.nats as NatsConnection).close();
   }
 
   private onMessage(error: Error | null, message: Msg): void {
@@ -244,21 +200,15 @@ export class NatsLink extends BaseLink {
       return this.refuseInbox(new LinkError('denied', `quorate: ${reason}`, { cause: error }));
     }
     this.isInboxProven = true;
-    const token = message.subject.slice(this.inbox.length + 1);
-    if (token === ECHO_TOKEN) return this.onEcho();
+    const token = message.subject.slice(message.subject.lastIndexOf('.') + 1);
     try {
       if (isNoResponders(message)) throw new LinkError('noResponders', 'no responders');
-      const isAwaited = this.receive(token, (subject) => this.read(message, subject));
+      const isAwaited = this.receive(token, (subject) => toLinkMessage(message, subject));
       // The member keeps a closed stream going until it receives this empty message.
       if (!isAwaited && message.reply) this.publish(message.reply, EMPTY);
     } catch (error) {
       this.end(token)?.reject(error);
     }
-  }
-
-  private read(message: Msg, subject: string): LinkMessage {
-    if (subject !== this.served && !TAKES_NO_PROBES.test(subject)) this.served = subject;
-    return toLinkMessage(message, subject);
   }
 
   private refuseInbox(error: LinkError): void {
@@ -288,29 +238,48 @@ export class NatsLink extends BaseLink {
     const error = new LinkError(denied ? 'denied' : 'refused', `quorate: ${refusal.text}`);
     const hasRejected = denied ? this.rejectAll(error, refusal.publish) : false;
     // On the program's connection, a refused message may be the program's own.
-    if (!denied || hasRejected || this.dialled !== undefined) this.trouble = error;
+    if (!denied || hasRejected || this.owns !== 'nothing') this.trouble = error;
   }
 
   protected offlineError(): LinkError {
-    return this.isClosed || this.nats.isClosed()
+    return this.isClosed || (this.owns !== 'connection' && this.nats?.isClosed())
       ? new LinkError('closed', 'the connection was closed')
       : new LinkError('disconnected', 'not connected to a NATS server', { cause: this.trouble });
   }
 
-  private async followStatus(): Promise<void> {
-    for await (const status of this.statuses) {
-      if (this.isClosed) return;
+  protected rejectLost(tokens = this.openTokens()): void {
+    const error = new LinkError('disconnected', 'the connection to the NATS server was lost');
+    for (const token of tokens) this.end(token)?.reject(error);
+  }
+
+  private noteOnline(nats: NatsConnectionLike): void {
+    this.online = true;
+    this.label = labelOf(nats);
+    this.trouble = undefined;
+    this.isInboxProven = false;
+  }
+
+  private async followStatus(nats: NatsConnectionLike, statuses: Statuses): Promise<void> {
+    for await (const status of statuses) {
+      if (this.isClosed || nats !== this.nats) return;
       if (status.type === 'disconnect') {
         this.online = false;
-        this.rejectAll(new LinkError('disconnected', 'the connection to the NATS server was lost'));
+        this.rejectLost();
       }
-      if (status.type === 'reconnect') {
-        this.online = true;
-        this.label = labelOf(this.nats);
-        this.trouble = undefined;
-        this.isInboxProven = false;
-      }
-      this.handleRefusal(refusalIn(status, this.nats));
+      if (status.type === 'reconnect') this.noteOnline(nats);
+      this.handleRefusal(refusalIn(status, nats));
     }
   }
+}
+
+/** Asks a question over a second login, which stays open. */
+export async function withLink<Result>(
+  nats: NatsConnectionLike,
+  inbox: string,
+  clock: Clock,
+  ask: (link: ClientLink) => Promise<Result>,
+): Promise<Result> {
+  const link = new NatsLink(clock);
+  link.attach(nats, inbox);
+  return ask(link).finally(() => link.close());
 }

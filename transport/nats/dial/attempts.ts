@@ -1,12 +1,15 @@
-/** Waits for a NATS server that may be gone. */
-import { LinkError } from '../ports/link.js';
-import type { NatsConnectionLike } from '../ports/nats-connection.js';
+/** Runs attempts that can be aborted, side by side. */
+import { setMaxListeners } from 'node:events';
 
-/** Resolves when the server has handled what was sent. Rejects with a LinkError if the connection is lost first. */
-export const flushed = (connection: NatsConnectionLike): Promise<void> =>
-  connection.flush().catch((cause: unknown) => {
-    throw new LinkError('disconnected', 'the connection to the NATS server was lost', { cause });
-  });
+/** Aborts with `signal`, and after `timeout_ms` if that is given. */
+export function childOf(signal: AbortSignal, timeout_ms?: number): AbortController {
+  const child = new AbortController();
+  const reasons = timeout_ms === undefined ? [signal] : [signal, AbortSignal.timeout(Math.ceil(timeout_ms))];
+  setMaxListeners(0, signal, child.signal);
+  for (const reason of reasons) reason.addEventListener('abort', () => child.abort(), { signal: child.signal });
+  if (signal.aborted) child.abort();
+  return child;
+}
 
 /** `firstOf` starts the next attempt beside the running ones after this time, or at once when one fails. */
 export const STAGGER_MS = 250;
@@ -49,6 +52,7 @@ export function firstOf<Choice, Result>(
         },
       );
     };
+    setMaxListeners(0, signal);
     signal.addEventListener('abort', () => abortAll(), { once: true });
     startNext();
   });

@@ -1,35 +1,34 @@
 /** A connection over a long or full link is not taken for silent. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { NatsConnection } from 'nats';
-import { Probes } from '../../transport/nats/probes.js';
+import { Echoes } from '../../transport/nats/connection/echoes.js';
 import { manualClock } from '../client/manual-clock.js';
 
-function withProbeOut() {
+function withEchoOut() {
   const clock = manualClock();
   const socket = { bytesRead: 0 };
-  const probes = new Probes({ protocol: { transport: { socket } } } as unknown as NatsConnection, clock, 1_000);
-  probes.send(() => true);
+  const echoes = new Echoes(socket, clock, 1_000);
+  echoes.send(() => true);
   const isOverdueAfter = (time_ms: number, bytes: number): boolean => {
     clock.stall(time_ms);
     socket.bytesRead += bytes;
-    probes.checkIfLate();
-    return probes.isOverdue();
+    echoes.isLate();
+    return echoes.isOverdue();
   };
-  return { probes, isOverdueAfter };
+  return { echoes, isOverdueAfter };
 }
 
-test('a probe may wait behind data, but not behind a trickle', () => {
-  const { isOverdueAfter } = withProbeOut();
+test('an echo may wait behind data, but not behind a trickle', () => {
+  const { isOverdueAfter } = withEchoOut();
   for (let step = 0; step < 5; step++) assert.ok(!isOverdueAfter(600, 50_000));
   assert.ok(isOverdueAfter(1_100, 2_000));
 });
 
 test('a far server gets time for a lost packet', () => {
-  const { probes, isOverdueAfter } = withProbeOut();
+  const { echoes, isOverdueAfter } = withEchoOut();
   assert.ok(!isOverdueAfter(300, 0));
-  probes.returned(new Uint8Array(8));
-  probes.send(() => true);
+  echoes.returned(new Uint8Array(8));
+  echoes.send(() => true);
   assert.ok(!isOverdueAfter(1_800, 0));
   assert.ok(isOverdueAfter(200, 0));
 });

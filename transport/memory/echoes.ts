@@ -2,9 +2,9 @@
 import type { Clock } from '../../common/base/clock.js';
 import type { MemoryMessage, MemoryNetwork } from './network.js';
 
-/** Reports `silent` when no probe has returned for too long, and `heard` when one does again. */
-export class SelfProbe {
-  private last_probe_ms: number;
+/** Reports `silent` when no echo has returned for too long, and `heard` when one does again. */
+export class MemoryEchoes {
+  private returned_ms: number;
   private silent = false;
   private readonly stop: () => void;
 
@@ -16,13 +16,13 @@ export class SelfProbe {
     private readonly channel: MemoryMessage['channel'],
     private readonly state: (state: 'silent' | 'heard') => void,
   ) {
-    this.last_probe_ms = clock.now_ms();
+    this.returned_ms = clock.now_ms();
     this.stop = network.listen(address, name, () => this.receive());
   }
 
-  probe(): void {
+  sendEchoes(): void {
     this.network.send(this.name, this.address, this.channel, new Uint8Array(0));
-    if (this.silent || this.clock.now_ms() - this.last_probe_ms <= this.network.silence_ms) return;
+    if (this.silent || this.clock.now_ms() - this.returned_ms <= this.network.silence_ms) return;
     this.silent = true;
     this.state('silent');
   }
@@ -32,7 +32,7 @@ export class SelfProbe {
   }
 
   private receive(): void {
-    this.last_probe_ms = this.clock.now_ms();
+    this.returned_ms = this.clock.now_ms();
     if (!this.silent) return;
     this.silent = false;
     this.state('heard');

@@ -2,14 +2,13 @@
 import assert from 'node:assert/strict';
 import { afterEach, test } from 'node:test';
 import { Worker } from 'node:worker_threads';
-import { Events } from 'nats';
 import { realClock } from '../../server/process/clock.js';
 import type { Clock } from '../../common/base/clock.js';
 import { connectLink } from '../../transport/nats/link.js';
-import { ProbedConnection } from '../../transport/nats/probed-connection.js';
 import { manualClock, turn } from '../client/manual-clock.js';
 import { startNatsServer, type NatsServerOptions, type TestNatsServer } from '../process/support/nats-server.js';
 import type { Flood } from './flood.js';
+import { nodeConnection, until } from './reconnect/support.js';
 
 const open: { close(): Promise<void> }[] = [];
 const servers: TestNatsServer[] = [];
@@ -25,14 +24,13 @@ async function start(options: NatsServerOptions): Promise<TestNatsServer> {
 }
 
 /** A connection that subscribes to `flood`, and a promise of each reason that it gives. */
-async function openProbed(server: TestNatsServer, name: string, silence_ms = 60_000, clock: Clock = realClock) {
+async function openNode(server: TestNatsServer, name: string, silence_ms = 60_000, clock: Clock = realClock) {
   const [reasons, states]: [string[], string[]] = [[], []];
   const listeners = new Set<() => void>();
   const notify = () => listeners.forEach((listener) => listener());
-  const connection = new ProbedConnection({
-    connection: { servers: [server.url] },
+  const connection = nodeConnection([server.url], {
     name,
-    probe_subject: `probe.${name}`,
+    echo_subject: `echo.${name}`,
     silence_ms,
     clock,
     attach: (nats) => void nats.subscribe('flood', { callback: () => undefined }),
@@ -54,7 +52,7 @@ async function openProbed(server: TestNatsServer, name: string, silence_ms = 60_
 
 test('a connection that a server ends since it is not read counts as a slow consumer', async () => {
   const server = await start({ config: 'write_deadline: "300ms"' });
-  const { connection, reported } = await openProbed(server, 'slow', 100);
+  const { connection, reported } = await openNode(server, 'slow', 100);
   const done = new Int32Array(new SharedArrayBuffer(4));
   const workerData: Flood = { url: server.url, subject: 'flood', reader: 'slow', done };
   const worker = new Worker(new URL('./flood.js', import.meta.url), { workerData });
@@ -62,7 +60,7 @@ test('a connection that a server ends since it is not read counts as a slow cons
   await new Promise((resolve) => worker.once('online', resolve));
   // As a process that stands still: nothing is read until the server has had enough.
   assert.notEqual(Atomics.wait(done, 0, 0, 60_000), 'timed-out');
-  connection.probe();
+  connection.tick();
   await reported(/this process read too slowly/);
   assert.equal(connection.meters.slow_consumers, 1);
   await ended;
@@ -70,13 +68,10 @@ test('a connection that a server ends since it is not read counts as a slow cons
 
 test('a connection that ends with its server does not count as a slow one', async () => {
   const server = await start({});
-  const { connection, reasons } = await openProbed(server, 'quick');
-  connection.probe();
-  const statuses = connection.nats?.status() ?? assert.fail('not connected');
+  const { connection, reasons } = await openNode(server, 'quick');
+  connection.tick();
   await server.restart();
-  for await (const { type } of statuses) if (type === Events.Reconnect) break;
-  // The connection handles the same status in this turn of the event loop.
-  await new Promise(setImmediate);
+  await until(() => connection.meters.reconnects > 0);
   assert.equal(connection.meters.reconnects, 1);
   assert.equal(connection.meters.slow_consumers, 0);
   assert.deepEqual(reasons, []);
@@ -85,24 +80,24 @@ test('a connection that ends with its server does not count as a slow one', asyn
 test('a stall of the process is no silence, and a frozen server is still found', async () => {
   const server = await start({});
   const clock = manualClock();
-  const { connection, states } = await openProbed(server, 'stalled', 1_000, clock);
-  const probeAfter = async (gap_ms: number) => {
+  const { connection, states } = await openNode(server, 'stalled', 1_000, clock);
+  const tickAfter = async (gap_ms: number) => {
     clock.stall(gap_ms);
-    connection.probe();
+    connection.tick();
     await turn();
   };
   for (let stall = 0; stall < 5; stall++) {
     await connection.nats?.flush();
-    await probeAfter(1_300);
+    await tickAfter(1_300);
   }
   await connection.nats?.flush();
   process.kill(server.pid, 'SIGSTOP');
   try {
-    // With the probes that are left out after one has returned, 1.2 s are allowed.
-    for (let heartbeat = 0; heartbeat < 12; heartbeat++) await probeAfter(100);
+    // With the echoes that are left out after one has returned, 1.2 s are allowed.
+    for (let heartbeat = 0; heartbeat < 12; heartbeat++) await tickAfter(100);
     assert.deepEqual(states, []);
-    // The signal takes effect a little later. Until then probes return, and one of them may even end the silence.
-    for (let heartbeat = 0; heartbeat < 10_000 && states.length === 0; heartbeat++) await probeAfter(100);
+    // The signal takes effect a little later. Until then echoes return, and one of them may even end the silence.
+    for (let heartbeat = 0; heartbeat < 10_000 && states.length === 0; heartbeat++) await tickAfter(100);
     assert.equal(states[0], 'silent');
   } finally {
     process.kill(server.pid, 'SIGCONT');
@@ -128,7 +123,7 @@ test('a refused connection reports the server’s reason, at the first dial and 
     for (let count = 0; count < 150; count++) await assert.rejects(connectLink(options, realClock, 'second'), expected);
   }
   const shrinking = await start({});
-  const both = [await openProbed(shrinking, 'one'), await openProbed(shrinking, 'other')];
+  const both = [await openNode(shrinking, 'one'), await openNode(shrinking, 'other')];
   await shrinking.restart({ config: 'max_connections: 1' });
   await Promise.race(both.map(({ reported }) => reported(/maximum connections exceeded/)));
 });

@@ -1,0 +1,143 @@
+/**
+ * The three doubts about a server: it is silent, it may have lost its routes, or another is nearer. One operation,
+ * `testServer`, gathers the evidence for all: it logs in a second time, and asks a question over that login.
+ */
+import type { NatsConnection } from 'nats';
+import { type Clock, orTimeout } from '../../../common/base/clock.js';
+import type { ConnectionEvent, Server } from '../../../machines/nats/connection.machine.js';
+import { LinkError } from '../../ports/link.js';
+import { childOf } from '../dial/attempts.js';
+import type { Choice, Dialler } from '../dial/dialler.js';
+import { silenceOf } from '../dial/handshake.js';
+import type { Login } from '../dial/login.js';
+import { isLoss } from '../errors.js';
+import type { Pings } from './pings.js';
+
+/** Has a message sent over `other` to the login in use. Resolves when it has arrived. */
+export type Echo = (other: NatsConnection) => Promise<void>;
+
+/** A connection with the login that is in doubt. */
+export interface Tested {
+  readonly login: Login;
+  readonly pings: Pings;
+  readonly echo: Echo | undefined;
+  readonly dialler: Dialler;
+  readonly clock: Clock;
+  readonly signal: AbortSignal;
+}
+
+export interface RouteSearch {
+  /** Whether the cluster is out of reach at the server in use. */
+  isCutOff(): Promise<boolean>;
+  /** Whether it is within reach at another. */
+  isReached(other: Login): Promise<boolean>;
+}
+
+/** How long an echo gets to arrive, beyond two round trips. TCP can send a lost packet twice more in this time. */
+const ECHO_MS = 1_000;
+/** For a second login and its question. */
+const TEST_MS = 8_000;
+
+/** Resolves with the second login, still open, if the answer is yes. A server that does not let it in has failed. */
+async function testServer(
+  { dialler, clock, signal }: Tested,
+  choice: Choice,
+  question: (other: Login) => Promise<boolean>,
+  name?: string,
+): Promise<Login | undefined> {
+  const test = childOf(signal);
+  const aborted = new Promise<undefined>((resolve) => test.signal.addEventListener('abort', () => resolve(undefined)));
+  const run = async (): Promise<Login | undefined> => {
+    const other = await dialler.visit(choice, test.signal, name);
+    return (await question(other)) ? other : undefined;
+  };
+  const passed = await orTimeout(clock, TEST_MS, Promise.race([run(), aborted])).catch((error: unknown) => {
+    if (!isLoss(error)) throw error;
+    return undefined;
+  });
+  if (passed === undefined) test.abort();
+  return passed;
+}
+
+/** Rejects at the signal, so that no timer outlasts the operation. */
+export function rest({ clock, signal }: Pick<Tested, 'clock' | 'signal'>, delay_ms: number): Promise<void> {
+  return new Promise((resolve, reject) => {
+    const timer = clock.setTimeout(() => {
+      signal.removeEventListener('abort', end);
+      resolve();
+    }, delay_ms);
+    const end = (): void => {
+      clock.clearTimeout(timer);
+      reject(new LinkError('closed', 'the operation was ended'));
+    };
+    if (signal.aborted) end();
+    else signal.addEventListener('abort', end);
+  });
+}
+
+/**
+ * A late pong alone proves nothing: the ping may wait behind an upload, or the link may be slow. So the server is
+ * dialled anew, and is frozen only if another that was dialled 250 ms later greets first.
+ *
+ * If the server itself greets, a NAT or load balancer may have dropped the socket. No upload delays an echo, and a
+ * download shows in the bytes received. So the socket counts as dropped only if not one byte arrives. A server that
+ * refuses the second login would also refuse a replacement.
+ */
+export async function checkServer(tested: Tested): Promise<ConnectionEvent> {
+  const { login, pings, dialler, clock, signal, echo } = tested;
+  const own = login.server;
+  const isSilent = silenceOf(login.socket);
+  const first = await dialler.pool.firstToGreet(own, dialler.dialWith(signal));
+  if (first === undefined || !isSilent()) return { type: 'inconclusive' };
+  if (first !== own) return { type: 'frozen', own, other: first };
+  const witness = await testServer(tested, own, async ({ nats }) => {
+    // The echo's arrival shows at the socket.
+    echo?.(nats).catch(() => undefined);
+    await nats.flush();
+    await rest(tested, ECHO_MS + 2 * pings.least_ms);
+    // After a stall of this process, the echo may not have been read yet.
+    await new Promise<void>((resolve) => clock.soon(resolve));
+    return isSilent();
+  });
+  witness?.socket.destroy();
+  return { type: witness === undefined ? 'inconclusive' : 'dropped' };
+}
+
+/**
+ * "No responders" alone proves nothing: the cluster may be down, and leaving would put open writes in doubt. So the
+ * connection stays until another server is seen to reach the cluster. Each call tests one, which costs a login.
+ */
+export async function testRoute(
+  tested: Tested,
+  search: RouteSearch | undefined,
+  visited: Set<string>,
+): Promise<ConnectionEvent> {
+  if (search === undefined || !(await search.isCutOff())) return { type: 'served' };
+  const own = tested.login.server;
+  // An election may have ended meanwhile.
+  const isBetter = async (other: Login): Promise<boolean> => (await search.isReached(other)) && search.isCutOff();
+  const count = visited.size;
+  const better = await testServer(tested, { own, visited }, isBetter);
+  better?.socket.destroy();
+  if (better !== undefined) return { type: 'cutOff', own, other: better.server };
+  if (visited.size > count || count === 0) return { type: 'inconclusive' };
+  // All servers have had their turn.
+  visited.clear();
+  return testRoute(tested, search, visited);
+}
+
+/** A login at the first of the servers from which an echo arrives, so never at one without routes. */
+export async function testNearer(tested: Tested, servers: readonly Server[]): Promise<Login | undefined> {
+  const { echo, clock, pings } = tested;
+  if (echo === undefined) return undefined;
+  const hasRoute = ({ nats }: Login): Promise<boolean> => {
+    const waiting = childOf(tested.signal);
+    const late = rest({ clock, signal: waiting.signal }, 2 * ECHO_MS + 2 * pings.least_ms).then(() => false);
+    return Promise.race([echo(nats).then(() => true), late]).finally(() => waiting.abort());
+  };
+  for (const server of servers) {
+    const login = await testServer(tested, server, hasRoute, tested.dialler.name);
+    if (login !== undefined) return login;
+  }
+  return undefined;
+}

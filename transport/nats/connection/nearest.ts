@@ -1,0 +1,87 @@
+/**
+ * Looks for a nearer server, at the least cost to the servers.
+ *
+ * A comparison begins with pings. If they show that no server can be clearly nearer, it ends there. Otherwise it takes
+ * one greeting of each known server, which may be that of the first dial. Only a server that seems clearly nearer is
+ * dialled again, twice. Load only ever adds to a round trip, so the shortest one of each server counts.
+ */
+import type { ConnectionEvent, Server } from '../../../machines/nats/connection.machine.js';
+import { isLoopback } from '../dial/race.js';
+import type { Greeting } from '../dial/server-pool.js';
+import { rest, type Tested } from './checks.js';
+
+/** Smaller differences are noise, or not worth a move. */
+const MARGIN = { ms: 0.4, share: 0.25 };
+const CONFIRMATIONS = 2;
+/** The first dial is corrected soon. Later, a server that is back must prove stable. */
+const CONFIRM_AFTER_MS = { atStart: 250, later: 2_000 };
+/** A loopback address is far only if it leads into a tunnel. So much of its round trip may be due to load. */
+const LOOPBACK_MS = 20;
+const PINGS = 5;
+
+export interface Candidate {
+  readonly server: Server;
+  /** Undefined for each dial that got none. */
+  readonly greetings: readonly (Greeting | undefined)[];
+}
+
+const isClearlyLess = (near_ms: number, far_ms: number): boolean => near_ms * (1 + MARGIN.share) + MARGIN.ms < far_ms;
+
+const distanceOf = ({ greetings }: Candidate): number =>
+  Math.min(...greetings.map((greeting) => greeting?.round_trip_ms ?? Infinity));
+
+/** Whether the candidate may replace the server in use. */
+export function isBetter(candidate: Candidate, own: Greeting): boolean {
+  const { server, greetings } = candidate;
+  const { server_id, cluster, connect_urls = [], tls_required } = greetings.at(-1)?.info ?? {};
+  // If its id changes, it has restarted, or it is a load balancer.
+  const isStable = greetings.every((greeting) => greeting !== undefined && greeting.info.server_id === server_id);
+  if (!isStable || server_id === own.info.server_id) return false;
+  if (!isClearlyLess(distanceOf(candidate), own.round_trip_ms)) return false;
+  // [safety] A move must not send the password and the data in plain text.
+  if (own.info.tls_required === true && tls_required !== true) return false;
+  // A server announces those that it has routes to. An announced address may belong to another system here.
+  if (cluster !== own.info.cluster) return server.isGiven;
+  return (own.info.connect_urls ?? []).every((url) => connect_urls.includes(url));
+}
+
+export async function compare(tested: Tested, greeting_kept_ms = 0): Promise<ConnectionEvent> {
+  const { login, dialler, signal } = tested;
+  const { pool } = dialler;
+  if (pool.size === 1 && login.server.name === login.server.address) return { type: 'nearest' };
+  const own = { info: login.nats.info ?? {}, round_trip_ms: await shortestPing(tested) };
+  if (!isClearlyLess(0, own.round_trip_ms)) return { type: 'nearest' };
+  const dial = dialler.dialWith(signal);
+  const greetAll = async (candidates: readonly Candidate[], age_ms_max = 0): Promise<readonly Candidate[]> => {
+    const greeted: Candidate[] = [];
+    // One at a time, or this process would delay one greeting while it reads another.
+    for (const { server, greetings } of candidates)
+      greeted.push({ server, greetings: [...greetings, await pool.greetingOf(server, dial, age_ms_max)] });
+    return greeted;
+  };
+  const others = (await pool.others(login.server, signal)).map((server) => ({ server, greetings: [] }));
+  const all = await greetAll(others, greeting_kept_ms);
+  let better = all.filter((each) => isBetter(each, own));
+  const isClear = better.length === 0 && all.every(({ greetings }) => !greetings.includes(undefined));
+  for (let count = 0; count < CONFIRMATIONS && better.length > 0; count++) {
+    await rest(tested, CONFIRM_AFTER_MS[pool.hasChanged ? 'later' : 'atStart']);
+    // Load may have delayed the earlier pings.
+    own.round_trip_ms = Math.min(own.round_trip_ms, await shortestPing(tested));
+    if (!better.some((each) => isBetter(each, own))) return { type: 'inconclusive' };
+    // Through a proxy, a greeting can be quicker than a ping. Equal servers must not look nearer for that.
+    const greeting = await pool.greetingOf(login.server, dial);
+    own.round_trip_ms = Math.min(own.round_trip_ms, greeting?.round_trip_ms ?? Infinity);
+    better = (await greetAll(better)).filter((each) => isBetter(each, own));
+  }
+  if (better.length === 0) return { type: isClear ? 'nearest' : 'inconclusive' };
+  // Those that are about as near as the nearest keep their random order, and so share the clients.
+  const least_ms = Math.min(...better.map(distanceOf));
+  const rank = (each: Candidate): number => (isClearlyLess(least_ms, distanceOf(each)) ? distanceOf(each) : 0);
+  return { type: 'nearer', servers: better.toSorted((a, b) => rank(a) - rank(b)).map(({ server }) => server) };
+}
+
+async function shortestPing({ login, pings }: Tested): Promise<number> {
+  const noise_ms = isLoopback(login.server.address) ? LOOPBACK_MS : 0;
+  for (let count = 0; count < PINGS && isClearlyLess(0, pings.least_ms - noise_ms); count++) await pings.ping();
+  return pings.least_ms - noise_ms;
+}

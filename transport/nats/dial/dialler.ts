@@ -1,0 +1,176 @@
+/** Logs in for one connection, at a server of its pool, and says why that fails. */
+import { setImmediate as nextTurn, setTimeout as delay } from 'node:timers/promises';
+import { type ConnectionOptions as NatsOptions, ErrorCode, NatsError } from 'nats';
+import type { Failure } from '../../../machines/nats/backoff.js';
+import type { Server } from '../../../machines/nats/connection.machine.js';
+import { accessOptions, type ConnectionOptions, optionNames, wrongAccess } from '../credentials.js';
+import { classifyDialError, DialError, isTimeout, LoginEnded } from '../errors.js';
+import { withoutSecrets } from '../server-urls.js';
+import { childOf } from './attempts.js';
+import { type Login, logIn } from './login.js';
+import { type Dial, GREETING_TIMEOUT_MS, poolOf, type Reached, type ServerPool } from './server-pool.js';
+
+/** As in nats.js. An auth callout goes on checking a login that was abandoned, so impatience only adds to its work. */
+export const LOGIN_TIMEOUT_MS = 20_000;
+/** A login that fails after this time has probably waited in a queue. */
+export const SLOW_LOGIN_MS = 1_000;
+/**
+ * NATS drops a login that comes before its auth callout is back, and says so only after its own timeout. So a login
+ * without an answer is repeated at this interval. It is just above the default of that timeout.
+ */
+const REPEAT_LOGIN_MS = 2_100;
+/** How often in one outage. A login that only waits in a queue looks the same, and each repeat lengthens the queue. */
+const LOGIN_REPEATS = { urgent: 4, otherwise: 1 };
+
+/** The server of a second login: this one, or the next whose address is not in `visited`, which is then added. */
+export type Choice = Server | { readonly own: Server | undefined; readonly visited: Set<string> };
+
+export class Dialler {
+  readonly pool: ServerPool;
+  #natsOptions: NatsOptions | undefined;
+  #isUrgent = false;
+  /** The logins of this outage that were repeated early. */
+  #repeats = 0;
+
+  constructor(
+    private readonly options: ConnectionOptions,
+    readonly name: string,
+  ) {
+    this.pool = poolOf(options.servers);
+  }
+
+  /** Leases depend on this connection, so it repeats its login more often. */
+  markUrgent(): void {
+    this.#isUrgent = true;
+  }
+
+  /** Logs in at the first server that greets, or throws a DialError. `signal` closes the login, also later. */
+  async dial(signal: AbortSignal): Promise<Login> {
+    this.#check();
+    const attempt = childOf(signal);
+    let reached: Reached | undefined;
+    let slow: AbortSignal | undefined;
+    try {
+      reached = await this.#reach(attempt.signal, (dial) => this.pool.dial(dial));
+      slow = AbortSignal.timeout(SLOW_LOGIN_MS);
+      const login = await this.#logInPatiently(reached, attempt.signal);
+      this.#repeats = 0;
+      return login;
+    } catch (error) {
+      attempt.abort();
+      if (reached !== undefined && !signal.aborted) this.pool.tryLast(reached.server);
+      throw this.#explain(error, reached !== undefined, slow?.aborted === true);
+    }
+  }
+
+  /** A second login, which changes nothing in the pool. Throws a DialError. `signal` closes the login, also later. */
+  async visit(choice: Choice, signal: AbortSignal, name = `route test of ${this.name}`): Promise<Login> {
+    const attempt = childOf(signal);
+    try {
+      const reached = await this.#reach(attempt.signal, (dial) =>
+        'visited' in choice ? this.pool.reachNext(choice.own, choice.visited, dial) : this.pool.reach(choice, dial),
+      );
+      const login = await logIn(reached, { ...this.#natsOptions, name });
+      void login.nats.closed().then(() => attempt.abort());
+      return login;
+    } catch (error) {
+      attempt.abort();
+      throw this.#explain(error, false, false);
+    }
+  }
+
+  /** What the pool needs to open a socket for this connection. */
+  dialWith(signal: AbortSignal): Dial {
+    return { tls: this.#natsOptions?.tls, signal };
+  }
+
+  #check(): void {
+    if (this.#natsOptions !== undefined) return;
+    const { options, name } = this;
+    const wrong = wrongAccess(options, optionNames);
+    if (wrong.length > 0) throw new DialError('refused', 'refused', 1, 'refused', `quorate: ${wrong.join('; ')}`);
+    const timeout = options.dial_timeout_ms ?? LOGIN_TIMEOUT_MS;
+    const pings = { pingInterval: 5_000, maxPingOut: 2 };
+    this.#natsOptions = { ...accessOptions(options), ...pings, name, timeout, noAsyncTraces: true };
+  }
+
+  async #reach(signal: AbortSignal, reach: (dial: Dial) => Promise<Reached>): Promise<Reached> {
+    signal.throwIfAborted();
+    // The likely reason if the dial then times out without a greeting.
+    let certificateError: unknown;
+    const guessFailed = (error: unknown): void => {
+      certificateError = error;
+    };
+    const timeout_ms = this.options.dial_timeout_ms ?? GREETING_TIMEOUT_MS;
+    const late = delay(timeout_ms, undefined, { signal, ref: false }).then(async () => {
+      // After a stall, the greeting may not have been read yet.
+      await nextTurn();
+      throw NatsError.errorForCode(ErrorCode.Timeout);
+    });
+    return Promise.race([reach({ ...this.dialWith(signal), guessFailed }), late]).catch((error: unknown) => {
+      throw certificateError ?? error;
+    });
+  }
+
+  /** The first login and its repeats race. Only the first reports a failure: a repeat may exceed a limit. */
+  async #logInPatiently(first: Reached, signal: AbortSignal): Promise<Login> {
+    const waiting = childOf(signal);
+    const sockets = new Set([first.socket]);
+    try {
+      const login = await new Promise<Login>((resolve, reject) => {
+        const repeat = async (): Promise<void> => {
+          const reached = await this.pool.dial(this.dialWith(signal));
+          sockets.add(reached.socket);
+          if (waiting.signal.aborted) reached.socket.destroy();
+          else resolve(await logIn(reached, { ...this.#natsOptions }));
+        };
+        logIn(first, { ...this.#natsOptions }).then(resolve, reject);
+        whileWaiting(REPEAT_LOGIN_MS, waiting.signal, () => this.#takeRepeat() && repeat());
+        whileWaiting(SLOW_LOGIN_MS, waiting.signal, () => this.pool.size > 1 && this.#leaveIfFrozen(first, waiting));
+      });
+      sockets.delete(login.socket);
+      return login;
+    } finally {
+      waiting.abort();
+      for (const socket of sockets) socket.destroy();
+    }
+  }
+
+  /** A login may be slow because the server has frozen since its greeting. */
+  async #leaveIfFrozen({ server, socket }: Reached, { signal }: AbortController): Promise<void> {
+    const first = await this.pool.firstToGreet(server, this.dialWith(signal));
+    if (first === undefined || first === server || signal.aborted) return;
+    this.pool.leave(server, first);
+    socket.destroy();
+  }
+
+  #takeRepeat(): boolean {
+    if (this.#repeats >= LOGIN_REPEATS[this.#isUrgent ? 'urgent' : 'otherwise']) return false;
+    this.#repeats++;
+    return true;
+  }
+
+  #explain(error: unknown, hasGreeted: boolean, wasSlow: boolean): DialError {
+    const { servers, dial_timeout_ms, refusal_retries = 0 } = this.options;
+    const { reason, why } = classifyDialError(error, this.options);
+    const isRefused = reason === 'refused' || (error instanceof LoginEnded && error.isRefusal);
+    const isOverloaded = wasSlow && (isRefused || isTimeout(error));
+    let failure: Failure = isRefused ? 'refused' : 'unreachable';
+    if (isOverloaded) failure = 'overloaded';
+    const backoff = isOverloaded && this.#isUrgent && this.#takeRepeat() ? 'unreachable' : failure;
+    // If none has greeted, all have had the time that the caller gave them.
+    const isOutOfTime = dial_timeout_ms !== undefined && !hasGreeted;
+    const turns = isOutOfTime ? 1 : this.pool.size + (reason === 'refused' ? refusal_retries : 0);
+    const text = `quorate: ${this.name} cannot connect to NATS at ${servers.map(withoutSecrets).join(', ')}: ${why}`;
+    return new DialError(failure, backoff, turns, reason, text, { cause: error });
+  }
+}
+
+/** Starts `work` at each interval until the signal aborts. Its failures do not count. */
+function whileWaiting(interval_ms: number, signal: AbortSignal, work: () => Promise<void> | false): void {
+  const again = (): void => {
+    Promise.resolve(work()).catch(() => undefined);
+    whileWaiting(interval_ms, signal, work);
+  };
+  delay(interval_ms, undefined, { signal }).then(again, () => undefined);
+}

@@ -1,0 +1,174 @@
+/** A client's link over a connection of its own, which it may test, leave and move. */
+import { createInbox, type NatsConnection } from 'nats';
+import type { Server } from '../../machines/nats/connection.machine.js';
+import type { ClientLink, LinkError, LinkMessage } from '../ports/link.js';
+import { isServedBy, PROBE_BODY, PROBE_HEADERS, probeService } from '../wire/probe.js';
+import { Connection, type ConnectionSettings } from './connection/connection.js';
+import type { Login } from './dial/login.js';
+import { DialError, mayPass } from './errors.js';
+import { toNatsHeaders } from './headers.js';
+import { NatsLink, withLink } from './link/nats-link.js';
+
+/** Clients are many, so each dials a server that is not nearer at most once in this time. */
+const GREETING_KEPT_MS = 65_000;
+/** The responses to a single call, and to the client's search for the nearest member, come within this time. */
+const ONE_CALL = { ms: 1_000, round_trips: 10 };
+/** Service discovery and sessions take no probes. */
+const TAKES_NO_PROBES = /^\$|\.watch\.[0-9a-f]{24}$/;
+/** No request has these tokens. */
+const ECHO_TOKEN = { awaited: '-', other: '--' };
+
+/** `Required`: it has every member of the port, so none can be forgotten. */
+export class DialledLink extends NatsLink implements Required<ClientLink> {
+  readonly connection: Connection;
+  server = '';
+  #first: Server | undefined;
+  /** The last subject on which a member answered; on which none did, although one should; of any request. */
+  #served: string | undefined;
+  #missed: string | undefined;
+  #asked: string | undefined;
+  /** When the first response came; null once one has come much later. */
+  #first_ms: number | undefined | null;
+  #onEcho = (): void => undefined;
+
+  /** `refused` is called for the first refusal, unless a server has let it in before. */
+  constructor(
+    private readonly settings: ConnectionSettings,
+    refused?: (error: LinkError) => void,
+  ) {
+    super(settings.clock, 'connection');
+    this.connection = new Connection(
+      { ...settings, greeting_kept_ms: GREETING_KEPT_MS },
+      {
+        attach: ({ nats, server }, isMove) => {
+          this.#first ??= server;
+          // A move to another address of the same name must show too.
+          this.server = server.address === this.#first.address ? server.name : server.address;
+          // After a move, the old login goes on receiving at the old inbox.
+          this.attach(nats, isMove || this.inbox === '' ? this.#newInbox() : this.inbox);
+        },
+        lost: () => {
+          this.nats = undefined;
+          this.rejectLost();
+        },
+        failed: (error) => {
+          if (mayPass(error) && !(error instanceof DialError && error.failure === 'refused')) return;
+          if (this.trouble === undefined && !this.connection.isEstablished) refused?.(error);
+          this.trouble = error;
+        },
+        echo: (other) => this.#echo(other),
+        mayMove: () => this.#first_ms === null,
+        leave: (old) => {
+          const tokens = this.openTokens();
+          void old.closed().then(() => this.rejectLost(tokens));
+          // After the second pong, the earlier messages have also crossed the route to their member.
+          const flushed = old.flush().then(() => old.flush());
+          return { flushed, isFinished: () => !tokens.some((token) => this.isOpen(token)) };
+        },
+      },
+    );
+  }
+
+  get isAtAnnouncedServer(): boolean {
+    return this.connection.server?.isGiven === false;
+  }
+
+  markUrgent(): void {
+    this.connection.dialler.markUrgent();
+  }
+
+  suspect(): void {
+    this.connection.suspect();
+  }
+
+  override check(): Promise<void> {
+    this.suspect();
+    return super.check();
+  }
+
+  unserved(subject: string, cluster_id: string): void {
+    this.#missed = subject;
+    this.connection.unserved({
+      isCutOff: async () => (await probeService(this, subject)) === 'unserved',
+      isReached: (other) => this.#isServedAt(other, subject, cluster_id),
+    });
+  }
+
+  misled(cluster_id: string): void {
+    const subject = this.#asked ?? '';
+    this.connection.unserved({
+      isCutOff: () => Promise.resolve(this.isAtAnnouncedServer),
+      isReached: async (other) => other.server.isGiven || this.#isServedAt(other, subject, cluster_id),
+    });
+  }
+
+  async visit(visited: Set<string>): Promise<ClientLink> {
+    const { nats, server } = await this.connection.visit({ own: this.connection.server, visited });
+    const link = Object.assign(new NatsLink(this.clock, 'login'), { server: server.name });
+    link.attach(nats, this.#newInbox());
+    return link.closeUnless(link.admitted());
+  }
+
+  override publish(...message: Parameters<ClientLink['publish']>): boolean {
+    if (!this.connection.isHolding) return super.publish(...message);
+    this.connection.hold(() => this.publish(...message));
+    return true;
+  }
+
+  override async close(): Promise<void> {
+    await Promise.all([super.close(), this.connection.close()]);
+  }
+
+  protected override send(token: string, request: LinkMessage): LinkError | undefined {
+    if (request.subject !== this.#asked && !TAKES_NO_PROBES.test(request.subject)) this.#asked = request.subject;
+    if (!this.connection.isHolding) return super.send(token, request);
+    this.connection.hold(() => {
+      const error = this.isOpen(token) ? this.send(token, request) : undefined;
+      if (error !== undefined) this.end(token)?.reject(error);
+    });
+    return undefined;
+  }
+
+  protected override receive(token: string, read: (subject: string) => LinkMessage): boolean {
+    if (token === ECHO_TOKEN.awaited) this.#onEcho();
+    return super.receive(token, (subject) => {
+      if (subject !== this.#served && !TAKES_NO_PROBES.test(subject)) this.#served = subject;
+      if (this.#first_ms !== null && this.#served !== undefined) this.#noteUse();
+      return read(subject);
+    });
+  }
+
+  /** A program that makes a single call looks for no nearer server. */
+  #noteUse(): void {
+    const now_ms = this.clock.now_ms();
+    const { least_ms } = this.connection.dialler.pool.roundTrip;
+    this.#first_ms ??= now_ms;
+    if (now_ms - this.#first_ms < ONE_CALL.ms + ONE_CALL.round_trips * least_ms) return;
+    this.#first_ms = null;
+    this.connection.send({ type: 'compareSoon' });
+  }
+
+  /** A client may not publish to its own inbox. So its echo is a member's response to a probe that `other` sends. */
+  async #echo(other: NatsConnection): Promise<void> {
+    const probe = (subject: string, token: string): void =>
+      other.publish(subject, PROBE_BODY, { reply: `${this.inbox}.${token}`, headers: toNatsHeaders(PROBE_HEADERS) });
+    // The member that answered last may be gone, or none may have answered yet.
+    if (this.#asked !== undefined) probe(this.#asked, ECHO_TOKEN.other);
+    for (const subject of new Set([this.#served, this.#missed])) {
+      if (subject === undefined) continue;
+      probe(subject, ECHO_TOKEN.awaited);
+      await new Promise<void>((resolve) => (this.#onEcho = resolve));
+    }
+  }
+
+  /** [safety] The address of a former server may now belong to another system. */
+  #isServedAt({ nats }: Login, subject: string, cluster_id: string): Promise<boolean> {
+    return withLink(nats, this.#newInbox(), this.clock, async (other) =>
+      cluster_id === '' ? (await probeService(other, subject)) === 'served' : isServedBy(other, subject, cluster_id),
+    );
+  }
+
+  #newInbox(): string {
+    return createInbox(this.settings.options.inbox_prefix);
+  }
+}
