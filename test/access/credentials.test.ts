@@ -107,6 +107,7 @@ describe('users and keys', () => {
     const cases: readonly (readonly [string[], Record<string, string>])[] = [
       [['--nats-user=node'], { QUORATE_NATS_PASSWORD: password }],
       [[], node],
+      [[], { ...node, QUORATE_SERVERS: `other:4222,${deployment.nats.url.replace('127.0.0.1', 'localhost')}` }],
       [[], { QUORATE_NATS_NKEY: seedFile }],
       [[`--nats-nkey=${seedFile}`], { ...node, QUORATE_CACERT: ca }],
       [['--nats-user=node'], { QUORATECTL_NATS_PASSWORD: password, QUORATE_NATS_PASSWORD: 'of another user' }],
@@ -114,6 +115,19 @@ describe('users and keys', () => {
     for (const [flags, variables] of cases) {
       const { code, stderr } = await ctl(['get', 'x', ...at(deployment), ...flags], variables);
       assert.deepEqual({ code, stderr }, { code: 0, stderr: '' });
+    }
+  });
+
+  test('quoratectl does not send the variables of quorate to other servers, or for another user', async () => {
+    const node = { QUORATE_NATS_USER: 'node', QUORATE_NATS_PASSWORD: password, XDG_CONFIG_HOME: directory };
+    assert.equal((await ctl(['context', 'save', 'other', ...at(deployment)], node)).code, 0);
+    const cases: readonly (readonly [string[], Record<string, string>, RegExp])[] = [
+      [at(deployment), { QUORATE_SERVERS: 'nats://other:4222' }, /Authorization/],
+      [['--context=other'], {}, /Authorization/],
+      [[...at(deployment), '--nats-user=node'], { QUORATE_NATS_USER: 'other' }, /nats-password is missing/],
+    ];
+    for (const [flags, variables, reason] of cases) {
+      assert.match((await ctl(['get', 'x', ...flags], { ...node, ...variables })).stderr, reason);
     }
   });
 

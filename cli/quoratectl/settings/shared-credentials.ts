@@ -1,8 +1,10 @@
 /**
  * The NATS credentials in the variables of `quorate`, such as QUORATE_NATS_PASSWORD. They may be meant for a node on
- * the same machine, so they count only where quoratectl's own settings do not get it in.
+ * the same machine, so they count only where quoratectl's own settings do not get it in, and go to no server that is
+ * known to be another than theirs.
  */
-import { besides, type Environment, type Settings } from '../../../server/config/client-settings.js';
+import { besides, namesIn, type Environment, type Settings } from '../../../server/config/client-settings.js';
+import { hostAndPort, readAddress } from '../../../transport/nats/server-urls.js';
 import type { CommandLine } from '../command-line/arguments.js';
 import type { Globals } from '../globals.js';
 import { needsCluster } from './settings.js';
@@ -24,6 +26,28 @@ export async function sharedCredentials(line: CommandLine, environment: Environm
   const valueOf = (flag: string): string => environment[`QUORATE_${flag.toUpperCase().replaceAll('-', '_')}`] ?? '';
   const shared = besides(new Map(FLAGS.map((flag) => [flag, valueOf(flag)])), line.settings);
   if (shared.size === 0 || line.helpWanted || !needsCluster(line.command)) return new Map();
+  if (!areMeantFor(line, valueOf('servers'), valueOf('nats-user'))) return new Map();
   const { lacksCredentials } = await import('../cluster/connect.js');
   return (await lacksCredentials(line.flags as Globals)) ? shared : new Map();
+}
+
+/** [safety] A server sees the password or the token that it is sent. `servers` and `user` are empty if not set. */
+function areMeantFor({ flags, settings }: CommandLine, servers: string, user: string): boolean {
+  const globals = flags as Globals;
+  if (user !== '' && globals.natsUser !== '' && user !== globals.natsUser) return false;
+  if (servers !== '') {
+    const theirs = namesIn(servers).map(placeOf);
+    return namesIn(globals.servers).every((server) => theirs.includes(placeOf(server)));
+  }
+  // A context can be for any cluster. One that names a user may have left out only the password.
+  const hasContext = globals.context !== '' || settings.has('nats-context');
+  return !hasContext || globals.natsUser !== '';
+}
+
+/** The same for all spellings of a server's address. */
+function placeOf(server: string): string {
+  const address = readAddress(server);
+  if (address === undefined) return server;
+  const { host, port } = hostAndPort(address.bare);
+  return `${address.isLocal ? 'localhost' : host.toLowerCase()}:${port}`;
 }
