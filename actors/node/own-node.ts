@@ -26,5 +26,6 @@ export function ownNodeOf(system: System, ports: NodePorts, services: NodeServic
       return handlers.watching(...opening);
     },
     vouchFor: services.tokens.vouchFor,
+    identify: services.tokens.identify,
   };
 }

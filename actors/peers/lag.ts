@@ -4,7 +4,8 @@
  *
  * Only the applied index counts, so the cause does not matter: a hung log, a hung flush, a snapshot, or entries that
  * do not arrive. A slow member that still advances is not behind. Nor is one whose peers are stuck too, because its
- * watchers would gain nothing by moving.
+ * watchers would gain nothing by moving. Nor is one whose next entry is still crossing a thin link: the watchers at its
+ * site would each fetch their events over that same link.
  *
  * A member that is behind returns once it has kept up for a while. That time doubles with each relapse, so a disk that
  * works now and then does not move the watchers back and forth.
@@ -13,6 +14,8 @@ import type { Logger } from '../shared/ports.js';
 
 /** A member is behind once it has applied nothing for so long, while another was ahead. */
 const STALL_MS = 3_000;
+/** An entry that is arriving excuses a stall for at most so long, because its last piece may be lost each time. */
+const ARRIVAL_MS_MAX = 30_000;
 /** A member keeps up while it reaches the others' index within this time. */
 const KEEP_UP_MS = 2_000;
 /** How long it must keep up before it returns. */
@@ -36,6 +39,8 @@ export class Lag {
   #applied = 0;
   /** When this member last applied an entry, or had no member ahead of it. */
   #advanced_ms = 0;
+  /** When a piece of its next entry last arrived. */
+  #arrived_ms = 0;
   /** An index that another member has applied and this one has not, and since when. */
   #awaited: { readonly index: number; readonly since_ms: number } | null = null;
   /** Since when it has reached each such index in time. Null while it is late. */
@@ -62,7 +67,16 @@ export class Lag {
     if (others !== null) this.#othersSeen_ms = now_ms;
 
     if (this.#isBehind) this.#considerReturn(now_ms, others);
-    else if (isAnyAhead && now_ms - this.#advanced_ms >= STALL_MS) this.#fallBehind(now_ms, others.applied_index);
+    else if (isAnyAhead && this.#isStalled(now_ms)) this.#fallBehind(now_ms, others.applied_index);
+  }
+
+  pieceArrived(now_ms: number): void {
+    this.#arrived_ms = now_ms;
+  }
+
+  #isStalled(now_ms: number): boolean {
+    const isArriving = now_ms - this.#arrived_ms < STALL_MS;
+    return now_ms - this.#advanced_ms >= (isArriving ? ARRIVAL_MS_MAX : STALL_MS);
   }
 
   #fallBehind(now_ms: number, others_index: number): void {

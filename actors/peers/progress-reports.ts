@@ -8,6 +8,7 @@
 import { hasVoter, isJoining } from '../../common/api/members.js';
 import type { EffectOf, MemberId, PeerMessage, ReadId } from '../../common/raft-types.js';
 import type { RaftContext } from '../../machines/raft/context.js';
+import { lastIndex } from '../../machines/raft/unstable-log.js';
 import type { ProgressReport } from '../../transport/ports/peers.js';
 import { post, type System } from '../shared/messages/dispatch.js';
 import type { NodePorts, NodeSettings } from '../shared/ports.js';
@@ -49,6 +50,7 @@ export class ProgressReports {
   #changed_ms = 0;
   /** The applied index, and when it last rose or had reached the commit index. */
   #applied = { index: 0, at_ms: 0 };
+  #pieces = 0;
 
   constructor(
     private readonly input: Input,
@@ -86,6 +88,7 @@ export class ProgressReports {
     const { index } = ports.kv.applied;
     const isWaiting = index === this.#applied.index && index < raft.hardState.commitIndex;
     if (!isWaiting) this.#applied = { index, at_ms: this.#now_ms };
+    this.#notePieces(raft);
 
     // Any other member takes no watchers anyway.
     const isVoter = hasVoter(status.configuration, this.#self) && !isJoining(status, this.#self);
@@ -97,13 +100,24 @@ export class ProgressReports {
     if (status.role === 'leader' && this.#lag.isBehind && this.#isStuck) this.#handOver(working);
   }
 
+  /** Pieces are progress only for a member that has applied its whole log, and so waits for nothing but the link. */
+  #notePieces(raft: RaftContext): void {
+    const pieces = this.input.ports.peers.piecesReceived();
+    const awaitsEntries = this.#applied.index >= lastIndex(raft) && !isFetchingState(this.system);
+    if (pieces > this.#pieces && awaitsEntries) this.#lag.pieceArrived(this.#now_ms);
+    this.#pieces = pieces;
+  }
+
   get #isStuck(): boolean {
     return this.#now_ms - this.#applied.at_ms >= STUCK_MS;
   }
 
   /** A leader that applies nothing serves no write and no linearizable read, which a view needs after its move. */
   #handOver(working: readonly Received[]): void {
-    const successor = working.find(({ takes_watchers }) => takes_watchers);
+    // The transfer waits until the successor has the whole log.
+    const [successor] = working
+      .filter(({ takes_watchers }) => takes_watchers)
+      .sort((a, b) => b.applied_index - a.applied_index);
     if (successor !== undefined) post(this.system, 'raft', { type: 'transferLeadership', target: successor.from });
   }
 

@@ -1,15 +1,18 @@
-/** Passes on the user of a client certificate: to the own node as it is, over NATS in a token that the node signs. */
+/** Passes on a user whom the node has verified: to that node as it is, over NATS in a token that the node signs. */
 import type { Principal, UserPrincipal } from '../../common/api/principal.js';
 import type { OwnNode } from '../../transport/ports/own-node.js';
 
 class Certified {
   readonly type = 'token';
-  #token = '';
+  #token: string;
 
   constructor(
     readonly user: UserPrincipal,
     private readonly node: Pick<OwnNode, 'vouchFor'>,
-  ) {}
+    token = '',
+  ) {
+    this.#token = token;
+  }
 
   /** Empty while the cluster has no users. */
   get token(): string {
@@ -32,6 +35,18 @@ export function certifiedCallers(node: Pick<OwnNode, 'vouchFor'>): (principal: P
   };
 }
 
-/** Undoes `certifiedCallers`. */
+/**
+ * A watcher goes on after its token has expired, but each move to another member creates it again. So the node vouches
+ * for the user of a token that is valid now. [safety] The user keeps the revision of its password, so whatever revokes
+ * the token revokes those of the node too. They cannot hold the revision of a JWT from elsewhere, so that stays.
+ */
+export function outlivingToken(node: Pick<OwnNode, 'vouchFor' | 'identify'>, principal: Principal): Principal {
+  if (principal.type !== 'token') return principal;
+  const user = node.identify(principal);
+  if (user.type !== 'user' || user.jwt_revision !== undefined) return principal;
+  return new Certified(user, node, principal.token);
+}
+
+/** Undoes `certifiedCallers` and `outlivingToken`. */
 export const atOwnNode = (principal: Principal): Principal =>
   principal instanceof Certified ? principal.user : principal;

@@ -23,7 +23,7 @@ import {
   createWatchApi,
 } from '../../client/internal.js';
 import type { OwnNode } from '../../transport/ports/own-node.js';
-import { certifiedCallers } from './certified-callers.js';
+import { certifiedCallers, outlivingToken } from './certified-callers.js';
 import { Forwarding } from './forwarding.js';
 import { contend } from './lock-by-lease.js';
 import { ownCalls } from './own-calls.js';
@@ -84,7 +84,8 @@ export async function openClusterClient(
     ...remote,
     request,
     hasLeader: () => own.node.status()?.isReady === true,
-    watch: (create, principal, listener) => remote.watch(create, overNats(principal), listener),
+    watch: (create, principal, listener) =>
+      remote.watch(create, overNats(outlivingToken(own.node, principal)), listener),
     contend: (name, lease, value, by) => contend(clientOf(by), name, lease, value, by.signal),
   };
 }

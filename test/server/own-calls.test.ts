@@ -43,6 +43,7 @@ async function apiOf(status: NodeStatus | null) {
     request: (pending: PendingRequest) => void own.received.push(pending),
     watch: () => assert.fail('no watch'),
     vouchFor: () => null,
+    identify: () => assert.fail('only a watcher is identified'),
     onStepDown: (listener: () => void) => void (own.stepDown = listener),
   };
   const api = await openClusterClient(link, 'quorate', { name: 'n1', node }, clock);

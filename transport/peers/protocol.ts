@@ -62,6 +62,7 @@ interface Running {
 export abstract class PeerProtocol implements PeerTransport {
   private running: Running | null = null;
   private isolated_until_ms = 0;
+  private pieces = 0;
   /** The subjects of each member, filled as they are used. */
   private subjects = new Map<MemberId | string, Partial<Record<Route, string>>>();
   /** The term that this member leads, and its flow control in that term. */
@@ -117,6 +118,10 @@ export abstract class PeerProtocol implements PeerTransport {
   lead(term: Term | null): void {
     if (term !== this.leading) this.flows.clear();
     this.leading = term;
+  }
+
+  piecesReceived(): number {
+    return this.pieces;
   }
 
   epochOf(member: MemberId): Epoch {
@@ -177,8 +182,12 @@ export abstract class PeerProtocol implements PeerTransport {
     const bytes_max = 2 * (limits.bytes_in_flight_max + request_bytes_max);
     const assembler = createFrameAssembler(bytes_max, limits.members_max, this.key);
     return (bytes, route) => {
-      const assembled = this.isIsolated ? undefined : assembler.add(bytes);
-      if (assembled === undefined) return;
+      if (this.isIsolated) return;
+      const assembled = assembler.add(bytes);
+      if (assembled === undefined) {
+        this.pieces++;
+        return;
+      }
       if ('dropped' in assembled) return handlers.dropped(assembled.dropped);
       const opened = this.trackFlow(openFrame(auth, assembled.frame));
       counter.received(opened, assembled.frame.length);

@@ -1,5 +1,5 @@
 /** The port through which a node's etcd API reaches that node. Everything passes as objects. */
-import type { UserPrincipal } from '../../common/api/principal.js';
+import type { Principal, UserPrincipal } from '../../common/api/principal.js';
 import type { RequestQueue } from '../../common/overload/request-queue.js';
 import type { ClusterId, Index, Term } from '../../common/raft-types.js';
 import type { ClientApiHandlers, PendingRequest } from './client-api.js';
@@ -24,10 +24,12 @@ export interface OwnNode {
   /** Only while there is a status. */
   readonly watch: ClientApiHandlers['watching'];
   /**
-   * A token for a user whose certificate the caller has verified. Null while the cluster has no users, because members
-   * of earlier versions refuse tokens, and while the node's actors are not running.
+   * A token for a user whose certificate or token has been verified. Null while the cluster has no users, because
+   * members of earlier versions refuse tokens, and while the node's actors are not running.
    */
   vouchFor(user: UserPrincipal): string | null;
+  /** Replaces a valid token by its user. Any other principal stays as it is. */
+  identify(principal: Principal): Principal;
   /** Calls back whenever the node stops accepting writes. */
   onStepDown(listener: () => void): void;
 }

@@ -147,6 +147,8 @@ export interface PeerTransport {
   sendBootstrap(toName: string, message: BootstrapMessage): void;
   /** Sends to every other node of this cluster name. Nodes of earlier versions do not receive it. */
   sendMembership(message: MembershipMessage): void;
+  /** Counts the pieces of large frames that have arrived. It rises while such a frame crosses a slow link. */
+  piecesReceived(): number;
   /** The highest epoch seen in that member's frames; 0 if there were none. */
   epochOf(member: MemberId): Epoch;
   /** Sends all client URLs that this member knows. Members of earlier versions neither receive nor send them. */

@@ -24,6 +24,7 @@ function member() {
   };
   return {
     state,
+    lag,
     untilChange,
     stall: () => untilChange(() => state.applied),
     recover: () => untilChange(() => state.others - 10),
@@ -59,4 +60,13 @@ test('there is no probation while no other member takes watchers', () => {
   stall();
   state.takeWatchers = false;
   assert.ok(recover() <= 1);
+});
+
+test('an entry whose pieces keep arriving excuses a stall for half a minute', () => {
+  const { state, lag, untilChange } = member();
+  const receive = (): number => {
+    lag.pieceArrived(state.now_ms);
+    return state.applied;
+  };
+  assert.equal(untilChange(receive), 30);
 });

@@ -75,7 +75,7 @@ function stallablePorts({ kv, peers }: NodePorts, stalls: Stalls, isReleased: ()
 }
 
 /** With `hasSmallLimits`, a few writes make a hung flush stop its member, or make a follower need a snapshot. */
-export async function stalledCluster(t: TestContext, { members = 3, hasSmallLimits = true } = {}) {
+export async function stalledCluster(t: TestContext, { members = 3, hasSmallLimits = true, settings = {} } = {}) {
   const { unflushed_entries_max } = limits;
   if (hasSmallLimits) Object.assign(limits, { unflushed_entries_max: 10 });
   t.after(() => Object.assign(limits, { unflushed_entries_max }));
@@ -87,7 +87,7 @@ export async function stalledCluster(t: TestContext, { members = 3, hasSmallLimi
     {},
     {
       members,
-      settings: hasSmallLimits ? { log_entries_before_trim: 8, log_entries_kept: 2 } : {},
+      settings: hasSmallLimits ? { log_entries_before_trim: 8, log_entries_kept: 2, ...settings } : settings,
       morePorts: (ports, name) => {
         const own = stalls.get(name) ?? new Stalls();
         stalls.set(name, own);
@@ -192,12 +192,12 @@ function recorder() {
 }
 
 /** A watcher of the etcd API of that member. */
-export async function etcdWatcher({ cluster, run }: Scene, { name, node }: Member): Promise<Seen> {
+export async function etcdWatcher({ cluster, run }: Scene, { name, node }: Member, by = ANONYMOUS): Promise<Seen> {
   assert.ok(node);
-  const { link, clock } = cluster.connect(`etcd-${name}`);
+  const { link, clock } = cluster.connect(`etcd-${name}-${cluster.now_ms}`);
   const api = await run(openClusterClient(link, 'quorate', { name, node: node.own }, clock));
   const { listener, seen } = recorder();
-  api.watch(toCreate(KEY, {}), ANONYMOUS, listener);
+  api.watch(toCreate(KEY, {}), by, listener);
   return seen;
 }
 

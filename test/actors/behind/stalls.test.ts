@@ -1,8 +1,11 @@
 /** A member that makes no progress sends its watchers to the others, and only such a member does. */
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
+import { test, type TestContext } from 'node:test';
 import { errors } from '../../../common/api/errors.js';
+import { principalOf } from '../../../common/api/principal.js';
 import type { Member } from '../../../test-kit/testing/member.js';
+import { MemoryNetwork } from '../../../transport/memory/network.js';
+import { SiteLinks } from '../../simulation/links/site-links.js';
 import {
   etcdWatcher,
   followersAt,
@@ -217,4 +220,79 @@ test('nobody is sent away if all disks are slow, and one is slower still', async
   }
   assert.ok(slowest.status().revision < cluster.member('leader').status().revision);
   assert.deepEqual(lines, []);
+});
+
+/** Puts the member at a site of its own, behind a link of 1 Mbit/s. */
+function thinLinkTo(t: TestContext, { cluster }: Scene, member: Member): void {
+  const links = new SiteLinks(cluster.scheduler.world, { mbit: 1, round_trip_ms: 40 }, [member.name]);
+  for (const other of cluster.members) if (other !== member) links.place(other.name, 'main');
+  const { clock } = cluster.connect('cable');
+  const schedule = Reflect.get(MemoryNetwork.prototype, 'schedule');
+  t.mock.method(MemoryNetwork.prototype, 'schedule', function (this: unknown, ...sent: Parameters<typeof schedule>) {
+    const [message] = sent;
+    const delay_ms = links.carry(message.from, message.to, message.bytes.length, 0);
+    clock.setTimeout(() => schedule.apply(this, sent), delay_ms);
+  });
+}
+
+const putLarge = ({ run, client }: Scene) => run(client.text.put('large', 'x'.repeat(1e6)));
+
+test('nobody is sent away while a large write crosses a thin link', async (t) => {
+  const scene = await stalledCluster(t, { hasSmallLimits: false });
+  const { cluster, until, lines } = scene;
+  const member = cluster.member('follower');
+  thinLinkTo(t, scene, member);
+  await putLarge(scene);
+  const { revision } = cluster.member('leader').status();
+  await cluster.advance(6_000);
+  assert.ok(member.status().revision < revision);
+  await until(() => member.status().revision === revision, 10_000);
+  assert.deepEqual(lines, []);
+});
+
+test('a large write that is still arriving does not excuse a hung log', async (t) => {
+  const scene = await stalledCluster(t, { hasSmallLimits: false });
+  const member = scene.cluster.member('follower');
+  thinLinkTo(t, scene, member);
+  await hungLog(scene, member);
+  await putLarge(scene);
+  await scene.until(() => scene.behind().includes(member.name), 5_000);
+});
+
+test('a stuck leader hands over to the member that is furthest', async (t) => {
+  const scene = await stalledCluster(t, { hasSmallLimits: false });
+  const { cluster, client, stallsOf, until } = scene;
+  const [leader, far] = [cluster.member('leader'), cluster.member('follower')];
+  await cluster.advance(2_000);
+  thinLinkTo(t, scene, far);
+  stallsOf(leader).begin('apply');
+  for (let i = 0; i < 3; i++) void client.text.put('large', 'x'.repeat(1e6)).catch(() => undefined);
+  await until(() => ![leader, far, undefined].includes(cluster.leader()), 7_000);
+});
+
+test("a watcher of etcd's API moves there and back after its token has expired, but gets no new rights", async (t) => {
+  const scene = await stalledCluster(t, { hasSmallLimits: false, settings: { token_ttl_ms: 5_000 } });
+  const { cluster, client, run, open, behind, until } = scene;
+  await run(client.auth.userAdd('root', 'secret'));
+  await run(client.auth.roleAdd('root'));
+  await run(client.auth.userGrantRole('root', 'root'));
+  await run(client.auth.enable());
+  const root = await open('root');
+  const put = (value: string) => run(root.text.put('config/x', value));
+  const member = cluster.member('follower');
+  const { token } = await run(client.auth.authenticate('root', 'secret'));
+  const seen = await etcdWatcher(scene, member, principalOf(token));
+  await cluster.advance(6_000);
+  const late = await etcdWatcher(scene, member, principalOf(token));
+
+  member.slowDisk(HUNG_MS);
+  await put('1');
+  await until(() => seen().length > 0, 8_000);
+  member.slowDisk(0);
+  await until(() => behind().length === 0, 10_000);
+  await cluster.advance(2_000);
+  await put('2');
+  await cluster.advance(1_000);
+  assert.deepEqual(seen(), ['1', '2']);
+  assert.deepEqual(late(), [errors.InvalidAuthToken.message]);
 });
