@@ -23,6 +23,8 @@ const LATE_MAX_MS = 500;
 const LATE_MIN_MS = 10;
 /** A busy member reports five times a second which calls are open. Probes would only add to its load. */
 const REPORT_VALID_MS = 450;
+/** A deposed leader with a hung disk reports its calls too. So a rare probe still looks for a new term. */
+const REPORTED_PAUSE_MS = 1_000;
 /** A node notices a dead leader itself. Its probes only have to find lost messages and a frozen NATS server. */
 const LATE_AT_NODE_MS = 50;
 /** The pause between two probes is this share of the wait so far, up to PAUSE_MAX_MS. */
@@ -58,12 +60,19 @@ export class LateResponseCheck {
     for (const attempt of state.attempts.values()) {
       // The time that a slow network is known to add does not count.
       const waited_ms = now_ms - attempt.sent_ms - (state.slack_ms?.() ?? 0);
-      if (!isLate(attempt, waited_ms, state.localMember) || now_ms - attempt.reported_ms < REPORT_VALID_MS) continue;
+      if (!isLate(attempt, waited_ms, state.localMember)) continue;
+      const isReported = now_ms - attempt.reported_ms < REPORT_VALID_MS;
       const subject = probeSubjectOf(state, attempt);
+      if (isReported && (subject === undefined || waited_ms < REPORTED_PAUSE_MS)) continue;
       if (subject === undefined) this.#suspectServer(attempt, waited_ms, now_ms);
       else if (this.#isOfEarlierTerm(attempt)) resendAttempt(state, attempt);
-      else this.#probeIfDue(attempt, subject, waited_ms, now_ms);
+      else if (!isReported || this.#isRareProbeDue(subject, now_ms))
+        this.#probeIfDue(attempt, subject, waited_ms, now_ms);
     }
+  }
+
+  #isRareProbeDue(subject: string, now_ms: number): boolean {
+    return now_ms - (this.#probesBySubject.get(subject)?.last_ms ?? -Infinity) >= REPORTED_PAUSE_MS;
   }
 
   /** Whether the client has heard of a later term since it sent the attempt. */
