@@ -11,7 +11,7 @@ export function overloadWarning(logger: Logger, queue: Pick<RequestQueue, 'statu
   const warn = ongoingWarning(
     logger,
     'overloaded',
-    'overloaded: more requests arrive than can be served, so some are rejected. Run quoratectl top to see their senders',
+    'overloaded: more requests arrive than can be served, so some are rejected. Run quoratectl top to see the senders',
     'no longer overloaded',
   );
   return (now_ms) => {

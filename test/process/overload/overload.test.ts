@@ -8,7 +8,7 @@ import { freePorts } from '../support/ports.js';
 import { withCluster } from '../support/with-cluster.js';
 import { runFleet } from './fleet.js';
 
-test('an overloaded leader serves a modest client, and its log, its metrics and doctor say why it is slow', async (t) => {
+test('an overloaded leader serves a modest client, and its log, its metrics and doctor say why', async (t) => {
   const ports = await freePorts(3);
   const urlOf = (name: string): string => `http://127.0.0.1:${ports[Number(name.slice(1)) - 1]}`;
   const flags = (name: string) => ({ 'listen-metrics-urls': urlOf(name) });
