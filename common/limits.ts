@@ -58,6 +58,8 @@ export const limits = {
   client_slice_ms: 24,
   /** The time in each turn for reading clients' messages from NATS. */
   client_reading_ms: 48,
+  /** The same in bytes. Node.js reads at most 2 MiB of a socket in a turn, so this much shows a backlog. */
+  client_reading_bytes: 1 * MiB,
   /** What the request queue takes from clients that have requests in it. From the others it takes as much again. */
   queued_requests_max: 262_144,
   queued_bytes_max: 96 * MiB,
@@ -67,6 +69,7 @@ export const limits = {
   writes_forwarded_min: 512,
   writes_in_flight_max: 4_096,
   write_bytes_in_flight_max: 8 * MiB,
+  large_answers_encoding_max: 8,
 
   /* answers */
   /** Keys and values that one read may bring together. */

@@ -47,6 +47,8 @@ export class RequestQueue {
   #size = 0;
   #bytes = 0;
   #shed = 0;
+  /** Since the last slice of jobs. */
+  #read_bytes = 0;
   /** The client whose job is running. */
   #hasTurn: Origin | undefined;
   #backlog = NO_BACKLOG;
@@ -76,12 +78,13 @@ export class RequestQueue {
   }
 
   /**
-   * Whether more messages may be read in this turn. If not, the jobs get less time in it. An unread message cannot be
-   * told from others, so a renewal would wait behind all that have arrived before it.
+   * Whether more messages may be read in this turn. If reading falls behind, the jobs get less time. An unread message
+   * cannot be told from others, so a renewal would wait behind all that have arrived before it.
    */
-  mayRead(): boolean {
+  mayRead(last_bytes: number): boolean {
     const hasTime = this.#reading.hasTime();
-    if (!hasTime) this.#slices.shorten();
+    this.#read_bytes += last_bytes;
+    if (!hasTime || this.#read_bytes >= limits.client_reading_bytes) this.#slices.shorten();
     return hasTime;
   }
 
@@ -125,6 +128,7 @@ export class RequestQueue {
 
   /** The last part of each slice is first for the ordinary lanes, so that a flood of renewals starves nobody. */
   #step(isLastPart: boolean): boolean {
+    this.#read_bytes = 0;
     const lane = this.#nextLane(!isLastPart) ?? this.#nextLane(isLastPart);
     const hasRejections = this.#rejections.sendSome();
     if (lane !== undefined) this.#runNext(lane);

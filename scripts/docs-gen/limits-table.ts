@@ -56,6 +56,8 @@ const nodeRows: Record<keyof typeof limits, LimitDescription> = {
     'they wait in the [request queue](../overload.md)',
   ],
   client_reading_ms: ['reading clients’ messages from NATS in one turn', 'the rest is read in the next turn'],
+  client_reading_bytes: ['the same in bytes', 'requests that wait get less time in this turn'],
+  large_answers_encoding_max: ['large responses that are encoded at a time', 'the next wait in the request queue'],
   writes_in_flight_min: [
     'clients’ writes that are proposed and not applied; 25 for each millisecond of a commit, if that is more',
     'the next wait in the request queue',

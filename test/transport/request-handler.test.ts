@@ -17,8 +17,9 @@ const header = { cluster_id: 1n as ClusterId, member_id: memberId(2n), revision:
 
 function openHandler(unsent = 0) {
   const pending: PendingRequest[] = [];
+  const queue = idleQueue();
   const handler = createRequestHandler({
-    queue: idleQueue(),
+    queue,
     handlers: collectingInto(pending),
     clock: realClock,
     sessionName: () => 'session',
@@ -33,7 +34,7 @@ function openHandler(unsent = 0) {
     handler.receive({ endpoint, term: null, body, header: (name) => headers[name] ?? '', reply });
     return replies;
   };
-  return { pending, send, settled: () => handler.settled() };
+  return { pending, send, queue, settled: () => handler.settled() };
 }
 
 const range = (key: Uint8Array): Request & { op: 'kv.range' } => ({ op: 'kv.range', body: rangeRequest(key) });
@@ -192,4 +193,15 @@ test('an answer that cannot be encoded fails its request alone, whether small, b
     answers.map(({ answer }) => (answer.ok ? 'ok' : answer.error.code)),
     ['Internal', 'ok'],
   );
+});
+
+test('only a few large answers are encoded at a time, and the others follow', async () => {
+  const { pending, send, settled, queue } = openHandler();
+  const count = 3 * limits.large_answers_encoding_max;
+  const replies = Array.from({ length: count }, () => send('kv.range', encodeRequest(range(Uint8Array.of(1)), 'json')));
+  for (const each of pending) each.answer(found(new Uint8Array(300_000)));
+  await new Promise((resolve) => setImmediate(resolve));
+  assert.equal(queue.size, count - limits.large_answers_encoding_max);
+  await settled();
+  assert.ok(replies.every(([reply]) => reply !== undefined && reply.length > 300_000));
 });

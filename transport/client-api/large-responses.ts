@@ -2,8 +2,10 @@
 import { errorOf, errors, QuorateError } from '../../common/api/errors.js';
 import { concatBytes } from '../../common/base/bytes.js';
 import { limits } from '../../common/limits.js';
+import type { RequestQueue } from '../../common/overload/request-queue.js';
 import { makeSlices, makeTurns, type TakeTurn } from '../../common/base/time-slices.js';
 import type { RequestHandlerOptions, RequestMessage } from './types.js';
+import { EncodingTurns } from './encoding-turns.js';
 import { failure } from './failure.js';
 import { acknowledges, takesPieces, timeout } from './headers.js';
 import { openSession, type Sessions } from './sessions.js';
@@ -65,8 +67,13 @@ export function answerTooLarge(message: RequestMessage, max_payload: number): Qu
   return new QuorateError(errors.AnswerTooLarge.code, errors.AnswerTooLarge.message, false, { cause });
 }
 
-export function createLargeAnswers(options: RequestHandlerOptions, sessions: Sessions): LargeAnswers {
+export function createLargeAnswers(
+  options: RequestHandlerOptions,
+  sessions: Sessions,
+  queue: RequestQueue,
+): LargeAnswers {
   const turn = makeTurns(options.clock);
+  const encodings = new EncodingTurns(queue);
   const readers = new Readers(options.clock);
   /** The tail of each send queue: one per request message, and two per connection. */
   const last = new Map<RequestMessage | string, Promise<void>>();
@@ -79,7 +86,7 @@ export function createLargeAnswers(options: RequestHandlerOptions, sessions: Ses
     // The client has given up while this waited for the link.
     if (acknowledges(message) && options.clock.now_ms() > deadline_ms) return;
     const yieldTurn = makeSlices(options.clock, turn);
-    const encoded = await encode(answer, options.maxPayload(), yieldTurn).catch((error: unknown) => {
+    const encoded = await encode(answer, options.maxPayload(), encodings, yieldTurn).catch((error: unknown) => {
       // The JSON would exceed the maximum string length.
       if (error instanceof RangeError) return null;
       throw error;
@@ -143,17 +150,24 @@ function queuesOf({ message, isTruncated, weight, pairs }: LargeAnswer): readonl
   return acknowledges(message) ? [message, smaller] : [message];
 }
 
-async function encode(answer: LargeAnswer, max_payload: number, yieldTurn: TakeTurn): Promise<Encoded | null> {
+async function encode(
+  answer: LargeAnswer,
+  max_payload: number,
+  encodings: EncodingTurns,
+  yieldTurn: TakeTurn,
+): Promise<Encoded | null> {
   const { message, encoding, body } = answer;
   const piece_bytes = pieceBytes(message, max_payload);
   if (body instanceof Uint8Array) return { parts: partsOf(body, piece_bytes), bytes: body.length };
   const bytes_max = takesPieces(message) ? limits.answer_bytes_max : wholeBytes(message, max_payload);
-  const steps = encodeInSlices(body, encoding, piece_bytes, bytes_max);
-  for (;;) {
-    await yieldTurn();
-    const step = steps.next();
-    if (step.done === true) return step.value;
-  }
+  return encodings.run(message, async () => {
+    const steps = encodeInSlices(body, encoding, piece_bytes, bytes_max);
+    for (;;) {
+      await yieldTurn();
+      const step = steps.next();
+      if (step.done === true) return step.value;
+    }
+  });
 }
 
 interface Acknowledgements {

@@ -87,7 +87,7 @@ export function createRequestHandler(options: RequestHandlerOptions): RequestHan
   const { clock, handlers, queue = new RequestQueue(clock) } = options;
   const open = new OpenRequests(clock);
   const sessions: Sessions = new Map();
-  const large = createLargeAnswers(options, sessions);
+  const large = createLargeAnswers(options, sessions, queue);
   const sendLarge = (answer: LargeAnswer): void => {
     const ended = (): void => {
       answer.ended();

@@ -123,7 +123,7 @@ function receiveFromUser(receiver: Receiver, service: Service, message: Msg, use
 function serve(receiver: Responder, { plan, endpoints }: Served, message: Msg, target: Target): void {
   const { self, handler, line, sessionSubject } = receiver;
   // One turn could read megabytes of small messages.
-  if (!receiver.queue.mayRead()) receiver.link.connection.pauseReading();
+  if (!receiver.queue.mayRead(message.data.length)) receiver.link.connection.pauseReading();
   const { subject, root, sender } = target;
   const { reply = '' } = message;
   const request = toSessionMessage(receiver, message, root);

@@ -197,3 +197,15 @@ test('a full queue rejects the client that fills it, and still takes another', (
   assert.deepEqual(errors, [[3, QUEUE_FULL]]);
   assert.equal(queue.size, 4);
 });
+
+test('a turn that has read megabytes leaves less time for the requests that wait', () => {
+  const servedInTurn = (read_bytes: number): number => {
+    const { loop, queue } = serverOf(1);
+    for (let n = 0; n < 100; n++)
+      queue.add(ORDINARY, { client: 'one', timeout_ms: undefined, bytes: 0, run: () => loop.spend(1), reject() {} });
+    queue.mayRead(read_bytes);
+    loop.run(1);
+    return 100 - queue.size;
+  };
+  assert.ok(servedInTurn(limits.client_reading_bytes) <= servedInTurn(1_000) / 2);
+});
