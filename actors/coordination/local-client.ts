@@ -24,7 +24,10 @@ export interface KeyRead {
 }
 
 /** One of the reads and writes that make up a caller's request. */
-type Step = Pick<PendingRequest, 'principal' | 'request' | 'timeout_ms' | 'id' | 'origin' | 'caller_timeout_ms'>;
+type Step = Pick<
+  PendingRequest,
+  'principal' | 'request' | 'timeout_ms' | 'id' | 'origin' | 'caller_timeout_ms' | 'isStep'
+>;
 
 const CLIENT_ID_BYTES = 16;
 
@@ -69,7 +72,8 @@ export class LocalClient {
    */
   performWithinRates(caller: PendingRequest, request: Request): Promise<Succeeded> {
     const { origin, caller_timeout_ms } = caller;
-    return this.#send({ ...stepOf(caller, request), origin, caller_timeout_ms }, 'admitWithinRates').then(succeeded);
+    const step = { ...stepOf(caller, request), origin, caller_timeout_ms, isStep: true };
+    return this.#send(step, 'admitWithinRates').then(succeeded);
   }
 
   async transact(caller: PendingRequest, body: TxnRequest, id?: RequestId): Promise<Transacted> {

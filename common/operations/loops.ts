@@ -69,7 +69,7 @@ const mayHold = (named: NamedContender, rights: Rights): boolean =>
   rights.has('read', contenders(named.name)) && mayLeave(named, rights);
 
 /** The lock service takes each step as the caller, so the steps are checked too. */
-const atLeader = { servedBy: 'leader', route: 'delegate', effect: 'idempotent', urgent: true } as const;
+const atLeader = { servedBy: 'leader', route: 'delegate', effect: 'idempotent', urgent: 'renews' } as const;
 
 const holding = {
   ...atLeader,
@@ -87,7 +87,13 @@ const holding = {
   validate: validateTtl,
 };
 
-const leaving = { ...atLeader, request: contender, response: { revision }, needs: mayLeave };
+const leaving = {
+  ...atLeader,
+  urgent: 'releases' as const,
+  request: contender,
+  response: { revision },
+  needs: mayLeave,
+};
 
 export const loopOperations = [
   operation('watch.follow', {

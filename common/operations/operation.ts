@@ -53,8 +53,11 @@ interface Behaviour<Body, Command> {
   readonly needs: Rule<Body> | 'command';
   /** The client sends it in a batch, in order with its other calls, and not on the operation's own subject. */
   readonly batched?: true;
-  /** It keeps a lease or a cluster going, or shows what is wrong. In the request queue it goes before the others. */
-  readonly urgent?: true;
+  /**
+   * It keeps a lease or a cluster going, or shows what is wrong. In the request queue it goes before the others.
+   * A write that `renews` or `releases` something may wait for its own client's writes (overload/write-order.ts).
+   */
+  readonly urgent?: true | 'renews' | 'releases';
   /** How long the client awaits an answer before it sends the request again, if the usual time is too short. */
   readonly attempt_ms?: number;
   /** The error in a request that can be seen without any state. */

@@ -22,6 +22,8 @@ const SHRINK_SHARE = 0.1;
 const USUAL_TIMEOUT_MS = 2_500;
 /** A burst may take a few seconds to arrive. */
 const BAD_SECONDS_MAX = 5;
+/** A client that has nearly the whole queue delays only itself, so its seconds count for less. */
+const ONE_CLIENT = { share: 0.9, weight: 0.5 };
 /** Rejected callers take some seconds to come back, so an overload is over only this long after its last bad second. */
 const CALM_MS = 5_000;
 
@@ -50,7 +52,7 @@ export class OverloadDetector {
     return now_ms < this.#busy_ms + BUSY_MEMORY_MS;
   }
 
-  add({ waiting, delay_ms, untimed_delay_ms, started, lost }: Sample, now_ms: number): void {
+  add({ waiting, delay_ms, untimed_delay_ms, busiest, started, lost }: Sample, now_ms: number): void {
     const hasShrunk = waiting < this.#waiting - SHRINK_SHARE * started;
     this.#waiting = waiting;
     // A queue that stands still waits for a disk or a leader.
@@ -62,7 +64,8 @@ export class OverloadDetector {
     if (hasGrown) this.#peak = waiting;
     const isTooLate = untimed_delay_ms >= USUAL_TIMEOUT_MS && !hasShrunk;
     if (!hasGrown && !isLosing && !isTooLate) return;
-    this.#badSeconds++;
+    const isOneClient = !isLosing && (busiest?.jobs ?? 0) >= ONE_CLIENT.share * waiting;
+    this.#badSeconds += isOneClient ? ONE_CLIENT.weight : 1;
     if (this.#badSeconds >= BAD_SECONDS_MAX || this.isOverloaded(now_ms)) this.#overloaded_until_ms = now_ms + CALM_MS;
   }
 

@@ -21,6 +21,10 @@ export interface Job {
   readonly reject: (error: QuorateError) => void;
   /** `reject` does not keep the request in memory, so calling it later costs nothing. */
   readonly isRejectLight?: boolean;
+  /** It goes before the jobs of other clients in its lane, unless its own client has earlier ones. */
+  readonly goesFirst?: boolean;
+  /** While it waits, `hasBarrier` is true for its client. */
+  readonly isBarrier?: boolean;
 }
 
 export interface QueuedJob {

@@ -25,6 +25,10 @@ const SWEEP_MS = 100;
 const SAMPLE_MS = 1_000;
 /** About the memory that a job takes beside its bytes. */
 const JOB_BYTES = 2_048;
+/** Only their number limits such jobs, so that large values cannot keep renewals out. */
+const SMALL_BYTES = 256;
+/** Also a small heap takes a burst of this size. */
+const JOBS_MIN = 49_152;
 
 export interface QueueStatus extends Backlog {
   readonly isOverloaded: boolean;
@@ -37,6 +41,8 @@ export interface QueueStatus extends Backlog {
 export class RequestQueue {
   /** Only the lanes that have jobs, in the order of their turns. */
   readonly #lanes = new Map<Lane, LaneQueue>();
+  /** How many each client has waiting. */
+  readonly #barriers = new Map<Origin, number>();
   readonly #rejections = new Rejections();
   readonly #detector = new OverloadDetector();
   /** For reading messages, for the steps that are taken at once, and for those that wait. */
@@ -63,7 +69,7 @@ export class RequestQueue {
     this.#reading = new Slice(clock, limits.client_reading_ms);
     this.#slice = new Slice(clock, limits.client_slice_ms);
     this.#slices = new BacklogSlices(clock, limits.client_slice_ms, (isLastPart) => this.#step(isLastPart));
-    this.#jobs_max = Math.min(limits.queued_requests_max, memory_bytes / JOB_BYTES);
+    this.#jobs_max = Math.min(limits.queued_requests_max, Math.max(JOBS_MIN, memory_bytes / JOB_BYTES));
   }
 
   /** The requests that are neither started nor rejected yet. */
@@ -95,21 +101,25 @@ export class RequestQueue {
     if (client === undefined || client !== this.#hasTurn) return queues === undefined && this.#slice.hasTime();
     // The next step of a job that has just had its turn does not wait for another.
     this.#hasTurn = undefined;
-    return queues?.of(client) === undefined;
+    return queues?.mayHaveJobsOf(client) !== true;
+  }
+
+  /** Whether this client has a write waiting that nothing may pass (write-order.ts). */
+  hasBarrier(client: Origin): boolean {
+    return this.#barriers.has(client);
   }
 
   add(lane: Lane, job: Job): void {
     const situation = this.#situation();
     const queued = { job, queued_ms: situation.now_ms };
     if (this.#second === null) this.#beginSecond(queued.queued_ms, true);
-    const queues = this.#lanes.get(lane) ?? new LaneQueue(this.#shedQueued);
+    const queues = this.#lanes.get(lane) ?? new LaneQueue(this.#shedQueued, situation.now_ms);
     const own = queues.of(job.client);
     if (own?.isTooLongFor(job, situation)) return this.#reject(queued, OVERLOADED);
     if (!this.#hasSpace(job, own !== undefined)) return this.#reject(queued, QUEUE_FULL);
     queues.add(queued);
     this.#lanes.set(lane, queues);
-    this.#size++;
-    this.#bytes += job.bytes;
+    this.#count(job, 1);
     this.#slices.wake();
   }
 
@@ -120,7 +130,8 @@ export class RequestQueue {
 
   /** Half of the space is only for clients that have nothing waiting, so that a flood cannot keep them out. */
   #hasSpace({ bytes }: Job, hasOthers: boolean): boolean {
-    const used = Math.max(this.#size / this.#jobs_max, (this.#bytes + bytes) / limits.queued_bytes_max);
+    const usedOfBytes = bytes <= SMALL_BYTES ? 0 : (this.#bytes + bytes) / limits.queued_bytes_max;
+    const used = Math.max(this.#size / this.#jobs_max, usedOfBytes);
     return used < (hasOthers ? 1 : 2);
   }
 
@@ -149,16 +160,20 @@ export class RequestQueue {
     this.#lanes.delete(lane);
     if (!queues.isEmpty) this.#lanes.set(lane, queues);
     if (queued === undefined) return;
-    this.#remove(queued.job);
+    this.#count(queued.job, -1);
     if (this.#second !== null) this.#second.started++;
     this.#hasTurn = queued.job.client;
     queued.job.run(situation.now_ms - queued.queued_ms);
     this.#hasTurn = undefined;
   }
 
-  #remove(job: Job): void {
-    this.#size--;
-    this.#bytes -= job.bytes;
+  #count({ client, bytes, isBarrier }: Job, change: 1 | -1): void {
+    this.#size += change;
+    this.#bytes += change * bytes;
+    if (isBarrier !== true) return;
+    const barriers = (this.#barriers.get(client) ?? 0) + change;
+    if (barriers > 0) this.#barriers.set(client, barriers);
+    else this.#barriers.delete(client);
   }
 
   /* ---- shedding -------------------------------------------------------------------------------------------------- */
@@ -169,7 +184,7 @@ export class RequestQueue {
   }
 
   readonly #shedQueued: Shed = (queued, error) => {
-    this.#remove(queued.job);
+    this.#count(queued.job, -1);
     this.#reject(queued, error);
   };
 

@@ -69,7 +69,7 @@ const nodeRows: Record<keyof typeof limits, LimitDescription> = {
     'requests in the request queue, or fewer in a small heap. Twice as many for a client that has none in it',
     BUSY,
   ],
-  queued_bytes_max: ['their size, in the same way', BUSY],
+  queued_bytes_max: ['their size, in the same way. It keeps no request of up to 256 bytes out', BUSY],
   requests_waiting_max: ['unanswered requests that have left the request queue', BUSY],
   requests_waiting_bytes_max: [
     'the size of the messages with unanswered requests',

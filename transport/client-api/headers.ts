@@ -12,6 +12,9 @@ import { readOrigins } from '../wire/origins.js';
 
 const TIMEOUT_MAX_MS = 3_600_000;
 
+export const clientOf = (message: SessionMessage): Origin =>
+  originOf(message.header(headerNames.client), message.inbox);
+
 /** How long the client says that it waits. */
 export function givenTimeout(message: RequestMessage): number | undefined {
   const text = message.header(headerNames.timeoutMs);
@@ -49,7 +52,7 @@ export function principalIn(message: RequestMessage, token = ''): Principal {
 
 /** The client of the request at each position in `message`. A stream's sender is known from its `opening`. */
 export const originsIn = (message: SessionMessage, opening = message): ((position: number) => Origin) =>
-  readOrigins(message.header(headerNames.origins), originOf(opening.header(headerNames.client), opening.inbox));
+  readOrigins(message.header(headerNames.origins), clientOf(opening));
 
 export const takesPieces = (message: RequestMessage): boolean => message.header(headerNames.pieces) === 'yes';
 

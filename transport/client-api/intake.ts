@@ -1,12 +1,12 @@
 /** Passes each message on to be decoded: at once, or through the request queue while that has no time for it. */
 import type { QuorateError } from '../../common/api/errors.js';
-import { originOf } from '../../common/api/origin.js';
-import { declarationOf, isWrite } from '../../common/operations/registry.js';
+import { declarationOf, isWrite, type Operation } from '../../common/operations/registry.js';
 import { type Lane, OVERLOADED, QUEUE_FULL } from '../../common/overload/job.js';
 import type { RequestQueue } from '../../common/overload/request-queue.js';
+import { type Order, orderOf, renews } from '../../common/overload/write-order.js';
 import { type Endpoint, isOperation } from '../subjects.js';
-import { type Encoding, encodingOf, headerNames, operationIn } from '../wire/codec.js';
-import { givenTimeout } from './headers.js';
+import { type Encoding, encodingOf, operationIn } from '../wire/codec.js';
+import { clientOf, givenTimeout } from './headers.js';
 import type { OpenRequests } from './open-requests.js';
 import type { RequestMessage } from './types.js';
 
@@ -42,9 +42,15 @@ export class Intake {
     const { queue, decode } = this.parts;
     const lane = this.#laneOf(message.endpoint);
     if (queue.mayStart(lane)) return decode(message, 0);
-    if (!isUrgent(message)) return this.#enqueue(lane, message);
+    const op = operationOf(message);
+    if (op === null) return this.#enqueue(lane, message);
+    if (!this.#passesAll(op, message)) return this.#enqueue(lane, message, lane === this.#writes ? orderOf(op) : {});
     if (queue.mayStart(URGENT)) return decode(message, 0);
     this.#enqueue(URGENT, message);
+  }
+
+  #passesAll(op: Operation, message: RequestMessage): boolean {
+    return renews(op) ? !this.parts.queue.hasBarrier(clientOf(message)) : declarationOf(op).urgent === true;
   }
 
   #laneOf(endpoint: Endpoint): Lane {
@@ -52,11 +58,11 @@ export class Intake {
     return isOperation(endpoint) && isWrite({ op: endpoint }) ? this.#writes : READS;
   }
 
-  #enqueue(lane: Lane, message: RequestMessage): void {
+  #enqueue(lane: Lane, message: RequestMessage, { goesFirst = false, isBarrier = false }: Order = {}): void {
     const { queue, open, decode } = this.parts;
     const { endpoint, tally, reply, body } = message;
     const job = {
-      client: originOf(message.header(headerNames.client), message.inbox),
+      client: clientOf(message),
       timeout_ms: givenTimeout(message),
       bytes: body.length,
       run: (waited_ms: number): void => {
@@ -65,6 +71,8 @@ export class Intake {
       },
       reject: this.#rejecter({ endpoint, tally, reply }, encodingOf(body)),
       isRejectLight: true,
+      goesFirst,
+      isBarrier,
     };
     open.begin();
     queue.add(lane, job);
@@ -81,8 +89,7 @@ export class Intake {
   }
 }
 
-function isUrgent({ endpoint, body }: RequestMessage): boolean {
-  if (!isOperation(endpoint)) return false;
-  const op = body.length > URGENT_BYTES_MAX ? endpoint : operationIn(endpoint, body);
-  return declarationOf(op).urgent === true;
+function operationOf({ endpoint, body }: RequestMessage): Operation | null {
+  if (!isOperation(endpoint)) return null;
+  return body.length > URGENT_BYTES_MAX ? endpoint : operationIn(endpoint, body);
 }

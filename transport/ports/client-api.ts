@@ -36,6 +36,8 @@ export interface PendingRequest<Op extends Operation = Operation> {
   readonly timeout_ms: number;
   /** How long the caller says that it waits, which bounds a wait in the request queue. Undefined: it has not said. */
   readonly caller_timeout_ms?: number | undefined;
+  /** The leader makes it as a step of the caller's request. */
+  readonly isStep?: boolean;
   /** The term of the leader endpoint that received it; null for an endpoint that every member has. */
   readonly term: Term | null;
   /** The client has seen the state at this log index, so it must not be answered from an older state. */

@@ -5,6 +5,7 @@
 import { declarationOf, routeOf } from '../../../common/operations/registry.js';
 import type { Lane } from '../../../common/overload/job.js';
 import { PassingRenewals } from '../../../common/overload/passing-renewals.js';
+import { orderOf, renews } from '../../../common/overload/write-order.js';
 import type { WriteWindow } from '../../../common/overload/write-window.js';
 import type { PendingRequest, Request } from '../../../transport/ports/client-api.js';
 import { requestBytes } from '../../../transport/ports/message-size.js';
@@ -43,7 +44,10 @@ export class WriteGate {
 
   mustQueue(pending: PendingRequest, batch: GatedBatch): boolean {
     if (batch.renewals !== null && pending.batch?.orderedBy) return !batch.renewals.mayPass(pending.request);
-    return takesCapacity(pending.request) && !this.context.ports.clientApi.queue.mayStart(this.#lane, pending.origin);
+    const { queue } = this.context.ports.clientApi;
+    const { request, origin } = pending;
+    const takesTurn = renews(request.op) ? queue.hasBarrier(origin ?? '') : takesCapacity(request);
+    return takesTurn && !queue.mayStart(this.#lane, origin);
   }
 
   /** `admit` gets the request with the time that it has left. */
@@ -54,6 +58,7 @@ export class WriteGate {
       client: pending.origin ?? '',
       timeout_ms: pending.caller_timeout_ms,
       bytes: requestBytes(pending.request),
+      ...(pending.isStep !== true && orderOf(pending.request.op)),
       run: (waited_ms) => admit(afterWait(pending, waited_ms)),
       reject: (error) => this.parts.responder.fail(pending, error),
     });

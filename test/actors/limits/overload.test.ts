@@ -19,7 +19,9 @@ const range = <Item>(count: number, make: (n: number) => Item): Item[] =>
 
 test('a burst of plain writes is served in full and in order, and another client does not wait for it', async (t) => {
   const { send, run, cluster } = await slowCluster(t);
-  const burst = range(FLOOD, (n) => send('kv.put', { key: `k${n % 10}`, value: `${n}` }));
+  const burst = range(FLOOD, (n) =>
+    send('kv.put', { key: `k${n % 10}`, value: `${n}` }, { 'Quorate-Client': 'burst' }),
+  );
   await cluster.advance(10);
   const modest = await run(send('kv.put', { key: 'modest' }, { 'Quorate-Client': 'modest' }));
   const responses = await run(Promise.all(burst));
@@ -46,6 +48,18 @@ test("a renewal and a holder's request pass their own client's writes", async (t
   await cluster.advance(10);
   for (const [endpoint, body] of urgent) assert.ok((await call(endpoint, body)).header.revision < FLOOD / 2);
   await run(Promise.all(burst));
+});
+
+test("an unlock passes none of its own client's writes, and a holder's request passes no unlock", async (t) => {
+  const { send, call, run } = await slowCluster(t);
+  const holder = { name: 'job', holder: 'me' };
+  await call('lock.lock', { ...holder, ttl: 60 });
+  const burst = range(FLOOD, () => send('kv.put', { key: 'k' }));
+  const left = send('lock.unlock', holder);
+  const heldAgain = send('lock.lock', { ...holder, ttl: 60 });
+  const last = (await run(Promise.all(burst))).at(-1);
+  assert.ok((await run(left)).header.revision > (last?.header.revision ?? Infinity));
+  assert.ok((await run(heldAgain)).header.revision >= (last?.header.revision ?? Infinity));
 });
 
 test('a write whose timeout passes in the queue is never applied, and may be retried', async (t) => {

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { isOverload, isRetryable, type QuorateError } from '../../../common/api/errors.js';
+import { originOf } from '../../../common/api/origin.js';
 import { limits } from '../../../common/limits.js';
 import { EXPIRED, type Lane, QUEUE_FULL } from '../../../common/overload/job.js';
 import { RequestQueue } from '../../../common/overload/request-queue.js';
@@ -15,6 +16,7 @@ interface Sending {
   readonly lane?: Lane;
   readonly timeout_ms?: number | undefined;
   readonly bytes?: number;
+  readonly goesFirst?: boolean;
 }
 
 /** A server whose requests each take `cost_ms`. */
@@ -22,13 +24,13 @@ function serverOf(cost_ms: number) {
   const loop = new EventLoop();
   const queue = new RequestQueue(loop);
   const send = (sending: Sending, respond: (error: QuorateError | null) => void): void => {
-    const { client = 'one', lane = ORDINARY, timeout_ms, bytes = 0 } = sending;
+    const { client = 'one', lane = ORDINARY, timeout_ms, bytes = 0, goesFirst = false } = sending;
     const run = (): void => {
       loop.spend(cost_ms);
       respond(null);
     };
     if (queue.mayStart(lane)) run();
-    else queue.add(lane, { client, timeout_ms, bytes, run, reject: respond });
+    else queue.add(lane, { client, timeout_ms, bytes, goesFirst, run, reject: respond });
   };
   return { loop, queue, send };
 }
@@ -111,7 +113,7 @@ for (const [name, fleet] of Object.entries({
   test(`too many callers ${name} still get nearly all that the server can do`, () => {
     const server = serverOf(1);
     const seen = startFleet(server, { callers: 6_000, ...fleet });
-    server.loop.run(10_000);
+    server.loop.run(fleet.connections === 1 ? 15_000 : 10_000);
     seen.served = 0;
     server.loop.run(10_000);
     assert.ok(seen.served > 9_000, `${seen.served} of 10,000 were served in time`);
@@ -177,7 +179,7 @@ test('in a lane without capacity only requests whose timeouts pass are shed, and
   send({ lane, timeout_ms: 500 }, (error) => outcomes.push(error));
   for (let n = 0; n < 10; n++) {
     send({ lane }, (error) => outcomes.push(error ?? n));
-    loop.run(1_000);
+    loop.run(600);
   }
   assert.deepEqual(outcomes, [EXPIRED]);
   hasCapacity = true;
@@ -196,6 +198,59 @@ test('a full queue rejects the client that fills it, and still takes another', (
   loop.run(5_000);
   assert.deepEqual(errors, [[3, QUEUE_FULL]]);
   assert.equal(queue.size, 4);
+  for (let n = 0; n < 2; n++) send({ lane, bytes: 50, client: 'renewer' }, (error) => assert.fail(String(error)));
+  assert.equal(queue.status.shed, 1);
+});
+
+test('in a lane that is stuck, the default timeout holds', () => {
+  const { loop, send } = serverOf(1);
+  const errors: unknown[] = [];
+  send({ lane: { hasCapacity: () => false } }, (error) => errors.push(error));
+  loop.run(limits.request_timeout_ms + 200);
+  assert.deepEqual(errors, [EXPIRED]);
+});
+
+for (const [name, fleet] of Object.entries({
+  'busy clients': { callers: 400, patience_ms: 60_000 },
+  'a flood': { callers: 6_000, patience_ms: 3_000 },
+})) {
+  test(`a burst beside ${name} is served in full`, () => {
+    const server = serverOf(1);
+    startFleet(server, { ...fleet, connections: 20 });
+    server.loop.run(8_000);
+    const outcomes: unknown[] = [];
+    for (let n = 0; n < 1_000; n++) server.send({ client: 'burst' }, (error) => outcomes.push(error ?? n));
+    server.loop.run(30_000);
+    assert.deepEqual(outcomes, [...Array(1_000).keys()]);
+  });
+}
+
+test('a burst that takes eight seconds to arrive is served in full', () => {
+  const { loop, send } = serverOf(1);
+  const errors = new Set<unknown>();
+  for (let n = 0; n < 24_000; n++) loop.setTimeout(() => send({}, (error) => errors.add(error)), n / 3);
+  loop.run(30_000);
+  assert.deepEqual([...errors], [null]);
+});
+
+test('nothing passes a job of an unknown client, and an unlock passes only other clients', () => {
+  const { loop, queue, send } = serverOf(1);
+  let hasCapacity = false;
+  const lane = { hasCapacity: () => hasCapacity };
+  const order: string[] = [];
+  const add = (name: string, client: string, goesFirst = false): void => {
+    send({ lane, client, goesFirst }, () => order.push(name));
+    loop.run(1);
+  };
+  add('put', 'a');
+  add('own unlock', 'a', true);
+  add('unlock', 'b', true);
+  for (const name of ['published 1', 'published 2', 'published 3']) add(name, originOf(''));
+  add('later', 'c');
+  hasCapacity = true;
+  queue.resume();
+  loop.run(20);
+  assert.deepEqual(order, ['unlock', 'put', 'published 1', 'published 2', 'published 3', 'later', 'own unlock']);
 });
 
 test('a turn that has read megabytes leaves less time for the requests that wait', () => {
