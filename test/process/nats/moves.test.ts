@@ -1,9 +1,12 @@
-/** A leader and a client move to a nearer NATS server while they work. */
+/** A leader, a client and a replica move to a nearer NATS server while they work. */
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 import { connect as connectNats, headers } from 'nats';
+import { runtimeFlags } from '../../../cli/up/node-process.js';
 import { relay, until } from '../../transport/reconnect/support.js';
+import { ReplicaProcess } from '../edge/replica-process.js';
 import { startNatsCluster } from '../support/nats-server.js';
+import { freePorts } from '../support/ports.js';
 import { withCluster } from '../support/with-cluster.js';
 
 const node = `{ user: node, password: secret, permissions: { allow_responses: { max: -1, expires: "10m" }
@@ -71,4 +74,33 @@ test('a watch follows its client to the nearer server, and misses no event', asy
     if (versions.at(-1) === puts) break;
   }
   assert.equal(versions.length, puts);
+});
+
+test('a replica that moves passes on each write once and in order, and its watchers miss no event', async (t) => {
+  const [slow, quick] = [await relay(t, first, 75), await relay(t, second, 0, false)];
+  const [port] = await freePorts(1);
+  const flags = ['--name=edge', `--cluster-name=${cluster.clusterName}`, `--servers=${slow.url},${quick.url}`];
+  const replica = new ReplicaProcess(`http://127.0.0.1:${port}`, cluster.dataDirectory('edge'), flags, runtimeFlags);
+  t.after(() => replica.kill());
+  await replica.start('--nats-user=app', '--nats-password=secret');
+  const client = await cluster.connect({ replica: 'edge', ...patient });
+  const watcher = client.watch('site');
+  await watcher.created;
+  await client.text.put('site', '0');
+  const puts: Promise<unknown>[] = [];
+  const timer = setInterval(() => puts.push(client.text.put('site', String(puts.length + 1))), 20);
+  t.after(() => clearInterval(timer));
+  quick.isOpen = true;
+  await until(async () => (await nats.placesOf(`${cluster.clusterName} replica edge`)).includes(1));
+  const count = puts.length;
+  await until(() => puts.length > count + 50);
+  clearInterval(timer);
+  await Promise.all(puts);
+  const values: number[] = [];
+  for await (const { events } of watcher) {
+    values.push(...events.map(({ kv }) => Number(Buffer.from(kv.value).toString())));
+    if (values.length > puts.length) break;
+  }
+  assert.deepEqual(values, [...values.keys()]);
+  await until(async () => !(await nats.placesOf(`${cluster.clusterName} replica edge`)).includes(0));
 });
