@@ -168,6 +168,7 @@ const CONNECTED = '#natsConnection.open.connected';
 const toBackingOff = { target: '#natsConnection.backingOff', actions: 'countFailure' } as const;
 const toOtherServer = '#natsConnection.leaving';
 const toMoving = { target: 'moving', actions: 'noteNearer' } as const;
+const toUnserved = { target: 'unserved', actions: 'forgetRouteTests' } as const;
 const toSwitched = { target: CONNECTED, actions: 'switchLogin' } as const;
 const toReplacing = {
   silent: '#natsConnection.open.replacing',
@@ -198,7 +199,7 @@ const open = base.createStateConfig({
       after: { comparisonPause: 'comparing' },
       on: {
         ...onDoubt,
-        unserved: { target: 'unserved', actions: 'forgetRouteTests' },
+        unserved: toUnserved,
         nearer: toMoving,
         compareSoon: { target: 'connected', reenter: true, actions: 'resetComparisons' },
       },
@@ -244,6 +245,7 @@ const open = base.createStateConfig({
       invoke: { src: 'compare' },
       on: {
         ...onDoubt,
+        unserved: toUnserved,
         nearer: toMoving,
         nearest: { target: 'connected', actions: 'countClearResult' },
         inconclusive: 'connected',

@@ -236,6 +236,17 @@ for (let seed = 1; seed <= 30; seed++) {
   });
 }
 
+test('addresses that keep a comparison waiting do not keep a connection at a server without routes', async () => {
+  const { network, connections, run, works } = start(1);
+  Object.assign(network.pool, { greetingOf: () => new Promise(() => undefined) });
+  await run(2_000);
+  assert.ok(connections.some(({ chart }) => chart.getSnapshot().matches({ open: 'comparing' })));
+  await connections.find(({ chart }) => !chart.getSnapshot().matches({ open: 'comparing' }))?.close();
+  network.inflict(network.servers[2] as Simulated, 'cut off');
+  await run(5_000);
+  assert.ok(connections.some(works));
+});
+
 test('the seeds reach the states in which a server is in doubt', () => {
   for (const state of ['backingOff', 'suspected', 'unserved', 'comparing', 'testing', 'switching'])
     assert.ok([...statesSeen].join().includes(state), state);

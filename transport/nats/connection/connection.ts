@@ -158,7 +158,7 @@ export class Connection implements PoolUser {
   /** The route tests go on for as long as this is called again. */
   unserved(search: RouteSearch): void {
     this.#search = search;
-    if (this.chart.getSnapshot().matches({ open: 'connected' })) this.send({ type: 'unserved' });
+    if (this.chart.getSnapshot().can({ type: 'unserved' })) this.send({ type: 'unserved' });
   }
 
   send(event: ConnectionEvent): void {
