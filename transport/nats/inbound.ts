@@ -1,5 +1,5 @@
 /** Passes on the NATS messages of clients: requests, messages to sessions, and questions of service discovery. */
-import { headers as natsHeaders, type Msg, type NatsConnection } from 'nats';
+import { headers as natsHeaders, type Msg, type NatsConnection, nuid } from 'nats';
 import { EMPTY } from '../../common/base/bytes.js';
 import type { Clock } from '../../common/base/clock.js';
 import { badRequest, QuorateError } from '../../common/api/errors.js';
@@ -29,6 +29,7 @@ import {
   withoutCluster,
 } from '../subjects.js';
 import { encodingOf, headerNames, messageBytes } from '../wire/codec.js';
+import { pieceNumbering } from '../wire/piece-headers.js';
 import type { ControlLine } from './control-line.js';
 import type { CredentialsCheck } from './credentials-check.js';
 import { headerReader, toNatsHeaders } from './headers.js';
@@ -208,6 +209,8 @@ function toSessionMessage(responder: Responder, message: Msg, root: string): Ses
   };
 }
 
+const newSender = (): string => nuid.next();
+
 /** The result does not keep the message in memory. */
 function replyingTo(
   { sessionSubject, link, line, clock }: Responder,
@@ -216,6 +219,7 @@ function replyingTo(
   received_on?: NatsConnection,
 ): SessionMessage['reply'] {
   let replied_ms = -Infinity;
+  const numbered = pieceNumbering(newSender);
   const withSession = (given: ReadonlyMap<string, string>, session: string) => {
     const subject = sessionSubject(root, session);
     const fits = line.fits(reply, subject);
@@ -225,9 +229,10 @@ function replyingTo(
     replied_ms = clock.now_ms();
     return { reply: subject, headers };
   };
-  return (body, given, session) => {
+  return (body, headers, session) => {
     // The bound may have fallen since the request came.
     if (reply === '' || !line.fits(reply)) return false;
+    const given = numbered(headers);
     if (session !== undefined) return link.publish(reply, body, withSession(given, session), received_on);
     return link.publish(reply, body, given.size === 0 ? {} : { headers: toNatsHeaders(given) }, received_on);
   };

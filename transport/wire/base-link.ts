@@ -4,7 +4,7 @@ import { TransientMap } from '../../common/base/transient-map.js';
 import { type ClientLink, LinkError, type LinkMessage, type LinkStream, type StreamHandlers } from '../ports/link.js';
 import { encodingOf, headerNames } from './codec.js';
 import { acknowledgingStream } from './jetstream-ack.js';
-import { wholeOf } from './piece-headers.js';
+import { isRepeat, wholeOf } from './piece-headers.js';
 import type { Assembly } from './pieces.js';
 
 const STREAMS_MAX = 8;
@@ -21,6 +21,8 @@ interface PendingAnswer {
   readonly acknowledges: boolean;
   readonly expected: Expected;
   assembly: Assembly | undefined;
+  /** The serial number of the latest piece. */
+  serial?: string;
   readonly onPart?: (() => void) | undefined;
   onAnswer(message: LinkMessage): 'more' | 'done';
   resolve(): void;
@@ -134,6 +136,11 @@ export abstract class BaseLink implements ClientLink {
     const stream = received.headers.has(headerNames.piece) ? undefined : acknowledgingStream(received.body);
     if (stream !== undefined && this.streams.size < STREAMS_MAX) this.streams.add(stream);
     if (stream !== undefined || !isExpected(waiting.expected, received)) return true;
+    const serial = received.headers.get(headerNames.pieceSerial);
+    if (serial !== undefined) {
+      if (isRepeat(serial, waiting.serial ?? '')) return true;
+      waiting.serial = serial;
+    }
     if (received.reply && waiting.acknowledges) this.acknowledge(received.reply, received);
     const { whole, assembly } = wholeOf(received, waiting.assembly);
     waiting.assembly = assembly;

@@ -68,6 +68,8 @@ export const headerNames = {
   piece: 'Quorate-Piece',
   /** CRC-32 of this piece's body, 8 hex digits. */
   pieceCrc: 'Quorate-Piece-Crc',
+  /** `<sender>-<n>`: counts all the pieces that answer one request, across its messages. */
+  pieceSerial: 'Quorate-Piece-Serial',
   error: 'Nats-Service-Error',
   errorCode: 'Nats-Service-Error-Code',
 } as const;

@@ -6,6 +6,8 @@ import type { LinkMessage } from '../ports/link.js';
 import { encodeWatchRequest } from './watch-requests.js';
 import { headerNames } from './codec.js';
 
+type Headers = ReadonlyMap<string, string>;
+
 /**
  * Flow control does not ask for smaller pieces. Their number is fixed before the link is known, and more of them would
  * slow a fast link down.
@@ -24,6 +26,28 @@ export const pieceHeaders = (number: number, total: number, bytes: Uint8Array): 
     [headerNames.piece, `${number}/${total}`],
     [headerNames.pieceCrc, crc32(bytes).toString(16).padStart(8, '0')],
   ]);
+
+/** Adds a serial number to the headers of each piece that answers one request. */
+export function pieceNumbering(newSender: () => string): (headers: Headers) => Headers {
+  let sender: string | undefined;
+  let count = 0;
+  return (headers) => {
+    if (!headers.has(headerNames.piece)) return headers;
+    sender ??= newSender();
+    count++;
+    return new Map([...headers, [headerNames.pieceSerial, `${sender}-${count}`]]);
+  };
+}
+
+/**
+ * [safety] A piece that another subscriber repeats may arrive amid a later message, and would pass for a part of it.
+ * Members of 0.5.0 and earlier send no serial numbers.
+ */
+export function isRepeat(serial: string, latest: string): boolean {
+  const [sender, count] = serial.split('-');
+  const [latestSender, latestCount] = latest.split('-');
+  return sender === latestSender && Number(count) <= Number(latestCount);
+}
 
 /** Returns the whole message once its last piece has arrived, and the pieces of one that is incomplete. */
 export function wholeOf(
