@@ -44,6 +44,8 @@ export class WriteGate {
 
   mustQueue(pending: PendingRequest, batch: GatedBatch): boolean {
     if (batch.renewals !== null && pending.batch?.orderedBy) return !batch.renewals.mayPass(pending.request);
+    // Its request has had its turn. If it waited for another, new requests would waste the time that it needs.
+    if (pending.isStep === true) return !this.hasCapacity();
     const { queue } = this.context.ports.clientApi;
     const { request, origin } = pending;
     const takesTurn = renews(request.op) ? queue.hasBarrier(origin ?? '') : takesCapacity(request);
