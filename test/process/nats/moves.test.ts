@@ -33,9 +33,11 @@ test('a leader with allow_responses answers a waiting lock after its move, and a
     const options = { timeout: 300_000, headers: fields };
     return (await plain.request(`${cluster.clusterName}.${op}`, JSON.stringify(body), options)).json<{ key: string }>();
   };
+  // Unlike a plain request, the client waits until the leader's subscriptions have reached this server.
+  const client = await cluster.connect(patient);
+  await client.kv.put('key', 'ready');
   const { key } = await ask('lock.lock', { name: 'job', ttl: 600 });
   const waiting = ask('lock.lock', { name: 'job', ttl: 600 });
-  const client = await cluster.connect(patient);
   await client.kv.put('key', 'first');
   const puts: Promise<number>[] = [];
   const timer = setInterval(() => puts.push(client.kv.put('key', '').then(({ header }) => header.revision)), 10);
@@ -50,7 +52,7 @@ test('a leader with allow_responses answers a waiting lock after its move, and a
     revisions,
     revisions.map((_, index) => (revisions[0] ?? 0) + index),
   );
-  await ask('lock.unlock', { key });
+  await client.kv.delete(key);
   assert.ok((await waiting).key);
   await until(async () => (await places()) === '1');
 });
