@@ -15,6 +15,7 @@ export async function returnAtOnce(round: Round): Promise<void> {
   const fleet = runFleet({ ...FLEET, servers: nats.urls, cluster_name: cluster.clusterName, token });
   const [{ served, final_errors }] = await Promise.all([fleet, killAll(round)]);
   round.log(`the fleet was served, each second: ${served.join(' ')}`);
+  if (served.every((count) => count === 0)) throw new Error('the fleet got no response in time');
   if (final_errors.length > 0) throw new Error(`the fleet got errors without retry: ${final_errors.join('; ')}`);
   // Its leases end by themselves, which must not happen during the round's last read.
   await insist(() => round.deployment.operator.kv.delete('fleet/', { prefix: true }));
