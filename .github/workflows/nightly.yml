@@ -1,4 +1,4 @@
-# Runs the checks of Raft that are too long for .ci/run. docs/how-it-is-tested.md describes them.
+# Runs the checks that are too long for each change. docs/how-it-is-tested.md describes them.
 name: Nightly
 
 on:
@@ -10,6 +10,33 @@ permissions:
   contents: read
 
 jobs:
+  full-size:
+    name: ${{ matrix.part }} at full size on Node ${{ matrix.node }}
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - { part: rest, node: 20 }
+          - { part: rest, node: 26 }
+          - { part: install, node: 20 }
+    runs-on: ubuntu-latest
+    timeout-minutes: 90
+    # ci.yml explains the container and the steps.
+    container:
+      image: node:${{ matrix.node }}-bookworm
+      options: --init
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0
+          persist-credentials: false
+      - run: git config --global --add safe.directory '*'
+      - uses: actions/setup-go@v5
+        with:
+          go-version-file: deploy/nats-package/go.mod
+          cache-dependency-path: deploy/nats-package/go.sum
+      - run: TEST_SIZE=full .ci/run ${{ matrix.part }}
+
   model-check:
     name: model check
     runs-on: ubuntu-latest
