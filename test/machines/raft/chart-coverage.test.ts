@@ -5,19 +5,17 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import type { RaftEventType } from '../../../common/raft-types.js';
-import { raftChart } from '../../../machines/raft/raft.machine.js';
+import { raftChart, roleOf } from '../../../machines/raft/raft.machine.js';
+import { handlerOf, step } from '../../../machines/raft/setup.js';
 import { readScenario, scenarioNames } from '../../scenarios/files.js';
 import { play } from '../../../playground/player/scenario.js';
-import { chart, everyEvent, leaks, leavesOf, list } from './chart.js';
-import type { Arrow, Leaf, State } from './chart.js';
+import { chart, everyEvent, everyState, leavesOf, list } from './chart.js';
+import type { Arrow, Leaf } from './chart.js';
 import { hunt, withoutAction, withoutGuard, withoutOne } from './mutants.js';
 import type { Mutant } from './mutants.js';
+import { rules } from './rules.js';
 
 const states = leavesOf(chart);
-
-function everyState(state: State): readonly State[] {
-  return [state, ...Object.values(state.states ?? {}).flatMap(everyState)];
-}
 
 /** All arrows that an event can take in a leaf, in order. */
 function arrowsFor({ path }: Leaf, event: string): readonly Arrow[] {
@@ -25,60 +23,7 @@ function arrowsFor({ path }: Leaf, event: string): readonly Arrow[] {
   return found.length > 0 ? found : path.flatMap((state) => list(state.on?.['*']));
 }
 
-const arrowsOf = (state: State): readonly Arrow[] => [
-  ...Object.values(state.on ?? {}).flatMap((arrows) => list<Arrow>(arrows)),
-  ...list<Arrow>(state.always),
-];
-
-const actionsOf = (state: State): readonly unknown[] => [
-  ...arrowsOf(state).flatMap((arrow) => list(arrow.actions)),
-  ...list(state.entry),
-  ...list(state.exit),
-];
-
-test('every event has arrows in every state, and the last of them is open', () => {
-  assert.equal(states.length, 12);
-  assert.deepEqual([...leaks(chart)], []);
-});
-
-test('every arrow does something that has a name', () => {
-  for (const state of everyState(chart)) {
-    for (const arrow of arrowsOf(state)) {
-      const named = list(arrow.actions).length > 0 || arrow.target !== undefined;
-      assert.ok(named, `an arrow of '${state.description}' says nothing: ${JSON.stringify(arrow)}`);
-    }
-  }
-});
-
-test('no guard or action stands inline, and each name is one that setup knows', () => {
-  const { actions, guards } = raftChart.implementations;
-  for (const state of everyState(chart)) {
-    for (const action of actionsOf(state)) {
-      assert.equal(typeof action, 'string', `an inline action in '${state.description}'`);
-      assert.ok(String(action) in actions, `unknown action ${String(action)}`);
-    }
-    for (const { guard } of arrowsOf(state)) {
-      if (guard === undefined) continue;
-      assert.equal(typeof guard, 'string', `an inline guard in '${state.description}'`);
-      assert.ok((guard as string) in guards, `unknown guard ${guard as string}`);
-    }
-  }
-});
-
-test('every word that setup knows stands in a chart', () => {
-  const { actions, guards } = raftChart.implementations;
-  const used = new Set(everyState(chart).flatMap(actionsOf));
-  const asked = new Set(everyState(chart).flatMap((state) => arrowsOf(state).map((arrow) => arrow.guard)));
-  // Handlers use `ready` and `updateContext`; no arrow names them.
-  assert.deepEqual(
-    Object.keys(actions).filter((name) => name !== 'ready' && name !== 'updateContext' && !used.has(name)),
-    [],
-  );
-  assert.deepEqual(
-    Object.keys(guards).filter((name) => !asked.has(name)),
-    [],
-  );
-});
+for (const [name, rule] of rules) test(name, () => rule(raftChart, { roleOf, step, handlerOf }));
 
 test('every state is described', () => {
   for (const state of everyState(chart)) assert.ok((state.description ?? '').length > 20, state.description);

@@ -26,6 +26,10 @@ export const chart = raftChart.config as unknown as State;
 export const list = <T>(one: T | readonly T[] | undefined): readonly T[] =>
   one === undefined ? [] : Array.isArray(one) ? (one as readonly T[]) : [one as T];
 
+export function everyState(state: State): readonly State[] {
+  return [state, ...Object.values(state.states ?? {}).flatMap(everyState)];
+}
+
 export function leavesOf(state: State, name = '', outer: readonly State[] = []): readonly Leaf[] {
   const path = [state, ...outer];
   const inner = Object.entries(state.states ?? {});

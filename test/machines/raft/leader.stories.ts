@@ -2,8 +2,6 @@
 import assert from 'node:assert/strict';
 import type { ProposalId, ReadId, Round, MemberId } from '../../../common/raft-types.js';
 import { index, term } from '../../../common/raft-types.js';
-import { createActor } from 'xstate';
-import { raftChart } from '../../../machines/raft/raft.machine.js';
 import { command, effectsOf, members, n1, n2, n3, n4, promised, sent, storybook } from './stage.js';
 
 const { story, stories } = storybook();
@@ -15,26 +13,6 @@ const answer = (from: typeof n1, round: number, inTerm = 2) =>
   ({ type: 'heartbeatResponse', from, term: term(inTerm), round: round as Round }) as const;
 const answered = (effects: Parameters<typeof effectsOf>[0]) =>
   effectsOf(effects, 'answerRead').map(({ id, index: at }) => [id, at]);
-
-story('a chart that nobody gave a way out says so', ({ raftOn }) => {
-  const raft = raftOn();
-  const actor = createActor(raftChart, {
-    input: {
-      self: n1,
-      hardState: raft.context.hardState,
-      log: raft.log,
-      configurations: raft.log.configurations,
-      flushedIndex: index(0),
-      seed: 1,
-      needsSnapshot: false,
-      settings: raft.context.settings,
-    },
-  });
-  let error: unknown;
-  actor.subscribe({ error: (reason) => (error = reason) });
-  actor.start();
-  assert.match(String(error), /'ready' is not provided/);
-});
 
 story('until its first entry is committed a leader gives no read index', ({ raftOn }) => {
   const raft = raftOn();

@@ -8,7 +8,7 @@ import { stagesOf } from './stage.js';
 import { machineOf, type RaftMachine } from '../../../playground/player/raft-actor.js';
 import { allStories } from './stories.js';
 
-interface Judge {
+export interface Judge {
   readonly name: string;
   /** Throws where the chart is not what it should be. */
   readonly judge: (machine: RaftMachine) => void;
@@ -22,7 +22,7 @@ function scenarioJudge(file: string): Judge {
   };
 }
 
-const judges: readonly Judge[] = [
+export const judges: readonly Judge[] = [
   ...[...allStories].map(([name, story]) => ({ name, judge: (machine: RaftMachine) => story(stagesOf(machine)) })),
   ...scenarioNames().map(scenarioJudge),
 ];

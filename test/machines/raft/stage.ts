@@ -1,4 +1,5 @@
 /** A test harness for one raft chart: events in, effects out, and an in-memory log that writes only on request. */
+import assert from 'node:assert/strict';
 import type {
   Configuration,
   Effect,
@@ -13,7 +14,7 @@ import type {
   Round,
 } from '../../../common/raft-types.js';
 import { index, memberId, term } from '../../../common/raft-types.js';
-import type { RaftContext } from '../../../machines/raft/context.js';
+import type { RaftContext, RaftInput, RaftSettings } from '../../../machines/raft/context.js';
 import { roleOf } from '../../../machines/raft/raft.machine.js';
 import { atBootstrap, MemoryLog } from '../../../playground/player/memory-log.js';
 import { playRaft, type RaftMachine } from '../../../playground/player/raft-actor.js';
@@ -39,7 +40,7 @@ export const command = (at: number, inTerm: number, text = `e${at}`): Entry => (
   data: new TextEncoder().encode(text),
 });
 
-const settings = {
+const defaultSettings = {
   heartbeat_ticks: 2,
   election_ticks: 10,
   log_entries_before_trim: 1000,
@@ -58,6 +59,11 @@ export interface StageOptions {
   readonly applied?: number;
   readonly behind?: boolean;
   readonly pipelines?: boolean;
+  readonly settings?: Partial<RaftSettings>;
+  /** The log is trimmed up to here. */
+  readonly start?: number;
+  /** Overrides what the other options lead to. */
+  readonly input?: Partial<RaftInput>;
   readonly vote?: MemberId | null;
   /** For its election timeouts. */
   readonly seed?: number;
@@ -81,6 +87,14 @@ export interface Stage {
   write(): readonly Exclude<Envelope, { readonly to: 'self' }>[];
 }
 
+export function trimAt(log: MemoryLog, at: number): void {
+  const position = { index: index(at), term: log.termAt(index(at)) ?? assert.fail(`the log has no entry ${at}`) };
+  log.trim({ ...position, configuration: log.start.configuration });
+}
+
+const isEmpty = (effect: Effect): boolean =>
+  (effect.type === 'send' && effect.messages.length === 0) || ('ids' in effect && effect.ids.length === 0);
+
 function raftOn(machine: RaftMachine, options: StageOptions): Stage {
   const configuration = options.configuration ?? members([n1, n2, n3]);
   const entries = (options.terms ?? [1]).map((t, i): Entry =>
@@ -94,6 +108,8 @@ function raftOn(machine: RaftMachine, options: StageOptions): Stage {
     commitIndex: index(options.commit ?? 1),
   };
   const log = new MemoryLog(atBootstrap(configuration), [...entries, ...(options.more ?? [])], hardState);
+  if (options.start !== undefined) trimAt(log, options.start);
+  const settings = { ...defaultSettings, ...(options.pipelines && { pipelines: true }), ...options.settings };
   let effects: Effect[] = [];
   let jobs: EffectOf<'persist'>[] = [];
   let error: unknown = null;
@@ -106,16 +122,18 @@ function raftOn(machine: RaftMachine, options: StageOptions): Stage {
     hardState,
     log,
     configurations: log.configurations,
-    flushedIndex: index(options.applied ?? 0),
+    flushedIndex: index(options.applied ?? options.start ?? 0),
     seed: options.seed ?? 7,
     needsSnapshot: options.behind ?? false,
-    settings: options.pipelines ? { ...settings, pipelines: true } : settings,
+    settings,
+    ...options.input,
   };
   const actor = playRaft(machine, input, onEffect, (reason) => (error = reason));
   actor.start();
   const take = (): readonly Effect[] => {
     const taken = effects;
     effects = [];
+    assert.deepEqual(taken.filter(isEmpty), [], 'an effect has something to do');
     return taken;
   };
   const send = (event: RaftEvent): readonly Effect[] => {

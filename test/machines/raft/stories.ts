@@ -9,6 +9,10 @@ import { leaderStories } from './leader.stories.js';
 import { logStories } from './log.stories.js';
 import { rolesStories } from './roles.stories.js';
 import { slowLinkStories } from './slow-links.stories.js';
+import { followingStories } from './following.stories.js';
+import { progressStories } from './progress.stories.js';
+import { timerStories } from './timers.stories.js';
+import { trimmingStories } from './trimming.stories.js';
 import type { Stories } from './stage.js';
 
 export const allStories: Stories = new Map([
@@ -22,4 +26,8 @@ export const allStories: Stories = new Map([
   ...rolesStories,
   ...cornersStories,
   ...slowLinkStories,
+  ...followingStories,
+  ...progressStories,
+  ...timerStories,
+  ...trimmingStories,
 ]);
