@@ -17,6 +17,7 @@ const standard = [
   'inspector/',
   'machines/',
   'model-check/',
+  'mutation/',
   'playground/session.',
   'process/chaos/checks/',
   'process/chaos/schedule.',

@@ -58,6 +58,19 @@ jobs:
           path: test-artefacts/counterexamples
           if-no-files-found: ignore
 
+  mutate:
+    name: mutate the Raft chart
+    runs-on: ubuntu-latest
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 24
+      - run: npm run mutate
+
   simulate:
     name: simulate at level ${{ matrix.level }}
     strategy:
