@@ -93,8 +93,8 @@ test('restarted offline, it obeys --stale-reads; then only changes arrive, and a
 });
 
 test('killed while a large revision arrives, it shows nothing of that revision', async () => {
-  const folder = `shop/${'long'.repeat(500)}`;
-  await fill(center, folder, 2_000, 1);
+  const folder = 'shop/long';
+  await fill(center, folder, 2_000, 1, 2_000);
   await put('shop/price', '5');
   await replica.follows('shop/price', '5');
   await Promise.all([link.stallAfter(3 * MB), center.kv.delete(folder, { prefix: true })]);

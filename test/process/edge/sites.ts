@@ -55,10 +55,20 @@ export async function startSites({ runtimeFlags = shortLivedFlags, ...options }:
   };
 }
 
-/** Puts a hundred keys in each revision. The values are random, because NATS and the store may compress them. */
-export async function fill({ kv }: Client, folder: string, keys: number, value_bytes: number): Promise<void> {
+/**
+ * Puts a hundred keys in each revision. The values and the keys' padding are random, because NATS and the store may
+ * compress them.
+ */
+export async function fill(
+  { kv }: Client,
+  folder: string,
+  keys: number,
+  value_bytes: number,
+  padding_bytes = 0,
+): Promise<void> {
+  const keyOf = (number: number): string => `${folder}/${number}${randomBytes(padding_bytes / 2).toString('hex')}`;
   for (let at = 0; at < keys; at += 100) {
-    const puts = Array.from({ length: 100 }, (_, key) => op.put(`${folder}/${at + key}`, randomBytes(value_bytes)));
+    const puts = Array.from({ length: 100 }, (_, key) => op.put(keyOf(at + key), randomBytes(value_bytes)));
     await kv
       .txn()
       .then(...puts)
