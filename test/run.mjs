@@ -59,7 +59,7 @@ const rankOf = (path) => longestFirst.findIndex((folder) => path.startsWith(fold
 const files = readdirSync(join(root, 'dist', 'test'), { recursive: true })
   .filter((path) => path.endsWith('.test.js'))
   .filter((path) => existsSync(join(root, 'test', path.replace(/\.js$/, '.ts'))))
-  .filter((path) => isSelected(path, suite, wanted))
+  .filter((path) => isSelected(path, suite, wanted, process.env.TEST_SIZE))
   .sort((a, b) => rankOf(a) - rankOf(b) || a.localeCompare(b));
 
 // The released versions and the installed packages that tests start look for the clone's NATS server only on PATH.

@@ -5,9 +5,17 @@ import { once } from 'node:events';
 import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { test } from 'node:test';
+import { pathToFileURL } from 'node:url';
 import { freePorts, reservePort } from './process/support/ports.js';
+
+const read = (path: string): string => readFileSync(path, 'utf8');
+const sources = readdirSync('test', { recursive: true, encoding: 'utf8' });
+const tests = sources.filter((path) => /\.test\.\w+$/.test(path));
+const { isSelected } = (await import(pathToFileURL('test/selection.mjs').href)) as {
+  isSelected: (path: string, suite: string | undefined, words: string[], size?: string) => boolean;
+};
 
 /** Runs test files that each have a passing test and `source`. */
 function run(names: string | string[], source: string, TEST_SKIPS?: string, ...args: string[]) {
@@ -106,13 +114,56 @@ test('a run ends with its counts, the reasons of skips, and the files that faile
 });
 
 test('every path in the selection names a test, so that a renamed file does not leave npm test unseen', () => {
-  const tests = readdirSync('test', { recursive: true, encoding: 'utf8' }).filter((path) => path.endsWith('.test.ts'));
-  const entries = readFileSync('test/selection.mjs', 'utf8').match(/(?<=')\w[\w/-]*[./-](?=')/g) ?? [];
+  const entries = read('test/selection.mjs').match(/(?<=')\w[\w/-]*[./-](?=')/g) ?? [];
   assert.ok(entries.length > 20);
   assert.deepEqual(
     entries.filter((entry) => !tests.some((path) => path.startsWith(entry))),
     [],
   );
+});
+
+/** The test files that these parts of `.ci/run` run at full size. */
+function filesOfParts(parts: readonly string[]): string[] {
+  const { scripts } = JSON.parse(read('package.json')) as { scripts: { 'test:install': string } };
+  const bodies = parts.map((part) => new RegExp(`^run_${part}\\(\\) {$[^]*?^}$`, 'm').exec(read('.ci/run'))?.[0]);
+  const commands = bodies.join('\n').replaceAll('npm run test:install', scripts['test:install']);
+  return [...commands.matchAll(/^(.*)npm test(?: -- (--\w+)?(.*))?$/gm)].flatMap(([, before = '', suite, words]) =>
+    tests
+      .filter((path) => path.endsWith('.ts') && isSelected(path, suite, words?.match(/\S+/g) ?? []))
+      .filter((path) => before.includes('TEST_INSTALL=') || !/env\.TEST_INSTALL\b/.test(read(`test/${path}`))),
+  );
+}
+
+test('every test file runs at full size: in TEST_SIZE=full .ci/run, and in npm test or the nightly workflow', () => {
+  const defaultParts = /set -- (.*)/.exec(read('.ci/run'))?.[1]?.split(' ') ?? [];
+  const nightly = read('.github/workflows/nightly.yml');
+  assert.ok(nightly.includes('run: TEST_SIZE=full .ci/run ${{ matrix.part }}'));
+  assert.match(read('.ci/run'), /^ {2}TEST_SIZE=full .*npm test$/m);
+  for (const parts of [defaultParts, ['test', ...(nightly.match(/(?<={ part: )\w+/g) ?? [])]]) {
+    const ran = new Set(filesOfParts(parts));
+    const missed = tests.filter((path) => !ran.has(path));
+    assert.deepEqual(missed, [], `the parts ${parts.join(', ')} leave these files out`);
+  }
+});
+
+test('the small size leaves a nightly file out of the rest, and a word still finds it', () => {
+  const soak = 'process/chaos/soak.test.js';
+  assert.equal(isSelected(soak, '--rest', [], 'small'), false);
+  assert.equal(isSelected(soak, '--rest', [], 'full'), true);
+  assert.equal(isSelected(soak, undefined, ['soak'], 'small'), true);
+});
+
+test('every suite is imported', () => {
+  const imports = sources.filter((path) => path.endsWith('.ts')).map((path) => read(`test/${path}`));
+  const isImported = (path: string) => imports.some((text) => text.includes(`/${basename(path, '.ts')}.js'`));
+  const missed = sources.filter((path) => path.endsWith('.suite.ts') && !isImported(path));
+  assert.deepEqual(missed, []);
+});
+
+test('npm test starts no cluster of NATS servers, since the oldest server has bugs in its routes', () => {
+  const startsCluster = /\b(startNatsCluster|startNatsServers|OwnNodes)\(/;
+  const found = tests.filter((path) => isSelected(path, undefined, []) && startsCluster.test(read(`test/${path}`)));
+  assert.deepEqual(found, [], 'list these under opensRoutes in test/selection.mjs');
 });
 
 test('a failure names the line of the source', () => {
@@ -135,5 +186,5 @@ test('a reserved port can be listened on, but no process can reserve it again', 
 });
 
 test('.ci/run turns the check on', () => {
-  assert.match(readFileSync('.ci/run', 'utf8'), /^export TEST_SKIPS=listed$/m);
+  assert.match(read('.ci/run'), /^export TEST_SKIPS=listed$/m);
 });

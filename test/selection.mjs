@@ -61,6 +61,8 @@ const needsAnotherProgram = [
   'inspector/served/',
   'store/engine/rocks-engine.',
 ];
+/** The set-up may find NATS 2.9, whose routes have bugs. `.ci/run` runs these on the server that Quorate packages. */
+const opensRoutes = ['transport/nats-server-pool.', 'transport/reconnect/nearest.'];
 const long = [
   'actors/report.',
   'actors/watch/transfers.',
@@ -96,6 +98,21 @@ const long = [
   'transport/request-handler.',
 ];
 
+/** `--rest` leaves these out at the small size (size.ts). They repeat at length, or mostly drive other programs. */
+const nightly = [
+  'cli/doctor/speed.',
+  'fuzz/',
+  'inspector/page.',
+  'inspector/served/actors-page.',
+  'inspector/served/clients-page.',
+  'inspector/served/keys-page.',
+  'interop/auth/clients.',
+  'interop/moleculer.',
+  'interop/patroni.',
+  'process/chaos/soak.',
+  'server/own-nats/hosts.',
+];
+
 /** `npm run test:quick` runs these. They start no server. */
 const quick = ['actors/', 'client/', 'common/', 'machines/', 'scenarios/', 'store/', 'tidy.'];
 /** These read declaration files, which the quick build does not write. */
@@ -105,14 +122,14 @@ const needsDeclarations = ['client/locks/disposal.', 'client/arguments/two-copie
 export const suites = ['--all', '--rest', '--quick'];
 
 /** With words, a file must have one of them in its path, and may be any file unless a suite is named. */
-export function isSelected(path, suite, words) {
+export function isSelected(path, suite, words, size) {
   const isIn = (list) => list.some((beginning) => path.startsWith(beginning));
   const hasWords = words.length > 0;
   if (hasWords && !words.some((word) => path.includes(word))) return false;
 
-  const isStandard = isIn(standard) && !isIn(needsAnotherProgram) && !isIn(long);
+  const isStandard = isIn(standard) && !isIn(needsAnotherProgram) && !isIn(opensRoutes) && !isIn(long);
   if (suite === '--all') return true;
-  if (suite === '--rest') return !isStandard;
+  if (suite === '--rest') return !isStandard && !(size === 'small' && isIn(nightly));
   if (suite === '--quick') return isIn(quick) && !isIn(needsDeclarations) && (hasWords || !isIn(long));
   return hasWords || isStandard;
 }

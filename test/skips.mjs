@@ -22,6 +22,8 @@ const listed = [
   ['process/sites/', 'no sites'],
   // Its processes need their CPU time when a packet is due.
   ['process/sites/', 'the machine is overloaded'],
+  // test/size.ts gives this reason only at the small size.
+  ['', 'left to the nightly run'],
   // A download of the sources has no history.
   ['', 'not a clone'],
 ];

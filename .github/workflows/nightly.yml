@@ -18,6 +18,7 @@ jobs:
         include:
           - { part: rest, node: 20 }
           - { part: rest, node: 26 }
+          - { part: oldest, node: 20 }
           - { part: install, node: 20 }
     runs-on: ubuntu-latest
     timeout-minutes: 90

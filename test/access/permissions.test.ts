@@ -11,6 +11,7 @@ import { startTestCluster } from '../process/support/cluster.js';
 import { startNatsServer } from '../process/support/nats-server.js';
 import { assertTurnedAway, assertWelcome, ctl } from './people.js';
 import { withCluster } from '../process/support/with-cluster.js';
+import { bySize } from '../size.js';
 
 const document = readFileSync(new URL('../../../docs/reference/access.md', import.meta.url), 'utf8');
 const [, snippet = ''] = /^```\n(accounts \{[^]*?)^```$/m.exec(document) ?? [];
@@ -194,7 +195,7 @@ const losses: readonly (readonly [string, string, RegExp])[] = [
   ['subscribe: ["_quorate.quorate.>", ', 'subscribe: [', /subscribe to \\"_quorate\.quorate\./],
 ];
 
-for (const [permission, instead, pattern] of losses) {
+for (const [permission, instead, pattern] of bySize(losses.slice(-2), losses)) {
   const lost = permission.replace(/\s+/g, ' ');
   test(`a node without ${lost} says what it may not do, and is back once it may`, async () => {
     const short = config.replace(permission, instead);

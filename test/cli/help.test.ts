@@ -15,7 +15,7 @@ import { buildProgram } from '../../cli/quoratectl/program.js';
 import { type Options, resolveOptions } from '../../server/config/config.js';
 import { nodeSettings, serveOptions } from '../../server/options/node-options.js';
 
-const main = fileURLToPath(new URL('../../cli/main.js', import.meta.url));
+const main = fileURLToPath(new URL('../../../deploy/bin/quorate', import.meta.url));
 const quorate = async (...words: string[]) => (await promisify(execFile)(process.execPath, [main, ...words])).stdout;
 
 function checkLayout(page: string): void {

@@ -13,6 +13,7 @@ import { MvccStore } from '../../store/mvcc.js';
 import { emptyModel, type KvModel, range, step } from '../model/kv-model.js';
 import { ALL, bytesOf, eagerClock, entryOf, plain, rangeRequest, txnRequest } from './kv-steps.js';
 import { makeRandom, randomOperation, randomRange } from './random-operations.js';
+import { bySize } from '../size.js';
 
 const DIRECTORY = 'store/0';
 
@@ -134,12 +135,12 @@ async function run(seed: number, operations: number): Promise<void> {
   await store.close();
 }
 
-for (let seed = 1; seed <= 30; seed++) {
+for (let seed = 1; seed <= bySize(10, 30); seed++) {
   test(`B-01…B-26: the store and the model agree over a run with crashes (seed ${seed})`, () => run(seed, 250));
 }
 
 test('two replicas that batch, crash and compact differently have one state', async () => {
-  for (let seed = 100; seed < 115; seed++) {
+  for (let seed = 100; seed < bySize(105, 115); seed++) {
     const random = makeRandom(seed);
     const log: Entry[] = [];
     let model = emptyModel;

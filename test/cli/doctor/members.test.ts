@@ -13,6 +13,7 @@ import { leaderOf } from '../../process/support/cluster.js';
 import { startLoad } from '../../process/support/load.js';
 import { withCluster } from '../../process/support/with-cluster.js';
 import { doctorOf, kindsOf } from './doctor.js';
+import { bySize } from '../../size.js';
 
 const cluster = await withCluster();
 const client = await cluster.connect({ timeoutMs: 20_000 });
@@ -25,7 +26,7 @@ const examined = (servers = cluster.servers.join(',')) =>
 test('a healthy cluster under load raises no alarm, and the doctor changes nothing', async () => {
   await clears('silent-member');
   const load = startLoad(client, 4);
-  for (let run = 0; run < 20; run++) {
+  for (let run = 0; run < bySize(5, 20); run++) {
     const examination = await examined();
     assert.equal(examination.answers.filter(({ report }) => report !== null).length, 3);
     assert.deepEqual(kindsOf(diagnose(examination)), []);

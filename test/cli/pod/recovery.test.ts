@@ -5,6 +5,7 @@ import { once } from 'node:events';
 import { describe, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { scenarios } from './recovery/scenarios.js';
+import { bySize } from '../../size.js';
 
 /** The pods need port 2380, names in /etc/hosts and the files of a service account. They end with the namespaces. */
 const isolation = ['--user', '--map-root-user', '--net', '--mount', '--pid', '--mount-proc', '--kill-child'];
@@ -14,7 +15,7 @@ const main = fileURLToPath(new URL('recovery/main.js', import.meta.url));
 
 // Each scenario has namespaces of its own, and spends most of its time waiting for elections and polls.
 describe('recovery', { concurrency: 3, skip: !isPossible && 'no network namespaces' }, () => {
-  for (const title of Object.keys(scenarios)) {
+  for (const title of Object.keys(scenarios).slice(0, bySize(3, Infinity))) {
     test(title, async () => {
       // The shell stays as the first process, and collects orphans.
       const command = ['sh', '-c', '"$@"; exit $?', 'sh', process.execPath, main, title];

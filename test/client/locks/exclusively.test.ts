@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { testCluster } from 'quorate/testing';
 import { type Client, type Exclusive, exclusively, LockLostError } from '../../../client/index.js';
 import { follow } from '../client-of.js';
+import { bySize } from '../../size.js';
 
 const aborted = (signal: AbortSignal) => new Promise<void>((end) => signal.addEventListener('abort', () => end()));
 const queued = async (client: Client) => (await client.kv.get('job/', { prefix: true })).kvs;
@@ -96,7 +97,7 @@ test('work that returns at once is repeated each second, until the client closes
   assert.equal((await cluster.until(() => call.error)).message, 'quorate: the client is closed');
 });
 
-for (const seed of [1, 2, 3, 4]) {
+for (const seed of bySize([1], [1, 2, 3, 4])) {
   test(`[safety] never two at once, through partitions and dead leaders: seed ${seed}`, async () => {
     await using cluster = await testCluster({ seed });
     const clients = [await cluster.client(), await cluster.client(), await cluster.client()];

@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { z } from 'zod';
 import { type Client, compare, op, openView, type ViewChange, ViewTooLargeError } from '../../../client/index.js';
 import { testCluster } from '../../../test-kit/testing/index.js';
+import { bySize } from '../../size.js';
 
 const putAll = (client: Client, keys: readonly string[], value: string) =>
   client.kv
@@ -146,7 +147,7 @@ test('it is stale without a connection or a leader, and reports a compaction as 
   await cluster.until(() => !view.stale);
 });
 
-for (const seed of [1, 2, 3, 4]) {
+for (const seed of bySize([1], [1, 2, 3, 4])) {
   test(`under faults it always holds the state of its revision, seed ${seed}`, async () => {
     await using cluster = await testCluster({ seed });
     const [reader, writer] = [await cluster.client({ watchBufferBytes: 600 }), await cluster.client()];

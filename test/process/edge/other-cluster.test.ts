@@ -8,6 +8,7 @@ import { test, type TestContext } from 'node:test';
 import { program } from '../../../cli/up/node-process.js';
 import { openView } from '../../../client/index.js';
 import { startSites } from './sites.js';
+import { leftToNightly } from '../../size.js';
 
 const copy = (from: string, to: string): void =>
   cpSync(from, to, { recursive: true, filter: (path) => !basename(path).startsWith('lock.') });
@@ -51,12 +52,12 @@ async function startWithBackups(t: TestContext) {
 const olderDisk = (directory: string): void => copy(`${directory}.old`, directory);
 
 /** After 20 puts, the cluster's revision is above the replica's. */
-for (const [name, make, puts] of [
-  ['a new empty cluster', () => undefined, 20],
-  ['its own cluster on an older disk', olderDisk, 1],
-  ['its own cluster on an older disk, which has passed its revision', olderDisk, 20],
+for (const [name, make, puts, skip] of [
+  ['a new empty cluster', () => undefined, 20, leftToNightly],
+  ['its own cluster on an older disk', olderDisk, 1, leftToNightly],
+  ['its own cluster on an older disk, which has passed its revision', olderDisk, 20, false],
 ] as const) {
-  test(`it does not follow ${name}, until that is restored`, async (t) => {
+  test(`it does not follow ${name}, until that is restored`, { skip }, async (t) => {
     const { replica, write, replace } = await startWithBackups(t);
     await replace(make, puts);
     const assertHalted = async (): Promise<void> => {

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { lstatSync, readFileSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
-import { plainEnvironment as env, quietly, run, withoutRegistry } from '../support/installing.js';
+import { plainEnvironment as env, quietly, run } from '../support/installing.js';
 import { makeRealDirectory } from '../support/real-directory.js';
 import { withCluster } from '../support/with-cluster.js';
 
@@ -11,7 +11,7 @@ const root = process.cwd();
 const packages_max = 6;
 const installed_bytes_max = 8 * 1024 * 1024;
 
-const skip = process.env.TEST_INSTALL === undefined ? 'run by npm run test:install' : withoutRegistry();
+const skip = process.env.TEST_INSTALL === undefined && 'run by npm run test:install';
 
 describe('quorate-client', { skip }, () => {
   const cwd = makeRealDirectory('quorate-client-test-');

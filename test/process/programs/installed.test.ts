@@ -13,10 +13,15 @@ import { freePorts } from '../support/ports.js';
 import { endChild } from '../../../server/process/process-control.js';
 import { plainEnvironment, quietly, run } from '../support/installing.js';
 import { makeRealDirectory } from '../support/real-directory.js';
+import { bySize, leftToNightly } from '../../size.js';
 
 const root = process.cwd();
 const directory = makeRealDirectory('quorate-installed-');
 after(() => rmSync(directory, { recursive: true, force: true }));
+
+/** A new release of these must not fail an unrelated change, so only the nightly run takes the latest. */
+const newestNode = bySize('26.15.1', 'latest');
+const secondRocksDb = `@harperfast/rocksdb-js@${bySize('2.15.0', '2')}`;
 
 const compliance = ['store/engine/rocks-engine.test.js', 'store/mvcc.test.js'];
 
@@ -163,7 +168,7 @@ async function runCompliance({ folder, env }: Installation): Promise<void> {
 }
 
 describe('installed outside the clone', { skip: reasonToSkip(), concurrency: 2 }, () => {
-  const fromGit = { skip: existsSync(join(root, '.git')) ? false : 'not a clone' };
+  const fromGit = { skip: existsSync(join(root, '.git')) ? leftToNightly : 'not a clone' };
   const gitUrl = `git+file://${root}`;
   let tarball: string;
   let natsTarball: Promise<string>;
@@ -176,7 +181,7 @@ describe('installed outside the clone', { skip: reasonToSkip(), concurrency: 2 }
     [tarball, oldest, newest] = await Promise.all([
       pack('npm', 'pack', '--silent'),
       withNode('20.19.0'),
-      withNode('latest'),
+      withNode(newestNode),
     ]);
   });
 
@@ -199,7 +204,7 @@ describe('installed outside the clone', { skip: reasonToSkip(), concurrency: 2 }
 
   test('from a tarball, globally, on the newest Node, with the second package of RocksDB', async () => {
     const env = { ...newest, QUORATE_ROCKSDB_PACKAGE: 'rocksdb-js' };
-    const installation = await install('global', [tarball, await natsTarball, '@harperfast/rocksdb-js@2'], env);
+    const installation = await install('global', [tarball, await natsTarball, secondRocksDb], env);
     await tryOut(installation);
     await tryOwnServer(installation);
     await runCompliance(installation);

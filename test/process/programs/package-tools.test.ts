@@ -3,11 +3,12 @@ import assert from 'node:assert/strict';
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
-import { plainEnvironment, quietly, run, withoutRegistry } from '../support/installing.js';
+import { plainEnvironment, quietly, run } from '../support/installing.js';
 import { makeRealDirectory } from '../support/real-directory.js';
 import { withCluster } from '../support/with-cluster.js';
+import { leftToNightly } from '../../size.js';
 
-const skip = process.env.TEST_INSTALL === undefined ? 'run by npm run test:install' : withoutRegistry();
+const skip = process.env.TEST_INSTALL === undefined ? 'run by npm run test:install' : leftToNightly;
 
 const tools = [
   '@arethetypeswrong/cli@0.18.5',

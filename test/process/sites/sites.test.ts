@@ -4,6 +4,7 @@ import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { test, type TestContext } from 'node:test';
 import { whyNoSites } from './network.js';
 import { runRow, type Setting, type SiteRow } from './rows.js';
+import { bySize } from '../../size.js';
 
 const skip = whyNoSites();
 
@@ -21,8 +22,8 @@ const IDLE_BYTES_PER_MS = 30;
 const CONNECTION_BYTES = 100_000;
 
 const cases = [
-  ['full', 'external', 3],
   ['full', 'own', 3],
+  ['full', 'external', 3],
   ['lossy', 'external', 3],
   ['far', 'external', 5],
   ['bootstrap', 'external', 3],
@@ -57,7 +58,7 @@ async function checkInAttempts(t: TestContext, row: SiteRow, setting: Setting): 
   }
 }
 
-for (const [row, layout, members] of cases) {
+for (const [row, layout, members] of bySize(cases.slice(0, 1), [...cases])) {
   test(`${row}, ${members} members on ${layout} NATS servers: no election, failed call or waste`, { skip }, (t) =>
     checkInAttempts(t, row, { layout, members, isShort: true }),
   );

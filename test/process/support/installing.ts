@@ -1,4 +1,4 @@
-/** What tests need to install packages as users do: npm as they have it, and whether its registry can be reached. */
+/** What tests need to install packages as users do: npm as they have it. */
 import { execFile, spawnSync } from 'node:child_process';
 import { promisify } from 'node:util';
 
@@ -19,10 +19,3 @@ export const plainEnvironment: NodeJS.ProcessEnv = {
 };
 
 export const quietly = ['--no-audit', '--no-fund', '--prefer-offline'];
-
-/** Why nothing can be installed here, or false. */
-export function withoutRegistry(): string | false {
-  const words = ['view', 'nats', 'version', '--fetch-retries=0', '--fetch-timeout=10000'];
-  const { status } = spawnSync('npm', words, { env: plainEnvironment, stdio: 'ignore' });
-  return status === 0 ? false : 'the registry of npm cannot be reached';
-}

@@ -6,6 +6,7 @@ import { createWorld } from '../../../test-kit/testing/simulated/world.js';
 import { runCluster } from '../engine/cluster-run.js';
 import { inWords, loadOf, runLoad } from './load-run.js';
 import { SiteLinks } from './site-links.js';
+import { bySize } from '../../size.js';
 
 test('messages from one site to another share a queue, and arrive in order', () => {
   const links = new SiteLinks(createWorld(1), { mbit: 8, round_trip_ms: 40 }, ['a', 'b', 'c']);
@@ -19,7 +20,8 @@ test('messages from one site to another share a queue, and arrive in order', () 
   assert.equal(links.bytes('a', 'b'), 101_000);
 });
 
-for (let seed = 1; seed <= 20; seed++) {
+// Five seeds in a row have each work and each bandwidth.
+for (let seed = 1; seed <= bySize(5, 20); seed++) {
   test(`load causes no election, and uses the link without waste: ${inWords(loadOf(seed))}`, async () => {
     const { failure } = await runLoad(seed);
     assert.equal(failure, null, `seed ${seed}: ${failure?.message}`);
@@ -27,7 +29,7 @@ for (let seed = 1; seed <= 20; seed++) {
 }
 
 test('clusters with large values on narrow links are linearizable under faults, and recover', async () => {
-  for (const seed of [1, 2, 3, 4, 5]) {
+  for (const seed of bySize([1], [1, 2, 3, 4, 5])) {
     const { failure } = await runCluster(seed, { narrow: true, pace: 'moderate' });
     assert.equal(failure, null, `seed ${seed}: ${failure?.message}`);
   }
