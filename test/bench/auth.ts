@@ -13,7 +13,7 @@ import { findEtcdApi } from './etcd-api.js';
 import { median, withRange } from './measure.js';
 import type { BenchOptions } from './options.js';
 import { findQuorate, startQuorate } from './quorate.js';
-import { inShort } from './report.js';
+import { inShort } from './markdown.js';
 import { perform, type System } from './system.js';
 import { keyAt, type Target } from './tasks.js';
 

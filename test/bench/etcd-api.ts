@@ -6,8 +6,8 @@ import { buildGoLoad } from './etcd.js';
 import { startQuorate } from './quorate.js';
 import type { System } from './system.js';
 
-/** Undefined where etcd's Go client cannot be built. */
-export async function findEtcdApi(nodeProgram = process.execPath): Promise<System | undefined> {
+/** Undefined where etcd's Go client cannot be built. `program` is another build's `quorate`. */
+export async function findEtcdApi(program?: string): Promise<System | undefined> {
   const goLoad = await buildGoLoad();
   if (goLoad === undefined) return undefined;
   return {
@@ -23,10 +23,9 @@ export async function findEtcdApi(nodeProgram = process.execPath): Promise<Syste
       const ports = await freePorts(nodes);
       const clientUrls = ports.map((port) => `http://127.0.0.1:${port}`);
       const flags = (name: string) => ({ 'listen-client-urls': clientUrls[Number(name.slice(1)) - 1] ?? '' });
-      return {
-        ...(await startQuorate({ nodes, clusterName: 'bench-etcd-api', flags, nodeProgram }, natsServers)),
-        target: { servers: clientUrls, cluster_name: '' },
-      };
+      const options = { nodes, clusterName: 'bench-etcd-api', flags, ...(program !== undefined && { program }) };
+      const cluster = await startQuorate(options, natsServers);
+      return { ...cluster, natsTarget: cluster.target, target: { servers: clientUrls, cluster_name: '' } };
     },
   };
 }

@@ -3,6 +3,7 @@ import { closeSync, fdatasyncSync, openSync, rmSync, writeSync } from 'node:fs';
 import { availableParallelism, cpus, release, totalmem, type } from 'node:os';
 import { join } from 'node:path';
 import { makeRealDirectory } from '../process/support/real-directory.js';
+import { median } from './measure.js';
 
 export interface Machine {
   readonly cores: number;
@@ -14,7 +15,7 @@ export interface Machine {
   readonly sync_ms: number;
 }
 
-export const describeMachine = (sync_ms = measureSync()): Machine => ({
+export const describeMachine = (sync_ms = measureSync(SYNCS)): Machine => ({
   cores: availableParallelism(),
   processor: cpus()[0]?.model ?? 'unknown',
   memory_GiB: Math.round(totalmem() / 2 ** 30),
@@ -29,17 +30,18 @@ export const machineInWords = ({ cores, processor, memory_GiB, kernel, sync_ms }
 const SYNCS = 300;
 const BLOCK = Buffer.alloc(4096, 'x');
 
-function measureSync(): number {
+/** The median, in milliseconds. */
+export function measureSync(syncs: number): number {
   const directory = makeRealDirectory('quorate-bench-sync-');
   const file = openSync(join(directory, 'file'), 'w');
   try {
-    const taken_ms = Array.from({ length: SYNCS }, () => {
+    const taken_ms = Array.from({ length: syncs }, () => {
       const began_ms = performance.now();
       writeSync(file, BLOCK, 0, BLOCK.length, 0);
       fdatasyncSync(file);
       return performance.now() - began_ms;
     });
-    return taken_ms.sort((a, b) => a - b)[SYNCS / 2] ?? 0;
+    return median(taken_ms);
   } finally {
     closeSync(file);
     rmSync(directory, { recursive: true });

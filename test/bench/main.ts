@@ -1,8 +1,8 @@
 /**
  * `npm run bench`: Quorate beside etcd and JetStream's key-value store, where they are installed, in one run. Flags:
  *
- *   --only put,get,… --skip big    parts: put, get, get-serializable, mixed, txn, range, delay, idle, watch, stalled,
- *                                  leases, election, bulk, big, real; only if --only names them: kubernetes, crash,
+ *   --only put,get,… --skip big    parts: put, get, get-serializable, mixed, txn, range, delay, watch, stalled, leases,
+ *                                  election, bulk, big, calls; only if --only names them: headline, kubernetes, crash,
  *                                  start, join, backup, rewind, memory, auth, hop, limits, archive, replica,
  *                                  followers, overload, http2, sites, three-sites, soak; none measures nothing
  *   --systems quorate,etcd-api,etcd,jetstream   --callers 1,10,100,1000   --rounds 1   --connections N
@@ -12,8 +12,8 @@
  *     and `crash` a tenth)
  *   --elections 20 (kills in each row of `election`)   --rows one,fifty,etcd-client,idle,three-nats,five,frozen
  *   --rows full,lossy,far,bootstrap,join   --layouts etcd,external,own   --members 3 (or 5; all three of `sites`)
- *   --node-programs a,b (`real` and `kubernetes` run Quorate on each of these Node.js; default: the running one)
- *   --age 600 (seconds of steady load on each cluster of `real`, before its cases)   --pods 1000 (of `kubernetes`)
+ *   --rows put-50,put-200,get,renewal,idle,lock,rivals,put-500,put-10kb,puts,own-puts,own-gets,new-cluster
+ *     --rounds 10   --beside floor,DIRECTORY (further systems; all three of `headline`)   --pods 1000 (of `kubernetes`)
  *   --minutes 60 (of `soak`)   --restarts 3 (of `big`, `start` and `crash`)   --sync-ms 0.1 (known; else timed)
  *   --quick (every goal in less time: --seconds 2 --elections 5 --connections 1; 100 callers except for put and get)
  *   --write (records the parts that ran, and writes the docs' and the README's figures; other parts keep theirs)
@@ -21,6 +21,7 @@
  *
  * Results are saved after each part. A measurement that fails is named in them, and makes the exit code 1.
  */
+import { execFileSync } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -31,6 +32,7 @@ import { benchBackup } from './backup/backup.js';
 import { backupAsMarkdown } from './backup/report.js';
 import { benchRewind } from './backup/rewind.js';
 import { benchBig } from './big.js';
+import { benchCalls, callsMethod } from './calls/members.js';
 import { benchElection, electionMethod } from './election/election.js';
 import { benchCrash } from './election/crash.js';
 import { soak } from './election/soak.js';
@@ -42,7 +44,8 @@ import { refusalOfNats } from './figures/shipped-nats.js';
 import { benchFollowers } from './real-work/followers.js';
 import { benchHttp2 } from './real-work/http2.js';
 import { benchOverload } from './real-work/overload.js';
-import { measureIdle } from './idle.js';
+import { benchHeadline, headlineAsMarkdown, headlineMethod } from './headline/headline.js';
+import { ETCD, refusalsOf } from './headline/ratios.js';
 import { findJetStream } from './jetstream.js';
 import { benchJoin, joinAsMarkdown } from './join.js';
 import { benchArchive } from './backup/archive-cost.js';
@@ -54,16 +57,13 @@ import { readOptions } from './options.js';
 import type { BenchOptions } from './options.js';
 import { findQuorate } from './quorate.js';
 import { findNatsServer } from '../../server/nats-server/program.js';
-import { benchCalls, callsMethod } from './real-work/calls.js';
 import { benchControlPlane, controlPlaneMethod } from './real-work/control-plane.js';
-import { versionOf } from './real-work/rounds.js';
-import { roundsAsMarkdown } from './real-work/table.js';
 import { benchReplica } from './replica/replica.js';
 import { asMarkdown } from './report.js';
 import { benchSecondHop } from './second-hop.js';
 import { benchSites } from './sites/sites.js';
 import { benchThreeSites } from './sites/three-sites.js';
-import { measureAll } from './sitting.js';
+import { measureAll } from './figures/sitting.js';
 import type { Cluster, System } from './system.js';
 import { benchWatching, measureDelay, watchingMeanings } from './watching.js';
 import { benchThroughput, warmUp } from './throughput.js';
@@ -100,15 +100,12 @@ let results: Results = {
   keys: options.big_keys || options.start_keys,
   rows: [],
   delay: [],
-  idle: [],
   watching: [],
   elections: [],
   bulk: [],
   big: [],
   start: [],
   backup: [],
-  real: [],
-  kubernetes: [],
 };
 const systems = await findSystems(options.systems);
 const file = join(directory, results.taken.replaceAll(':', '-').slice(0, 19));
@@ -131,16 +128,17 @@ function save(...remarks: readonly string[]): string {
   const notes = [
     ...remarks,
     ...(failures.size > 0 ? [`failed, and left out: ${[...failures].join('; ')}`] : []),
-    ...(results.real.length > 0 ? [callsMethod(options)] : []),
-    ...(results.kubernetes.length > 0 ? [controlPlaneMethod] : []),
+    ...(results.calls ? [callsMethod] : []),
+    ...(results.kubernetes ? [controlPlaneMethod] : []),
     ...(results.rows.length > 0 ? [method(options)] : []),
     ...(results.elections.length > 0 ? [electionMethod] : []),
     ...systems.flatMap((system) => system.notes),
   ];
   const report = { ...results, notes, took_minutes: (performance.now() - began_ms) / 60_000 };
   const markdown =
-    roundsAsMarkdown(report.real) +
-    roundsAsMarkdown(report.kubernetes) +
+    (report.headline ? headlineAsMarkdown(report.headline) : '') +
+    (report.calls ?? '') +
+    (report.kubernetes ?? '') +
     backupAsMarkdown(report.backup) +
     asMarkdown(report) +
     (report.join ? `\n${joinAsMarkdown(report.join)}` : '') +
@@ -164,27 +162,32 @@ function save(...remarks: readonly string[]): string {
   return markdown;
 }
 
+const etcdVersion = (): string =>
+  /\d+\.\d+\.\d+/.exec(execFileSync('etcd', ['--version'], { encoding: 'utf8' }))?.[0] ?? 'of unknown version';
+
 /** `--write`. A run with a failure has gaps, so the recorded figures stay. */
 function record(): void {
   if (failures.size > 0) throw new Error(`these measurements failed: ${[...failures].join('; ')}`);
   const methods: Readonly<Record<string, string>> = {
     ...Object.fromEntries(options.cases.map(({ operation }) => [operation, method(options)])),
     ...watchingMeanings,
-    real: callsMethod(options),
+    ...(results.headline && { headline: headlineMethod(results.headline) }),
+    calls: callsMethod,
     kubernetes: controlPlaneMethod,
   };
-  const etcd = systems.some(({ name }) => name === 'etcd') ? `, etcd ${versionOf('etcd')}` : '';
+  const etcd = systems.some(({ name }) => name === 'etcd') ? `, etcd ${etcdVersion()}` : '';
   const flags = process.argv.slice(2).filter((word) => !/^--(write$|sync-ms=)/.test(word));
   const command = `\`npm run bench -- ${flags.join(' ')}\``;
-  const nodeOf = (name: string): string =>
-    versionOf((['real', 'kubernetes'].includes(name) && options.nodePrograms[0]) || process.execPath);
   const { records, incomplete } = recordsOf({ ...results, notes: [], took_minutes: 0 }, (name) => ({
-    versions: `Quorate ${version}, Node.js ${nodeOf(name)}, NATS ${findNatsServer().version}${etcd}`,
+    versions: `Quorate ${version}, Node.js ${process.versions.node}, NATS ${findNatsServer().version}${etcd}`,
     method: name in methods ? `${command}: ${methods[name]}` : command,
   }));
   writeFigures({ ...readRecorded(), ...records });
   log(`recorded: ${Object.keys(records).join(', ') || 'nothing'}`);
-  if (incomplete.length > 0) throw new Error(incomplete.join('\n'));
+  const refused = refusalsOf(results.headline?.rows[ETCD] ?? []).map((refusal) => `not written: ${refusal}`);
+  if (refused.length > 0) refused.push('Stop other work on this machine, and run the part headline again.');
+  const gaps = [...incomplete, ...refused];
+  if (gaps.length > 0) throw new Error(gaps.join('\n'));
 }
 
 async function part(name: string, work: () => Promise<Partial<Results>>): Promise<void> {
@@ -196,23 +199,19 @@ async function part(name: string, work: () => Promise<Partial<Results>>): Promis
 
 /** The parts for which all systems run side by side. */
 async function benchSideBySide(): Promise<void> {
-  const { cases, delay, idle, watching, plan } = options;
-  if (cases.length + watching.length === 0 && !delay && !idle) return;
+  const { cases, delay, watching } = options;
+  if (cases.length + watching.length === 0 && !delay) return;
   const running = new Map<System, Cluster>();
-  const figures = (name: 'delay' | 'idle', isChosen: typeof hasMembers, measure: typeof measureDelay) =>
-    part(name, async () => ({
-      [name]: await inTurns(name, running, isChosen, async (system, cluster) => ({
-        system: system.name,
-        value: await measure(system, cluster),
-      })),
-    }));
+  const delayOf = async (system: System, cluster: Cluster) => ({
+    system: system.name,
+    value: await measureDelay(system, cluster),
+  });
   for (const system of systems) {
     await attempt(`${system.name}: starting`, async () => running.set(system, await system.start()));
   }
   try {
     if (cases.length > 0) await part('operations', async () => ({ rows: await benchThroughput(running, options) }));
-    if (delay) await figures('delay', hasEtcdSemantics, measureDelay);
-    if (idle) await figures('idle', hasMembers, (_, { pids }) => measureIdle(pids, 3 * plan.seconds));
+    if (delay) await part('delay', async () => ({ delay: await inTurns('delay', running, hasEtcdSemantics, delayOf) }));
     if (watching.length > 0)
       await part('watches and leases', async () => ({ watching: await benchWatching(running, options) }));
   } finally {
@@ -221,7 +220,9 @@ async function benchSideBySide(): Promise<void> {
   }
 }
 
-if (options.real) await part('real', async () => ({ real: await benchCalls(systems, options) }));
+if (options.headline.cases.length > 0)
+  await part('headline', async () => ({ headline: await benchHeadline(systems, options.headline) }));
+if (options.calls) await part('calls', async () => ({ calls: await benchCalls() }));
 if (options.pods > 0) await part('kubernetes', async () => ({ kubernetes: await benchControlPlane(systems, options) }));
 await benchSideBySide();
 for (const row of options.electionRows) {
@@ -257,5 +258,6 @@ if (options.sites.rows.length > 0)
   await part('sites', async () => ({ sites: await benchSites(systems, options.sites) }));
 if (options.threeSites) await part('three-sites', async () => ({ threeSites: await benchThreeSites(systems) }));
 if (options.soak_minutes > 0) await part('soak', async () => ({ soak: await soak(options.soak_minutes) }));
+if (Object.values(results.headline?.cases ?? {}).some(({ failure }) => failure !== undefined)) process.exitCode = 1;
 process.stdout.write(`${save()}\n${file}.json\n`);
 if (options.write) await attempt('--write', record);

@@ -1,16 +1,21 @@
 /** The flags of `npm run bench`. */
-import { spawnSync } from 'node:child_process';
+import { existsSync } from 'node:fs';
+import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { operations, watchingParts } from './cases.js';
 import type { Case, Operation, Plan, WatchingPart } from './cases.js';
 import { type ElectionRow, electionRows } from './election/rows.js';
+import { headlineCases } from './headline/cases.js';
+import { FLOOR, type HeadlineOptions } from './headline/headline.js';
+import { ROUNDS_MIN } from './headline/ratios.js';
 import { type Layout, layouts } from '../process/sites/cluster.js';
 import { type SiteRow, siteRows } from '../process/sites/rows.js';
 
 /** Beside the operations: the parts of a run that have their own kind of result. */
-const parts = [...watchingParts, 'delay', 'idle', 'election', 'bulk', 'big', 'real'] as const;
+const parts = [...watchingParts, 'delay', 'election', 'bulk', 'big', 'calls'] as const;
 /** These run only if `--only` names them. */
 const namedParts = [
+  'headline',
   'kubernetes',
   'crash',
   'start',
@@ -31,8 +36,9 @@ const namedParts = [
   'soak',
 ];
 /** These flags leave out or change cases that the docs show. */
-const notWithWrite = ['rows', 'layouts', 'members', 'leases', 'age', 'quick'] as const;
+const notWithWrite = ['rows', 'layouts', 'members', 'leases', 'beside', 'quick'] as const;
 
+const HEADLINE_ROUNDS = '10';
 const wholeRun = { seconds: '5', elections: '20', connections: undefined };
 const quickRun = { seconds: '2', elections: '5', connections: '1' };
 
@@ -52,7 +58,6 @@ export interface BenchOptions {
   /** In place of as many as the table has; 0: not given. */
   readonly manyLeases: number;
   readonly delay: boolean;
-  readonly idle: boolean;
   /** Kills in each of `electionRows`. */
   readonly elections: number;
   readonly electionRows: readonly ElectionRow[];
@@ -84,13 +89,11 @@ export interface BenchOptions {
   readonly followers: boolean;
   readonly overload: boolean;
   readonly http2: boolean;
-  readonly real: boolean;
-  /** Of steady load on each cluster of `real` before its cases; 0: none. */
-  readonly age_seconds: number;
+  readonly calls: boolean;
+  /** Without cases unless `--only` names `headline`. */
+  readonly headline: HeadlineOptions;
   /** 0 unless `--only` names `kubernetes`. */
   readonly pods: number;
-  /** The versions of Node.js that `real` and `kubernetes` run Quorate on. */
-  readonly nodePrograms: readonly string[];
   readonly restarts: number;
   /** In place of what each system takes by itself. */
   readonly connections: number | undefined;
@@ -104,7 +107,7 @@ export interface BenchOptions {
 
 const flags = {
   seconds: { type: 'string' },
-  rounds: { type: 'string', default: '1' },
+  rounds: { type: 'string' },
   callers: { type: 'string' },
   elections: { type: 'string' },
   rows: { type: 'string' },
@@ -115,9 +118,8 @@ const flags = {
   restarts: { type: 'string', default: '3' },
   connections: { type: 'string' },
   leases: { type: 'string' },
-  age: { type: 'string' },
   pods: { type: 'string', default: '1000' },
-  'node-programs': { type: 'string' },
+  beside: { type: 'string' },
   only: { type: 'string' },
   skip: { type: 'string' },
   systems: { type: 'string' },
@@ -129,11 +131,11 @@ const flags = {
 
 export function readOptions(args: readonly string[] = process.argv.slice(2)): BenchOptions {
   const { values: given } = parseArgs({ options: flags, args: [...args] });
-  const values = { ...(given.quick ? quickRun : wholeRun), ...given };
+  const values = { ...(given.quick ? quickRun : wholeRun), rounds: '1', ...given };
   const seconds = whole('seconds', values.seconds);
   const names = [...operations, ...parts];
   const only = values.only === 'none' ? [] : listed('only', values.only, [...names, ...namedParts]);
-  const rowNames = [...electionRows.map(({ name }) => name), ...Object.keys(siteRows)];
+  const rowNames = [...[...headlineCases, ...electionRows].map(({ name }) => name), ...Object.keys(siteRows)];
   const rows = listed('rows', values.rows, rowNames) ?? rowNames;
   const skip = listed('skip', values.skip, names);
   const chosen = names.filter((name) => (only === undefined || only.includes(name)) && !skip?.includes(name));
@@ -151,7 +153,6 @@ export function readOptions(args: readonly string[] = process.argv.slice(2)): Be
     watching: watchingParts.filter((part) => chosen.includes(part)),
     manyLeases: values.leases === undefined ? 0 : whole('leases', values.leases),
     delay: chosen.includes('delay'),
-    idle: chosen.includes('idle'),
     elections: whole('elections', values.elections),
     electionRows: chosen.includes('election') ? electionRows.filter(({ name }) => rows.includes(name)) : [],
     soak_minutes: only?.includes('soak') ? whole('minutes', values.minutes) : 0,
@@ -179,10 +180,9 @@ export function readOptions(args: readonly string[] = process.argv.slice(2)): Be
     overload: only?.includes('overload') === true,
     http2: only?.includes('http2') === true,
     threeSites: only?.includes('three-sites') === true,
-    real: chosen.includes('real'),
-    age_seconds: values.age === undefined ? 0 : whole('age', values.age),
+    calls: chosen.includes('calls'),
+    headline: headlineOptions(only?.includes('headline') ? rows : undefined, given),
     pods: only?.includes('kubernetes') ? whole('pods', values.pods) : 0,
-    nodePrograms: values['node-programs']?.split(',').map(nodeProgram) ?? [process.execPath],
     restarts: whole('restarts', values.restarts),
     connections: values.connections === undefined ? undefined : whole('connections', values.connections),
     // `door` is another name for `etcd-api`.
@@ -194,6 +194,22 @@ export function readOptions(args: readonly string[] = process.argv.slice(2)): Be
     sitting: sittingOf(args),
     sync_ms: values['sync-ms'] === undefined ? undefined : milliseconds('sync-ms', values['sync-ms']),
   };
+}
+
+function headlineOptions(
+  rows: readonly string[] | undefined,
+  given: { readonly rounds?: string; readonly beside?: string; readonly write: boolean },
+): HeadlineOptions {
+  const cases = headlineCases.filter(({ name }) => rows?.includes(name));
+  if (rows !== undefined && cases.length === 0) {
+    refuse(`--rows names no row of headline, which has ${headlineCases.map(({ name }) => name).join(', ')}`);
+  }
+  const rounds = whole('rounds', given.rounds ?? HEADLINE_ROUNDS);
+  if (cases.length > 0 && given.write && rounds < ROUNDS_MIN) {
+    refuse(`--write needs at least ${ROUNDS_MIN} rounds of headline, but --rounds is ${rounds}`);
+  }
+  if (cases.length === 0 && given.beside !== undefined) refuse('--beside needs --only headline');
+  return { cases, rounds, beside: given.beside?.split(',').map(otherSystem) ?? [] };
 }
 
 function sittingOf(args: readonly string[]): BenchOptions['sitting'] {
@@ -217,11 +233,12 @@ function listed(flag: string, text: string | undefined, known: readonly string[]
   return names;
 }
 
-function nodeProgram(path: string): string {
-  const { status, stdout } = spawnSync(path || '.', ['--version'], { encoding: 'utf8' });
-  if (status !== 0 || !/^v\d/.test(stdout))
-    refuse(`--node-programs: ${JSON.stringify(path)} is no Node.js that runs here; give the path of a node program`);
-  return path;
+function otherSystem(text: string): string {
+  if (text === FLOOR) return text;
+  if (!existsSync(join(text, 'dist/bundle/quorate.js'))) {
+    refuse(`--beside: ${JSON.stringify(text)} is neither ${FLOOR} nor the directory of a built clone of Quorate`);
+  }
+  return resolve(text);
 }
 
 function whole(flag: string, text: string): number {

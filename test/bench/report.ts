@@ -5,7 +5,7 @@ import { electionCells, electionHead, type Elections } from './election/rows.js'
 import { goals } from './goals.js';
 import type { Goal } from './goals.js';
 import { type Machine, machineInWords } from './machine.js';
-import type { Column, Sample } from './real-work/rounds.js';
+import { inShort, table } from './markdown.js';
 import type { Figure, SystemName } from './system.js';
 import { watchingMeanings, type Watching } from './watching.js';
 import { median } from './measure.js';
@@ -16,8 +16,6 @@ export interface Report {
   readonly took_minutes: number;
   readonly machine: Machine;
   readonly notes: readonly string[];
-  readonly real: readonly Column[];
-  readonly kubernetes: readonly Column[];
   readonly rows: readonly Row[];
   readonly watching: readonly Watching[];
   readonly elections: readonly Elections[];
@@ -25,7 +23,6 @@ export interface Report {
   /** Of `big` and `start`. */
   readonly keys: number;
   readonly delay: readonly Figure[];
-  readonly idle: readonly Figure[];
   readonly bulk: readonly Figure[];
   readonly start: readonly Figure[];
 }
@@ -36,7 +33,7 @@ export interface Comparison {
   readonly etcd?: number | undefined;
   readonly ratio?: number | undefined;
   /** Why the figure cannot meet its goal. */
-  readonly flaw?: 'too few keys' | 'failed requests' | undefined;
+  readonly flaw?: 'too few keys' | undefined;
 }
 
 export function asMarkdown(report: Report): string {
@@ -82,26 +79,7 @@ export function compare(goal: Goal, report: Report): Comparison | undefined {
   if (quorate === undefined) return undefined;
   // A ratio to a figure that is shown as 0.00 says nothing.
   const found = { quorate, etcd, ratio: etcd === undefined || etcd < 0.005 ? undefined : quorate / etcd };
-  if (hasFailures(goal, report)) return { ...found, flaw: 'failed requests' };
   return report.keys < (goal.keys ?? 0) ? { ...found, flaw: 'too few keys' } : found;
-}
-
-/** Of either system. */
-const hasFailures = (goal: Goal, report: Report): boolean =>
-  ([goal.system ?? 'Quorate', 'etcd'] as const).some(
-    (system) => rowOf(goal, report, system)?.errors || samplesOf(goal, report, system).some((each) => each.hasFailures),
-  );
-
-function rowOf(goal: Goal, { rows }: Report, system: SystemName): Row | undefined {
-  if (!('operation' in goal)) return undefined;
-  return rows.find((row) => row.system === system && row.operation === goal.operation && row.callers === goal.callers);
-}
-
-/** One from each round. Quorate's are those on the first of `--node-programs`. */
-function samplesOf(goal: Goal, report: Report, system: SystemName): readonly Sample[] {
-  if (goal.of !== 'real' && goal.of !== 'kubernetes') return [];
-  const rounds = report[goal.of].find(({ isEtcd }) => isEtcd === (system === 'etcd'))?.rounds ?? [];
-  return rounds.flatMap(({ samples }) => samples).filter(({ work, figure }) => `${work}: ${figure}` === goal.work);
 }
 
 /** The cells "goal" and "met". */
@@ -119,20 +97,10 @@ function besideOf(goal: Goal, report: Report): number | undefined {
 }
 
 function figureOf(goal: Goal, report: Report, system: SystemName): number | undefined {
-  const { watching, elections, big } = report;
+  const { watching, big } = report;
   const own = <T extends { readonly system: SystemName }>(all: readonly T[]) =>
     all.filter((each) => each.system === system);
   switch (goal.of) {
-    case 'real':
-    case 'kubernetes': {
-      const values = samplesOf(goal, report, system).map(({ value }) => value);
-      return values.length > 0 ? median(values) : undefined;
-    }
-    case 'rate':
-    case 'p50': {
-      const row = rowOf(goal, report, system);
-      return row && (goal.of === 'rate' ? row.count / row.seconds : row.p50_us / 1_000);
-    }
     case 'events': {
       const found = own(watching)[0]?.watch;
       return found && found.events / found.seconds;
@@ -149,12 +117,7 @@ function figureOf(goal: Goal, report: Report, system: SystemName): number | unde
     }
     case 'leasesInAll':
       return own(watching)[0]?.leases?.cores.reduce((sum, each) => sum + each, 0);
-    case 'election': {
-      const took_ms = elections.find(({ row }) => row.name === 'one')?.[system === 'etcd' ? 'etcd_ms' : 'quorate_ms'];
-      return took_ms?.length ? median(took_ms) : undefined;
-    }
     case 'delay':
-    case 'idle':
     case 'bulk':
     case 'start':
       return own(report[goal.of])[0]?.value;
@@ -255,15 +218,4 @@ export function bigTable(big: readonly Big[]): string {
   ]);
   const head = ['', 'time to fill, s', 'memory of each node, MiB', 'restarts, ms each', 'memory after them, MiB'];
   return table(head, 1, lines);
-}
-
-/** The first `words` columns hold words, the others figures. */
-export function table(head: readonly string[], words: number, rows: readonly (readonly string[])[]): string {
-  const rule = head.map((_, column) => (column < words ? '---' : '---:'));
-  return [head, rule, ...rows].map((cells) => `| ${cells.join(' | ')} |`).join('\n');
-}
-
-/** As many digits as mean something. */
-export function inShort(figure: number): string {
-  return figure < 10 ? figure.toFixed(2) : Math.round(figure).toLocaleString('en');
 }

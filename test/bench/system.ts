@@ -9,6 +9,8 @@ export type SystemName = 'Quorate' | "Quorate by etcd's client" | 'etcd' | 'JetS
 
 export interface Cluster {
   readonly target: Target;
+  /** For Quorate's own client, where `target` is the etcd API. */
+  readonly natsTarget?: Target;
   readonly members: readonly string[];
   /** The member's most recently started process. */
   pid(member: string): number;

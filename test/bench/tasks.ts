@@ -20,15 +20,12 @@ export interface LoadTask extends Case, Plan {
 }
 
 /**
- * `rate` calls a second, whether or not earlier ones were answered. A call's time counts from when it was due. Only
+ * `rate` puts a second, whether or not earlier ones were answered. A put's time counts from when it was due. Only
  * the program with etcd's Go client does this.
  */
 export interface SteadyTask extends Omit<Plan, 'warm_seconds'> {
   readonly mode: 'steady';
-  readonly operation: 'put' | 'mixed';
   readonly rate: number;
-  /** At each member a watcher of all keys, with `prev_kv`. The task fails unless they get every event. */
-  readonly watched: boolean;
 }
 
 /** More callers than can be served, which give up and try again. Only the program with etcd's Go client does this. */
@@ -116,12 +113,14 @@ export interface PageTask {
   readonly rounds: number;
 }
 
-/** One caller with etcd's client lists 20 keys after a put, or locks and unlocks, again and again. */
+/**
+ * With etcd's client, again and again: a linearizable get, a lease renewal, or a lock and its unlock. `rivals` is the
+ * mean time of the last while four sessions compete for the lock.
+ */
 export interface OneCallerTask {
   readonly mode: 'oneCaller';
-  readonly operation: 'list' | 'lock';
+  readonly operation: 'get' | 'renewal' | 'lock' | 'rivals';
   readonly seconds: number;
-  readonly value_bytes: number;
 }
 
 export type Task =

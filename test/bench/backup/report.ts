@@ -1,5 +1,5 @@
 /** The results of the backup benchmark beside its goals: a table for each number of keys. */
-import { inShort, table } from '../report.js';
+import { inShort, table } from '../markdown.js';
 import { type Backup, CALLERS } from './backup.js';
 
 /** The goals hold from this size on. Below it, the start of a process outweighs the work. */

@@ -20,7 +20,9 @@ export async function startCounting(): Promise<() => Promise<Counted[]>> {
   await session.post('Profiler.startPreciseCoverage', { callCount: true, detailed: false });
   return async () => {
     const { result } = await session.post('Profiler.takePreciseCoverage');
-    return result.flatMap(({ url, functions }) =>
+    // Reading the last counts made thousands of calls here.
+    const others = result.filter(({ url }) => url !== import.meta.url);
+    return others.flatMap(({ url, functions }) =>
       functions.map(({ functionName, ranges }) => ({ url, name: functionName, calls: ranges[0]?.count ?? 0 })),
     );
   };

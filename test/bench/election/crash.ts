@@ -4,7 +4,7 @@ import { log } from '../attempts.js';
 import { startWithEtcdApi } from '../etcd-api.js';
 import { median } from '../measure.js';
 import type { BenchOptions } from '../options.js';
-import { inShort, table } from '../report.js';
+import { inShort, table } from '../markdown.js';
 import { type Cluster, perform, type System } from '../system.js';
 
 type Members = Pick<Cluster, 'target' | 'members' | 'kill' | 'start' | 'stop'>;

@@ -35,7 +35,7 @@ export interface Elections {
 }
 
 /** The goal for the median of a cluster under load, over etcd's. */
-export const BUSY_GOAL = 0.1;
+const BUSY_GOAL = 0.1;
 
 const usual: Setting = { voters: 3, callers: 1, idle: false, signal: 'SIGKILL' };
 const busy = { setting: usual, system: 'Quorate', natsServers: 1, most: BUSY_GOAL, worst: "etcd's median" } as const;

@@ -3,58 +3,73 @@ package main
 import (
 	"context"
 	"fmt"
-	"strings"
+	"sync"
 	"time"
 
-	"go.etcd.io/etcd/clientv3"
 	"go.etcd.io/etcd/clientv3/concurrency"
 )
 
-const listedKeys = 20
+const (
+	rivals        = 4
+	turnsPerRival = 5
+)
 
-// Times one call after another: a list that follows a put, or a lock with its unlock.
+// Times one call after another. See OneCallerTask in tasks.ts.
 func oneCaller(servers []string, spec task) any {
 	client := connect(servers)
-	next := listAfterPut
-	if spec.Operation == "lock" {
-		next = lockAndUnlock
+	background := context.Background()
+	sessions := make([]*concurrency.Session, rivals)
+	for i := range sessions {
+		session, err := concurrency.NewSession(client)
+		must(err)
+		defer session.Close()
+		sessions[i] = session
 	}
-	timeCall := next(client, strings.Repeat("v", spec.ValueBytes))
+
+	var step func()
+	callsPerStep := 1.0
+	switch spec.Operation {
+	case "get":
+		step = func() {
+			_, err := client.Get(background, keyAt(0))
+			must(err)
+		}
+	case "renewal":
+		step = func() {
+			_, err := client.KeepAliveOnce(background, sessions[0].Lease())
+			must(err)
+		}
+	case "lock":
+		step = func() { takeTurns(sessions[:1], 1) }
+	case "rivals":
+		step = func() { takeTurns(sessions, turnsPerRival) }
+		callsPerStep = rivals * turnsPerRival
+	default:
+		must(fmt.Errorf("no such operation: %q", spec.Operation))
+	}
+
 	end := time.Now().Add(milliseconds(spec.Seconds * 1000))
 	var taken []float64
 	for time.Now().Before(end) {
-		taken = append(taken, timeCall().Seconds()*1000)
+		began := time.Now()
+		step()
+		taken = append(taken, time.Since(began).Seconds()*1000/callsPerStep)
 	}
 	return map[string]any{"taken_ms": taken}
 }
 
-func listAfterPut(client *clientv3.Client, value string) func() time.Duration {
-	puts := 0
-	put := func() {
-		_, err := client.Put(context.Background(), fmt.Sprintf("listed/%02d", puts%listedKeys), value)
-		must(err)
-		puts++
+// All sessions lock and unlock the same lock, each so many times.
+func takeTurns(sessions []*concurrency.Session, turns int) {
+	var all sync.WaitGroup
+	for _, session := range sessions {
+		all.Add(1)
+		go func(mutex *concurrency.Mutex) {
+			defer all.Done()
+			for turn := 0; turn < turns; turn++ {
+				must(mutex.Lock(context.Background()))
+				must(mutex.Unlock(context.Background()))
+			}
+		}(concurrency.NewMutex(session, "locked"))
 	}
-	for puts < listedKeys {
-		put()
-	}
-	return func() time.Duration {
-		put()
-		began := time.Now()
-		_, err := client.Get(context.Background(), "listed/", clientv3.WithPrefix())
-		must(err)
-		return time.Since(began)
-	}
-}
-
-func lockAndUnlock(client *clientv3.Client, _ string) func() time.Duration {
-	session, err := concurrency.NewSession(client)
-	must(err)
-	mutex := concurrency.NewMutex(session, "locked")
-	return func() time.Duration {
-		began := time.Now()
-		must(mutex.Lock(context.Background()))
-		must(mutex.Unlock(context.Background()))
-		return time.Since(began)
-	}
+	all.Wait()
 }

@@ -1,46 +1,52 @@
 /** The published figures are the recorded ones, and a run replaces only those that it has measured. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Column } from '../real-work/rounds.js';
-import { roundsAsMarkdown } from '../real-work/table.js';
+import { headlineCases } from '../headline/cases.js';
+import { ETCD, type HeadlineRow } from '../headline/ratios.js';
 import { readOptions } from '../options.js';
-import { argumentsOf, steps } from '../sitting.js';
+import { argumentsOf, steps } from './sitting.js';
 import { figurePages, readRecorded } from './pages.js';
 import { refusalOfNats, shippedNats } from './shipped-nats.js';
 import { parts, recordsOf, type Run } from './records.js';
 
 const emptyRun: Run = {
-  ...{ taken: '2030-01-02T00:00:00Z', took_minutes: 1, notes: [], keys: 0, real: [], kubernetes: [], backup: [] },
-  ...{ rows: [], watching: [], elections: [], big: [], delay: [], idle: [], bulk: [], start: [] },
+  ...{ taken: '2030-01-02T00:00:00Z', took_minutes: 1, notes: [], keys: 0, backup: [] },
+  ...{ rows: [], watching: [], elections: [], big: [], delay: [], bulk: [], start: [] },
   machine: { cores: 4, processor: 'test', memory_GiB: 8, kernel: 'Linux', node: '26.0.0', sync_ms: 1 },
 };
 
 const record = (found: Partial<Run>) =>
   recordsOf({ ...emptyRun, ...found }, () => ({ versions: 'Quorate 9.9.9', method: 'a test' }));
 
-function column(label: string, value: number, hasFailures = false): Column {
-  const figures = ['CPU time of the store, s', 'mean time of a request, ms'];
-  const samples = figures.map((figure) => ({ work: 'Kubernetes, 1,000 pods', figure, value, hasFailures }));
-  return { label, isEtcd: label === 'etcd', rounds: [{ samples }] };
-}
+const figures = { quorate: 777, other: 500, ratio: 1.55, low: 1.4, high: 1.7 };
+const allRows = headlineCases.flatMap(({ rows }) => rows.map((row) => ({ ...row, figures })));
+const recordRows = (rows: readonly HeadlineRow[]) =>
+  record({ headline: { rows: { [ETCD]: rows }, cases: {} } }).records;
 
 test('the pages show the recorded figures (npm run bench -- --only none --write writes them)', () => {
   for (const { is, shouldBe } of figurePages(readRecorded())) assert.equal(is, shouldBe);
 });
 
-test('a run of one part changes its own figures on every page, and names their version', () => {
-  const { records } = record({ kubernetes: [column('etcd', 500), column('Quorate', 777)] });
-  assert.deepEqual(Object.keys(records), ['kubernetes']);
-  const pages = figurePages({ ...readRecorded(), ...records });
-  for (const { shouldBe } of pages) assert.match(shouldBe, /\| 777 .*Quorate 9\.9\.9/s);
-  const { is, shouldBe } = pages.find(({ page }) => page === 'docs/performance.md') ?? assert.fail();
-  assert.deepEqual(
-    shouldBe.split('\n').filter((line) => line.startsWith('|') && !is.includes(line)),
-    [
-      '| Kubernetes, 1,000 pods: CPU time of the store, s | 777 | 500 | 1.55 |',
-      '| Kubernetes, 1,000 pods: mean time of a request, ms | 777 | 500 | 1.55 |',
-    ],
-  );
+test("the README's figures are all from the headline run, and no two rows have the same name and client", () => {
+  const records = recordRows(allRows);
+  assert.deepEqual(Object.keys(records), ['headline']);
+  const [readme = [], performance = []] = figurePages({ ...readRecorded(), ...records }).map(({ shouldBe }) => {
+    assert.match(shouldBe, /Quorate 9\.9\.9/);
+    return shouldBe.split('\n').filter((line) => /\| [\d,.]+ \|/.test(line));
+  });
+  assert.equal(readme.length, allRows.filter(({ isInReadme }) => isInReadme).length);
+  assert.equal(new Set(performance).size, allRows.length);
+  for (const line of [...readme, ...performance]) assert.ok(line.endsWith('| 777 | 500 | 1.55 (1.40 to 1.70) |'), line);
+});
+
+test('a refused figure is on no page, and a run with only refused figures is not recorded', () => {
+  const refused = allRows.map((row) => ({ ...row, figures: { ...figures, quorate: 98_765 }, refusal: 'too wide' }));
+  const records = recordRows([...refused.slice(0, 1), ...allRows.slice(1)]);
+  assert.doesNotMatch(JSON.stringify(records), /98765/);
+  for (const { shouldBe } of figurePages({ ...readRecorded(), ...records }).slice(0, 2)) {
+    assert.ok(shouldBe.includes(`| ${refused[0]?.work} | etcd's |  |  | no reliable figure |`));
+  }
+  assert.deepEqual(recordRows(refused), {});
 });
 
 test('a part with a table of its own is recorded, and shown under its title', () => {
@@ -50,35 +56,11 @@ test('a part with a table of its own is recorded, and shown under its title', ()
   assert.ok(pages.some(({ shouldBe }) => shouldBe.includes('## Three sites\n\n| put | 1.0 / 2.0 |')));
 });
 
-test('a system that skips a case has an empty cell, and its other figures stay in their rows', () => {
-  const measured = {
-    etcd: { get: 1, put: 2 },
-    Quorate: { get: 3, put: 4, lone: 5 },
-    floor: { put: 3, lone: 1 },
-  };
-  const columns = Object.entries(measured).map(([label, values]) => {
-    const samples = Object.entries(values).map(([work, value]) => ({ work, figure: 'ms', value }));
-    return { label, isEtcd: label === 'etcd', rounds: [{ samples }] };
-  });
-  assert.deepEqual(roundsAsMarkdown(columns).split('\n').slice(2, 6), [
-    '| get | ms | 1.00 | 3.00 (3.00 ×) |  |',
-    '| put | ms | 2.00 | 4.00 (2.00 ×) | 3.00 (1.50 ×) |',
-    '| lone | ms |  | 5.00 | 1.00 |',
-    '',
-  ]);
-});
-
-test('a figure with failed requests says so', () => {
-  const { records } = record({ kubernetes: [column('etcd', 500), column('Quorate', 100, true)] });
-  const pages = figurePages({ ...readRecorded(), ...records });
-  assert.ok(pages.some(({ shouldBe }) => shouldBe.includes('(failed requests) | 100 | 500 | 0.20 |')));
-});
-
 test('a part without etcd, or with another number of keys, is not recorded', () => {
   const start = (['Quorate', 'etcd'] as const).map((system) => ({ system, value: 1 }));
-  const { records, incomplete } = record({ kubernetes: [column('Quorate', 777)], start, keys: 1_000 });
+  const { records, incomplete } = record({ bulk: start.slice(0, 1), start, keys: 1_000 });
   assert.deepEqual(records, {});
-  assert.match(incomplete.join('\n'), /^kubernetes is not recorded.*\nstart is not recorded.*10000000 keys/);
+  assert.match(incomplete.join('\n'), /^bulk is not recorded.*\nstart is not recorded.*10000000 keys/);
 });
 
 test('--write alone measures each part of the manual once, with flags that the benchmark takes', () => {

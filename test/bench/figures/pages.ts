@@ -1,7 +1,10 @@
 /** The figures of the README, docs/performance.md and its appendix, all written from recorded.json and the goals. */
 import { readFileSync, writeFileSync } from 'node:fs';
-import { type Goal, goals, partOf } from '../goals.js';
-import { goalCells, goalHead, table } from '../report.js';
+import { goals, partOf } from '../goals.js';
+import { headlineCases } from '../headline/cases.js';
+import { ETCD, headlineTable, type RowName } from '../headline/ratios.js';
+import { table } from '../markdown.js';
+import { goalCells, goalHead } from '../report.js';
 import { type PartRecord, parts, type Records } from './records.js';
 
 const root = new URL('../../../../', import.meta.url);
@@ -10,84 +13,30 @@ const END = '<!-- end of bench -->';
 
 export const readRecorded = (): Records => JSON.parse(readFileSync(recordedFile, 'utf8')) as Records;
 
-/** The README's rows: the `work` of a goal, and its name there. */
-const headlines = new Map([
-  ['50 puts a second: median, ms', 'median latency at 50 puts a second, ms'],
-  ['500 puts a second: median, ms', 'median latency at 500 puts a second, ms'],
-  ['Kubernetes, 1,000 pods: CPU time of the store, s', 'Kubernetes with 1,000 pods: CPU time of the store, s'],
-  ['Kubernetes, 1,000 pods: mean time of a request, ms', 'Kubernetes with 1,000 pods: mean latency, ms'],
-  ["put by etcd's client, 100 callers, a second", 'puts a second, 100 callers'],
-  ['put, 100 callers, a second', 'puts a second, 100 callers †'],
-  ['linearizable get, 100 callers, a second', 'linearizable gets a second, 100 callers †'],
-  ['leader killed, to the first acknowledged write, median ms', 'median failover after the leader is killed, ms †'],
-]);
-
-const OWN_CLIENT = "† Quorate with its own client; all other figures with etcd's Go client.";
-
-const isEveryday = ({ of }: Goal): boolean => of === 'real' || of === 'kubernetes';
-const hasBound = ({ least, most, most_ms }: Goal): boolean => (least ?? most ?? most_ms) !== undefined;
-
-function required<T>(value: T | undefined, what: string, part: string): T {
-  if (value === undefined) throw new Error(`${what} is not recorded: run npm run bench -- --only ${part} --write`);
-  return value;
+function recordOf(records: Records, part: string): PartRecord {
+  const record = records[part];
+  if (record === undefined) throw new Error(`${part} is not recorded: run npm run bench -- --only ${part} --write`);
+  return record;
 }
 
-const recordOf = (records: Records, part: string): PartRecord => required(records[part], part, part);
+const isInReadme = ({ work, client }: RowName): boolean =>
+  headlineCases.some(({ rows }) => rows.some((row) => row.isInReadme && row.work === work && row.client === client));
 
-const cellsOf = (records: Records, goal: Goal): string[] =>
-  goalCells(goal, required(records[partOf(goal)]?.figures[goal.work], `"${goal.work}"`, partOf(goal)));
-
-/** A goal that is newer than the record of its part has no row until that part is measured again. */
-const recordedGoals = (records: Records): readonly Goal[] =>
-  goals.filter((goal) => goal.work in recordOf(records, partOf(goal)).figures);
-
-/** Names the parts only where they differ in their versions. */
-function versionsOf(records: Records, shown: readonly Goal[]): string {
-  const titles = new Map<string, string[]>();
-  for (const part of new Set(shown.map(partOf))) {
-    const { versions } = recordOf(records, part);
-    titles.set(versions, [...(titles.get(versions) ?? []), parts[part]?.title ?? part]);
-  }
-  const [usual, ...others] = [...titles].sort(([, a], [, b]) => b.length - a.length);
-  const exceptions = others.map(([versions, names]) => ` ${names.join(', ')}: measured with ${versions}.`);
-  return `Measured with ${usual?.[0]}.${exceptions.join('')}`;
+function headlines({ headline }: Records, isShown: (row: RowName) => boolean): string {
+  if (headline?.rows === undefined) return 'The part `headline` has not been measured yet.';
+  return `${headlineTable(headline.rows.filter(isShown), ETCD)}\n\nMeasured with ${headline.versions}.`;
 }
 
-/** Without the goals themselves, which are the project's concern and not a user's. */
-function goalTable(records: Records, shown: readonly Goal[]): string {
-  const rows = shown.map((goal) => {
-    const { flaw } = recordOf(records, partOf(goal)).figures[goal.work] ?? {};
-    const [work = '', ...figures] = cellsOf(records, goal).slice(0, 4);
-    return [flaw === undefined ? work : `${work} (${flaw})`, ...figures];
+/**
+ * Without the goals themselves, which are the project's concern and not a user's. A goal that is newer than the record
+ * of its part has no row until that part is measured again.
+ */
+function goalTable(records: Records): string {
+  const rows = goals.flatMap((goal) => {
+    const found = recordOf(records, partOf(goal)).figures[goal.work];
+    return found === undefined ? [] : [goalCells(goal, found).slice(0, 4)];
   });
-  return `${table(goalHead.slice(0, 4), 1, rows)}\n\n${versionsOf(records, shown)}`;
-}
-
-function headlineTable(records: Records): string {
-  const shown = [...headlines.keys()].flatMap((name) => recordedGoals(records).filter(({ work }) => work === name));
-  const rows = shown.map((goal) => [headlines.get(goal.work) ?? '', ...cellsOf(records, goal).slice(1, 3)]);
-  return `${table(['', 'Quorate', 'etcd'], 1, rows)}\n\n${OWN_CLIENT} ${versionsOf(records, shown)}`;
-}
-
-/** The README's rows of the part `three-sites`, and their names there. */
-const callsAcrossSites = new Map([
-  ['put, 100 a second', 'put'],
-  ['linearizable get', 'linearizable get'],
-  ['lock and unlock', 'lock and unlock'],
-]);
-
-/** The milliseconds of the last table of that part, which is for the farthest sites. */
-function sitesTable(records: Records): string {
-  const { details, versions } = recordOf(records, 'three-sites');
-  const rows = [...callsAcrossSites].map(([call, name]) => {
-    const row = details.findLast((line) => line.startsWith(`| ${call} |`)) ?? '';
-    const [etcd = '', , quorate = ''] = Array.from(row.matchAll(/\((\S+) \/ (\S+)\)/g), ([, near, far]) =>
-      [near, far].map((ms) => Number(ms).toFixed(0)).join(' / '),
-    );
-    return [name, quorate, etcd];
-  });
-  const head = ["median ms at the leader's site / at another", 'Quorate †', 'etcd'];
-  return `${table(head, 1, rows)}\n\nMeasured over simulated links with ${versions}.`;
+  return table(goalHead.slice(0, 4), 1, rows);
 }
 
 /** Drops the lines and the columns in which a part's report compares its figures with the goals. */
@@ -101,17 +50,11 @@ function withoutGoals(lines: readonly string[]): readonly string[] {
   });
 }
 
-/** Nothing for a part whose figures are all in docs/performance.md. */
+/** Nothing for a part without a table of its own. */
 function section(records: Records, name: string, title: string): readonly string[] {
-  if (!(name in records)) return [`## ${title}`, `The part \`${name}\` has not been measured yet.`];
-  const unbounded = recordedGoals(records).filter((goal) => partOf(goal) === name && !hasBound(goal));
-  const rows = unbounded.map((goal) => cellsOf(records, goal).slice(0, 4));
-  const blocks = [
-    rows.length > 0 ? table(goalHead.slice(0, 4), 1, rows) : '',
-    withoutGoals(recordOf(records, name).details).join('\n'),
-  ];
-  const shown = blocks.filter((text) => text !== '');
-  return shown.length > 0 ? [`## ${title}`, ...shown] : [];
+  if (parts[name]?.details === undefined) return [];
+  const details = records[name]?.details ?? [`The part \`${name}\` has not been measured yet.`];
+  return [`## ${title}`, withoutGoals(details).join('\n')];
 }
 
 function groupedBy(names: readonly string[], keyOf: (name: string) => string): readonly [string, string[]][] {
@@ -136,18 +79,15 @@ function methods(records: Records): readonly string[] {
 
 function appendix(records: Records): string {
   const sections = Object.entries(parts).flatMap(([name, { title }]) => section(records, name, title));
-  return [...sections, '## How each part was measured', ...methods(records)].join('\n\n');
+  const shared = ['## Watches, leases and many keys', goalTable(records)];
+  return [...shared, ...sections, '## How each part was measured', ...methods(records)].join('\n\n');
 }
 
 /** Each page as it is, and with the blocks between its marks written from `records`. */
 export function figurePages(records: Records): readonly { page: string; is: string; shouldBe: string }[] {
-  const warm = recordedGoals(records).filter((goal) => !isEveryday(goal) && hasBound(goal));
   const pages: Record<string, Record<string, string>> = {
-    'README.md': { headlines: headlineTable(records), sites: sitesTable(records) },
-    'docs/performance.md': {
-      everyday: goalTable(records, recordedGoals(records).filter(isEveryday)),
-      warm: goalTable(records, warm),
-    },
+    'README.md': { headlines: headlines(records, isInReadme) },
+    'docs/performance.md': { headlines: headlines(records, () => true) },
     'docs/reference/benchmark-results.md': { parts: appendix(records) },
   };
   return Object.entries(pages).map(([page, blocks]) => {

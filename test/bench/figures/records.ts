@@ -3,13 +3,17 @@ import type { Backup } from '../backup/backup.js';
 import { backupAsMarkdown } from '../backup/report.js';
 import type { Operation } from '../cases.js';
 import { goals, partOf } from '../goals.js';
+import type { Headline } from '../headline/headline.js';
+import { ETCD, type HeadlineRow, publishable } from '../headline/ratios.js';
 import { type Join, joinAsMarkdown } from '../join.js';
 import { machineInWords } from '../machine.js';
-import { roundsAsMarkdown } from '../real-work/table.js';
 import { bigTable, compare, type Comparison, electionTable, ratesTable, type Report } from '../report.js';
 
 export interface Run extends Report {
   readonly backup: readonly Backup[];
+  readonly headline?: Headline;
+  readonly calls?: string;
+  readonly kubernetes?: string;
   readonly join?: Join;
   readonly auth?: string;
   readonly crash?: string;
@@ -34,6 +38,8 @@ export interface PartRecord {
   readonly date: string;
   /** By the `work` of their goals. */
   readonly figures: Readonly<Record<string, Comparison>>;
+  /** Only of the part `headline`. */
+  readonly rows?: readonly HeadlineRow[];
   /** Lines of Markdown for the appendix. */
   readonly details: readonly string[];
 }
@@ -50,12 +56,11 @@ interface Part {
 
 /** By their names for `--only`, in the order of the appendix. */
 export const parts: Readonly<Record<string, Part>> = {
-  real: { title: 'Everyday load', details: (run) => roundsAsMarkdown(run.real) },
-  kubernetes: { title: 'Kubernetes', details: (run) => roundsAsMarkdown(run.kubernetes) },
+  headline: { title: 'The headline run' },
+  calls: { title: 'Function calls', details: (run) => run.calls },
+  kubernetes: { title: 'Kubernetes', details: (run) => run.kubernetes },
   put: { title: 'Puts', details: rowsOf('put') },
   get: { title: 'Linearizable gets', details: rowsOf('get') },
-  'get-serializable': { title: 'Serializable gets', details: rowsOf('get-serializable') },
-  mixed: { title: 'Gets and puts together', details: rowsOf('mixed') },
   txn: { title: 'Transactions', details: rowsOf('txn') },
   range: { title: 'Ranges', details: rowsOf('range') },
   bulk: { title: 'Large transactions' },
@@ -65,7 +70,6 @@ export const parts: Readonly<Record<string, Part>> = {
   followers: { title: 'Callers that follow keys in a loop', details: (run) => run.followers },
   overload: { title: 'More callers than can be served', details: (run) => run.overload },
   leases: { title: 'Leases' },
-  idle: { title: 'An idle cluster' },
   election: { title: 'Failover', details: (run) => electionTable(run.elections) },
   crash: { title: 'After a crash of all members', details: (run) => run.crash },
   big: { title: 'A large store', details: (run) => bigTable(run.big) },
@@ -106,6 +110,11 @@ export function recordsOf(
       const work = gap.work.replace('KEYS', String(gap.keys));
       incomplete.push(`${name} is not recorded: it needs Quorate's and etcd's figure for "${work}"`);
     } else records[name] = { ...describe(name), ...setting, figures, details: details?.split('\n') ?? [] };
+  }
+  const rows = publishable(run.headline?.rows[ETCD] ?? []);
+  // A run without one reliable figure says nothing, so the last one stays.
+  if (rows.some(({ figures }) => figures !== undefined)) {
+    records['headline'] = { ...describe('headline'), ...setting, figures: {}, rows, details: [] };
   }
   return { records, incomplete };
 }

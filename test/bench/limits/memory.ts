@@ -7,7 +7,7 @@ import { EMPTY } from '../../../common/base/bytes.js';
 import { limits } from '../../../common/limits.js';
 import { startTestCluster, type TestCluster } from '../../process/support/cluster.js';
 import { freePorts } from '../../process/support/ports.js';
-import { inShort, table } from '../report.js';
+import { inShort, table } from '../markdown.js';
 
 const MiB = 1024 * 1024;
 const KEY_BYTES = 32;

@@ -2,7 +2,7 @@
 import { connect, type NatsConnection } from 'nats';
 import { pause } from '../../../server/process/clock.js';
 import { startTestCluster } from '../../process/support/cluster.js';
-import { processor_ms } from '../idle.js';
+import { processor_ms } from '../processor-time.js';
 import { median } from '../measure.js';
 
 const FOLLOWERS = 5_000;

@@ -3,7 +3,7 @@ import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import { connect } from 'node:http2';
 import { BODY } from '../../transport/http2/small-server.js';
-import { processor_ms } from '../idle.js';
+import { processor_ms } from '../processor-time.js';
 import { median } from '../measure.js';
 
 const SERVERS = ['ours', 'node:http2'];

@@ -1,7 +1,7 @@
 /** `--only overload`: the useful rate against the number of callers, each time on a new cluster. */
 import { runFleet } from '../../process/overload/fleet.js';
 import { log } from '../attempts.js';
-import { table } from '../report.js';
+import { table } from '../markdown.js';
 import { type Cluster, perform, type System, type SystemName } from '../system.js';
 
 const CALLERS = [1_000, 10_000, 20_000, 40_000];

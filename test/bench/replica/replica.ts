@@ -10,7 +10,7 @@ import type { Measured, Plan } from '../cases.js';
 import { measure, percentiles } from '../measure.js';
 import type { BenchOptions } from '../options.js';
 import { processorSeconds } from '../quorate-load/watching.js';
-import { table } from '../report.js';
+import { table } from '../markdown.js';
 import { keyAt } from '../tasks.js';
 
 const ROUND_TRIP_MS = 100;

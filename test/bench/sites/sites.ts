@@ -4,7 +4,7 @@ import { type Link, whyNoSites } from '../../process/sites/network.js';
 import { type Outcome, runRow, type SiteRow, siteRows } from '../../process/sites/rows.js';
 import { attempt, log } from '../attempts.js';
 import type { SitesOptions } from '../options.js';
-import { table } from '../report.js';
+import { table } from '../markdown.js';
 import type { System } from '../system.js';
 
 const names: Record<Layout, string> = { etcd: 'etcd', external: 'Quorate, external NATS', own: 'Quorate, own NATS' };

@@ -6,7 +6,7 @@ import { SiteNetwork, sitesUpTo, whyNoSites } from '../../process/sites/network.
 import { log } from '../attempts.js';
 import { buildGoLoad } from '../etcd.js';
 import { median } from '../measure.js';
-import { table } from '../report.js';
+import { table } from '../markdown.js';
 import type { System, SystemName } from '../system.js';
 import type { Job } from './jobs.js';
 

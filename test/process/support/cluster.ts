@@ -30,8 +30,6 @@ export interface TestClusterOptions {
   readonly flags?: Flags | ((name: string) => Flags);
   /** A program in place of `quorate`, for all nodes or by name: it takes the same arguments. */
   readonly program?: string | ((name: string) => string | undefined);
-  /** The Node.js that runs the nodes, in place of the running one. */
-  readonly nodeProgram?: string;
   /** Flags for Node.js, in place of those that `quorate up` gives. */
   readonly runtimeFlags?: readonly string[];
   /** Its NATS server takes the largest request as one message. Otherwise `max_payload` is NATS's default. */
@@ -212,7 +210,7 @@ function spawnNode(
   // The channel ends the node when the test's process is gone.
   const own = typeof options.program === 'function' ? options.program(flags['name'] ?? '') : options.program;
   const words = [...(options.runtimeFlags ?? runtimeFlags), own ?? program, 'serve', ...args];
-  const child = spawn(options.nodeProgram ?? process.execPath, words, {
+  const child = spawn(process.execPath, words, {
     env: nodeEnvironment(),
     stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
   });

@@ -5,11 +5,11 @@
 import { spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { hasGoClient } from '../interop/go-program.js';
-import { missingTools } from '../interop/backup/tools.js';
-import { log } from './attempts.js';
-import { describeMachine } from './machine.js';
-import { table } from './report.js';
+import { hasGoClient } from '../../interop/go-program.js';
+import { missingTools } from '../../interop/backup/tools.js';
+import { log } from '../attempts.js';
+import { describeMachine } from '../machine.js';
+import { table } from '../markdown.js';
 
 interface Step {
   /** The value of `--only`. */
@@ -21,18 +21,19 @@ interface Step {
 
 const withoutJetStream = '--systems quorate,etcd-api,etcd';
 
-/** The steps behind the README's figures come first. */
+/** The step behind the README's figures comes first. */
 export const steps: readonly Step[] = [
-  { parts: 'real', flags: '--seconds 3 --rounds 3', minutes: 5 },
+  { parts: 'headline', flags: '--rounds 10', minutes: 10 },
+  { parts: 'calls', flags: '--systems quorate', minutes: 1 },
   { parts: 'kubernetes', flags: '--rounds 3', minutes: 7 },
   { parts: 'put,get', flags: '--seconds 2 --rounds 3 --connections 1', minutes: 10 },
   { parts: 'election', flags: '--elections 7', minutes: 5 },
   {
-    parts: 'get-serializable,mixed,txn,range',
+    parts: 'txn,range',
     flags: `--seconds 2 --callers 1,100,1000 --connections 1 ${withoutJetStream}`,
-    minutes: 4,
+    minutes: 3,
   },
-  { parts: 'delay,idle,watch,stalled,leases', flags: `--seconds 2 ${withoutJetStream}`, minutes: 3 },
+  { parts: 'delay,watch,stalled,leases', flags: `--seconds 2 ${withoutJetStream}`, minutes: 3 },
   { parts: 'followers', flags: '--systems quorate', minutes: 2 },
   { parts: 'overload', flags: withoutJetStream, minutes: 6 },
   { parts: 'http2', flags: '--systems quorate', minutes: 1 },
@@ -101,7 +102,7 @@ function findObstacle(progressFile: string, isResumed: boolean): string | false 
 /** Returns the minutes that it took, or undefined if it failed. */
 function runStep(step: Step, sync_ms: number): number | undefined {
   const began_ms = performance.now();
-  const words = [join(import.meta.dirname, 'main.js'), ...argumentsOf(step), `--sync-ms=${sync_ms.toFixed(2)}`];
+  const words = [join(import.meta.dirname, '../main.js'), ...argumentsOf(step), `--sync-ms=${sync_ms.toFixed(2)}`];
   // A step that hangs must not hold up the others.
   const limit_minutes = 2 * step.minutes + 5;
   const { status, error } = spawnSync(process.execPath, words, { stdio: 'inherit', timeout: limit_minutes * 60_000 });

@@ -11,13 +11,13 @@ import type { Cluster } from '../system.js';
 const STOP_MAX_MS = 10_000;
 const members = ['0', '1', '2'];
 
-export async function startFloor(nodeProgram: string): Promise<Cluster> {
+export async function startFloor(): Promise<Cluster> {
   const nats = await startNatsServer();
   const ports = await freePorts(members.length);
   const directory = makeRealDirectory('quorate-bench-floor-');
   const program = new URL('floor-member.js', import.meta.url);
   const children = members.map((id, at) =>
-    endWithThisProcess(fork(program, [id, nats.url, String(ports[at]), directory], { execPath: nodeProgram })),
+    endWithThisProcess(fork(program, [id, nats.url, String(ports[at]), directory])),
   );
   const stop = async (): Promise<void> => {
     await Promise.all(children.map((child) => endChild(child, STOP_MAX_MS)));

@@ -1,0 +1,165 @@
+/** What the headline run measures. */
+import { pause } from '../../../server/process/clock.js';
+import type { Measured } from '../cases.js';
+import { median } from '../measure.js';
+import { processor_ms } from '../processor-time.js';
+import { type Cluster, perform, type System } from '../system.js';
+import type { OneCallerTask } from '../tasks.js';
+import type { RowName } from './ratios.js';
+import type { Values } from './rounds.js';
+
+export interface Contender {
+  /** Starts its clusters, and loads them with etcd's Go client. */
+  readonly system: System;
+  /** Loads them with the store's own client. */
+  readonly own: System;
+}
+
+export interface HeadlineCase {
+  /** For `--rows`. */
+  readonly name: string;
+  /** One for each value that `measure` returns. */
+  readonly rows: readonly (RowName & { readonly isInReadme?: boolean })[];
+  /** The floor can run it too. */
+  readonly isOnlyPuts?: boolean;
+  /** It causes no load, so all systems run it at the same time. */
+  readonly isSimultaneous?: boolean;
+  /** It starts a cluster for each round, and leaves the warm one alone. */
+  readonly isCold?: boolean;
+  measure(contender: Contender, warm: Cluster): Promise<Values>;
+}
+
+const DATA = { keys: 10_000, value_bytes: 256 };
+const IDLE_SECONDS = 3;
+/** What a burst leaves to flush and to collect must not count against the next system. */
+const SETTLE_MS = 300;
+const FIRST_SECONDS = 3;
+
+const byEtcds = (work: string, isInReadme = false) => ({ work, client: "etcd's", isInReadme });
+const byOwn = (work: string, isInReadme = false) => ({ work, client: "each store's own", isInReadme });
+
+const atOwnApi = (cluster: Cluster): Cluster => ({ ...cluster, target: cluster.natsTarget ?? cluster.target });
+
+function checked(measured: Measured): Measured {
+  const { count, errors } = measured;
+  if (errors > 0 || count === 0) throw new Error(`${errors} requests failed, and ${count} succeeded`);
+  return measured;
+}
+
+/** The median latency, and the cluster's CPU time for a put. */
+async function steadyPuts(system: System, cluster: Cluster, rate: number, seconds: number, value_bytes = 256) {
+  const before_ms = processor_ms(cluster.pids);
+  const task = { mode: 'steady', ...DATA, rate, seconds, value_bytes } as const;
+  const { p50_us, count } = checked(await perform(system, cluster, task));
+  return [p50_us / 1_000, (processor_ms(cluster.pids) - before_ms) / count] as const;
+}
+
+/** Requests a second. */
+async function saturate(system: System, cluster: Cluster, operation: 'put' | 'get'): Promise<Values> {
+  // Our client is a new process each time, and compiles its code first.
+  const warm_seconds = system.name === 'Quorate' ? 1 : 0.2;
+  const task = { mode: 'load', ...DATA, operation, callers: 100, connections: 1, warm_seconds, seconds: 1 } as const;
+  const { count, seconds } = checked(await perform(system, cluster, task));
+  await pause(SETTLE_MS);
+  return [count / seconds];
+}
+
+const oneCaller = (operation: OneCallerTask['operation'], seconds: number, row: RowName): HeadlineCase => ({
+  name: operation,
+  rows: [row],
+  measure: async ({ system }, cluster) => {
+    const { taken_ms } = await perform(system, cluster, { mode: 'oneCaller', operation, seconds });
+    return [median(taken_ms)];
+  },
+});
+
+/** The median of single seconds leaves out a garbage collection that earlier load has made due. */
+async function idle(cluster: Cluster): Promise<Values> {
+  const used_ms: number[] = [];
+  while (used_ms.length < IDLE_SECONDS) {
+    const before_ms = processor_ms(cluster.pids);
+    await pause(1_000);
+    used_ms.push(processor_ms(cluster.pids) - before_ms);
+  }
+  return [median(used_ms)];
+}
+
+async function firstSeconds({ system }: Contender): Promise<Values> {
+  const cluster = await system.start();
+  try {
+    await cluster.caughtUp();
+    return (await steadyPuts(system, cluster, 200, FIRST_SECONDS)).slice(1);
+  } finally {
+    // An etcd leader that is asked to stop waits for seconds to hand over.
+    await Promise.all(cluster.members.map((member) => cluster.kill(member, 'SIGKILL')));
+    await cluster.stop();
+  }
+}
+
+/** In this order, the light cases are far from the heavy ones. */
+export const headlineCases: readonly HeadlineCase[] = [
+  {
+    name: 'put-50',
+    rows: [byEtcds('50 puts a second: latency, ms', true), byEtcds('50 puts a second: CPU time a put, ms')],
+    isOnlyPuts: true,
+    measure: ({ system }, cluster) => steadyPuts(system, cluster, 50, 1.5),
+  },
+  {
+    name: 'put-200',
+    rows: [byEtcds('200 puts a second: latency, ms'), byEtcds('200 puts a second: CPU time a put, ms', true)],
+    isOnlyPuts: true,
+    measure: ({ system }, cluster) => steadyPuts(system, cluster, 200, 1.5),
+  },
+  oneCaller('get', 0.5, byEtcds('a linearizable get, ms', true)),
+  oneCaller('renewal', 0.5, byEtcds('a lease renewal, ms')),
+  {
+    name: 'idle',
+    rows: [{ work: 'an idle cluster: CPU time a second, ms', client: 'none' }],
+    isSimultaneous: true,
+    measure: (_, cluster) => idle(cluster),
+  },
+  oneCaller('lock', 0.7, byEtcds('a lock and its unlock, ms', true)),
+  oneCaller('rivals', 1, byEtcds('four rivals at one lock: a turn, ms')),
+  {
+    name: 'put-500',
+    rows: [byEtcds('500 puts a second: latency, ms', true)],
+    isOnlyPuts: true,
+    measure: async ({ system }, cluster) => (await steadyPuts(system, cluster, 500, 2.5)).slice(0, 1),
+  },
+  {
+    name: 'put-10kb',
+    rows: [byEtcds('300 puts a second of 10 kB: latency, ms')],
+    isOnlyPuts: true,
+    measure: async ({ system }, cluster) => (await steadyPuts(system, cluster, 300, 1.5, 10_000)).slice(0, 1),
+  },
+  {
+    name: 'puts',
+    rows: [byEtcds('100 callers: puts a second', true)],
+    isOnlyPuts: true,
+    measure: ({ system }, cluster) => saturate(system, cluster, 'put'),
+  },
+  {
+    name: 'own-puts',
+    rows: [byOwn('100 callers: puts a second', true)],
+    measure: ({ own }, cluster) => saturate(own, atOwnApi(cluster), 'put'),
+  },
+  {
+    name: 'own-gets',
+    rows: [byOwn('100 callers: linearizable gets a second', true)],
+    measure: ({ own }, cluster) => saturate(own, atOwnApi(cluster), 'get'),
+  },
+  {
+    name: 'new-cluster',
+    rows: [byEtcds(`200 puts a second, in the first ${FIRST_SECONDS} s after a start: CPU time a put, ms`, true)],
+    isCold: true,
+    measure: firstSeconds,
+  },
+];
+
+/** Node.js compiles the code that runs often, and a cluster that runs for months has done so. */
+export async function warmUp({ system }: Contender, cluster: Cluster): Promise<void> {
+  await perform(system, cluster, { mode: 'fill', ...DATA });
+  const mixed = { operation: 'mixed', callers: 10, connections: 1, warm_seconds: 0, seconds: 8 } as const;
+  await perform(system, cluster, { mode: 'load', ...DATA, ...mixed });
+  await perform(system, cluster, { mode: 'steady', ...DATA, rate: 500, seconds: 10 });
+}
