@@ -95,16 +95,23 @@ test('a record that the index knows and the engine does not have is damage, not 
 });
 
 test('[safety] a record that iterating passes over is damage to a watcher, not an event less', async () => {
-  for (const [main, sub] of [
-    [3, 0],
-    [4, 0],
-    [4, 1],
-  ] as const) {
+  // Few changes are looked up in the index, and many are scanned.
+  const cases = [1, 300].flatMap((changes) =>
+    [
+      { main: 3, sub: 0 },
+      { main: 4, sub: 0 },
+      { main: 4, sub: 1 },
+      { main: 5, sub: 0 },
+    ].map((lost) => ({ changes, ...lost })),
+  );
+  for (const { changes, main, sub } of cases) {
     const disk = new MemoryEngineFactory();
     const { store, driver } = await open(disk);
-    await driver.run(put('a', '1'));
+    const puts = Array.from({ length: changes }, (_, n) => ({ put: putRequest(`a${n}`) }));
+    await driver.run(txn([], puts));
     await driver.run(put('b', '1'));
     await driver.run(txn([], [{ put: putRequest('c') }, { put: putRequest('d') }, { put: putRequest('e') }]));
+    await driver.run(put('f', '1'));
     await store.close();
     await tamper(disk, [{ type: 'delete', key: numberPartKey('r', main, sub) }]);
     const again = await open(disk);
@@ -115,7 +122,7 @@ test('[safety] a record that iterating passes over is damage to a watcher, not a
       bytes_max: 1e6,
       revisions_max: 10,
     };
-    await assert.rejects(again.store.history(request), DamagedError, `${main}.${sub}`);
+    await assert.rejects(again.store.history(request), DamagedError, `${main}.${sub} after ${changes} changes`);
     await assert.rejects(again.store.verify(), DamagedError, `${main}.${sub}`);
     await again.store.close();
   }
