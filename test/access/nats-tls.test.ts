@@ -9,6 +9,7 @@ import { TLSSocket } from 'node:tls';
 import { until } from '../transport/reconnect/support.js';
 import { freePorts } from '../process/support/ports.js';
 import { realClock } from '../../server/process/clock.js';
+import { handshake, open } from '../../transport/nats/dial/handshake.js';
 import type { DialledLink } from '../../transport/nats/dialled-link.js';
 import { connectLink } from '../../transport/nats/link.js';
 import { startNatsServer } from '../process/support/nats-server.js';
@@ -95,23 +96,22 @@ test('a server that greets only after it was taken for one that waits is dialled
 });
 
 test('[safety] plain bytes behind the greeting do not count as received over TLS', async (t) => {
-  const { port } = await start(t, 'authorization { token: "secret" }');
-  const info = {
-    server_id: 'front',
-    version: '2.10.0',
-    proto: 1,
-    headers: true,
-    max_payload: 1024,
-    tls_required: true,
-  };
-  const greeting = (plain: string) => (socket: Socket) => {
-    socket.write(`INFO ${JSON.stringify(info)}\r\n${plain}`);
-    return handshakeFirst(socket);
-  };
-  const refusal = /authoriz|login|credentials/i;
-  await assert.rejects(dial(t, await inFront(t, port, greeting('')), ca), refusal);
+  const info = 'INFO {"tls_required":true}\r\n';
   // A PONG is how a server accepts a login.
-  await assert.rejects(dial(t, await inFront(t, port, greeting('PONG\r\n')), ca), refusal);
+  const server = createServer((socket) => {
+    t.after(() => socket.destroy());
+    socket.write(`${info}PONG\r\n`);
+    handshakeFirst(socket).on('error', () => undefined);
+  }).listen(0, '127.0.0.1');
+  t.after(() => server.close());
+  await once(server, 'listening');
+  const { address, port } = server.address() as AddressInfo;
+  const target = { host: address, port, identities: [address], tls: { ca: authority.certificate } } as const;
+  const { signal } = new AbortController();
+  const { socket, greeting } = await handshake(await open(target, signal), target, signal);
+  t.after(() => socket.destroy());
+  assert.ok(socket instanceof TLSSocket);
+  assert.equal(greeting.toString(), info);
 });
 
 test('where only the server asks for TLS, its certificate must have the dialled address too', async (t) => {

@@ -4,8 +4,10 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
-import { connect as connectRaw, headers } from 'nats';
+import { connect as connectRaw, headers, type NatsConnection, type ServerInfo } from 'nats';
 import { type Client, connect, type ConnectOptions, createMutex, openSession } from '../../client/index.js';
+import { CredentialsCheck } from '../../transport/nats/credentials-check.js';
+import { only } from '../model/replace.js';
 import { leaderOf } from '../process/support/cluster.js';
 import { startNatsServer } from '../process/support/nats-server.js';
 import { withCluster } from '../process/support/with-cluster.js';
@@ -146,4 +148,18 @@ test('[safety] the name counts only while the server asks for credentials', asyn
   }
   await nats.restart({ config: staticConfig });
   await alice.kv.get('alice/a');
+});
+
+test('[safety] a server that says that it needs a login, but admits anybody, does not count as guarded', async (t) => {
+  const verdictOf = async (config: string) => {
+    const server = await startNatsServer({ config });
+    t.after(() => server.stop());
+    // Whether a server with `no_auth_user` says this depends on its version.
+    const nats = only<NatsConnection>({ info: { auth_required: true } as ServerInfo });
+    const link = { nats, server: `127.0.0.1:${server.port}`, interruptions: 0 };
+    const check = new CredentialsCheck(link, { servers: [server.url], user: 'node', password: 'pw' }, 'test');
+    return new Promise((resolve) => check.whenKnown(resolve));
+  };
+  assert.equal(await verdictOf(staticConfig), true);
+  assert.equal(await verdictOf(`${staticConfig}\nno_auth_user: admin`), false);
 });

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { errorOf, QuorateError } from '../../common/api/errors.js';
+import { type Principal, principalOf } from '../../common/api/principal.js';
 import { type ClusterId, memberId } from '../../common/raft-types.js';
 import {
   type WatchEvent,
@@ -120,6 +121,26 @@ export function clientApiWatchSuite(name: string, begin: () => Promise<ClientApi
       const heartbeat = { ...message(1), heartbeat: { leader: true, behind: [3] }, ended: 'over' };
       stream.send(heartbeat);
       assert.deepEqual(decodeWatchMessage(((await next()) as LinkMessage).body), heartbeat);
+    });
+
+    test("[safety] a later watcher does not get the token of the stream's first one", async () => {
+      const cluster = fixture.newCluster();
+      const principals = queue<Principal>();
+      const clientApi = await fixture.open(cluster, 'n1', {
+        watching: (stream, _opening, principal) => {
+          principals.add(principal);
+          stream.send(message(1));
+          return { received: (_request, later) => principals.add(later), gone: () => undefined };
+        },
+      });
+      await clientApi.serve(CLUSTER);
+      const { first } = await open(memberSubject(cluster, 'n1', 'watch.create'), encodeOpening(opening, 'json', 'one'));
+      assert.deepEqual(await principals.next(), principalOf('one'));
+      for (const token of ['two', '']) {
+        const create = encodeWatchRequest({ type: 'create', create: opening.create }, 'json', token);
+        fixture.link.publish(first.reply ?? '', create);
+        assert.deepEqual(await principals.next(), principalOf(token));
+      }
     });
 
     test('a silent client loses its stream only if it is known to answer heartbeats, and is told', async () => {

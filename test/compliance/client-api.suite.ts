@@ -16,6 +16,7 @@ import {
   headerNames,
 } from '../../transport/wire/codec.js';
 import { describeClientApis, type ClientApiWorld } from './client-api-fixture.js';
+import { queue } from './queue.js';
 
 const CLUSTER = 12345678901234567890n as ClusterId;
 const text = (from: string) => new TextEncoder().encode(from);
@@ -341,6 +342,22 @@ export function clientApiSuite(name: string, begin: () => Promise<ClientApiWorld
       await ask(clusterSubject(cluster, 'kv.put'), text('{"key":"k"}'));
       await received;
       assert.deepEqual(new Set(terms), new Set([1, 2]));
+    });
+
+    test('[safety] two terms of one member share no queue group either', async () => {
+      const terms = queue<number>();
+      const { clientApi, cluster } = await openApi({
+        answer: (each) => {
+          if (each.term !== null) terms.add(each.term);
+          each.answer(answerTo(each));
+        },
+      });
+      clientApi.lead(term(1));
+      clientApi.lead(term(2));
+      // The server has the subscriptions once it has passed on a response from their connection.
+      await ask(memberSubject(cluster, 'n1', 'kv.put'), text('{"key":"k"}'));
+      await ask(clusterSubject(cluster, 'kv.put'), text('{"key":"k"}'));
+      assert.deepEqual([await terms.next(), await terms.next()].sort(), [1, 2]);
     });
 
     test('an API server that drains lets the answers out first', async () => {

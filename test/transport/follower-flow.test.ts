@@ -5,6 +5,7 @@ import type { ClusterId, Epoch, PeerMessage, Round } from '../../common/raft-typ
 import { index, term } from '../../common/raft-types.js';
 import { MemoryNetwork } from '../../transport/memory/network.js';
 import { MemoryPeers } from '../../transport/memory/peers.js';
+import { markerOf } from '../../transport/peers/follower-flow.js';
 import { manualClock } from '../client/manual-clock.js';
 import { listener } from '../compliance/transport.suite.js';
 import { command, members, n1, n2 } from '../machines/raft/stage.js';
@@ -68,6 +69,17 @@ test('[safety] a large append leaves in chunks, whose markers commit nothing and
   assert.ok(responses.length > 3);
   for (const { round, inTransitAfter } of responses) assert.deepEqual([round, inTransitAfter], [0, 4]);
   for (const message of atFollower) if (message.type === 'heartbeat') assert.equal(message.leaderCommit, 0);
+});
+
+test('[safety] the response to a marker of either channel has round 0, also at a former leader', async () => {
+  const { leader, heartbeat, deliverAll, atLeader } = await leaderAndFollower();
+  for (const leading of [now, null]) {
+    leader.lead(leading);
+    for (const channel of ['bulk', 'snapshot'] as const) heartbeat(markerOf(n1, now, channel, 1).round);
+    deliverAll();
+  }
+  const rounds = atLeader.flatMap((message) => (message.type === 'heartbeatResponse' ? message.round : []));
+  assert.deepEqual(rounds, [0, 0, 0, 0]);
 });
 
 test('small appends cause no further messages', async () => {

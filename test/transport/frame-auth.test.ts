@@ -7,6 +7,7 @@ import {
   index,
   memberId,
   type PeerMessage,
+  type ReadId,
   term,
   type Round,
 } from '../../common/raft-types.js';
@@ -73,6 +74,42 @@ test('[safety] what comes in the own name is not accepted: another process sends
   const frame = sealMessages(gateOf(bob, null), bob.id, [{ ...message, from: bob.id }]);
   const opened = openFrame(gateOf(bob, null), frame);
   assert.ok(opened.kind === 'dropped' && opened.reason === 'not for me');
+});
+
+test('[safety] a frame for another identity, or from a cluster of another name, is dropped', () => {
+  const sender = gateOf(alice, null);
+  // A member with an emptied directory keeps its name, but not its id.
+  const successor = gateOf({ ...bob, id: memberId(3n) }, null);
+  const frame = sealMessages(sender, bob.id, [message]);
+  assert.deepEqual(openFrame(successor, frame), { kind: 'dropped', reason: 'not for me', from: 'alice' });
+  const renamed = createFrameAuth({ member: bob, cluster_name: 'other', epoch: 1 as Epoch }, null);
+  setMembership(renamed, 5n as ClusterId, { voters: [alice], learners: [bob] });
+  assert.deepEqual(openFrame(renamed, frame), { kind: 'dropped', reason: 'foreign cluster', from: 'alice' });
+});
+
+test("[safety] one message in another member's name drops the whole frame", () => {
+  const frame = sealMessages(gateOf(alice, null), bob.id, [message, { ...message, from: memberId(3n) }]);
+  assert.deepEqual(openFrame(gateOf(bob, null), frame), { kind: 'dropped', reason: 'not a member' });
+});
+
+test('[safety] no kind of response to an earlier run of the receiver counts, but requests do', () => {
+  const head = { from: alice.id, term: term(2) };
+  const hint = { index: index(1), term: term(1) };
+  const responses: PeerMessage[] = [
+    { ...head, type: 'preVoteResponse', campaign: 1, voteGranted: true },
+    { ...head, type: 'requestVoteResponse', campaign: 1, voteGranted: true },
+    { ...head, type: 'appendEntriesResponse', matchIndex: index(1) },
+    { ...head, type: 'appendEntriesRejection', prevLogIndex: index(2), hint, needsSnapshot: false },
+    { ...head, type: 'heartbeatResponse', round: 1 as Round },
+    { ...head, type: 'readIndexResponse', id: 1 as ReadId, index: index(1) },
+    { ...head, type: 'installSnapshotRejection', index: index(1), reason: 'late' },
+  ];
+  const sender = gateOf(alice, null);
+  openFrame(sender, sealMessages(gateOf(bob, null, 1), alice.id, []));
+  const frame = sealMessages(sender, bob.id, [...responses, message]);
+  const openedIn = (epoch: number) => openFrame(gateOf(bob, null, epoch), frame);
+  assert.deepEqual(openedIn(1), { kind: 'messages', messages: [...responses, message], dropped: 0 });
+  assert.deepEqual(openedIn(2), { kind: 'messages', messages: [message], dropped: responses.length });
 });
 
 test("[safety] a frame names its kind, the receiver's latest epoch and the current cluster", () => {

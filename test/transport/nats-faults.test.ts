@@ -12,7 +12,7 @@ import { NatsClientApi } from '../../transport/nats/client-api.js';
 import { connectLink } from '../../transport/nats/link.js';
 import { NatsPeers, type NatsSettings } from '../../transport/nats/peers.js';
 import { clusterSubject, peerSubject } from '../../transport/subjects.js';
-import { decodeAnswer } from '../../transport/wire/codec.js';
+import { decodeAnswer, headerNames } from '../../transport/wire/codec.js';
 import { connectRaw } from '../fuzz/raw-nats.js';
 import { listener } from '../compliance/transport.suite.js';
 import { startNatsServer, type TestNatsServer } from '../process/support/nats-server.js';
@@ -116,10 +116,7 @@ test('after a server restart, peers, client API and client find each other again
   const link = await openLink();
   assert.equal(link.max_payload, MiB);
   await eventually(() => put(link));
-  await server.restart({ max_payload: MiB / 2 });
-  await eventually(() => put(link));
-  assert.equal(link.max_payload, MiB / 2);
-  for (const bytes of [1, MiB / 2 - 1_000, MiB / 2 - 200, MiB / 2 - 1, MiB / 2, MiB / 2 + 1, MiB - 1, MiB, 2 * MiB]) {
+  const replicate = async (bytes: number): Promise<void> => {
     const entry = { index: index(1), term: term(1), kind: 'command' as const, data: new Uint8Array(bytes).fill(bytes) };
     const sent = { from: alice.id, term: term(1), prevLog: { index: index(0), term: term(0) }, leaderCommit: index(0) };
     await eventually(async () => {
@@ -128,6 +125,13 @@ test('after a server restart, peers, client API and client find each other again
       assert.deepEqual(inbox.messages[0], { type: 'appendEntries', ...sent, entries: [entry] });
     });
     inbox.messages.length = 0;
+  };
+  await replicate(1);
+  await server.restart({ max_payload: MiB / 2 });
+  await eventually(() => put(link));
+  assert.equal(link.max_payload, MiB / 2);
+  for (const bytes of [1, MiB / 2 - 1_000, MiB / 2 - 200, MiB / 2 - 1, MiB / 2, MiB / 2 + 1, MiB - 1, MiB, 2 * MiB]) {
+    await replicate(bytes);
   }
   await server.restart();
 });
@@ -234,8 +238,9 @@ test('arbitrary bytes on a peer subject change nothing', async () => {
   );
 });
 
-test('headers that no library would send are refused with a reason, and the client API goes on', async () => {
-  await openApi(answerPut);
+test('headers that no library would send are refused with a reason, and the client API goes on', async (t) => {
+  const serve = t.mock.fn(answerPut);
+  await openApi(serve);
   const raw = await connectRaw(server.port);
   try {
     const start = 'NATS/1.0\r\n';
@@ -249,6 +254,10 @@ test('headers that no library would send are refused with a reason, and the clie
       [`${start}a: ${'x'.repeat(100_000)}\r\n\r\n`, /bytes of headers given/],
       [`${start}${id}\r\n`, /Quorate-Since is required/],
       [`${start}${id}${id}Quorate-Since: 1\r\n\r\n`, /Quorate-Request is given 2 times/],
+      // Only the answer needs these.
+      ...[headerNames.pieces, headerNames.acknowledges, headerNames.maxPayload].map(
+        (name) => [`${start}${name}: 1\r\n${name}: 1\r\n\r\n`, new RegExp(`${name} is given 2 times`)] as const,
+      ),
     ];
     const taken = [
       '',
@@ -266,6 +275,7 @@ test('headers that no library would send are refused with a reason, and the clie
       assert.match(answer?.body.toString() ?? 'nothing', /"code":"InvalidArgument"/);
       assert.doesNotMatch(answer?.headers ?? '', /[^\P{Cc}\r\n]/u);
     }
+    assert.equal(serve.mock.callCount(), 0, 'a request that is refused is not carried out');
     for (const headers of taken) {
       const answer = await raw.ask(subject, '{"key":"k"}', headers);
       assert.match(answer?.body.toString() ?? 'nothing', /"revision":1/, JSON.stringify(headers));

@@ -1,14 +1,17 @@
 /** The request handler's bounds, and its errors beyond them. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { EMPTY } from '../../common/base/bytes.js';
 import { limits } from '../../common/limits.js';
 import { type ClusterId, memberId, revision } from '../../common/raft-types.js';
 import { realClock } from '../../server/process/clock.js';
 import { createRequestHandler } from '../../transport/client-api/request-handler.js';
 import type { Answer, PendingRequest, Request } from '../../transport/ports/client-api.js';
-import type { Endpoint } from '../../transport/subjects.js';
+import { type Endpoint, LEADER_ENDPOINTS, MEMBER_ENDPOINTS } from '../../transport/subjects.js';
 import { type BatchAnswer, decodeBatchAnswers, encodeBatch } from '../../transport/wire/batch.js';
 import { decodeAnswer, encodeRequest } from '../../transport/wire/codec.js';
+import { pack } from '../../transport/wire/msgpack-encode.js';
+import { isServedBy, PROBE_BODY } from '../../transport/wire/probe.js';
 import { putRequest, rangeRequest } from '../store/kv-steps.js';
 import { collectingInto, idleQueue } from './collecting-handlers.js';
 
@@ -34,7 +37,9 @@ function openHandler(unsent = 0) {
     handler.receive({ endpoint, term: null, body, header: (name) => headers[name] ?? '', reply });
     return replies;
   };
-  return { pending, send, queue, settled: () => handler.settled() };
+  const sendToSession = (body: Uint8Array) =>
+    handler.receiveAtSession('session', { body, header: () => '', reply: () => true });
+  return { pending, send, sendToSession, queue, settled: () => handler.settled() };
 }
 
 const range = (key: Uint8Array): Request & { op: 'kv.range' } => ({ op: 'kv.range', body: rangeRequest(key) });
@@ -165,6 +170,41 @@ test('[safety] a read-only client renews no lease and chooses no leader: batch.r
     const refused = answers.find((each) => each.number === number)?.answer;
     assert.equal(refused && messageOf(refused), `quorate: batch.read: ${op} given; only reads are allowed`);
   }
+});
+
+test('[safety] no endpoint takes the body of a probe for a request', async () => {
+  const { pending, send } = openHandler();
+  const bodies = [PROBE_BODY];
+  const request = (_subject: string, body: Uint8Array) => {
+    bodies.push(body);
+    return Promise.reject(new Error('not sent'));
+  };
+  await isServedBy({ request }, 'subject', '1');
+  assert.equal(bodies.length, 2);
+  for (const endpoint of [...LEADER_ENDPOINTS, ...MEMBER_ENDPOINTS]) {
+    for (const body of bodies) {
+      const answers = send(endpoint, body).map((reply) => decodeAnswer('kv.put', reply));
+      assert.deepEqual(
+        answers.map((answer) => answer.ok || answer.error.code),
+        ['InvalidArgument'],
+        endpoint,
+      );
+    }
+  }
+  assert.deepEqual(pending, []);
+});
+
+test('[safety] a lock whose answer our client turns down is released, unless it was acknowledged before', () => {
+  const operationsAfter = (...messages: Uint8Array[]) => {
+    const { pending, send, sendToSession } = openHandler();
+    send('lock.lock', pack({ name: 'job' }), { 'Quorate-Pieces': 'yes' });
+    const body = { revision: revision(3), key: Uint8Array.of(1), rev: 3, lease: 7n };
+    pending[0]?.answer({ ok: true, header, result: { op: 'lock.lock', body } });
+    for (const message of messages) sendToSession(message);
+    return pending.map(({ request }) => request.op);
+  };
+  assert.deepEqual(operationsAfter(EMPTY), ['lock.lock', 'lease.revoke']);
+  assert.deepEqual(operationsAfter(pack({}), EMPTY), ['lock.lock']);
 });
 
 test('an answer that cannot be encoded fails its request alone, whether small, batched or large', async () => {

@@ -155,6 +155,20 @@ test('[safety] progress speaks for a watcher too that came after it was asked fo
   assert.deepEqual(sent.slice(2), ['1 [4]@9', '-1 all@9']);
 });
 
+test('[safety] progress on a stream without watchers waits for one that is created meanwhile', async () => {
+  requestProgress();
+  create(2);
+  const member = await memberOf();
+  const readOf = () => link.sent.find(({ requests }) => requests.some(({ request }) => request.op === 'kv.range'));
+  while (readOf() === undefined) await turn();
+  readOf()?.answerAll();
+  await turn();
+  member.send({ number: 1, heartbeat: null, responses: [watchResponse([1], 5, { created: true })] });
+  member.send({ number: 2, heartbeat: null, responses: [watchResponse([1], 5, { events: [putAt(4)] })] });
+  member.send({ number: 3, heartbeat: null, responses: [watchResponse([-1], 5)] });
+  assert.deepEqual(sent, ['0 created@5', '0 [4]@5', '-1 all@5']);
+});
+
 test('an id is free once its watcher was cancelled, though the member has not answered yet', async () => {
   create(0, 5);
   ask({ cancel_request: { watch_id: 5 } });

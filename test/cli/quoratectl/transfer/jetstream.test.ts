@@ -111,3 +111,13 @@ test('an empty mirror whose source is missing is an error', async (t) => {
   const { ctl } = await importer(t, WITH_CONSUMER);
   assert.match((await ctl('import --from-jetstream orphan', '', 1)).stderr, /cannot reach its source.*"KV_missing"/);
 });
+
+test('[safety] no pull has a limit in bytes, at which NATS 2.9 would skip a message', async (t) => {
+  const { ctl } = await importer(t, WITH_CONSUMER);
+  const bucket = await nats.jetstream().views.kv('pulled');
+  await bucket.put('k', 'v');
+  const pulls = nats.subscribe('$JS.API.CONSUMER.MSG.NEXT.KV_pulled.*', { max: 1 });
+  await nats.flush();
+  await ctl('import --from-jetstream pulled');
+  for await (const pull of pulls) assert.equal(pull.json<{ max_bytes?: number }>().max_bytes, undefined);
+});
