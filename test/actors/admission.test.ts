@@ -4,6 +4,7 @@ import { test, type TestContext } from 'node:test';
 import { createActor } from 'xstate';
 import { requestsActor } from '../../actors/requests/requests.js';
 import type { PeersView } from '../../actors/shared/views/peers.js';
+import { statusNow } from '../../actors/shared/views/status.js';
 import { withView } from '../../actors/shared/views/with-view.js';
 import { commandOf } from '../../common/operations/commands.js';
 import { EMPTY, fromText } from '../../common/base/bytes.js';
@@ -83,6 +84,17 @@ test('[safety] a command of a newer format is rejected until every member has re
 
   leader.report({ format: 3 }, { format: 4 }, { format: 3 });
   assert.equal(leader.send(putA)(), 'waiting');
+});
+
+test('[safety] a node needs a format to join as soon as its first command is admitted', async (t) => {
+  const leader = await startLeader(t);
+  const needed = () => statusNow(leader.actor.system)?.formatNeeded();
+  leader.report({ format: 3 }, { format: 3 }, { format: 3 });
+  leader.actor.send({ type: 'applied', index: index(1), entries: [] });
+  assert.equal(leader.send(putA)(), 'waiting');
+  assert.equal(needed(), 2);
+  assert.equal(leader.send({ op: 'auth.roleadd', body: { name: 'r' } })(), 'waiting');
+  assert.equal(needed(), 3);
 });
 
 test('a request that fails several checks gets the error of the first', async (t) => {

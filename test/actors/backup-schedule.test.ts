@@ -5,6 +5,7 @@ import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
+import type { Archiver } from '../../actors/backup-schedule/archive/archiver.js';
 import { findNewest, writeScheduled } from '../../actors/backup-schedule/files.js';
 import { type RunnerInput, ScheduleRunner } from '../../actors/backup-schedule/runner.js';
 import type { BackupState } from '../../actors/shared/views/backup-schedule.js';
@@ -84,6 +85,14 @@ test('[safety] a corrupt cluster displaces no backup', async (t) => {
   const { input, files } = setUp(t, [own('08', 2)]);
   await assert.rejects(writeScheduled({ ...input, isCorrupt: () => true }), /CORRUPT/);
   assert.deepEqual(files(), [own('08', 2)]);
+});
+
+test('[safety] a damaged backup displaces no intact one', async (t) => {
+  const { root, input, files } = setUp(t, [own('07', 1), own('08', 2), own('09', 3)]);
+  const archiver = { damagedBackups: [join(root, own('09', 3))] as readonly string[] } as Archiver;
+  const write = () => Promise.reject(new Error('no space'));
+  await assert.rejects(writeScheduled({ ...input, archiver, write }), /no space/);
+  assert.deepEqual(files(), [own('08', 2), own('09', 3)]);
 });
 
 test('a file from the future neither delays the next backup nor displaces it', async (t) => {

@@ -1,9 +1,10 @@
-/** Coming into a cluster: which answers a founder counts. */
+/** Coming into a cluster: which answers a founder counts, and what ends an attempt to join. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { join } from '../../actors/node/enter-cluster.js';
+import { JoinAttempt, JoinRefusedError } from '../../actors/node/join.js';
 import type { JoinInput } from '../../actors/node/join-input.js';
-import type { ClusterId } from '../../common/raft-types.js';
+import { type ClusterId, memberId } from '../../common/raft-types.js';
 import type { LogState } from '../../store/ports.js';
 import type { BootstrapMessage } from '../../transport/ports/peers.js';
 import { manualClock } from '../client/manual-clock.js';
@@ -54,4 +55,21 @@ test('a slow answer counts, but not a stale one, nor one to a data directory tha
   assert.equal(bootstraps, 1);
   assert.equal((await joined).cluster, 9n);
   assert.equal(bootstraps, 1);
+});
+
+test('[safety] responses with a wrong key end a node that only joins, but not one of the first members', () => {
+  const outcomeWith = (initial_members: string[]): unknown => {
+    let outcome: unknown;
+    const ports = testPorts({ clock: manualClock(), peers: { sendMembership: () => undefined } });
+    const attempt = new JoinAttempt(ports, testSettings({ initial_members }), memberId(1n), (given) => {
+      outcome = given;
+    });
+    for (let round = 0; round < 100; round++) {
+      attempt.round();
+      attempt.wrongKey();
+    }
+    return outcome;
+  };
+  assert.ok(outcomeWith([]) instanceof JoinRefusedError);
+  assert.equal(outcomeWith(['n1', 'n2', 'n3']), undefined);
 });

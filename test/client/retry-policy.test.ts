@@ -84,6 +84,12 @@ test('a rejected token causes a login while one may help', () => {
   assert.equal(summary(rejected('InvalidAuthToken'), factsOf({}, { possibleDeliveries: 2 })), 'fail in doubt');
 });
 
+test('[safety] a rejected token leaves a write in doubt if the member says that it may have been applied', () => {
+  const facts = factsOf({ mayLogIn: true });
+  assert.equal(decide(rejected('InvalidAuthToken'), facts).isUndelivered, true);
+  assert.equal(decide(rejected('InvalidAuthToken', true), facts).isUndelivered, false);
+});
+
 test('the leader takes over a read from a near member that fails', () => {
   const near = factsOf({ destination: { type: 'near', member: 'n2' }, member: 'n2' }, { write: false });
   for (const failure of [rejected('NotSupportedForLearner'), ended('denied'), ended('noResponders')]) {

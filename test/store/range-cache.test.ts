@@ -2,14 +2,14 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import type { CommandBody } from '../../common/operations/commands.js';
-import type { KeyValue, RangeRequest } from '../../common/api/store-types.js';
+import type { KeyValue, RangeRequest, RangeResult } from '../../common/api/store-types.js';
 import { MemoryEngineFactory } from '../../store/engine/memory-engine.js';
 import { keyRange, makeIndexLoader } from '../../store/state/key-index.js';
 import { RangeCache } from '../../store/state/range-cache.js';
 import { makeValueCache } from '../../store/state/value-cache.js';
 import type { KvStore } from '../../store/ports.js';
 import { openKvFixture } from '../compliance/kv-fixture.js';
-import { ALL, bytesOf, compact, plain, put, rangeRequest, remove } from './kv-steps.js';
+import { ALL, bytesOf, compact, plain, put, putRequest, rangeRequest, remove, txn } from './kv-steps.js';
 import { emptyModel, range, step } from '../model/kv-model.js';
 import { makeRandom } from './random-operations.js';
 
@@ -47,6 +47,24 @@ test('[safety] a cached range follows puts, deletes, flushes, splits and compact
     if (cached !== undefined) hits++;
   }
   assert.ok(hits > 750, `${hits} ranges came from the cache`);
+  await store.close();
+});
+
+test('[safety] a range at the flushed revision shows nothing of a flush that is half in the index', async () => {
+  const { store, driver } = await open();
+  await driver.run(put('a', 'old'));
+  const request = rangeRequest('a', { range_end: 'b', revision: store.status.revision });
+  const others = Array.from({ length: 12_000 }, (_, n) => ({ put: putRequest(`other/${n}`) }));
+  await driver.apply(txn([], [{ put: putRequest('a', 'new') }, ...others]));
+  let isFlushed = false;
+  const flushed = store.flush().finally(() => (isFlushed = true));
+  const reads: Promise<RangeResult>[] = [];
+  while (!isFlushed) {
+    reads.push(Promise.resolve(store.range(request)));
+    await new Promise(setImmediate);
+  }
+  for (const { kvs } of await Promise.all(reads)) assert.deepEqual(plain(kvs[0]?.value), plain(bytesOf('old')));
+  await flushed;
   await store.close();
 });
 

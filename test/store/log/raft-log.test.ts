@@ -4,6 +4,7 @@ import { describe, test } from 'node:test';
 import { UnknownVersionError } from '../../../common/formats/codec.js';
 import { frameAt, sealFrame } from '../../../store/log/log-frames.js';
 import { encodeRecords } from '../../../store/log/log-records.js';
+import { segmentPath } from '../../../store/log/log-segments.js';
 import { DamagedError, DirectoryError } from '../../../store/errors.js';
 import { RaftLog } from '../../../store/log/raft-log.js';
 import { bytesOf, framesOf, large, PATH, threeBatches } from './log-bytes.js';
@@ -185,6 +186,20 @@ describe('damage is refused', () => {
     const mixed = whole.copy();
     mixed.files.set(paths[2] as string, bytesOf(other, paths[2]));
     await assert.rejects(new RaftLog(mixed, small).open(), DamagedError);
+  });
+
+  test('[safety] the last batch of a segment, if the next segment has no head yet', async () => {
+    const disk = memoryDisk();
+    const { log } = await openLog(disk);
+    for (let i = 1; !disk.files.has(segmentPath(2)); i++) {
+      await log.write({ hardState: hardState(1), entries: [entry(i, 1)] });
+    }
+    bytesOf(disk, segmentPath(2)).fill(0);
+    await openLog(disk.copy());
+    const last = framesOf(disk).at(-1);
+    assert.ok(last);
+    bytesOf(disk)[last.end - 1] = (bytesOf(disk)[last.end - 1] as number) ^ 0x40;
+    await assert.rejects(new RaftLog(disk, small).open(), /is damaged, and a later segment exists/);
   });
 
   test('a newer format is refused by name', async () => {
