@@ -1,6 +1,7 @@
 /** The Go and Python programs of examples/ follow, register and lead through faults. The guide quotes the second. */
 import assert from 'node:assert/strict';
 import { spawn, spawnSync } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -93,12 +94,16 @@ async function runThroughFaults(t: TestContext, program: string, ...args: string
 }
 
 async function runOnFullStore(t: TestContext, program: string, ...args: string[]): Promise<void> {
-  const flags = { 'quota-backend-bytes': '4MiB' };
+  let quota = '64MiB';
+  const flags = () => ({ 'quota-backend-bytes': quota });
   const cluster = await withCluster({ clusterName: 'quorate', nodes: 1, steadyLeader: true, flags }, t);
   const client = await cluster.connect();
   await client.kv.put('config/state', 'full');
-  const fits = (key: string, bytes: number) => client.kv.put(key, new Uint8Array(bytes)).then(Boolean, () => false);
-  for (const bytes of [200_000, 10_000, 500, 1]) for (let i = 0; await fits(`filler/${bytes}/${i}`, bytes); i++);
+  // Well beyond the quota: a store that was filled to the last byte may have room for a small key a moment later.
+  for (let i = 0; i < 25; i++) await client.kv.put(`filler/${i}`, randomBytes(200_000));
+  quota = '4MiB';
+  await cluster.kill('n1', 'SIGTERM');
+  await cluster.start('n1');
   const spy = await connect({ servers: [...cluster.servers] });
   cluster.beforeStop(() => spy.close());
   const timeouts = new Set<string | undefined>();
