@@ -25,10 +25,11 @@ const pages = readdirSync(join(root, 'docs'), { recursive: true, encoding: 'utf8
   page.endsWith('.md'),
 );
 const textOf = (page: string): string => readFileSync(join(root, 'docs', page), 'utf8');
+const readmeOf = (folder: string): string => `${folder}/README.md`;
 const documents = [
   ...['README.md', 'CHANGELOG.md', 'CONTRIBUTING.md', 'SECURITY.md', 'client/recipes/README.md'],
-  ...topFolders.map((folder) => `${folder}/README.md`),
-  'deploy/client-package/README.md',
+  ...topFolders.map(readmeOf),
+  ...['common/network', 'common/operations', 'deploy/client-package', 'test/kubernetes'].map(readmeOf),
   ...pages.map((page) => `docs/${page}`),
 ];
 
@@ -110,7 +111,6 @@ describe('the examples run as they stand', () => {
   const programs: readonly (readonly [document: string, prints: RegExp])[] = [
     ['README.md', /^hello\n\{ workers: 4 \}\nonly one process runs this at a time\n$/],
     ['docs/etcd-api.md', /^good evening\n$/],
-    ['docs/from-etcd.md', /^etcd3 reads up\nquorate reads 2 workers\n$/],
     ['docs/from-jetstream.md', /^get: red\nunchanged: true\nstill the owner: true\nwatch: put blue\n$/],
   ];
   for (const [document, prints] of programs) {

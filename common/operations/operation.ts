@@ -1,4 +1,4 @@
-/** The declaration of an operation: all that the layers need to know. See docs/reference/adding-an-operation.md. */
+/** The declaration of an operation: all that the layers need to know. See README.md in this folder. */
 import type { ErrorName } from '../api/errors.js';
 import { message, type RequestCodec, type ResponseCodec, type Shape, type TypeOf } from '../fields/message.js';
 import type { Random } from '../base/clock.js';

@@ -21,7 +21,7 @@ const drawings: readonly Drawing[] = [
   { mark: 'raft transitions', documents: ['docs/reference/raft.md'], draw: raftTransitions },
   { mark: 'machines', documents: ['docs/reference/diagrams.md'], draw: drawCharts },
   { mark: 'flags', documents: ['docs/reference/flags.md'], draw: flagTable },
-  { mark: 'metrics', documents: ['docs/metrics.md'], draw: metricTable },
+  { mark: 'metrics', documents: ['docs/reference/metrics.md'], draw: metricTable },
   { mark: 'limits', documents: ['docs/reference/limits.md'], draw: nodeLimits },
   { mark: 'client limits', documents: ['docs/reference/limits.md'], draw: clientLimits },
   { documents: ['docs/reference/asyncapi.json'], draw: asyncApi },

@@ -1,4 +1,4 @@
-/** The metrics as a table for docs/metrics.md. */
+/** The metrics as a table for docs/reference/metrics.md. */
 import { allMetrics } from '../../server/metrics/exposition.js';
 
 export function metricTable(): string {

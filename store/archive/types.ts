@@ -1,4 +1,4 @@
-/** What the archive holds, and what its reader answers. The files are described in docs/archive.md. */
+/** What the archive holds, and what its reader answers. The files are described in docs/reference/archive.md. */
 import type { ClusterId } from '../../common/raft-types.js';
 import type { KnownState } from './divergence.js';
 import { rangeText, type RevisionRange, type Span } from '../../common/archive-coverage.js';

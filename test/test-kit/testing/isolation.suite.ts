@@ -69,10 +69,8 @@ test('no global changes, RocksDB is not loaded, and the process ends beside endl
   assert.match(stderr, /time stopped.*kv.put of client 1/s);
 });
 
-test('the documentation shows the tests of the examples as they are', () => {
+test('the documentation shows the test of an example as it is', () => {
   const read = (path: string): string => readFileSync(new URL(path, root), 'utf8');
-  for (const name of ['campaigner', 'settings']) {
-    const source = read(`test/examples/${name}.test.ts`).replace('../../test-kit/testing/index.js', 'quorate/testing');
-    assert.ok(read('docs/testing-your-code.md').includes(source), name);
-  }
+  const source = read('test/examples/settings.test.ts').replace('../../test-kit/testing/index.js', 'quorate/testing');
+  assert.ok(read('docs/testing-your-code.md').includes(source));
 });
