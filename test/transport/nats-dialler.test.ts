@@ -31,3 +31,11 @@ test('a connection that is closed just after a write to an ended socket throws n
   assert.ok(socket.errored);
   await nextTurn();
 });
+
+test('bytes that are not the NATS protocol end the connection, and not the process', async (t) => {
+  const server = await startNatsServer();
+  t.after(() => server.stop());
+  const { nats, socket } = await new Dialler({ servers: [server.url] }, 'test').dial(t.signal);
+  socket.push('HTTP/1.1 400 Bad Request\r\n');
+  assert.match(String(await nats.closed()), /parse error/);
+});

@@ -11,6 +11,7 @@ import type { Server } from '../../../machines/nats/connection.machine.js';
 import { LoginEnded } from '../errors.js';
 import { refusalIn } from './handshake.js';
 import type { Reached } from './server-pool.js';
+import { useSocketDirectly } from './socket-io.js';
 
 /** An ordinary connection of nats.js. It has one socket to one server, and never reconnects. */
 export interface Login {
@@ -60,7 +61,7 @@ export async function logIn({ socket, greeting, server }: Reached, options: Conn
   };
   try {
     const nats = await connect({ ...options, servers: server.address, resolve: false, reconnect: false, [OPEN]: open });
-    socket.off('data', receive);
+    useSocketDirectly(nats, socket);
     void nats.closed().then(() => rejectFlushes(nats));
     return { nats, socket, server };
   } catch (error) {
