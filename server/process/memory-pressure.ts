@@ -8,8 +8,11 @@ const CHECK_EVERY_MS = 1_000;
 /** What the manual asks for, however small the heap is. */
 const MEMORY_BYTES_MIN = 1024 * 1024 * 1024;
 const SCARCE_SHARE = 0.75;
+/** Shrinking a smaller heap would give too little back. */
+const SHRINKING_BYTES_MIN = 128 * 1024 * 1024;
 
 const heap_bytes = heapBytes();
+let currentFlags = '';
 
 export function isMemoryScarce(): boolean {
   try {
@@ -35,8 +38,21 @@ export function limitGarbage(): void {
  */
 function paceCollections(): void {
   const { used_heap_size, external_memory } = getHeapStatistics();
-  const isHalfFull = used_heap_size + external_memory > heap_bytes / 2;
-  setFlagsFromString(`--heap-growing-percent=${isHalfFull ? 20 : 100}`);
+  const used_bytes = used_heap_size + external_memory;
+  const isHalfFull = used_bytes > heap_bytes / 2;
+  const flags = `--heap-growing-percent=${isHalfFull ? 20 : 100} ${shrinkingFlag(used_bytes > SHRINKING_BYTES_MIN)}`;
+  if (flags !== currentFlags) setFlagsFromString(flags);
+  currentFlags = flags;
+}
+
+/**
+ * In a quiet moment V8 shrinks the heap, and with it discards the optimized code of all that is not running just then.
+ * Under a light load that code takes many minutes to return.
+ */
+function shrinkingFlag(isWanted: boolean): string {
+  // Node.js 20 lacks the flag.
+  if (parseInt(process.versions.v8, 10) < 12) return '';
+  return `--memory-reducer-gc-count=${isWanted ? 2 : 0}`;
 }
 
 /** The C library keeps the buffers of a large request after they are freed, where the heap cannot use them. */
