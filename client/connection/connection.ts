@@ -134,7 +134,7 @@ function createState(settings: ConnectionSettings, credentials: Credentials | un
   const { clock, random, localMember } = settings;
   const wake = (): void => scheduler.scheduleSend();
   const submitCall: Submit = (submission) => submit(state, submission);
-  const calls = new OpenCalls(random.bytes(16), wake);
+  const calls = new OpenCalls(random.bytes(16), wake, () => scheduler.cancelSweep());
   const queues = new SendQueues(clock);
   const identity = new ClusterIdentity();
   const members = new KnownMembers(random.below(0, 1024), localMember?.name);

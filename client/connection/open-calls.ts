@@ -9,6 +9,7 @@ export class OpenCalls {
   readonly clientId: Uint8Array;
   readonly inFlight = new InFlightWindow();
   readonly #wake: () => void;
+  readonly #onEmpty: () => void;
   readonly #byNumber = new TransientMap<number, Call>();
   #lastNumber = 0;
   /** The size of all open calls. */
@@ -17,9 +18,10 @@ export class OpenCalls {
   /** No call has an earlier deadline. */
   #earliest_ms = Infinity;
 
-  constructor(clientId: Uint8Array, wake: () => void) {
+  constructor(clientId: Uint8Array, wake: () => void, onEmpty: () => void) {
     this.clientId = clientId;
     this.#wake = wake;
+    this.#onEmpty = onEmpty;
   }
 
   get size(): number {
@@ -83,6 +85,7 @@ export class OpenCalls {
     this.#held_bytes -= call.bytes;
     if (call.write) this.#writes--;
     if (this.inFlight.isFull) this.#wake();
+    if (this.size === 0) this.#onEmpty();
   }
 }
 

@@ -27,7 +27,8 @@ export class Scheduler {
   readonly #state: ConnectionState;
   readonly #checks: readonly Check[];
   #isSendScheduled = false;
-  #isSweepScheduled = false;
+  /** That of the next sweep, until the sweep begins. */
+  #timer: unknown = null;
 
   constructor(state: ConnectionState) {
     this.#state = state;
@@ -47,13 +48,18 @@ export class Scheduler {
 
   scheduleSweep(): void {
     const { lifecycle, calls, clock } = this.#state;
-    if (this.#isSweepScheduled || lifecycle.isClosed || calls.size === 0) return;
-    this.#isSweepScheduled = true;
+    if (this.#timer !== null || lifecycle.isClosed || calls.size === 0) return;
     const stalled_ms = stallMeter(clock, STALL_MS);
-    lifecycle.setTimer(() => {
+    this.#timer = clock.setTimeout(() => {
       if (stalled_ms() > 0) clock.soon(this.#sweep);
       else this.#sweep();
     }, SWEEP_MS);
+  }
+
+  /** The last call has ended. Most calls end before their first sweep, which would wake the process in vain. */
+  cancelSweep(): void {
+    if (this.#timer !== null) this.#state.clock.clearTimeout(this.#timer);
+    this.#timer = null;
   }
 
   readonly #send = (): void => {
@@ -66,7 +72,7 @@ export class Scheduler {
   readonly #sweep = (): void => {
     const state = this.#state;
     const { lifecycle, clock } = state;
-    this.#isSweepScheduled = false;
+    this.cancelSweep();
     lifecycle.noteLink(state.link.connected);
     const now_ms = clock.now_ms();
     resetIfReplaced(state, now_ms);
