@@ -3,6 +3,7 @@
  * epochs), a body and, with a cluster key, an HMAC-SHA256 over both.
  */
 import type { BackupReport, StateHash } from '../../common/operations/status.js';
+import { compareBytes } from '../../common/base/bytes.js';
 import { decodePeerMessages, DecodeError, UnknownVersionError } from '../../common/formats/codec.js';
 import type { ClusterId, Configuration, Epoch, MemberId, PeerMessage } from '../../common/raft-types.js';
 import type { BootstrapMessage, Self } from '../ports/peers.js';
@@ -32,6 +33,7 @@ const PREFIX_BYTES = 3;
 export const UNKNOWN = 0 as Epoch;
 /** Beyond this many identities, the epochs of those that are not members are forgotten. */
 const EPOCHS_MAX = 1024;
+const KNOWN_HEADS_MAX = 16;
 
 /** Raft messages, bootstrap, a request for a snapshot piece, that piece, client URLs, a hash, joins, backup reports. */
 const FRAME_KINDS = ['messages', 'birth', 'pull', 'piece', 'addresses', 'hash', 'membership', 'backup'] as const;
@@ -60,6 +62,8 @@ export interface FrameAuth {
   readonly epochs: Map<MemberId, Epoch>;
   /** The last head that was sent to each member. */
   readonly heads: Map<MemberId | string, { kind: FrameKind; toEpoch: Epoch; bytes: Uint8Array }>;
+  /** The latest heads that were received, newest first. A sender repeats its head, so each is decoded only once. */
+  knownHeads: readonly { readonly bytes: Uint8Array; readonly head: Head }[];
 }
 
 /** `key`: the cluster's secret; null: frames are not authenticated. */
@@ -70,6 +74,7 @@ export const createFrameAuth = (self: Self, key: Uint8Array | null): FrameAuth =
   members: new Set(),
   epochs: new Map(),
   heads: new Map(),
+  knownHeads: [],
 });
 
 export function setMembership(auth: FrameAuth, cluster: ClusterId, configuration: Configuration): void {
@@ -139,7 +144,7 @@ export function openFrame(auth: FrameAuth, frame: Uint8Array): Opened {
   if (content === 'damaged' || content === 'signature') return drop(content);
   try {
     const headEnd = PREFIX_BYTES + ((content[1] as number) << 8) + (content[2] as number);
-    const head = readHead(unpack(content.subarray(PREFIX_BYTES, headEnd)));
+    const head = decodeHead(auth, content.subarray(PREFIX_BYTES, headEnd));
     const body = content.subarray(headEnd);
     const isByName = head.kind === 'birth' || head.kind === 'membership';
     const wrong = isByName ? wrongBootstrap(auth, head) : wrongPeer(auth, head);
@@ -162,6 +167,13 @@ function verified(key: Uint8Array | null, frame: Uint8Array): Uint8Array | 'dama
   if (key === null) return signed ? 'signature' : frame;
   if (!signed || frame.length < PREFIX_BYTES + SIGNATURE_BYTES) return 'signature';
   return signedContent(key, frame) ?? 'signature';
+}
+
+function decodeHead(auth: FrameAuth, bytes: Uint8Array): Head {
+  for (const known of auth.knownHeads) if (compareBytes(known.bytes, bytes) === 0) return known.head;
+  const head = readHead(unpack(bytes));
+  auth.knownHeads = [{ bytes: new Uint8Array(bytes), head }, ...auth.knownHeads].slice(0, KNOWN_HEADS_MAX);
+  return head;
 }
 
 const KINDS: ReadonlySet<string> = new Set(FRAME_KINDS);
