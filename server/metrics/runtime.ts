@@ -1,5 +1,5 @@
 /** Measures a node's event loop delay and write latency. */
-import { createHistogram } from 'node:perf_hooks';
+import { createHistogram, performance } from 'node:perf_hooks';
 import { newCounts } from '../../actors/shared/services/metric-counters.js';
 import type { Counts, RuntimeStats } from '../../actors/shared/ports.js';
 import { count, type Buckets } from '../../common/base/histogram.js';

@@ -1,5 +1,6 @@
 /** The real clock and random numbers. All other code of a node receives them as arguments. */
 import { randomBytes, randomInt } from 'node:crypto';
+import { performance } from 'node:perf_hooks';
 import { type Clock, orTimeout, type Random, withAnyDelay } from '../../common/base/clock.js';
 
 export const realClock: Clock = {

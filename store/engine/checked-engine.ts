@@ -7,6 +7,7 @@
  *     m base 0          what the rest of the store calls `m base`
  *     any other key     value | crc32c of key and value:4
  */
+import { putUint32 } from '../../common/base/bytes.js';
 import { ChecksumBatch } from './checksum-batch.js';
 import { shortCrc } from './short-crc.js';
 import { asBuffer } from '../rows/bytes.js';
@@ -114,7 +115,7 @@ function checkedWrite(write: EngineWrite): EngineWrite {
   if (write.type === 'delete') return { type: 'delete', key };
   const value = Buffer.allocUnsafe(write.value.length + CHECKSUM_BYTES);
   value.set(write.value);
-  value.writeUInt32BE(checksumOf(write.key, write.value), write.value.length);
+  putUint32(value, write.value.length, checksumOf(write.key, write.value));
   return { type: 'put', key, value };
 }
 

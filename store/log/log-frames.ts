@@ -9,7 +9,7 @@
  * own, and sequence numbers are unique within a log, so recovery can find a later frame after a broken one.
  */
 import { crc32c } from '@node-rs/crc32';
-import { putUint64, takeUint64 } from '../../common/base/bytes.js';
+import { putUint32, putUint64, takeUint64 } from '../../common/base/bytes.js';
 
 export const FRAME_HEAD = 32;
 const MAGIC = Buffer.from('QRB1', 'latin1');
@@ -33,14 +33,14 @@ export interface Frame {
 
 /** Writes the frame's head in front of its payload in `bytes`. Returns the next frame's `previous`. */
 export function sealFrame(bytes: Buffer, position: FramePosition): number {
-  MAGIC.copy(bytes, 0);
-  bytes.writeUInt32BE(position.segment, 4);
+  bytes.set(MAGIC);
+  putUint32(bytes, 4, position.segment);
   putUint64(bytes, 8, position.sequence);
-  bytes.writeUInt32BE(bytes.length - FRAME_HEAD, 16);
-  bytes.writeUInt32BE(position.chain, 20);
-  bytes.writeUInt32BE(crc32c(bytes.subarray(FRAME_HEAD), position.chain), 24);
+  putUint32(bytes, 16, bytes.length - FRAME_HEAD);
+  putUint32(bytes, 20, position.chain);
+  putUint32(bytes, 24, crc32c(bytes.subarray(FRAME_HEAD), position.chain));
   const chain = crc32c(bytes.subarray(0, 28));
-  bytes.writeUInt32BE(chain, 28);
+  putUint32(bytes, 28, chain);
   return chain;
 }
 

@@ -1,5 +1,6 @@
 /** The record types of the Raft log, and the encoding of a batch of them. */
 import { decodeEntry, encodedEntryBytes, pack, unpack, writeEntry } from '../../common/formats/codec.js';
+import { putUint32 } from '../../common/base/bytes.js';
 import { unreachable } from '../../common/base/invariant.js';
 import { configurationFromTuple, configurationToTuple } from '../../common/formats/configuration-codec.js';
 import { indexOf, termOf } from '../../common/formats/peer-codec.js';
@@ -45,9 +46,10 @@ export function encodeRecords(records: readonly LogRecord[]): Buffer {
   const bytes = Buffer.allocUnsafe(bodies.reduce((sum, body) => sum + RECORD_HEAD + lengthOf(body), FRAME_HEAD));
   let at = FRAME_HEAD;
   bodies.forEach((body, i) => {
-    at = bytes.writeUInt8(kinds[(records[i] as LogRecord).type], at);
     const length = lengthOf(body);
-    at = bytes.writeUInt32BE(length, at);
+    bytes[at] = kinds[(records[i] as LogRecord).type];
+    putUint32(bytes, at + 1, length);
+    at += RECORD_HEAD;
     if (body instanceof Uint8Array) bytes.set(body, at);
     else writeEntry(body, bytes, at);
     at += length;

@@ -5,7 +5,7 @@
  *     kind:1 | key length:4 | [create:8 | version:8 | lease:8] | key | [value]
  */
 import type { DeleteCause, KeyValue, StoreEvent } from '../../common/api/store-types.js';
-import { EMPTY, putUint64, takeUint64 } from '../../common/base/bytes.js';
+import { EMPTY, putUint32, putUint64, takeUint64 } from '../../common/base/bytes.js';
 import { invariant } from '../../common/base/invariant.js';
 import { pairBytes } from '../../common/api/sizes.js';
 import type { Move } from '../tables/lease-table.js';
@@ -69,11 +69,11 @@ export function encodeRecord(change: Partial<Change> & Pick<Change, 'kv' | 'tomb
   const head = change.tombstone ? TOMBSTONE_HEAD : PUT_HEAD;
   const bytes = Buffer.allocUnsafe(head + pairBytes(kv));
   bytes[0] = change.tombstone ? TOMBSTONES[change.cause ?? 'user'] : PUT;
-  bytes.writeUInt32BE(kv.key.length, 1);
+  putUint32(bytes, 1, kv.key.length);
   if (!change.tombstone) {
     putUint64(bytes, 5, kv.create_revision);
     putUint64(bytes, 13, kv.version);
-    if (kv.lease === 0n) bytes.fill(0, 21, 29);
+    if (kv.lease === 0n) putUint64(bytes, 21, 0);
     else bytes.writeBigInt64BE(kv.lease, 21);
   }
   bytes.set(kv.key, head);
