@@ -5,6 +5,7 @@ import type { AppliedChanges, AppliedEntry } from '../../store/ports.js';
 import { countApplied, timed } from '../shared/services/metric-counters.js';
 import { groupCommitActor } from '../shared/queues/group-commit.js';
 import { post, type System } from '../shared/messages/dispatch.js';
+import { isDormant } from '../shared/views/dormant.js';
 import { statusNow } from '../shared/views/status.js';
 import { FlushTracker } from './flush-tracker.js';
 import type { ApplyJob, FlushProgress } from '../shared/messages/apply.js';
@@ -40,9 +41,11 @@ const changesOf = (entries: readonly AppliedEntry[], last: AppliedEntry): Applie
 });
 
 function publish(system: System, changes: AppliedChanges): void {
-  post(system, 'watchHub', { type: 'applied', changes });
-  post(system, 'coordination', { type: 'applied', changes });
-  post(system, 'eventFeed', { type: 'applied', changes });
+  const message = { type: 'applied', changes } as const;
+  // A dormant hub needs it too, because its next watcher begins after this revision.
+  post(system, 'watchHub', message);
+  if (!isDormant(system, 'coordination')) post(system, 'coordination', message);
+  if (!isDormant(system, 'eventFeed')) post(system, 'eventFeed', message);
 }
 
 type ApplyPorts = Pick<NodePorts, 'kv' | 'snapshots' | 'vitals'>;

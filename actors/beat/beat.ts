@@ -5,6 +5,7 @@ import { durationText } from '../../common/text/durations.js';
 import { post } from '../shared/messages/dispatch.js';
 import type { BeatMessage, Tick } from '../shared/messages/tick.js';
 import type { NodeSettings, RuntimeStats } from '../shared/ports.js';
+import { isDormant } from '../shared/views/dormant.js';
 import { offerSummary } from '../shared/views/summaries.js';
 
 export interface BeatInput {
@@ -13,12 +14,15 @@ export interface BeatInput {
   readonly settings: Pick<NodeSettings, 'tick_ms' | 'event_feed' | 'backup_schedule'>;
 }
 
-/** Actors whose work is not urgent get one tick in this many. */
+/** Actors that are dormant, or whose work is not urgent, get one tick in this many. */
 const SLOW_TICKS = 4;
+/** A tick makes the state actor flush. That costs as much as several puts, so flushes are this many ticks apart. */
+const FLUSH_TICKS = 10;
+/** A timer that is later than this shows a stall. */
+const STALL_MS = 5;
 
 /** Ticks are most of an idle node's work, so none goes to an actor that has nothing to wait for. */
-function receiversOf({ settings }: BeatInput, number: number, isFlushDue: boolean) {
-  const isSlowTick = number % SLOW_TICKS === 0;
+function receiversOf({ settings }: BeatInput, isSlowTick: boolean, isFlushDue: boolean) {
   // False stands for an actor that does not get this tick.
   return [
     'raft',
@@ -45,28 +49,28 @@ export const beatActor = fromCallback<BeatMessage, BeatInput>(({ input, system, 
   let hasUnflushed = false;
   let stopped = false;
 
-  /** A tick makes the state actor flush. That costs as much as several puts, so flushes are SLOW_TICKS apart. */
-  const mayFlush = (): boolean => ticks - lastFlushTick >= SLOW_TICKS;
-
   /** Ticks missed in a stall are not made up for. Messages that arrived during it are handled first. */
   const arm = (): void => {
     const due_ms = clock.now_ms() + settings.tick_ms;
     timer = clock.setTimeout(() => {
+      const late_ms = clock.now_ms() - due_ms;
       // Measured here because a timer of its own would wake an idle node more often than all its work does.
-      vitals.noteDelay(clock.now_ms() - due_ms);
-      clock.soon(sendTick);
+      vitals.noteDelay(late_ms);
+      if (late_ms > STALL_MS) clock.soon(sendTick);
+      else sendTick();
     }, settings.tick_ms);
   };
   const sendTick = (): void => {
     if (stopped) return;
     arm();
     const tick: Tick = { type: 'tick', now_ms: clock.now_ms() };
-    const isFlushDue = mayFlush() && hasUnflushed;
+    const isSlowTick = ticks % SLOW_TICKS === 0;
+    const isFlushDue = hasUnflushed && ticks - lastFlushTick >= FLUSH_TICKS;
     if (isFlushDue) lastFlushTick = ticks;
-    const receivers = receiversOf(input, ticks, isFlushDue);
     ticks++;
-    for (const address of receivers) {
-      if (address !== false && !stopped) post(system, address, tick);
+    for (const address of receiversOf(input, isSlowTick, isFlushDue)) {
+      if (address === false || stopped) continue;
+      if (isSlowTick || !isDormant(system, address)) post(system, address, tick);
     }
   };
 

@@ -20,6 +20,7 @@ import { leaderOf, observe } from './election-observer.js';
 import { hold, leaveQueue } from './hold.js';
 import { register } from './register.js';
 import { unlock } from './unlock.js';
+import { dormantWhile } from '../shared/views/dormant.js';
 import { offerSummary } from '../shared/views/summaries.js';
 import type { BriefSummary } from '../../common/api/actor-summaries.js';
 
@@ -29,6 +30,7 @@ export const coordinationActor = fromCallback<CoordinationMessage, CoordinationI
   const waits = new Waits(ports, client);
   const context = { ports, settings, client, waits, contenders: new Contenders(), queuedKeys: new QueuedKeys() };
   receive((message) => handle(context, message));
+  dormantWhile(system, 'coordination', () => waits.isEmpty && context.contenders.abandoned === 0);
   offerSummary(system, 'coordination', () => summaryOf(context));
 });
 

@@ -49,6 +49,11 @@ export class Waits {
     return this.#observers.size;
   }
 
+  /** No request waits for a change, or is about to. */
+  get isEmpty(): boolean {
+    return this.#contenders.size + this.#observers.size + this.#queueReads === 0;
+  }
+
   /** Records deletions until `end`, so that none is missed between a contender's read of its queue and its wait. */
   beginQueueRead(): { mayBeDeleted(key: string): boolean; end(): void } {
     const unexamined = this.#unexamined;

@@ -11,6 +11,7 @@ import { postIfOpen } from '../shared/messages/dispatch.js';
 import type { EventFeedMessage } from '../shared/messages/watch-hub.js';
 import type { NodeSettings } from '../shared/ports.js';
 import { type FeedPorts, Publisher } from './publisher.js';
+import { dormantWhile } from '../shared/views/dormant.js';
 import { offerSummary } from '../shared/views/summaries.js';
 
 export interface EventFeedInput {
@@ -32,13 +33,14 @@ export const eventFeedActor = fromCallback<EventFeedMessage, EventFeedInput>(
       if (term === null || applied.index < raft.hardState.commitIndex) return;
       publisher ??= new Publisher(ports, term, applied.revision as Revision, later);
     };
+    dormantWhile(system, 'eventFeed', () => !settings.event_feed);
     offerSummary(system, 'eventFeed', () => {
       const waiting = settings.event_feed ? 'standing by' : 'off';
       const published = publisher?.revision;
       return {
         state: published === undefined ? waiting : 'publishing',
         queued: applied.revision - (published ?? applied.revision),
-        facts: { 'applied revision': applied.revision, 'published revision': published ?? 'none' },
+        facts: { 'applied revision': ports.kv.status.revision, 'published revision': published ?? 'none' },
       };
     });
     receive((message) => {

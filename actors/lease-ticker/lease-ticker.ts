@@ -12,6 +12,7 @@ import type { NodePorts, NodeSettings } from '../shared/ports.js';
 import { type RunningChart, type StartChart, withChart } from '../shared/views/with-chart.js';
 import { AwaitedLeases } from './awaited-leases.js';
 import { type Propose, TimedLeases } from './timed-leases.js';
+import { dormantWhile } from '../shared/views/dormant.js';
 import { offerSummary } from '../shared/views/summaries.js';
 import { tickerSummary } from './ticker-summary.js';
 
@@ -27,7 +28,7 @@ class LeaseTicker {
   readonly view = undefined;
   readonly #leases: TimedLeases;
   readonly #awaited: AwaitedLeases;
-  readonly #pulse: Pulse;
+  #pulse: Pulse = { ticked_ms: 0, held_ms: null };
   readonly #tick_ms: number;
 
   constructor({ ports, settings }: LeaseTickerInput, system: System, start: StartChart<Chart>) {
@@ -37,10 +38,14 @@ class LeaseTicker {
     };
     this.#leases = new TimedLeases(ports, propose);
     this.#awaited = new AwaitedLeases(propose);
-    this.#pulse = { ticked_ms: ports.clock.now_ms(), held_ms: null };
     this.#tick_ms = settings.tick_ms;
-    const actions = { startTimers: () => this.#leases.start(), discardTimers: () => this.#leases.discard() };
+    const startTimers = (): void => {
+      this.#pulse = { ticked_ms: ports.clock.now_ms(), held_ms: null };
+      this.#leases.start();
+    };
+    const actions = { startTimers, discardTimers: () => this.#leases.discard() };
     this.chart = start(leaseTickerMachine.provide({ actions }));
+    dormantWhile(system, 'leaseTicker', () => this.chart.snapshot.value === 'inactive');
     offerSummary(system, 'leaseTicker', () => tickerSummary(ports, this.#leases.expiring(), this.#awaited.size));
   }
 
@@ -82,10 +87,9 @@ class LeaseTicker {
 
   /** No lease expires right after a stall of the event loop: renewals that arrived during it go first. */
   #tick(now_ms: number): void {
-    const hasStalled = holdsBack(this.#pulse, now_ms, this.#tick_ms);
     const unsettled = this.#awaited.takeUnsettled();
     if (unsettled.length > 0) this.#releaseOnceApplied(unsettled);
-    if (this.chart.snapshot.value !== 'timing' || hasStalled) return;
+    if (this.chart.snapshot.value !== 'timing' || holdsBack(this.#pulse, now_ms, this.#tick_ms)) return;
     this.#leases.expire(now_ms, (id) => this.#awaited.has(id));
   }
 }

@@ -27,8 +27,8 @@ export function peerHandlers(
       const members = membersNow(system);
       // [safety] A removed member's messages are dropped, so its term cannot depose a leader.
       if (members === undefined || members.isRemoved(message.from)) return;
-      // The peers actor only observes it, for its probes and reports.
-      toPeers({ type: 'heard', message });
+      // The peers actor only observes it, for its probes and reports. Those need no acknowledgements of entries.
+      if (message.type !== 'appendEntriesResponse') toPeers({ type: 'heard', message });
       // Raft gets the message directly. If the peers actor passed it on, Raft's responses would wait in that actor's
       // mailbox, and be lost if this step stops the node.
       if (!reportsWatching(message) && fitsInLog(message)) postIfOpen(system, 'raft', message);

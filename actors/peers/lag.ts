@@ -59,7 +59,7 @@ export class Lag {
     return this.#isBehind;
   }
 
-  /** Called at each tick. */
+  /** Called once a heartbeat. */
   check(now_ms: number, applied: number, others: Others | null): void {
     const isAnyAhead = others !== null && others.applied_index > applied;
     if (applied !== this.#applied || !isAnyAhead) this.#advanced_ms = now_ms;

@@ -26,7 +26,7 @@ const COMMIT_QUERY = (2 ** 32) as ReadId;
 
 interface Input {
   readonly ports: Pick<NodePorts, 'peers' | 'logger'> & { readonly kv: Pick<NodePorts['kv'], 'applied'> };
-  readonly settings: Pick<NodeSettings, 'tick_ms'>;
+  readonly settings: Pick<NodeSettings, 'tick_ms' | 'heartbeat_ticks'>;
   readonly self: { readonly member: { readonly id: MemberId } };
 }
 
@@ -79,9 +79,10 @@ export class ProgressReports {
     this.#leaderCommit = this.#assumed(message.from, message.index);
   }
 
+  /** Called once a heartbeat. */
   tick(): void {
     const { ports, settings } = this.input;
-    this.#now_ms += settings.tick_ms;
+    this.#now_ms += settings.heartbeat_ticks * settings.tick_ms;
     const status = this.#status;
     const raft = raftNow(this.system)?.context;
     if (status === null || raft === undefined) return;

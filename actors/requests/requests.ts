@@ -147,6 +147,9 @@ function tick(parts: Parts, now_ms: number): void {
   if (parts.isHeartbeatTick()) {
     ports.clientApi.sendEchoes();
     parts.logOverload(now_ms);
+    services.logs.failed.tick();
+    parts.authLog.tick();
+    services.rates.tick(now_ms);
   }
   const missesLeader = status.countLeaderlessTick();
   ports.clientApi.missLeader(missesLeader && !status.draining);
@@ -156,9 +159,6 @@ function tick(parts: Parts, now_ms: number): void {
   parts.reads.expire(now_ms);
   parts.reader.reportProgress();
   parts.transfers.tick(now_ms);
-  services.logs.failed.tick();
-  parts.authLog.tick();
-  services.rates.tick(now_ms);
   if (status.draining) parts.drain.tick(parts.admission.waiting + ports.clientApi.queue.size);
 }
 

@@ -45,6 +45,7 @@ import type { Poll } from '../shared/messages/watch-hub.js';
 import { isFetchingState } from '../shared/views/raft.js';
 import type { WatchStats } from '../shared/views/watch-hub.js';
 import { type RunningChart, type StartChart, withChart } from '../shared/views/with-chart.js';
+import { dormantWhile } from '../shared/views/dormant.js';
 import { offerSummary } from '../shared/views/summaries.js';
 import { hubSummary } from './hub-summary.js';
 import type { WatchHubInput } from './input.js';
@@ -68,6 +69,7 @@ class WatchHub {
     this.chart = start(watchHubMachine.provide({ actions }));
     this.#parts = buildParts(input, system, () => this.chart.snapshot.hasTag('learner'));
     this.#ticked_ms = input.ports.clock.now_ms();
+    dormantWhile(system, 'watchHub', () => !this.#hasClients);
     offerSummary(system, 'watchHub', () => hubSummary(this.#parts));
   }
 
@@ -78,7 +80,9 @@ class WatchHub {
       case 'applied':
         polls.applied(message.changes);
         delivery.gather(message.changes);
-        return delivery.beginIfDue();
+        // Without a session, the delivery can wait for the next tick or the first session.
+        if (sessions.size > 0) delivery.beginIfDue();
+        return;
       case 'continue':
         delivery.work();
         catchUp.startReads();
@@ -136,6 +140,10 @@ class WatchHub {
     sessions.close();
   }
 
+  get #hasClients(): boolean {
+    return this.#parts.sessions.size + this.#parts.polls.size > 0;
+  }
+
   #updateStatus(status: EffectOf<'reportStatus'>): void {
     this.#parts.status.update(status);
     this.chart.send({
@@ -163,13 +171,14 @@ class WatchHub {
   }
 
   #openSession(stream: WatchStream, { create, window_bytes }: WatchOpening, principal: Principal): void {
-    const { sessions, requests } = this.#parts;
+    const { sessions, requests, delivery } = this.#parts;
     const error = this.#rejection();
     if (error !== null) return stream.refuse(error);
     const most = limits.watch_sessions_max;
     if (sessions.size >= most) {
       return stream.refuse(busyError(`too many watch streams on this member (limit ${most}); try another member`));
     }
+    delivery.beginIfDue();
     const session = sessions.open(stream, window_bytes);
     // A lock's watcher often lives for less than a tick, so this cannot wait for the next one.
     this.#requestPromptCommits();
@@ -183,7 +192,8 @@ class WatchHub {
 
   #tick(now_ms: number): void {
     const { sessions, polls, status, queue, progress, delivery, memory, catchUp } = this.#parts;
-    if (sessions.size + polls.size > 0) this.#requestPromptCommits();
+    if (this.#hasClients) this.#requestPromptCommits();
+    delivery.beginIfDue();
     polls.tick(now_ms, status.hasLeader);
     const isReplayingLog = delivery.appliedIndex < this.input.raft.hardState.commitIndex;
     for (const session of sessions.all()) {

@@ -16,6 +16,7 @@ export interface OpenedApi {
 
 export abstract class BaseClientApi<Opened extends OpenedApi> {
   protected opened: Opened | null = null;
+  #missesLeader = false;
 
   /** Does nothing if the service runs already. */
   protected abstract add(plan: Plan): void;
@@ -39,7 +40,12 @@ export abstract class BaseClientApi<Opened extends OpenedApi> {
 
   missLeader(missed: boolean): void {
     if (missed) this.add(leaderlessService(this.whenOpen().self));
-    else this.remove({ service: 'quorate-leaderless', term: null });
+    else if (this.#missesLeader) this.remove({ service: 'quorate-leaderless', term: null });
+    this.#missesLeader = missed;
+  }
+
+  protected get missesLeader(): boolean {
+    return this.#missesLeader;
   }
 
   requireClusterId(required: boolean): void {

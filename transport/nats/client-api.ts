@@ -57,7 +57,6 @@ export class NatsClientApi extends BaseClientApi<Opened> implements ClientApi {
   private cluster: ClusterId | null = null;
   private silent = false;
   private hasTicked = false;
-  private missesLeader = false;
   readonly queue: RequestQueue;
 
   constructor(
@@ -143,11 +142,6 @@ export class NatsClientApi extends BaseClientApi<Opened> implements ClientApi {
         if (trouble !== 'unreachable') handlers.refused(kind, reason, trouble);
       },
     });
-  }
-
-  override missLeader(missed: boolean): void {
-    this.missesLeader = missed;
-    super.missLeader(missed);
   }
 
   get meters(): ClientApiMeters {

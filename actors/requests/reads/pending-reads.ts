@@ -131,6 +131,7 @@ export class PendingReads {
   }
 
   expire(now_ms: number): void {
+    if (this.#awaitingState.length === 0 && !this.hasRoundInFlight) return;
     this.#awaitingState = withoutExpired(this.#awaitingState, now_ms);
     for (const [id, round] of this.#awaitingIndex) {
       const kept = withoutExpired(round, now_ms);

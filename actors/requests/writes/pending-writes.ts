@@ -187,6 +187,7 @@ export class PendingWrites {
   }
 
   expire(now_ms: number): void {
+    if (this.size === 0) return;
     this.#expireIn(this.#proposed, now_ms);
     this.#expireIn(this.#appended, now_ms);
   }

@@ -52,6 +52,7 @@ export function createLogThrottle<Reason = string>(
       logIfDue(counter, clock.now_ms());
     },
     tick: () => {
+      if (counters.size === 0) return;
       const now_ms = clock.now_ms();
       for (const [key, counter] of counters) {
         if (counter.unlogged > 0) logIfDue(counter, now_ms);
