@@ -2,7 +2,7 @@
 import { limits } from '../../common/limits.js';
 import type { Entry, SnapshotMark } from '../../common/raft-types.js';
 import type { AppliedChanges, AppliedEntry } from '../../store/ports.js';
-import { countApplied, timed } from '../shared/services/metric-counters.js';
+import { countApplied } from '../shared/services/metric-counters.js';
 import { groupCommitActor } from '../shared/queues/group-commit.js';
 import { post, type System } from '../shared/messages/dispatch.js';
 import { isDormant } from '../shared/views/dormant.js';
@@ -92,7 +92,9 @@ async function applyGroup(state: ApplyState, jobs: readonly ApplyJob[]): Promise
   const isFlushBehind = (): boolean =>
     kv.unflushed_bytes > unflushed_max || kv.applied.index - kv.flushed.index > limits.unflushed_entries_max;
   while (isFlushBehind()) await flushes.nextFlush();
-  const applied = await timed(vitals, 'apply', () => kv.apply(entries, statusNow(system)?.isAwaited));
+  const ended = vitals.begin('apply');
+  const applied = await kv.apply(entries, statusNow(system)?.isAwaited);
+  ended();
   state.summarizer.noteApplied(entries, applied);
   return { applied, switched: null, left: entries.slice(applied.length) };
 }

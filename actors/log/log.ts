@@ -5,7 +5,6 @@ import { groupCommitActor } from '../shared/queues/group-commit.js';
 import { deliver, post, type System } from '../shared/messages/dispatch.js';
 import type { LogJob } from '../shared/messages/log.js';
 import type { NodePorts } from '../shared/ports.js';
-import { timed } from '../shared/services/metric-counters.js';
 import { offerSummary } from '../shared/views/summaries.js';
 import { LogSummarizer } from './log-summary.js';
 
@@ -15,13 +14,16 @@ export const logWriterActor = (ports: Pick<NodePorts, 'log' | 'clock' | 'vitals'
   groupCommitActor<LogJob, void>((system, queue) => {
     const summarizer = new LogSummarizer(ports, system, queue);
     offerSummary(system, 'log', () => summarizer.summary());
+    let endTiming = (): void => undefined;
     return {
       groupSize,
       write: (jobs) => {
         summarizer.noteWriting();
-        return timed(ports.vitals, 'log', () => run(ports.log, jobs));
+        endTiming = ports.vitals.begin('log');
+        return run(ports.log, jobs);
       },
       written: (jobs) => {
+        endTiming();
         summarizer.noteWritten(jobs);
         announce(system, jobs);
       },

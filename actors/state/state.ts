@@ -7,7 +7,6 @@ import type { KvStore, StoreMark } from '../../store/ports.js';
 import { index } from '../../common/raft-types.js';
 import { post, postIfOpen } from '../shared/messages/dispatch.js';
 import type { RuntimeStats } from '../shared/ports.js';
-import { timed } from '../shared/services/metric-counters.js';
 import { offerSummary } from '../shared/views/summaries.js';
 import type { BriefSummary } from '../../common/api/actor-summaries.js';
 import { sizeText } from '../../common/text/amounts.js';
@@ -18,7 +17,8 @@ export const stateWriterActor = (kv: KvStore, vitals: RuntimeStats) =>
     actors: {
       writer: writer((system) => {
         postIfOpen(system, 'apply', { type: 'flushStarted' });
-        return timed(vitals, 'store', () => kv.flush());
+        const ended = vitals.begin('store');
+        return kv.flush().finally(ended);
       }),
     },
     actions: {

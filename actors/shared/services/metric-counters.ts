@@ -4,7 +4,7 @@ import { type QuorateError, withoutDetail } from '../../../common/api/errors.js'
 import { count, doubling } from '../../../common/base/histogram.js';
 import type { AppliedEntry } from '../../../store/ports.js';
 import type { Result } from '../../../transport/ports/client-api.js';
-import type { Counts, RuntimeStats, Work } from '../ports.js';
+import type { Counts } from '../ports.js';
 
 export const newCounts = (): Counts => ({
   leader_changes: 0,
@@ -69,14 +69,4 @@ function countOperations(counts: Counts, txn: TxnResult): number {
     }
   }
   return operations;
-}
-
-/** Runs `work` and records how long it took. */
-export async function timed<T>(vitals: RuntimeStats, what: Work, work: () => Promise<T>): Promise<T> {
-  const ended = vitals.begin(what);
-  try {
-    return await work();
-  } finally {
-    ended();
-  }
 }
