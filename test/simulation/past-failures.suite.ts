@@ -7,6 +7,7 @@ import type { Client, Watcher, WatchResponse } from '../../client/index.js';
 import { createIncarnation } from '../../test-kit/testing/simulated/incarnation.js';
 import { MemoryLink } from '../../transport/memory/link.js';
 import type { ClientLink, LinkMessage } from '../../transport/ports/link.js';
+import { limits } from '../../common/limits.js';
 import { headerNames } from '../../transport/wire/codec.js';
 import { decodeWatchMessage } from '../../transport/wire/watch-responses.js';
 import { replace } from '../model/replace.js';
@@ -66,9 +67,11 @@ script('[safety] a watcher whose opening arrives twice gets no event twice', asy
   const judge = follow(stage, client.watch('', { prefix: true, startRevision: after + 1 }), after);
   await stage.until('the stream is open', () => own.length === 1);
   for (const key of ['a', 'b']) {
+    const sent = own.length;
     await stage.done(client.kv.put(key, 'once'));
-    await stage.level(stage.cluster.members);
+    await stage.until('the stream has sent the event', () => own.length > sent);
   }
+  await stage.pass(limits.commit_notice_ms + limits.tick_ms);
   assert.ok(first !== undefined);
   const [subject, body, headers, handlers] = first;
   link.stream(subject, body, headers, { ...handlers, message: keepIn(other) });

@@ -144,8 +144,11 @@ async function measureCatchUp(scene: Scene): Promise<Report['counts']> {
   cluster.stop(follower, false);
   await putAll(scene, load);
   const { committed } = cluster.checks;
-  while (snapshots > 0 && leader.witness.log.start.index < committed)
+  while (snapshots > 0 && leader.witness.log.start.index < committed) {
     await putAll(scene, { callers: 16, rounds: 1, value_bytes: 1 });
+    // Only a flush leads to a trim. More puts before it would only enlarge the snapshot.
+    await stage.pass(100);
+  }
   await stage.pass(2_000);
 
   // With a bare quorum, the leader steps down unless the follower's responses get through.
