@@ -9,10 +9,11 @@ const CHECK_EVERY_MS = 1_000;
 const MEMORY_BYTES_MIN = 1024 * 1024 * 1024;
 const SCARCE_SHARE = 0.75;
 /** Shrinking a smaller heap would give too little back. */
-const SHRINKING_BYTES_MIN = 128 * 1024 * 1024;
+const SHRINKING_BYTES_MIN = 256 * 1024 * 1024;
+/** V8 waits at least 8 s after the start. */
+const BEFORE_FIRST_SHRINKING_S = 5;
 
 const heap_bytes = heapBytes();
-let currentFlags = '';
 
 export function isMemoryScarce(): boolean {
   try {
@@ -25,11 +26,18 @@ export function isMemoryScarce(): boolean {
 
 export function limitGarbage(): void {
   paceCollections();
+  const allowShrinkingIfLarge = suspendShrinking();
   every(CHECK_EVERY_MS, () => {
     paceCollections();
+    allowShrinkingIfLarge();
     // The call fails without glibc, or without koffi.
     if (isMemoryScarce()) releaseFreedMemory().catch(() => undefined);
   });
+}
+
+function usedBytes(): number {
+  const { used_heap_size, external_memory } = getHeapStatistics();
+  return used_heap_size + external_memory;
 }
 
 /**
@@ -37,22 +45,26 @@ export function limitGarbage(): void {
  * under large values. A heap that is half full cannot afford that.
  */
 function paceCollections(): void {
-  const { used_heap_size, external_memory } = getHeapStatistics();
-  const used_bytes = used_heap_size + external_memory;
-  const isHalfFull = used_bytes > heap_bytes / 2;
-  const flags = `--heap-growing-percent=${isHalfFull ? 20 : 100} ${shrinkingFlag(used_bytes > SHRINKING_BYTES_MIN)}`;
-  if (flags !== currentFlags) setFlagsFromString(flags);
-  currentFlags = flags;
+  const isHalfFull = usedBytes() > heap_bytes / 2;
+  setFlagsFromString(`--heap-growing-percent=${isHalfFull ? 20 : 100}`);
 }
 
 /**
  * In a quiet moment V8 shrinks the heap, and with it discards the optimized code of all that is not running just then.
- * Under a light load that code takes many minutes to return.
+ * Under a light load that code takes minutes to return. So shrinking waits until the heap has been large once.
+ *
+ * [safety] V8 aborts the process if its limit falls below the collections that it has begun. So the limit is lowered
+ * only before the first can begin, and never again.
  */
-function shrinkingFlag(isWanted: boolean): string {
-  // Node.js 20 lacks the flag.
-  if (parseInt(process.versions.v8, 10) < 12) return '';
-  return `--memory-reducer-gc-count=${isWanted ? 2 : 0}`;
+function suspendShrinking(): () => void {
+  const hasFlag = parseInt(process.versions.v8, 10) >= 12;
+  let isSuspended = hasFlag && process.uptime() < BEFORE_FIRST_SHRINKING_S;
+  if (isSuspended) setFlagsFromString('--memory-reducer-gc-count=0');
+  return () => {
+    if (!isSuspended || usedBytes() < SHRINKING_BYTES_MIN) return;
+    isSuspended = false;
+    setFlagsFromString('--memory-reducer-gc-count=2');
+  };
 }
 
 /** The C library keeps the buffers of a large request after they are freed, where the heap cannot use them. */

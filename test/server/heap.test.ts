@@ -2,9 +2,12 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { after, test } from 'node:test';
+import v8 from 'node:v8';
+import { limitGarbage } from '../../server/process/memory-pressure.js';
 import { memorySizeBytes } from '../../server/process/memory-size.js';
 
 const MiB = 1024 * 1024;
@@ -89,4 +92,31 @@ test('the check for scarce memory does not end a process that has run out of des
   const command = 'ulimit -n 128 && exec "$0" --input-type=module --eval "$1"';
   const { status, stderr } = spawnSync('sh', ['-c', command, process.execPath, program]);
   assert.equal(status, 0, String(stderr));
+});
+
+test('[safety] shrinking the heap is suspended only once, because V8 aborts if it is stopped midway', (t) => {
+  const limits: string[] = [];
+  let used_heap_size = 0;
+  t.mock.timers.enable({ apis: ['setTimeout'] });
+  t.mock.method(process, 'uptime', () => 1);
+  t.mock.method(v8, 'getHeapStatistics', () => ({ used_heap_size, external_memory: 0 }));
+  t.mock.method(v8, 'setFlagsFromString', (flag: string) =>
+    limits.push(...(/gc-count=(\d)/.exec(flag)?.slice(1) ?? [])),
+  );
+  const versions = Object.getOwnPropertyDescriptor(process, 'versions') ?? {};
+  Object.defineProperty(process, 'versions', { value: { ...process.versions, v8: '14.6' } });
+  syncBuiltinESMExports();
+  t.after(() => {
+    Object.defineProperty(process, 'versions', versions);
+    t.mock.restoreAll();
+    syncBuiltinESMExports();
+  });
+
+  limitGarbage();
+  const limitsAt = (bytes: number): string => {
+    used_heap_size = bytes;
+    t.mock.timers.tick(1_000);
+    return limits.join();
+  };
+  assert.deepEqual([1e6, 1e9, 1e6, 1e9].map(limitsAt), ['0', '0,2', '0,2', '0,2']);
 });
