@@ -1,5 +1,6 @@
 /** The notes on one event that a chart has handled. They are read from its effects and its context, never guessed. */
 import type { PeerMessage, RaftEvent } from '../../common/raft-types.js';
+import { counted } from '../../common/text/amounts.js';
 import { newerTerm, olderTerm } from '../../machines/raft/election.js';
 import type { Handled } from '../player/cluster.js';
 import { roleNotes, voteRequestNote, voteResponseNotes } from './elections.js';
@@ -92,7 +93,7 @@ function heartbeatNote({ by, before, after }: Handled, { from, term }: PeerMessa
 function tickNotes(handled: Handled): readonly Note[] {
   const { by, before, after } = handled;
   if (hasSent(handled, 'heartbeat')) {
-    const text = `sent heartbeats: its heartbeat timer of ${after.settings.heartbeat_ticks} ticks ran out.`;
+    const text = `sent heartbeats: its heartbeat timer of ${counted(after.settings.heartbeat_ticks, 'tick')} ran out.`;
     return [{ by, weight: 'routine', text }];
   }
   if (before.leader === null || after.leader !== null) return [];

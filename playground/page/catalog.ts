@@ -1,6 +1,7 @@
 /** All that a reader can load: the guide's lessons, two new clusters, the tests' scenarios and counterexamples. */
 import guide from '../../docs/raft-step-by-step.md?raw';
 import type { ScriptName } from '../course/address.js';
+import { checkedCounterexample } from '../course/counterexample.js';
 import { lessonsOf, parseLessonScript } from '../course/lessons.js';
 import { type Block, parse } from '../player/scenario.js';
 
@@ -43,5 +44,6 @@ export const lessonOf = ({ kind, name }: ScriptName) => lessons.find((each) => k
 export function blocksOf({ kind, name }: ScriptName): readonly Block[] {
   const text = kind === 'lesson' ? lessonFiles[`../course/scripts/${name}.txt`] : scenarios.get(name);
   if (text === undefined) throw new Error(`there is no ${kind} "${name}"`);
-  return kind === 'lesson' ? parseLessonScript(text) : parse(text);
+  if (kind === 'lesson') return parseLessonScript(text);
+  return name.startsWith('counterexamples/') ? checkedCounterexample(parse(text)) : parse(text);
 }

@@ -63,7 +63,7 @@ export function LessonText({ player }: Props) {
   }, [script, narration]);
   return (
     <section className="lesson" aria-label="Lesson" ref={column}>
-      <h1>{lesson?.title ?? (isFreePlay(script) ? 'Free play' : script.name)}</h1>
+      <h1>{lesson?.title ?? (isFreePlay(script) ? 'Free play' : script.name.replace('/', ':\n'))}</h1>
       {lesson === undefined ? <p className="narration">{narration}</p> : <Parts lesson={lesson} player={player} />}
       {isFreePlay(script) && (
         <p className="buttons">

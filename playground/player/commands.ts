@@ -39,12 +39,12 @@ const asId = (text: string): MemberId => memberId(BigInt(text));
 const idsOf = (cluster: Cluster, plain: readonly string[]): readonly MemberId[] =>
   plain.length === 0 || plain[0] === 'all' ? [...cluster.nodes.keys()] : plain.map(asId);
 
-/** `1,1,4` is a log of three entries with these terms; the first entry names the members. */
+/** `1,1,4` is a log of three entries with these terms; the first entry names the members. `4b` has another value. */
 function logOf(terms: string, configuration: Configuration): readonly Entry[] {
   return terms.split(',').map((word, i): Entry => {
-    const at = { index: index(i + 1), term: term(Number(word)) };
+    const at = { index: index(i + 1), term: term(Number.parseInt(word)) };
     if (i === 0) return { ...at, kind: 'configuration', configuration };
-    return { ...at, kind: 'command', data: new TextEncoder().encode(`e${i + 1}`) };
+    return { ...at, kind: 'command', data: new TextEncoder().encode(`e${i + 1}${word.replace(/^\d+/, '')}`) };
   });
 }
 

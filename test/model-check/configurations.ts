@@ -41,7 +41,7 @@ const elections: readonly Configuration[] = [
   {
     // The longest log is not the most up-to-date one.
     name: 'uneven-logs',
-    nodes: '3 log1=1,2,2 log2=1,2 log3=1,3 term1=3 term2=3',
+    nodes: '3 log1=1,2,2 log2=1,2 log3=1,3b term1=3 term2=3',
     start: '',
     events: { 'nominate 1|2|3': 2, 'timeout 1|2|3': 1 },
   },
@@ -170,7 +170,7 @@ const replication: readonly Configuration[] = [
   {
     // The leader's disk is slow, so it sends its old entry without its new one.
     name: 'figure-8',
-    nodes: '3 log1=1,2 log3=1,3 term1=3 term2=3',
+    nodes: '3 log1=1,2 log3=1,3b term1=3 term2=3',
     start: `
       # Members 1 and 3 have led terms 2 and 3, and each has an entry that no other has. Member 1 campaigns again.
       nominate 1

@@ -8,6 +8,7 @@ import { quorumMatch } from '../../machines/raft/quorum.js';
 import { raftChart } from '../../machines/raft/raft.machine.js';
 import { step } from '../../machines/raft/setup.js';
 import { lastIndex } from '../../machines/raft/unstable-log.js';
+import { checkedCounterexample } from '../../playground/course/counterexample.js';
 import { explain } from '../../playground/explain/step.js';
 import type { RaftMachine } from '../../playground/player/raft-actor.js';
 import { parse, play, print } from '../../playground/player/scenario.js';
@@ -97,9 +98,12 @@ test('the counterexample of figure 8 commits an entry and then elects a leader w
   const result = search(named('figure-8'), commitsOlderTerms, { states_max: 10_000 });
   const scenario = scenarioOf(named('figure-8'), commitsOlderTerms, result);
   assert.equal(result.trace.length, 9);
-  assert.match(scenario, /^ {2}apply \[2\/t2 "e2"\]$[^]*^3 leader\S* t5 [^]*^3 log .*\n.*\n {2}2\/t3 /m);
+  assert.match(scenario, /^ {2}apply \[2\/t2 "e2"\]$[^]*^3 leader\S* t5 [^]*^3 log .*\n.*\n {2}2\/t3 "e2b"/m);
   const repaired = print(play(parse(scenario)).blocks);
   assert.doesNotMatch(repaired, /apply \[2\/t2/);
+  const endingOf = (text: string) => new Session(checkedCounterexample(parse(text))).steps.at(-1)?.move.narration ?? '';
+  assert.match(endingOf(scenario), /no longer plays as recorded/, 'the playground claims no violation with the rule');
+  assert.match(endingOf(repaired), /^Leader Completeness/, 'it plays to the end what plays as recorded');
 });
 
 test('a violation in the start is a counterexample too', () => {

@@ -115,6 +115,22 @@ describe('the playground', { skip }, () => {
     await page.close();
   });
 
+  test('no button is clipped beside a chart or by a long label', async () => {
+    const page = await open('?lesson=failover&step=14', { viewport: { width: 1100, height: 700 } });
+    const button = (await page.locator('.role-chart .enlarge').boundingBox()) ?? assert.fail();
+    const footer = (await page.locator('footer').boundingBox()) ?? assert.fail();
+    assert.ok(button.y + button.height <= footer.y);
+    await press(page, 'The setting');
+    await page.getByRole('button', { name: 'Next: A write misses one member' }).waitFor();
+    assert.equal(
+      await page.evaluate(
+        "(({ scrollWidth, clientWidth }) => scrollWidth - clientWidth)(document.querySelector('.next'))",
+      ),
+      0,
+    );
+    await page.close();
+  });
+
   test('a phone shows the logs of Figure 8 together with the picture', async () => {
     const page = await open('?lesson=figure-8&step=22', { viewport: { width: 390, height: 780 } });
     const lastLog = (await page.locator('[data-member="5"]').boundingBox()) ?? assert.fail();
