@@ -4,6 +4,8 @@ import type { ActorSummaries } from '../../common/api/actor-summaries.js';
 import type { Inspected, InspectionKind, InspectionRequest, MemberSummaryReport } from '../../common/api/inspection.js';
 import { inReleasedWords, withReleasedType } from '../../common/compat/feed-names.js';
 import type { MemberId } from '../../common/raft-types.js';
+import type { PendingRequest } from '../../transport/ports/client-api.js';
+import { isHousekeeping } from '../shared/services/housekeeping.js';
 import { createEventBudget, type EventBudget } from './event-budget.js';
 import {
   describeTransition,
@@ -79,6 +81,7 @@ export class Inspection {
   /** The receiver of the message just reported. Its microsteps are reported too. */
   #lastReceiver: InspectedActor | null = null;
   #requests = 0;
+  #clientRequests = 0;
   #frames = 0;
 
   constructor(private readonly parts: InspectionParts) {
@@ -133,7 +136,9 @@ export class Inspection {
   #observeMessage(target: InspectedActor, sender: InspectedActor | undefined, message: Message): void {
     const source = this.#mailboxes.arrives(target, sender && nearestLasting(sender), message.type);
     if (target.systemId === 'requests' && 'requests' in message) {
-      this.#requests += (message.requests as readonly unknown[]).length;
+      const requests = message.requests as readonly PendingRequest[];
+      this.#requests += requests.length;
+      if (message.type === 'arrived') this.#clientRequests += requests.filter((each) => !isHousekeeping(each)).length;
     }
     this.#lastReceiver = null;
     // About ten actors receive twenty ticks a second, so ticks are only counted.
@@ -213,6 +218,7 @@ export class Inspection {
       type: 'quorate.standing',
       createdAt: this.#now(),
       ...summary,
+      client_requests: this.#clientRequests,
       sent: { ...this.#sent },
       actors,
     });

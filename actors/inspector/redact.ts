@@ -3,6 +3,7 @@
  * node this way: bytes are shown as their length, and only keys as text.
  */
 import { hex16, toText } from '../../common/base/bytes.js';
+import { plural } from '../../common/text/amounts.js';
 
 /** How much of a value is shown. The rest is replaced by a count. */
 interface Bounds {
@@ -23,7 +24,7 @@ export function redact(value: unknown, bounds: Bounds = usual): unknown {
   let nodes = bounds.nodes;
 
   const list = (values: Iterable<unknown>, size: number, depth: number): unknown => {
-    if (depth === 0) return `… ${size} items`;
+    if (depth === 0) return `… ${size} ${plural(size, 'item')}`;
     const shown: unknown[] = [];
     for (const each of values) {
       if (shown.length === bounds.items || nodes <= 0) break;
@@ -33,7 +34,7 @@ export function redact(value: unknown, bounds: Bounds = usual): unknown {
   };
 
   const fields = (entries: Iterable<readonly [unknown, unknown]>, size: number, depth: number): unknown => {
-    if (depth === 0) return `… ${size} fields`;
+    if (depth === 0) return `… ${size} ${plural(size, 'field')}`;
     const shown: Record<string, unknown> = {};
     let count = 0;
     for (const [name, each] of entries) {
@@ -89,5 +90,5 @@ const nameOf = (name: unknown): string => (typeof name === 'bigint' ? hex16(name
 
 function bytesAs(name: string, bytes: Uint8Array, characters: number): string {
   const text = KEYS.has(name) && bytes.length <= characters ? toText(bytes) : undefined;
-  return text ?? `‹${bytes.length} bytes›`;
+  return text ?? `‹${bytes.length} ${plural(bytes.length, 'byte')}›`;
 }

@@ -4,18 +4,11 @@ import type { TxnRequest } from '../../common/api/store-types.js';
 import { changesNothing } from '../../common/api/transactions.js';
 import { contenders } from '../../common/operations/lock-queue.js';
 import { declarationOf } from '../../common/operations/registry.js';
-import type { Answer, Operation, PendingRequest, Request } from '../../transport/ports/client-api.js';
+import type { Answer, PendingRequest, Request } from '../../transport/ports/client-api.js';
 import { answerCost, requestBytes, weightOf } from '../../transport/ports/message-size.js';
+import { isHousekeeping } from '../shared/services/housekeeping.js';
 import { sourceOf, type TrafficCounter } from '../shared/services/traffic-counter.js';
 
-/** Client libraries, gateways and `top` itself send these unasked. */
-const HOUSEKEEPING: ReadonlySet<Operation> = new Set([
-  'maintenance.status',
-  'maintenance.report',
-  'maintenance.traffic',
-  'cluster.list',
-  'auth.renew',
-]);
 /** After these errors the request goes to another member, which counts it. */
 const PASSED_ON = [
   'NotLeader',
@@ -35,7 +28,8 @@ export function countRequest(traffic: TrafficCounter, pending: PendingRequest, a
   const bytes_scanned = skipped_bytes + Math.max(examined_bytes, answerCost(answer)) - bytes_out;
   // Under load only a sample is counted, in which this request stands for `weight` requests.
   const weight = traffic.sample(bytes_in + bytes_out + bytes_scanned);
-  if (weight === 0 || !isClientTraffic(pending, answer)) return;
+  if (weight === 0 || isHousekeeping(pending)) return;
+  if (!answer.ok && isPassedOn(answer.error)) return;
   const load = traffic.loadOf(sourceOf(pending, rangeOf(request)));
   load[isRead(request) ? 'reads' : 'writes'] += weight;
   load.bytes_in += weight * bytes_in;
@@ -44,14 +38,7 @@ export function countRequest(traffic: TrafficCounter, pending: PendingRequest, a
   if (!answer.ok && isRejection(answer.error)) load.refusals += weight;
 }
 
-function isClientTraffic({ request, principal }: PendingRequest, answer: Answer): boolean {
-  if (principal.type === 'member' || HOUSEKEEPING.has(request.op) || isProbe(request)) return false;
-  return answer.ok || !PASSED_ON.some((name) => isError(answer.error, name));
-}
-
-/** The read by which a client learns the log index before a write. */
-const isProbe = ({ op, body }: Request): boolean =>
-  op === 'kv.range' && body.keys_only && body.key.length === 1 && body.key[0] === 0 && body.range_end.length === 0;
+const isPassedOn = (error: QuorateError): boolean => PASSED_ON.some((name) => isError(error, name));
 
 const isRead = ({ op, body }: Request): boolean =>
   op === 'kv.txn' ? changesNothing(body) : declarationOf(op).effect !== 'write';

@@ -1,7 +1,7 @@
 /** The rankings of `top` as tables of text, for the terminal and the inspector. */
 import { FIGURES, type Figure } from '../traffic/load.js';
 import type { Top, TopRow } from '../traffic/top.js';
-import { sizeText } from '../text/amounts.js';
+import { counted, sizeText } from '../text/amounts.js';
 
 type Name = 'user' | 'client' | 'prefix';
 
@@ -39,7 +39,7 @@ export function topTables(top: Top, rows_max: number): { columns: string[]; rows
 export const topNotes = ({ total, ...top }: Top): string[] => [
   `last ${Math.round(top.window_ms / 1_000)} s at ${top.members.join(', ') || 'no member'}: ` +
     `${count(total.reads)} reads/s, ${count(total.writes)} writes/s, ` +
-    `${count(total.watchers)} watchers, ${count(total.refusals)} refused/s`,
+    `${counted(total.watchers, 'watcher')}, ${count(total.refusals)} refused/s`,
   ...(top.estimated ? ['the figures are estimates from a sample, and small ones may be missing'] : []),
   ...(top.own_only ? ['only the requests of your user are shown; the root role sees all'] : []),
   ...top.missing.map(({ member, reason }) => `member ${member} is missing: ${reason}`),

@@ -1,10 +1,9 @@
-/** The Cluster view: the introductory put, the members, one member's tree of actors, and the messages. */
+/** The Cluster view: the introductory put, the members, and the messages. */
 import { useState, useSyncExternalStore } from 'react';
 import type { PageStore } from './store.js';
 import { hasLeft } from './model/membership.js';
 import type { Message } from './model/messages.js';
 import type { View } from './view.js';
-import { ActorsPanel } from './actors/actor-tree.js';
 import { FirstPut } from './parts/first-put.js';
 import { Frame, namesOf, Nobody } from './parts/frame.js';
 import { EventList } from './parts/event-list.js';
@@ -38,9 +37,6 @@ export function ClusterPage({ store }: { readonly store: PageStore }) {
             <MembershipPanel view={view} />
             <Replicas view={view} />
             <Lazy>
-              <ActorsPanel store={store} view={view} names={names} />
-            </Lazy>
-            <Lazy>
               <div className="columns">
                 <SequencePanel store={store} view={view} names={names} opened={opened} open={open} />
                 <EventList store={store} view={view} />
@@ -73,7 +69,8 @@ function Cards({ store, view, names }: CardsProps) {
       </div>
       <p className="hint">
         Each card shows a member’s Raft statechart, with its current state and latest transitions highlighted. “Enlarge
-        chart” opens the whole chart, with the events and guards on its arrows.
+        chart” opens the whole chart, with the events and guards on its arrows. To look inside a member, open the{' '}
+        <a href="#actors">Actors view</a>.
       </p>
     </section>
   );

@@ -1,5 +1,6 @@
 /** Forwards the feed to the Stately inspector in a frame, with the member's name added to ids and names. */
 import type { ActorReport, Inspected, InspectionFrame } from '../../common/api/inspection.js';
+import { counted } from '../../common/text/amounts.js';
 
 /** Events buffered until the inspector listens; actor events are always kept. */
 const WAITING_MAX = 2_000;
@@ -19,7 +20,7 @@ const showStatus = (text: string): void => {
 const post = (event: object): void => {
   forwarded += 1;
   frame?.contentWindow?.postMessage(event, inspector.origin);
-  showStatus(`${forwarded} events forwarded`);
+  showStatus(`${counted(forwarded, 'event')} forwarded`);
 };
 
 /** Session ids count per process: the member in front makes them different. */

@@ -22,7 +22,6 @@ export interface PageStore {
   readonly passed: () => void;
   readonly goTo: (at_ms: number) => void;
   readonly goLive: () => void;
-  readonly select: (member: string, sessionId: string) => void;
   /** Frames from a file take the place of the cluster. */
   readonly open: (name: string, lines: AsyncIterable<string>) => Promise<void>;
   /** Back from a file. */
@@ -46,7 +45,6 @@ const nothing = (): Known => ({
   at_ms: null,
   trouble: undefined,
   examined: null,
-  selected: null,
   frames: 0,
 });
 
@@ -93,10 +91,6 @@ export function createPageStore(fetcher: typeof fetch): PageStore {
     },
     goLive() {
       known.at_ms = null;
-      screen.show();
-    },
-    select(member, sessionId) {
-      known.selected = { member, sessionId };
       screen.show();
     },
     async open(name, lines) {

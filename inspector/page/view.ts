@@ -36,7 +36,6 @@ export interface View {
   readonly ages_ms: ReadonlyMap<string, number>;
   readonly missing: Missing;
   readonly bytes: number;
-  readonly selected: { readonly member: string; readonly sessionId: string } | null;
 }
 
 /** The page's data about the cluster, or from a file. */
@@ -52,7 +51,6 @@ export interface Known {
   at_ms: number | null;
   trouble: Trouble | undefined;
   examined: Examined | null;
-  selected: View['selected'];
   frames: number;
 }
 
@@ -124,7 +122,6 @@ function lookAt(known: Known, version: number, before: View | undefined): View {
     ages_ms: at_ms === null && known.file === null ? freshness.ages_ms : agesAt(at_ms ?? span.to_ms, members),
     missing: recording.missing,
     bytes: recording.size.bytes,
-    selected: known.selected,
   };
 }
 

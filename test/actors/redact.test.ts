@@ -55,5 +55,5 @@ test('what is deep, a loop, or no plain object ends where it stands', () => {
   assert.ok(!reported.includes('hunter2'), reported);
   assert.match(reported, /‹Store›/);
   assert.match(reported, /‹function shut›/);
-  assert.match(reported, /… 1 fields/);
+  assert.match(reported, /… 1 field"/);
 });

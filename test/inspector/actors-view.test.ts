@@ -1,11 +1,11 @@
 /** What the Actors view concludes from the members' summaries: problems, rates, and the way of a write. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { ActorSummaries, WatcherSummary } from '../../common/api/actor-summaries.js';
+import type { ActorSummaries, AppliedSummary, WatcherSummary } from '../../common/api/actor-summaries.js';
 import type { MemberSummaryReport } from '../../common/api/inspection.js';
 import { ClientAliases } from '../../inspector/client-aliases.js';
 import { arrows, idOf, trafficOf } from '../../inspector/page/actors/flow.js';
-import { stepAt } from '../../inspector/page/actors/journey.js';
+import { type CurrentStep, stepAt } from '../../inspector/page/actors/journey.js';
 import { problemsOf } from '../../inspector/page/actors/problems.js';
 import { afterFrame, type Member, unheard } from '../../inspector/page/model/member.js';
 import { actor, counted, frame, summary } from './frames.js';
@@ -32,6 +32,10 @@ function watching(watcher: Partial<WatcherSummary>): { actors: Partial<ActorSumm
   };
 }
 
+const hub = (live: number, events_sent: number): { actors: Partial<ActorSummaries> } => ({
+  actors: { watchHub: { queued: 0, streams: live, live, lagging: 0, catching_up: 0, events_sent, slowest: [] } },
+});
+
 const found = (...members: Member[]): string[] =>
   problemsOf(members, (alias) => alias).map(({ member, title }) => `${member}: ${title}`);
 
@@ -54,24 +58,37 @@ test('a paused watcher is a problem, unless the pause is brief', () => {
   assert.deepEqual(pausedFor(50), []);
 });
 
-function hopsOf(member: Member, from_ms: number): string[] {
-  const steps = Array.from({ length: 10 }, (_, n) => stepAt(member, from_ms + n * 600));
-  return steps.flatMap((step) => (step === undefined ? [] : [Object.keys(step.hops)[0] ?? '']));
+/** The steps of the replay that begins at 1,200 ms. */
+function replayOf(member: Member, ...others: Member[]): CurrentStep[] {
+  const steps = Array.from({ length: 20 }, (_, n) => stepAt(member, others, 1_200 + n * 600));
+  return steps.flatMap((step, n) => (step === undefined || step.number === steps[n - 1]?.number ? [] : [step]));
 }
 
-function applying(index: number, kind: string): Partial<MemberSummaryReport> {
-  const commands = [{ index, term: 1, kind, subject: 'a', revision: 2, events: 1, error: '' }];
+const hopsOf = (member: Member): string[] => replayOf(member).map(({ hops }) => Object.keys(hops)[0] ?? '');
+const captionsOf = (member: Member, ...others: Member[]): string =>
+  replayOf(member, ...others)
+    .map(({ text }) => text)
+    .join(' ');
+
+function applying(index: number, kind: string, outcome: Partial<AppliedSummary> = {}): Partial<MemberSummaryReport> {
+  const commands = [{ index, term: 1, kind, subject: 'a', revision: 2, events: 1, error: '', ...outcome }];
   return {
     applied: index,
+    revision: 2,
     actors: { apply: { queued: 0, flushed: 0, unflushed_bytes: 0, awaits_flush: false, commands } },
   };
 }
 
 test('a write is replayed along the way that it took at that member, and an earlier one is not', () => {
-  const way = (role: object, kind: string) => hopsOf(memberAfter('n1', role, { ...role, ...applying(1, kind) }), 1_200);
+  const way = (role: object, kind: string) => hopsOf(memberAfter('n1', role, { ...role, ...applying(1, kind) }));
   const replicated = ['requests raft', 'raft log', 'log raft', 'others raft', 'raft apply', 'apply requests'];
-  assert.deepEqual(way(leading, 'put'), ['clients requests', ...replicated, 'requests clients']);
-  assert.deepEqual(way(leading, 'lease.expire'), ['leaseTicker requests', ...replicated]);
+  assert.deepEqual(way(leading, 'put'), ['clients requests', ...replicated, 'apply watchHub', 'requests clients']);
+  assert.deepEqual(way(leading, 'lease.expire'), [
+    'leaseTicker requests',
+    ...replicated,
+    'apply leaseTicker',
+    'apply watchHub',
+  ]);
   assert.deepEqual(way({}, 'put'), [
     'others raft',
     'raft log',
@@ -79,19 +96,61 @@ test('a write is replayed along the way that it took at that member, and an earl
     'peers others',
     'raft apply',
     'apply requests',
+    'apply watchHub',
   ]);
-  assert.deepEqual(hopsOf(memberAfter('n1', applying(1, 'put'), applying(1, 'put')), 1_000), []);
+  assert.deepEqual(hopsOf(memberAfter('n1', applying(1, 'put'), applying(1, 'put'))), []);
+});
+
+test('the captions say what the lease ticker does with a lease, and only if it does', () => {
+  const granting = (role: object, error = '') =>
+    captionsOf(memberAfter('n1', role, { ...role, ...applying(1, 'lease.grant', { events: 0, error }) }));
+  assert.match(granting(leading), /apply has stored the lease\. leaseTicker starts the lease’s timer\. The client/);
+  assert.match(granting({}), /only the leader times leases/);
+  assert.match(granting(leading, 'LeaseExist'), /apply has rejected it: LeaseExist\. The client/);
+});
+
+test('a renewal and a new watch are replayed, although they make no entry', () => {
+  const renewed = (renewed: number) => ({
+    actors: { leaseTicker: { queued: 0, leases: 1, next: [], sampled: false, renewed, expired: 0 } },
+  });
+  const renewal = ['clients requests', 'requests raft', 'requests leaseTicker', 'requests clients'];
+  assert.deepEqual(hopsOf(memberAfter('n1', renewed(4), renewed(5))), renewal);
+  assert.match(captionsOf(memberAfter('n1', hub(0, 0), hub(1, 0))), /watchHub remembers the watcher/);
+  assert.deepEqual(hopsOf(memberAfter('n1', hub(1, 0), hub(1, 0))), []);
+});
+
+test('the captions say which member has sent a write to watchers', () => {
+  const put = applying(1, 'put');
+  const sending = (name: string, events: number, ...later: Partial<MemberSummaryReport>[]) =>
+    memberAfter(name, hub(1, 0), { ...put, actors: { ...put.actors, ...hub(1, events).actors } }, ...later);
+  assert.match(captionsOf(sending('n1', 1)), /watchHub sends the change/);
+  assert.match(captionsOf(sending('n1', 0), sending('n2', 1), sending('n3', 0)), /from watchHub at n2, not here/);
+  const withLaterEvent = sending('n1', 0, { ...hub(1, 1), applied: 2, revision: 3 });
+  assert.match(captionsOf(withLaterEvent), /watchHub has no watcher/);
+});
+
+test('health checks are not drawn as the requests of clients', () => {
+  const flowing = (client_requests: number) => {
+    const waiting = { actors: { requests: { queued: 1, facts: {} } } };
+    const member = memberAfter('n1', { client_requests: 0, ...waiting }, { requests: 9, client_requests });
+    return arrows.flatMap((arrow) => trafficOf(member, arrow, 1_200).map((each) => [idOf(arrow), each.per_second]));
+  };
+  assert.deepEqual(flowing(0), []);
+  assert.deepEqual(flowing(3), [
+    ['clients requests', 2],
+    ['requests clients', 2],
+  ]);
 });
 
 test('a write that comes during a replay is shown after it', () => {
-  const later = Array.from({ length: 24 }, () => applying(2, 'put'));
-  const member = memberAfter('n1', {}, applying(1, 'lease.grant'), ...later);
-  assert.equal(stepAt(member, member.at_ms)?.title, 'Entry 2: put a');
+  const later = Array.from({ length: 32 }, () => applying(2, 'put'));
+  const member = memberAfter('n1', {}, applying(1, 'lease.grant', { events: 0 }), ...later);
+  assert.equal(stepAt(member, [], member.at_ms)?.title, 'Entry 2: put a');
 });
 
 test('a put interrupts the replay of a lease checkpoint', () => {
   const member = memberAfter('n1', {}, applying(1, 'lease.checkpoint'), applying(2, 'put'));
-  assert.equal(stepAt(member, member.at_ms)?.title, 'Entry 2: put a');
+  assert.equal(stepAt(member, [], member.at_ms)?.title, 'Entry 2: put a');
 });
 
 test('messages to other members have a rate, and ticks do not pass for messages from them', () => {

@@ -1,9 +1,10 @@
-/** What one actor is doing: its job, its chart if it has one, and its summary. */
+/** What one actor is doing: its job, its chart if it has one, its summary, and the actors that it has started. */
 import type { BriefSummary } from '../../../common/api/actor-summaries.js';
 import { grouped } from '../../../common/text/amounts.js';
 import { topOf } from '../model/chart.js';
 import { allFolded } from '../model/layout.js';
 import { ChartView } from '../parts/chart-view.js';
+import { ActorTree } from './actor-tree.js';
 import { ApplyPanel } from './apply-panel.js';
 import { infoOf } from './catalog.js';
 import { LeasePanel } from './lease-panel.js';
@@ -15,9 +16,9 @@ import { Figures, Idle, type PanelProps } from './widgets.js';
 /** These charts are drawn in one row, to leave space for the summary. */
 const flat_charts: ReadonlySet<string> = new Set(['leaseTicker', 'watchHub', 'state']);
 
-export function ActorPanel({ isWhole = false, ...props }: PanelProps & { readonly isWhole?: boolean }) {
+export function ActorPanel(props: PanelProps) {
   const { view, member, actor } = props;
-  const unfolded = flat_charts.has(actor.name) ? allFolded : isWhole ? undefined : topOf(actor.value);
+  const unfolded = flat_charts.has(actor.name) ? allFolded : topOf(actor.value);
   return (
     <div className="actor-panel" data-panel={actor.name}>
       <p className="job">{infoOf(actor.name).job}</p>
@@ -31,6 +32,7 @@ export function ActorPanel({ isWhole = false, ...props }: PanelProps & { readonl
         />
       )}
       <SummaryPanel {...props} />
+      <ActorTree {...props} />
     </div>
   );
 }
@@ -51,6 +53,7 @@ function SummaryPanel(props: PanelProps) {
 function BriefPanel({ actor, summary }: PanelProps & { readonly summary: BriefSummary }) {
   // Its flag is set already, so naming the flag would not help.
   const isSwitchedOn = infoOf(actor.name).trigger?.[1].startsWith('--') === true && summary.state !== 'off';
+  const isIdle = summary.queued === 0 && summary.state !== 'overloaded';
   const figures = Object.entries(summary.facts).map(([label, value]) => ({
     label,
     value: typeof value === 'number' ? grouped(value) : value,
@@ -58,7 +61,7 @@ function BriefPanel({ actor, summary }: PanelProps & { readonly summary: BriefSu
   return (
     <>
       <Figures figures={figures} />
-      {summary.queued === 0 && !isSwitchedOn && <Idle actor={actor}>Nothing is waiting.</Idle>}
+      {isIdle && !isSwitchedOn && <Idle actor={actor}>Nothing is waiting.</Idle>}
     </>
   );
 }

@@ -4,6 +4,7 @@ import { agoText } from '../model/format.js';
 import { leaderOf, statusOf } from '../model/member-status.js';
 import type { Member } from '../model/member.js';
 import { hasLeft } from '../model/membership.js';
+import { ContextTree } from '../parts/context-tree.js';
 import { Mailbox } from '../parts/mailbox.js';
 import { Frame, namesOf, Nobody } from '../parts/frame.js';
 import { linkToActor, useRoute } from '../route.js';
@@ -15,6 +16,7 @@ import { FlowPanel } from './flow-panel.js';
 import { type Problem, problemsOf } from './problems.js';
 import { actorNamed, queueOf, queueText, stateText } from './status.js';
 import { Toolbar } from './toolbar.js';
+import type { PanelProps } from './widgets.js';
 
 export function ActorsPage({ store }: { readonly store: PageStore }) {
   const view = useSyncExternalStore(store.subscribe, store.view);
@@ -42,7 +44,7 @@ export function ActorsPage({ store }: { readonly store: PageStore }) {
                 chosen={chosen}
                 problems={problems}
               />
-              <Chosen view={view} member={member} name={chosen} />
+              <Chosen view={view} member={member} reporting={reporting} name={chosen} problems={problems} />
             </div>
           </>
         )}
@@ -96,7 +98,12 @@ function Problems({ view, member, problems }: ProblemsProps) {
   );
 }
 
-function Chosen({ view, member, name }: { readonly view: View; readonly member: Member; readonly name: string }) {
+interface ChosenProps extends Omit<PanelProps, 'actor'> {
+  readonly name: string;
+  readonly problems: readonly Problem[];
+}
+
+function Chosen({ view, member, reporting, name, problems }: ChosenProps) {
   const actor = actorNamed(member, name);
   if (actor === undefined) {
     return (
@@ -110,15 +117,20 @@ function Chosen({ view, member, name }: { readonly view: View; readonly member: 
   const isBare = member.summary?.actors === undefined && actor.value === undefined;
   return (
     <section key={`${member.name} ${name}`} className="panel chosen-actor" aria-label="Selected actor" tabIndex={0}>
-      <h2>
+      <h2 data-troubled={problems.some((each) => each.member === member.name && each.actor === name)}>
         <span className="quiet">{member.name} /</span> {name}
         <span className="badge">{stateText(member, actor)}</span>
         {queued > 0 && <span className="hint">{queueText(name, queued)} waiting</span>}
       </h2>
-      <ActorPanel view={view} member={member} actor={actor} />
+      <ActorPanel view={view} member={member} reporting={reporting} actor={actor} />
       <details open={!with_own_panel.has(name) || isBare}>
-        <summary>Messages that it receives</summary>
+        <summary>Messages that it receives{actor.context !== undefined && ', and its context'}</summary>
         <Mailbox member={member} actor={actor} at_ms={view.at_ms} />
+        {actor.context !== undefined && (
+          <div className="context" role="group" aria-label="Context">
+            <ContextTree value={actor.context} />
+          </div>
+        )}
       </details>
     </section>
   );

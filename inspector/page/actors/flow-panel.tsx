@@ -1,4 +1,4 @@
-/** The picture of a member, with the caption of the travelling write, and the other actors folded away below. */
+/** The picture of a member, with the caption of its replay, and the other actors folded away below. */
 import type { Member } from '../model/member.js';
 import { linkToActor, useRoute } from '../route.js';
 import type { View } from '../view.js';
@@ -20,7 +20,7 @@ interface Props {
 
 export function FlowPanel({ view, member, names, reporting, chosen, problems }: Props) {
   const route = useRoute();
-  const step = stepAt(member, view.at_ms);
+  const step = stepAt(member, reporting, view.at_ms);
   const choose = (actor: string): void => location.assign(linkToActor({ member: route.member, actor }));
   // `actors` only holds the others together.
   const running = [...member.actors.values()].filter(({ name, status }) => status === 'active' && name !== 'actors');
@@ -66,7 +66,9 @@ export function FlowPanel({ view, member, names, reporting, chosen, problems }: 
 function Caption({ step }: { readonly step: CurrentStep | undefined }) {
   if (step === undefined) {
     return (
-      <p className="journey quiet">Select an actor to see inside it. Each write is replayed here in slow motion.</p>
+      <p className="journey quiet">
+        Select an actor to see inside it. Writes, leases and watches are replayed here in slow motion.
+      </p>
     );
   }
   return (

@@ -1,8 +1,9 @@
 /** Draws one member's main actors, the messages between them, and the write that is travelling through them. */
 import { useId } from 'react';
-import { grouped, listed } from '../../../common/text/amounts.js';
+import { listed } from '../../../common/text/amounts.js';
 import { clockText, rateText } from '../model/format.js';
 import { type Member, roleOf } from '../model/member.js';
+import { rateAt } from '../model/rate.js';
 import { Heads } from '../parts/chart-parts.js';
 import {
   actorBoxes,
@@ -18,7 +19,7 @@ import {
   trafficOf,
 } from './flow.js';
 import type { CurrentStep } from './journey.js';
-import { actorNamed, figureText, queueOf, queueText, stateText } from './status.js';
+import { actorNamed, figureText, queueOf, queueText, stateText, whereText } from './status.js';
 
 interface Props {
   readonly member: Member;
@@ -44,7 +45,15 @@ export function FlowPicture({ member, others, reporting, at_ms, step, chosen, tr
     >
       <Heads id={heads} />
       {arrows.map((arrow) => (
-        <ArrowLine key={idOf(arrow)} arrow={arrow} member={member} at_ms={at_ms} step={step} heads={heads} />
+        <ArrowLine
+          key={idOf(arrow)}
+          arrow={arrow}
+          member={member}
+          reporting={reporting}
+          at_ms={at_ms}
+          step={step}
+          heads={heads}
+        />
       ))}
       <Outside end="clients" name="clients" note="NATS and etcd API" />
       <Outside end="others" name="other members" note={othersText(others)} />
@@ -97,6 +106,9 @@ interface BoxProps {
   readonly figure: string;
 }
 
+/** `48K`, so that a long queue does not cover the actor's name. */
+const compact = new Intl.NumberFormat('en-US', { notation: 'compact', maximumFractionDigits: 0 });
+
 function BoxText({ member, name, figure }: BoxProps) {
   const actor = actorNamed(member, name);
   const queued = actor && queueOf(member, actor);
@@ -105,7 +117,7 @@ function BoxText({ member, name, figure }: BoxProps) {
       <b>{name}</b>
       {queued !== undefined && (
         <span className="queue" data-empty={queued === 0} title={`Waiting: ${queueText(name, queued)}`}>
-          queue {grouped(queued)}
+          queue {compact.format(queued)}
         </span>
       )}
       <span className="actor-state">{actor === undefined ? 'not started' : stateText(member, actor)}</span>
@@ -114,7 +126,7 @@ function BoxText({ member, name, figure }: BoxProps) {
   );
 }
 
-interface ArrowProps extends Pick<Props, 'member' | 'at_ms' | 'step'> {
+interface ArrowProps extends Pick<Props, 'member' | 'reporting' | 'at_ms' | 'step'> {
   readonly arrow: Arrow;
   readonly heads: string;
 }
@@ -123,11 +135,12 @@ interface ArrowProps extends Pick<Props, 'member' | 'at_ms' | 'step'> {
 const long_characters = 17;
 
 /** An arrow names the message that carries the travelling write, or else its first, and counts the others. */
-function ArrowLine({ arrow, member, at_ms, step, heads }: ArrowProps) {
+function ArrowLine(props: ArrowProps) {
+  const { arrow, member, at_ms, step, heads } = props;
   const traffic = trafficOf(member, arrow, at_ms);
   const carried = step?.hops[idOf(arrow)];
   const message = carried ?? traffic[0]?.message ?? arrow.usual;
-  const per_second = traffic.find((each) => each.message === message)?.per_second ?? 0;
+  const per_second = traffic.find((each) => each.message === message)?.per_second;
   const more = carried === undefined && traffic.length > 1 ? ` +${traffic.length - 1}` : '';
   const kind = carried === undefined ? 'plain' : 'lit';
   const { x, y, anchor } = arrow.label;
@@ -139,12 +152,22 @@ function ArrowLine({ arrow, member, at_ms, step, heads }: ArrowProps) {
       <text x={x} y={y} textAnchor={anchor} data-long={message.length > long_characters}>
         {message}
         <tspan x={x} dy={14}>
-          {isUncounted(member, arrow) ? 'not counted' : rateText(per_second)}
+          {per_second === undefined ? restingText(props) : rateText(per_second)}
           {more}
         </tspan>
       </text>
     </g>
   );
+}
+
+/** Stands for the rate of a message that is not flowing now. */
+function restingText({ arrow, member, reporting, at_ms, step }: ArrowProps): string {
+  if (step?.hops[idOf(arrow)] !== undefined) return 'replay';
+  if (isUncounted(member, arrow)) return 'not counted';
+  const sending = arrow.from === 'watchHub' ? reporting.filter((each) => trafficOf(each, arrow, at_ms).length > 0) : [];
+  if (sending.length === 0) return rateText(0);
+  const per_second = sending.reduce((sum, { activity }) => sum + rateAt(activity.events, at_ms), 0);
+  return `none here, ${rateText(per_second)} ${whereText(sending)}`;
 }
 
 /** `state` changes with every flush, which would push the others out. */

@@ -1,5 +1,6 @@
 /** The picture of docs/architecture.md: where its boxes and arrows are, and which messages each arrow carries. */
 import { inRaftWords } from '../../../common/compat/feed-names.js';
+import type { ArrowId, End } from '../model/journey-steps.js';
 import type { Point } from '../model/layout.js';
 import { type Member, nameOf } from '../model/member.js';
 import { rateAt } from '../model/rate.js';
@@ -36,8 +37,6 @@ export const insetOf = (name: End): number => (name === 'others' ? 20 : 0);
 
 /** The free corner, where the last changes of state are listed. */
 export const notesAt: Point = { x: centre + box.width + 40, y: fourth - 16 };
-
-type End = keyof typeof actorBoxes | keyof typeof outsideBoxes;
 
 export interface Arrow {
   readonly from: End;
@@ -132,7 +131,6 @@ export const arrows: readonly Arrow[] = [
   { from: 'requests', to: 'leaseTicker', usual: 'renew', ...along('requests', 'leaseTicker', -6, 'right') },
 ];
 
-export type ArrowId = `${End} ${End}`;
 export const idOf = ({ from, to }: Arrow): ArrowId => `${from} ${to}`;
 
 export interface Traffic {
@@ -155,7 +153,8 @@ export function trafficOf(member: Member, arrow: Arrow, at_ms: number): readonly
 }
 
 function allTraffic(member: Member, { from, to, usual }: Arrow, at_ms: number): readonly Traffic[] {
-  const { events: watched, answers, sent } = member.activity;
+  const { requests, events: watched, answers, sent } = member.activity;
+  if (from === 'clients' && to === 'requests') return [{ message: usual, per_second: rateAt(requests, at_ms) }];
   if (to === 'clients') return [{ message: usual, per_second: rateAt(from === 'watchHub' ? watched : answers, at_ms) }];
   if (to === 'others') return [...sent].map(([message, rate]) => ({ message, per_second: rateAt(rate, at_ms) }));
   const sender = from in outsideBoxes ? 'outside' : from;
@@ -163,11 +162,14 @@ function allTraffic(member: Member, { from, to, usual }: Arrow, at_ms: number): 
   const fromSender = received.filter(({ sourceId }) => nameOf(member, sourceId) === sender);
   // Ticks, and the results of an actor's own reads, have no sender either.
   const wanted = fromSender.filter(({ letter }) => (from === 'clients' ? from_clients.has(letter) : letter !== 'tick'));
-  return wanted.map((count) => ({
+  // The inspector's health checks ask for the leases' times, and read like a client.
+  const hasClients = rateAt(requests, at_ms) >= rate_min;
+  const shown = wanted.filter(({ letter }) => letter !== 'times' && (hasClients || letter !== 'clientRead'));
+  return shown.map((count) => ({
     // The log and apply actors get Raft's effects wrapped in `add`.
     message: count.letter === 'add' ? usual : inRaftWords({ type: count.letter }).type,
     per_second: rateAt(count, at_ms),
   }));
 }
 
-const from_clients: ReadonlySet<string> = new Set(['arrived', 'opened', 'received', 'gone']);
+const from_clients: ReadonlySet<string> = new Set(['opened', 'received', 'gone']);

@@ -2,6 +2,7 @@
 import type { ActorSummaries, Summary, WatchHubSummary } from '../../../common/api/actor-summaries.js';
 import { counted, grouped } from '../../../common/text/amounts.js';
 import { roundTripText } from '../../../common/text/durations.js';
+import { clientRequestsOf, watchersIn } from '../model/activity.js';
 import { valueText } from '../model/chart.js';
 import type { Actor, Member } from '../model/member.js';
 import { infoOf } from './catalog.js';
@@ -37,7 +38,7 @@ export function figureText(member: Member, name: string, reporting: readonly Mem
   const { summary } = member;
   if (summary === null) return '';
   const { log, apply, leaseTicker, watchHub } = summariesOf(member);
-  if (name === 'requests') return `${grouped(summary.requests)} received`;
+  if (name === 'requests') return `${grouped(clientRequestsOf(summary))} from clients`;
   if (name === 'raft') return `term ${summary.term} · commit ${grouped(summary.commit)}`;
   if (name === 'peers') return peersText(member);
   if (name === 'apply') return `revision ${grouped(summary.revision)}`;
@@ -50,7 +51,11 @@ export function figureText(member: Member, name: string, reporting: readonly Mem
   return name === 'watchHub' && watchHub ? watchersText(watchHub, reporting) : '';
 }
 
-const watchersIn = ({ live, lagging, catching_up }: WatchHubSummary): number => live + lagging + catching_up;
+export const watchersAt = (member: Member): number => watchersIn(summariesOf(member).watchHub);
+
+/** Names other members in a short space. */
+export const whereText = ([first, second]: readonly Member[]): string =>
+  first !== undefined && second === undefined ? `at ${first.name}` : 'elsewhere';
 
 /** A client watches at any member, so a user who has just started a watch may be looking at another. */
 function watchersText(hub: WatchHubSummary, reporting: readonly Member[]): string {
@@ -58,9 +63,10 @@ function watchersText(hub: WatchHubSummary, reporting: readonly Member[]): strin
   if (hub.lagging > 0) return `${grouped(hub.lagging)} of ${grouped(here)} lagging`;
   const paused = hub.slowest.filter(({ phase }) => phase === 'paused').length;
   if (paused > 0) return `${counted(here, 'watcher')}, ${paused} paused`;
-  const hubs = reporting.flatMap((member) => summariesOf(member).watchHub ?? []);
-  const all = hubs.reduce((sum, each) => sum + watchersIn(each), 0);
-  return here === 0 && all > 0 ? `${counted(all, 'watcher')} elsewhere` : counted(here, 'watcher');
+  const serving = reporting.filter((member) => watchersAt(member) > 0);
+  if (here > 0 || serving.length === 0) return counted(here, 'watcher');
+  const all = serving.reduce((sum, member) => sum + watchersAt(member), 0);
+  return `${counted(all, 'watcher')} ${whereText(serving)}`;
 }
 
 function peersText({ summary }: Member): string {

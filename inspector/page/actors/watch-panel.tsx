@@ -1,16 +1,18 @@
 /** The watch hub's panel: its watchers by phase, and the slowest of them. */
 import type { WatcherSummary, WatchHubSummary } from '../../../common/api/actor-summaries.js';
-import { grouped, listed, sizeText } from '../../../common/text/amounts.js';
+import { grouped, sizeText } from '../../../common/text/amounts.js';
+import type { Member } from '../model/member.js';
+import { linkToActor } from '../route.js';
 import { useClientNames } from './client-names.js';
 import { notReading } from './problems.js';
-import { summariesOf } from './status.js';
+import { summariesOf, watchersAt } from './status.js';
 import { Figures, Idle, Name, type PanelProps } from './widgets.js';
 
-export function WatchPanel({ view, member, actor, hub }: PanelProps & { readonly hub: WatchHubSummary }) {
+export function WatchPanel({ view, member, reporting, actor, hub }: PanelProps & { readonly hub: WatchHubSummary }) {
   const clientName = useClientNames(view);
-  const serving = [...view.members.values()].filter((each) => summariesOf(each).watchHub?.streams);
-  const elsewhere = serving.length === 0 ? '' : ` There are watchers at ${listed(serving.map(({ name }) => name))}.`;
+  const serving = reporting.filter((each) => each.name !== member.name && watchersAt(each) > 0);
   const watchers = hub.slowest;
+  if (watchers.length === 0 && serving.length > 0) return <Elsewhere name={member.name} serving={serving} />;
   const lagging = hub.lagging + watchers.filter(({ phase }) => phase === 'paused').length;
   return (
     <>
@@ -19,13 +21,11 @@ export function WatchPanel({ view, member, actor, hub }: PanelProps & { readonly
           { label: 'live', value: grouped(hub.live), note: 'get events at once' },
           { label: 'lagging', value: grouped(lagging), note: 'client is not reading', isBad: lagging > 0 },
           { label: 'catching up', value: grouped(hub.catching_up), note: 'read from the store' },
-          { label: 'events sent', value: grouped(hub.events_sent), note: 'since the start' },
+          { label: 'events sent', value: grouped(hub.events_sent), note: `by ${member.name}` },
         ]}
       />
       {watchers.length === 0 ? (
-        <Idle actor={actor}>
-          Nobody is watching at {member.name}.{elsewhere}
-        </Idle>
+        <Idle actor={actor}>Nobody is watching.</Idle>
       ) : (
         <Slowest watchers={watchers} clientName={clientName} />
       )}
@@ -34,6 +34,38 @@ export function WatchPanel({ view, member, actor, hub }: PanelProps & { readonly
           Clients have aliases here. Their names need the right to read keys, and are not recorded.
         </p>
       )}
+    </>
+  );
+}
+
+/** Takes the place of figures that would all be 0. */
+function Elsewhere({ name, serving }: { readonly name: string; readonly serving: readonly Member[] }) {
+  return (
+    <>
+      <p className="idle">
+        Nobody is watching at {name}. Every member applies every change, so a client may watch at any of them.
+      </p>
+      <table className="rows">
+        <caption>The watchers at other members</caption>
+        <thead>
+          <tr>
+            <th className="wide">member</th>
+            <th className="number">watchers</th>
+            <th className="number">events sent</th>
+          </tr>
+        </thead>
+        <tbody>
+          {serving.map((each) => (
+            <tr key={each.name}>
+              <td className="wide">
+                <a href={linkToActor({ member: each.name, actor: 'watchHub' })}>{each.name} / watchHub</a>
+              </td>
+              <td className="number">{grouped(watchersAt(each))}</td>
+              <td className="number">{grouped(summariesOf(each).watchHub?.events_sent ?? 0)}</td>
+            </tr>
+          ))}
+        </tbody>
+      </table>
     </>
   );
 }

@@ -6,6 +6,8 @@ import { infoOf } from './catalog.js';
 export interface PanelProps {
   readonly view: View;
   readonly member: Member;
+  /** All members that are reachable. */
+  readonly reporting: readonly Member[];
   readonly actor: Actor;
 }
 

@@ -1,41 +1,64 @@
 /**
- * What follows from a member's summaries over time: which write the Actors view replays, and the rates of what leaves
- * the member. A write takes milliseconds, so it is replayed slowly after it was applied.
+ * What follows from a member's summaries over time: what the Actors view replays, and the rates of what enters and
+ * leaves the member. A write takes milliseconds, so it is replayed slowly after it was applied.
  */
-import type { AppliedSummary } from '../../../common/api/actor-summaries.js';
+import type { WatchHubSummary } from '../../../common/api/actor-summaries.js';
 import type { MemberSummaryReport } from '../../../common/api/inspection.js';
+import { durationOf, type Journey, type Write } from './journey-steps.js';
 import { added, type Rate } from './rate.js';
 
-export const step_ms = 600;
-/** The longest journey has eight steps. */
-const journey_ms = 8 * step_ms;
-
-/** One write on its way through the actors. */
-export interface Journey {
-  /** When the replay began. */
+interface Replay {
+  readonly journey: Journey;
+  /** When it began. */
   readonly at_ms: number;
-  readonly index: number;
-  /** Undefined for older versions. */
-  readonly entry: AppliedSummary | undefined;
-  /** The time of the last report without this entry. */
-  readonly since_ms: number;
-  readonly isLeader: boolean;
-  readonly hasFollowers: boolean;
+}
+
+interface Revisions {
+  readonly first: number;
+  readonly last: number;
 }
 
 export interface Activity {
-  readonly journey: Journey | null;
-  /** The newest write, while it waits for the current replay to end. */
+  readonly replay: Replay | null;
+  /** What waits for the current replay to end. */
   readonly next: Journey | null;
-  /** Watch events and answers to clients. */
-  readonly events: Rate;
+  /** For each of the last reports in which watchers got events, the revisions that it covers. */
+  readonly watched: readonly Revisions[];
+  /** Clients' requests, their answers, and watch events. */
+  readonly requests: Rate;
   readonly answers: Rate;
+  readonly events: Rate;
+  /** The clients' requests that wait. The queue itself also has health checks. */
+  readonly unanswered: number;
   /** Messages to other members, by type. */
   readonly sent: ReadonlyMap<string, Rate>;
 }
 
 const none: Rate = { per_second: 0, at_ms: 0 };
-export const noActivity: Activity = { journey: null, next: null, events: none, answers: none, sent: new Map() };
+export const noActivity: Activity = {
+  replay: null,
+  next: null,
+  watched: [],
+  requests: none,
+  answers: none,
+  events: none,
+  unanswered: 0,
+  sent: new Map(),
+};
+
+/** Enough for a write that waits for one replay, and then has its own. */
+const watched_max = 100;
+
+/** Older versions count the inspector's own health checks too. */
+export const clientRequestsOf = (summary: MemberSummaryReport): number => summary.client_requests ?? summary.requests;
+
+export const watchersIn = (hub: WatchHubSummary | undefined): number =>
+  hub === undefined ? 0 : hub.live + hub.lagging + hub.catching_up;
+
+export const hasSentEvents = ({ watched }: Activity, revision: number): boolean =>
+  watched.some(({ first, last }) => first <= revision && revision <= last);
+
+const eventsOf = ({ actors }: MemberSummaryReport): number => actors?.watchHub?.events_sent ?? 0;
 
 export function activityAfter(
   activity: Activity,
@@ -47,36 +70,53 @@ export function activityAfter(
   const grown = (rate: Rate, count: (summary: MemberSummaryReport) => number): Rate =>
     count(now) > count(before) ? added(rate, count(now) - count(before), at_ms) : rate;
   const types = Object.keys(now.sent ?? {});
-  const rates = {
-    events: grown(activity.events, ({ actors }) => actors?.watchHub?.events_sent ?? 0),
-    answers: grown(activity.answers, ({ requests, actors }) => requests - (actors?.requests?.queued ?? 0)),
+  const open = activity.unanswered + Math.max(0, clientRequestsOf(now) - clientRequestsOf(before));
+  const unanswered = Math.min(open, now.actors?.requests?.queued ?? 0);
+  // Events may leave one report after their revision was applied.
+  const revisions = { first: Math.min(before.revision + 1, now.revision), last: now.revision };
+  return {
+    ...replayAfter(activity, journeysBetween(before, now), at_ms),
+    watched: eventsOf(now) > eventsOf(before) ? [...activity.watched, revisions].slice(-watched_max) : activity.watched,
+    requests: grown(activity.requests, clientRequestsOf),
+    answers: added(activity.answers, open - unanswered, at_ms),
+    unanswered,
+    events: grown(activity.events, eventsOf),
     sent: new Map(types.map((type) => [type, grown(activity.sent.get(type) ?? none, ({ sent }) => sent?.[type] ?? 0)])),
   };
-  const newest = now.applied > before.applied ? journeyOf(before, now) : null;
-  const next = newest === null || outranks(activity.next, newest) ? activity.next : newest;
-  const isReplaying = activity.journey !== null && at_ms - activity.journey.at_ms < journey_ms;
-  const mustWait = isReplaying && !outranks(next, activity.journey);
-  if (next === null || mustWait) return { journey: activity.journey, next, ...rates };
-  return { journey: { ...next, at_ms }, next: null, ...rates };
 }
 
-/** The newest of the entries since the last report, unless that is upkeep and an earlier one is not. */
-function journeyOf(before: MemberSummaryReport, now: MemberSummaryReport): Journey {
+/** The newest of the highest rank goes next. It interrupts a replay of a lower rank. */
+function replayAfter(activity: Activity, fresh: readonly Journey[], at_ms: number): Pick<Activity, 'replay' | 'next'> {
+  const { replay } = activity;
+  const waiting = activity.next === null ? fresh : [activity.next, ...fresh];
+  const next = waiting.toSorted((a, b) => rankOf(a) - rankOf(b)).at(-1);
+  if (next === undefined) return { replay, next: null };
+  const isReplaying = replay !== null && at_ms - replay.at_ms < durationOf(replay.journey);
+  if (isReplaying && rankOf(next) <= rankOf(replay.journey)) return { replay, next };
+  return { replay: { journey: next, at_ms }, next: null };
+}
+
+/** What happens by itself ranks lowest, so that a user's put is neither delayed nor skipped for it. */
+function rankOf(journey: Journey): number {
+  if (journey.type !== 'write') return journey.type === 'watch' ? 2 : 0;
+  return journey.entry?.kind === 'lease.checkpoint' || journey.entry?.kind === 'timeline.begin' ? 1 : 3;
+}
+
+function journeysBetween(before: MemberSummaryReport, now: MemberSummaryReport): readonly Journey[] {
+  const renewalsOf = ({ actors }: MemberSummaryReport): number => actors?.leaseTicker?.renewed ?? 0;
+  const journeys: Journey[] = now.applied > before.applied ? writesBetween(before, now) : [];
+  if (renewalsOf(now) > renewalsOf(before)) journeys.push({ type: 'renewal' });
+  if (watchersIn(now.actors?.watchHub) > watchersIn(before.actors?.watchHub)) journeys.push({ type: 'watch' });
+  return journeys;
+}
+
+function writesBetween(before: MemberSummaryReport, now: MemberSummaryReport): Write[] {
   const entries = now.actors?.apply?.commands.filter(({ index }) => index > before.applied) ?? [];
-  const entry = entries.findLast((each) => !isUpkeep(each)) ?? entries.at(-1);
-  return {
-    at_ms: Number(now.createdAt),
+  return (entries.length === 0 ? [undefined] : entries).map((entry) => ({
+    type: 'write',
     index: entry?.index ?? now.applied,
     entry,
-    since_ms: Number(before.createdAt),
     isLeader: now.role === 'leader',
     hasFollowers: now.peers.length > 0,
-  };
+  }));
 }
-
-/** Such an entry gives way to any other, so that a user's put is neither delayed nor skipped for it. */
-const isUpkeep = (entry: AppliedSummary | undefined): boolean =>
-  entry?.kind === 'lease.checkpoint' || entry?.kind === 'timeline.begin';
-
-const outranks = (a: Journey | null, b: Journey | null): boolean =>
-  a !== null && b !== null && !isUpkeep(a.entry) && isUpkeep(b.entry);

@@ -1,4 +1,5 @@
 /** The timeline's curves: the members' summaries over a time range, as SVG paths. */
+import { clientRequestsOf } from './activity.js';
 import type { MemberHistory, RoleSpan, EventLog } from './event-log.js';
 import { knownMatch } from './member-status.js';
 
@@ -84,7 +85,7 @@ function requestRates({ summaries }: MemberHistory, stretch: Stretch): readonly 
     while ((points[back]?.at_ms ?? at_ms) < at_ms - rate_over_ms) back++;
     const before = points[back];
     if (before === undefined || before.at_ms === at_ms) continue;
-    const more = summary.requests - before.summary.requests;
+    const more = clientRequestsOf(summary) - clientRequestsOf(before.summary);
     // Fewer than before: the member was started anew and counts from nothing.
     if (more >= 0) samples.push({ at_ms, value: (more * 1000) / (at_ms - before.at_ms) });
   }

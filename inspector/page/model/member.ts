@@ -210,16 +210,8 @@ export function raftOf(member: Member): Actor | undefined {
 /** From the summary, or else from the chart. */
 export const roleOf = (member: Member): string => member.trail.at(-1)?.state ?? '';
 
-export interface Branch {
-  readonly actor: Actor;
-  readonly children: readonly Branch[];
-}
-export function actorTree(member: Member): readonly Branch[] {
-  const all = [...member.actors.values()];
-  const grow = (parents: readonly Actor[]): readonly Branch[] =>
-    parents.map((actor) => ({ actor, children: grow(all.filter(({ parentId }) => parentId === actor.sessionId)) }));
-  return grow(all.filter(({ parentId }) => parentId === undefined || !member.actors.has(parentId)));
-}
+export const childrenOf = (member: Member, { sessionId }: Actor): readonly Actor[] =>
+  [...member.actors.values()].filter(({ parentId }) => parentId === sessionId);
 
 export const nameOf = (member: Member, sessionId: string | null | undefined): string =>
   sessionId === null || sessionId === undefined ? 'outside' : (member.actors.get(sessionId)?.name ?? sessionId);

@@ -1,6 +1,6 @@
 /** The rows of the membership table: each id's state, with its progress as the leader reports it. */
 import type { MemberSummaryReport } from '../../../common/api/inspection.js';
-import { grouped } from '../../../common/text/amounts.js';
+import { counted, grouped } from '../../../common/text/amounts.js';
 import { knownMatch, leaderOf } from './member-status.js';
 import type { Member } from './member.js';
 import { type ListedMember, shortId } from './membership.js';
@@ -40,7 +40,7 @@ function rowOf(
     state === 'unstarted' && 'waiting for its node to start',
     peer?.responsive === false && 'not responding to the leader',
     peer?.responsive === true && peer.state === 'snapshotting' && 'receiving a snapshot',
-    received !== null && `has ${grouped(received)} of ${grouped(commit)} entries`,
+    received !== null && `has ${grouped(received)} of ${counted(commit, 'entry', 'entries')}`,
   ];
   return { ...member, progress: received === null ? null : received / commit, note: notes.filter(Boolean).join('; ') };
 }

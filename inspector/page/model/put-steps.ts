@@ -1,5 +1,5 @@
 /** The steps of a put in words, for readers who do not know Raft. */
-import { listed, plural } from '../../../common/text/amounts.js';
+import { counted, listed, plural } from '../../../common/text/amounts.js';
 import type { PutDone } from '../../feed.js';
 import type { PutTrace } from './put-trace.js';
 
@@ -69,7 +69,8 @@ export function stepsOfPut(put: PutDone, trace: PutTrace | undefined, voters: re
 
 function acknowledgedText(members: readonly string[], voters: number): string {
   const needed = majorityOf(voters);
-  if (members.length < needed) return `${needed} of ${voters} members have the entry on disk, which is a quorum.`;
+  const quorum = `${needed} of ${counted(voters, 'member')} ${plural(needed, 'has', 'have')}`;
+  if (members.length < needed) return `${quorum} the entry on disk, which is a quorum.`;
   const has = plural(members.length, 'has', 'have');
   const majority = `${needed} of ${voters}, a quorum, so the leader need not wait for the rest`;
   return `${listed(members)} ${has} the entry on disk. That is ${majority}.`;

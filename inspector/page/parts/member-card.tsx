@@ -1,12 +1,13 @@
 /** A member's card: its role and the age of that report, its drills, its chart and its numbers. */
 import type { MemberSummaryReport } from '../../../common/api/inspection.js';
-import { grouped, sizeText } from '../../../common/text/amounts.js';
+import { counted, grouped, sizeText } from '../../../common/text/amounts.js';
 import { roundTripText } from '../../../common/text/durations.js';
 import { natsServerText } from '../../../common/text/nats-server.js';
 import type { PageStore } from '../store.js';
 import { type Member, raftOf } from '../model/member.js';
 import { knownMatch, type MemberStatus, statusOf } from '../model/member-status.js';
 import { shortId } from '../model/membership.js';
+import { clientRequestsOf } from '../model/activity.js';
 import { agoText, timeText } from '../model/format.js';
 import type { View } from '../view.js';
 import { ChartView } from './chart-view.js';
@@ -113,7 +114,7 @@ function Numbers({ summary }: { readonly summary: MemberSummaryReport }) {
     ['last index', grouped(summary.last), 'The last entry in the log, committed or not'],
     ['revision', grouped(summary.revision), 'The store’s current revision'],
     ['db size', sizeText(summary.db_size), 'Size of the database'],
-    ['requests', grouped(summary.requests), 'Requests received since the inspection began'],
+    ['requests', grouped(clientRequestsOf(summary)), 'Clients’ requests since the inspection began'],
   ];
   return (
     <dl className="facts">
@@ -151,7 +152,7 @@ function Progress({ summary }: { readonly summary: MemberSummaryReport }) {
                     min={0}
                     max={Math.max(1, summary.last)}
                     value={confirmed}
-                    aria-label={`${name} has ${confirmed} of ${summary.last} entries`}
+                    aria-label={`${name} has ${confirmed} of ${counted(summary.last, 'entry', 'entries')}`}
                   />
                 )}
               </td>

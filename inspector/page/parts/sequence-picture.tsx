@@ -1,5 +1,6 @@
 /** The picture of a sequence: lifelines with their names on top, and the messages between them. */
 import { memo } from 'react';
+import { counted } from '../../../common/text/amounts.js';
 import type { Message } from '../model/messages.js';
 import { shortText, timeText } from '../model/format.js';
 
@@ -42,7 +43,7 @@ export const SequencePicture = memo(function SequencePicture(props: Props) {
         width={width}
         height={height}
         role="img"
-        aria-label={`${messages.length} messages between ${columns.length} columns`}
+        aria-label={`${counted(messages.length, 'message')} between ${counted(columns.length, 'column')}`}
       >
         <defs>
           <marker

@@ -30,9 +30,9 @@ export function Timeline({ store, view, names }: Props) {
   const graphs = graphsOf(store.eventLog, stretch, view.at_ms, { width, height: graph_height });
   const position = positionOf(view.at_ms, stretch) * 100;
   return (
-    <footer className={isFolded ? 'timeline folded' : 'timeline'} aria-label="Timeline">
+    <footer className={isFolded ? 'timeline folded' : 'timeline'} aria-label="Recording">
       <div className="timeline-head">
-        <h2>Timeline</h2>
+        <h2>Recording</h2>
         <span className="hint">Drag or use the arrow keys to go back in time. Press End to return to live.</span>
         <span className="space" />
         <span className="tabs" role="group" aria-label="Time range">
@@ -167,7 +167,12 @@ function Graphs({ graphs }: { readonly graphs: ReturnType<typeof graphsOf> }) {
         graph={graphs.lag}
         format={(value) => grouped(value)}
       />
-      <GraphLane name="requests" why="Requests per second at each member" graph={graphs.requests} format={rateText} />
+      <GraphLane
+        name="requests"
+        why="Clients’ requests per second at each member"
+        graph={graphs.requests}
+        format={rateText}
+      />
     </>
   );
 }

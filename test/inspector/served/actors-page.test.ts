@@ -57,6 +57,21 @@ describe('the Actors view', { skip }, () => {
     await page.getByText('Housekeeping').click();
   });
 
+  test('the inspector’s own health checks do not count as requests of clients', async () => {
+    await select('requests');
+    await panel.locator('.mail tr', { hasText: 'arrived' }).waitFor();
+    assert.equal(await page.locator('[data-actor="requests"] .figure').innerText(), '0 from clients');
+    assert.equal(await page.locator('[data-arrow="clients requests"] tspan').textContent(), '0/s');
+  });
+
+  test('the panel of node lists all actors, and one with a chart shows its context', async () => {
+    await page.goto(`${inspecting.url}/#actors?actor=node`);
+    await panel.getByRole('link', { name: /^raft/ }).click();
+    await panel.getByText('and its context').click();
+    await panel.getByRole('group', { name: 'Context' }).getByText('hardState').waitFor();
+    await page.goto(`${inspecting.url}/#actors`);
+  });
+
   test('a put travels through the picture, and its key is text in the log and at its lease', async () => {
     const { id } = await client.lease.grant(600_000);
     await client.kv.put(KEY, SECRET, { lease: id });
@@ -125,6 +140,20 @@ describe('the Actors view', { skip }, () => {
     await panel.locator('[data-lease]').waitFor();
     await page.locator('.track input').press('Home');
     await panel.locator('[data-lease]').waitFor({ state: 'detached' });
+  });
+
+  test('an arrow that carries a replay shows no rate of 0', async () => {
+    const applied = [summary({ applied: 1 })];
+    const frames = [
+      frame('n1', 1, 1_000, [summary({})]),
+      frame('n1', 2, 1_200, applied),
+      frame('n1', 3, 1_400, applied),
+    ];
+    const buffer = Buffer.from(frames.map((each) => JSON.stringify(each)).join('\n'));
+    await page.locator('input[type="file"]').setInputFiles({ name: 'put.ndjson', mimeType: 'text/plain', buffer });
+    await page.getByText('put.ndjson').first().waitFor();
+    await page.locator('.track input').press('End');
+    assert.equal(await page.locator('.way.lit tspan').textContent(), 'replay');
   });
 
   test('a recording without summaries shows the picture, and says what it lacks', async () => {
