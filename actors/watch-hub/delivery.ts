@@ -66,6 +66,13 @@ export class Delivery {
     this.#isDue = true;
   }
 
+  /** In place of `gather` while nobody watches. The next delivery finds a gap, as after a snapshot. */
+  skip({ index, revision }: Applied): void {
+    this.#takeGathered();
+    this.#applied = { index, revision };
+    this.#isDue = true;
+  }
+
   /** A delivery waits for the previous one and for the pause after it, unless a whole slice of events has gathered. */
   beginIfDue(): void {
     if (!this.#isDue) return;

@@ -29,7 +29,7 @@ export function hubSummary(parts: HubParts): WatchHubSummary {
     ...firstOf(polls.all(), SUMMARY_ROWS_MAX).map(pollSummary),
   ];
   return {
-    queued: Math.max(0, revision - channels.delivered),
+    queued: sessions.size === 0 ? 0 : Math.max(0, revision - channels.delivered),
     streams: sessions.size,
     live: watchers - lagging - catching_up,
     lagging,

@@ -79,10 +79,10 @@ class WatchHub {
     switch (message.type) {
       case 'applied':
         polls.applied(message.changes);
+        // Without a session, the delivery can wait for the next tick or the first session, and needs no writes.
+        if (sessions.size === 0) return delivery.skip(message.changes);
         delivery.gather(message.changes);
-        // Without a session, the delivery can wait for the next tick or the first session.
-        if (sessions.size > 0) delivery.beginIfDue();
-        return;
+        return delivery.beginIfDue();
       case 'continue':
         delivery.work();
         catchUp.startReads();

@@ -1,6 +1,8 @@
 /** The watch hub on a real store, with a recorded stream: windows, catching up, replaced states. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
 import { errors } from '../../../common/api/errors.js';
 import { watcherBytes } from '../../../common/api/memory.js';
 import { limits } from '../../../common/limits.js';
@@ -360,5 +362,31 @@ test('a new stream requests prompt commit notices without waiting for a tick', a
   const hub = await openHub();
   hub.open(create({ after_index: 9 }));
   assert.deepEqual(hub.toPeers, ['waiting']);
+  await hub.kv.close();
+});
+
+test('a hub without streams keeps no writes, and its first watchers miss none', async () => {
+  setFlagsFromString('--expose-gc');
+  const hub = await openHub();
+  const tell = async (value: string): Promise<WeakRef<object>> => {
+    const { changes } = await hub.write(put('a', value));
+    const events = changes.events.map((write) => ({ ...write }));
+    hub.deliver({ type: 'applied', changes: { ...changes, events } });
+    return new WeakRef(events[0] ?? assert.fail());
+  };
+  const first = await tell('1');
+  await tell('2');
+  await hub.settle();
+  (runInNewContext('gc') as () => void)();
+  assert.equal(first.deref(), undefined);
+  assert.equal(hub.summary().queued, 0);
+
+  const watchers = [hub.open(create({ start_revision: 2 })), hub.open(create())];
+  await tell('3');
+  await hub.settle();
+  assert.deepEqual(
+    watchers.map((watcher) => watcher.revisions()),
+    [['2', '3', '4'], ['4']],
+  );
   await hub.kv.close();
 });
