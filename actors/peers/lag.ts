@@ -59,7 +59,7 @@ export class Lag {
     return this.#isBehind;
   }
 
-  /** Called once a heartbeat. */
+  /** Called periodically. */
   check(now_ms: number, applied: number, others: Others | null): void {
     const isAnyAhead = others !== null && others.applied_index > applied;
     if (applied !== this.#applied || !isAnyAhead) this.#advanced_ms = now_ms;

@@ -127,12 +127,12 @@ function statusChanged(state: PeersState, status: EffectOf<'reportStatus'>): voi
 
 function tick(state: PeersState, now_ms: number): void {
   state.leaderProbe.tick(now_ms);
+  state.progress.tick();
   const isProbeDue = state.ticks % state.settings.heartbeat_ticks === 0;
   state.ticks++;
   if (!isProbeDue) return;
   state.services.nats.tick();
   state.clientUrls.tick(now_ms);
-  state.progress.tick();
   state.ports.peers.sendEchoes();
   state.observer.tick();
   // Until it has known a leader, a member looks for one at each heartbeat.

@@ -17,6 +17,8 @@ import { statusNow } from '../shared/views/status.js';
 import { Lag, type Others } from './lag.js';
 
 const INTERVAL_MS = 1_000;
+/** The least time between two checks. Heartbeats cannot pace them: they may be further apart than a report is valid. */
+const CHECK_MS = 100;
 /** A report counts for so long, so one may be lost. */
 const VALID_MS = 2_500;
 /** A member reports that it is stuck once committed entries have waited so long without any being applied. */
@@ -26,7 +28,7 @@ const COMMIT_QUERY = (2 ** 32) as ReadId;
 
 interface Input {
   readonly ports: Pick<NodePorts, 'peers' | 'logger'> & { readonly kv: Pick<NodePorts['kv'], 'applied'> };
-  readonly settings: Pick<NodeSettings, 'tick_ms' | 'heartbeat_ticks'>;
+  readonly settings: Pick<NodeSettings, 'tick_ms'>;
   readonly self: { readonly member: { readonly id: MemberId } };
 }
 
@@ -45,6 +47,7 @@ export class ProgressReports {
   #status: EffectOf<'reportStatus'> | null = null;
   /** Counts ticks, so that a pause of this process neither outdates the reports nor looks like a stall. */
   #now_ms = 0;
+  #checked_ms = 0;
   #sent_ms = 0;
   /** When the status last changed. The others get some time to report after that. */
   #changed_ms = 0;
@@ -79,10 +82,11 @@ export class ProgressReports {
     this.#leaderCommit = this.#assumed(message.from, message.index);
   }
 
-  /** Called once a heartbeat. */
   tick(): void {
     const { ports, settings } = this.input;
-    this.#now_ms += settings.heartbeat_ticks * settings.tick_ms;
+    this.#now_ms += settings.tick_ms;
+    if (this.#now_ms - this.#checked_ms < CHECK_MS) return;
+    this.#checked_ms = this.#now_ms;
     const status = this.#status;
     const raft = raftNow(this.system)?.context;
     if (status === null || raft === undefined) return;

@@ -296,3 +296,10 @@ test("a watcher of etcd's API moves there and back after its token has expired, 
   assert.deepEqual(seen(), ['1', '2']);
   assert.deepEqual(late(), [errors.InvalidAuthToken.message]);
 });
+
+test('a stall is noticed even if heartbeats are further apart than a report is valid', async (t) => {
+  const scene = await stalledCluster(t, { hasSmallLimits: false, settings: { tick_ms: 1_500 } });
+  const member = scene.cluster.member('follower');
+  await noEntries(scene, member);
+  await scene.until(() => scene.behind().includes(member.name), 15_000);
+});
