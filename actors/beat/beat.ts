@@ -18,6 +18,8 @@ export interface BeatInput {
 const SLOW_TICKS = 4;
 /** A tick makes the state actor flush. That costs as much as several puts, so flushes are this many ticks apart. */
 const FLUSH_TICKS = 10;
+/** With long ticks they are fewer, because a snapshot's installation and a full log wait for the flush. */
+const FLUSH_MS_MAX = 500;
 /** A timer that is later than this shows a stall. */
 const STALL_MS = 5;
 
@@ -43,6 +45,7 @@ function receiversOf({ settings }: BeatInput, isSlowTick: boolean, isFlushDue: b
 
 export const beatActor = fromCallback<BeatMessage, BeatInput>(({ input, system, receive }) => {
   const { clock, vitals, settings } = input;
+  const flush_ticks = Math.min(FLUSH_TICKS, FLUSH_MS_MAX / settings.tick_ms);
   let timer: unknown;
   let ticks = 0;
   let lastFlushTick = -Infinity;
@@ -65,7 +68,7 @@ export const beatActor = fromCallback<BeatMessage, BeatInput>(({ input, system, 
     arm();
     const tick: Tick = { type: 'tick', now_ms: clock.now_ms() };
     const isSlowTick = ticks % SLOW_TICKS === 0;
-    const isFlushDue = hasUnflushed && ticks - lastFlushTick >= FLUSH_TICKS;
+    const isFlushDue = hasUnflushed && ticks - lastFlushTick >= flush_ticks;
     if (isFlushDue) lastFlushTick = ticks;
     ticks++;
     for (const address of receiversOf(input, isSlowTick, isFlushDue)) {

@@ -7,10 +7,10 @@ import { dormantWhile } from '../../actors/shared/views/dormant.js';
 import type { Clock } from '../../common/base/clock.js';
 import { manualClock } from '../client/manual-clock.js';
 
-const tick_ms = 50;
+const TICK_MS = 50;
 
 /** Both have a character for each tick: `w` if a write is applied before it, and `f` if it flushes. */
-async function flushesFor(writes: string): Promise<string> {
+async function flushesFor(writes: string, tick_ms = TICK_MS): Promise<string> {
   const clock = manualClock();
   let flushes = '';
   const input = { clock, vitals: { noteDelay: () => undefined }, settings: { tick_ms, event_feed: false } };
@@ -35,9 +35,14 @@ test('a write after a pause is flushed at the next tick, and a series at every t
   assert.equal(await flushesFor('.w..........wwwwwwwwwwww..........'), '.f..........f.........f.........f.');
 });
 
+test('a long heartbeat interval does not delay the flushes', async () => {
+  assert.equal(await flushesFor('wwwww', 250), 'f.f.f');
+  assert.equal(await flushesFor('wwwww', 5_000), 'fffff');
+});
+
 /** A beat on this clock, which calls `onTick` with the address of each tick. */
 function startBeat(clock: Clock, onTick: (address: string) => void) {
-  const input = { clock, vitals: { noteDelay: () => undefined }, settings: { tick_ms, event_feed: false } };
+  const input = { clock, vitals: { noteDelay: () => undefined }, settings: { tick_ms: TICK_MS, event_feed: false } };
   const beat = createActor(beatActor, { input });
   Object.assign(beat.system, { get: (address: string) => ({ send: () => onTick(address) }) });
   return beat.start();
@@ -52,9 +57,9 @@ test('a dormant actor gets every fourth tick, and all of them once it has work',
     if (address === 'watchHub') ticks = `${ticks.slice(0, -1)}t`;
   });
   dormantWhile(beat.system, 'watchHub', () => isDormant);
-  await clock.pass(6 * tick_ms);
+  await clock.pass(6 * TICK_MS);
   isDormant = false;
-  await clock.pass(3 * tick_ms);
+  await clock.pass(3 * TICK_MS);
   beat.stop();
   assert.equal(ticks, 't...t.ttt');
 });
@@ -72,7 +77,7 @@ test('after a stall, the tick waits for the input that has arrived meanwhile', (
   };
   const ticked: string[] = [];
   const beat = startBeat(clock, (address) => ticked.push(address));
-  now_ms = 10 * tick_ms;
+  now_ms = 10 * TICK_MS;
   timers.shift()?.();
   assert.equal(ticked.length, 0);
   deferred.shift()?.();
