@@ -98,6 +98,15 @@ const elections: readonly Configuration[] = [
     start: firstLeader,
     events: { 'transfer 1 2': 1, 'propose 1 a': 1, 'read 1 1': 1, 'tick 1': 1 },
   },
+  {
+    name: 'late-transfer',
+    nodes: '3',
+    start: `${firstLeader}
+      # The leader's request that member 2 campaign is delayed, and the leader gives the transfer up.
+      transfer 1 2
+      idle 1 3 times=2`,
+    events: { 'propose 1 a': 1, 'read 1 1': 1 },
+  },
 ];
 
 const replication: readonly Configuration[] = [
@@ -166,6 +175,16 @@ const replication: readonly Configuration[] = [
       stabilize 2 3`,
     events: { 'tick 2': 2, 'read 1 1': 1, 'reboot 1': 1 },
     slowDisks: [1],
+  },
+  {
+    // The hint of member 3 names an entry that the leader does not have.
+    name: 'misleading-hint',
+    nodes: '3 log1=1,2,2 log2=1,2 log3=1,3 term1=3 term2=3',
+    start: `
+      # Member 1 leads term 4. It commits its log with member 2, while its messages to member 3 are delayed.
+      nominate 1
+      stabilize 1 2`,
+    events: { 'tick 1': 1, 'reboot 3': 1 },
   },
   {
     // The leader's disk is slow, so it sends its old entry without its new one.
@@ -273,6 +292,17 @@ const reads: readonly Configuration[] = [
     events: { 'read 1|2|3 1': 1, 'read 1|2|3 2': 1, 'tick 1': 1, 'nominate 2': 1, 'timeout 3': 1 },
   },
   {
+    name: 'three-reads',
+    nodes: '3',
+    start: `${firstLeader}
+      # The rounds of two reads are on their way, and member 3 has lost contact with the leader.
+      read 1 1
+      read 1 2
+      drop 3
+      timeout 3`,
+    events: { 'read 1 3': 1, 'nominate 2': 1 },
+  },
+  {
     name: 'two-reads-in-turn',
     nodes: '3 pipelines=false',
     start: firstLeader,
@@ -294,6 +324,34 @@ const reads: readonly Configuration[] = [
       nominate 1
       stabilize`,
     events: { 'read 1|2|3 1': 1, 'tick 1': 1, 'nominate 2': 1, 'timeout 3': 1 },
+  },
+  {
+    // Without a restart in between, a leader may remember too much of its earlier term.
+    name: 'leader-again',
+    nodes: '3',
+    start: `${firstLeader}
+      # All answer a heartbeat of member 1. Then member 2 leads term 3.
+      idle 1 2 3 times=1
+      timeout 3
+      nominate 2
+      drop 1 2 3 type=preVote
+      stabilize
+
+      # It commits an entry, and nobody else learns that.
+      propose 2 a
+      write 2
+      deliver 1 3
+      write 1 3
+      deliver 2
+      drop 1 3
+
+      # Member 1 is about to win term 4.
+      timeout 3
+      nominate 1
+      write 1
+      deliver 3 type=requestVote
+      write 3`,
+    events: { 'read 1 1': 1, 'nominate 3': 1, 'timeout 2': 1 },
   },
   {
     // The leader and one follower are no quorum here.
@@ -323,6 +381,27 @@ const membership: readonly Configuration[] = [
       timeout 3`,
     events: { 'read 1|4 1': 1, 'nominate 2': 1 },
     bounds: { rounds: 2 },
+  },
+  {
+    name: 'learner-of-two-leaders',
+    nodes: '4 learners=4',
+    start: `${firstLeader}
+      # An entry of member 1 is on its way to the learner alone. Member 2 leads term 3, and commits another.
+      propose 1 a
+      write 1
+      drop 2 3
+      timeout 3
+      nominate 2
+      stabilize 2 3`,
+    events: { 'tick 2': 1 },
+  },
+  {
+    // A lone voter is its own quorum, until it promotes the learner.
+    name: 'one-voter',
+    nodes: '2 learners=2',
+    start: 'stabilize',
+    events: { 'propose 1 a': 1, 'change 1 promote 2': 1, 'read 1|2 1': 1, 'reboot 1': 1 },
+    slowDisks: [1],
   },
   {
     name: 'add-member',
@@ -387,15 +466,18 @@ const membership: readonly Configuration[] = [
   },
 ];
 
-const member3Behind = `${firstLeader}
+const member3Delayed = `${firstLeader}
   # Member 3 falls behind, and the leader trims the entries that it lacks. It then answers the leader's heartbeats.
   propose 1 a
   stabilize 1 2
   idle 1 2 times=2
   propose 1 b
   stabilize 1 2
+  deliver 3 type=heartbeat
+`;
+
+const member3Behind = `${member3Delayed}
   drop 3 type=appendEntries
-  deliver 3
 `;
 
 const snapshots: readonly Configuration[] = [
@@ -424,6 +506,61 @@ const snapshots: readonly Configuration[] = [
       report 1`,
     events: { 'nominate 2': 1, 'timeout 3': 1, 'reboot 3': 1 },
     slowDisks: [3],
+    bounds: { writes: 3 },
+  },
+  {
+    // The appends that member 3 has missed may still arrive, before or while it installs the snapshot.
+    name: 'snapshot-and-late-appends',
+    nodes: '3 trim=1 kept=0',
+    start: `${member3Delayed}
+      deliver 1
+      report 1
+      isolate 2`,
+    events: { 'reboot 3': 1 },
+    slowDisks: [3],
+    bounds: { writes: 3 },
+  },
+  {
+    name: 'snapshot-with-change',
+    nodes: '4 learners=4 trim=1 kept=0',
+    start: `${firstLeader}
+      # Member 3 misses the promotion of member 4, and the others trim that entry.
+      change 1 promote 4
+      stabilize 1 2 4
+      idle 1 2 4 times=2
+      propose 1 a
+      stabilize 1 2 4
+      drop 3 type=appendEntries
+
+      # The leader offers it a snapshot, and members 2 and 4 lose contact with the leader.
+      deliver 3
+      deliver 1
+      report 1
+      timeout 2
+      timeout 4`,
+    events: { 'nominate 2|3': 1, 'timeout 3': 1, 'reboot 2|3': 1 },
+  },
+  {
+    name: 'snapshot-over-conflict',
+    nodes: '3 trim=1 kept=0',
+    start: `${firstLeader}
+      # Member 1 appends three entries that reach nobody.
+      propose 1 a b c
+      write 1
+      drop 2 3
+
+      # Member 2 leads term 3, and trims its shorter log. Member 1 then answers its heartbeats.
+      timeout 3
+      nominate 2
+      stabilize 2 3
+      idle 2 3 times=2
+      propose 2 d
+      stabilize 2 3
+      drop 1 type=appendEntries
+      deliver 1
+      write 1`,
+    events: { 'propose 2 e': 1, 'reboot 1': 1 },
+    slowDisks: [1],
     bounds: { writes: 3 },
   },
   {

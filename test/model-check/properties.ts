@@ -56,18 +56,19 @@ export function checkStep(earlier: History, outcome: Outcome): History {
   const { before, after, error } = outcome;
   if (error !== null) throw new Violation('No Failure', `member ${before.id} stops with the error "${error}"`);
   checkAppendOnly(before, after);
-  let history = recordLeader(earlier, after);
+  let history = recordLeader(earlier, before, after);
   history = recordReads(history, outcome);
   history = recordCommits(history, outcome);
   checkApplied(history, outcome);
   return history;
 }
 
-/** Election Safety: a term has at most one leader. */
-function recordLeader(history: History, { isLeader, id, term }: Member): History {
+/** Election Safety: a term has at most one leader. It is elected once, since a restart would make it forget entries. */
+function recordLeader(history: History, before: Member, { isLeader, id, term }: Member): History {
   if (!isLeader) return history;
   const known = history.leaders.get(term);
-  if (known === id) return history;
+  if (known === id && before.isLeader) return history;
+  if (known === id) throw new Violation('Election Safety', `member ${id} wins term ${term} twice`);
   if (known !== undefined) throw new Violation('Election Safety', `members ${known} and ${id} both lead term ${term}`);
   return { ...history, leaders: new Map(history.leaders).set(term, id) };
 }
