@@ -31,7 +31,4 @@ export const intactVoterCaughtUp = (c: RaftContext): boolean =>
 
 /** A voter needs entries from before this log's start. The log of another damaged member may reach further back. */
 export const voterNeedsTrimmedEntries = (c: RaftContext): boolean =>
-  [...c.progress].some(
-    ([id, progress]) =>
-      progress.state === 'probe' && termAt(c, index(progress.nextIndex - 1)) === undefined && isVoter(c, id),
-  );
+  [...c.progress].some(([id, { nextIndex }]) => termAt(c, index(nextIndex - 1)) === undefined && isVoter(c, id));

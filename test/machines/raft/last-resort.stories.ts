@@ -130,6 +130,14 @@ story('a leader whose log begins too late for a whole voter leaves to a damaged 
   assert.deepEqual([...invited(effects), ...effectsOf(effects, 'prepareSnapshot')], []);
 });
 
+story('a leader without a state also steps down if a voter acknowledges a snapshot from before its log', (stages) => {
+  const stage = caretaker(stages);
+  stage.send(accepted(n3, 2));
+  assert.equal(stage.state, 'leader.replicatingOnly', 'its log has all that follows');
+  stage.send(accepted(n2, 1));
+  assert.equal(stage.state, 'follower.installingSnapshot');
+});
+
 story('once the state has come, what was committed after it is applied, each entry once', (stages) => {
   const stage = caretaker(stages);
   stage.send(accepted(n3, 7));

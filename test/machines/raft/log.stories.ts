@@ -4,6 +4,7 @@ import type { Entry, ProposalId, MemberId, Round } from '../../../common/raft-ty
 import { index, term } from '../../../common/raft-types.js';
 import { limits } from '../../../common/limits.js';
 import { lastIndex } from '../../../machines/raft/unstable-log.js';
+import { appendsTo, elect, rejected } from './events.js';
 import { command, effectsOf, members, n1, n2, n3, n4, promised, sent, storybook } from './stage.js';
 
 const { story, stories } = storybook();
@@ -69,6 +70,12 @@ story('an append after a gap or a conflict is refused with the place where the l
   const [conflict] = sent(raft.send(append(5, mark(4, 1), [])));
   assert.ok(conflict?.type === 'appendEntriesRejection');
   assert.deepEqual(conflict.hint, mark(1, 1), 'all of term 2 is skipped at once');
+});
+
+story('an append from the stored log ends before the entries whose write is not reported yet', ({ raftOn }) => {
+  const raft = elect(raftOn({ terms: [1, 1, 1] }));
+  raft.log.write({ hardState: raft.context.hardState, entries: raft.context.unstable.entries });
+  assert.deepEqual(appendsTo(n2, raft.send(rejected(n2, 3, mark(1, 1)))), ['2 after 1']);
 });
 
 story('commit moves only as far as the append showed that the logs agree', ({ followerOn }) => {
