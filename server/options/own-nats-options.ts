@@ -7,6 +7,7 @@ import { type ListenAddress, listenAddressOf } from '../process/listen.js';
 import { ConfigError, type Options, type Values } from '../config/config.js';
 import { type Kind, listOf, path, yesOrNo } from '../config/flag-types.js';
 import type { memberOptions } from './member-options.js';
+import { NEW_KEY_COMMAND } from './peer-key.js';
 import { bare } from '../config/spellings.js';
 import { type TlsProtocol, tlsProtocol } from '../tls/protocol.js';
 import { isLoopback, isUnspecified } from '../../common/base/hosts.js';
@@ -104,7 +105,7 @@ export function planOwnNats(
   if (values['peer-key-file'] === undefined && !values['auto-peer-key']) {
     throw new ConfigError(
       '--listen-peer-urls needs --peer-key-file, which protects the peer port: give all members the same file, ' +
-        'for example from: openssl rand -hex 32 > peer.key',
+        `for example from: ${NEW_KEY_COMMAND}`,
     );
   }
   for (const url of [...advertised, ...[...(values['initial-cluster']?.values() ?? [])].flat()]) requireRoutable(url);

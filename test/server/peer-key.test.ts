@@ -1,6 +1,6 @@
 /** The key derived from a file is the same in every version, since members of several versions work together. */
 import assert from 'node:assert/strict';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { chmodSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
@@ -15,6 +15,10 @@ after(() => rmSync(directory, { recursive: true }));
 function keyOf(content: string | Buffer): readonly [string, number] {
   const file = join(directory, 'peer.key');
   writeFileSync(file, content);
+  return keyIn(file);
+}
+
+function keyIn(file: string): readonly [string, number] {
   const warnings: string[] = [];
   const logger = { ...silentLogger, warn: (what: string) => void warnings.push(what) };
   const settings = testSettings({ initial_members: ['a', 'b'] });
@@ -37,4 +41,29 @@ test('a file that is not UTF-8 keeps the key that it always had, with a warning'
 
 test("a TLS key, which etcd's flag of this name takes, is warned of", () => {
   assert.equal(keyOf(newAuthority('peer').key)[1], 1);
+});
+
+test('a key that every user of the machine can read is warned of, unless it is a mounted secret', (t) => {
+  delete process.env['KUBERNETES_SERVICE_HOST'];
+  // A private TMPDIR would hide the key from other users.
+  const folder = mkdtempSync('/tmp/quorate-peer-key-');
+  t.after(() => rmSync(folder, { recursive: true }));
+  const file = join(folder, 'peer.key');
+  const warningsAt = (folderMode: number, fileMode: number): number => {
+    chmodSync(folder, folderMode);
+    chmodSync(file, fileMode);
+    return keyIn(file)[1];
+  };
+  writeFileSync(file, secret);
+  assert.equal(warningsAt(0o755, 0o644), 1);
+  assert.equal(warningsAt(0o700, 0o644), 0);
+  assert.equal(warningsAt(0o755, 0o440), 0, 'as a credential of systemd');
+
+  const version = join(folder, '..2026_01_31_12_00_00.123');
+  mkdirSync(version);
+  chmodSync(version, 0o755);
+  writeFileSync(join(version, 'peer.key'), secret);
+  rmSync(file);
+  symlinkSync(join(version, 'peer.key'), file);
+  assert.equal(warningsAt(0o755, 0o644), 0, 'as a secret of Kubernetes');
 });
