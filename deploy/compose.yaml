@@ -1,5 +1,6 @@
 # Three NATS servers that are a cluster, and three nodes of Quorate, each with a volume of its own:
 #
+#   chmod 700 deploy    (the containers' user must read the key, so its folder keeps other users out)
 #   openssl rand -hex 32 > deploy/peer.key && chmod 644 deploy/peer.key
 #   docker compose -f deploy/compose.yaml up --build --detach --wait
 #   docker compose -f deploy/compose.yaml exec n1 quoratectl --servers nats://nats-1:4222 endpoint health
@@ -77,6 +78,7 @@ services:
       - --servers=nats://nats-1:4222,nats://nats-2:4222,nats://nats-3:4222
       - --data-dir=/data/n1
       - --backup-dir=/backups
+      - --auto-compaction-retention=1h
       - --peer-key-file=/run/secrets/peer-key
       - --listen-client-urls=http://0.0.0.0:2379
       - --advertise-client-urls=http://n1:2379
@@ -96,6 +98,7 @@ services:
       - --servers=nats://nats-1:4222,nats://nats-2:4222,nats://nats-3:4222
       - --data-dir=/data/n2
       - --backup-dir=/backups
+      - --auto-compaction-retention=1h
       - --peer-key-file=/run/secrets/peer-key
       - --listen-client-urls=http://0.0.0.0:2379
       - --advertise-client-urls=http://n2:2379
@@ -115,6 +118,7 @@ services:
       - --servers=nats://nats-1:4222,nats://nats-2:4222,nats://nats-3:4222
       - --data-dir=/data/n3
       - --backup-dir=/backups
+      - --auto-compaction-retention=1h
       - --peer-key-file=/run/secrets/peer-key
       - --listen-client-urls=http://0.0.0.0:2379
       - --advertise-client-urls=http://n3:2379
@@ -133,6 +137,7 @@ services:
       - --servers=nats://nats-1:4222,nats://nats-2:4222,nats://nats-3:4222
       - --data-dir=/data/n4
       - --backup-dir=/backups
+      - --auto-compaction-retention=1h
       - --peer-key-file=/run/secrets/peer-key
       - --listen-client-urls=http://0.0.0.0:2379
       - --advertise-client-urls=http://n4:2379
@@ -151,6 +156,7 @@ services:
       - --servers=nats://nats-1:4222,nats://nats-2:4222,nats://nats-3:4222
       - --data-dir=/data/n5
       - --backup-dir=/backups
+      - --auto-compaction-retention=1h
       - --peer-key-file=/run/secrets/peer-key
       - --listen-client-urls=http://0.0.0.0:2379
       - --advertise-client-urls=http://n5:2379

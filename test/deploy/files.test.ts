@@ -35,7 +35,9 @@ function settingsOf(words: readonly string[], configFile?: string) {
   if (configFile !== undefined) flags['config-file'] = configFile;
   const values = resolveOptions(serveOptions, { flags, environment: {} });
   const port = Number(new URL(values['listen-metrics-urls']?.[0] ?? 'http://none:1').port);
-  return { values, settings: nodeSettings(values), port };
+  const settings = nodeSettings(values);
+  assert.equal(settings.auto_compaction.mode, 'periodic', 'without compaction, the store fills up');
+  return { values, settings, port };
 }
 
 /** Removes the marks from the optional lines that enable the etcd API. */
