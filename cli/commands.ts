@@ -32,12 +32,32 @@ export const commands: Readonly<Record<string, Subcommand>> = {
       return { options: upOptions, run: up };
     },
   },
+  init: {
+    description: 'Write the configuration, keys and users of a production cluster into a new folder',
+    argument: '<folder>',
+    examples: [
+      [
+        'For your NATS servers, with a user for one application',
+        'prod --initial-members n1,n2,n3 --servers nats://a,nats://b,nats://c --apps orders',
+      ],
+      [
+        'For nodes that run their own NATS servers',
+        'prod --initial-cluster n1=https://a:2380,n2=https://b:2380,n3=https://c:2380',
+      ],
+    ],
+    essential: ['initial-members', 'servers', 'initial-cluster', 'apps', 'operator'],
+    load: async () => {
+      const { initOptions } = await import('./init/options.js');
+      const { init } = await import('./init/init.js');
+      return { options: initOptions, run: init };
+    },
+  },
   serve: {
     description: 'Run one node',
     examples: [
       ['Start a cluster of one node, on the local NATS server', '--name n1'],
       [
-        'Start the first of three nodes, after: openssl rand -hex 32 > peer.key',
+        'Start the first of three nodes, after: (umask 077; openssl rand -hex 32 > peer.key)',
         '--name n1 --initial-members n1,n2,n3 --peer-key-file peer.key',
       ],
       ['Add a node to a running cluster', '--name n4 --join --servers nats://a:4222 --peer-key-file peer.key'],

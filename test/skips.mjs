@@ -17,6 +17,7 @@ const listed = [
   ['process/programs/as-installed.test', 'no IPv6'],
   // It takes Linux, iproute2 and the permission to make them.
   ['server/own-nats/hosts.test', 'no network namespaces'],
+  ['deploy/production.test', 'no network namespaces'],
   ['cli/pod/recovery.test', 'no network namespaces'],
   // It takes root, and a container that permits namespaces and TUN devices.
   ['process/sites/', 'no sites'],

@@ -10,11 +10,11 @@ import { withCluster } from '../process/support/with-cluster.js';
 const document = readFileSync(new URL('../../../docs/reference/access.md', import.meta.url), 'utf8');
 const [, snippet = ''] = /^```\n(accounts \{[^]*?)^```$/m.exec(document) ?? [];
 const passwords = ['NODE', 'APP', 'READER'].map((user) => `${user}_PASSWORD: "${user.toLowerCase()} password"`);
-const asListed = [...passwords, snippet].join('\n');
-/** What the table under it says of a node with the etcd API. */
-const withEtcdApi = asListed.replace(
-  'publish:   ["_quorate.quorate.>", ',
+const withEtcdApi = [...passwords, snippet].join('\n');
+/** The table under it says that only the etcd API needs this subject. */
+const withoutEtcdApi = withEtcdApi.replace(
   'publish:   ["_quorate.quorate.>", "quorate.>", ',
+  'publish:   ["_quorate.quorate.>", ',
 );
 
 const urls = (await freePorts(2)).map((port) => `http://127.0.0.1:${port}`);
@@ -50,7 +50,7 @@ test('a gateway needs what an app has', async () => {
 });
 
 test('a node that may not ask is a node all the same, and tells etcd clients what is missing', async (t) => {
-  const strict = await startNatsServer({ config: asListed });
+  const strict = await startNatsServer({ config: withoutEtcdApi });
   const own = { ...flags(), 'listen-client-urls': urls[1] ?? '' };
   await withCluster({ nodes: 1, clusterName: 'quorate', servers: [strict.url], flags: own }, t);
   t.after(() => strict.stop());
@@ -66,7 +66,7 @@ test('while a permission is taken from a running node, its writes and new watche
     for await (const part of response.body ?? []) return Buffer.from(part as Uint8Array).toString();
     return '';
   };
-  await nats.reload({ config: asListed });
+  await nats.reload({ config: withoutEtcdApi });
   while ((await put(urls[0])).status !== 403);
   assert.match(await watch(), /does not allow this user to publish to ."quorate\.member\.n1\.watch\.create/);
   await nats.reload({ config: withEtcdApi });

@@ -41,7 +41,7 @@ test('three services share a cluster', { skip: whatIsMissing(), timeout: 240_000
   await t.test('quoratectl serves the admin and the teams', async () => {
     const admin = await asAdmin(`quoratectl doctor || [ $? = 1 ]; quoratectl endpoint health --cluster
       quoratectl member list; quoratectl snapshot save saved.db
-      quorate restore saved.db --name n1 --initial-members n1 --data-dir restored --peer-key-file data/peer.key`);
+      quorate restore saved.db --name n1 --initial-members n1 --data-dir restored --peer-key-file peer.key`);
     const orders = await asAdmin(`${asOrders}
       quoratectl doctor || [ $? = 1 ]; quoratectl log /orders/1; quoratectl lock /orders/lock true`);
     const byName = await inShell(`export QUORATECTL_SERVERS=127.0.0.1:${natsPort}
@@ -100,11 +100,11 @@ test('three services share a cluster', { skip: whatIsMissing(), timeout: 240_000
     /other.key is not the members' --peer-key-file/,
   );
   // As an editor on Windows saves it.
-  const key = join(cwd, 'data/peer.key');
+  const key = join(cwd, 'peer.key');
   writeFileSync(key, `\uFEFF${readFileSync(key, 'utf8').trim()}\r\n`);
   const changed = await asAdmin(`printf 'new one\\nnew one\\n' | QUORATECTL_PASSWORD=lost ${wayBack}`);
   assert.match(changed.stdout, /Password updated\n$/);
-  const saved = await asAdmin('quoratectl snapshot save rescued.db --serializable --peer-key-file data/peer.key');
+  const saved = await asAdmin('quoratectl snapshot save rescued.db --serializable --peer-key-file peer.key');
   assert.match(saved.stdout, /Snapshot saved/);
   await assert.rejects(asAdmin(check), { code: 2, stderr: /authentication failed/ });
   assert.equal((await asAdmin(`QUORATECTL_PASSWORD='new one' ${check}`)).stdout, keys);

@@ -64,7 +64,7 @@ test('with a subscriber to ">", NATS reports nobody as gone, and the timeout rep
 
 const configurations = [
   { page: 'docs/reference/access.md', block: 'accounts', node: 'node', app: 'app' },
-  { page: 'docs/access.md', block: 'authorization', node: 'member', app: 'orders' },
+  { page: 'docs/access.md', block: 'authorization', node: 'node', app: 'orders' },
 ];
 
 for (const { page, block, node, app } of configurations) {

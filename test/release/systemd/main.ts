@@ -1,18 +1,30 @@
-/** `npm run test:systemd`: follows docs/systemd.md in three containers that boot systemd. The tests are in order. */
+/**
+ * `npm run test:systemd`: follows the pages to production in three containers that boot systemd, first with external
+ * NATS servers, then with the nodes' own. The tests are in order.
+ */
 import assert from 'node:assert/strict';
-import { randomBytes } from 'node:crypto';
-import { copyFileSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { appendFileSync, copyFileSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { after, test } from 'node:test';
+import { blocksOf } from '../../access/guide-shell.js';
+import { application, asLocalCopy, hostsFile, includeLine } from '../../deploy/production-page.js';
+import { natsConfig, onMachine, page, routePings } from '../../deploy/production-page.js';
 import { until } from '../../kubernetes/processes.js';
-import { releasedFile, removeContainers, startContainer, unpack } from '../containers.js';
+import { releasedFile, removeContainers, run, startContainer, unpack } from '../containers.js';
 import type { Container } from '../containers.js';
 
 const debian = process.argv[2] || assert.fail('there is no Debian root: see root.mjs');
 const tarball = releasedFile(`linux-${process.arch}.tar.gz`);
-const key = randomBytes(32).toString('hex');
-const blocks = readFileSync('docs/systemd.md', 'utf8').match(/(?<=```sh\n)[^`]+/g) ?? [];
-const [install = '', enable = '', confirm = ''] = blocks;
+const [initOwn = ''] = blocksOf('docs/own-nats.md', {})('sh');
+
+const installQuorate = `tar -xzf quorate-*.tar.gz -C /opt; ln -s /opt/quorate-*/bin/* /usr/local/bin/`;
+const natsUnit = `[Service]
+User=nobody
+ExecStart=/usr/local/bin/nats-server -c /etc/nats/nats.conf
+ExecReload=/bin/sh -c 'kill -HUP $MAINPID'
+[Install]
+WantedBy=multi-user.target
+`;
 
 /** Enough for systemd to confine a service, and none for the clock or for kernel modules. */
 const capabilities = 'CHOWN DAC_OVERRIDE FOWNER KILL SETGID SETUID SETPCAP MKNOD SYS_CHROOT SYS_ADMIN AUDIT_WRITE'
@@ -24,19 +36,18 @@ const maskedUnits = ['systemd-sysctl.service', 'systemd-binfmt.service', 'proc-s
 const POWER_OFF = '38';
 
 class Machine {
-  private readonly root = unpack(debian);
+  readonly root = unpack(debian);
   private container: Container;
 
-  constructor(private readonly host: number) {
+  constructor(readonly host: number) {
     copyFileSync(tarball, join(this.root, 'root', basename(tarball)));
-    writeFileSync(join(this.root, 'root/peer.key'), key);
+    writeFileSync(join(this.root, 'etc/hosts'), hostsFile);
     for (const unit of maskedUnits) symlinkSync('/dev/null', join(this.root, 'etc/systemd/system', unit));
     this.container = this.boot();
   }
 
   sh = (script: string): string => this.container.sh(script);
-  ctl = (words: string): string =>
-    this.sh(`runuser -u quorate -- quoratectl --data-dir /var/lib/quorate/$NAME ${words}`);
+  ctl = (words: string): string => this.sh(`quoratectl --context prod ${words}`);
   systemctl = (words: string): string => this.sh(`systemctl ${words} quorate@$NAME`);
   show = (property: string): string => this.systemctl(`show --value --property ${property}`);
   journal = (): string => this.sh('journalctl --boot --output cat --unit quorate@$NAME');
@@ -47,8 +58,10 @@ class Machine {
     );
   }
 
+  powerOff = (): Promise<unknown> => this.container.stop(POWER_OFF);
+
   async reboot(): Promise<void> {
-    await this.container.stop(POWER_OFF);
+    await this.powerOff();
     this.container = this.boot();
   }
 
@@ -58,7 +71,7 @@ class Machine {
       root: { path: this.root, readonly: false },
       process: {
         args: ['/usr/lib/systemd/systemd'],
-        env: ['container=runc', 'PATH=/usr/local/bin:/usr/sbin:/usr/bin', `NAME=n${this.host}`],
+        env: ['container=runc', 'HOME=/root', 'PATH=/usr/local/bin:/usr/sbin:/usr/bin', `NAME=n${this.host}`],
         cwd: '/root',
         capabilities: { bounding: capabilities, effective: capabilities, permitted: capabilities },
       },
@@ -67,32 +80,93 @@ class Machine {
   }
 }
 
-const machines = [new Machine(1), new Machine(2), new Machine(3)] as const;
-const [n1, n2, n3] = machines;
+async function newMachines() {
+  const all = [new Machine(1), new Machine(2), new Machine(3)] as const;
+  for (const machine of all) {
+    await until('it has booted', () => machine.sh('systemctl is-active multi-user.target'));
+    machine.sh(installQuorate);
+  }
+  return all;
+}
+
+/** The first machine is also the operator's computer. */
+function copyFiles(step: string, machine: Machine): void {
+  run('sh', '-ec', `cd ${n1.root}/root; ${asLocalCopy(onMachine(machine.host, step), machine.root)}`);
+}
+
+const startScript = (machine: Machine): string =>
+  machine.sh(`${onMachine(machine.host, page.install).trim()} >install.log 2>&1 &`);
+
+const scriptEnds = (machine: Machine): Promise<void> =>
+  until('the script has ended', () => assert.match(machine.sh('cat install.log'), /is ready/, machine.journal()));
 
 async function serves(machine: Machine): Promise<void> {
   await machine.reaches('ActiveState', 'active');
   assert.equal(machine.ctl('get greeting --print-value-only'), 'hello');
 }
 
+let machines = await newMachines();
+let [n1, n2, n3] = machines;
+
 after(removeContainers);
 
-test('the installed unit passes systemd-analyze verify', async () => {
+test('docs/running.md leads from NATS servers with users to a first application', async () => {
+  n1.sh(page.init);
   for (const machine of machines) {
-    await until('it has booted', () => machine.sh('systemctl is-active multi-user.target'));
-    machine.sh(install);
+    const config = join(machine.root, 'etc/nats/nats.conf');
+    mkdirSync(join(machine.root, 'etc/nats'));
+    writeFileSync(config, natsConfig(machine.host, routePings));
+    writeFileSync(join(machine.root, 'etc/systemd/system/nats-server.service'), natsUnit);
+    machine.sh(`ln -s "$(find /opt -type f -name nats-server)" /usr/local/bin/; systemctl enable --now nats-server`);
+    await until('NATS runs', () => machine.sh('journalctl --unit nats-server | grep "Server is ready"'));
+    copyFiles(page.copy, machine);
+    appendFileSync(config, includeLine);
+    // The page's command needs pgrep, which a minimal Debian lacks.
+    machine.sh('systemctl reload nats-server');
   }
-  assert.equal(n1.sh('systemd-analyze verify quorate@n1.service 2>&1'), '');
+  for (const machine of machines) startScript(machine);
+  for (const machine of machines) await scriptEnds(machine);
+  n1.sh(page.setup);
+  assert.match(n1.sh(page.check.replace('doctor\n', 'doctor || [ $? = 1 ]\n')), /authentication on[^]*Snapshot saved/);
+  writeFileSync(join(n1.root, 'root/orders.mjs'), application);
+  n1.sh('mkdir node_modules; ln -s /opt/quorate-* node_modules/quorate; ln -s /opt/quorate-*/libexec/node /usr/bin/');
+  assert.equal(n1.sh(page.run), 'etcdserver: permission denied');
 });
 
-test('a node is active only once it has a cluster', async () => {
-  n1.sh(enable);
+test('a machine that has lost everything is replaced from its folder', async () => {
+  n1.ctl('put greeting hello');
+  n2.systemctl('disable --now');
+  n2.sh('rm -r /var/lib/quorate /etc/quorate');
+  await until('the replacement is accepted', () => n1.ctl('member replace n2'));
+  n2.sh("sed -i 's/state: new/state: existing/' n2/n2.yaml; rm install.log");
+  startScript(n2);
+  await scriptEnds(n2);
+  assert.equal(n1.ctl('get greeting --print-value-only'), 'hello');
+});
+
+test('with its own NATS server, a node is active only once it has a cluster', async () => {
+  await Promise.all(machines.map((machine) => machine.powerOff()));
+  machines = await newMachines();
+  [n1, n2, n3] = machines;
+  n1.sh(initOwn);
+  for (const machine of machines) copyFiles('scp -r prod/nodes/n1 root@a:', machine);
+  startScript(n1);
   await until('n1 runs', () => assert.match(n1.journal(), /"msg"/));
   assert.equal(n1.show('ActiveState'), 'activating');
-  for (const machine of [n2, n3]) machine.sh(enable);
-  for (const machine of machines) await machine.reaches('ActiveState', 'active');
-  for (const machine of machines) machine.sh(confirm);
+  for (const machine of [n2, n3]) startScript(machine);
+  for (const machine of machines) await scriptEnds(machine);
+  n1.sh(page.setup);
+  const context = n1.sh('cat prod/context.yaml');
+  const saved = '.config/quorate/context';
+  for (const machine of [n2, n3])
+    machine.sh(`mkdir -p ${saved}; echo '${context}' | sed "s,/n1$,/$NAME," > ${saved}/prod.yaml`);
   n1.ctl('put greeting hello');
+});
+
+test('the installed unit passes systemd-analyze verify, and the node will create no second cluster', () => {
+  assert.equal(n1.sh('systemd-analyze verify quorate@n1.service 2>&1'), '');
+  assert.match(n1.sh('cat /etc/quorate/n1.yaml'), /^initial-cluster-state: existing$/m);
+  assert.equal(n1.sh('stat --format "%U %a" /etc/quorate/* | uniq'), 'quorate 600');
 });
 
 test('a node takes variables from its file, and writes backups although its root is read-only', async () => {

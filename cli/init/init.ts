@@ -1,0 +1,77 @@
+/** `quorate init`: writes all that a production cluster needs into a folder, and prints the next commands. */
+import { join } from 'node:path';
+import type { Given } from '../../server/config/config.js';
+import { quoted } from '../../server/config/spellings.js';
+import { exitCodes } from '../../server/process/exit-codes.js';
+import { clientFiles, hasNatsPort } from './client-files.js';
+import { writeFolder } from './folder.js';
+import { nscCommands, USERS_FILE, usersFile } from './nats-users.js';
+import { nodeFiles } from './node-files.js';
+import { makePlan, type Plan } from './plan.js';
+import { CONTEXT_FILE, setupScript } from './scripts.js';
+
+/** An instruction, and its commands. */
+type Step = readonly [text: string, ...commands: string[]];
+
+const STEPS_FILE = 'README.txt';
+
+export async function init(given: Given, [folder = '']: readonly string[]): Promise<number> {
+  const plan = makePlan(given, folder);
+  const steps = nextSteps(plan);
+  writeFolder(plan.folder, [
+    ...plan.members.flatMap((name) => nodeFiles(plan, name)),
+    ...clientFiles(plan),
+    ...(plan.nats === 'passwords' ? [await usersFile(plan)] : []),
+    { path: 'setup.sh', content: setupScript(plan) },
+    { path: STEPS_FILE, content: steps },
+  ]);
+  const { length } = plan.members;
+  if (length % 2 === 0) {
+    process.stderr.write(`Warning: ${length} members tolerate no more failures than ${length - 1}.\n`);
+  }
+  const summary = `Created ${plan.folder}. It holds the cluster's secrets, so keep it safe.`;
+  await new Promise((written) =>
+    process.stdout.write(`${summary} ${STEPS_FILE} has these steps:\n\n${steps}`, written),
+  );
+  return exitCodes.stopped;
+}
+
+function nextSteps(plan: Plan): string {
+  const inFolder = (path: string): string => quoted(join(plan.folder, path));
+  const [first = ''] = plan.members;
+  const ctl = `quoratectl --context ${plan.context}`;
+  const setup: Step = hasNatsPort(plan)
+    ? ['Save the context for quoratectl, add the users, and enable authentication:', `sh ${inFolder('setup.sh')}`]
+    : [`Copy setup.sh and ${CONTEXT_FILE} to the machine of ${first}, and continue there as root:`, 'sh setup.sh'];
+  const steps: readonly Step[] = [
+    ...natsSteps(plan),
+    [
+      "Install Quorate on each member's machine, and copy the member's folder to it:",
+      ...plan.members.map((name) => `scp -r ${inFolder(join('nodes', name))} HOST:`),
+    ],
+    [
+      "Run each member's script as root on its machine. The scripts wait for each other.",
+      ...plan.members.map((name) => `sh ${name}/install.sh`),
+    ],
+    setup,
+    ['Check the cluster, and save a first backup:', `${ctl} doctor`, `${ctl} snapshot save first.db`],
+    ...(plan.apps.length > 0 ? [[`Give each application its login, which is in ${inFolder('apps')}.`] as const] : []),
+  ];
+  const shown = ([text, ...commands]: Step, at: number): string =>
+    [`${at + 1}. ${text}`, ...commands.map((command) => `     ${command}`), ''].join('\n');
+  return steps.map(shown).join('\n');
+}
+
+function natsSteps(plan: Plan): readonly Step[] {
+  if (plan.nats === 'own') return [];
+  if (plan.nats === 'operator') return [['Create the NATS account and its users:', ...nscCommands(plan)]];
+  const file = quoted(join(plan.folder, USERS_FILE));
+  return [
+    [
+      `Copy ${file} beside the configuration of each NATS server, and include it.\n` +
+        '   If the server already has an accounts block, put the include into that block.',
+      `accounts { include "${USERS_FILE}" }`,
+    ],
+    ['Reload each NATS server:', 'nats-server --signal reload'],
+  ];
+}

@@ -1,0 +1,54 @@
+/** The flags of `quorate init`. Most are those of `quorate serve`, and go into the file of each node. */
+import type { Options } from '../../server/config/config.js';
+import { listOf, token, yesOrNo } from '../../server/config/flag-types.js';
+import { serveOptions } from '../../server/options/node-options.js';
+
+/** As in the systemd unit, which lets a node write nowhere else. */
+export const directories = { config: '/etc/quorate', data: '/var/lib/quorate', backups: '/var/backups/quorate' };
+
+/** The flags that name a TLS file, and the name of the node's copy. */
+export const tlsFileNames = {
+  cacert: 'nats-ca.crt',
+  cert: 'nats-client.crt',
+  key: 'nats-client.key',
+  'cert-file': 'server.crt',
+  'key-file': 'server.key',
+  'trusted-ca-file': 'client-ca.crt',
+  'peer-cert-file': 'peer-tls.crt',
+  'peer-cert-key-file': 'peer-tls.key',
+  'peer-trusted-ca-file': 'peer-ca.crt',
+} as const;
+
+const withHelp = <Flag extends keyof typeof serveOptions>(flag: Flag, help: string) => ({
+  help,
+  kind: serveOptions[flag].kind as (typeof serveOptions)[Flag]['kind'],
+});
+
+/** These describe the whole cluster. */
+export const planOptions = {
+  'initial-members': withHelp('initial-members', 'Names of the members, for NATS servers that you run'),
+  servers: withHelp('servers', 'Your NATS servers, comma-separated'),
+  'initial-cluster': withHelp('initial-cluster', 'Members and their peer URLs, for nodes with their own NATS servers'),
+  'cluster-name': serveOptions['cluster-name'],
+  apps: { help: 'Applications that each get a user, and the keys below /NAME/', kind: listOf(token(32), 256) },
+  operator: { help: 'NATS runs in operator mode: print nsc commands for its users', kind: yesOrNo, preset: false },
+} satisfies Options;
+
+/** In the values of these, `{name}` stands for the name of a member. */
+export const perNodeOptions = {
+  'listen-client-urls': withHelp('listen-client-urls', 'Where to serve the etcd API; {name} is the name of a member'),
+  'advertise-client-urls': serveOptions['advertise-client-urls'],
+  'listen-metrics-urls': withHelp('listen-metrics-urls', 'Where to serve /metrics (default: http://127.0.0.1:2381)'),
+  'auto-compaction-retention': withHelp('auto-compaction-retention', 'History to keep; 0 keeps all (default: 1h)'),
+  cacert: serveOptions.cacert,
+  cert: withHelp('cert', 'Client certificate for NATS; {name} is a member, an application, or admin'),
+  key: serveOptions.key,
+  'cert-file': withHelp('cert-file', 'Server certificate for clients; {name} is the name of a member'),
+  'key-file': serveOptions['key-file'],
+  'trusted-ca-file': serveOptions['trusted-ca-file'],
+  'peer-cert-file': serveOptions['peer-cert-file'],
+  'peer-cert-key-file': serveOptions['peer-cert-key-file'],
+  'peer-trusted-ca-file': serveOptions['peer-trusted-ca-file'],
+} satisfies Options;
+
+export const initOptions = { ...planOptions, ...perNodeOptions } satisfies Options;

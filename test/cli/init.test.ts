@@ -1,0 +1,153 @@
+/** `quorate init`: what it refuses, and that its files work. `deploy/production.test.ts` installs them on hosts. */
+import assert from 'node:assert/strict';
+import { mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test, type TestContext } from 'node:test';
+import { connect as connectRaw } from 'nats';
+import { parse } from 'yaml';
+import { writeFolder } from '../../cli/init/folder.js';
+import { connect, type ConnectOptions } from '../../client/index.js';
+import { newAuthority } from '../access/certificates.js';
+import { blocksOf, openShells } from '../access/guide-shell.js';
+import { freePorts } from '../process/support/ports.js';
+
+const MEMBERS = '--initial-members n1,n2,n3 --servers nats://a:4222';
+const OWN = '--initial-cluster n1=https://a:2380,n2=https://b:2380,n3=https://[fd00::3]:2390';
+
+function workplace(t: TestContext) {
+  const shells = openShells(t);
+  const read = (path: string): string => readFileSync(join(shells.cwd, path), 'utf8');
+  const write = (path: string, text: string): void => writeFileSync(join(shells.cwd, path), text);
+  write('secrets.env', '');
+  const authority = newAuthority('authority');
+  write('ca.crt', authority.certificate);
+  for (const name of ['n1', 'n2', 'n3', 'admin', 'orders', 'nats']) {
+    const { certificate, key } = authority.issue(name, ['127.0.0.1', 'localhost']);
+    write(`${name}.crt`, certificate);
+    write(`${name}.key`, key);
+  }
+  const flagsOf = (name: string) => parse(read(`prod/nodes/${name}/${name}.yaml`)) as Record<string, string>;
+  const optionsOf = (name: string) => JSON.parse(read(`prod/apps/${name}.json`)) as ConnectOptions;
+  /** Starts n1 in its folder, and not in /etc and /var. */
+  const startNode = () => {
+    const installed = read('prod/nodes/n1/n1.yaml').replaceAll('/etc/quorate/', 'prod/nodes/n1/');
+    write('n1.yaml', installed.replaceAll(' /var/', ' var/'));
+    return shells.start(`quorate serve --config-file n1.yaml --listen-metrics-urls= --bcrypt-cost 4`, /^ready/m);
+  };
+  return { ...shells, read, write, flagsOf, optionsOf, startNode };
+}
+
+test('a bad argument writes nothing', async (t) => {
+  const { cwd, shell } = workplace(t);
+  const before = readdirSync(cwd);
+  const refusals: readonly (readonly [string, RegExp])[] = [
+    ['--servers a', /name the members/],
+    ['--initial-members n1', /--servers is required/],
+    [`${OWN} --operator`, /--servers is required/],
+    [`${OWN} ${MEMBERS}`, /use only one/],
+    ['--initial-members n1,../n2 --servers a', /--initial-members: invalid value/],
+    ['--initial-members n1 --servers nats://user:secret@a', /remove the credentials/],
+    ['--initial-cluster n1=https://a:2380,n2=https://a:2381', /n1 and n2 are both on a/],
+    [`${MEMBERS} --apps orders,root`, /invalid name "root"/],
+    [`${MEMBERS} --auto-compaction-retention soon`, /--auto-compaction-retention: invalid value/],
+    [`${MEMBERS} --listen-client-urls http://10.0.0.1:2379`, /has no TLS/],
+    [`${MEMBERS} --cert {name}.crt --key {name}.key --apps billing`, /billing\.crt/],
+    [`${OWN} --cert-file {name}.crt --key-file n1.key`, /does not match --cert-file "n2.crt"/],
+  ];
+  for (const [flags, stderr] of refusals)
+    await assert.rejects(shell(`quorate init prod ${flags}`), { code: 2, stderr });
+  assert.deepEqual(readdirSync(cwd), before);
+});
+
+test('a failure while writing leaves nothing behind', (t) => {
+  const { cwd } = openShells(t);
+  const files = ['a', 'b/c', 'a/d'].map((path) => ({ path, content: '' }));
+  assert.throws(() => writeFolder(join(cwd, 'new/prod'), files), /cannot write/);
+  mkdirSync(join(cwd, 'empty'));
+  assert.throws(() => writeFolder(join(cwd, 'empty'), files), /cannot write/);
+  assert.deepEqual(readdirSync(cwd, { recursive: true }), ['empty']);
+});
+
+test('secrets are private, NATS users are those of docs/access.md, and nothing is overwritten', async (t) => {
+  const { cwd, shell, read, flagsOf } = workplace(t);
+  await shell(`umask 0; quorate init prod ${MEMBERS} --apps orders`);
+  const paths = ['.', ...readdirSync(join(cwd, 'prod'), { recursive: true, encoding: 'utf8' })];
+  const open = paths.filter((path) => (statSync(join(cwd, 'prod', path)).mode & 0o077) !== 0);
+  assert.deepEqual(open, ['quorate-users.conf']);
+  const users = read('prod/quorate-users.conf');
+  assert.ok(!users.includes(flagsOf('n1')['nats-password'] ?? ''));
+  const permissions = (text = '') => text.match(/(publish|subscribe): .*/g)?.slice(0, 6);
+  assert.deepEqual(permissions(users), permissions(blocksOf('docs/access.md', {})('conf')[0]));
+  assert.equal(flagsOf('n2')['auto-compaction-retention'], '1h');
+
+  const key = read('prod/nodes/n1/peer.key');
+  await assert.rejects(shell(`quorate init prod ${MEMBERS}`), { code: 2, stderr: /prod already exists/ });
+  assert.equal(read('prod/nodes/n3/peer.key'), key);
+});
+
+test('operator mode gets nsc commands, which write the files that nodes and clients expect', async (t) => {
+  const { cwd, shell, flagsOf, optionsOf } = workplace(t);
+  const { stdout } = await shell(`quorate init prod ${MEMBERS} --apps orders --operator`);
+  assert.match(stdout, /nsc add user --account=quorate --name=orders .* --allow-sub '_INBOX.orders.>,/);
+  assert.match(stdout, /--name=node --output-file prod\/nodes\/n2\/n2.creds\n/);
+  assert.match(stdout, /--name=orders --output-file prod\/apps\/orders.creds\n/);
+  assert.deepEqual([flagsOf('n2')['nats-creds'], flagsOf('n2')['nats-user']], ['/etc/quorate/n2.creds', undefined]);
+  assert.equal(optionsOf('orders').creds, join(cwd, 'prod/apps/orders.creds'));
+});
+
+test("without a certificate, a node's own server is open only to members", async (t) => {
+  const { shell, read, flagsOf } = workplace(t);
+  await shell(`quorate init prod ${OWN}`);
+  const listening = Object.entries(flagsOf('n3')).flatMap(([flag, url]) => (flag.startsWith('listen-') ? [url] : []));
+  assert.deepEqual(listening.sort(), ['http://127.0.0.1:2379', 'http://127.0.0.1:2381', 'https://[::]:2390']);
+  assert.match(read('prod/context.yaml'), /^data-dir: \/var\/lib\/quorate\/n1$/m);
+});
+
+async function assertOnlyItsPrefix(options: ConnectOptions): Promise<void> {
+  const client = await connect({ ...options, timeoutMs: 30_000 });
+  try {
+    await client.kv.put('/orders/1', 'two apples');
+    await assert.rejects(client.kv.get('/billing/1'), /permission denied/);
+  } finally {
+    await client.close();
+  }
+}
+
+test('a cluster runs on a server that has accounts and demands client certificates', async (t) => {
+  const { shell, start, write, optionsOf, startNode } = workplace(t);
+  const [port] = await freePorts(1);
+  await shell(`quorate init prod --initial-members n1 --servers tls://127.0.0.1:${port} --cluster-name eu-1 \
+    --apps orders --cacert ca.crt --cert {name}.crt --key {name}.key`);
+  const config = `listen: "127.0.0.1:${port}"
+    tls { cert_file: nats.crt, key_file: nats.key, ca_file: ca.crt, verify: true, timeout: 30 }
+    accounts {
+      shop { users: [{ user: shop, password: secret }] }
+      include "prod/quorate-users.conf"
+    }`;
+  write('nats.conf', config);
+  await start('nats-server -c nats.conf', /Server is ready/);
+  await shell('rm *.crt *.key');
+  await startNode();
+  await shell('sh prod/setup.sh');
+  const options = optionsOf('orders');
+  await assertOnlyItsPrefix(options);
+
+  const login = { servers: `127.0.0.1:${port}`, user: 'orders', pass: options.password ?? '' };
+  const raw = await connectRaw({ ...login, tls: { ...(options.tls as Record<string, string>) } });
+  for (const subject of ['_INBOX.admin.>', 'eu-1.batch', 'eu-1.events.>', '_quorate.>'])
+    await assert.rejects(raw.subscribe(subject)[Symbol.asyncIterator]().next(), /Permissions Violation/);
+  await raw.close();
+});
+
+test("a cluster runs on a node's own server, with given certificates", async (t) => {
+  const { shell, read, write, optionsOf, startNode } = workplace(t);
+  const [peers, clients, etcd] = await freePorts(3);
+  await shell(`quorate init prod --initial-cluster n1=https://127.0.0.1:${peers} --apps orders --cacert ca.crt \
+    --cert-file {name}.crt --key-file {name}.key --listen-client-urls https://127.0.0.1:${etcd} \
+    --peer-cert-file {name}.crt --peer-cert-key-file {name}.key --peer-trusted-ca-file ca.crt`);
+  for (const file of ['prod/context.yaml', 'prod/apps/orders.json', 'prod/nodes/n1/n1.yaml'])
+    write(file, read(file).replaceAll(':4222', `:${clients}`).replaceAll('0.0.0.0', '127.0.0.1'));
+  await startNode();
+  await shell('sh prod/setup.sh');
+  await assertOnlyItsPrefix(optionsOf('orders'));
+});

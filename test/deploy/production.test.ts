@@ -1,0 +1,31 @@
+/** Starts the test of the page to production in namespaces, where it can change /etc and /var. */
+import assert from 'node:assert/strict';
+import { spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
+import { test } from 'node:test';
+import { fileURLToPath } from 'node:url';
+import { page } from './production-page.js';
+
+const env = { ...process.env, PATH: `${process.env.PATH ?? ''}:/usr/sbin:/sbin`, NODE_TEST_CONTEXT: undefined };
+const trial = [
+  'ip link add name hub type bridge',
+  'ip link add name a type veth peer name b',
+  'command -v nsenter && command -v useradd && command -v pgrep',
+  'mount --bind /tmp /var',
+].join(' && ');
+const namespaces = ['--net', '--mount', '--pid', '--fork', '--mount-proc', '--kill-child'];
+const skip = spawnSync('unshare', [...namespaces, 'sh', '-c', trial], { env }).status !== 0 && 'no network namespaces';
+
+test('the page has at most eight different commands', () => {
+  const lines = Object.values(page).flatMap((step) => step.trim().split('\n'));
+  const commands = new Set(lines.map((line) => (line.startsWith('scp ') ? 'scp' : line)));
+  assert.ok(commands.size <= 8, [...commands].join('\n'));
+});
+
+test('docs/running.md leads to production on three hosts', { skip }, async () => {
+  const inside = fileURLToPath(new URL('production-hosts.js', import.meta.url));
+  const child = spawn('unshare', [...namespaces, process.execPath, '--test-reporter=spec', inside], { env });
+  let output = '';
+  for (const stream of [child.stdout, child.stderr]) stream.on('data', (text) => (output += String(text)));
+  assert.deepEqual(await once(child, 'close'), [0, null], output);
+});
