@@ -23,7 +23,7 @@ const FLUSH_MS_MAX = 500;
 /** A timer that is later than this shows a stall. */
 const STALL_MS = 5;
 
-/** Ticks are most of an idle node's work, so none goes to an actor that has nothing to wait for. */
+/** The actors that may need this tick. Ticks are most of an idle node's work, so dormant ones are left out later. */
 function receiversOf({ settings }: BeatInput, isSlowTick: boolean, isFlushDue: boolean) {
   // False stands for an actor that does not get this tick.
   return [
