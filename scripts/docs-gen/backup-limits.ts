@@ -5,7 +5,7 @@ const FAILS = 'the snapshot fails; the member keeps serving';
 const REFUSED = 'ResourceExhausted: `quorate: this member has … open`';
 
 export const backupRows = {
-  backup_bytes_per_second_max: ['the rate at which a member writes a snapshot file', 'it pauses'],
+  backup_bytes_per_second_max: TUNING,
   backup_sync_bytes: TUNING,
   backup_copy_ms_max: ['writing a snapshot file, including the wait for other copies', FAILS],
   backup_free_bytes_min: ['disk space that a snapshot file must leave free, in addition to its own size', FAILS],
