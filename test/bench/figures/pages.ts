@@ -39,14 +39,24 @@ function goalTable(records: Records): string {
   return table(goalHead.slice(0, 4), 1, rows);
 }
 
-/** Drops the lines and the columns in which a part's report compares its figures with the goals. */
-function withoutGoals(lines: readonly string[]): readonly string[] {
+/** What a part's report has for contributors only: its goals, its number of kills, and its floods of logins. */
+const HIDDEN_LINES = /^(Goal met|\d+ logins at once)/;
+const HIDDEN_COLUMNS = /^ ?(goal|met|kills)\b/;
+/** These columns name a group of rows, so only the group's first row shows them. */
+const GROUP_COLUMNS = /^ (link|work) $/;
+
+/** A part's report, as the manual shows it. */
+function forReaders(lines: readonly string[]): readonly string[] {
+  const rows = lines.filter((line) => !HIDDEN_LINES.test(line)).map((line) => line.split('|'));
   let head: readonly string[] | null = null;
-  return lines.flatMap((line) => {
-    if (line.startsWith('Goal met')) return [];
-    const cells = line.split('|');
-    head = line.startsWith('|') ? (head ?? cells) : null;
-    return cells.filter((_, at) => !/^ ?(goal|met)\b/.test(head?.[at] ?? '')).join('|');
+  return rows.map((cells, row) => {
+    head = cells[0] === '' && cells.length > 1 ? (head ?? cells) : null;
+    const isRepeated = (at: number): boolean =>
+      GROUP_COLUMNS.test(head?.[at] ?? '') && cells[at] === rows[row - 1]?.[at];
+    return cells
+      .map((cell, at) => (isRepeated(at) ? ' ' : cell))
+      .filter((_, at) => !HIDDEN_COLUMNS.test(head?.[at] ?? ''))
+      .join('|');
   });
 }
 
@@ -54,7 +64,7 @@ function withoutGoals(lines: readonly string[]): readonly string[] {
 function section(records: Records, name: string, title: string): readonly string[] {
   if (parts[name]?.details === undefined) return [];
   const details = records[name]?.details ?? [`The part \`${name}\` has not been measured yet.`];
-  return [`## ${title}`, withoutGoals(details).join('\n')];
+  return [`## ${title}`, forReaders(details).join('\n').trim()];
 }
 
 function groupedBy(names: readonly string[], keyOf: (name: string) => string): readonly [string, string[]][] {
@@ -63,18 +73,32 @@ function groupedBy(names: readonly string[], keyOf: (name: string) => string): r
   return [...groups];
 }
 
-/** States a setting or a method once for all parts that share it. */
+/** States a machine, a set of versions or a command once for all parts that share it. */
 function methods(records: Records): readonly string[] {
-  const settingOf = (name: string): string => {
-    const { versions, machine, date } = recordOf(records, name);
-    return `**${versions}.** Machine: ${machine}. Date: ${date}.`;
+  const machineOf = (name: string): string => `**Machine: ${recordOf(records, name).machine}.**`;
+  const versionsOf = (name: string): string => {
+    const { versions, date } = recordOf(records, name);
+    return `Measured on ${date} with ${versions}:`;
   };
-  const label = (name: string): string => `${parts[name]?.title} (\`${name}\`)`;
   const measured = Object.keys(parts).filter((name) => name in records);
-  return groupedBy(measured, settingOf).flatMap(([setting, names]) => {
-    const byMethod = groupedBy(names, (name) => recordOf(records, name).method);
-    return [setting, byMethod.map(([method, same]) => `- ${same.map(label).join(', ')}: ${method}`).join('\n')];
+  return groupedBy(measured, machineOf).flatMap(([machine, names]) => [
+    machine,
+    ...groupedBy(names, versionsOf).flatMap(([versions, same]) => [versions, commands(records, same)]),
+  ]);
+}
+
+/** A recorded method is a command, which may be followed by a colon and a note. */
+function commands(records: Records, names: readonly string[]): string {
+  const commandOf = (name: string): string => /^`[^`]*`/.exec(recordOf(records, name).method)?.[0] ?? '';
+  const noteOf = (name: string): string => recordOf(records, name).method.slice(commandOf(name).length);
+  const titles = (some: readonly string[]): string => some.map((name) => parts[name]?.title).join(', ');
+  const items = groupedBy(names, commandOf).flatMap(([command, same]) => {
+    const notes = groupedBy(same, noteOf);
+    if (notes.length === 1) return `- ${titles(same)}: ${command}${notes[0]?.[0]}`;
+    const noted = notes.filter(([note]) => note !== '');
+    return [`- ${titles(same)}: ${command}`, ...noted.map(([note, some]) => `  - ${titles(some)}${note}`)];
   });
+  return items.join('\n');
 }
 
 function appendix(records: Records): string {
