@@ -59,6 +59,9 @@ test('links and named files are there', () => {
     for (const [, target = ''] of text.matchAll(/\]\((?!https?:)([^)#?]+)/g)) {
       if (!existsSync(join(root, dirname(document), target))) missing.push(`${document} links to ${target}`);
     }
+    for (const [, label = ''] of text.replace(/`[^`]*`/g, '').matchAll(/\]\[([^\]]+)\]/g)) {
+      if (!text.includes(`\n[${label}]: `)) missing.push(`${document} does not define the link [${label}]`);
+    }
     for (const [, name = ''] of text.matchAll(/`([\w./-]+\.(?:ts|mjs))`/g)) {
       if (!files.some((path) => path === name || path.endsWith(`/${name}`))) missing.push(`${document} names ${name}`);
     }
