@@ -54,7 +54,7 @@ export function refuseEtcdDirectory(
       `--initial-members ${members} --cluster-name ${cluster_name}${key} --data-dir ${here}\n` +
       (key === '' ? 'If etcd has authentication enabled, give the restore and this node a --peer-key-file.\n' : '') +
       "Then start this node again. Several members must all restore one file, the last leader's " +
-      '(docs/moving-from-etcd.md)',
+      '(docs/reference/moving-data.md)',
   );
 }
 
