@@ -7,6 +7,8 @@ const CONNECTIONS = 20;
 const START_MS = 1_000;
 const RETRY_MS = 250;
 const CHECK_MS = 20;
+/** The soak may kill NATS just as the fleet starts. */
+const PERSISTENT = { waitOnFirstConnect: true, maxReconnectAttempts: -1, reconnectTimeWait: RETRY_MS };
 
 const fleet = JSON.parse(process.argv[2] ?? '{}') as Fleet;
 const served = Array.from({ length: fleet.seconds }, () => 0);
@@ -23,7 +25,7 @@ function requestOf(caller: number): readonly [operation: string, body: object] {
 
 const connections = await Promise.all(
   Array.from({ length: CONNECTIONS }, async () => {
-    const nats = await connect({ servers: [...fleet.servers], maxReconnectAttempts: -1, reconnectTimeWait: RETRY_MS });
+    const nats = await connect({ servers: [...fleet.servers], ...PERSISTENT });
     const inbox = createInbox();
     nats.subscribe(`${inbox}.*`, { callback: (_error, message) => receive(message) });
     return { nats, inbox };

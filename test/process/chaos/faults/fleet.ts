@@ -1,5 +1,4 @@
 /** A fleet of programs that all come back at the moment when an outage ends. */
-import { connect } from 'nats';
 import { runFleet } from '../../overload/fleet.js';
 import { PASSWORD } from '../deployment.js';
 import { insist } from '../patience.js';
@@ -10,26 +9,13 @@ const FLEET = { work: ['register', 'list'], callers: 4_000, seconds: 30, timeout
 
 /** The fleet starts while no member runs. It must get work done, and be told to retry whatever fails. */
 export async function returnAtOnce(round: Round): Promise<void> {
-  const { nats, cluster } = round.deployment;
-  const token = await insist(() => logIn(nats.urls, cluster.clusterName));
+  const { nats, cluster, operator } = round.deployment;
+  const { token } = await insist(() => operator.auth.authenticate('root', PASSWORD));
   const fleet = runFleet({ ...FLEET, servers: nats.urls, cluster_name: cluster.clusterName, token });
   const [{ served, final_errors }] = await Promise.all([fleet, killAll(round)]);
   round.log(`the fleet was served, each second: ${served.join(' ')}`);
   if (served.every((count) => count === 0)) throw new Error('the fleet got no response in time');
   if (final_errors.length > 0) throw new Error(`the fleet got errors without retry: ${final_errors.join('; ')}`);
   // Its leases end by themselves, which must not happen during the round's last read.
-  await insist(() => round.deployment.operator.kv.delete('fleet/', { prefix: true }));
-}
-
-async function logIn(servers: readonly string[], cluster_name: string): Promise<string> {
-  const nats = await connect({ servers: [...servers] });
-  try {
-    const login = JSON.stringify({ name: 'root', password: PASSWORD });
-    const response = await nats.request(`${cluster_name}.auth.authenticate`, login, { timeout: 5_000 });
-    const { token } = response.json<{ token?: string }>();
-    if (token === undefined) throw new Error(`the login failed: ${response.string()}`);
-    return token;
-  } finally {
-    await nats.close();
-  }
+  await insist(() => operator.kv.delete('fleet/', { prefix: true }));
 }
