@@ -1,5 +1,5 @@
 # Three members of Quorate, with their own NATS servers. See "Without Helm" in deploy/helm/quorate/README.md.
-# Rendered by `npm run manifests` from sources with the digest d9a2ea8a04c1.
+# Rendered by `npm run manifests` from sources with the digest a56e22617a01.
 ---
 # Source: quorate/templates/disruption-budget.yaml
 apiVersion: policy/v1

@@ -1,5 +1,5 @@
 # Three members of Quorate, beside your NATS servers. See "Without Helm" in deploy/helm/quorate/README.md.
-# Rendered by `npm run manifests` from sources with the digest 3a279342bb40.
+# Rendered by `npm run manifests` from sources with the digest 815635d426c0.
 ---
 # Source: quorate/templates/disruption-budget.yaml
 apiVersion: policy/v1
