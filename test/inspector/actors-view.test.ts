@@ -7,6 +7,7 @@ import { ClientAliases } from '../../inspector/client-aliases.js';
 import { arrows, idOf, trafficOf } from '../../inspector/page/actors/flow.js';
 import { type CurrentStep, stepAt } from '../../inspector/page/actors/journey.js';
 import { problemsOf } from '../../inspector/page/actors/problems.js';
+import { figureText } from '../../inspector/page/actors/status.js';
 import { afterFrame, type Member, unheard } from '../../inspector/page/model/member.js';
 import { actor, counted, frame, summary } from './frames.js';
 
@@ -109,14 +110,38 @@ test('the captions say what the lease ticker does with a lease, and only if it d
   assert.match(granting(leading, 'LeaseExist'), /apply has rejected it: LeaseExist\. The client/);
 });
 
+const renewed = (renewed: number) => ({
+  actors: { leaseTicker: { queued: 0, leases: 1, next: [], sampled: false, renewed, expired: 0 } },
+});
+
 test('a renewal and a new watch are replayed, although they make no entry', () => {
-  const renewed = (renewed: number) => ({
-    actors: { leaseTicker: { queued: 0, leases: 1, next: [], sampled: false, renewed, expired: 0 } },
-  });
   const renewal = ['clients requests', 'requests raft', 'requests leaseTicker', 'requests clients'];
   assert.deepEqual(hopsOf(memberAfter('n1', renewed(4), renewed(5))), renewal);
   assert.match(captionsOf(memberAfter('n1', hub(0, 0), hub(1, 0))), /watchHub remembers the watcher/);
   assert.deepEqual(hopsOf(memberAfter('n1', hub(1, 0), hub(1, 0))), []);
+});
+
+test('a renewal is replayed rather than the checkpoint that it clears', () => {
+  const checkpoint = applying(1, 'lease.checkpoint');
+  const both = { ...checkpoint, actors: { ...checkpoint.actors, ...renewed(1).actors } };
+  const member = memberAfter('n1', renewed(0), both);
+  assert.equal(stepAt(member, [], member.at_ms)?.title, 'A lease is renewed');
+});
+
+test('what happened while another view was open is not shown as happening now', () => {
+  const later = frame('n1', 1, 600_000, [summary({ applied: 90_000, ...hub(2, 90_000) })]);
+  const member = afterFrame(memberAfter('n1', hub(1, 0)), later);
+  assert.equal(stepAt(member, [], member.at_ms), undefined);
+  assert.deepEqual(
+    arrows.flatMap((arrow) => trafficOf(member, arrow, member.at_ms)),
+    [],
+  );
+});
+
+test('the health checks at an older member are not said to come from clients', () => {
+  const figure = (facts: Partial<MemberSummaryReport>) => figureText(memberAfter('n1', facts), 'requests', []);
+  assert.equal(figure({ requests: 9 }), '9 requests');
+  assert.equal(figure({ requests: 9, client_requests: 2 }), '2 from clients');
 });
 
 test('the captions say which member has sent a write to watchers', () => {

@@ -126,6 +126,7 @@ function Chosen({ view, member, reporting, name, problems }: ChosenProps) {
       <details open={!with_own_panel.has(name) || isBare}>
         <summary>Messages that it receives{actor.context !== undefined && ', and its context'}</summary>
         <Mailbox member={member} actor={actor} at_ms={view.at_ms} />
+        {name === 'requests' && <p className="hint">This table includes the inspector’s own health checks.</p>}
         {actor.context !== undefined && (
           <div className="context" role="group" aria-label="Context">
             <ContextTree value={actor.context} />

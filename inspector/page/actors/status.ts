@@ -2,7 +2,7 @@
 import type { ActorSummaries, Summary, WatchHubSummary } from '../../../common/api/actor-summaries.js';
 import { counted, grouped } from '../../../common/text/amounts.js';
 import { roundTripText } from '../../../common/text/durations.js';
-import { clientRequestsOf, watchersIn } from '../model/activity.js';
+import { clientRequestsOf, countsHealthChecks, watchersIn } from '../model/activity.js';
 import { valueText } from '../model/chart.js';
 import type { Actor, Member } from '../model/member.js';
 import { infoOf } from './catalog.js';
@@ -38,6 +38,7 @@ export function figureText(member: Member, name: string, reporting: readonly Mem
   const { summary } = member;
   if (summary === null) return '';
   const { log, apply, leaseTicker, watchHub } = summariesOf(member);
+  if (name === 'requests' && countsHealthChecks(summary)) return counted(summary.requests, 'request');
   if (name === 'requests') return `${grouped(clientRequestsOf(summary))} from clients`;
   if (name === 'raft') return `term ${summary.term} · commit ${grouped(summary.commit)}`;
   if (name === 'peers') return peersText(member);
@@ -72,5 +73,5 @@ function watchersText(hub: WatchHubSummary, reporting: readonly Member[]): strin
 function peersText({ summary }: Member): string {
   if (summary?.role !== 'leader') return summary?.leader ? `talks to ${summary.leader}` : 'knows no leader';
   const responsive = summary.peers.filter((peer) => peer.responsive !== false);
-  return summary.peers.length === 0 ? 'no other member' : `${responsive.length} of ${summary.peers.length} respond`;
+  return summary.peers.length === 0 ? 'no other member' : `${responsive.length} of ${summary.peers.length} responding`;
 }

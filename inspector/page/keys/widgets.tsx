@@ -1,6 +1,6 @@
 /** Small parts that the key browser's panels share. */
 import { useState } from 'react';
-import { grouped } from '../../../common/text/amounts.js';
+import { counted } from '../../../common/text/amounts.js';
 import { useRead } from './live.js';
 
 /** Characters that are invisible or reorder the text around them, except tabs, line feeds and joiners. */
@@ -87,7 +87,7 @@ export function Difference({ path, from, to }: { readonly path: string; readonly
         </div>
       ))}
       {result.omitted > 0 && (
-        <div data-line="heading">… {grouped(result.omitted)} more lines; run quoratectl diff to see them.</div>
+        <div data-line="heading">… {counted(result.omitted, 'more line')}; run quoratectl diff to see everything.</div>
       )}
     </div>
   );

@@ -49,7 +49,13 @@ export const noActivity: Activity = {
 /** Enough for a write that waits for one replay, and then has its own. */
 const watched_max = 100;
 
-/** Older versions count the inspector's own health checks too. */
+/** No reports come while another view is open. What happened during so long a gap is neither a rate nor news. */
+const gap_ms = 10_000;
+
+/** Older versions do not tell the inspector's own health checks from the requests of clients. */
+export const countsHealthChecks = (summary: MemberSummaryReport | null): boolean =>
+  summary !== null && summary.client_requests === undefined;
+
 export const clientRequestsOf = (summary: MemberSummaryReport): number => summary.client_requests ?? summary.requests;
 
 export const watchersIn = (hub: WatchHubSummary | undefined): number =>
@@ -65,8 +71,8 @@ export function activityAfter(
   before: MemberSummaryReport | null,
   now: MemberSummaryReport,
 ): Activity {
-  if (before === null) return activity;
   const at_ms = Number(now.createdAt);
+  if (before === null || at_ms - Number(before.createdAt) > gap_ms) return noActivity;
   const grown = (rate: Rate, count: (summary: MemberSummaryReport) => number): Rate =>
     count(now) > count(before) ? added(rate, count(now) - count(before), at_ms) : rate;
   const types = Object.keys(now.sent ?? {});
@@ -96,10 +102,10 @@ function replayAfter(activity: Activity, fresh: readonly Journey[], at_ms: numbe
   return { replay: { journey: next, at_ms }, next: null };
 }
 
-/** What happens by itself ranks lowest, so that a user's put is neither delayed nor skipped for it. */
+/** What the member does by itself ranks lowest, so that nothing that a client does is delayed or skipped for it. */
 function rankOf(journey: Journey): number {
-  if (journey.type !== 'write') return journey.type === 'watch' ? 2 : 0;
-  return journey.entry?.kind === 'lease.checkpoint' || journey.entry?.kind === 'timeline.begin' ? 1 : 3;
+  if (journey.type !== 'write') return journey.type === 'watch' ? 2 : 1;
+  return journey.entry?.kind === 'lease.checkpoint' || journey.entry?.kind === 'timeline.begin' ? 0 : 3;
 }
 
 function journeysBetween(before: MemberSummaryReport, now: MemberSummaryReport): readonly Journey[] {

@@ -98,7 +98,7 @@ function stepsOfWrite({ entry, isLeader, hasFollowers }: Write, delivery: Delive
 /** A compaction may come from a client or from the compactor, so its journey begins where both ways meet. */
 function beginningOf(kind: string): readonly Step[] {
   const fromTicker = (text: string) => [slow(text, { 'leaseTicker requests': 'propose' }), proposal];
-  if (kind === 'lease.expire') return fromTicker('Its time is up, so leaseTicker has it revoked.');
+  if (kind === 'lease.expire') return fromTicker('Time is up, so leaseTicker asks to revoke the lease.');
   if (kind === 'lease.checkpoint') return fromTicker('leaseTicker logs the time left, for the next leader.');
   if (kind === 'no-op' || kind === 'configuration') return [];
   return /^(put$|delete$|txn$|lease\.|auth\.)/.test(kind) ? [arrival, proposal] : [proposal];
@@ -119,7 +119,7 @@ function leaseSteps(kind: string, isLeader: boolean): readonly Step[] {
   const step = (text: string) => [slow(text, { 'apply leaseTicker': 'applied' })];
   if (kind === 'no-op' && isLeader) return step('leaseTicker starts the timers of all leases.');
   if (kind !== 'lease.grant' && !isRevocation(kind)) return [];
-  if (!isLeader) return step('leaseTicker rests: only the leader times leases.');
+  if (!isLeader) return step('leaseTicker is inactive: only the leader times leases.');
   return step(
     kind === 'lease.grant' ? 'leaseTicker starts the lease’s timer.' : 'leaseTicker drops the lease’s timer.',
   );
@@ -129,5 +129,5 @@ function watchStep({ isHere, elsewhere }: Delivery): Step {
   const hops = { 'apply watchHub': 'applied' };
   if (isHere) return slow('watchHub sends the change to its watchers.', { ...hops, 'watchHub clients': 'events' });
   if (elsewhere.length > 0) return slow(`Watchers get it from watchHub at ${listed(elsewhere)}, not here.`, hops);
-  return slow('watchHub has no watcher to send it to.', hops);
+  return slow('watchHub has no watcher for the changed keys.', hops);
 }

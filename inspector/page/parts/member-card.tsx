@@ -7,7 +7,7 @@ import type { PageStore } from '../store.js';
 import { type Member, raftOf } from '../model/member.js';
 import { knownMatch, type MemberStatus, statusOf } from '../model/member-status.js';
 import { shortId } from '../model/membership.js';
-import { clientRequestsOf } from '../model/activity.js';
+import { clientRequestsOf, countsHealthChecks } from '../model/activity.js';
 import { agoText, timeText } from '../model/format.js';
 import type { View } from '../view.js';
 import { ChartView } from './chart-view.js';
@@ -114,7 +114,11 @@ function Numbers({ summary }: { readonly summary: MemberSummaryReport }) {
     ['last index', grouped(summary.last), 'The last entry in the log, committed or not'],
     ['revision', grouped(summary.revision), 'The store’s current revision'],
     ['db size', sizeText(summary.db_size), 'Size of the database'],
-    ['requests', grouped(clientRequestsOf(summary)), 'Clients’ requests since the inspection began'],
+    [
+      'requests',
+      grouped(clientRequestsOf(summary)),
+      `${countsHealthChecks(summary) ? 'Requests and health checks' : 'Clients’ requests'} since the inspection began`,
+    ],
   ];
   return (
     <dl className="facts">

@@ -85,6 +85,14 @@ describe('the Actors view', { skip }, () => {
     assert.ok(!(await page.content()).includes(SECRET));
   });
 
+  test('a narrow window has the whole picture above the panel', async () => {
+    await page.setViewportSize({ width: 900, height: 700 });
+    const lowest = (await page.locator('[data-actor="watchHub"]').boundingBox()) ?? assert.fail();
+    const below = (await page.locator('.housekeeping').boundingBox()) ?? assert.fail();
+    await page.setViewportSize({ width: 1440, height: 900 });
+    assert.ok(lowest.y + lowest.height <= below.y);
+  });
+
   test('a chart opens large, with events and guards on its arrows', async () => {
     await panel.getByRole('button', { name: 'Enlarge' }).click();
     await page.getByRole('dialog').getByText('applied [isOfCurrentTerm]').waitFor();
