@@ -12,20 +12,16 @@ interface Props {
 }
 
 export function LessonMenu({ player: { script, load } }: Props) {
-  const menu = useRef<HTMLElement>(null);
-  useEffect(() => {
-    const current = menu.current?.querySelector<HTMLElement>('[aria-current="true"]');
-    menu.current?.scrollTo({ left: (current?.offsetLeft ?? 0) - 60 });
-  }, [script]);
   return (
-    <nav className="lessons" aria-label="Lessons" ref={menu}>
+    <nav className="lessons" aria-label="Lessons">
       {lessons.map((lesson, i) => (
         <button
           key={lesson.name}
+          title={lesson.title}
           aria-current={lesson === lessonOf(script)}
           onClick={() => load({ kind: 'lesson', name: lesson.name })}
         >
-          <span className="number">{i + 1}</span> {lesson.title}
+          <span className="number">{i + 1}</span> <span className="lesson-title">{lesson.title}</span>
         </button>
       ))}
       <button aria-current={isFreePlay(script)} onClick={() => load(freePlay)}>

@@ -131,6 +131,19 @@ describe('the playground', { skip }, () => {
     await page.close();
   });
 
+  test('a narrow window hides no lesson, panel or button', async () => {
+    const page = await open('?lesson=partition', { viewport: { width: 1100, height: 700 } });
+    const buttons = (await page.getByRole('group', { name: 'Partition' }).boundingBox()) ?? assert.fail();
+    const chart = (await page.locator('.role-chart').boundingBox()) ?? assert.fail();
+    assert.ok(buttons.y + buttons.height <= chart.y, 'the buttons below five logs are whole');
+    for (const width of [1100, 900, 720, 360]) {
+      await page.setViewportSize({ width, height: 700 });
+      const hidden = "[...document.querySelectorAll('nav')].map((nav) => nav.scrollWidth - nav.clientWidth)";
+      assert.deepEqual(await page.evaluate(hidden), [0, 0], `at ${width} px`);
+    }
+    await page.close();
+  });
+
   test('a phone shows the logs of Figure 8 together with the picture', async () => {
     const page = await open('?lesson=figure-8&step=22', { viewport: { width: 390, height: 780 } });
     const lastLog = (await page.locator('[data-member="5"]').boundingBox()) ?? assert.fail();
