@@ -80,20 +80,19 @@ export async function rollingRestart({ deployment, record, keyCallers, chance }:
 /** While one member still runs 0.2.0, the others first go back to it. After that, the cluster has a newer format. */
 export async function rollingUpgrade({ deployment, chance }: Round): Promise<void> {
   const { members, released, cluster } = deployment;
-  const restart = async (name: string): Promise<void> => {
+  const restart = async (name: string, version: 'released' | 'current'): Promise<void> => {
+    if (version === 'released') released.add(name);
     await deployment.kill(name, 'SIGTERM');
+    // Not earlier, because callers send newer requests as soon as no member is released.
+    if (version === 'current') released.delete(name);
     await cluster.start(name);
     await pause(chance.below(0, 2_000));
   };
   const mayReturn = members.some((member) => released.has(member));
   for (const name of members.filter((member) => mayReturn && !released.has(member))) {
-    released.add(name);
-    await restart(name);
+    await restart(name, 'released');
   }
-  for (const name of chance.shuffled(members)) {
-    released.delete(name);
-    await restart(name);
-  }
+  for (const name of chance.shuffled(members)) await restart(name, 'current');
 }
 
 export async function killNats(round: Round): Promise<void> {
