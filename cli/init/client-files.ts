@@ -11,8 +11,8 @@ import { APP_INBOX } from '../../server/own-nats/server-config.js';
 import { listenAddressOf } from '../../server/process/listen.js';
 import { pemOf, readPathOrContent } from '../../transport/nats/access-files.js';
 import type { File } from './folder.js';
-import { credsOfClient, inboxOf } from './nats-users.js';
-import { directories } from './options.js';
+import { credsOfClient } from './nats-users.js';
+import { directories, LOCAL_ETCD_URL, ports } from './options.js';
 import type { ClientLogin, Plan } from './plan.js';
 import { CONTEXT_FILE } from './scripts.js';
 
@@ -31,12 +31,10 @@ export const hasNatsPort = (plan: Plan): boolean => plan.nats !== 'own' || 'cert
 
 export function clientFiles(plan: Plan): readonly File[] {
   const appFile = (app: ClientLogin): File => {
-    const options = {
-      ...(hasNatsPort(plan) && natsLogin(plan, app)),
-      clusterName: plan.cluster,
-      username: app.name,
-      userPassword: app.password,
-    };
+    const place = hasNatsPort(plan)
+      ? { ...natsLogin(plan, app), clusterName: plan.cluster }
+      : { etcdEndpoint: plan.flagsFor('')['listen-client-urls'] ?? LOCAL_ETCD_URL };
+    const options = { ...place, username: app.name, userPassword: app.password };
     return { path: `apps/${app.name}.json`, content: `${JSON.stringify(options, null, 2)}\n` };
   };
   const context = { ...contextPlace(plan), 'cluster-name': plan.cluster, user: 'root', password: plan.admin.password };
@@ -58,18 +56,18 @@ function contextPlace(plan: Plan): object {
   };
 }
 
-function natsLogin(plan: Plan, { name, natsPassword }: ClientLogin): NatsLogin {
+function natsLogin(plan: Plan, { name, natsUser, natsPassword, inboxPrefix }: ClientLogin): NatsLogin {
   if (plan.nats === 'own') {
     const hosts = [...plan.peerUrls.values()].map(([url = '']) => listenAddressOf(url).host);
-    const servers = hosts.map((host) => `tls://${hostAndPort({ host, port: 4222 })}`);
+    const servers = hosts.map((host) => `tls://${hostAndPort({ host, port: ports.nats })}`);
     const { appPassword } = new Secrets(peerKeyOf(plan.peerKey, plan.cluster), '', plan.cluster);
     return { servers, inboxPrefix: APP_INBOX, user: 'app', password: appPassword, ...tlsOf(plan, name) };
   }
   const login =
     plan.nats === 'operator'
       ? { creds: resolve(plan.folder, credsOfClient(name)) }
-      : { user: name, password: natsPassword };
-  return { servers: plan.servers, inboxPrefix: inboxOf(name), ...login, ...tlsOf(plan, name) };
+      : { user: natsUser, password: natsPassword };
+  return { servers: plan.servers, inboxPrefix, ...login, ...tlsOf(plan, name) };
 }
 
 /** It has the content of the files, so that a client needs nothing else. */

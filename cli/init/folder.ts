@@ -1,5 +1,5 @@
 /** Writes the folder of `quorate init`: all of its files, or none. */
-import { existsSync, mkdirSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { chmodSync, existsSync, mkdirSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { ConfigError } from '../../server/config/config.js';
 import { errorText } from '../../server/process/error-text.js';
@@ -22,9 +22,11 @@ export function writeFolder(folder: string, files: readonly File[]): void {
       const file = join(folder, path);
       const directory = mkdirSync(dirname(file), { recursive: true, mode: 0o700 });
       if (directory !== undefined) created.push(directory);
-      writeFileSync(file, '', { flag: 'wx', mode: isPublic ? 0o644 : 0o600 });
+      writeFileSync(file, '', { flag: 'wx', mode: 0o600 });
       created.push(file);
       writeFileSync(file, content, { flush: true });
+      // Unlike the mode of a new file, this does not depend on the umask.
+      if (isPublic) chmodSync(file, 0o644);
     }
   } catch (error) {
     for (const path of created) rmSync(path, { recursive: true, force: true });

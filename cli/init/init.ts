@@ -47,7 +47,7 @@ function nextSteps(plan: Plan): string {
     ...natsSteps(plan),
     [
       "Install Quorate on each member's machine, and copy the member's folder to it:",
-      ...plan.members.map((name) => `scp -r ${inFolder(join('nodes', name))} HOST:`),
+      ...plan.members.map((name) => `scp -r ${inFolder(join('nodes', name))} root@HOST:`),
     ],
     [
       "Run each member's script as root on its machine. The scripts wait for each other.",
@@ -55,7 +55,7 @@ function nextSteps(plan: Plan): string {
     ],
     setup,
     ['Check the cluster, and save a first backup:', `${ctl} doctor`, `${ctl} snapshot save first.db`],
-    ...(plan.apps.length > 0 ? [[`Give each application its login, which is in ${inFolder('apps')}.`] as const] : []),
+    ...appSteps(plan),
   ];
   const shown = ([text, ...commands]: Step, at: number): string =>
     [`${at + 1}. ${text}`, ...commands.map((command) => `     ${command}`), ''].join('\n');
@@ -68,10 +68,22 @@ function natsSteps(plan: Plan): readonly Step[] {
   const file = quoted(join(plan.folder, USERS_FILE));
   return [
     [
-      `Copy ${file} beside the configuration of each NATS server, and include it.\n` +
-        '   If the server already has an accounts block, put the include into that block.',
-      `accounts { include "${USERS_FILE}" }`,
+      `Copy ${file} beside the configuration of each NATS server. Then add what fits the server:\n` +
+        `   - If its applications are in accounts, add this to its accounts block:  include "${USERS_FILE}"\n` +
+        `   - If it has a list of users, and no JetStream, add this line:  accounts { include "${USERS_FILE}" }\n` +
+        '   - Otherwise, follow "A server without accounts" in docs/reference/access.md.\n' +
+        '     A first account would turn off JetStream, or lock out your clients.',
     ],
-    ['Reload each NATS server:', 'nats-server --signal reload'],
+    [
+      "Check each NATS server's configuration, and reload it:",
+      'nats-server -t -c /etc/nats/nats.conf && nats-server --signal reload',
+    ],
   ];
+}
+
+function appSteps(plan: Plan): readonly Step[] {
+  if (plan.apps.length === 0) return [];
+  const login = `Give each application its login, which is in ${quoted(join(plan.folder, 'apps'))}.`;
+  if (hasNatsPort(plan)) return [[login]];
+  return [[`${login}\n   Without --cert-file, the nodes serve only etcd clients on their own machines.`]];
 }

@@ -4,7 +4,7 @@ import { openSecrets } from '../../server/auth/secrets.js';
 import { quoted } from '../../server/config/spellings.js';
 import { natsString } from '../../server/nats-server/config.js';
 import type { File } from './folder.js';
-import type { Login, Plan } from './plan.js';
+import type { ClientLogin, Login, Plan } from './plan.js';
 
 export const USERS_FILE = 'quorate-users.conf';
 
@@ -17,19 +17,17 @@ interface NatsUser extends Login {
   readonly subscribe: readonly string[];
 }
 
-export const inboxOf = (name: string): string => `_INBOX.${name}`;
-
 /** Within the folder. `nsc` writes these files. */
 export const credsOfNode = (name: string): string => join('nodes', name, `${name}.creds`);
 export const credsOfClient = (name: string): string => (name === 'admin' ? 'admin.creds' : `apps/${name}.creds`);
 
 function usersOf({ cluster, node, admin, apps }: Plan): readonly NatsUser[] {
   const shared = [`_quorate.${cluster}.>`, `${cluster}.>`];
-  const client = (login: Login, events: string): NatsUser => ({
+  const client = (login: ClientLogin, events: string): NatsUser => ({
     ...login,
     publish: [`${cluster}.>`, '$SRV.INFO.quorate'],
     neverPublish: [`${cluster}.events.>`, `${cluster}.beat`],
-    subscribe: [`${inboxOf(login.name)}.>`, `${cluster}.events.${events}`, `${cluster}.beat`],
+    subscribe: [`${login.inboxPrefix}.>`, `${cluster}.events.${events}`, `${cluster}.beat`],
   });
   return [
     {
@@ -48,7 +46,7 @@ export async function usersFile(plan: Plan): Promise<File> {
   const secrets = openSecrets(null, BCRYPT_COST);
   const lines = [
     `# The NATS account of the Quorate cluster "${plan.cluster}". The passwords are bcrypt hashes.`,
-    `# Include this file inside the "accounts" block of each server:  accounts { include "${USERS_FILE}" }`,
+    '# Step 3 of docs/running.md shows how to add it to the configuration of a NATS server.',
     `${natsString(plan.cluster)}: {`,
     '  users: [',
   ];
@@ -56,13 +54,13 @@ export async function usersFile(plan: Plan): Promise<File> {
   return { path: USERS_FILE, content: [...lines, '  ]', '}', ''].join('\n'), isPublic: true };
 }
 
-function userEntry({ name, publish, neverPublish, subscribe }: NatsUser, hash: string): readonly string[] {
+function userEntry({ natsUser, publish, neverPublish, subscribe }: NatsUser, hash: string): readonly string[] {
   const listed = (subjects: readonly string[]): string => `[${subjects.map(natsString).join(', ')}]`;
   const allowed = listed(publish);
   const publishing = neverPublish.length === 0 ? allowed : `{ allow: ${allowed}, deny: ${listed(neverPublish)} }`;
   return [
     '    {',
-    `      user: ${natsString(name)}, password: ${natsString(hash)}`,
+    `      user: ${natsString(natsUser)}, password: ${natsString(hash)}`,
     '      permissions: {',
     `        publish:   ${publishing}`,
     `        subscribe: ${listed(subscribe)}`,
@@ -73,18 +71,18 @@ function userEntry({ name, publish, neverPublish, subscribe }: NatsUser, hash: s
 
 export function nscCommands(plan: Plan): readonly string[] {
   const account = `--account=${plan.cluster}`;
-  const add = ({ name, publish, neverPublish, subscribe }: NatsUser): string => {
+  const add = ({ natsUser, publish, neverPublish, subscribe }: NatsUser): string => {
     const lists = Object.entries({ 'allow-pub': publish, 'deny-pub': neverPublish, 'allow-sub': subscribe });
     const flags = lists.flatMap(([flag, subjects]) => (subjects.length > 0 ? [`--${flag}`, subjects.join()] : []));
-    return `nsc add user ${account} --name=${name} ${flags.map(quoted).join(' ')}`;
+    return `nsc add user ${account} --name=${natsUser} ${flags.map(quoted).join(' ')}`;
   };
   const generate = (user: string, path: string): string =>
     `nsc generate creds ${account} --name=${user} --output-file ${quoted(join(plan.folder, path))}`;
   return [
     `nsc add account --name=${plan.cluster}`,
     ...usersOf(plan).map(add),
-    ...plan.members.map((name) => generate(plan.node.name, credsOfNode(name))),
-    ...[plan.admin, ...plan.apps].map(({ name }) => generate(name, credsOfClient(name))),
+    ...plan.members.map((name) => generate(plan.node.natsUser, credsOfNode(name))),
+    ...[plan.admin, ...plan.apps].map(({ name, natsUser }) => generate(natsUser, credsOfClient(name))),
     `nsc push ${account}`,
   ];
 }

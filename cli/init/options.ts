@@ -6,6 +6,10 @@ import { serveOptions } from '../../server/options/node-options.js';
 /** As in the systemd unit, which lets a node write nowhere else. */
 export const directories = { config: '/etc/quorate', data: '/var/lib/quorate', backups: '/var/backups/quorate' };
 
+/** Every node uses these, unless a flag gives it another address. */
+export const ports = { etcd: 2379, metrics: 2381, nats: 4222 };
+export const LOCAL_ETCD_URL = `http://127.0.0.1:${ports.etcd}`;
+
 /** The flags that name a TLS file, and the name of the node's copy. */
 export const tlsFileNames = {
   cacert: 'nats-ca.crt',

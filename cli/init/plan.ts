@@ -14,12 +14,15 @@ export type Flags = Readonly<Record<string, string>>;
 
 export interface Login {
   readonly name: string;
+  /** It begins with the cluster's name, because a NATS server does not start if two of its users have one name. */
+  readonly natsUser: string;
   readonly natsPassword: string;
 }
 
 /** A client. `password` is that of its user in the cluster. */
 export interface ClientLogin extends Login {
   readonly password: string;
+  readonly inboxPrefix: string;
 }
 
 export interface Plan {
@@ -62,16 +65,26 @@ export function makePlan(given: Given, folderWord: string): Plan {
     servers: values.servers ?? [],
     peerUrls: values['initial-cluster'] ?? new Map(),
     peerKey: randomBytes(32).toString('hex'),
-    node: { name: 'node', natsPassword: newPassword() },
-    admin: newClient('admin'),
-    apps: appsOf(values).map(newClient),
+    node: newLogin(cluster, 'node'),
+    admin: newClient(cluster, 'admin'),
+    apps: appsOf(values).map((name) => newClient(cluster, name)),
     flagsFor: (name) => Object.fromEntries(texts.map(([flag, { text }]) => [flag, text.replaceAll('{name}', name)])),
   };
 }
 
 const newPassword = (): string => randomBytes(24).toString('hex');
 
-const newClient = (name: string): ClientLogin => ({ name, natsPassword: newPassword(), password: newPassword() });
+const newLogin = (cluster: string, name: string): Login => ({
+  name,
+  natsUser: `${cluster}-${name}`,
+  natsPassword: newPassword(),
+});
+
+const newClient = (cluster: string, name: string): ClientLogin => ({
+  ...newLogin(cluster, name),
+  password: newPassword(),
+  inboxPrefix: `_INBOX.${cluster}.${name}`,
+});
 
 function membersOf({ 'initial-members': names, 'initial-cluster': listed }: PlanValues): readonly string[] {
   if (names !== undefined && listed !== undefined) {

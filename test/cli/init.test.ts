@@ -51,6 +51,8 @@ test('a bad argument writes nothing', async (t) => {
     [`${MEMBERS} --apps orders,root`, /invalid name "root"/],
     [`${MEMBERS} --auto-compaction-retention soon`, /--auto-compaction-retention: invalid value/],
     [`${MEMBERS} --listen-client-urls http://10.0.0.1:2379`, /has no TLS/],
+    [`${MEMBERS} --listen-metrics-urls http://10.0.0.1:2381`, /only one machine can listen at/],
+    ['--initial-cluster n1=https://a:2379', /port 2379 for both/],
     [`${MEMBERS} --cert {name}.crt --key {name}.key --apps billing`, /billing\.crt/],
     [`${OWN} --cert-file {name}.crt --key-file n1.key`, /does not match --cert-file "n2.crt"/],
   ];
@@ -77,7 +79,10 @@ test('secrets are private, NATS users are those of docs/access.md, and nothing i
   const users = read('prod/quorate-users.conf');
   assert.ok(!users.includes(flagsOf('n1')['nats-password'] ?? ''));
   const permissions = (text = '') => text.match(/(publish|subscribe): .*/g)?.slice(0, 6);
-  assert.deepEqual(permissions(users), permissions(blocksOf('docs/access.md', {})('conf')[0]));
+  assert.deepEqual(
+    permissions(users.replaceAll('_INBOX.quorate.', '_INBOX.')),
+    permissions(blocksOf('docs/access.md', {})('conf')[0]),
+  );
   assert.equal(flagsOf('n2')['auto-compaction-retention'], '1h');
 
   const key = read('prod/nodes/n1/peer.key');
@@ -88,16 +93,17 @@ test('secrets are private, NATS users are those of docs/access.md, and nothing i
 test('operator mode gets nsc commands, which write the files that nodes and clients expect', async (t) => {
   const { cwd, shell, flagsOf, optionsOf } = workplace(t);
   const { stdout } = await shell(`quorate init prod ${MEMBERS} --apps orders --operator`);
-  assert.match(stdout, /nsc add user --account=quorate --name=orders .* --allow-sub '_INBOX.orders.>,/);
-  assert.match(stdout, /--name=node --output-file prod\/nodes\/n2\/n2.creds\n/);
-  assert.match(stdout, /--name=orders --output-file prod\/apps\/orders.creds\n/);
+  assert.match(stdout, /nsc add user --account=quorate --name=quorate-orders .* --allow-sub '_INBOX.quorate.orders.>,/);
+  assert.match(stdout, /--name=quorate-node --output-file prod\/nodes\/n2\/n2.creds\n/);
+  assert.match(stdout, /--name=quorate-orders --output-file prod\/apps\/orders.creds\n/);
   assert.deepEqual([flagsOf('n2')['nats-creds'], flagsOf('n2')['nats-user']], ['/etc/quorate/n2.creds', undefined]);
   assert.equal(optionsOf('orders').creds, join(cwd, 'prod/apps/orders.creds'));
 });
 
 test("without a certificate, a node's own server is open only to members", async (t) => {
   const { shell, read, flagsOf } = workplace(t);
-  await shell(`quorate init prod ${OWN}`);
+  await shell(`quorate init prod ${OWN} --apps orders`);
+  assert.match(read('prod/apps/orders.json'), /"etcdEndpoint": "http:\/\/127.0.0.1:2379"/);
   const listening = Object.entries(flagsOf('n3')).flatMap(([flag, url]) => (flag.startsWith('listen-') ? [url] : []));
   assert.deepEqual(listening.sort(), ['http://127.0.0.1:2379', 'http://127.0.0.1:2381', 'https://[::]:2390']);
   assert.match(read('prod/context.yaml'), /^data-dir: \/var\/lib\/quorate\/n1$/m);
@@ -132,11 +138,38 @@ test('a cluster runs on a server that has accounts and demands client certificat
   const options = optionsOf('orders');
   await assertOnlyItsPrefix(options);
 
-  const login = { servers: `127.0.0.1:${port}`, user: 'orders', pass: options.password ?? '' };
+  const login = { servers: `127.0.0.1:${port}`, user: 'eu-1-orders', pass: options.password ?? '' };
   const raw = await connectRaw({ ...login, tls: { ...(options.tls as Record<string, string>) } });
-  for (const subject of ['_INBOX.admin.>', 'eu-1.batch', 'eu-1.events.>', '_quorate.>'])
+  for (const subject of ['_INBOX.eu-1.admin.>', 'eu-1.batch', 'eu-1.events.>', '_quorate.>'])
     await assert.rejects(raw.subscribe(subject)[Symbol.asyncIterator]().next(), /Permissions Violation/);
   await raw.close();
+});
+
+test('a server without accounts keeps its JetStream, and its other users see nothing', async (t) => {
+  const { cwd, shell, start, read, write, optionsOf, startNode } = workplace(t);
+  const [port] = await freePorts(1);
+  const servers = `127.0.0.1:${port}`;
+  await shell(`umask 077; quorate init prod --initial-members n1 --servers ${servers} --apps orders`);
+  assert.equal(statSync(join(cwd, 'prod/quorate-users.conf')).mode & 0o777, 0o644, 'NATS runs as another user');
+  const [entries = ''] = /^ {4}\{[^]*^ {4}\}/m.exec(read('prod/quorate-users.conf')) ?? [];
+  const advice = blocksOf('docs/reference/access.md', {})('text').find((block) => block.includes('default_perm')) ?? '';
+  write('nats.conf', `listen: "${servers}"\njetstream { store_dir: streams }\n${advice.replace(/#.*/, () => entries)}`);
+  await start('nats-server -c nats.conf', /Server is ready/);
+  const shop = await connectRaw({ servers, user: 'shop', pass: 'secret', reconnect: false });
+  t.after(() => shop.close());
+  await (await shop.jetstreamManager({ timeout: 30_000 })).streams.add({ name: 'sales' });
+  const overheard = new Set<string>();
+  shop.subscribe('>', { callback: (_error, { subject }) => overheard.add(subject) });
+  await shop.flush();
+
+  await startNode();
+  await shell('sh prod/setup.sh');
+  await assertOnlyItsPrefix(optionsOf('orders'));
+  await shop.flush();
+  assert.deepEqual(
+    [...overheard].filter((subject) => !/^\$(SRV|JS)\./.test(subject)),
+    [],
+  );
 });
 
 test("a cluster runs on a node's own server, with given certificates", async (t) => {

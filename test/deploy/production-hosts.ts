@@ -66,7 +66,7 @@ test('from three NATS servers with users to a first application', { timeout: 240
     writeFileSync(host.natsFile, natsConfig(host.number, ''));
     natsLogs.push(await host.start('nats-server -c /etc/nats/nats.conf', /Server is ready/));
   }
-  const shop = await connect({ servers: 'a', user: 'shop', pass: 'secret', reconnect: false });
+  const shop = await connect({ servers: 'a', user: 'orders', pass: 'secret', reconnect: false });
   t.after(() => shop.close());
   const overheard = shop.subscribe('>');
 
@@ -106,11 +106,19 @@ test('from three NATS servers with users to a first application', { timeout: 240
     assert.equal(overheard.getReceived(), 0);
   });
 
+  await t.test('a node that is installed again from the folder creates no second cluster', async () => {
+    const states = await shell('grep --no-filename initial-cluster-state prod/nodes/*/*.yaml');
+    assert.equal(states, 'initial-cluster-state: existing\n'.repeat(3));
+  });
+
   await t.test('both scripts can be run again, and neither overwrites another cluster', async () => {
     const [a = assert.fail()] = hosts;
-    a.sh(page.install);
+    appendFileSync(join(a.files, 'etc/quorate/n1.yaml'), 'log-level: debug\n');
+    assert.match(a.sh(page.install), /^Keeping \/etc\/quorate\/n1.yaml/);
     assert.equal(statSync(join(a.files, 'etc/quorate/peer.key')).mode & 0o777, 0o600);
+    await shell('quoratectl --context prod user delete orders');
     await shell(`QUORATECTL_CLUSTER_NAME=other ${page.setup}`);
+    assert.equal(await shell('quoratectl --context prod user list'), 'root\n');
     await shell(page.init.replace('prod', 'second/prod'));
     assert.throws(() => a.sh(`sh ${home}/second/prod/nodes/n1/install.sh`), /peer.key already exists/);
     await assert.rejects(shell('sh second/prod/setup.sh'), /another context named prod/);

@@ -1,13 +1,16 @@
 /** The steps of "A cluster in production" in docs/running.md, and the NATS servers that its reader already has. */
 import assert from 'node:assert/strict';
-import { blocksOf } from '../access/guide-shell.js';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { blocksOf, root } from '../access/guide-shell.js';
 
-const blocks = blocksOf('docs/running.md', {});
+const PAGE = 'docs/running.md';
+const blocks = blocksOf(PAGE, {});
 const [init = '', copy = '', reload = '', install = '', setup = '', check = '', run = '', ...more] = blocks('sh');
 assert.deepEqual(more, [], 'the page has a step that no test follows');
 
 export const page = { init, copy, reload, install, setup, check, run };
-export const [includeLine = ''] = blocks('conf');
+export const [includeLine = ''] = /accounts \{ include .*? \}/.exec(readFileSync(join(root, PAGE), 'utf8')) ?? [];
 export const [application = ''] = blocks('js');
 export const [routePings = ''] = /(?<=cluster \{\n)[^}]+/.exec(blocks('text').join()) ?? [];
 
@@ -18,8 +21,9 @@ export const hostsFile = `127.0.0.1 localhost\n${HOSTS.map((name, at) => `10.0.0
 export const onMachine = (host: number, step: string): string =>
   step.replaceAll('n1', `n${host}`).replaceAll('@a:', `@${HOSTS[host - 1]}:`);
 
+/** Its users have names that Quorate must leave to them. */
 export const natsConfig = (host: number, forRoutes: string): string => `listen: "10.0.0.${host}:4222"
-authorization { users: [{ user: "shop", password: "secret" }] }
+authorization { users: [{ user: "admin", password: "secret" }, { user: "orders", password: "secret" }] }
 cluster {
   name: "shop"
   listen: "10.0.0.${host}:6222"

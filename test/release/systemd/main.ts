@@ -16,6 +16,8 @@ import type { Container } from '../containers.js';
 const debian = process.argv[2] || assert.fail('there is no Debian root: see root.mjs');
 const tarball = releasedFile(`linux-${process.arch}.tar.gz`);
 const [initOwn = ''] = blocksOf('docs/own-nats.md', {})('sh');
+const [restore = ''] = blocksOf('docs/systemd.md', {})('sh');
+const COPY_NODE = 'scp -r prod/nodes/n1 root@a:';
 
 const installQuorate = `tar -xzf quorate-*.tar.gz -C /opt; ln -s /opt/quorate-*/bin/* /usr/local/bin/`;
 const natsUnit = `[Service]
@@ -138,10 +140,31 @@ test('a machine that has lost everything is replaced from its folder', async () 
   n2.systemctl('disable --now');
   n2.sh('rm -r /var/lib/quorate /etc/quorate');
   await until('the replacement is accepted', () => n1.ctl('member replace n2'));
-  n2.sh("sed -i 's/state: new/state: existing/' n2/n2.yaml; rm install.log");
+  n2.sh('rm -r n2 install.log');
+  copyFiles(COPY_NODE, n2);
   startScript(n2);
   await scriptEnds(n2);
   assert.equal(n1.ctl('get greeting --print-value-only'), 'hello');
+});
+
+test('a backup is restored as docs/systemd.md says', async () => {
+  n1.ctl('snapshot save saved.db');
+  n1.ctl('put greeting later');
+  for (const machine of machines) machine.systemctl('stop');
+  for (const machine of machines) {
+    copyFileSync(join(n1.root, 'root/saved.db'), join(machine.root, 'root/backup.db'));
+    machine.sh(onMachine(machine.host, restore));
+  }
+  for (const machine of machines) await machine.reaches('ActiveState', 'active');
+  assert.equal(n1.ctl('get greeting --print-value-only'), 'hello');
+});
+
+test('a renamed copy of a folder adds a member', async () => {
+  n2.sh(`cp -r n2 n4; cd n4; mv n2.yaml n4.yaml; sed -i 's/^name=n2/name=n4/' install.sh
+    sed -i -e '/^name:/s/n2/n4/' -e '/^data-dir:/s/n2/n4/' -e 's/:2381/:2382/' n4.yaml
+    rm ../install.log; sh install.sh >../install.log 2>&1 &`);
+  await scriptEnds(n2);
+  assert.match(n1.ctl('member list'), /started, n4/);
 });
 
 test('with its own NATS server, a node is active only once it has a cluster', async () => {
@@ -149,7 +172,7 @@ test('with its own NATS server, a node is active only once it has a cluster', as
   machines = await newMachines();
   [n1, n2, n3] = machines;
   n1.sh(initOwn);
-  for (const machine of machines) copyFiles('scp -r prod/nodes/n1 root@a:', machine);
+  for (const machine of machines) copyFiles(COPY_NODE, machine);
   startScript(n1);
   await until('n1 runs', () => assert.match(n1.journal(), /"msg"/));
   assert.equal(n1.show('ActiveState'), 'activating');
