@@ -8,7 +8,7 @@ import { writeFolder } from './folder.js';
 import { nscCommands, USERS_FILE, usersFile } from './nats-users.js';
 import { nodeFiles } from './node-files.js';
 import { makePlan, type Plan } from './plan.js';
-import { CONTEXT_FILE, setupScript } from './scripts.js';
+import { setupScript } from './scripts.js';
 
 /** An instruction, and its commands. */
 type Step = readonly [text: string, ...commands: string[]];
@@ -40,9 +40,7 @@ function nextSteps(plan: Plan): string {
   const inFolder = (path: string): string => quoted(join(plan.folder, path));
   const [first = ''] = plan.members;
   const ctl = `quoratectl --context ${plan.context}`;
-  const setup: Step = hasNatsPort(plan)
-    ? ['Save the context for quoratectl, add the users, and enable authentication:', `sh ${inFolder('setup.sh')}`]
-    : [`Copy setup.sh and ${CONTEXT_FILE} to the machine of ${first}, and continue there as root:`, 'sh setup.sh'];
+  const move: Step = [`Move ${quoted(plan.folder)} to the machine of ${first}, and continue there as root.`];
   const steps: readonly Step[] = [
     ...natsSteps(plan),
     [
@@ -53,7 +51,8 @@ function nextSteps(plan: Plan): string {
       "Run each member's script as root on its machine. The scripts wait for each other.",
       ...plan.members.map((name) => `sh ${name}/install.sh`),
     ],
-    setup,
+    ...(hasNatsPort(plan) ? [] : [move]),
+    ['Save the context for quoratectl, add the users, and enable authentication:', `sh ${inFolder('setup.sh')}`],
     ['Check the cluster, and save a first backup:', `${ctl} doctor`, `${ctl} snapshot save first.db`],
     ...appSteps(plan),
   ];

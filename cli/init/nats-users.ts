@@ -44,9 +44,11 @@ function usersOf({ cluster, node, admin, apps }: Plan): readonly NatsUser[] {
 /** One entry of an `accounts` block. A second such block would silently replace the operator's accounts. */
 export async function usersFile(plan: Plan): Promise<File> {
   const secrets = openSecrets(null, BCRYPT_COST);
+  const own = [`${plan.cluster}.>`, `_quorate.${plan.cluster}.>`, `_INBOX.${plan.cluster}.>`];
   const lines = [
     `# The NATS account of the Quorate cluster "${plan.cluster}". The passwords are bcrypt hashes.`,
     '# Step 3 of docs/running.md shows how to add it to the configuration of a NATS server.',
+    `# If these users share an account with yours, deny these subjects to yours: ${listed(own)}`,
     `${natsString(plan.cluster)}: {`,
     '  users: [',
   ];
@@ -54,8 +56,9 @@ export async function usersFile(plan: Plan): Promise<File> {
   return { path: USERS_FILE, content: [...lines, '  ]', '}', ''].join('\n'), isPublic: true };
 }
 
+const listed = (subjects: readonly string[]): string => `[${subjects.map(natsString).join(', ')}]`;
+
 function userEntry({ natsUser, publish, neverPublish, subscribe }: NatsUser, hash: string): readonly string[] {
-  const listed = (subjects: readonly string[]): string => `[${subjects.map(natsString).join(', ')}]`;
   const allowed = listed(publish);
   const publishing = neverPublish.length === 0 ? allowed : `{ allow: ${allowed}, deny: ${listed(neverPublish)} }`;
   return [

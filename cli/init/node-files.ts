@@ -8,7 +8,7 @@ import { etcdApiListeners } from '../../server/options/listeners.js';
 import { natsAccess } from '../../server/options/nats-options.js';
 import { nodeSettings, serveOptions, type ServeValues } from '../../server/options/node-options.js';
 import { hostAndPort, planOwnNats } from '../../server/options/own-nats-options.js';
-import { listenAddressOf } from '../../server/process/listen.js';
+import { listenAddressOf, socketPathOf } from '../../server/process/listen.js';
 import { readPathOrContent } from '../../transport/nats/access-files.js';
 import type { File } from './folder.js';
 import { credsOfNode } from './nats-users.js';
@@ -56,8 +56,6 @@ function nodeFlags(plan: Plan, name: string): Flags {
     'cluster-name': plan.cluster,
     ...(listed.length > 0 ? { 'initial-cluster': listed.join() } : { 'initial-members': plan.members.join() }),
     'initial-cluster-state': 'new',
-    // With another name, a copy of the file adds a member.
-    join: 'true',
     'data-dir': join(directories.data, name),
     'backup-dir': directories.backups,
     'auto-compaction-retention': '1h',
@@ -107,6 +105,7 @@ function checkListeners(flags: Flags, plan: Plan, name: string): void {
   for (const [flag, urls] of Object.entries(flags)) {
     if (!flag.startsWith('listen-')) continue;
     for (const url of urls.split(',')) {
+      if (socketPathOf(url) !== undefined) continue;
       const { host, port } = listenAddressOf(url);
       const rival = taken.get(port) ?? flag;
       if (rival !== flag) {

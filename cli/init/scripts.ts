@@ -52,7 +52,9 @@ systemctl daemon-reload
 unfinished() { fail "the installation of $name is not finished. Run this script again, even if the node starts later"; }
 trap unfinished INT TERM
 echo "Starting $name. It waits for NATS and the other members. To see its log, run: journalctl -fu quorate@$name"
-systemctl enable --quiet --now "quorate@$name" || unfinished
+systemctl enable --quiet "quorate@$name"
+# A node that is still starting may have settings that were corrected since.
+systemctl is-active --quiet "quorate@$name" || systemctl restart "quorate@$name" || unfinished
 # From now on, a node that has lost its disk never creates a second, empty cluster.
 sed -i ${SETTLE} "$config"
 echo "$name is ready. If $PWD is only a copy, delete it, because it holds secrets."

@@ -103,6 +103,7 @@ test('operator mode gets nsc commands, which write the files that nodes and clie
 test("without a certificate, a node's own server is open only to members", async (t) => {
   const { shell, read, flagsOf } = workplace(t);
   await shell(`quorate init prod ${OWN} --apps orders`);
+  await shell(`quorate init sockets ${MEMBERS} --listen-client-urls unix:///run/quorate.sock`);
   assert.match(read('prod/apps/orders.json'), /"etcdEndpoint": "http:\/\/127.0.0.1:2379"/);
   const listening = Object.entries(flagsOf('n3')).flatMap(([flag, url]) => (flag.startsWith('listen-') ? [url] : []));
   assert.deepEqual(listening.sort(), ['http://127.0.0.1:2379', 'http://127.0.0.1:2381', 'https://[::]:2390']);

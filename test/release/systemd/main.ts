@@ -155,13 +155,14 @@ test('a backup is restored as docs/systemd.md says', async () => {
     copyFileSync(join(n1.root, 'root/saved.db'), join(machine.root, 'root/backup.db'));
     machine.sh(onMachine(machine.host, restore));
   }
+  for (const machine of machines) machine.systemctl('start --no-block');
   for (const machine of machines) await machine.reaches('ActiveState', 'active');
   assert.equal(n1.ctl('get greeting --print-value-only'), 'hello');
 });
 
 test('a renamed copy of a folder adds a member', async () => {
   n2.sh(`cp -r n2 n4; cd n4; mv n2.yaml n4.yaml; sed -i 's/^name=n2/name=n4/' install.sh
-    sed -i -e '/^name:/s/n2/n4/' -e '/^data-dir:/s/n2/n4/' -e 's/:2381/:2382/' n4.yaml
+    sed -i -e '/^name:/s/n2/n4/' -e '/^data-dir:/s/n2/n4/' -e 's/:2381/:2382/' n4.yaml; echo 'join: true' >>n4.yaml
     rm ../install.log; sh install.sh >../install.log 2>&1 &`);
   await scriptEnds(n2);
   assert.match(n1.ctl('member list'), /started, n4/);
