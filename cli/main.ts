@@ -80,7 +80,7 @@ function takeOptions(command: Command, { options, run }: Program): void {
 }
 
 async function main(): Promise<void> {
-  if (['serve', 'pod', 'replica'].includes(process.argv[2] ?? '')) await growHeap();
+  if (['serve', 'pod', 'replica'].includes(process.argv[2] ?? '')) growHeap();
   try {
     await runProgram(process.argv.slice(2));
   } catch (error) {

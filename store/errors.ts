@@ -6,6 +6,8 @@ export class DamagedError extends Error {
 }
 /** Only the replicated state is damaged. Log and identity are intact, so it can be rebuilt or fetched from a peer. */
 export class DamagedStateError extends DamagedError {}
+/** The state is intact as far as it goes, but ends too early: its last writes, or all of its files, are missing. */
+export class IncompleteStateError extends DamagedStateError {}
 /**
  * The data directory is another process's, another node's, or a newer build's: nothing is wrong with it (exit code 2).
  */
@@ -15,6 +17,22 @@ export class DirectoryError extends Error {
 /** The disk is full or a sync failed: nothing more can be kept (exit code 3). */
 export class DiskError extends Error {
   override readonly name = 'DiskError';
+}
+
+/** A file of a closed state cannot be read. The fault may pass, or the file may have a bad sector. */
+export class UnreadableStateError extends DiskError {}
+
+/** RocksDB has failed in the background. Nothing is lost, and it may work again once it is reopened. */
+export class BackgroundError extends DiskError {}
+
+/** Stores that take longer to close are on a disk that does not respond. */
+export const CLOSE_MS_MAX = 15_000;
+
+/** A call to the disk has not returned, and was given up. */
+export class StuckDiskError extends DiskError {
+  constructor() {
+    super(`the disk has not responded for ${CLOSE_MS_MAX / 1000} s`);
+  }
 }
 
 /** Whether a system call has failed because the disk, or the user's share of it, is full. */

@@ -15,7 +15,16 @@ import { PAST_LAST_KEY } from './state/key-index.js';
 import { estimateHistory, estimateUsage } from './read/usage-estimate.js';
 import { readPrevious } from './read/previous.js';
 import { readKeyChanges } from './read/key-changes.js';
-import type { AppliedChanges, AppliedEntry, KvStatus, KvStore, LeaseView, SnapshotSource, StoreMark } from './ports.js';
+import type {
+  AppliedChanges,
+  AppliedEntry,
+  KvStatus,
+  KvStore,
+  LeaseView,
+  SnapshotSource,
+  StateCheck,
+  StoreMark,
+} from './ports.js';
 import type { EngineFactory } from './engine/ports.js';
 import { readLeaseKeys, readKeyInMemory, readRange, readTxn } from './read/reads.js';
 import { recoverState } from './state/recovery.js';
@@ -50,9 +59,9 @@ export class MvccStore implements KvStore {
     private readonly memory_limit?: number,
   ) {}
 
-  async open(stateDirectory: string): Promise<{ readonly applied: Index }> {
+  async open(stateDirectory: string, check?: StateCheck): Promise<{ readonly applied: Index }> {
     invariant(this.#state === null, 'a store is opened once before it is closed', { stateDirectory });
-    return this.#begin(stateDirectory);
+    return this.#begin(stateDirectory, check);
   }
 
   async switchTo(stateDirectory: string): Promise<{ readonly applied: Index }> {
@@ -63,25 +72,26 @@ export class MvccStore implements KvStore {
     return begun;
   }
 
-  async #begin(stateDirectory: string): Promise<{ readonly applied: Index }> {
-    const engine = await this.engines.open(stateDirectory);
-    try {
-      const state = await recoverState(engine, this.clock, this.memory_limit);
+  async #begin(stateDirectory: string, check?: StateCheck): Promise<{ readonly applied: Index }> {
+    let state: StoreState | undefined;
+    let size_bytes = 0;
+    await this.engines.open(stateDirectory, async (engine, findings) => {
+      state = await recoverState(engine, this.clock, this.memory_limit);
+      check?.(state.flushed, findings);
       // Otherwise the member would seem full until its first sweep ends. With less data, a quick start matters more.
       if (memoryInUse(state) > state.memory_limit / 2) await forgetSwept(state);
-      this.#pending = emptyPending();
-      this.#failure = null;
-      this.#backgroundWork = initialBackgroundWork(await engine.size_bytes(), this.clock.now_ms());
-      this.#state = state;
-      this.directory = stateDirectory;
-      // A compaction sweep that a crash interrupted left no trace in memory, so it starts over (B-25).
-      state.finished_compaction = -1;
-      this.#work();
-      return { applied: state.flushed.index as Index };
-    } catch (error) {
-      await engine.close();
-      throw error;
-    }
+      size_bytes = await engine.size_bytes();
+    });
+    invariant(state !== undefined, 'an engine is open only after it was accepted', { stateDirectory });
+    this.#pending = emptyPending();
+    this.#failure = null;
+    this.#backgroundWork = initialBackgroundWork(size_bytes, this.clock.now_ms());
+    this.#state = state;
+    this.directory = stateDirectory;
+    // A compaction sweep that a crash interrupted left no trace in memory, so it starts over (B-25).
+    state.finished_compaction = -1;
+    this.#work();
+    return { applied: state.flushed.index as Index };
   }
 
   async reset(stateDirectory: string): Promise<{ readonly applied: Index }> {

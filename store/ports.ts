@@ -157,10 +157,14 @@ export interface LogStore extends LogView {
   /** Bytes written since this process started, for metrics. */
   readonly written_bytes: number;
   /**
-   * Reads the log. What follows the last whole batch is a torn tail and is cut. Throws DamagedError when the chain is
-   * broken before that, or an index is missing.
+   * Reads the log, and writes nothing. A torn last batch is left out. Throws DamagedError for any other broken batch, or
+   * if an index is missing.
    */
+  read(): Promise<LogState>;
+  /** Reads the log unless `read` has done so, erases a torn batch, and makes the rest durable. Writes may follow. */
   open(): Promise<LogState>;
+  /** Throws DamagedError if the file of an open log has vanished. From then on, every write fails. */
+  requireInPlace(): Promise<void>;
   /** Writes the first entry (index 1, term 1, a configuration) and the cluster id. Only into an empty log. */
   bootstrap(bootstrap: Bootstrap): Promise<LogState>;
   /**
@@ -212,6 +216,9 @@ export interface StoreMark {
   /** -1 before any compaction. */
   readonly compact_revision: number;
 }
+
+/** Throws if a state that is being opened ends too early or too late. `findings` describe its broken files. */
+export type StateCheck = (mark: StoreMark, findings: readonly string[]) => void;
 
 /** What a batch of entries changed, and the index and revision after it. */
 export interface AppliedChanges {
@@ -308,10 +315,10 @@ export interface Page {
  */
 export interface KvStore {
   /**
-   * Opens the state in a directory. `applied` is 0 for an empty one. Throws DamagedError when its chain of applied
-   * indexes is broken: the caller then starts with an empty state and fetches a snapshot.
+   * Opens the state in a directory. `applied` is 0 for an empty one. Throws DamagedStateError when its chain of applied
+   * indexes is broken. [safety] If it throws, or `check` does, the directory is as it was before.
    */
-  open(stateDirectory: string): Promise<{ readonly applied: Index }>;
+  open(stateDirectory: string, check?: StateCheck): Promise<{ readonly applied: Index }>;
   /** Discards what is in a directory (a state whose chain is broken) and opens it empty. */
   reset(stateDirectory: string): Promise<{ readonly applied: Index }>;
   /**
@@ -465,6 +472,8 @@ export interface Damage {
   /** When it was found, as ISO 8601. */
   readonly found: string;
   readonly reason: string;
+  /** Opening the state has found it, and would find it again. Other damage shows only in use. */
+  readonly at_start: boolean;
 }
 
 /** How a state becomes the first state of a new cluster. */
@@ -483,10 +492,12 @@ export interface SnapshotStore {
   receive(): Promise<SnapshotSink>;
   /** The damage that was found last, whether it is repaired or not. */
   damage(): Promise<Damage | null>;
-  /** Durably marks a state directory as damaged, so that no later start trusts it. */
+  /** Durably records the damage. Unless it was found at a start, no later start trusts that state directory. */
   markDamaged(damage: Damage): Promise<void>;
-  /** The name of a state directory that does not exist. */
-  unused(): Promise<string>;
+  /** The name of a state directory that does not exist, and is not `named`, which may be missing. */
+  unused(named?: string): Promise<string>;
+  /** Deletes a state directory that is not open. */
+  discard(directory: string): Promise<void>;
   /** As EngineFactory.repair. */
   repair(damaged: string, into: string): Promise<boolean>;
   /** Deletes every state directory but the current one. */

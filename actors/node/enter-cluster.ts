@@ -16,7 +16,7 @@ import { awaitBootstrap } from './bootstrap.js';
 import type { JoinInput } from './join-input.js';
 import type { Acceptance } from './join.js';
 import type { NodeActorsInput } from './node-actors.js';
-import { lostState, type Recovered } from './recovery.js';
+import type { Recovered } from './recovery.js';
 import { clusterToReplace, forceNewCluster } from './succession/force.js';
 import { serveUnderName } from './succession/name-search.js';
 import { foundOnRestored } from './succession/restored.js';
@@ -41,12 +41,7 @@ export async function enterCluster(node: Node, recovered: Recovered, signal: Abo
   await recordCluster(ports, cluster);
   await serveUnderName(input, cluster, signal);
 
-  // A state that is behind the log's start needs a snapshot, which an only voter can get from nobody.
   const configuration = joined.configurations.at(-1)?.configuration ?? { voters: [], learners: [] };
-  const isOnlyVoter = configuration.voters.length === 1 && configuration.voters[0]?.id === self.member.id;
-  if (isOnlyVoter && applied < ports.log.start.index) {
-    throw lostState(`it ends at entry ${String(applied)}, before the log begins`, stores.state.stateDirectory);
-  }
   services.tokens.join(cluster);
   return { ports, services, owner, settings, self, cluster, configuration, raft: raftInputOf(node, joined, applied) };
 }

@@ -1,9 +1,10 @@
 /** Starts and stops a node: implements the states of the lifecycle machine. */
 import { createActor, fromPromise } from 'xstate';
+import { orTimeout } from '../../common/base/clock.js';
 import { invariant, LostDataError } from '../../common/base/invariant.js';
 import { lifecycleMachine, type Ending } from '../../machines/node-lifecycle.machine.js';
 import { withDirectSteps } from '../../machines/direct-steps.js';
-import { DamagedStateError } from '../../store/errors.js';
+import { CLOSE_MS_MAX, StuckDiskError } from '../../store/errors.js';
 import type { PendingRequest } from '../../transport/ports/client-api.js';
 import type { OwnNode } from '../../transport/ports/own-node.js';
 import { ownNodeOf } from './own-node.js';
@@ -17,6 +18,7 @@ import { SupersededError } from '../shared/errors.js';
 import type { NodePorts, NodeSettings, Owner } from '../shared/ports.js';
 import { raftActor } from '../raft/raft.js';
 import { recover, type Recovered } from './recovery.js';
+import { Reopening } from './reopening.js';
 import { nodeActorsMachine, type NodeActorsInput } from './node-actors.js';
 import type { ClusterTime } from '../shared/services/cluster-time.js';
 import { changeMachine } from '../../machines/members/change.machine.js';
@@ -64,12 +66,17 @@ export function startNode(parts: NodeParts, raft: typeof raftActor = raftActor, 
 
   const consensus = withDirectSteps(raft, () => inspectionsNow(system) > 0);
   const actors = nodeActorsMachine(ports, consensus, change);
+  const reopening = new Reopening(ports.clock, ports.logger);
   const lifecycle = lifecycleMachine<Recovered, NodeActorsInput>(actors).provide({
     guards: {
-      isRepairable: ({ context }) => context.failure?.error instanceof DamagedStateError,
+      isRepairable: ({ context }) => reopening.isWorthTrying(context.failure?.error),
     },
     actors: {
-      recover: fromPromise(({ input }) => recover(ports, settings, input.damage)),
+      recover: fromPromise(async ({ input, signal }) => {
+        await reopening.pauseAfter(input.damage);
+        signal.throwIfAborted();
+        return recover(ports, settings, input.damage);
+      }),
       join: fromPromise(({ input, signal }) => {
         const { recovered } = input;
         invariant(recovered !== null, 'recovery finishes before a node joins');
@@ -122,19 +129,20 @@ export function startNode(parts: NodeParts, raft: typeof raftActor = raftActor, 
 /** Closes the transports first, so that nothing more is acknowledged, then the stores. A failure skips none. */
 async function close(ports: NodePorts, lastWork: readonly LastWork[], cause: unknown, retired: boolean): Promise<void> {
   const failures: unknown[] = [];
+  const attempt = (work: () => Promise<void>): Promise<void> => work().catch((error) => void failures.push(error));
+  const onDisk = async (work: () => Promise<void>): Promise<void> => {
+    if (failures.some((each) => each instanceof StuckDiskError)) return;
+    const finished = attempt(work).then(() => true);
+    if (await orTimeout(ports.clock, CLOSE_MS_MAX, finished)) return;
+    failures.push(new StuckDiskError());
+  };
   if (cause instanceof SupersededError || cause instanceof LostDataError) {
-    await ports.identity.markOutdated(cause.message).catch((error: unknown) => failures.push(error));
+    await onDisk(() => ports.identity.markOutdated(cause.message));
   }
-  if (retired) {
-    await ports.identity.markRemoved().catch((error: unknown) => failures.push(error));
-  }
-  const others = lastWork.map((work) => ({ close: () => work(cause === undefined) }));
-  for (const part of [ports.clientApi, ports.peers, ...others, ports.kv, ports.log, ports.identity]) {
-    try {
-      await part.close();
-    } catch (error) {
-      failures.push(error);
-    }
-  }
+  if (retired) await onDisk(() => ports.identity.markRemoved());
+  for (const transport of [ports.clientApi, ports.peers]) await attempt(() => transport.close());
+  for (const work of lastWork) await attempt(() => work(cause === undefined));
+  for (const store of [ports.kv, ports.log, ports.identity]) await onDisk(() => store.close());
+  if (failures.length === 1) throw failures[0];
   if (failures.length > 0) throw new AggregateError(failures, 'closing the node failed');
 }

@@ -22,7 +22,7 @@ async function run(words: readonly string[]): Promise<number> {
     writeSync(1, wantsHelp ? helpText() : versionText());
     return exitCodes.stopped;
   }
-  await growHeap();
+  growHeap();
   const { given, notes, ...rest } = translate(commandLine, process.env);
   sources = rest.sources;
   nameProcess(words);

@@ -41,19 +41,23 @@ export function missingHeapFlag(): string | null {
  * itself with one that has the flag, and keeps its id, command line and descriptors. Call this before any other work.
  * It returns only if the heap stays as it is; the limits then follow from that heap.
  */
-export async function growHeap(): Promise<void> {
+export function growHeap(): void {
   const flag = missingHeapFlag();
   // A channel to the parent, or to a debugger, would not survive.
   const isAttached = process.send !== undefined || nodeFlags().includes('--inspect');
   if (flag === null || isAttached || process.platform !== 'linux') return;
-  await replaceProcess(flag).catch(() => undefined);
+  try {
+    replaceProcess(flag);
+  } catch {
+    // koffi is missing, or the call has failed.
+  }
 }
 
-async function replaceProcess(flag: string): Promise<void> {
+function replaceProcess(flag: string): void {
   const commandLine = readFileSync('/proc/self/cmdline', 'utf8');
   // A wrapper that has changed the arguments would change them again.
   if (!commandLine.endsWith([...process.argv.slice(2), ''].join('\0'))) return;
-  const call = await loadLibc();
+  const call = loadLibc();
   const descriptors = readdirSync('/proc/self/fd').map(Number);
   for (const descriptor of descriptors.filter((each) => each < MARKED_DESCRIPTORS)) {
     call('int fcntl(int, int, int)', descriptor, F_SETFD, 0);

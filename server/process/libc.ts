@@ -1,11 +1,13 @@
 /** Calls the C library, for what Node.js lacks. It needs the optional package koffi. */
+import { createRequire } from 'node:module';
 import { getSystemErrorName } from 'node:util';
 
 /** Throws if the function returns a negative number. */
 type Call = (signature: string, ...values: readonly unknown[]) => number;
 
-export async function loadLibc(): Promise<Call> {
-  const { default: koffi } = await import('koffi');
+/** It loads without the thread pool, so it also works while the process exits. */
+export function loadLibc(): Call {
+  const koffi = createRequire(import.meta.url)('koffi') as typeof import('koffi');
   const libc = koffi.load(null);
   return (signature, ...values) => {
     const result = Number(libc.func(signature)(...values));

@@ -30,8 +30,7 @@ export function limitGarbage(): void {
   every(CHECK_EVERY_MS, () => {
     paceCollections();
     allowShrinkingIfLarge();
-    // The call fails without glibc, or without koffi.
-    if (isMemoryScarce()) releaseFreedMemory().catch(() => undefined);
+    if (isMemoryScarce()) releaseFreedMemory();
   });
 }
 
@@ -68,7 +67,10 @@ function suspendShrinking(): () => void {
 }
 
 /** The C library keeps the buffers of a large request after they are freed, where the heap cannot use them. */
-async function releaseFreedMemory(): Promise<void> {
-  const call = await loadLibc();
-  call('int malloc_trim(size_t)', 0);
+function releaseFreedMemory(): void {
+  try {
+    loadLibc()('int malloc_trim(size_t)', 0);
+  } catch {
+    // The call fails without glibc, or without koffi.
+  }
 }

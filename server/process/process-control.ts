@@ -31,18 +31,6 @@ export function onStop(stop: (why: string) => void): void {
   for (const stream of [process.stdout, process.stderr]) stream.on('error', () => undefined);
 }
 
-const FILE_WORK_WAIT_MS = 5_000;
-
-/** Node.js cannot exit while one of its threads waits for a file system. Only a signal then ends the process. */
-export async function killAtExitIfDiskHangs(warn: () => void): Promise<void> {
-  const isBusy = (): boolean => process.getActiveResourcesInfo().some((name) => /^(FSReq|CloseReq)/.test(name));
-  const deadline_ms = performance.now() + FILE_WORK_WAIT_MS;
-  while (isBusy() && performance.now() < deadline_ms) await pause(20);
-  if (!isBusy()) return;
-  warn();
-  process.once('exit', () => process.kill(process.pid, 'SIGKILL'));
-}
-
 export function isAlive(pid: number): boolean {
   try {
     process.kill(pid, 0);

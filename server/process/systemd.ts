@@ -22,7 +22,7 @@ export async function notifyReady(logger: Pick<Logger, 'warn'>, socket = process
 }
 
 async function sendDatagram(path: string, message: Buffer): Promise<void> {
-  const call = await loadLibc();
+  const call = loadLibc();
   // A struct sockaddr_un. A name that begins with @ is in the abstract namespace.
   const address = Buffer.concat([Buffer.from(Uint16Array.of(AF_UNIX).buffer), Buffer.from(path.replace(/^@/, '\0'))]);
   const descriptor = call('int socket(int, int, int)', AF_UNIX, SOCK_DGRAM, 0);

@@ -1,4 +1,5 @@
 /** `quorate replica`: a gateway with a copy of some prefixes on its disk. */
+import { once } from 'node:events';
 import type { Logger } from '../../actors/shared/ports.js';
 import { unlessAborted } from '../../client/internal.js';
 import { isError } from '../../common/api/errors.js';
@@ -17,11 +18,13 @@ import { defaultDirectory, prepareDirectory } from '../options/data-directory.js
 import { advertisedUrls, etcdApiListeners, httpSettings, metricsTls } from '../options/listeners.js';
 import { natsAccess } from '../options/nats-options.js';
 import { warnOfEmptyConfig, warnOfUnprotectedAccess, warnOfVariables } from '../options/startup-warnings.js';
-import { realClock } from '../process/clock.js';
+import { pause, realClock } from '../process/clock.js';
 import { exitCodes } from '../process/exit-codes.js';
 import { openLogger } from '../process/logger.js';
 import { onStop, surviveHangup } from '../process/process-control.js';
 import { notifyReady } from '../process/systemd.js';
+import { exitWithoutWaiting } from '../process/stuck-disk.js';
+import { CLOSE_MS_MAX, StuckDiskError } from '../../store/errors.js';
 import { composeStorage } from '../serve/container.js';
 import { loadRocksdb } from '../serve/rocksdb-package.js';
 import { checkedLogin, refuseAuth } from './auth-guard.js';
@@ -69,14 +72,25 @@ export async function runReplica(given: Given): Promise<number> {
     logger.info('stopping', { why });
     stop.abort();
   });
-  try {
-    await serveUntilStopped({ name, values, logger, keep }, stop.signal);
-  } catch (error) {
-    if (!stop.signal.aborted || !isError(error, 'Canceled')) throw error;
-  } finally {
-    for (const part of parts) await part.close();
-  }
+  const run = async (): Promise<void> => {
+    try {
+      await serveUntilStopped({ name, values, logger, keep }, stop.signal);
+    } catch (error) {
+      if (!stop.signal.aborted || !isError(error, 'Canceled')) throw error;
+    } finally {
+      for (const part of parts) await part.close();
+    }
+  };
+  await Promise.race([run(), giveUpAfter(stop.signal)]);
   return exitCodes.stopped;
+}
+
+/** Rejects if the stop takes so long that the disk must be stuck. */
+async function giveUpAfter(stop: AbortSignal): Promise<void> {
+  await once(stop, 'abort');
+  await pause(CLOSE_MS_MAX);
+  exitWithoutWaiting(true);
+  throw new StuckDiskError();
 }
 
 /** Rejects as canceled at the stop. That waits for work on the disk, but not for NATS. */
@@ -88,7 +102,7 @@ async function serveUntilStopped(setup: Setup, stopped: AbortSignal): Promise<vo
   const directory = prepareDirectory(values['data-dir'] ?? defaultDirectory(name), (text) => logger.warn(text));
   const prefixes = (values.prefix ?? []).map(fromText);
 
-  const storage = composeStorage(directory, await loadRocksdb(values['rocksdb-package']));
+  const storage = composeStorage(directory, await loadRocksdb(values['rocksdb-package']), logger);
   const lock = new SocketLock(directory);
   const store = keep(await ReplicaStore.open({ ...storage, lock, clock, cluster_name, prefixes }));
   if (store.lost !== null) logger.warn(`the replica needs a new copy: ${store.lost}`);

@@ -14,7 +14,8 @@ import { CheckedEngineFactory } from '../../store/engine/checked-engine.js';
 import { SocketLock } from '../../store/engine/directory-lock.js';
 import { FileDisk } from '../../store/engine/file-disk.js';
 import type { Disk, EngineFactory } from '../../store/engine/ports.js';
-import { RocksEngineFactory, type RocksPackage } from '../../store/engine/rocks-engine.js';
+import type { RocksPackage } from '../../store/engine/rocks-engine.js';
+import { RocksEngineFactory } from '../../store/engine/rocks-factory.js';
 import { drawId, FileIdentity } from '../../store/identity.js';
 import { defaultLogOptions } from '../../store/log/log-options.js';
 import { RaftLog } from '../../store/log/raft-log.js';
@@ -30,6 +31,7 @@ import { realClock, realRandom } from '../process/clock.js';
 import { memoryShareBytes } from '../process/heap.js';
 import { isMemoryScarce } from '../process/memory-pressure.js';
 import { requestStart } from '../process/start-requests.js';
+import { exitWithoutWaiting } from '../process/stuck-disk.js';
 
 export interface NodeSetup {
   readonly directory: string;
@@ -77,7 +79,7 @@ function factoriesFor(setup: NodeSetup): Factories {
     secrets: (resolve) => ({ ...openSecrets(peerKey, resolve('settings').bcrypt_cost), jwt }),
 
     disk: () => new FileDisk(directory),
-    engines: () => enginesIn(directory, rocksdb),
+    engines: (resolve) => enginesIn(directory, rocksdb, resolve('logger')),
     identity: (resolve) =>
       new FileIdentity(resolve('disk'), new SocketLock(directory), () => drawId(resolve('random'))),
     log: (resolve) => new RaftLog(resolve('disk'), defaultLogOptions),
@@ -122,8 +124,11 @@ const portsOf = (resolve: Resolve): NodePorts => ({
   limits: resolve('limits'),
 });
 
-const enginesIn = (directory: string, rocksdb: RocksPackage): CheckedEngineFactory =>
-  new CheckedEngineFactory(new RocksEngineFactory(directory, rocksdb));
+function enginesIn(directory: string, rocksdb: RocksPackage, logger?: Logger): CheckedEngineFactory {
+  const warn: Logger['warn'] = (text, fields) => logger?.warn(text, fields);
+  const watcher = { clock: realClock, warn, abandoned: () => exitWithoutWaiting(true) };
+  return new CheckedEngineFactory(new RocksEngineFactory(directory, rocksdb, watcher));
+}
 
 const faultsOf = (peers: PeerTransport): Faults => ({
   pause,
@@ -136,9 +141,9 @@ const archiveDiskAt = (directory: string): ArchiveDisk =>
   Object.assign(new FileDisk(directory), { free_bytes: () => freeBytesIn(directory) });
 
 /** The files and engines of a data directory, for a command that runs no node. */
-export const composeStorage = (directory: string, rocksdb: RocksPackage) => ({
+export const composeStorage = (directory: string, rocksdb: RocksPackage, logger?: Logger) => ({
   disk: new FileDisk(directory),
-  engines: enginesIn(directory, rocksdb),
+  engines: enginesIn(directory, rocksdb, logger),
 });
 
 const natsSettings = (

@@ -5,7 +5,7 @@ import type { HostFacts, Logger, NodePorts } from '../../actors/shared/ports.js'
 import { withoutSecrets } from '../../transport/nats/server-urls.js';
 import { collectTexts, resolveOptions } from '../config/config.js';
 import type { Given } from '../config/config.js';
-import { within } from '../process/clock.js';
+import { pause, within } from '../process/clock.js';
 import { composeNode, type NodeSetup } from './container.js';
 import { defaultDirectory, prepareDirectory, refuseEtcdDirectory } from '../options/data-directory.js';
 import { openNodeEtcdApi } from '../etcd-api/node-server.js';
@@ -21,7 +21,8 @@ import { openLogger } from '../process/logger.js';
 import { readPeerKey } from '../options/peer-key.js';
 import { planOwnNats } from '../options/own-nats-options.js';
 import { type OwnNats, startOwnNats } from '../own-nats/own-nats.js';
-import { killAtExitIfDiskHangs, onStop, surviveHangup } from '../process/process-control.js';
+import { onStop, surviveHangup } from '../process/process-control.js';
+import { exitWithoutWaiting, killAtExitIfDiskHangs } from '../process/stuck-disk.js';
 import { withAutoTls } from './auto-tls.js';
 import { hostFacts } from './host-facts.js';
 import { untilCaughtUp } from './readiness.js';
@@ -35,7 +36,7 @@ import {
   warnOfSetting,
   warnOfVariables,
 } from '../options/startup-warnings.js';
-import { RemovedError } from '../../store/errors.js';
+import { RemovedError, StuckDiskError } from '../../store/errors.js';
 import { openJwt } from '../auth/jwt.js';
 import { LimitsFile } from '../options/limits-file.js';
 
@@ -85,11 +86,12 @@ export async function serve(given: Given, compose = composeNode, companion?: Com
   warnOfSetting(flagged, directory, logger);
   warnOfEmptyConfig(values['config-file'], Object.keys(serveOptions), logger);
   warnOfVariables(given.environment, [...Object.keys(serveOptions), ...upOnly], logger);
-  const stopped = new Promise<string>(onStop).then((why) => logger.info('stopping', { why }));
   const servers = plan === null ? outside.servers.map(withoutSecrets).join() : '';
   const record = await recordStart(directory, { name: flagged.name, cluster_name: flagged.cluster_name, servers });
   // The warnings above come at every start, and explain no trouble.
   logger = record.recording(logger);
+  // Until here, a disk that does not respond blocks the event loop, so only an unhandled signal ends the process.
+  const stopped = new Promise<string>(onStop).then((why) => logger.info('stopping', { why }));
   const program = values['nats-server-path'];
   const initial = values['initial-cluster'] ?? new Map<string, string[]>();
   const peering = { initial, peerKey: givenKey, mayDial: companion?.mayDial };
@@ -160,7 +162,9 @@ async function runNode(
     if (api === null) void node.stop();
     else void within(API_DRAIN_MS, api.close()).then(() => node.stop());
   });
+  let isReady = false;
   void untilCaughtUp(node, ports, settings).then(() => {
+    isReady = true;
     companion?.caughtUp();
     // Tools that start etcd wait for these words.
     logger.info('ready to serve client requests');
@@ -169,7 +173,10 @@ async function runNode(
       process.stdout.write(`ready: node ${settings.name}, cluster ${settings.cluster_name}\n`);
     return notifyReady(logger);
   });
-  const outcome = await Promise.race([node.closed, ...(own === null ? [] : [own.failed.then(failure)])]);
+  const failures = [whenVanished(ports.log), ...(own === null ? [] : [own.failed])];
+  const outcome = await Promise.race([node.closed, Promise.race(failures).then(failure)]);
+  // A node that is stopped during its start does not wait for its stores to open.
+  if (!outcome.ok || !isReady) exitWithoutWaiting(!outcome.ok && outcome.error instanceof StuckDiskError);
   await Promise.all([listener.close(), api?.close()]);
   if (settings.backup_schedule !== undefined) {
     await killAtExitIfDiskHangs(() => logger.warn('--backup-dir is not responding; exiting with SIGKILL'));
@@ -182,12 +189,28 @@ async function runNode(
   return recordEnd(outcome.retired ? exitCodes.removed : exitCodes.stopped);
 }
 
+const IN_PLACE_CHECK_MS = 500;
+
+/** Resolves with the error once the log's file is no longer in the data directory. */
+async function whenVanished(log: NodePorts['log']): Promise<Error> {
+  try {
+    for (;;) {
+      await pause(IN_PLACE_CHECK_MS);
+      await log.requireInPlace();
+    }
+  } catch (error) {
+    return error as Error;
+  }
+}
+
 /** Scripts that restart etcd wait for these words, to learn that the member must be added anew. */
 const REMOVED_IN_ETCDS_WORDS = 'the member has been permanently removed from the cluster';
 
 function endedBy(error: unknown, logger: Logger): number {
   if (error instanceof RemovedError) logger.warn(REMOVED_IN_ETCDS_WORDS);
   logger.error('node stopped by a fatal error', { error, do: adviceAfter(error) });
+  // Writing the record would block.
+  if (error instanceof StuckDiskError) return exitCodes.disk;
   return recordEnd(exitCodeOf(error), errorText(error));
 }
 
@@ -198,6 +221,7 @@ function endOnFault(logger: Logger): void {
   const end = (error: unknown) => {
     const stack = error instanceof Error ? (error.stack ?? error.message) : error;
     logger.error('uncaught exception', { error: stack, do: adviceAfter(error) });
+    exitWithoutWaiting(false);
     process.exit(recordEnd(exitCodeOf(error), errorText(error)));
   };
   process.on('uncaughtException', end);

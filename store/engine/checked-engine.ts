@@ -13,7 +13,7 @@ import { shortCrc } from './short-crc.js';
 import { asBuffer } from '../rows/bytes.js';
 import { nameKey } from '../rows/keys.js';
 import { DamagedStateError, DirectoryError } from '../errors.js';
-import { type Engine, type EngineBatch, type EngineFactory, type EnginePair, type EngineWrite } from './ports.js';
+import type { Acceptance, Engine, EngineBatch, EngineFactory, EnginePair, EngineWrite } from './ports.js';
 
 const FORMAT = 2;
 const CHECKSUM_BYTES = 4;
@@ -34,15 +34,12 @@ interface Format {
 export class CheckedEngineFactory implements EngineFactory {
   constructor(private readonly bare: EngineFactory) {}
 
-  async open(directory: string): Promise<Engine> {
-    const engine = await this.bare.open(directory);
-    try {
+  async open(directory: string, accept?: Acceptance): Promise<Engine> {
+    const opened = await this.bare.open(directory, async (engine, findings) => {
       await prepare(engine);
-      return new CheckedEngine(engine);
-    } catch (error) {
-      await engine.close();
-      throw error;
-    }
+      await accept?.(new CheckedEngine(engine), findings);
+    });
+    return new CheckedEngine(opened);
   }
 
   destroy(directory: string): Promise<void> {

@@ -6,10 +6,13 @@
  *     CHECKSUMS    crc32c of what follows, in hex | a line for each data file: its name, size and crc32c
  */
 import type { Stats } from 'node:fs';
-import { open, readdir, readFile, rename, stat, writeFile } from 'node:fs/promises';
+import { open, readdir, readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { crc32c } from '@node-rs/crc32';
+import { FileDisk } from './file-disk.js';
 import { ignoreMissing } from './ignore-missing.js';
+import { replaceFile } from './replace-file.js';
+import { reading } from './rocks-errors.js';
 import { DamagedStateError } from '../errors.js';
 
 const LIST = 'CHECKSUMS';
@@ -18,6 +21,8 @@ const CHUNK_BYTES = 1024 * 1024;
 const LAST_BYTES = Buffer.from('f7cff485b741e288', 'hex');
 
 export interface FileChecksums {
+  /** [safety] Call it before RocksDB opens: it may give a new file the name of one that a crash has taken. */
+  forgetUnused(): Promise<void>;
   /** Adds the files created since the last call. Best effort: it never rejects. */
   update(): Promise<void>;
 }
@@ -29,19 +34,22 @@ interface DataFile {
   readonly made: string;
 }
 
-/** Throws DamagedStateError if a data file does not match its checksum. */
-export async function openChecksums(directory: string): Promise<FileChecksums> {
+/** Verifies the data files that are `inUse`, by default all. Throws DamagedStateError. It writes nothing. */
+export async function openChecksums(directory: string, inUse?: ReadonlySet<string>): Promise<FileChecksums> {
   const listed = await readList(directory);
   const known = new Map<string, DataFile>();
-  for (const name of await dataFiles(directory)) {
+  for (const name of inUse ?? (await dataFiles(directory))) {
     const sum = listed.get(name);
     if (sum === undefined) continue;
-    const file = await readDataFile(join(directory, name));
+    const file = await reading(name, readDataFile(join(directory, name)));
     if (file?.sum !== sum) throw new DamagedStateError(`store: the data file ${name} does not match its checksum`);
     known.set(name, file);
   }
   let updating: Promise<void> | null = null;
   return {
+    async forgetUnused() {
+      if (listed.size > known.size) await writeList(directory, known);
+    },
     update() {
       updating ??= takeIn(directory, known).finally(() => {
         updating = null;
@@ -118,7 +126,5 @@ async function readList(directory: string): Promise<Map<string, string>> {
 
 async function writeList(directory: string, known: ReadonlyMap<string, DataFile>): Promise<void> {
   const rows = Array.from(known, ([name, { sum }]) => `${name} ${sum}\n`).join('');
-  const next = join(directory, `${LIST}.next`);
-  await writeFile(next, `${crc32c(rows).toString(16)}\n${rows}`);
-  await rename(next, join(directory, LIST));
+  await replaceFile(new FileDisk(directory), LIST, `${crc32c(rows).toString(16)}\n${rows}`.trimEnd());
 }

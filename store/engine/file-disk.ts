@@ -134,6 +134,12 @@ class HandleFile implements DiskFile {
     await this.handle.datasync();
   }
 
+  async isInPlace(): Promise<boolean> {
+    const named = await stat(this.fullPath, { bigint: true }).catch((error) => absent(error, undefined));
+    const opened = await this.handle.stat({ bigint: true });
+    return named?.ino === opened.ino && named.dev === opened.dev;
+  }
+
   async close(): Promise<void> {
     await this.#through?.close();
     await this.handle.close();

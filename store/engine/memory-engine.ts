@@ -1,7 +1,7 @@
 /** An in-memory Engine: ordered and atomic, with a simulated crash that loses unsynced batches. */
 import SortedBTree from 'sorted-btree';
 import { fromLatin1, toLatin1 } from '../rows/bytes.js';
-import type { Engine, EngineBatch, EngineFactory, EnginePair } from './ports.js';
+import type { Acceptance, Engine, EngineBatch, EngineFactory, EnginePair } from './ports.js';
 import { wholeBatch } from './batch-pages.js';
 
 // The package is CommonJS: its class is the `default` of what Node gives as default.
@@ -24,7 +24,7 @@ export class MemoryEngineFactory implements EngineFactory {
   /** Awaited before each write takes effect: a simulation's slow or failing disk. */
   beforeWrite: ((directory: string, sync: boolean) => Promise<void>) | null = null;
 
-  async open(directory: string): Promise<Engine> {
+  async open(directory: string, accept?: Acceptance): Promise<Engine> {
     let files = this.#directories.get(directory);
     if (files === undefined) {
       files = { tree: new BTree<string, Uint8Array>(), unsynced: [], holder: null };
@@ -33,6 +33,14 @@ export class MemoryEngineFactory implements EngineFactory {
     if (files.holder !== null) throw new Error(`engine directory ${directory} is already open; close it first`);
     const engine = new MemoryEngine(files, (sync) => this.beforeWrite?.(directory, sync));
     files.holder = engine;
+    const before = { tree: files.tree.clone(), unsynced: [...files.unsynced], holder: null };
+    try {
+      await accept?.(engine, []);
+    } catch (error) {
+      if (files.holder === engine) this.#directories.set(directory, before);
+      await engine.close();
+      throw error;
+    }
     return engine;
   }
 

@@ -2,6 +2,8 @@
  * RocksDB from the npm package `@harperfast/rocksdb-js`: the only file that imports it, and the one place that knows
  * its traps. It has binaries where `rocksdb` has none.
  */
+import { existsSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { type Key, RocksDatabase as Binding, Store, type Transaction } from '@harperfast/rocksdb-js';
 import type { Clock } from '../../common/base/clock.js';
 import type { BatchPages } from './batch-pages.js';
@@ -21,6 +23,15 @@ const openOptions = {
   maxOpenFiles: rocksLimits.open_files,
   maxLogFileSize: 1024 * 1024,
 } as const;
+
+/** The package refuses a database without an OPTIONS file. The stored one may be damaged, so it gets this one. */
+const LEAST_OPTIONS = `[Version]
+  rocksdb_version=10.0.0
+  options_file_version=1.1
+[DBOptions]
+[CFOptions "default"]
+  compression=kNoCompression
+`;
 
 /** The bounds of a range share a buffer of 4 KiB in the package. */
 const BOUNDS_BYTES_MAX = 4096;
@@ -46,8 +57,10 @@ export function rocksJsPackage(clock: Clock): RocksPackage {
   // A single commit thread keeps writes in the order of the calls.
   Binding.config({ blockCacheSize: rocksLimits.cache_bytes, commitThreads: 1 });
   return {
+    ignoresReadErrors: false,
     async open(path) {
       if (opened.has(path)) throw new Error(`${path} is open already`);
+      if (existsSync(join(path, 'CURRENT'))) writeFileSync(join(path, 'OPTIONS-000001'), LEAST_OPTIONS);
       const db = new Binding(new PlainStore(path, openOptions)).open();
       opened.add(path);
       return new Database(db, clock, () => opened.delete(path));
@@ -133,10 +146,14 @@ class Database implements RocksDatabase {
     }
   }
 
+  property(name: string): number {
+    return this.db.getDBIntProperty(`rocksdb.${name}`) ?? 0;
+  }
+
   /** Live files only: a long iteration, such as a backup, keeps replaced files on disk, and must not fill the quota. */
   size_bytes(): number {
     const names = ['live-sst-files-size', 'live-blob-file-size', 'cur-size-all-mem-tables'];
-    return names.reduce((bytes, name) => bytes + (this.db.getDBIntProperty(`rocksdb.${name}`) ?? 0), 0);
+    return names.reduce((bytes, name) => bytes + this.property(name), 0);
   }
 
   compact(): Promise<void> {

@@ -3,6 +3,7 @@ import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { BatchPages } from './batch-pages.js';
 import { type RocksDatabase, rocksLimits, type RocksPackage, type RocksPages } from './rocks-engine.js';
+import { reading } from './rocks-errors.js';
 import { asBuffer } from '../rows/bytes.js';
 import { DirectoryError } from '../errors.js';
 import type { EnginePair, EngineWrite } from './ports.js';
@@ -59,8 +60,10 @@ const call = <T>(start: (callback: Callback<T>) => void): Promise<T> =>
   new Promise((resolve, reject) => start((error, value) => (error ? reject(error) : resolve(value))));
 
 export const rocksPackage: RocksPackage = {
+  requireReadable: refuseNewer,
+  // The binding turns RocksDB's `paranoid_checks` off.
+  ignoresReadErrors: true,
   async open(path) {
-    await refuseNewer(path);
     const db = (rocksdb as unknown as (path: string) => Binding)(path);
     await call<void>((callback) => db.open(openOptions, callback));
     return new Database(db);
@@ -78,7 +81,8 @@ async function refuseNewer(path: string): Promise<void> {
     .sort()
     .at(-1);
   if (last === undefined) return;
-  const [, version = '0'] = /^\s*rocksdb_version=(\S+)/m.exec(await readFile(join(path, last), 'utf8')) ?? [];
+  const options = await reading(last, readFile(join(path, last), 'utf8'));
+  const [, version = '0'] = /^\s*rocksdb_version=(\S+)/m.exec(options) ?? [];
   if (Number.parseInt(version) < FIRST_NEWER_MAJOR) return;
   throw new DirectoryError(
     `${path} was written by RocksDB ${version}, of the npm package @harperfast/rocksdb-js, and the package rocksdb ` +
@@ -138,11 +142,13 @@ class Database implements RocksDatabase {
     return call((callback) => this.db.clear({ gte: from, lt: to }, callback));
   }
 
+  property(name: string): number {
+    return Number(this.db.getProperty(`rocksdb.${name}`)) || 0;
+  }
+
   /** Live files only: a long iteration, such as a backup, keeps replaced files on disk, and must not fill the quota. */
   size_bytes(): number {
-    const files = Number(this.db.getProperty('rocksdb.live-sst-files-size'));
-    const memory = Number(this.db.getProperty('rocksdb.cur-size-all-mem-tables'));
-    return (Number.isFinite(files) ? files : 0) + (Number.isFinite(memory) ? memory : 0);
+    return this.property('live-sst-files-size') + this.property('cur-size-all-mem-tables');
   }
 
   /**
@@ -150,7 +156,7 @@ class Database implements RocksDatabase {
    * database's first file has none below it: it is moved with its deletion marks, and takes a second round.
    */
   async compact(): Promise<void> {
-    const hasFiles = Number(this.db.getProperty('rocksdb.live-sst-files-size')) > 0;
+    const hasFiles = this.property('live-sst-files-size') > 0;
     for (let rounds = hasFiles ? 1 : 2; rounds > 0; rounds--) {
       await this.write([DELETIONS_AT_BOTH_ENDS], false);
       await call((callback) => this.db.compactRange(FIRST_KEY, PAST_LAST_KEY, callback));

@@ -32,6 +32,8 @@ export interface DiskFile {
   truncate(size: number): Promise<void>;
   /** Everything written is durable when this resolves. [safety] A failed sync is never retried: the node exits. */
   sync(): Promise<void>;
+  /** False if the file was deleted, moved or replaced since it was opened. */
+  isInPlace(): Promise<boolean>;
   close(): Promise<void>;
 }
 
@@ -60,9 +62,16 @@ export interface Engine {
 }
 export type EnginePair = readonly [key: Uint8Array, value: Uint8Array];
 
-/** Opens the engine in a directory below the data directory, and creates it if it is missing. */
+/** Checks an engine that has just been opened. `findings` describe the broken files that were passed over. */
+export type Acceptance = (engine: Engine, findings: readonly string[]) => Promise<void>;
+
+/** Engines in directories below the data directory. */
 export interface EngineFactory {
-  open(directory: string): Promise<Engine>;
+  /**
+   * Creates the engine if it is missing. After a crash or damage, it has all writes up to some point, and no later one.
+   * [safety] If the opening fails or `accept` throws, the engine is closed, and its files are as they were before.
+   */
+  open(directory: string, accept?: Acceptance): Promise<Engine>;
   /** Removes an engine's directory. The engine must be closed. */
   destroy(directory: string): Promise<void>;
   /** Names of the engines' directories below `parent`. */

@@ -2,17 +2,18 @@
  * The Engine on RocksDB: the part common to both npm bindings (package-rocksdb.ts and package-rocksdb-js.ts), which
  * support different platforms.
  */
-import { copyFile, link, mkdir, readdir, rename, rm, statfs } from 'node:fs/promises';
+import { statfs } from 'node:fs/promises';
 import { platform } from 'node:os';
-import { join } from 'node:path';
-import { type BatchPages, pagesOfBatch } from './batch-pages.js';
 import { QuorateError } from '../../common/api/errors.js';
-import { type FileChecksums, openChecksums } from './file-checksums.js';
+import { orTimeout } from '../../common/base/clock.js';
+import { type BatchPages, pagesOfBatch } from './batch-pages.js';
+import type { FileChecksums } from './file-checksums.js';
 import { syncPath } from './file-disk.js';
-import { ignoreMissing } from './ignore-missing.js';
+import { classified } from './rocks-errors.js';
+import { RocksWatch, type Watcher } from './rocks-watch.js';
 import { asBuffer } from '../rows/bytes.js';
-import { DamagedStateError, DiskError } from '../errors.js';
-import { type Engine, type EngineBatch, type EngineFactory, type EnginePair } from './ports.js';
+import { DiskError } from '../errors.js';
+import type { Engine, EngineBatch, EnginePair } from './ports.js';
 
 const KiB = 1024;
 const MiB = 1024 * KiB;
@@ -22,6 +23,10 @@ export const rocksLimits = { cache_bytes: 64 * MiB, write_buffer_bytes: 64 * MiB
 
 /** An npm binding of RocksDB. Its errors carry RocksDB's own text. */
 export interface RocksPackage {
+  /** Throws DirectoryError for a database that only the other package can read. */
+  requireReadable?(path: string): Promise<void>;
+  /** Whether `open` passes over a write-ahead log that it fails to read. */
+  readonly ignoresReadErrors: boolean;
   /** Creates the database if it is missing. */
   open(path: string): Promise<RocksDatabase>;
   /** Rebuilds a database from the remaining files; null if the binding cannot do that. */
@@ -35,6 +40,8 @@ export interface RocksDatabase {
   iterate(from: Buffer, to: Buffer, page_bytes: number): RocksPages;
   /** Deletes in unsynced batches of its own. */
   clear(from: Buffer, to: Buffer): Promise<void>;
+  /** A numeric property, without the prefix `rocksdb.`. */
+  property(name: string): number;
   size_bytes(): number;
   /** Rewrites all data files. */
   compact(): Promise<void>;
@@ -49,118 +56,43 @@ export interface RocksPages {
   end(): Promise<void>;
 }
 
-/** Runs `work` and classifies its failure as damage, a disk error or neither. */
-async function call<T>(operation: string, work: () => Promise<T>): Promise<T> {
-  try {
-    return await work();
-  } catch (error) {
-    throw error instanceof Error ? asDiskError(operation, error) : error;
-  }
-}
+/** A rewrite cannot be cancelled. Closing waits this long for it, and then leaves it behind, as a crash would. */
+const CLOSE_WAIT_MS = 5_000;
 
-/**
- * RocksDB's text is all there is to go by: "IO error: No space left on device: …", "Corruption: block checksum
- * mismatch", with or without some words of the package before it.
- */
-function asDiskError(operation: string, error: Error): Error {
-  const { message } = error;
-  // On opening, a missing file or invalid stored options also mean damage.
-  const isDamage = operation === 'open' ? /corruption|no such file|invalid argument/i : /(^|: )corruption/i;
-  if (isDamage.test(message)) {
-    return new DamagedStateError(`rocksdb: ${operation}: ${message}`, { cause: error });
-  }
-  if (!/no space left|io error|disk quota/i.test(message)) return error;
-  const full = /no space left|disk quota/i.test(message);
-  const wrapped = new DiskError(`rocksdb: ${operation}: ${message}`, { cause: error });
-  return Object.assign(wrapped, { code: full ? 'ENOSPC' : 'EIO' });
-}
-
-/** Engines in directories below the data directory. */
-export class RocksEngineFactory implements EngineFactory {
-  constructor(
-    private readonly root: string,
-    private readonly rocksdb: RocksPackage,
-  ) {}
-
-  async open(directory: string): Promise<Engine> {
-    const path = join(this.root, directory);
-    await mkdir(path, { recursive: true, mode: 0o700 });
-    const checksums = await openChecksums(path);
-    const db = await call('open', () => this.rocksdb.open(path));
-    void checksums.update();
-    return new RocksEngine(db, checksums, path);
-  }
-
-  async destroy(directory: string): Promise<void> {
-    const path = join(this.root, directory);
-    // Renamed first, so that a crash during the removal leaves no partial database under this name.
-    const leaving = `${path}.gone`;
-    await rm(leaving, { recursive: true, force: true });
-    await rename(path, leaving).catch(ignoreMissing);
-    await rm(leaving, { recursive: true, force: true });
-  }
-
-  async list(parent: string): Promise<readonly string[]> {
-    const path = join(this.root, parent);
-    const entries = await readdir(path, { withFileTypes: true }).catch(ignoreMissing);
-    return (entries ?? [])
-      .filter((entry) => entry.isDirectory())
-      .map((entry) => entry.name)
-      .sort();
-  }
-
-  async repair(damaged: string, into: string): Promise<boolean> {
-    const path = join(this.root, into);
-    const { repair } = this.rocksdb;
-    if (repair === null) return false;
-    try {
-      await openChecksums(join(this.root, damaged));
-    } catch {
-      // A data file is damaged: RocksDB would leave it out, or end the process over it.
-      return false;
-    }
-    await copyFiles(join(this.root, damaged), path);
-    await call('repair', () => repair(path));
-    // Where RocksDB puts the data files that it could not read to their ends.
-    const lost = await readdir(join(path, 'lost')).catch(ignoreMissing);
-    return lost === undefined || lost.every((name) => !name.endsWith('.sst'));
-  }
-}
-
-/** Data files are immutable, so a hard link is as good as a copy. */
-async function copyFiles(from: string, to: string): Promise<void> {
-  await rm(to, { recursive: true, force: true });
-  await mkdir(to, { recursive: true, mode: 0o700 });
-  for (const entry of await readdir(from, { withFileTypes: true })) {
-    if (!entry.isFile()) continue;
-    const source = join(from, entry.name);
-    const copy = join(to, entry.name);
-    if (entry.name.endsWith('.sst')) await link(source, copy);
-    else await copyFile(source, copy);
-  }
-}
-
-class RocksEngine implements Engine {
+export class RocksEngine implements Engine {
   #closing: Promise<void> | null = null;
-  #reclaiming: Promise<void> | null = null;
+  /** [safety] Every later write fails with this error: RocksDB would append it to a log with a hole. */
+  #failure: Error | null = null;
+  /** The writes and rewrites under way, each with the function that fails its caller. */
+  readonly #changes = new Map<Promise<void>, (error: Error) => void>();
+  readonly #watch: RocksWatch | undefined;
 
   constructor(
     private readonly db: RocksDatabase,
     private readonly checksums: FileChecksums,
     private readonly path: string,
-  ) {}
+    private readonly watcher?: Watcher,
+  ) {
+    const watched = {
+      path,
+      property: (name: string) => db.property(name),
+      size_bytes: () => db.size_bytes(),
+      rewrite: () => this.#rewrite(),
+      fail: (error: Error) => this.#fail(error),
+    };
+    this.#watch = watcher && new RocksWatch(watched, watcher);
+  }
 
   async getMany(keys: readonly Uint8Array[]): Promise<readonly (Uint8Array | undefined)[]> {
     this.#mustBeOpen();
     if (keys.length === 0) return [];
-    return call('get', () => this.db.getMany(keys.map(asBuffer)));
+    return classified('get', () => this.db.getMany(keys.map(asBuffer)));
   }
 
   async write(batch: EngineBatch, sync: boolean): Promise<void> {
-    this.#mustBeOpen();
-    await call('write', () => this.db.write(pagesOfBatch(batch), sync));
+    await this.#change('write', () => this.db.write(pagesOfBatch(batch), sync));
     // [safety] On macOS, RocksDB's fsync leaves the data in the drive's cache. Node.js's sync flushes that whole cache.
-    if (sync && platform() === 'darwin') await call('write', () => syncPath(this.path));
+    if (sync && platform() === 'darwin') await classified('write', () => syncPath(this.path));
   }
 
   iterate(from: Uint8Array, to: Uint8Array, page_bytes = 64 * KiB): AsyncIterable<readonly EnginePair[]> {
@@ -169,12 +101,11 @@ class RocksEngine implements Engine {
   }
 
   async deleteRange(from: Uint8Array, to: Uint8Array): Promise<void> {
-    this.#mustBeOpen();
-    await call('clear', () => this.db.clear(asBuffer(from), asBuffer(to)));
+    await this.#change('clear', () => this.db.clear(asBuffer(from), asBuffer(to)));
   }
 
   async size_bytes(): Promise<number> {
-    this.#mustBeOpen();
+    this.#mustBeWritable();
     // This method is called as writes accumulate, which is also when new files appear.
     void this.checksums.update();
     return this.db.size_bytes();
@@ -190,8 +121,13 @@ class RocksEngine implements Engine {
       const text = `quorate: rewriting the store needs ${needed_bytes} bytes of free disk space, but has only`;
       throw new QuorateError('ResourceExhausted', `${text} ${bavail * bsize}`);
     }
-    this.#reclaiming = call('reclaim', () => this.db.compact());
-    await this.#reclaiming;
+    const errors = this.db.property('background-errors');
+    await this.#rewrite();
+    this.#mustBeOpen();
+    // One package does not report the failure.
+    if (this.db.property('background-errors') > errors) {
+      throw new QuorateError('Internal', 'quorate: rewriting the store failed with a disk error: check the disk');
+    }
   }
 
   async close(): Promise<void> {
@@ -200,12 +136,55 @@ class RocksEngine implements Engine {
   }
 
   async #close(): Promise<void> {
-    // A rewrite cannot be cancelled. Its failure goes to its caller.
-    await this.#reclaiming?.catch(() => undefined);
+    this.#watch?.stop();
+    const closed = Promise.allSettled(this.#changes.keys()).then(() => this.#closeDatabase());
+    const { watcher } = this;
+    if (watcher === undefined || this.#changes.size === 0) return closed;
+    await orTimeout(watcher.clock, CLOSE_WAIT_MS, closed);
+    if (this.#changes.size === 0) return closed;
+    watcher.abandoned();
+    if (this.#failure !== null) throw this.#failure;
+  }
+
+  async #closeDatabase(): Promise<void> {
     // If the flush fails, the data is still in RocksDB's write-ahead log.
-    await this.db.flush().catch(() => undefined);
+    if (this.#failure === null) await this.db.flush().catch(() => undefined);
     await this.checksums.update();
-    await call('close', () => this.db.close());
+    await classified('close', () => this.db.close());
+  }
+
+  /** The caller gets a failure in the background too, after which RocksDB may never return. */
+  #change(operation: string, work: () => Promise<void>): Promise<void> {
+    this.#mustBeWritable();
+    return new Promise((resolve, reject) => {
+      const change = classified(operation, work);
+      this.#changes.set(change, reject);
+      change.then(
+        () => {
+          this.#changes.delete(change);
+          resolve();
+        },
+        (error: Error) => {
+          this.#changes.delete(change);
+          if (error instanceof DiskError) this.#failure ??= error;
+          reject(error);
+        },
+      );
+    });
+  }
+
+  #rewrite(): Promise<void> {
+    return this.#change('reclaim', () => this.db.compact());
+  }
+
+  #fail(error: Error): void {
+    this.#failure ??= error;
+    for (const reject of this.#changes.values()) reject(error);
+  }
+
+  #mustBeWritable(): void {
+    this.#mustBeOpen();
+    if (this.#failure !== null) throw this.#failure;
   }
 
   #mustBeOpen(): void {
@@ -219,7 +198,7 @@ function pagesOf(pages: RocksPages): AsyncIterableIterator<readonly EnginePair[]
   const end = async (): Promise<{ done: true; value: undefined }> => {
     if (!ended) {
       ended = true;
-      await call('end iteration', () => pages.end());
+      await classified('end iteration', () => pages.end());
     }
     return { done: true, value: undefined };
   };
@@ -229,7 +208,7 @@ function pagesOf(pages: RocksPages): AsyncIterableIterator<readonly EnginePair[]
     },
     async next() {
       if (ended) return { done: true, value: undefined };
-      const page = await call('iterate', () => pages.next());
+      const page = await classified('iterate', () => pages.next());
       return page === null ? end() : { done: false, value: page };
     },
     return: end,

@@ -16,8 +16,11 @@ const BATCHES_AHEAD = 16;
 const AHEAD_BYTES_MIN = 256 * 1024;
 
 /**
- * How much to preallocate after a batch that has outgrown its file, so that later syncs change no metadata. The batch
- * waits while the zeros are written, so the amount depends on its size.
+ * How much to preallocate after a batch that has nearly filled its file, so that later syncs change no metadata. The
+ * batch waits while the zeros are written, so the amount depends on its size.
  */
 export const spaceAhead = (batch_bytes: number, { allocation_bytes }: LogOptions): number =>
   Math.min(allocation_bytes, Math.max(AHEAD_BYTES_MIN, BATCHES_AHEAD * batch_bytes));
+
+/** With less than this share of that space left, the file grows. A batch that does not fit costs a second sync. */
+export const RESERVE_SHARE = 1 / 8;

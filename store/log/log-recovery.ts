@@ -5,6 +5,7 @@ import { applyRecord, emptyContent, type LogContent, requireWhole } from './log-
 import { findFrame, type Frame, FRAME_HEAD, frameAt, isZero, payloadOf, type FramePosition } from './log-frames.js';
 import { decodeRecords, type LogRecord } from './log-records.js';
 import { decodeSegmentHead, LOG_DIRECTORY, type SegmentHead, segmentNumber, segmentPath } from './log-segments.js';
+import { isCutShort, mayBeTorn } from './log-tail.js';
 import { DamagedError, DirectoryError } from '../errors.js';
 import type { Disk } from '../engine/ports.js';
 
@@ -14,22 +15,36 @@ export interface SegmentInfo {
   highest: number;
 }
 
-export interface LogReading {
+export interface LogReading extends LastSegment {
   readonly content: LogContent;
   /** Oldest first. New batches go to the last one. */
   readonly segments: SegmentInfo[];
   /** Where the next frame goes. */
   readonly nextFrame: FramePosition;
-  readonly position: number;
-  /** The creation of the last segment was interrupted: create it again. */
-  readonly unmade: boolean;
-  /** A partial frame follows `position`. */
-  readonly torn: boolean;
-  /** The offset and the bytes of the last write. */
-  readonly lastWrite: { readonly at: number; readonly bytes: Uint8Array };
   /** Numbers of deleted segments that reappeared after a power loss. */
   readonly leftOver: readonly number[];
 }
+
+interface LastSegment {
+  /** Where its intact frames end. */
+  readonly position: number;
+  /** Its creation was interrupted: create it again. */
+  readonly unmade: boolean;
+  /** A partial frame follows `position`. */
+  readonly torn: boolean;
+  /** As in its head. */
+  readonly growsFirst: boolean;
+  /** The offset and the bytes of the last write. */
+  readonly lastWrite: { readonly at: number; readonly bytes: Uint8Array };
+}
+
+const UNMADE: LastSegment = {
+  position: 0,
+  unmade: true,
+  torn: false,
+  growsFirst: true,
+  lastWrite: { at: 0, bytes: new Uint8Array(0) },
+};
 
 /** Tracks the highest entry index in each segment. */
 export function noteRecord(segments: readonly SegmentInfo[], record: LogRecord): void {
@@ -43,13 +58,6 @@ interface Cursor {
   content: LogContent;
   nextFrame: FramePosition;
   readonly segments: SegmentInfo[];
-}
-
-interface LastSegment {
-  readonly position: number;
-  readonly unmade: boolean;
-  readonly torn: boolean;
-  readonly lastWrite: LogReading['lastWrite'];
 }
 
 /** Throws DamagedError, or DirectoryError for a log that a newer build wrote: nothing is wrong with that one. */
@@ -66,7 +74,7 @@ async function readSegments(disk: Disk): Promise<LogReading> {
     nextFrame: { segment: run[0] ?? 1, sequence: 1, chain: 0 },
     segments: [],
   };
-  let last: LastSegment = { position: 0, unmade: true, torn: false, lastWrite: { at: 0, bytes: new Uint8Array(0) } };
+  let last = UNMADE;
   for (const [i, number] of run.entries()) {
     const content = await disk.read(segmentPath(number));
     const bytes =
@@ -117,7 +125,7 @@ function unmadeSegment(
   if (!is.last || begun || (is.first && number > 1)) {
     throw new DamagedError(`${segmentPath(number)}: its header is damaged`);
   }
-  return { position: 0, unmade: true, torn: false, lastWrite: { at: 0, bytes: new Uint8Array(0) } };
+  return UNMADE;
 }
 
 function readFrames(cursor: Cursor, bytes: Buffer, head: SegmentHead, isLast: boolean): LastSegment {
@@ -130,7 +138,12 @@ function readFrames(cursor: Cursor, bytes: Buffer, head: SegmentHead, isLast: bo
     if (frame === undefined || payload === undefined) {
       const torn = !isZero(bytes, position);
       if (torn || isLast) requireTorn(cursor, bytes, position, frame, isLast);
-      return { position, unmade: false, torn, lastWrite };
+      // The first frame is written only once the file is long enough for its head.
+      const mustFit = isLast && head.growsFirst && (torn || position > head.end);
+      if (mustFit && isCutShort(bytes, position, frame)) {
+        throw new DamagedError(`${path}: the file is cut off at byte ${bytes.length}, so batches may be missing`);
+      }
+      return { position, unmade: false, torn, growsFirst: head.growsFirst, lastWrite };
     }
     replay(cursor, payload, `${path}: batch ${frame.sequence}`);
     const end = position + FRAME_HEAD + frame.length;
@@ -154,20 +167,23 @@ function wholePayload(cursor: Cursor, bytes: Buffer, position: number, frame: Fr
 
 /**
  * [safety] Batches are written one at a time, each synced before the next: only the last one can be torn. So a broken
- * one is a torn tail if nothing was ever written after it, and damage if a later batch, or a later segment, exists.
- * Only the head of the later batch need be whole for that.
+ * one is damage if a later batch, or a later segment, exists. Only the head of the later batch need be whole for that.
+ * The last one is damage too, unless it has the marks of a torn write (log-tail.ts).
  */
 function requireTorn(cursor: Cursor, bytes: Buffer, position: number, frame: Frame | undefined, isLast: boolean): void {
   const { segment, sequence } = cursor.nextFrame;
+  const damage = (evidence: string): DamagedError =>
+    new DamagedError(
+      `${segmentPath(segment)}: batch ${sequence} at byte ${position} is damaged, and ${evidence}: ` +
+        'the data was corrupted after it was synced, so this is not a torn write',
+    );
   // If the head is intact, its payload is skipped: a value may contain bytes that look like a frame.
   const from = frame === undefined ? position : position + FRAME_HEAD + frame.length;
   const later = findFrame(bytes, from, segment, sequence + 1);
-  if (isLast && later === undefined) return;
-  throw new DamagedError(
-    `${segmentPath(segment)}: batch ${sequence} at byte ${position} is damaged, and ` +
-      (later === undefined ? 'a later segment exists' : `a later batch starts at byte ${later}`) +
-      ': the data was corrupted after it was synced, so this is not a torn write',
-  );
+  if (later !== undefined) throw damage(`a later batch starts at byte ${later}`);
+  if (!isLast) throw damage('a later segment exists');
+  const isTorn = isCutShort(bytes, position, frame) || mayBeTorn(bytes, position, frame);
+  if (!isTorn) throw damage('all of its sectors were written');
 }
 
 function replay(cursor: Cursor, payload: Buffer, what: string): void {

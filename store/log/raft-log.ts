@@ -7,7 +7,7 @@ import { applyRecord, emptyContent, lastIndex, type LogContent, logStateOf, slic
 import { FRAME_HEAD, type FramePosition, sealFrame } from './log-frames.js';
 import { type LogReading, noteRecord, readLog, type SegmentInfo } from './log-recovery.js';
 import { encodeRecords, type LogRecord } from './log-records.js';
-import { type LogOptions, spaceAhead } from './log-options.js';
+import { type LogOptions, RESERVE_SHARE, spaceAhead } from './log-options.js';
 import { encodeSegmentHead, LOG_DIRECTORY, segmentPath } from './log-segments.js';
 import type { Bootstrap, LogState, LogStore } from '../ports.js';
 import { DamagedError, DirectoryError, DiskError } from '../errors.js';
@@ -19,7 +19,9 @@ export class RaftLog implements LogStore {
   #nextFrame: FramePosition = { segment: 1, sequence: 1, chain: 0 };
   #position = 0;
   #file: DiskFile | null = null;
-  #failure: DiskError | null = null;
+  /** What `read` has found, until the log is opened. */
+  #reading: LogReading | null = null;
+  #failure: Error | null = null;
   /** The number of running and queued operations. */
   #operations = 0;
   readonly #waiting: (() => void)[] = [];
@@ -49,19 +51,45 @@ export class RaftLog implements LogStore {
     return sliceOf(this.#content, from, to, bytes_max);
   }
 
+  read(): Promise<LogState> {
+    if (this.#file === null && this.#failure instanceof DiskError) this.#failure = null;
+    return this.#inTurn('read', async () => logStateOf((await this.#read()).content));
+  }
+
   open(): Promise<LogState> {
     return this.#inTurn('open', async () => {
-      invariant(this.#file === null, 'a log that is open is not opened again');
+      const reading = this.#reading ?? (await this.#read());
+      this.#reading = null;
       await this.disk.makeDirectory(LOG_DIRECTORY);
-      const reading = await readLog(this.disk);
-      this.#content = reading.content;
-      this.#segments = reading.segments;
-      this.#nextFrame = reading.nextFrame;
       await (reading.unmade ? this.#makeSegment() : this.#continueSegment(reading));
+      if (!reading.growsFirst) await this.#nextSegment();
       for (const number of reading.leftOver) await this.disk.remove(segmentPath(number));
       await this.#removeOldSegments();
       return logStateOf(this.#content);
     });
+  }
+
+  async #read(): Promise<LogReading> {
+    invariant(this.#file === null, 'a log that is open is not opened again');
+    const reading = await readLog(this.disk);
+    this.#content = reading.content;
+    this.#segments = reading.segments;
+    this.#nextFrame = reading.nextFrame;
+    this.#reading = reading;
+    return reading;
+  }
+
+  /** [safety] Writes to a deleted file succeed, and are lost with the process. */
+  async requireInPlace(): Promise<void> {
+    const file = this.#file;
+    // A disk that fails here fails the next write too. The file may also have been closed meanwhile.
+    const isInPlace = await file?.isInPlace().catch(() => true);
+    if (isInPlace !== false || file !== this.#file) return;
+    this.#failure = new DamagedError(
+      `${segmentPath(this.#nextFrame.segment)} has vanished: the data directory was deleted, moved or unmounted ` +
+        'while the node ran. If it still exists, put it back and restart the node',
+    );
+    throw this.#failure;
   }
 
   bootstrap(bootstrap: Bootstrap): Promise<LogState> {
@@ -80,7 +108,7 @@ export class RaftLog implements LogStore {
 
   write(batch: { readonly hardState: HardState; readonly entries: readonly Entry[] }): Promise<void> {
     return this.#inTurn('write', () => {
-      const records: LogRecord[] = [{ type: 'hardState', hardState: batch.hardState }];
+      const records: LogRecord[] = [];
       let previous = batch.entries.length > 0 ? (batch.entries[0] as Entry).index - 1 : this.last;
       invariant(previous >= this.start.index && previous <= this.last, 'entries follow the log or replace its end', {
         previous,
@@ -95,6 +123,8 @@ export class RaftLog implements LogStore {
         previous = entry.index;
         records.push({ type: 'entry', entry });
       }
+      // Last, because a command may end with zeros, which would make a damaged batch look torn (log-tail.ts).
+      records.push({ type: 'hardState', hardState: batch.hardState });
       return this.#append(records);
     });
   }
@@ -125,16 +155,20 @@ export class RaftLog implements LogStore {
   async close(): Promise<void> {
     // Waits for earlier operations. Their callers get their failure.
     await this.#inTurn('close', () => Promise.resolve()).catch(() => undefined);
-    if (this.#failure === null && this.#file !== null) await this.#inTurn('close', () => this.#append([]));
-    const file = this.#file;
-    this.#file = null;
-    await file?.close();
+    try {
+      if (this.#failure === null && this.#file !== null) await this.#inTurn('close', () => this.#append([]));
+    } finally {
+      const file = this.#file;
+      this.#file = null;
+      this.#reading = null;
+      await file?.close();
+    }
   }
 
   /**
    * Runs operations one at a time. The log writer never has two under way, so each of its operations begins at once.
    * [safety] After a failed write or sync nothing is known about the file: every later call fails with the same error,
-   * and no sync is tried again.
+   * and no sync is tried again, until the log is closed and read anew.
    */
   async #inTurn<T>(what: string, work: () => Promise<T>): Promise<T> {
     this.#operations++;
@@ -160,12 +194,9 @@ export class RaftLog implements LogStore {
     const bytes = encodeRecords(records);
     const chain = sealFrame(bytes, this.#nextFrame);
     const end = this.#position + bytes.length;
-    if (end + FRAME_HEAD <= file.size) await file.writeSynced(bytes, this.#position);
-    else {
-      await file.write(bytes, this.#position);
-      await file.allocate(end + spaceAhead(bytes.length, this.options));
-      await file.sync();
-    }
+    const ahead_bytes = spaceAhead(bytes.length, this.options);
+    if (end + FRAME_HEAD + RESERVE_SHARE * ahead_bytes <= file.size) await file.writeSynced(bytes, this.#position);
+    else await this.#writeAndGrow(file, bytes, ahead_bytes);
     this.#position = end;
     this.written_bytes += bytes.length;
     this.#nextFrame = { ...this.#nextFrame, sequence: this.#nextFrame.sequence + 1, chain };
@@ -173,6 +204,18 @@ export class RaftLog implements LogStore {
       applyRecord(this.#content, record);
       noteRecord(this.#segments, record);
     }
+  }
+
+  /** [safety] The file is durably longer than a batch before that is written. So a shorter file is a damaged one. */
+  async #writeAndGrow(file: DiskFile, bytes: Uint8Array, ahead_bytes: number): Promise<void> {
+    const needed_bytes = this.#position + bytes.length + FRAME_HEAD;
+    if (needed_bytes > file.size) {
+      await file.truncate(needed_bytes);
+      await file.sync();
+    }
+    await file.write(bytes, this.#position);
+    await file.allocate(file.size + ahead_bytes);
+    await file.sync();
   }
 
   async #nextSegment(): Promise<void> {
@@ -197,18 +240,26 @@ export class RaftLog implements LogStore {
 
   /**
    * [safety] The last batch may exist only in the page cache: never synced before a kill, or marked clean after a
-   * failed sync. It is rewritten and synced before anything relies on it. A torn tail is cut before the first new
+   * failed sync. It is rewritten and synced before anything relies on it. A torn tail is erased before the first new
    * batch, so that its bytes are never read as records.
    */
   async #continueSegment(reading: LogReading): Promise<void> {
     const file = await this.disk.open(segmentPath(this.#nextFrame.segment));
     this.#file = file;
     this.#position = reading.position;
-    if (reading.torn) await file.truncate(reading.position);
+    if (reading.torn) await this.#eraseTail(file, reading.position);
     await file.write(reading.lastWrite.bytes, reading.lastWrite.at);
     await file.allocate(reading.position + spaceAhead(0, this.options));
     await file.sync();
     await this.disk.syncDirectory(LOG_DIRECTORY);
+  }
+
+  /** The torn batch's head goes last, because it says which of the bytes after it are only payload. */
+  async #eraseTail(file: DiskFile, position: number): Promise<void> {
+    const headEnd = Math.min(file.size, position + FRAME_HEAD);
+    await file.write(new Uint8Array(file.size - headEnd), headEnd);
+    await file.sync();
+    await file.write(new Uint8Array(headEnd - position), position);
   }
 
   /** [safety] Runs only once the record that moved the log's start is durable. Removes the oldest first. */

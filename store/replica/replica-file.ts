@@ -17,12 +17,20 @@ const CONTACT_SAVE_MS = 5_000;
 /** A client that has missed more elections than this gets no past events while the replica is cut off. */
 const POSITIONS_MAX = 32;
 
+interface StoredCopy {
+  /** The state directory of the current copy. */
+  readonly directory: string;
+  /** In hex, and in order. */
+  readonly prefixes: readonly string[];
+  /** A revision that the copy has flushed, so one below it has lost writes. Version 0.6.0 and earlier record none. */
+  readonly revision?: number;
+}
+
 export interface FileContent {
   readonly cluster_name: string;
   /** The cluster's id in hex. Null before the first copy. */
   readonly cluster: string | null;
-  /** The state directory of the current copy, with its prefixes in hex and in order. */
-  readonly copy: { readonly directory: string; readonly prefixes: readonly string[] } | null;
+  readonly copy: StoredCopy | null;
   /** When the copy was last known to be current, by the wall clock; 0 for never. */
   readonly contact_ms: number;
   /** Version 0.2.0 serves no read while its copy is below this revision. Later versions only keep the field. */

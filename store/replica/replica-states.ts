@@ -42,7 +42,7 @@ export class ReplicaStates {
   /** Opens an empty state, in place of an earlier unfinished one. */
   async begin(): Promise<NewState> {
     await this.#removeOthers();
-    const directory = await this.#directories.unused();
+    const directory = await this.#directories.unused(this.file.current.copy?.directory);
     this.#unfinished = { directory, engine: await this.options.engines.open(directory) };
     return this.#unfinished;
   }
@@ -74,7 +74,7 @@ export class ReplicaStates {
       sink = await this.#directories.receive();
       for (let piece = await source.next(); piece !== null; piece = await source.next()) await sink.add(piece);
       const { stateDirectory: directory } = await sink.finish();
-      await this.switchTo(directory, { copy: { directory, prefixes } });
+      await this.switchTo(directory, { copy: { directory, prefixes, revision: this.store.flushed.revision } });
       await this.sweep();
     } finally {
       await Promise.allSettled([source.close(), sink?.abort()]);

@@ -101,15 +101,19 @@ export class ReplicaStore {
       return;
     }
     try {
-      await this.#store.open(copy.directory);
+      await this.#store.open(copy.directory, ({ index, revision }, findings) => {
+        if (index > 0 && revision >= (copy.revision ?? 0)) return;
+        const gap = index === 0 ? 'is empty' : `ends at revision ${revision}, but had reached ${copy.revision}`;
+        throw new DamagedError([...findings, `${copy.directory} ${gap}`].join('; '));
+      });
       if (this.#store.copied_revision === undefined) throw new DamagedError(`${copy.directory} is empty`);
       // Until a new copy is whole, the old one serves those of its keys that are still wanted.
       this.#held = sharedRanges(this.#prefixes, copy.prefixes);
       if (copy.prefixes.join() !== this.#prefixes.join()) this.lost = 'the stored copy was made for different prefixes';
     } catch (error) {
       if (!(error instanceof DamagedError)) throw error;
+      // [safety] The file goes on naming the copy, whose damage may be gone at the next start.
       this.lost = `the stored copy is damaged: ${error.message}`;
-      this.file.change({ copy: null });
       await this.#store.reset(NO_COPY);
     }
   }
@@ -167,7 +171,8 @@ export class ReplicaStore {
       for (const { events } of flushed.events) {
         for (const { kv } of events) next.bytes += limits.key_memory_bytes + pairBytes(kv);
       }
-      this.file.change({ history: next });
+      const { copy } = this.file.current;
+      this.file.change({ history: next, copy: copy && { ...copy, revision: flushed.revision } });
       return flushed;
     });
   }
@@ -216,7 +221,7 @@ export class ReplicaStore {
   async #serveCopy(directory: string, cluster: ClusterId, revision: number): Promise<void> {
     await this.#states.switchTo(directory, {
       cluster: hex16(cluster),
-      copy: { directory, prefixes: this.#prefixes },
+      copy: { directory, prefixes: this.#prefixes, revision },
       history: { revision, bytes: 0 },
       halted: cluster === this.cluster ? this.file.halted : '',
       floor: 0,

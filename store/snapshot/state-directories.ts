@@ -8,6 +8,8 @@ import type { Disk, Engine, EngineFactory, EnginePair, EngineWrite } from '../en
 import { StreamReader } from './snapshot-sink.js';
 
 const PARENT = 'store';
+/** On a volume of its own, the parent also has folders such as lost+found. */
+const OWN_NAME = /^\d+(\.gone)*$/;
 
 export class StateDirectories implements SnapshotStore {
   #unfinished: EngineSink | null = null;
@@ -34,10 +36,15 @@ export class StateDirectories implements SnapshotStore {
     }
   }
 
-  async unused(): Promise<string> {
-    const numbers = (await this.engines.list(PARENT)).map(Number).filter(Number.isSafeInteger);
+  async unused(named = `${PARENT}/0`): Promise<string> {
+    const names = [...(await this.engines.list(PARENT)), named.slice(PARENT.length + 1)];
+    const numbers = names.map(Number).filter(Number.isSafeInteger);
     await this.disk.makeDirectory(PARENT);
     return `${PARENT}/${Math.max(0, ...numbers) + 1}`;
+  }
+
+  discard(directory: string): Promise<void> {
+    return this.engines.destroy(directory);
   }
 
   repair(damaged: string, into: string): Promise<boolean> {
@@ -56,7 +63,7 @@ export class StateDirectories implements SnapshotStore {
   async sweep(currentStateDirectory: string): Promise<void> {
     for (const name of await this.engines.list(PARENT)) {
       const directory = `${PARENT}/${name}`;
-      if (directory !== currentStateDirectory) await this.engines.destroy(directory);
+      if (OWN_NAME.test(name) && directory !== currentStateDirectory) await this.engines.destroy(directory);
     }
   }
 }

@@ -24,6 +24,7 @@ function startActors(kv: MvccStore, received: (message: Received) => void): Syst
     damage: none,
     markDamaged: none,
     unused: none,
+    discard: none,
     repair: none,
     rebase: none,
     sweep: () => Promise.resolve(),

@@ -15,7 +15,7 @@ import { problemOf } from '../../server/process/free-ports.js';
 import { endChild } from '../../server/process/process-control.js';
 import { loadRocksdb } from '../../server/serve/rocksdb-package.js';
 import { isInUse, SocketLock } from '../../store/engine/directory-lock.js';
-import { RocksEngineFactory } from '../../store/engine/rocks-engine.js';
+import { RocksEngineFactory } from '../../store/engine/rocks-factory.js';
 import { freePorts } from '../process/support/ports.js';
 import { followUp } from './up-process.js';
 

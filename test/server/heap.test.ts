@@ -57,7 +57,7 @@ const PROGRAM = `
   os.totalmem = () => 64 * 2 ** 30;
   process.constrainedMemory = () => 0;
   syncBuiltinESMExports();
-  await growHeap();
+  growHeap();
   fs.writeSync(3, JSON.stringify([process.pid, process.argv.slice(2), memoryShareBytes() / 2 ** 20]));
 `;
 

@@ -8,7 +8,7 @@ import type { JoinInput } from '../join-input.js';
 import type { NodePorts } from '../../shared/ports.js';
 import type { Recovered } from '../recovery.js';
 import { findRunningMember } from './name-search.js';
-import { foundSuccessor, REVISION_JUMP } from './successor.js';
+import { foundSuccessor, isToBeForced, namesCluster, REVISION_JUMP } from './successor.js';
 
 type ForceInput = JoinInput & Recovered;
 
@@ -16,10 +16,6 @@ const APPLY_BYTES = 4 * 1024 * 1024;
 
 const rejection = (reason: string): DirectoryError =>
   new DirectoryError(`--force-new-cluster: ${reason}. Nothing was changed`);
-
-/** Logs and identity.json show an id in hexadecimal, responses to clients in decimal. */
-const namesCluster = (text: string, cluster: ClusterId): boolean =>
-  text === cluster.toString() || text.toLowerCase().replace(/^(0x)?0*/, '') === cluster.toString(16);
 
 /**
  * The cluster that this start is to replace, or null. Throws if the flag cannot be obeyed.
@@ -35,7 +31,7 @@ export function clusterToReplace({ ports, settings, state: { cluster }, applied 
     if (cannotFoundAlone) return null;
     throw rejection("this data directory belongs to no cluster: give a surviving member's --data-dir, or use --join");
   }
-  if (ports.identity.lineage.predecessors.some((each) => namesCluster(given, each))) {
+  if (!isToBeForced(settings, ports.identity.lineage)) {
     ports.logger.info('ignoring --force-new-cluster: that cluster was already replaced', { cluster: hex16(cluster) });
     return null;
   }
@@ -48,7 +44,7 @@ export function clusterToReplace({ ports, settings, state: { cluster }, applied 
         `survivor with the newest log; this one ends in term ${String(ports.log.termAt(last))} at entry ${last}`,
     );
   }
-  if (ports.log.last === 0 || applied < ports.log.start.index) {
+  if (Math.max(ports.log.last, applied) === 0 || applied < ports.log.start.index) {
     throw rejection("this member's state is damaged, or it has not received one yet: use another survivor");
   }
   return cluster;
@@ -68,7 +64,8 @@ export async function forceNewCluster(input: ForceInput, old: ClusterId, signal:
   const cluster = (BigInt(`0x${toHex(random.bytes(8))}`) || 1n) as ClusterId;
   const fields = { cluster: hex16(cluster), old_cluster: hex16(old), old_revision: ports.kv.status.revision };
   const mark = {
-    index: index(log.last + 1),
+    // The state is ahead of the log in a copy of a running node.
+    index: index(Math.max(log.last, input.applied) + 1),
     term: term(Math.max(state.hardState.currentTerm, log.start.term)),
     configuration: soleMembership(input),
   };

@@ -3,21 +3,32 @@ import { hex16 } from '../../../common/base/bytes.js';
 import { invariant } from '../../../common/base/invariant.js';
 import { restoredAt, type RestoredState } from '../../../common/lineage.js';
 import { type ClusterId, type Index, index, term } from '../../../common/raft-types.js';
-import type { LogState } from '../../../store/ports.js';
+import type { LogState, StateCheck } from '../../../store/ports.js';
 import { DamagedError, DamagedStateError } from '../../../store/errors.js';
 import type { NodePorts } from '../../shared/ports.js';
 
 const FIRST = { index: index(1), term: term(1) };
 
 /** [safety] At the bootstrap the member reports that it has this state, so an empty one must never take its place. */
-export async function openRestored({ kv }: NodePorts, log: LogState, restored: RestoredState): Promise<Index> {
+export async function openRestored(
+  { kv }: NodePorts,
+  log: LogState,
+  restored: RestoredState,
+  check: StateCheck,
+): Promise<Index> {
   const damaged = (reason: string): DamagedError =>
     new DamagedError(`the restored state is damaged (${reason}): run \`quorate restore\` again, into a new directory`);
-  const { applied } = await kv.open(log.stateDirectory).catch((error: unknown) => {
+  const isWhole: StateCheck = (mark, findings) => {
+    if (mark.revision !== restored.revision) {
+      throw damaged([...findings, `it is at revision ${mark.revision}, not at ${restored.revision}`].join('; '));
+    }
+    check(mark, findings);
+  };
+  const { applied } = await kv.open(log.stateDirectory, isWhole).catch((error: unknown) => {
     throw error instanceof DamagedStateError ? damaged(error.message) : error;
   });
   const { revision, keys } = kv.status;
-  if (revision === restored.revision && keys === restored.keys) return applied;
+  if (keys === restored.keys) return applied;
   throw damaged(`it has ${keys} keys at revision ${revision}, not ${restored.keys} at ${restored.revision}`);
 }
 

@@ -1,10 +1,19 @@
 /** Founds a new cluster on an existing state, wherever that state came from. */
 import type { Lineage } from '../../../common/lineage.js';
+import type { ClusterId } from '../../../common/raft-types.js';
 import type { LogState, Rebase } from '../../../store/ports.js';
-import type { NodePorts } from '../../shared/ports.js';
+import type { NodePorts, NodeSettings } from '../../shared/ports.js';
 
 /** More revisions than the old cluster can plausibly have made beyond the state that is kept. */
 export const REVISION_JUMP = 1_000_000_000;
+
+/** Logs and identity.json show an id in hexadecimal, responses to clients in decimal. */
+export const namesCluster = (text: string, cluster: ClusterId): boolean =>
+  text === cluster.toString() || text.toLowerCase().replace(/^(0x)?0*/, '') === cluster.toString(16);
+
+/** Whether `--force-new-cluster` is given, and has not done its work at an earlier start. */
+export const isToBeForced = ({ force_new_cluster: given }: NodeSettings, { predecessors }: Lineage): boolean =>
+  given !== undefined && !predecessors.some((each) => namesCluster(given, each));
 
 export interface Successor extends Rebase {
   readonly lineage: Lineage;

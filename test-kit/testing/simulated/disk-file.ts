@@ -63,10 +63,13 @@ export function losePower(inode: Inode, chance: Chance): void {
   inode.now.bytes = inode.kept.bytes.slice();
 }
 
-/** A part of a write: its beginning, its end, or some of its 512-byte sectors. */
+const SECTOR_BYTES = 512;
+
+/** A part of a write: the sectors at its beginning, or those at its end. A disk does not tear a sector. */
 export function torn(change: Change, chance: Chance): Change {
   if (change.type !== 'write' || change.bytes.length < 2) return change;
-  const cut = chance.below(1, change.bytes.length);
+  const within = change.at + chance.below(1, change.bytes.length);
+  const cut = Math.max(0, within - (within % SECTOR_BYTES) - change.at);
   return chance.happens(0.7)
     ? { type: 'write', at: change.at, bytes: change.bytes.subarray(0, cut) }
     : { type: 'write', at: change.at + cut, bytes: change.bytes.subarray(cut) };

@@ -190,6 +190,7 @@ function openFile(device: Device, incarnation: Incarnation, inode: Inode, path: 
     allocate: (size) => (size > inode.now.size ? change({ type: 'resize', size }) : Promise.resolve()),
     truncate: (size) => change({ type: 'resize', size }),
     sync,
+    isInPlace: () => Promise.resolve(device.directories.find(path) === inode),
     close: () => Promise.resolve(),
   };
 }

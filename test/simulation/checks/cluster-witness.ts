@@ -87,7 +87,7 @@ export function createClusterWitness(): ClusterWitness {
         return state;
       };
       const kv = replace(ports.kv, {
-        open: async (directory) => noteApplied(await ports.kv.open(directory)),
+        open: async (directory, check) => noteApplied(await ports.kv.open(directory, check)),
         reset: async (directory) => noteApplied(await ports.kv.reset(directory)),
         switchTo: async (directory) => noteApplied(await ports.kv.switchTo(directory)),
         flush: async () => {

@@ -435,9 +435,9 @@ function portsOf(
 /** How often a state came from another member, and how often a node started on one that had. */
 function countSnapshots(kv: KvStore, counts: Cluster['counts']): KvStore {
   return replace(kv, {
-    open: (directory) => {
+    open: (directory, check) => {
       if (directory !== 'store/0') counts.restored++;
-      return kv.open(directory);
+      return kv.open(directory, check);
     },
     switchTo: async (directory) => {
       const begun = await kv.switchTo(directory);

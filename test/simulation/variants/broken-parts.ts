@@ -136,7 +136,7 @@ export function membershipOfState(ports: NodePorts): NodePorts {
   };
   return {
     ...ports,
-    kv: replace(ports.kv, { open: async (directory) => look(await ports.kv.open(directory)) }),
+    kv: replace(ports.kv, { open: async (directory, check) => look(await ports.kv.open(directory, check)) }),
     log: replace(ports.log, {
       open: async () => {
         const state = await ports.log.open();

@@ -84,6 +84,7 @@ function openFile(files: Map<string, Buffer>, path: string, note: (operation: st
       resize(size);
     },
     sync: async () => note('sync', path),
+    isInPlace: async () => files.has(path),
     close: async () => undefined,
   };
 }

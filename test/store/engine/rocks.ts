@@ -3,7 +3,7 @@
  * whole suite runs on that one.
  */
 import { loadRocksdb } from '../../../server/serve/rocksdb-package.js';
-import { RocksEngineFactory } from '../../../store/engine/rocks-engine.js';
+import { RocksEngineFactory } from '../../../store/engine/rocks-factory.js';
 
 const wanted = process.env.QUORATE_ROCKSDB_PACKAGE;
 const rocksdb = await loadRocksdb(wanted === 'rocksdb' || wanted === 'rocksdb-js' ? wanted : undefined);

@@ -13,6 +13,16 @@ import { bytesOf, framesOf, large, PATH, threeBatches } from './log-bytes.js';
 import { entry, hardState, held, mark, openLog } from './log-support.js';
 import { memoryDisk } from '../engine/memory-disk.js';
 
+/** What the disk does for a batch of this size and a small one, in a file with space for 512 bytes. */
+async function stepsOfTwoWrites(bytes: number): Promise<(string | undefined)[]> {
+  const disk = memoryDisk();
+  const { log } = await openLog(disk, { segment_bytes: 1 << 20, allocation_bytes: 512 });
+  disk.journal.length = 0;
+  await log.write({ hardState: hardState(1), entries: [entry(1, 1, 'x'.repeat(bytes - 40))] });
+  await log.write({ hardState: hardState(1), entries: [entry(2, 1)] });
+  return disk.journal.map((line) => line.split(' ')[0]);
+}
+
 describe('segments', () => {
   test('one whose making was cut short is made anew, wherever it was cut', async () => {
     const whole = memoryDisk();
@@ -62,14 +72,14 @@ describe('segments', () => {
     assert.deepEqual(disk.journal, [`write ${PATH}`, `sync ${PATH}`]);
   });
 
-  test('a batch that outgrows the file is synced once, with the space for the next ones', async () => {
-    const disk = memoryDisk();
-    const { log } = await openLog(disk, { segment_bytes: 1 << 20, allocation_bytes: 512 });
-    disk.journal.length = 0;
-    await log.write({ hardState: hardState(1), entries: [entry(1, 1, 'x'.repeat(600))] });
-    await log.write({ hardState: hardState(1), entries: [entry(2, 1)] });
-    const steps = disk.journal.map((line) => line.split(' ')[0]);
+  test('a batch that nearly fills the file is synced once, with the space for the next ones', async () => {
+    const steps = await stepsOfTwoWrites(400);
     assert.deepEqual(steps, ['write', 'allocate', 'sync', 'write', 'sync']);
+  });
+
+  test('[safety] the file is durably long enough for a batch before that is written', async () => {
+    const steps = await stepsOfTwoWrites(600);
+    assert.deepEqual(steps, ['truncate', 'sync', 'write', 'allocate', 'sync', 'write', 'sync']);
   });
 
   test('[safety] the last batch is written again at open: a failed sync said nothing about it', async () => {
@@ -123,6 +133,15 @@ describe('a disk that fails', () => {
       assert.equal(log.last, 1);
     });
   }
+
+  test('[safety] once the file has vanished, no write succeeds', async () => {
+    const disk = memoryDisk();
+    const { log } = await openLog(disk);
+    await log.requireInPlace();
+    disk.files.delete(PATH);
+    await assert.rejects(log.requireInPlace(), /has vanished/);
+    await assert.rejects(log.write({ hardState: hardState(1), entries: [] }), /has vanished/);
+  });
 
   test('the view changes only when the write is durable', async () => {
     const disk = memoryDisk();

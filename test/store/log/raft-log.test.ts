@@ -21,34 +21,83 @@ async function cutAndContinue(disk: MemoryDisk, what: string): Promise<void> {
   assert.equal(held(again), '1@1 2@1 3@2 4@2 5@4', what);
 }
 
+const SECTOR = 512;
+
+/** Two batches, and a last one that spans several sectors. `shift` moves its place among them. */
+async function withLongLastBatch(shift = 0) {
+  const disk = memoryDisk();
+  const { log } = await openLog(disk, large);
+  await log.write({ hardState: hardState(1), entries: [entry(1, 1, 'x'.repeat(shift)), entry(2, 1)] });
+  await log.write({ hardState: hardState(2), entries: entries(3, 4, 2) });
+  await log.write({ hardState: hardState(3, 4), entries: [entry(5, 3, `${'x'.repeat(1_200)}${'\0'.repeat(9)}`)] });
+  const last = framesOf(disk).at(-1);
+  assert.ok(last);
+  return { whole: disk, last };
+}
+
 describe('a torn last batch is cut', () => {
-  test('[safety] a file that ends at any byte of it, or is zero from there on', async () => {
-    const whole = await threeBatches();
-    const last = framesOf(whole).at(-1);
-    assert.ok(last);
-    for (let cut = last.at; cut < last.end; cut++) {
-      const short = whole.copy();
-      short.files.set(PATH, bytesOf(short).subarray(0, cut));
-      await cutAndContinue(short, `the file ends at byte ${cut}`);
-      const zeroed = whole.copy();
-      bytesOf(zeroed).fill(0, cut);
-      // The very last bytes may be zero anyway.
-      if (!bytesOf(zeroed).equals(bytesOf(whole))) await cutAndContinue(zeroed, `zeros from byte ${cut}`);
+  test('[safety] whichever of its sectors have reached the disk, wherever their borders are', async () => {
+    for (let shift = 0; shift < SECTOR; shift += 3) {
+      const { whole, last } = await withLongLastBatch(shift);
+      const first = Math.floor(last.at / SECTOR);
+      const count = Math.ceil(last.end / SECTOR) - first;
+      for (let lost = 1; lost < 2 ** count; lost++) {
+        const disk = whole.copy();
+        for (let n = 0; n < count; n++) {
+          const from = (first + n) * SECTOR;
+          if (lost & (1 << n)) bytesOf(disk).fill(0, Math.max(from, last.at), Math.min(from + SECTOR, last.end));
+        }
+        await cutAndContinue(disk, `shift ${shift}, lost sectors ${lost.toString(2)}`);
+      }
     }
   });
 
-  test('[safety] any one byte of it missing, or only its end on the disk', async () => {
-    const whole = await threeBatches();
+  test('[safety] if a kill has ended its write within a sector', async () => {
+    const { whole, last } = await withLongLastBatch();
+    for (let cut = last.at; cut <= last.end - 8; cut++) {
+      const disk = whole.copy();
+      bytesOf(disk).fill(0, cut);
+      await cutAndContinue(disk, `zeros from byte ${cut}`);
+    }
+  });
+
+  test('if it is the empty batch of a clean close, whatever has happened to it', async () => {
+    const whole = memoryDisk();
+    const { log } = await openLog(whole, large);
+    await log.write({ hardState: hardState(1), entries: entries(1, 2, 1) });
+    await log.write({ hardState: hardState(2), entries: entries(3, 4, 2) });
+    await log.close();
     const last = framesOf(whole).at(-1);
     assert.ok(last);
-    for (let at = last.at; at < last.end; at++) {
-      const flipped = whole.copy();
-      bytesOf(flipped)[at] = (bytesOf(flipped)[at] as number) ^ 0x40;
-      await cutAndContinue(flipped, `byte ${at} flipped`);
-      const end = whole.copy();
-      bytesOf(end).fill(0, last.at, at + 1);
-      await cutAndContinue(end, `only what follows byte ${at} arrived`);
+    for (let at = last.at; at < last.end + 100; at++) {
+      const disk = whole.copy();
+      bytesOf(disk)[at] = (bytesOf(disk)[at] as number) ^ 0x40;
+      await cutAndContinue(disk, `byte ${at} flipped`);
     }
+  });
+
+  test('if the file ends within it, in a segment of version 0.6.0', async () => {
+    const head = Buffer.from('UVVPUkFURUwAAAABAAAAGkW1TZGXkwEBAJMAwACTAACSkJDAp3N0b3JlLzAAwA==', 'base64');
+    const first = encodeRecords([{ type: 'entry', entry: entry(1, 1) }]);
+    const chain = sealFrame(first, { segment: 1, sequence: 1, chain: 0 });
+    const second = encodeRecords([{ type: 'entry', entry: entry(2, 1) }]);
+    sealFrame(second, { segment: 1, sequence: 2, chain });
+    const disk = memoryDisk(new Map([[PATH, Buffer.concat([head, first, second.subarray(0, -5)])]]));
+    const { log } = await openLog(disk, large);
+    await log.write({ hardState: hardState(2), entries: [entry(2, 2)] });
+    assert.equal(held((await openLog(disk, large)).log), '1@1 2@2');
+    assert.equal(framesOf(disk, segmentPath(2)).length, 1, 'new batches go to a segment that shows a cut');
+  });
+
+  test('only when the log is opened, and not when it is read', async () => {
+    const { whole: disk, last } = await withLongLastBatch();
+    bytesOf(disk).fill(0, last.end - 100);
+    disk.journal.length = 0;
+    const log = new RaftLog(disk, large);
+    await log.read();
+    assert.equal(log.last, 4);
+    await log.close();
+    assert.deepEqual(disk.journal, []);
   });
 
   test('a batch that holds what looks like a later batch is still torn', async () => {
@@ -57,23 +106,29 @@ describe('a torn last batch is cut', () => {
     const forged = encodeRecords([]);
     sealFrame(forged, { segment: 1, sequence: 99, chain: 0 });
     await log.write({ hardState: hardState(1), entries: entries(1, 2, 1) });
-    const data = new Uint8Array(forged);
+    const data = new Uint8Array(Buffer.concat([forged, Buffer.alloc(100, 'x')]));
     await log.write({ hardState: hardState(1), entries: [{ ...entry(3, 1), kind: 'command', data }] });
     const second = framesOf(disk)[1];
     assert.ok(second);
-    bytesOf(disk).fill(0, second.end - 1, second.end);
+    bytesOf(disk).fill(0, second.end - 50, second.end);
     const { log: again } = await openLog(disk, large);
     assert.equal(held(again), '1@1 2@1');
   });
 });
 
 describe('damage is refused', () => {
-  test('[safety] every byte of every batch but the last, flipped', async () => {
-    const whole = await threeBatches();
-    const frames = framesOf(whole);
-    const last = frames.at(-1);
-    assert.ok(last);
-    for (let at = (frames[0] as { at: number }).at; at < last.at; at++) {
+  test('[safety] a file that is cut off before the end of its last batch', async () => {
+    const { whole, last } = await withLongLastBatch();
+    for (let cut = (framesOf(whole)[0]?.at ?? 0) + 1; cut < last.end; cut++) {
+      const disk = whole.copy();
+      disk.files.set(PATH, bytesOf(disk).subarray(0, cut));
+      await assert.rejects(new RaftLog(disk, large).open(), /the file is cut off/, `at byte ${cut}`);
+    }
+  });
+
+  test('[safety] every byte of every batch, flipped, also of the last one after a kill', async () => {
+    const { whole, last } = await withLongLastBatch();
+    for (let at = framesOf(whole)[0]?.at ?? 0; at < last.end; at++) {
       for (const bit of [0x01, 0x80]) {
         const disk = whole.copy();
         bytesOf(disk)[at] = (bytesOf(disk)[at] as number) ^ bit;
@@ -81,6 +136,14 @@ describe('damage is refused', () => {
         await assert.rejects(new RaftLog(disk, large).open(), DamagedError, `byte ${at}, bit ${bit}`);
         assert.ok(before.equals(bytesOf(disk)), 'what is damaged is left as it was found');
       }
+    }
+  });
+
+  test('[safety] a flipped bit in the last batch, wherever the borders of its sectors are', async () => {
+    for (let shift = 0; shift < SECTOR; shift++) {
+      const { whole: disk, last } = await withLongLastBatch(shift);
+      bytesOf(disk)[last.at + 100] = (bytesOf(disk)[last.at + 100] as number) ^ 0x04;
+      await assert.rejects(new RaftLog(disk, large).open(), /all of its sectors were written/, `shift ${shift}`);
     }
   });
 

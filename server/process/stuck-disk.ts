@@ -1,0 +1,29 @@
+/** Ends a process whose disk does not respond. Node.js cannot exit while one of its threads waits for a file system. */
+import { pause } from './clock.js';
+import { loadLibc } from './libc.js';
+
+/**
+ * Makes the exit skip the wait for other threads, in case one of them is stuck. That needs the C library. Without it,
+ * the process ends by SIGKILL if a thread `isKnownStuck`.
+ */
+export function exitWithoutWaiting(isKnownStuck: boolean): void {
+  process.once('exit', (code) => {
+    try {
+      loadLibc()('void _exit(int)', code);
+    } catch {
+      if (isKnownStuck) process.kill(process.pid, 'SIGKILL');
+    }
+  });
+}
+
+const FILE_WORK_WAIT_MS = 5_000;
+
+/** For work of Node.js's own file functions that nothing has waited for. */
+export async function killAtExitIfDiskHangs(warn: () => void): Promise<void> {
+  const isBusy = (): boolean => process.getActiveResourcesInfo().some((name) => /^(FSReq|CloseReq)/.test(name));
+  const deadline_ms = performance.now() + FILE_WORK_WAIT_MS;
+  while (isBusy() && performance.now() < deadline_ms) await pause(20);
+  if (!isBusy()) return;
+  warn();
+  process.once('exit', () => process.kill(process.pid, 'SIGKILL'));
+}

@@ -1,0 +1,31 @@
+/**
+ * Tells a torn last batch, which nobody was told of, from a damaged one, which may have been acknowledged.
+ *
+ * A batch is written over zeros, and a disk writes each sector whole or not at all. So an interrupted write leaves
+ * zeros wherever it has left a mistake. A batch that fails its checksum without such a gap was written completely.
+ * Damage that produces zeros looks like a torn write, and counts as one.
+ */
+import { type Frame, FRAME_HEAD, isZero } from './log-frames.js';
+
+const SECTOR_BYTES = 512;
+/** A write that a kill cuts short may end within a sector. No intact batch ends with so many zeros. */
+const ZERO_ENDING_BYTES = 8;
+
+/** `frame` is the broken batch at `position`, or undefined if its head is broken too. */
+export function mayBeTorn(bytes: Buffer, position: number, frame: Frame | undefined): boolean {
+  const isBlank = (from: number, to: number): boolean => isZero(bytes.subarray(from, to), 0);
+  const headEnd = position + FRAME_HEAD;
+  // A batch without records loses nothing.
+  if (isZero(bytes, headEnd)) return true;
+  if (frame === undefined && isBlank(position, headEnd)) return true;
+  const end = headEnd + (frame?.length ?? 0);
+  if (frame !== undefined && isBlank(end - ZERO_ENDING_BYTES, end)) return true;
+  for (let sector = position - (position % SECTOR_BYTES); sector < end; sector += SECTOR_BYTES) {
+    if (isBlank(Math.max(sector, position), sector + SECTOR_BYTES)) return true;
+  }
+  return false;
+}
+
+/** Whether the file ends within the batch at `position`, or before the head of one would. */
+export const isCutShort = (bytes: Buffer, position: number, frame: Frame | undefined): boolean =>
+  position + FRAME_HEAD + (frame?.length ?? 0) > bytes.length;

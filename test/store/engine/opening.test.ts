@@ -1,0 +1,183 @@
+/** Opening the real RocksDB on broken files: what it gets to see, and that a failed opening changes nothing. */
+import assert from 'node:assert/strict';
+import fs from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { after, describe, test } from 'node:test';
+import { intactRecords } from '../../../store/engine/opening/record-file.js';
+import type { Engine, EngineWrite } from '../../../store/engine/ports.js';
+import { DamagedStateError } from '../../../store/errors.js';
+import { rocksIn } from './rocks.js';
+
+const root = fs.mkdtempSync(join(tmpdir(), 'quorate-opening-'));
+after(() => fs.rmSync(root, { recursive: true, force: true }));
+const factory = rocksIn(root);
+
+const keyOf = (number: number): Buffer => Buffer.from(`key-${String(number).padStart(3, '0')}`);
+const put = (number: number, bytes: number): EngineWrite => ({
+  type: 'put',
+  key: keyOf(number),
+  value: Buffer.alloc(bytes, 'v'),
+});
+const upTo = (count: number): number[] => Array.from({ length: count }, (_, number) => number);
+
+let copies = 0;
+
+/** A database as a kill leaves it: the keys 0 to 9 are in a data file, and 10 to 19 in the write-ahead log. */
+async function killed(value_bytes = 100) {
+  copies++;
+  const name = `db-${copies}`;
+  const engine = await factory.open(`${name}-running`);
+  for (const number of upTo(20)) {
+    await engine.write([put(number, value_bytes)], true);
+    if (number === 9) await engine.reclaim();
+  }
+  const path = join(root, name);
+  // Checksums of new files may be being written.
+  const filter = (file: string): boolean => !file.includes('CHECKSUMS');
+  fs.cpSync(join(root, `${name}-running`), path, { recursive: true, filter });
+  await engine.close();
+  const fileOf = (pattern: RegExp): string =>
+    join(path, fs.readdirSync(path).findLast((each) => pattern.test(each)) ?? assert.fail(`no file is ${pattern}`));
+  return { name, path, fileOf };
+}
+
+const filesIn = (path: string): Map<string, Buffer> =>
+  new Map(fs.readdirSync(path).map((name) => [name, fs.readFileSync(join(path, name))]));
+
+async function numbersIn(engine: Engine): Promise<number[]> {
+  const values = await engine.getMany(upTo(20).map(keyOf));
+  return upTo(20).filter((number) => values[number] !== undefined);
+}
+
+async function opened(name: string): Promise<{ numbers: number[]; findings: string }> {
+  let findings = '';
+  const engine = await factory.open(name, async (_, found) => void (findings = found.join()));
+  const numbers = await numbersIn(engine);
+  await engine.close();
+  return { numbers, findings };
+}
+
+function change(file: string, edit: (bytes: Buffer) => Buffer): void {
+  fs.writeFileSync(file, edit(fs.readFileSync(file)));
+}
+
+/** Moves the last five batches to a second write-ahead log, as during a flush. Returns the first. */
+function splitLog(log: string): string {
+  const bytes = fs.readFileSync(log);
+  const end = [...intactRecords(bytes)].at(-6)?.end;
+  fs.writeFileSync(log, bytes.subarray(0, end));
+  fs.writeFileSync(join(log, '..', '000900.log'), bytes.subarray(end));
+  return log;
+}
+
+describe('[safety] an opening that fails leaves every file as it was', () => {
+  test('if the caller rejects what it finds, even after writing', async () => {
+    const { name, path, fileOf } = await killed();
+    const log = fs.readFileSync(fileOf(/\.log$/));
+    change(fileOf(/\.log$/), (bytes) => bytes.fill(0, 300, 400));
+    const before = filesIn(path);
+    const reject = async (engine: Engine): Promise<void> => {
+      await engine.write([put(99, 1)], true);
+      throw new Error('too few keys');
+    };
+    await assert.rejects(factory.open(name, reject), /too few keys/);
+    assert.deepEqual(filesIn(path), before);
+    fs.writeFileSync(fileOf(/\.log$/), log);
+    assert.deepEqual((await opened(name)).numbers, upTo(20));
+  });
+
+  test('if the process dies before the caller has accepted it', async () => {
+    const { name, path, fileOf } = await killed();
+    const log = fileOf(/\.log$/);
+    const bytes = fs.readFileSync(log);
+    fs.truncateSync(log, 0);
+    const engine = await factory.open(name, async () => {
+      fs.cpSync(`${path}.kept`, `${path}-crashed.kept`, { recursive: true });
+      fs.mkdirSync(`${path}-crashed`);
+    });
+    await engine.close();
+    assert.equal(fs.existsSync(`${path}.kept`), false);
+    fs.writeFileSync(log.replace(path, `${path}-crashed.kept`), bytes);
+    assert.deepEqual((await opened(`${name}-crashed`)).numbers, upTo(20));
+  });
+
+  test('if the directory was missing', async () => {
+    await assert.rejects(factory.open('missing', () => Promise.reject(new Error('it is empty'))));
+    assert.equal(fs.existsSync(join(root, 'missing')), false);
+  });
+
+  for (const [fault, pattern, spoil] of [
+    ['a data file is missing', /\.sst$/, fs.rmSync],
+    ['a data file is cut short', /\.sst$/, (file: string) => fs.truncateSync(file, 100)],
+    ['MANIFEST is missing', /^MANIFEST/, fs.rmSync],
+    ['MANIFEST is empty', /^MANIFEST/, fs.truncateSync],
+  ] as const) {
+    test(`if ${fault}`, async () => {
+      const { name, path, fileOf } = await killed();
+      spoil(fileOf(pattern));
+      const before = filesIn(path);
+      await assert.rejects(factory.open(name), DamagedStateError);
+      assert.deepEqual(filesIn(path), before);
+    });
+  }
+});
+
+describe('[safety] the write-ahead log is replayed up to its first hole, and no further', () => {
+  test('if a page in its middle is lost', async () => {
+    const { name, fileOf } = await killed(20_000);
+    change(fileOf(/\.log$/), (bytes) => bytes.fill(0, 12 * 4096, 13 * 4096));
+    const { numbers, findings } = await opened(name);
+    assert.deepEqual(numbers, upTo(12));
+    assert.match(findings, /\.log is torn or damaged after byte 40\d\d\d/);
+  });
+
+  test('if the first of two logs lacks its end, or is missing', async () => {
+    const short = await killed();
+    change(splitLog(short.fileOf(/\.log$/)), (bytes) => bytes.subarray(0, -1));
+    assert.deepEqual((await opened(short.name)).numbers, upTo(14));
+    const missing = await killed();
+    fs.rmSync(splitLog(missing.fileOf(/\.log$/)));
+    assert.deepEqual((await opened(missing.name)).numbers, upTo(10));
+  });
+
+  test('and to the end, if two logs are intact', async () => {
+    const { name, fileOf } = await killed();
+    splitLog(fileOf(/\.log$/));
+    assert.deepEqual(await opened(name), { numbers: upTo(20), findings: '' });
+  });
+
+  test('and to the end, if the last flush had only deletions', async () => {
+    const { name, path } = await killed();
+    const engine = await factory.open(name);
+    await engine.deleteRange(keyOf(0), keyOf(20));
+    await engine.reclaim();
+    await engine.write([put(0, 1)], true);
+    fs.cpSync(path, `${path}-copy`, { recursive: true, filter: (file) => !file.includes('CHECKSUMS') });
+    await engine.close();
+    assert.deepEqual(await opened(`${name}-copy`), { numbers: [0], findings: '' });
+  });
+});
+
+describe('a database opens with all its rows', () => {
+  for (const [fault, pattern, spoil] of [
+    ['CURRENT is missing', /^CURRENT/, fs.rmSync],
+    ['CURRENT is damaged', /^CURRENT/, (file: string) => fs.writeFileSync(file, 'MANIFEST-0000\0')],
+    ['OPTIONS is damaged', /^OPTIONS/, (file: string) => fs.writeFileSync(file, '[DBOptions\0')],
+    ['IDENTITY is empty', /^IDENTITY/, fs.truncateSync],
+    ['the last edit of MANIFEST is torn', /^MANIFEST/, (file: string) => fs.appendFileSync(file, 'crc!\x02\0\x01??')],
+  ] as const) {
+    test(`if ${fault}`, async () => {
+      const { name, fileOf } = await killed();
+      spoil(fileOf(pattern));
+      assert.deepEqual((await opened(name)).numbers, upTo(20));
+      assert.deepEqual(await opened(name), { numbers: upTo(20), findings: '' });
+    });
+  }
+});
+
+test('a database whose creation was interrupted is created again', async () => {
+  fs.mkdirSync(join(root, 'begun'));
+  for (const name of ['MANIFEST-000001', 'CURRENT', '000003.log']) fs.writeFileSync(join(root, 'begun', name), '');
+  assert.deepEqual(await opened('begun'), { numbers: [], findings: '' });
+});
