@@ -103,7 +103,7 @@ export class RocksWatch {
     return watched.property('num-immutable-mem-table') > 0 && watched.property('num-running-flushes') === 0;
   }
 
-  /** RocksDB goes on writing to a file that was deleted, for example by a program that clears away old `*.log` files. */
+  /** RocksDB goes on writing to a file that was deleted, for example by a job that clears away `*.log` files. */
   async #checkFiles(): Promise<void> {
     const { path } = this.watched;
     const names = await readdir(path).catch((error: NodeJS.ErrnoException) => (error.code === 'ENOENT' ? [] : null));

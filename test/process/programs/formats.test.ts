@@ -20,6 +20,7 @@ const archives = {
   '2-restored.tgz': { ...original, identityFormat: 3 },
   '3-auth.tgz': original,
   '4-timelines.tgz': original,
+  '4-grows-first.tgz': original,
 };
 const root = { username: 'root', userPassword: 'of root' };
 /** Name, state, announced peer URLs, and the position in this list of the member that it replaces. */

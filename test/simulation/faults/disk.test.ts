@@ -31,15 +31,18 @@ function stage(seed: number): Stage {
   return { world, device, disk: device.mount(createIncarnation(world)) };
 }
 
+/** The second write spans two sectors. */
+const START = 506;
+
 /** A file with a synced write of 1s and an unsynced one of 2s behind it, in a synced directory. */
 async function twoWrites({ world, disk }: Stage): Promise<void> {
   await during(world, disk.makeDirectory('log'));
   const file = await during(world, disk.open('log/1'));
   await during(world, disk.syncDirectory(''));
   await during(world, disk.syncDirectory('log'));
-  await during(world, file.write(new Uint8Array(4).fill(1), 0));
+  await during(world, file.write(new Uint8Array(4).fill(1), START));
   await during(world, file.sync());
-  await during(world, file.write(new Uint8Array(4).fill(2), 4));
+  await during(world, file.write(new Uint8Array(4).fill(2), START + 4));
 }
 
 test('what was synced survives every power loss; what was not survives some, some torn', async () => {
@@ -49,8 +52,8 @@ test('what was synced survives every power loss; what was not survives some, som
     await twoWrites(one);
     one.device.losePower();
     const bytes = await during(one.world, one.disk.read('log/1'));
-    assert.deepEqual([...(bytes ?? [])].slice(0, 4), [1, 1, 1, 1]);
-    found.add([...(bytes ?? [])].slice(4).join(''));
+    assert.deepEqual([...(bytes ?? [])].slice(START, START + 4), [1, 1, 1, 1]);
+    found.add([...(bytes ?? [])].slice(START + 4).join(''));
   }
   assert.ok(found.has(''), 'lost');
   assert.ok(found.has('2222'), 'kept');
@@ -61,7 +64,10 @@ test('a kill keeps what was handed over', async () => {
   const one = stage(1);
   await twoWrites(one);
   one.device.kill();
-  assert.deepEqual([...((await during(one.world, one.disk.read('log/1'))) ?? [])], [1, 1, 1, 1, 2, 2, 2, 2]);
+  assert.deepEqual(
+    [...((await during(one.world, one.disk.read('log/1'))) ?? [])].slice(START),
+    [1, 1, 1, 1, 2, 2, 2, 2],
+  );
 });
 
 test('a file whose directory was not synced may vanish, a renamed one may be under its old name', async () => {

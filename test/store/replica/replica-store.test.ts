@@ -13,6 +13,7 @@ import { FileDisk } from '../../../store/engine/file-disk.js';
 import { realRandom } from '../../../server/process/clock.js';
 import { drawId, FileIdentity } from '../../../store/identity.js';
 import type { ReplicaStore } from '../../../store/replica/replica-store.js';
+import { numberKey } from '../../../store/rows/keys.js';
 import { rocksIn } from '../engine/rocks.js';
 import { bytesOf, clusterOf, plain, rangeRequest } from '../kv-steps.js';
 import { CLUSTER, HELD, historyOf, memoryDirectory } from './replica-directory.js';
@@ -171,6 +172,30 @@ test('a missing or discarded copy is not served, and its cluster is remembered',
   assert.equal(store.hasCopy, true);
   await store.discard('a record is missing');
   assert.deepEqual([store.hasCopy, (await restart()).hasCopy], [false, false]);
+});
+
+test('[safety] a copy that has lost its last writes is not served, and is kept until they are back', async () => {
+  const { engines, open } = memoryDirectory();
+  const first = await open();
+  await copyAt(first, 10, 'c1');
+  await putAt(first, 11, 'c2');
+  await first.close();
+  const engine = await engines.open('store/1');
+  const key = numberKey('j', 2);
+  const [value] = await engine.getMany([key]);
+  assert.ok(value);
+  await engine.write([{ type: 'delete', key }], true);
+  await engine.close();
+  const second = await open();
+  assert.deepEqual(
+    [second.hasCopy, second.lost],
+    [false, 'the stored copy is damaged: store/1 ends at revision 10, but had reached 11'],
+  );
+  await second.close();
+  const mended = await engines.open('store/1');
+  await mended.write([{ type: 'put', key, value }], true);
+  await mended.close();
+  assert.equal(await shown(await open()), '11 c1 c2');
 });
 
 test('a directory of another kind, cluster or format is refused, and so is a damaged replica.json', async () => {
