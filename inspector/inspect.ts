@@ -71,7 +71,7 @@ export async function inspect(given: Given): Promise<number> {
   const readable = new Readable(client, () => (login?.principal.token ? login.name : undefined));
   const onLoopback = isLoopback(values.host);
   const identity = identityOf(values, completed !== given);
-  const keys = keyAccess(
+  const keys = await keyAccess(
     { mode: values.keys, onLoopback, hasUser: login !== null, hasNatsCredentials: hasCredentials(access), identity },
     given.environment,
   );

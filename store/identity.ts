@@ -19,6 +19,8 @@ import type { Identity, IdentityStore } from './ports.js';
 import { DamagedError, DirectoryError, DiskError, RemovedError } from './errors.js';
 import { replaceFile } from './engine/replace-file.js';
 import type { Disk } from './engine/ports.js';
+import { dataEntries } from './directory-entries.js';
+import { LOG_DIRECTORY, segmentNumber } from './log/log-segments.js';
 
 /** Draws the 64 random bits of a new identity. */
 export type DrawId = () => MemberId;
@@ -41,6 +43,8 @@ export class FileIdentity implements IdentityStore {
   ) {}
 
   async open(name: string, cluster_name: string): Promise<Identity> {
+    // Before anything is created in a directory that was deleted.
+    if (this.#kept !== null) await this.#read();
     await this.disk.makeDirectory('.').catch((error: unknown) => {
       throw new DirectoryError(`cannot create the data directory: ${String(error)}`, { cause: error });
     });
@@ -144,9 +148,15 @@ export class FileIdentity implements IdentityStore {
     );
   }
 
+  /** [safety] A node that reopens its stores never takes a new identity, with which it could found a new cluster. */
   async #read(): Promise<StoredIdentity | undefined> {
     const bytes = await this.disk.read(PATH);
-    return bytes === undefined ? undefined : parseIdentity(bytes);
+    if (bytes !== undefined) return parseIdentity(bytes);
+    if (this.#kept === null) return undefined;
+    throw new DamagedError(
+      `${PATH} has disappeared while the node was running: check that the data directory still exists, ` +
+        'and that its volume is mounted',
+    );
   }
 
   /**
@@ -157,7 +167,7 @@ export class FileIdentity implements IdentityStore {
       ['log', 'files'],
       ['store', 'entries'],
     ] as const) {
-      const found = await this.disk.list(part);
+      const found = await dataEntries(this.disk, part);
       if (found.length === 0) continue;
       throw new DamagedError(
         `${PATH} is missing, but ${part}/ holds ${found.length} ${holds}: restore it, ` +
@@ -171,7 +181,7 @@ export class FileIdentity implements IdentityStore {
    * because opening creates a missing log.
    */
   async #requireLog(cluster: ClusterId): Promise<void> {
-    if ((await this.disk.list('log')).length > 0) return;
+    if ((await this.disk.list(LOG_DIRECTORY)).some((name) => segmentNumber(name) !== undefined)) return;
     throw new DamagedError(
       `log/ is empty, but ${PATH} says that this node is a member of cluster ${hex16(cluster)}: check that its ` +
         'volume is mounted. Restore log/, or remove the whole data directory and add this node to the cluster ' +

@@ -3,6 +3,8 @@ import { chmodSync, existsSync, mkdirSync, readdirSync, rmSync, statSync, writeF
 import { dirname, join } from 'node:path';
 import { ConfigError } from '../../server/config/config.js';
 import { errorText } from '../../server/process/error-text.js';
+import { isVolumeEntry } from '../../store/directory-entries.js';
+import { replaceFileAt, syncPath } from '../../store/engine/file-disk.js';
 
 export interface File {
   /** Within the folder. */
@@ -12,7 +14,7 @@ export interface File {
   readonly isPublic?: boolean;
 }
 
-export function writeFolder(folder: string, files: readonly File[]): void {
+export async function writeFolder(folder: string, files: readonly File[]): Promise<void> {
   const created: string[] = [];
   try {
     if (isTaken(folder)) {
@@ -22,11 +24,14 @@ export function writeFolder(folder: string, files: readonly File[]): void {
       const file = join(folder, path);
       const directory = mkdirSync(dirname(file), { recursive: true, mode: 0o700 });
       if (directory !== undefined) created.push(directory);
+      // Fails if another `quorate init` writes to this folder too.
       writeFileSync(file, '', { flag: 'wx', mode: 0o600 });
       created.push(file);
-      writeFileSync(file, content, { flush: true });
+      await replaceFileAt(file, content);
+      if (!isPublic) continue;
       // Unlike the mode of a new file, this does not depend on the umask.
-      if (isPublic) chmodSync(file, 0o644);
+      chmodSync(file, 0o644);
+      await syncPath(file);
     }
   } catch (error) {
     for (const path of created) rmSync(path, { recursive: true, force: true });
@@ -35,4 +40,4 @@ export function writeFolder(folder: string, files: readonly File[]): void {
 }
 
 const isTaken = (folder: string): boolean =>
-  existsSync(folder) && (!statSync(folder).isDirectory() || readdirSync(folder).length > 0);
+  existsSync(folder) && (!statSync(folder).isDirectory() || readdirSync(folder).some((name) => !isVolumeEntry(name)));

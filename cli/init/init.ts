@@ -18,7 +18,7 @@ const STEPS_FILE = 'README.txt';
 export async function init(given: Given, [folder = '']: readonly string[]): Promise<number> {
   const plan = makePlan(given, folder);
   const steps = nextSteps(plan);
-  writeFolder(plan.folder, [
+  await writeFolder(plan.folder, [
     ...plan.members.flatMap((name) => nodeFiles(plan, name)),
     ...clientFiles(plan),
     ...(plan.nats === 'passwords' ? [await usersFile(plan)] : []),

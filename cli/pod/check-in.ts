@@ -27,8 +27,8 @@ interface Place {
 /** A member needs no API server to start: its volume has the key and the others' addresses. */
 export async function checkIn(pod: Pod, values: PodValues, keyFile: string): Promise<Place> {
   await takeVolume(pod, values, keyFile);
-  setRemovedAside(pod);
-  putReplacedBack(pod, values['restore-file'] && pod.replaces);
+  await setRemovedAside(pod);
+  await putReplacedBack(pod, values['restore-file'] && pod.replaces);
   const cluster = clusterIn(pod.directory);
   const staysMember = cluster !== undefined && cluster !== pod.replaces;
   if (staysMember) requireNotOutdated(pod);
@@ -71,7 +71,7 @@ async function exchange(pod: Pod, values: PodValues, keyFile: string): Promise<P
   if (!names.includes(name)) throw new Error(`the StatefulSet has ${names.length} replicas, which excludes ${name}`);
   const usesKeySecret = values['peer-key-file'] === undefined;
   const records = await readRecords(pod, usesKeySecret);
-  if (records.cluster === pod.replaces) setReplacedAside(pod, values);
+  if (records.cluster === pod.replaces) await setReplacedAside(pod, values);
   const role = await enterAs(pod, records);
   const isKeyShared = !usesKeySecret || (await settlePeerKey(pod, keyFile, role));
   const { natsPassword } = credentialsOf(values, keyFile);
@@ -83,7 +83,7 @@ async function exchange(pod: Pod, values: PodValues, keyFile: string): Promise<P
  * Sets aside the data of the cluster that a restore replaces.
  * [safety] Only until a successor is recorded: a disk that comes back later may hold writes that the backup lacks.
  */
-function setReplacedAside(pod: Pod, values: PodValues): void {
+async function setReplacedAside(pod: Pod, values: PodValues): Promise<void> {
   const { directory, replaces } = pod;
   if (replaces === undefined || replaces !== (clusterIn(directory) ?? ownerOf(pod).cluster)) return;
   if (hasData(directory)) {
@@ -93,9 +93,9 @@ function setReplacedAside(pod: Pod, values: PodValues): void {
         'set restore.file, or remove restore.replaces. To discard this data, delete the claim and the pod',
       );
     }
-    setAside(pod, `replaced-${replaces}`);
+    await setAside(pod, `replaced-${replaces}`);
   }
-  keepOwner(pod, { cluster: undefined });
+  await keepOwner(pod, { cluster: undefined });
 }
 
 async function enterAs(pod: Pod, records: Records): Promise<'member' | 'founder' | 'joiner'> {
@@ -118,7 +118,7 @@ async function enterAs(pod: Pod, records: Records): Promise<'member' | 'founder'
     );
   }
   // A restored directory joins no cluster.
-  if (storedIdentity(pod.directory)?.restored) setAside(pod, 'restored');
+  if (storedIdentity(pod.directory)?.restored) await setAside(pod, 'restored');
   return 'joiner';
 }
 

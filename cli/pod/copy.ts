@@ -60,6 +60,6 @@ export async function takeCopy(pod: Pod, values: PodValues, keyFile: string): Pr
   // It keeps the pods that set their copies aside from founding an empty cluster.
   await pod.kubernetes.state.update((state) => ({ [CLUSTER]: state[CLUSTER] ?? original }));
   const isSource = (await chooseSource(pod, original)) === pod.name;
-  if (!isSource && existsSync(pod.directory)) setAside(pod, 'copied');
-  keepOwner(pod, { cluster: undefined, copy_of: isSource ? original : undefined });
+  if (!isSource && existsSync(pod.directory)) await setAside(pod, 'copied');
+  await keepOwner(pod, { cluster: undefined, copy_of: isSource ? original : undefined });
 }

@@ -5,7 +5,7 @@
 import { randomUUID } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { writePrivate } from '../../server/own-nats/files.js';
+import { replaceFileAt } from '../../store/engine/file-disk.js';
 import type { Entries } from './kubernetes.js';
 import { CLUSTER, FOUNDER, type Pod } from './stateful-set.js';
 
@@ -30,7 +30,7 @@ export const mayFound = (pod: Pod, state: Entries): boolean =>
 export async function claimFounding(pod: Pod): Promise<boolean> {
   if (!isFounder(pod)) return mayFound(pod, await pod.kubernetes.state.read());
   const mark = markOf(pod) ?? randomUUID();
-  writePrivate(markFile(pod), mark, true);
+  await replaceFileAt(markFile(pod), mark);
   const claimed = await pod.kubernetes.state.update((state) =>
     mayFound(pod, state) ? { [founderKey(state)]: mark } : {},
   );

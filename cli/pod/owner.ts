@@ -1,9 +1,11 @@
 /** The record on a volume that says whose it is. A pod checks it before it dials or writes anything. */
-import { existsSync, mkdirSync, readdirSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { hex16 } from '../../common/base/bytes.js';
 import { storedIdentity } from '../../server/options/data-directory.js';
-import { filesIn, readJson, writePrivate } from '../../server/own-nats/files.js';
+import { filesIn, readStoredJson } from '../../server/own-nats/files.js';
+import { isVolumeEntry } from '../../store/directory-entries.js';
+import { replaceFileAt } from '../../store/engine/file-disk.js';
 import { Hindrance } from './retry.js';
 import { namespaceIn, type Pod, setOf } from './stateful-set.js';
 
@@ -27,7 +29,7 @@ export function clusterIn(directory: string): string | undefined {
 
 /** A volume of 0.2.0 has no record, but its data directory tells the same. */
 export function ownerOf(pod: Pod): Owner {
-  const recorded = readJson(ownerFile(pod)) as Owner | null | undefined;
+  const recorded = readStoredJson(ownerFile(pod)) as Owner | null | undefined;
   if (recorded?.namespace !== undefined) return recorded;
   const namespace = lastAdvertisedNamespace(pod) ?? pod.namespace;
   return { namespace, set: pod.set, pod: pod.name, cluster: clusterIn(pod.directory) };
@@ -42,18 +44,17 @@ function lastAdvertisedNamespace({ directory }: Pod): string | undefined {
 }
 
 /** Records that the volume is this pod's, with these changes. */
-export function keepOwner(pod: Pod, changes: Pick<Owner, 'cluster' | 'copy_of'> = {}): void {
+export async function keepOwner(pod: Pod, changes: Pick<Owner, 'cluster' | 'copy_of'> = {}): Promise<void> {
   const owner = JSON.stringify({ ...ownerOf(pod), namespace: pod.namespace, ...changes });
-  if (owner === JSON.stringify(readJson(ownerFile(pod)))) return;
-  mkdirSync(dirname(pod.directory), { recursive: true });
-  writePrivate(ownerFile(pod), owner, true);
+  if (owner === JSON.stringify(readStoredJson(ownerFile(pod)))) return;
+  await replaceFileAt(ownerFile(pod), owner);
 }
 
 /** [safety] Each pod has a directory of its own name, so it would take another pod's volume for an empty one. */
 export function requireNoOtherMember(pod: Pod): void {
   const volume = dirname(pod.directory);
   const holders = (existsSync(volume) ? readdirSync(volume) : [])
-    .filter((entry) => entry !== basename(pod.directory) && hasData(join(volume, entry)))
+    .filter((entry) => entry !== basename(pod.directory) && !isVolumeEntry(entry) && hasData(join(volume, entry)))
     .map((entry) => storedIdentity(join(volume, entry))?.name ?? entry.split('.')[0] ?? '')
     .filter((name) => setOf(name) !== undefined);
   const other = [ownerOf(pod).pod, ...holders].find((name) => name !== pod.name);

@@ -47,7 +47,7 @@ export async function recordCluster(pod: Pod, isLeader: boolean): Promise<void> 
   const state = await put(pod.kubernetes.state, CLUSTER, cluster, isLeader);
   if (state[NO_CLAIMS] !== undefined) await pod.kubernetes.state.update(() => ({ [NO_CLAIMS]: null }));
   await recordNamespace(pod);
-  if (state[CLUSTER] === cluster) keepOwner(pod, { cluster });
+  if (state[CLUSTER] === cluster) await keepOwner(pod, { cluster });
 }
 
 export async function recordNamespace({ kubernetes, namespace }: Pod): Promise<void> {

@@ -34,8 +34,8 @@ export async function targetFlags({ replaces }: Pod, values: PodValues, backup: 
 }
 
 /** Returns the exit code of `quorate restore`. */
-export function restoreBackup(pod: Pod, given: Given, backup: string): Promise<number> {
+export async function restoreBackup(pod: Pod, given: Given, backup: string): Promise<number> {
   // [safety] An earlier start may have restored another file, or to another target.
-  if (storedIdentity(pod.directory)?.cluster === null) setAside(pod, 'restored');
+  if (storedIdentity(pod.directory)?.cluster === null) await setAside(pod, 'restored');
   return restore(given, [backup]);
 }

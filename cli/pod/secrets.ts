@@ -3,10 +3,12 @@
  * which `helm template`, Argo CD and a plain manifest do not.
  */
 import { randomBytes } from 'node:crypto';
-import { existsSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
+import { readFile } from 'node:fs/promises';
 import { peerKeyIn } from '../../server/options/peer-key.js';
-import { writePrivate } from '../../server/own-nats/files.js';
 import { Secrets } from '../../server/own-nats/secrets.js';
+import { replaceFileAt } from '../../store/engine/file-disk.js';
+import { ignoreMissing } from '../../store/engine/ignore-missing.js';
 import type { Entries, Stored } from './kubernetes.js';
 import type { PodValues } from './options.js';
 import { Hindrance } from './retry.js';
@@ -36,7 +38,7 @@ export function credentialsOf(values: PodValues, keyFile: string): Credentials {
  * [safety] A member never gives up the key on its volume, and a pod that is to join never brings one of its own.
  */
 export async function settlePeerKey(pod: Pod, file: string, role: 'member' | 'founder' | 'joiner'): Promise<boolean> {
-  const own = existsSync(file) ? readFileSync(file, 'utf8') : undefined;
+  const own = await readFile(file, 'utf8').catch(ignoreMissing);
   const { [PEER_KEY]: shared } = await pod.kubernetes.peerKey.update((found) =>
     found[PEER_KEY] || role === 'joiner' ? {} : { [PEER_KEY]: own || draw() },
   );
@@ -47,7 +49,7 @@ export async function settlePeerKey(pod: Pod, file: string, role: 'member' | 'fo
     );
   }
   if (role === 'member' && own) return own === shared;
-  if (shared !== own) writePrivate(file, shared, true);
+  if (shared !== own) await replaceFileAt(file, shared);
   return true;
 }
 
@@ -56,7 +58,7 @@ export async function drawKeyForCopy(secret: Stored, file: string, original: str
   const { [PEER_KEY]: key = '' } = await secret.update((found) =>
     found[COPY_OF] === original ? {} : { [PEER_KEY]: draw(), [COPY_OF]: original },
   );
-  writePrivate(file, key, true);
+  await replaceFileAt(file, key);
 }
 
 export const fetchPasswords = (secret: Stored, users: readonly string[]): Promise<Entries> =>

@@ -2,6 +2,7 @@
 import { existsSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
+import { FileDisk } from '../../store/engine/file-disk.js';
 import { REMOVED } from '../../store/identity.js';
 import { clusterIn, keepOwner } from './owner.js';
 import type { Pod } from './stateful-set.js';
@@ -19,33 +20,39 @@ function reasonsFound({ directory }: Pod): readonly string[] {
     .filter((reason) => REASON.test(reason));
 }
 
-export function setAside(pod: Pod, reason: Reason): void {
+/** Durable before the pod records anything that depends on it. */
+async function move(from: string, to: string): Promise<void> {
+  renameSync(from, to);
+  await new FileDisk(dirname(to)).syncDirectory('.');
+}
+
+export async function setAside(pod: Pod, reason: Reason): Promise<void> {
   const { directory, logger } = pod;
   const aside = `${directory}.${reason}`;
   rmSync(aside, { recursive: true, force: true });
-  renameSync(directory, aside);
+  await move(directory, aside);
   logger.info('old data moved aside until this pod is ready again', { old_data: aside });
 }
 
 /** Kubernetes hands the volume of a removed member to the next pod of that name. */
-export function setRemovedAside(pod: Pod): void {
+export async function setRemovedAside(pod: Pod): Promise<void> {
   if (!existsSync(join(pod.directory, REMOVED))) return;
   pod.logger.info('this volume belonged to a removed member: joining as a new one');
-  setAside(pod, 'removed');
-  keepOwner(pod, { cluster: undefined });
+  await setAside(pod, 'removed');
+  await keepOwner(pod, { cluster: undefined });
 }
 
 /**
  * Undoes a restore that was withdrawn before this pod got into a new cluster. `replaces` is the cluster that the pod's
  * flags still replace with a backup.
  */
-export function putReplacedBack(pod: Pod, replaces: string | undefined): void {
+export async function putReplacedBack(pod: Pod, replaces: string | undefined): Promise<void> {
   const { directory, logger } = pod;
   const reason = reasonsFound(pod).find((each) => each.startsWith('replaced-') && each !== `replaced-${replaces}`);
   if (reason === undefined || clusterIn(directory) !== undefined) return;
-  if (existsSync(directory)) setAside(pod, 'restored');
-  renameSync(`${directory}.${reason}`, directory);
-  keepOwner(pod, { cluster: clusterIn(directory) });
+  if (existsSync(directory)) await setAside(pod, 'restored');
+  await move(`${directory}.${reason}`, directory);
+  await keepOwner(pod, { cluster: clusterIn(directory) });
   logger.info('old data moved back: its cluster is no longer being replaced');
 }
 

@@ -2,9 +2,10 @@
  * Allows one `quorate up` per directory, by the kind of lock that nodes take. `up.pid` names the owner and shows that
  * one was killed. Earlier versions know only that file.
  */
-import { readFile, rm, writeFile } from 'node:fs/promises';
+import { readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { isInUse, SocketLock } from '../../store/engine/directory-lock.js';
+import { writeTransient } from '../../server/own-nats/files.js';
 import { pause } from '../../server/process/clock.js';
 import { ConfigError } from '../../server/config/config.js';
 import { commandLineOf, isAlive } from '../../server/process/process-control.js';
@@ -20,11 +21,11 @@ export async function claimDirectory(directory: string): Promise<() => Promise<v
   await refuseOtherOwner(directory);
   try {
     await lock.acquire();
-    await writeFile(fileIn(directory), `${process.pid}\n`);
+    writeTransient(fileIn(directory), `${process.pid}\n`);
   } catch (error) {
     await lock.release();
     await refuseOtherOwner(directory);
-    throw new ConfigError(`--data-dir: ${directory} is not writable: ${errorText(error)}`);
+    throw new ConfigError(`--data-dir: ${directory} is not writable: ${errorText(error)}`, { cause: error });
   }
   return async () => {
     await rm(fileIn(directory), { force: true });

@@ -2,9 +2,10 @@
  * The NATS servers that `quorate up` starts for itself: one, or three that are a cluster, on the loopback interface.
  */
 import type { ChildProcess } from 'node:child_process';
-import { mkdir, readFile, writeFile } from 'node:fs/promises';
+import { appendFile, mkdir, readFile, rm } from 'node:fs/promises';
 import { connect } from 'node:net';
 import { limits } from '../../common/limits.js';
+import { writeTransient } from '../../server/own-nats/files.js';
 import { pause } from '../../server/process/clock.js';
 import { findNatsServer } from '../../server/nats-server/program.js';
 import { ConfigError } from '../../server/config/config.js';
@@ -44,6 +45,9 @@ export async function startNatsServers(
   for (let index = 0; index < count; index++) {
     const files = filesOf(directory, index);
     await endLeftover(files.pid, files.config);
+    // The server could not tell us that these files are another user's.
+    await rm(files.pid, { force: true });
+    await appendFile(files.log, '', { mode: 0o640 });
   }
   if (port !== undefined) {
     const ports = portsFrom(port, count);
@@ -77,7 +81,7 @@ async function launchServers(
   const servers: NatsServer[] = [];
   for (const [index, each] of ports.entries()) {
     const files = filesOf(directory, index);
-    await writeFile(files.config, configuration(files, each, routePorts, index, request_bytes_max));
+    writeTransient(files.config, configuration(files, each, routePorts, index, request_bytes_max));
     const launch = () => launchNatsServer(program, files.config);
     servers.push({
       name: files.name,

@@ -1,6 +1,11 @@
 /** Reads which nodes a directory of `quorate up` has, and keeps the list of those that it runs. */
-import { existsSync, readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { ConfigError } from '../../server/config/config.js';
+import { errorText } from '../../server/process/error-text.js';
+import { unlessUnreadable } from '../../store/engine/disk-fault.js';
+import { replaceFileAt } from '../../store/engine/file-disk.js';
+import { makeQueue } from '../../store/state/store-state.js';
 
 export interface NodeDirectory {
   readonly name: string;
@@ -27,6 +32,7 @@ export function readNodes(directory: string): readonly NodeDirectory[] {
     .filter(({ name, id }) => id !== null || listed.includes(name));
 }
 
+/** A node checks its own files when it starts, and says what is wrong with them. */
 export function readNode(directory: string, name: string): NodeDirectory {
   const file = join(directory, name, 'identity.json');
   const identity = unlessUnreadable(() => JSON.parse(readFileSync(file, 'utf8')) as Record<string, string> | null);
@@ -38,22 +44,27 @@ export function readNode(directory: string, name: string): NodeDirectory {
   };
 }
 
-export function writeList(directory: string, names: readonly string[]): void {
-  const file = join(directory, LIST);
-  writeFileSync(`${file}.next`, names.map((name) => `${name}\n`).join(''));
-  renameSync(`${file}.next`, file);
+/** Throws if permissions would keep every one of these nodes from starting. */
+export function requireReadable(directory: string, names: readonly string[]): void {
+  const denials = names.flatMap((name) => denialOf(join(directory, name, 'identity.json')) ?? []);
+  if (denials.length > 0 && denials.length === names.length) throw new ConfigError(`--data-dir: ${denials[0]}`);
 }
+
+function denialOf(file: string): string | undefined {
+  try {
+    readFileSync(file);
+    return undefined;
+  } catch (error) {
+    return (error as NodeJS.ErrnoException).code === 'EACCES' ? errorText(error) : undefined;
+  }
+}
+
+const inTurn = makeQueue();
+
+export const writeList = (directory: string, names: readonly string[]): Promise<void> =>
+  inTurn(() => replaceFileAt(join(directory, LIST), names.map((name) => `${name}\n`).join('')));
 
 function readList(directory: string): readonly string[] {
   const text = unlessUnreadable(() => readFileSync(join(directory, LIST), 'utf8')) ?? '';
   return text.split('\n').filter((name) => NODE_NAME.test(name));
-}
-
-/** A node checks its own files when it starts, and says what is wrong with them. */
-function unlessUnreadable<T>(read: () => T): T | undefined {
-  try {
-    return read();
-  } catch {
-    return undefined;
-  }
 }

@@ -19,27 +19,36 @@ export function reportPlan({ joining, removed }: NodePlan): void {
 
 export const nodeEvents = (cluster: UpCluster, address: ClusterAddress): NodeEvents => ({
   launched: (name, isRunning) => {
-    const { directory } = address;
-    if (readNode(directory, name).cluster !== null || readNodes(directory).every(({ id }) => id === null)) return;
-    import('./membership.js')
-      .then(({ replaceIfWiped }) => replaceIfWiped(address, name, isRunning))
-      .catch((error: unknown) => report(`failed to check the membership of ${name}: ${errorText(error)}`));
+    checkMembership(address, name, isRunning).catch((error: unknown) =>
+      report(`failed to check the membership of ${name}: ${errorText(error)}`),
+    );
   },
   removed: () => {
-    try {
-      writeList(address.directory, cluster.names);
-    } catch (error) {
-      report(`failed to write the list of nodes: ${errorText(error)}`);
-    }
+    writeList(address.directory, cluster.names).catch((error: unknown) =>
+      report(`failed to write the list of nodes: ${errorText(error)}`),
+    );
   },
 });
+
+async function checkMembership(address: ClusterAddress, name: string, isRunning: () => boolean): Promise<void> {
+  const { directory } = address;
+  if (readNode(directory, name).cluster !== null || readNodes(directory).every(({ id }) => id === null)) return;
+  const { replaceIfWiped } = await import('./membership.js');
+  await replaceIfWiped(address, name, isRunning);
+}
 
 /** Prints the one line that scripts wait for; false if the cluster never became ready. */
 export async function untilReady(cluster: UpCluster, running: Running, address: ClusterAddress): Promise<boolean> {
   const { clusterName, servers } = running;
   // Loaded while the nodes start.
   const { awaitLeader, memberNames } = await import('./membership.js');
-  const timer = realClock.setTimeout(() => reportLostMajority(running), LEADER_EXPECTED_MS);
+  const timer = realClock.setTimeout(() => {
+    try {
+      reportLostMajority(running);
+    } catch (error) {
+      report(`no leader yet: ${errorText(error)}`);
+    }
+  }, LEADER_EXPECTED_MS);
   const elected = awaitLeader(address).finally(() => realClock.clearTimeout(timer));
   const ready = Promise.all([elected, cluster.settled()]).then(() => memberNames(address));
   const members = await Promise.race([cluster.ended, ready]);

@@ -1,11 +1,13 @@
 /** `quorate up`: a NATS server and the nodes of a cluster on this machine, in the foreground, until Ctrl-C. */
 import { randomBytes } from 'node:crypto';
-import { existsSync } from 'node:fs';
-import { writeFile } from 'node:fs/promises';
+import { readFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { collectTexts, ConfigError, resolveOptions } from '../../server/config/config.js';
 import type { Given, Options, Values } from '../../server/config/config.js';
 import { prepareDirectory } from '../../server/options/data-directory.js';
+import { explainOwner } from '../../server/options/file-owners.js';
+import { replaceFileAt } from '../../store/engine/file-disk.js';
+import { ignoreMissing } from '../../store/engine/ignore-missing.js';
 import { checkListenable } from '../../server/process/listen.js';
 import { findNatsServer } from '../../server/nats-server/program.js';
 import { ownNatsOptions } from '../../server/options/own-nats-options.js';
@@ -18,7 +20,7 @@ import { etcdApiOptions, etcdApiAccessOptions } from '../../server/options/etcd-
 import { advertisedUrls, etcdApiListeners } from '../../server/options/listeners.js';
 import { report, UpCluster } from './cluster.js';
 import { awaitLeftNodes, claimDirectory } from './directory-lock.js';
-import { readNodes, writeList } from './node-directories.js';
+import { readNodes, requireReadable, writeList } from './node-directories.js';
 import { membershipFlags, type NodePlan, planNodes } from './node-plan.js';
 import { nodeEvents, reportPlan, untilReady } from './nodes.js';
 import { ownShell, whatRuns, whatToTry } from './output.js';
@@ -65,7 +67,14 @@ export async function up(given: Given): Promise<number> {
   if (values['limits-file']) readLimitsFile(values['limits-file']);
   checkAccess(values);
   const directory = resolve(values['data-dir']);
+  return run(given, values, directory).catch((error: unknown) => {
+    throw explainOwner(error, directory);
+  });
+}
+
+async function run(given: Given, values: UpValues, directory: string): Promise<number> {
   const earlier = readNodes(directory).map(({ name }) => name);
+  requireReadable(directory, earlier);
   await awaitLeftNodes(directory, earlier, () => report('waiting for the nodes of a killed `quorate up` to exit'));
   const plan = planNodes(readNodes(directory), values.nodes);
   const { names } = plan;
@@ -93,7 +102,7 @@ export async function up(given: Given): Promise<number> {
     };
     process.stderr.write(whatRuns(running, ownShell()));
     reportPlan(plan);
-    writeList(directory, names);
+    await writeList(directory, names);
     const address = { clusterName: running.clusterName, access: natsAccess(values, servers), directory, peerKeyFile };
     for (const flags of nodes) cluster.startNode(flags, shared, nodeEvents(cluster, address));
     if (await untilReady(cluster, running, address)) process.stderr.write(whatToTry(running, ownShell()));
@@ -206,8 +215,11 @@ function forwardedTexts(given: Given): ReadonlyMap<string, string> {
   return new Map(texts.map(([flag, { text }]) => [flag, text]));
 }
 
+/** A power cut could leave the key of an earlier version empty, or as zeros. No stored data depend on the key. */
 async function makePeerKey(directory: string): Promise<string> {
   const file = join(directory, 'peer.key');
-  if (!existsSync(file)) await writeFile(file, `${randomBytes(32).toString('hex')}\n`, { mode: 0o600 });
+  const stored = await readFile(file).catch(ignoreMissing);
+  const isLost = stored === undefined || stored.every((byte) => byte === 0);
+  if (isLost) await replaceFileAt(file, `${randomBytes(32).toString('hex')}\n`);
   return file;
 }

@@ -3,13 +3,14 @@
  * front of the inspector cannot be told from a local browser, and its users were never meant to see values.
  */
 import { createHash, createHmac, timingSafeEqual } from 'node:crypto';
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import type { IncomingMessage } from 'node:http';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { toHex } from '../../common/base/bytes.js';
 import { realRandom } from '../../server/process/clock.js';
 import type { Environment } from '../../server/config/client-settings.js';
 import { configDirectory } from '../../server/config/client-settings.js';
+import { replaceFileAt } from '../../store/engine/file-disk.js';
 import { isFromOwnPage } from '../json-http.js';
 
 export const KEY_MODES = ['off', 'read', 'edit'] as const;
@@ -38,14 +39,14 @@ interface Given {
  * [safety] A user's rights are lent only to a browser that has the token, whatever `--keys` says. The token opens no
  * inspector with other rights, and is derived from a secret that no link has ever held.
  */
-export function keyAccess(given: Given, environment: Environment): KeyAccess {
+export async function keyAccess(given: Given, environment: Environment): Promise<KeyAccess> {
   const { onLoopback, hasUser, hasNatsCredentials, identity } = given;
   const mode = given.mode ?? (onLoopback ? 'read' : 'off');
   if (mode === 'off' || (given.mode !== undefined && !hasUser)) return { mode };
   const directory = configDirectory(environment);
-  const sharedToken = lastingSecret(directory, 'inspector-token');
+  const sharedToken = await lastingSecret(directory, 'inspector-token');
   // With the shared token in it, deleting that token's file ends all links.
-  const token = createHmac('sha256', lastingSecret(directory, 'inspector-secret'))
+  const token = createHmac('sha256', await lastingSecret(directory, 'inspector-secret'))
     .update(JSON.stringify([sharedToken, mode, identity]))
     .digest('hex')
     .slice(0, 32);
@@ -53,17 +54,13 @@ export function keyAccess(given: Given, environment: Environment): KeyAccess {
 }
 
 /** Kept in a file if possible, so that open pages and bookmarks outlast a restart. */
-function lastingSecret(directory: string | undefined, name: string): string {
+async function lastingSecret(directory: string | undefined, name: string): Promise<string> {
   const fresh = toHex(realRandom.bytes(16));
   if (directory === undefined) return fresh;
   const file = join(directory, 'quorate', name);
-  try {
-    mkdirSync(dirname(file), { recursive: true, mode: 0o700 });
-    writeFileSync(file, `${fresh}\n`, { flag: 'wx', mode: 0o600 });
-    return fresh;
-  } catch {
-    return savedSecret(file) ?? fresh;
-  }
+  if (savedSecret(file) === undefined) await replaceFileAt(file, `${fresh}\n`, true).catch(() => undefined);
+  // Another inspector may have written it too.
+  return savedSecret(file) ?? fresh;
 }
 
 function savedSecret(file: string): string | undefined {

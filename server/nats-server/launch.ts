@@ -2,6 +2,7 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { readFile } from 'node:fs/promises';
 import { createInterface } from 'node:readline';
+import { ConfigError } from '../config/config.js';
 import { commandLineOf, endProcess, isAlive } from '../process/process-control.js';
 
 const LEFTOVER_MAX_MS = 1_000;
@@ -24,5 +25,10 @@ export function launchNatsServer(program: string, config: string, onLine?: (line
 export async function endLeftover(pidFile: string, config: string): Promise<void> {
   const pid = Number(await readFile(pidFile, 'utf8').catch(() => ''));
   if (!(pid > 0) || !isAlive(pid) || !commandLineOf(pid).includes(config)) return;
-  await endProcess(pid, LEFTOVER_MAX_MS);
+  await endProcess(pid, LEFTOVER_MAX_MS).catch((error: NodeJS.ErrnoException) => {
+    if (error.code !== 'EPERM') throw error;
+    throw new ConfigError(
+      `a NATS server from an earlier run is still running, and belongs to another user. Run: sudo kill ${pid}`,
+    );
+  });
 }

@@ -2,11 +2,13 @@
 import { accessSync, constants, existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import type { NodeSettings } from '../../actors/shared/ports.js';
+import { unlessUnreadable } from '../../store/engine/disk-fault.js';
 import { parseIdentity, PATH, type StoredIdentity } from '../../store/identity-format.js';
 import { nameInFile } from '../../store/member-file-name.js';
 import { ConfigError } from '../config/config.js';
 import { quoted } from '../config/spellings.js';
 import { errorText } from '../process/error-text.js';
+import { explainOwner } from './file-owners.js';
 import { makePrivate } from './private-directory.js';
 
 export function prepareDirectory(given: string, warn: (text: string) => void): string {
@@ -15,9 +17,8 @@ export function prepareDirectory(given: string, warn: (text: string) => void): s
     mkdirSync(directory, { recursive: true });
     accessSync(directory, constants.R_OK | constants.W_OK | constants.X_OK);
   } catch (error) {
-    throw new ConfigError(`--data-dir: ${JSON.stringify(given)} is not a writable directory: ${errorText(error)}`, {
-      cause: error,
-    });
+    const text = `--data-dir: ${JSON.stringify(given)} is not a writable directory: ${errorText(error)}`;
+    throw explainOwner(new ConfigError(text, { cause: error }), directory);
   }
   makePrivate(directory, warn);
   return directory;
@@ -59,12 +60,7 @@ export function refuseEtcdDirectory(
 }
 
 /** Null where there is none. What is wrong with a damaged one, the node says. */
-export function storedIdentity(directory: string): StoredIdentity | null {
-  try {
-    return parseIdentity(readFileSync(join(directory, PATH)));
-  } catch {
-    return null;
-  }
-}
+export const storedIdentity = (directory: string): StoredIdentity | null =>
+  unlessUnreadable(() => parseIdentity(readFileSync(join(directory, PATH)))) ?? null;
 
 export const defaultDirectory = (member: string): string => `${nameInFile(member)}.quorate`;

@@ -3,6 +3,8 @@ import { hkdfSync } from 'node:crypto';
 import { readFileSync, realpathSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
 import type { Logger, NodeSettings } from '../../actors/shared/ports.js';
+import { isDiskFault } from '../../store/engine/disk-fault.js';
+import { DiskError } from '../../store/errors.js';
 import { whyUnreadable } from '../../transport/nats/access-files.js';
 import { ConfigError } from '../config/config.js';
 import { quoted } from '../config/spellings.js';
@@ -78,7 +80,8 @@ function readSecret(file: string): string {
   try {
     content = readFileSync(file, 'utf8').trim();
   } catch (error) {
-    throw new ConfigError(`--peer-key-file: ${whyUnreadable(file, error)}`);
+    const text = `--peer-key-file: ${whyUnreadable(file, error)}`;
+    throw isDiskFault(error) ? new DiskError(text) : new ConfigError(text);
   }
   if (content.length >= shortest) return content;
   throw new ConfigError(

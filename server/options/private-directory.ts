@@ -1,6 +1,7 @@
 /** Keeps the other users of the machine out of a data directory, which holds values and password hashes. */
 import { chmodSync, existsSync, readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
+import { isVolumeEntry } from '../../store/directory-entries.js';
 import { PATH } from '../../store/identity-format.js';
 import { errorText } from '../process/error-text.js';
 import { quoted } from '../config/spellings.js';
@@ -11,8 +12,8 @@ const GROUP = 0o070;
 const STICKY = 0o1000;
 const SETGID = 0o2000;
 
-/** What a node, `quorate up` and a file system make in a data directory. */
-const OWN_FOLDERS = ['store', 'log', 'logs', 'nats', 'fixtures', 'lost+found'];
+/** What a node, a replica and `quorate up` make in a data directory. */
+const OWN_FOLDERS = ['store', 'log', 'logs', 'nats', 'fixtures', 'draft', 'up'];
 
 /** Where the directory itself must stay open, it closes the store in it, and warns. */
 export function makePrivate(directory: string, warn: (text: string) => void): void {
@@ -28,7 +29,7 @@ export function makePrivate(directory: string, warn: (text: string) => void): vo
 
 const isShared = (directory: string): boolean =>
   readdirSync(directory, { withFileTypes: true })
-    .filter((entry) => entry.isDirectory() && !OWN_FOLDERS.includes(entry.name))
+    .filter((entry) => entry.isDirectory() && !OWN_FOLDERS.includes(entry.name) && !isVolumeEntry(entry.name))
     .some(({ name }) => !existsSync(join(directory, name, PATH)));
 
 /** Returns why it stays open, or null. */

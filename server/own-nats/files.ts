@@ -1,6 +1,8 @@
 /** The files of a node's own NATS server, in `DATA/nats/`. They hold secrets, so only their owner may read them. */
-import { closeSync, fsyncSync, openSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { unlessUnreadable } from '../../store/engine/disk-fault.js';
+import { temporaryName } from '../../store/engine/replace-file.js';
 
 export function filesIn(dataDirectory: string) {
   const directory = join(dataDirectory, 'nats');
@@ -32,14 +34,12 @@ export interface ClientAccess {
   readonly direct_url?: string;
 }
 
-/** Replaces the file in one step. `durable`: it also survives a power loss. */
-export function writePrivate(path: string, text: string, durable = false): void {
-  writeFileSync(`${path}.new`, text, { mode: 0o600, flush: durable });
-  renameSync(`${path}.new`, path);
-  if (!durable) return;
-  const directory = openSync(dirname(path), 'r');
-  fsyncSync(directory);
-  closeSync(directory);
+/** For a file that each start writes anew. A power cut may leave it empty. Files that must last use `replaceFile`. */
+export function writeTransient(path: string, text: string): void {
+  const next = temporaryName(path);
+  rmSync(next, { force: true });
+  writeFileSync(next, text, { mode: 0o600 });
+  renameSync(next, path);
 }
 
 /** Undefined if it cannot be read. */
@@ -48,10 +48,14 @@ export function readDirectPassword(files: OwnNatsFiles): string | undefined {
   return typeof password === 'string' && /^[\da-f]{64}$/.test(password) ? password : undefined;
 }
 
-/** Undefined if the file is missing or damaged. */
+/** Undefined if the file is missing or damaged. Throws if the disk fails, so that the file is not then overwritten. */
+export const readStoredJson = (path: string): unknown =>
+  unlessUnreadable((): unknown => JSON.parse(readFileSync(path, 'utf8')));
+
+/** Undefined if the file cannot be read, for whatever reason. */
 export function readJson(path: string): unknown {
   try {
-    return JSON.parse(readFileSync(path, 'utf8'));
+    return readStoredJson(path);
   } catch {
     return undefined;
   }

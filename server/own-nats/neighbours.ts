@@ -55,7 +55,7 @@ export class Neighbours {
   }
 
   receive(greeting: Greeting): void {
-    const { settings, routes, secrets, logger, routeUp, dropRoutes, fail } = this.options;
+    const { settings, routes, secrets, routeUp } = this.options;
     const { name, urls, key } = greeting;
     // A replacement has this node's name, but other URLs.
     if (name === settings.name && urls.join() === settings.peer_urls.join()) return;
@@ -67,17 +67,23 @@ export class Neighbours {
     if (!greeting.wants_key) routes.heard(name, urls, at_ms);
     if (isNew) routeUp();
     if (secrets.key === null && key?.to === settings.name) {
-      try {
-        secrets.keep(key.secret);
-      } catch (error) {
-        return fail(new Error('failed to save the peer key', { cause: error }));
-      }
-      logger.info('peer key received', { by: name });
-      return dropRoutes();
+      if (secrets.takesKey) void this.#takeKey(key.secret, name);
+      return;
     }
     const isOwed = greeting.wants_key && routes.admits(name, urls);
     if (isOwed && secrets.drawn !== null) this.greet({ key: { to: name, secret: secrets.drawn } });
     else if (greeting.wants_reply) this.greet();
+  }
+
+  async #takeKey(secret: string, by: string): Promise<void> {
+    const { secrets, logger, dropRoutes, fail } = this.options;
+    try {
+      await secrets.keep(secret);
+    } catch (error) {
+      return fail(new Error('failed to save the peer key', { cause: error }));
+    }
+    logger.info('peer key received', { by });
+    dropRoutes();
   }
 
   /**
@@ -147,8 +153,8 @@ export class Neighbours {
           do: advice,
         });
       }
-      if (founder === settings.name && nobodyHasOne()) {
-        secrets.draw();
+      if (founder === settings.name && secrets.takesKey && nobodyHasOne()) {
+        await secrets.draw();
         dropRoutes();
       } else {
         this.greet({ wants_reply: true });

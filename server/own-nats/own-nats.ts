@@ -8,14 +8,15 @@ import { checkListenable, type ListenAddress, listenAddressOf } from '../process
 import { errorText } from '../process/error-text.js';
 import { keepTlsCurrent } from '../tls/tls-files.js';
 import { findNatsServer } from '../nats-server/program.js';
-import { ConfigError } from '../config/config.js';
+import { DirectoryError } from '../../store/errors.js';
+import { explainOwner } from '../options/file-owners.js';
 import { storedIdentity } from '../options/data-directory.js';
 import { endLeftover } from '../nats-server/launch.js';
 import { freePorts } from '../process/free-ports.js';
 import { aliasesOf } from './aliases.js';
 import { routeCertificates } from '../tls/certificate.js';
 import { openClientPort } from './client-port.js';
-import { type ClientAccess, filesIn, type OwnNatsFiles, readDirectPassword, writePrivate } from './files.js';
+import { type ClientAccess, filesIn, type OwnNatsFiles, readDirectPassword, writeTransient } from './files.js';
 import { defaultPeerUrl, hostAndPort, type OwnNatsPlan } from '../options/own-nats-options.js';
 import { isLoopback, isUnspecified } from '../../common/base/hosts.js';
 import type { RouteLogin } from './route-login.js';
@@ -46,8 +47,13 @@ export interface OwnNats extends Routing {
   readonly settings: NodeSettings;
 }
 
-/** Resolves when the server's process has been started. Throws ConfigError. */
-export async function startOwnNats(setup: OwnNatsSetup): Promise<OwnNats> {
+/** Resolves when the server's process has been started. Throws ConfigError and DirectoryError. */
+export const startOwnNats = (setup: OwnNatsSetup): Promise<OwnNats> =>
+  start(setup).catch((error: unknown) => {
+    throw explainOwner(error, setup.directory);
+  });
+
+async function start(setup: OwnNatsSetup): Promise<OwnNats> {
   const { logger } = setup;
   const files = filesIn(setup.directory);
   const program = findNatsServer(setup.program);
@@ -61,7 +67,8 @@ export async function startOwnNats(setup: OwnNatsSetup): Promise<OwnNats> {
   const routes = new Routes(files.routes, { name, urls }, setup.initial, initial_members, setup.mayDial);
   // A lone founder has nobody to ask for the peer key. It draws one now, so its server is never without a password.
   const isLoneFounder = routes.isEmpty && initial_members.join() === name;
-  if (secrets.key === null && isLoneFounder) secrets.draw();
+  if (secrets.key === null && isLoneFounder) await secrets.draw();
+  await routes.save();
   const access = {
     servers: [localUrl(config.direct)],
     user: 'node',
@@ -103,7 +110,7 @@ export async function startOwnNats(setup: OwnNatsSetup): Promise<OwnNats> {
  */
 async function takeOver(files: OwnNatsFiles): Promise<void> {
   await new SocketLock(files.directory).acquire().catch((error: unknown) => {
-    throw new ConfigError(`--data-dir: ${errorText(error)}`, { cause: error });
+    throw new DirectoryError(`--data-dir: ${errorText(error)}`, { cause: error });
   });
   await endLeftover(files.pid, files.config);
 }
@@ -153,9 +160,9 @@ async function layOut(setup: OwnNatsSetup, files: OwnNatsFiles, secrets: Secrets
 function writeRouteCertificates(files: OwnNatsFiles, secrets: Secrets, urls: readonly string[]): void {
   const hosts = [...new Set(urls)].map((url) => listenAddressOf(url).host);
   const { ca, cert, key } = routeCertificates(secrets.authoritySeed, hosts);
-  writePrivate(files.tls.ca_file, ca);
-  writePrivate(files.tls.cert_file, cert);
-  writePrivate(files.tls.key_file, key);
+  writeTransient(files.tls.ca_file, ca);
+  writeTransient(files.tls.cert_file, cert);
+  writeTransient(files.tls.key_file, key);
 }
 
 const localUrl = ({ host, port }: ListenAddress): string =>
@@ -165,7 +172,6 @@ const localUrl = ({ host, port }: ListenAddress): string =>
 function configWriter(files: OwnNatsFiles, config: ServerConfig, secrets: Secrets, routes: Routes) {
   let written = '';
   return (login: RouteLogin | null, undialled?: readonly string[]): boolean => {
-    routes.save();
     const text = serverConfig(config, routes.urls(undialled), login);
     if (text === written) return false;
     const { cluster_name } = config;
@@ -178,9 +184,9 @@ function configWriter(files: OwnNatsFiles, config: ServerConfig, secrets: Secret
       inbox_prefix: APP_INBOX,
       direct_url: localUrl(config.direct),
     };
-    writePrivate(files.config, text);
-    writePrivate(files.direct, `${JSON.stringify({ password: config.direct_password })}\n`);
-    writePrivate(files.client, `${JSON.stringify(client, null, 2)}\n`);
+    writeTransient(files.config, text);
+    writeTransient(files.direct, `${JSON.stringify({ password: config.direct_password })}\n`);
+    writeTransient(files.client, `${JSON.stringify(client, null, 2)}\n`);
     written = text;
     return true;
   };

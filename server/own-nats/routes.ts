@@ -2,9 +2,12 @@
  * The peer URLs that a node's server dials. NATS learns routes by itself, but that is not enough: once the server that
  * introduced two others is gone they do not find each other again, and NATS passes no message through a third.
  */
+import { basename, dirname } from 'node:path';
 import { hex16 } from '../../common/base/bytes.js';
 import type { Member } from '../../common/raft-types.js';
-import { readJson, writePrivate } from './files.js';
+import { FileDisk } from '../../store/engine/file-disk.js';
+import { replaceFile } from '../../store/engine/replace-file.js';
+import { readStoredJson } from './files.js';
 import { isRoutable } from '../options/own-nats-options.js';
 import type { Caller } from './route-login.js';
 
@@ -32,6 +35,7 @@ export class Routes {
   readonly #avoided = new Set<string>();
   /** The text that was last written to the file. */
   #saved = '';
+  #saving: Promise<void> | null = null;
 
   constructor(
     private readonly file: string,
@@ -41,7 +45,7 @@ export class Routes {
     private readonly mayDial: (url: string) => boolean = () => true,
   ) {
     this.#known = new Map(initial);
-    const stored = readJson(file);
+    const stored = readStoredJson(file);
     for (const [name, urls] of Object.entries(typeof stored === 'object' && stored !== null ? stored : {})) {
       if (Array.isArray(urls)) this.#known.set(name, [...(initial.get(name) ?? []), ...urls.map(String)]);
     }
@@ -108,10 +112,18 @@ export class Routes {
   }
 
   /** Keeps the other nodes' URLs for the next start, when no member can be asked for them yet. */
-  save(): void {
-    const text = `${JSON.stringify(Object.fromEntries(this.#byName()), null, 2)}\n`;
-    if (text !== this.#saved) writePrivate(this.file, text, this.#members.isCurrent);
+  save(): Promise<void> {
+    this.#saving ??= this.#writeChanges().finally(() => (this.#saving = null));
+    return this.#saving;
+  }
+
+  /** Also those that come while it writes. */
+  async #writeChanges(): Promise<void> {
+    const text = JSON.stringify(Object.fromEntries(this.#byName()), null, 2);
+    if (text === this.#saved) return;
+    await replaceFile(new FileDisk(dirname(this.file)), basename(this.file), text);
     this.#saved = text;
+    await this.#writeChanges();
   }
 
   /** The URLs to dial. A node in `except` is dialled only if it has called for the peer key. */

@@ -45,6 +45,10 @@ const GREET_EVERY_MS = 2_000;
 const CONNECT_EVERY_MS = 10;
 const NOT_WRITTEN = "failed to write the NATS server's routes";
 
+function reportRouteUp(node: RunningNode | undefined): void {
+  if (node !== undefined) postIfOpen(node.system, 'members', { type: 'routeUp' });
+}
+
 export function startRouting(setup: RoutingSetup): Routing {
   const { settings, logger, routes, secrets, write } = setup;
   let node: RunningNode | undefined;
@@ -53,9 +57,7 @@ export function startRouting(setup: RoutingSetup): Routing {
   let fail!: (error: Error) => void;
   const failed = new Promise<Error>((resolve) => (fail = resolve));
   const send = (greeting: Greeting): void => greetings?.send(greeting);
-  const routeUp = (): void => {
-    if (node !== undefined) postIfOpen(node.system, 'members', { type: 'routeUp' });
-  };
+  const routeUp = (): void => reportRouteUp(node);
   const dropRoutes = (): void => {
     try {
       write(neighbours.login, collisions.yieldedTo);
@@ -67,6 +69,7 @@ export function startRouting(setup: RoutingSetup): Routing {
   const neighbours = new Neighbours({ settings, logger, routes, secrets, send, routeUp, dropRoutes, fail });
   write(neighbours.login);
   const updateRoutes = (): void => {
+    routes.save().catch((error: unknown) => logger.error(NOT_WRITTEN, { error }));
     try {
       const hasChanged = write(neighbours.login, collisions.yieldedTo);
       if (hasChanged) server.reload();
@@ -121,7 +124,7 @@ export function startRouting(setup: RoutingSetup): Routing {
       node = running;
     },
     async stop() {
-      await Promise.all([greetings?.close(), server.stop()]);
+      await Promise.all([greetings?.close(), server.stop(), routes.save().catch(() => undefined)]);
     },
   };
 }

@@ -1,12 +1,13 @@
 /** The peer key of a node with its own NATS server, and the secrets that are derived from it. */
 import { hkdfSync, randomBytes } from 'node:crypto';
-import { existsSync, readFileSync } from 'node:fs';
+import { readFileSync, statSync } from 'node:fs';
+import { replaceFileAt } from '../../store/engine/file-disk.js';
 import { peerKeyIn } from '../options/peer-key.js';
-import { writePrivate } from './files.js';
 
 export class Secrets {
   #key: Uint8Array | null;
   #drawn: string | null = null;
+  #isSaving = false;
   /** Stands in for the key until there is one, so that the passwords cannot be guessed meanwhile. */
   readonly #placeholder = randomBytes(32);
 
@@ -17,12 +18,17 @@ export class Secrets {
     private readonly cluster: string,
   ) {
     this.#key = given;
-    if (given === null && existsSync(file)) this.#read();
+    if (given === null && statSync(file, { throwIfNoEntry: false })) this.#read();
   }
 
   /** The peer key. Null if none was given and the members have not drawn one yet. */
   get key(): Uint8Array | null {
     return this.#key;
+  }
+
+  /** [safety] False as soon as a key is being saved, so that no second one replaces it. */
+  get takesKey(): boolean {
+    return this.#key === null && !this.#isSaving;
   }
 
   /** The drawn key as text, to hand to a new member. [safety] Null with the operator's key, which is never sent. */
@@ -57,12 +63,14 @@ export class Secrets {
   }
 
   /** [safety] The key signs users' tokens, so it is random and derived from nothing. */
-  draw(): void {
-    this.keep(randomBytes(32).toString('hex'));
+  draw(): Promise<void> {
+    return this.keep(randomBytes(32).toString('hex'));
   }
 
-  keep(drawn: string): void {
-    writePrivate(this.file, `${drawn}\n`, true);
+  /** [safety] The key is used only once it is durable. */
+  async keep(drawn: string): Promise<void> {
+    this.#isSaving = true;
+    await replaceFileAt(this.file, `${drawn}\n`);
     this.#read();
   }
 

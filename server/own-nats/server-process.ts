@@ -4,7 +4,7 @@ import type { Logger } from '../../actors/shared/ports.js';
 import { realClock } from '../process/clock.js';
 import { hasEnded } from '../process/process-control.js';
 import { supervise } from '../process/supervisor.js';
-import { type OwnNatsFiles, writePrivate } from './files.js';
+import { type OwnNatsFiles, writeTransient } from './files.js';
 import type { ServerLog } from './server-log.js';
 import { launchNatsServer } from '../nats-server/launch.js';
 
@@ -59,7 +59,7 @@ export function runServer(program: string, files: OwnNatsFiles, logger: Logger, 
       run = { child, launched_ms, isUp: false, mustReload: false, isReplaced: false, missedPings: 0 };
       endWithNode(child);
       try {
-        writePrivate(files.pid, `${child.pid ?? ''}\n`);
+        writeTransient(files.pid, `${child.pid ?? ''}\n`);
       } catch (error) {
         logger.warn("failed to write the NATS server's PID file", { error });
       }

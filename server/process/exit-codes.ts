@@ -2,6 +2,7 @@
 import { SupersededError } from '../../actors/shared/errors.js';
 import { InvariantError, LostDataError } from '../../common/base/invariant.js';
 import { DamagedError, DirectoryError, DiskError, isDiskFull, RemovedError } from '../../store/errors.js';
+import { isDiskFault } from '../../store/engine/disk-fault.js';
 import { LinkError } from '../../transport/ports/link.js';
 import { NameInUseError } from '../../transport/ports/peers.js';
 import { errorText } from './error-text.js';
@@ -16,7 +17,7 @@ export function exitCodeOf(error: unknown): number {
   const kinds = withCauses(error);
   if (kinds.some((each) => each instanceof RemovedError || each instanceof ReplacedError)) return exitCodes.removed;
   if (kinds.some((each) => mustNotReturn(each))) return exitCodes.damaged;
-  if (kinds.some((each) => each instanceof DiskError || isDiskFull(each))) return exitCodes.disk;
+  if (isOfDisk(error)) return exitCodes.disk;
   if (kinds.some((each) => isConfiguration(each))) return exitCodes.badConfiguration;
   return exitCodes.failed;
 }
@@ -25,6 +26,13 @@ export function exitCodeOf(error: unknown): number {
 const mustNotReturn = (error: unknown): boolean => isDamage(error) || error instanceof SupersededError;
 
 const isDamage = (error: unknown): boolean => error instanceof DamagedError || error instanceof LostDataError;
+
+/** A flag that names a path on a read-only file system is a wrong flag. Later, EROFS means that the disk has failed. */
+const isOfDisk = (error: unknown): boolean =>
+  withCauses(error).some(
+    (each) =>
+      each instanceof DiskError || (isDiskFault(each) && !(each.code === 'EROFS' && error instanceof ConfigError)),
+  );
 
 const isConfiguration = (error: unknown): boolean =>
   error instanceof ConfigError ||
@@ -57,9 +65,9 @@ export function adviceAfter(error: unknown): string | undefined {
 /** What a program prints as it ends. Only an error that nobody expected has its stack. */
 export function failureText(error: unknown): string {
   if (withCauses(error).some(isDiskFull)) return `the disk is full: free some space and restart (${errorText(error)})`;
-  return error instanceof ConfigError || error instanceof LinkError || !(error instanceof Error)
-    ? errorText(error)
-    : (error.stack ?? error.message);
+  if (exitCodeOf(error) === exitCodes.disk) return `the disk has failed: repair it and restart (${errorText(error)})`;
+  const isExpected = [ConfigError, LinkError, DirectoryError, DamagedError].some((kind) => error instanceof kind);
+  return isExpected || !(error instanceof Error) ? errorText(error) : (error.stack ?? error.message);
 }
 
 /** For people, after "n2 ended: ". */
@@ -69,7 +77,7 @@ export function describeEnd(code: number | null, signal: NodeJS.Signals | null):
     [exitCodes.stopped]: 'stopped',
     [exitCodes.failed]: 'failed; see the end of its log',
     [exitCodes.badConfiguration]: 'bad configuration: check its flags, data directory and NATS credentials',
-    [exitCodes.disk]: 'disk full, or a sync failed',
+    [exitCodes.disk]: 'disk full or failing',
     [exitCodes.damaged]: 'damaged or outdated data: do not restart it with this data directory',
     [exitCodes.removed]: 'removed from the cluster: its data directory cannot be reused',
   };

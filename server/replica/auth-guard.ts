@@ -1,10 +1,12 @@
 /** [safety] A replica has no users. It serves keys of a cluster with auth only if a flag says that this is meant. */
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { needsLogin } from '../../common/api/errors.js';
 import { ANONYMOUS } from '../../common/api/principal.js';
 import { textOfFile } from '../../common/base/file-text.js';
 import { limits } from '../../common/limits.js';
+import { FileDisk } from '../../store/engine/file-disk.js';
+import { replaceFile } from '../../store/engine/replace-file.js';
 import type { ClusterPort } from '../../transport/etcd-api/cluster-port.js';
 import { ConfigError, required } from '../config/config.js';
 import { withoutLineEnd } from '../config/spellings.js';
@@ -24,19 +26,19 @@ const refusal = (why: string, flags: string): ConfigError =>
     `${why}, but a replica has no users: anyone who reaches it can read its keys. To accept that, pass ${flags}`,
   );
 
-/** Returns the login with which the replica copies. Throws a ConfigError if the replica may not start. */
-export function checkedLogin(values: ReplicaValues, directory: string) {
+/** Resolves to the login with which the replica copies. Throws a ConfigError if the replica may not start. */
+export async function checkedLogin(values: ReplicaValues, directory: string) {
   const { user, 'password-file': given, 'allow-anonymous-reads': isAllowed } = values;
   const mark = join(directory, MARK);
   if (user === undefined && given === undefined) {
-    if (isAllowed || !existsSync(mark)) return undefined;
+    if (isAllowed || !hasMark(directory)) return undefined;
     throw refusal('the cluster had auth enabled', `${ALL_FLAGS}. If auth is now disabled, delete ${mark}`);
   }
   const username = required('user', user, replicaOptions.user.kind);
   const file = required('password-file', given, replicaOptions['password-file'].kind);
   if (!isAllowed) throw refusal('--user replicates keys that are protected by auth', '--allow-anonymous-reads');
   const password = passwordReader(file);
-  writeMark(directory);
+  await writeMark(directory);
   return { username, password };
 }
 
@@ -63,9 +65,10 @@ function readPassword(file: string): string {
   }
 }
 
-function writeMark(directory: string): void {
-  if (!existsSync(join(directory, MARK))) writeFileSync(join(directory, MARK), '', { flush: true });
-}
+const hasMark = (directory: string): boolean =>
+  statSync(join(directory, MARK), { throwIfNoEntry: false }) !== undefined;
+
+const writeMark = (directory: string): Promise<void> => replaceFile(new FileDisk(directory), MARK, '');
 
 /** Rejects once the cluster has auth enabled. A replica without a login then stops following. */
 export async function refuseAuth(replica: Replica, cluster: ClusterPort, directory: string): Promise<never> {
@@ -74,6 +77,6 @@ export async function refuseAuth(replica: Replica, cluster: ClusterPort, directo
       .request(LIST, { principal: ANONYMOUS, timeout_ms: limits.request_timeout_ms })
       .then(() => false, needsLogin);
   while (replica.status().state === 'following' || !(await requiresLogin())) await pause(CHECK_MS);
-  writeMark(directory);
+  await writeMark(directory);
   throw refusal('the cluster has auth enabled', ALL_FLAGS);
 }

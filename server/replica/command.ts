@@ -15,6 +15,7 @@ import { type EtcdApi, serveEtcdApi } from '../etcd-api/server.js';
 import { nameGateway } from '../gateway/gateway-members.js';
 import { listen } from '../metrics/listener.js';
 import { defaultDirectory, prepareDirectory } from '../options/data-directory.js';
+import { explainOwner } from '../options/file-owners.js';
 import { advertisedUrls, etcdApiListeners, httpSettings, metricsTls } from '../options/listeners.js';
 import { natsAccess } from '../options/nats-options.js';
 import { warnOfEmptyConfig, warnOfUnprotectedAccess, warnOfVariables } from '../options/startup-warnings.js';
@@ -104,11 +105,14 @@ async function serveUntilStopped(setup: Setup, stopped: AbortSignal): Promise<vo
 
   const storage = composeStorage(directory, await loadRocksdb(values['rocksdb-package']), logger);
   const lock = new SocketLock(directory);
-  const store = keep(await ReplicaStore.open({ ...storage, lock, clock, cluster_name, prefixes }));
+  const opening = ReplicaStore.open({ ...storage, lock, clock, cluster_name, prefixes }).catch((error: unknown) => {
+    throw explainOwner(error, directory);
+  });
+  const store = keep(await opening);
   if (store.lost !== null) logger.warn(`the replica needs a new copy: ${store.lost}`);
   const isNew = store.cluster === null;
 
-  const login = checkedLogin(values, directory);
+  const login = await checkedLogin(values, directory);
   const linking = connectLinkOrWait(access, clock, `${cluster_name} replica ${name}`, {
     refused: ({ message }) => logger.error('NATS refused the connection', { reason: message }),
     // A copy is served even if no NATS server answers, or none lets the replica in.

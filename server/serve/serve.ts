@@ -8,6 +8,7 @@ import type { Given } from '../config/config.js';
 import { pause, within } from '../process/clock.js';
 import { composeNode, type NodeSetup } from './container.js';
 import { defaultDirectory, prepareDirectory, refuseEtcdDirectory } from '../options/data-directory.js';
+import { explainOwner } from '../options/file-owners.js';
 import { openNodeEtcdApi } from '../etcd-api/node-server.js';
 import { etcdApiListeners, httpSettings, listenUrls, metricsTls } from '../options/listeners.js';
 import { errorText } from '../process/error-text.js';
@@ -64,7 +65,7 @@ export async function serve(given: Given, compose = composeNode, companion?: Com
   // Otherwise V8 discards the code of calls that were idle for a while, and compiles it again.
   setFlagsFromString('--no-flush-bytecode');
   limitGarbage();
-  const values = withAutoTls(resolveOptions(serveOptions, given));
+  const values = await withAutoTls(resolveOptions(serveOptions, given));
   const apiListeners = etcdApiListeners(withoutNatsCertificate(values));
   const flagged = nodeSettings(values);
   let logger = openLogger(flagged.name, values['log-level'], values['log-format'], values['log-outputs']);
@@ -134,7 +135,7 @@ async function runNode(
   setup: NodeSetup,
   { host, values, apiListeners, own, stopped, companion }: Surroundings,
 ): Promise<number> {
-  const { access, settings, logger } = setup;
+  const { access, directory, settings, logger } = setup;
   const urls = values['listen-metrics-urls'];
   // Loaded only if pages are served: it would slow every start.
   const monitor = urls === undefined && apiListeners === null ? null : await import('../metrics/monitor.js');
@@ -181,7 +182,7 @@ async function runNode(
   if (settings.backup_schedule !== undefined) {
     await killAtExitIfDiskHangs(() => logger.warn('--backup-dir is not responding; exiting with SIGKILL'));
   }
-  if (!outcome.ok) return endedBy(outcome.error, logger);
+  if (!outcome.ok) return endedBy(explainOwner(outcome.error, directory), logger);
   if (outcome.retired) {
     logger.warn(REMOVED_IN_ETCDS_WORDS);
     logger.warn(new RemovedError().message);

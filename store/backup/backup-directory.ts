@@ -1,5 +1,5 @@
 /** One member's files in the directory of scheduled backups, which other members and clusters may share. */
-import { access, constants, mkdir, readdir, rename, rm } from 'node:fs/promises';
+import { access, constants, readdir, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { hex16 } from '../../common/base/bytes.js';
 import type { ClusterId } from '../../common/raft-types.js';
@@ -17,7 +17,7 @@ export class FileBackupDirectory implements BackupDirectory {
 
   async prepare(cluster: ClusterId): Promise<string> {
     try {
-      await mkdir(this.root, { recursive: true, mode: 0o700 });
+      await new FileDisk(this.root).makeDirectory('.');
       await access(this.root, constants.W_OK);
     } catch (cause) {
       const { code, message } = cause as NodeJS.ErrnoException;

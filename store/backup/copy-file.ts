@@ -1,6 +1,7 @@
 /** The files that receive a copy of the state. They hold every key and value, so only their owner may read them. */
 import { type FileHandle, lstat, open, rename, rm, statfs } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { FileDisk } from '../engine/file-disk.js';
 import type { CopyFile, CopyFiles, PartFile } from '../ports.js';
 
 export const copyFilesIn = (dataDirectory: string): CopyFiles => ({
@@ -26,8 +27,7 @@ export async function createPartFile(path: string): Promise<PartFile> {
       // [safety] A later writer to this path has put its own unfinished file there.
       if (!(await isOwn())) throw new Error(`${part} was removed, or replaced by another save to the same file`);
       await rename(part, path);
-      const directory = await open(dirname(path), 'r');
-      await directory.sync().finally(() => directory.close());
+      await new FileDisk(dirname(path)).syncDirectory('.');
     },
     close: async () => {
       try {

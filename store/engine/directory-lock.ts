@@ -5,11 +5,13 @@
  * process still accepts them.
  */
 import { randomUUID } from 'node:crypto';
-import { mkdir, mkdtemp, open, readdir, realpath, rm, symlink } from 'node:fs/promises';
+import { once } from 'node:events';
+import { chmod, mkdir, mkdtemp, open, readdir, realpath, rm, symlink } from 'node:fs/promises';
 import { connect, createServer, type Server } from 'node:net';
 import { platform } from 'node:os';
 import { join } from 'node:path';
-import { DirectoryError } from '../errors.js';
+import { DirectoryError, DiskError } from '../errors.js';
+import { isDiskFault } from './disk-fault.js';
 
 export interface DirectoryLock {
   /** Throws when another process, or another part of this one, holds the directory. */
@@ -38,17 +40,34 @@ export class SocketLock implements DirectoryLock {
       const server = await withShortPath(this.directory, (short) => listen(join(short, own)));
       this.#held = { server, name: own };
     } catch (error) {
-      throw new DirectoryError(`${this.directory}: cannot create the lock socket: ${String(error)}`, { cause: error });
+      const text = `${this.directory}: cannot create the lock socket: ${String(error)}`;
+      const hasFailed = isDiskFault(error) && error.code !== 'EROFS';
+      throw new (hasFailed ? DiskError : DirectoryError)(text, { cause: error });
     }
-    // [safety] Only now, listening itself, does it look for others.
-    const others = (await readdir(this.directory)).filter((name) => name.startsWith(PREFIX) && name !== own);
-    if (await anyAnswers(this.directory, others)) {
-      await this.release();
+    // Lets the directory's usual user see that a process of root is gone. Some file systems refuse this.
+    await chmod(join(this.directory, own), 0o666).catch(() => undefined);
+    try {
+      // [safety] Only now, listening itself, does it look for others.
+      await this.#removeOthers(own);
+    } catch (error) {
+      await this.release().catch(() => undefined);
+      throw error;
+    }
+  }
+
+  async #removeOthers(own: string): Promise<void> {
+    const { directory } = this;
+    const others = (await readdir(directory)).filter((name) => name.startsWith(PREFIX) && name !== own);
+    const isHeld = await anyAnswers(directory, others).catch((error: unknown) => {
+      const text = `cannot tell whether ${directory} is in use: ${String(error)}`;
+      throw new DirectoryError(text, { cause: error });
+    });
+    if (isHeld) {
       throw new DirectoryError(
-        `${this.directory} is in use by another process; each running node needs its own data directory`,
+        `${directory} is in use by another process; each running node needs its own data directory`,
       );
     }
-    for (const name of others) await rm(join(this.directory, name), { force: true });
+    for (const name of others) await rm(join(directory, name), { force: true });
   }
 
   async release(): Promise<void> {
@@ -66,16 +85,17 @@ const newName = (): string => `${PREFIX}${randomUUID()}`;
 function listen(path: string): Promise<Server> {
   return new Promise((resolve, reject) => {
     const server = createServer((socket) => socket.destroy());
-    server.once('error', reject);
+    // Also takes the errors of later accepts.
+    server.on('error', reject);
     server.listen(path, () => resolve(server));
     server.unref();
   });
 }
 
-/** Whether a process holds the directory at this moment. */
+/** Whether a process holds the directory at this moment, or may. */
 export async function isInUse(path: string): Promise<boolean> {
   const names = (await readdir(path).catch(() => [])).filter((name) => name.startsWith(PREFIX));
-  return anyAnswers(path, names);
+  return anyAnswers(path, names).catch(() => true);
 }
 
 async function anyAnswers(directory: string, names: readonly string[]): Promise<boolean> {
@@ -86,19 +106,21 @@ async function anyAnswers(directory: string, names: readonly string[]): Promise<
   return answered.includes(true);
 }
 
-/** Only a refused connection or a missing socket proves that the process is gone. */
-function answers(path: string): Promise<boolean> {
-  return new Promise((resolve) => {
-    const socket = connect(path);
-    const settle = (alive: boolean): void => {
-      socket.destroy();
-      resolve(alive);
-    };
-    socket.once('connect', () => settle(true));
-    socket.once('error', (error: NodeJS.ErrnoException) =>
-      settle(error.code !== 'ECONNREFUSED' && error.code !== 'ENOENT'),
-    );
-  });
+/** Only a refused connection or a missing socket proves that the process is gone. Rejects if it cannot be told. */
+async function answers(path: string): Promise<boolean> {
+  const socket = connect(path);
+  try {
+    await once(socket, 'connect');
+    return true;
+  } catch (error) {
+    const { code } = error as NodeJS.ErrnoException;
+    if (code === 'ECONNREFUSED' || code === 'ENOENT') return false;
+    // Its queue of connections is full, or it was listening a moment ago.
+    if (code === 'EAGAIN' || code === 'ECONNRESET') return true;
+    throw error;
+  } finally {
+    socket.destroy();
+  }
 }
 
 /** Lends `use` a path to the directory that leaves space for a socket's name in an address. */

@@ -1,9 +1,11 @@
 /** The Disk port on Node's file system: files below one data directory. */
-import { type FileHandle, mkdir, open, readdir, readFile, rename, rm, stat } from 'node:fs/promises';
+import { access, type FileHandle, mkdir, open, readdir, readFile, realpath, rename, rm, stat } from 'node:fs/promises';
+import { randomBytes } from 'node:crypto';
 import { constants, write } from 'node:fs';
 import { platform } from 'node:os';
-import { dirname, resolve } from 'node:path';
+import { basename, dirname, resolve } from 'node:path';
 import { type Disk, type DiskFile } from './ports.js';
+import { replaceFile, temporaryName } from './replace-file.js';
 
 const ZEROS = new Uint8Array(1024 * 1024);
 
@@ -55,14 +57,13 @@ export class FileDisk implements Disk {
   }
 
   /**
-   * [safety] Each directory that is made, the data directory itself included, is durable before this resolves: the sync
-   * of a file in it says nothing about the names that lead there.
+   * [safety] The sync of a file says nothing about the names that lead to it. They are synced even if they exist,
+   * because whoever made them may not have: an earlier start that was killed, or the operator's `mkdir`.
    */
   async makeDirectory(path: string): Promise<void> {
     const fullPath = this.#fullPath(path);
-    const first = await mkdir(fullPath, { recursive: true, mode: 0o700 });
-    if (first === undefined) return;
-    for (let made = fullPath; made.length >= first.length; made = dirname(made)) await syncPath(dirname(made));
+    await mkdir(fullPath, { recursive: true, mode: 0o700 });
+    await syncParents(await realpath(fullPath));
   }
 
   async rename(from: string, to: string): Promise<void> {
@@ -74,11 +75,28 @@ export class FileDisk implements Disk {
   }
 
   async syncDirectory(path: string): Promise<void> {
-    await syncPath(this.#fullPath(path));
+    await syncNames(this.#fullPath(path));
   }
 
   #fullPath(path: string): string {
     return resolve(this.root, path);
+  }
+}
+
+/**
+ * `replaceFile` for a path outside of any Disk. It makes the file's directories, and adds nothing to the content.
+ * `isShared`: no lock keeps other processes from writing the file at the same time.
+ */
+export async function replaceFileAt(path: string, content: string | Uint8Array, isShared = false): Promise<void> {
+  const disk = new FileDisk(dirname(path));
+  const name = basename(path);
+  const next = temporaryName(isShared ? `${name}.${randomBytes(4).toString('hex')}` : name);
+  await disk.makeDirectory('.');
+  try {
+    await replaceFile(disk, name, Buffer.from(content), next);
+  } catch (error) {
+    await disk.remove(next).catch(() => undefined);
+    throw error;
   }
 }
 
@@ -154,6 +172,24 @@ export async function syncPath(fullPath: string): Promise<void> {
     await handle.close();
   }
 }
+
+/** Some network file systems cannot sync a directory, and say EINVAL. */
+const syncNames = (directory: string): Promise<void> => syncPath(directory).catch(ignoring('EINVAL'));
+
+/** Up to the root of the file system. Skips those that this user can have made no name in, or cannot open. */
+async function syncParents(directory: string): Promise<void> {
+  const parent = dirname(directory);
+  if (parent === directory || (await stat(parent)).dev !== (await stat(directory)).dev) return;
+  const isWritable = await access(parent, constants.W_OK).then(() => true, ignoring('EACCES', 'EPERM', 'EROFS'));
+  if (isWritable) await syncNames(parent).catch(ignoring('EACCES', 'EPERM'));
+  await syncParents(parent);
+}
+
+const ignoring =
+  (...codes: readonly string[]) =>
+  (error: NodeJS.ErrnoException): void => {
+    if (!codes.includes(error.code ?? '')) throw error;
+  };
 
 function absent<T>(error: unknown, instead: T): T {
   if ((error as NodeJS.ErrnoException).code === 'ENOENT') return instead;

@@ -1,14 +1,22 @@
-/** Replaces a small text file, atomically and durably. */
+/** Writes every small file that must survive a power cut. After one, the file has its old content or its new one. */
 import { posix } from 'node:path';
 import { fromText } from '../../common/base/bytes.js';
 import type { Disk } from './ports.js';
 
-export async function replaceFile(disk: Disk, path: string, text: string): Promise<void> {
-  const next = `${path}.next`;
+/** The name under which a file is written. A crash may leave it behind. */
+export const temporaryName = (path: string): string => `${path}.next`;
+
+/** A text gets a final newline, and bytes are written as they are. Writers that overlap each need their own `next`. */
+export async function replaceFile(
+  disk: Disk,
+  path: string,
+  content: string | Uint8Array,
+  next = temporaryName(path),
+): Promise<void> {
   await disk.remove(next);
   const file = await disk.open(next);
   try {
-    await file.write(fromText(`${text}\n`), 0);
+    await file.write(typeof content === 'string' ? fromText(`${content}\n`) : content, 0);
     await file.sync();
   } finally {
     await file.close();

@@ -1,6 +1,7 @@
 /** replica.json: marks a data directory as a replica's, and says what its copy is a copy of. */
 import { crc32c } from '@node-rs/crc32';
 import { NUL, prefixEnd, toText } from '../../common/base/bytes.js';
+import { dataEntries } from '../directory-entries.js';
 import type { Disk } from '../engine/ports.js';
 import { replaceFile } from '../engine/replace-file.js';
 import { DamagedError, DirectoryError, DiskError } from '../errors.js';
@@ -60,7 +61,7 @@ export class ReplicaFile {
 
   /** Creates the file in a new directory. Refuses a member's directory, and a copy of a cluster of another name. */
   static async open(disk: Disk, cluster_name: string): Promise<ReplicaFile> {
-    if ((await disk.read(IDENTITY)) || (await disk.read(RESTORING)) || (await disk.list('log')).length > 0) {
+    if ((await disk.read(IDENTITY)) || (await disk.read(RESTORING)) || (await dataEntries(disk, 'log')).length > 0) {
       throw new DirectoryError('this data directory belongs to a member: give the replica a --data-dir of its own');
     }
     const bytes = await disk.read(REPLICA_PATH);
@@ -161,7 +162,7 @@ async function write(disk: Disk, file: FileContent): Promise<void> {
 
 async function create(disk: Disk, cluster_name: string): Promise<FileContent> {
   // [safety] The store may be a member's, or the last copy of a lost cluster.
-  if ((await disk.list('store')).length > 0) {
+  if ((await dataEntries(disk, 'store')).length > 0) {
     throw new DamagedError(`${REPLICA_PATH} is missing, but store/ is not empty: if it is a replica's, ${ADVICE}`);
   }
   const file = { cluster_name, cluster: null, copy: null, contact_ms: 0, floor: 0, history: { revision: 0, bytes: 0 } };

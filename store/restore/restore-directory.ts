@@ -3,12 +3,15 @@
  * [safety] The file RESTORING is durable before anything else, and becomes identity.json by a rename after everything
  * else. A node refuses a directory that has it, and the next restore starts over.
  */
-import { fromText } from '../../common/base/bytes.js';
 import { foundedAt } from '../../common/lineage.js';
 import type { Epoch, MemberId } from '../../common/raft-types.js';
-import { formatIdentity, PATH, RESTORING } from '../identity-format.js';
+import { formatIdentity, PATH, REPLICA_PATH, RESTORING } from '../identity-format.js';
 import { emptyContent } from '../log/log-state.js';
-import { DirectoryError } from '../errors.js';
+import { isContent } from '../directory-entries.js';
+import { DirectoryError, DiskError, isDiskFull } from '../errors.js';
+import { isDiskFault } from '../engine/disk-fault.js';
+import { ignoreMissing } from '../engine/ignore-missing.js';
+import { replaceFile, temporaryName } from '../engine/replace-file.js';
 import type { Disk, Engine, EngineFactory } from '../engine/ports.js';
 import type { Imported } from './import-state.js';
 
@@ -23,11 +26,20 @@ export interface RestoreTarget {
 const STORE = 'store';
 const { stateDirectory } = emptyContent();
 
+/** `nats` has the files of a node's own NATS server, and `last-run.json` is for `doctor`. None of these has data. */
+const LEFTOVERS = ['nats', 'last-run.json', RESTORING, ...[RESTORING, PATH, REPLICA_PATH].map(temporaryName)];
+
+const contentOf = async (disk: Disk, directory: string): Promise<readonly string[]> =>
+  (await disk.list(directory)).filter(isContent);
+
 /** Throws unless the directory is empty, or holds only what an interrupted restore left. */
 export async function requireEmpty(disk: Disk): Promise<void> {
-  const names = await disk.list('.');
-  // `nats` has the files of a node's own NATS server, and `last-run.json` is for `doctor`. Neither has data.
-  const ignored = ['lost+found', 'nats', 'last-run.json', ...(names.includes(RESTORING) ? [RESTORING, STORE] : [])];
+  const names = await contentOf(disk, '.');
+  const ignored = [...LEFTOVERS, ...(names.includes(RESTORING) ? [STORE] : [])];
+  // They may be mount points.
+  for (const part of ['log', STORE].filter((name) => names.includes(name))) {
+    if ((await contentOf(disk, part)).length === 0) ignored.push(part);
+  }
   const others = names.filter((name) => !ignored.includes(name) && !/^lock\.[0-9a-f-]{36}$/.test(name));
   if (others.length === 0) return;
   const shown = others.slice(0, 3).join(', ') + (others.length > 3 ? ', …' : '');
@@ -41,20 +53,22 @@ export async function restoreDirectory<T extends Imported>(
 ): Promise<T> {
   const { disk, engines } = target;
   await requireEmpty(disk);
+  const hadStore = (await disk.list('.')).includes(STORE);
   try {
-    await writeMarker(disk, '');
-    await removeState(target);
+    await replaceFile(disk, RESTORING, '');
     await disk.makeDirectory(STORE);
+    await removeState(target);
     const imported = await fillAndClose(await engines.open(stateDirectory), fill);
     await disk.syncDirectory(STORE);
-    await writeMarker(disk, identityText(target, imported));
+    await replaceFile(disk, RESTORING, identityText(target, imported));
     await disk.rename(RESTORING, PATH);
     await disk.syncDirectory('.');
     return imported;
   } catch (error) {
     // If this fails too, the marker stays, and keeps nodes out.
-    await undo(target).catch(() => undefined);
-    throw error;
+    await undo(target, hadStore).catch(() => undefined);
+    // The directory was writable when it was locked, so EROFS is a fault too.
+    throw isDiskFault(error) && !isDiskFull(error) ? new DiskError(error.message, { cause: error }) : error;
   }
 }
 
@@ -80,27 +94,21 @@ const identityText = ({ name, cluster_name, members }: RestoreTarget, { digest, 
     restored: { digest, revision, keys, members },
   });
 
-async function writeMarker(disk: Disk, text: string): Promise<void> {
-  const file = await disk.open(RESTORING);
-  try {
-    await file.truncate(0);
-    await file.write(fromText(`${text}\n`), 0);
-    await file.sync();
-  } finally {
-    await file.close();
-  }
-  await disk.syncDirectory('.');
-}
-
+/** Leaves store/ itself, which may be a mount point or a link to another disk. */
 async function removeState({ disk, engines }: RestoreTarget): Promise<void> {
-  await disk.remove(STORE);
+  for (const name of await contentOf(disk, STORE)) await disk.remove(`${STORE}/${name}`);
   await engines.destroy(stateDirectory);
-  await disk.syncDirectory('.');
+  await disk.syncDirectory(STORE).catch(ignoreMissing);
 }
 
-async function undo(target: RestoreTarget): Promise<void> {
+async function undo(target: RestoreTarget, hadStore: boolean): Promise<void> {
   const { disk } = target;
-  if ((await disk.list('.')).includes(PATH)) await disk.rename(PATH, RESTORING);
+  if ((await disk.list('.')).includes(PATH)) {
+    await disk.rename(PATH, RESTORING);
+    await disk.syncDirectory('.');
+  }
   await removeState(target);
+  if (!hadStore) await disk.remove(STORE);
+  await disk.remove(temporaryName(RESTORING));
   await disk.remove(RESTORING);
 }

@@ -40,12 +40,11 @@ const usual = {
   'key-file': file('key', server.key),
   'trusted-ca-file': file('ca', root.certificate),
 };
-const valuesOf = (flags: Flags) =>
-  withAutoTls(resolveOptions(serveOptions, { flags: { ...usual, ...flags }, environment: {} }));
+const valuesOf = (flags: Flags) => resolveOptions(serveOptions, { flags: { ...usual, ...flags }, environment: {} });
 
 /** One connection to a listener with these flags: `served`, or why not. */
 async function outcome(flags: Flags, options: ConnectionOptions = {}, client = server): Promise<string> {
-  const tls = etcdApiListeners(valuesOf(flags))?.[0]?.tls;
+  const tls = etcdApiListeners(await withAutoTls(valuesOf(flags)))?.[0]?.tls;
   assert.ok(tls);
   let refuse: (reason: string) => void;
   const refused = new Promise<string>((resolve) => (refuse = resolve));
@@ -132,9 +131,10 @@ test('each version of NATS gets the limits in its own words, or they are refused
 
 test('--auto-tls keeps its certificate until the hosts change', async () => {
   const auto = { 'auto-tls': 'true', 'cert-file': '', 'key-file': '', 'self-signed-cert-validity': '50' };
-  const made = (flags: Flags): Buffer => readFileSync(valuesOf(flags)['cert-file'] ?? '');
-  const ca = made(auto);
+  const made = async (flags: Flags) => readFileSync((await withAutoTls(valuesOf(flags)))['cert-file'] ?? '');
+  const ca = await made(auto);
   assert.equal(await outcome(auto, { ca }), 'served');
   assert.equal(Math.round((Date.parse(new X509Certificate(ca).validTo) - Date.now()) / 86_400_000), 50 * 365);
-  assert.ok(new X509Certificate(made({ ...auto, 'advertise-client-urls': 'https://a.test:1' })).checkHost('a.test'));
+  const renewed = await made({ ...auto, 'advertise-client-urls': 'https://a.test:1' });
+  assert.ok(new X509Certificate(renewed).checkHost('a.test'));
 });

@@ -61,12 +61,12 @@ test('a bad argument writes nothing', async (t) => {
   assert.deepEqual(readdirSync(cwd), before);
 });
 
-test('a failure while writing leaves nothing behind', (t) => {
+test('a failure while writing leaves nothing behind', async (t) => {
   const { cwd } = openShells(t);
   const files = ['a', 'b/c', 'a/d'].map((path) => ({ path, content: '' }));
-  assert.throws(() => writeFolder(join(cwd, 'new/prod'), files), /cannot write/);
+  await assert.rejects(writeFolder(join(cwd, 'new/prod'), files), /cannot write/);
   mkdirSync(join(cwd, 'empty'));
-  assert.throws(() => writeFolder(join(cwd, 'empty'), files), /cannot write/);
+  await assert.rejects(writeFolder(join(cwd, 'empty'), files), /cannot write/);
   assert.deepEqual(readdirSync(cwd, { recursive: true }), ['empty']);
 });
 

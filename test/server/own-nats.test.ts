@@ -80,11 +80,11 @@ test('a certificate is good for its hosts at any time, and only under the author
   assert.ok(!certificate.verify(authorityOf(randomBytes(32)).publicKey));
 });
 
-test("a drawn key is random and kept, and the operator's is never handed on", () => {
+test("a drawn key is random and kept, and the operator's is never handed on", async () => {
   const kept = file();
   const [one, other] = [new Secrets(null, kept, 'quorate'), new Secrets(null, file(), 'quorate')];
   assert.notEqual(one.appPassword, other.appPassword, 'also before there is a key');
-  for (const secrets of [one, other]) secrets.draw();
+  for (const secrets of [one, other]) await secrets.draw();
   assert.notEqual(one.drawn, other.drawn);
   assert.deepEqual(new Secrets(null, kept, 'quorate').key, one.key);
 
@@ -105,7 +105,7 @@ const self = member(1, 'n1', 'https://a:1');
 const routesIn = (path: string, initial: Record<string, string[]> = {}) =>
   new Routes(path, { name: 'n1', urls: ['https://a:1'] }, new Map(Object.entries(initial)), ['n2']);
 
-test('routes follow the members, announced ones too, and are there at the next start', () => {
+test('routes follow the members, announced ones too, and are there at the next start', async () => {
   const path = file('damaged');
   const routes = routesIn(path, { n1: ['https://a:1'], n2: ['https://b:1'] });
   assert.deepEqual(routes.urls(), ['https://b:1']);
@@ -118,7 +118,7 @@ test('routes follow the members, announced ones too, and are there at the next s
   routes.heard('stranger', ['https://e:1'], 0);
   const expected = ['https://c:1', 'https://moved:1', 'https://d:1'];
   assert.deepEqual(routes.urls(), expected);
-  routes.save();
+  await routes.save();
   assert.deepEqual(routesIn(path).urls(), expected);
 });
 

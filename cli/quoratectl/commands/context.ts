@@ -69,8 +69,8 @@ const save: Run<SaveFlags> = async (context, words, { description, select: isSel
     if (known && given.size === 0) contexts.read(name); // an emptied context is not repaired with defaults
     settings.set('servers', DEFAULT_SERVERS);
   }
-  contexts.save(name, settings);
-  if (isSelected) contexts.select(name);
+  await contexts.save(name, settings);
+  if (isSelected) await contexts.select(name);
   await showContext(context, name);
 };
 
@@ -93,7 +93,7 @@ const select: Run<unknown> = async (context, words) => {
   const name = nameIn(words, 'select');
   const contexts = contextsOf(context);
   contexts.read(name);
-  contexts.select(name);
+  await contexts.select(name);
   await showContext(context, name);
 };
 
@@ -105,7 +105,7 @@ const remove: Run<unknown> = async (context, words) => {
   if (!contexts.names().includes(name)) contexts.read(name); // the error lists the contexts
   contexts.remove(name);
   if (contexts.selected() !== name) return;
-  contexts.select(undefined);
+  await contexts.select(undefined);
   context.terminal.complain(`${JSON.stringify(name)} was the selected context; none is selected now\n`);
 };
 

@@ -2,8 +2,8 @@
  * Saved contexts in the user's configuration directory: a YAML file for each, with the global flags as keys, and the
  * name of the selected one. They may hold passwords, so only the owner may read them.
  */
-import { mkdirSync, readdirSync, readFileSync, realpathSync, renameSync, rmSync, writeFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { readdirSync, readFileSync, realpathSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
 import { textOfFile } from '../../../common/base/file-text.js';
 import { loadYaml, readConfigFile } from '../../../server/config/config-file.js';
 import { bare } from '../../../server/config/spellings.js';
@@ -13,6 +13,7 @@ import { contextFlags } from '../globals.js';
 import { namesIn, configDirectory } from '../../../server/config/client-settings.js';
 import type { Environment, Settings } from '../../../server/config/client-settings.js';
 import { didYouMean, listed } from '../../../common/base/suggestions.js';
+import { replaceFileAt } from '../../../store/engine/file-disk.js';
 
 export interface Contexts {
   names(): readonly string[];
@@ -24,10 +25,10 @@ export interface Contexts {
   read(name: string): Settings;
   /** The same, but a file that was emptied is returned too. */
   readAsItIs(name: string): Settings;
-  save(name: string, settings: Settings): void;
+  save(name: string, settings: Settings): Promise<void>;
   remove(name: string): void;
   /** Undefined: none. */
-  select(name: string | undefined): void;
+  select(name: string | undefined): Promise<void>;
 }
 
 export function savedContexts(environment: Environment): Contexts {
@@ -62,12 +63,12 @@ export function savedContexts(environment: Environment): Contexts {
     save: (name, settings) => {
       // Where the cluster is comes first, so that a file that is cut off still has it.
       const ordered = Object.fromEntries(keys().map((key) => [key, settings.get(key)]));
-      writePrivately(fileOf(name), loadYaml().stringify(ordered));
+      return writePrivately(fileOf(name), loadYaml().stringify(ordered));
     },
     remove: (name) => rmSync(fileOf(name)),
-    select: (name) => {
+    select: async (name) => {
       if (name === undefined) rmSync(pathTo('context.txt'), { force: true });
-      else writePrivately(pathTo('context.txt'), `${name}\n`);
+      else await writePrivately(pathTo('context.txt'), `${name}\n`);
     },
   };
 }
@@ -112,14 +113,8 @@ function selectedIn(file: string): string | undefined {
   }
 }
 
-/** Replaces the file atomically, and so that a crash does not leave it empty. A symbolic link stays a link. */
-function writePrivately(file: string, text: string): void {
-  mkdirSync(dirname(file), { recursive: true, mode: 0o700 });
-  const target = linkedBy(file);
-  const draft = `${target}.${process.pid}`;
-  writeFileSync(draft, text, { mode: 0o600, flush: true });
-  renameSync(draft, target);
-}
+/** A symbolic link stays a link. */
+const writePrivately = (file: string, text: string): Promise<void> => replaceFileAt(linkedBy(file), text, true);
 
 function linkedBy(file: string): string {
   try {

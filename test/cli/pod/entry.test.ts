@@ -74,9 +74,9 @@ test('pods that start at once get one key, which also survives an emptied Secret
 test("a removed member's data are set aside, and its pod starts only when the set has grown again", async (t) => {
   const { api, emptyPod } = installed(t);
   const pod = withData(emptyPod('q-3'));
-  setRemovedAside(pod);
+  await setRemovedAside(pod);
   writeFileSync(join(pod.directory, 'REMOVED'), '');
-  setRemovedAside(pod);
+  await setRemovedAside(pod);
   assert.deepEqual([pod.directory, `${pod.directory}.removed/identity.json`].map(existsSync), [false, true]);
   await assert.rejects(start(pod), /has 3 replicas/);
   api.replicas = 4;
