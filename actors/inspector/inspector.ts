@@ -11,7 +11,7 @@ import type { Self } from '../../transport/ports/peers.js';
 import { runDrill } from './drills.js';
 import type { InspectedActor } from './inspected-actor.js';
 import { type CreateInspector, type FrameContent, Inspection } from './inspection.js';
-import { failIn, type System } from '../shared/messages/dispatch.js';
+import type { System } from '../shared/messages/dispatch.js';
 import type { InspectorMessage } from '../shared/messages/inspector.js';
 import type { NodePorts } from '../shared/ports.js';
 import type { InspectorView } from '../shared/views/inspector.js';
@@ -66,7 +66,7 @@ function handle(state: InspectorState, message: InspectorMessage): void {
       // Loaded on first use, because most nodes are never inspected.
       import('@statelyai/inspect').then(
         ({ createInspector }) => begin(state, message, createInspector as unknown as CreateInspector),
-        failIn(state.system, 'inspector'),
+        (error: unknown) => rejectInspection(state, message.stream, error),
       );
       return;
     case 'gone':
@@ -75,11 +75,17 @@ function handle(state: InspectorState, message: InspectorMessage): void {
       return;
     case 'drill':
       return message.answer(runDrill(state, message, (why) => endAll(state, why)));
-    case 'failed':
-      throw message.error;
     default:
       return unreachable(message);
   }
+}
+
+/** Loading fails, for example, while no file descriptor is free. The node can do without inspections. */
+function rejectInspection(state: InspectorState, stream: InspectionStream, error: unknown): void {
+  if (!state.open.has(stream)) return;
+  state.open.delete(stream);
+  sendFrame(state, stream, { events: [], untold: 0 }, `the member failed to load its inspector: ${String(error)}`);
+  stream.close();
 }
 
 /** Sends frames until the time is over, the client has gone or the node closes. */

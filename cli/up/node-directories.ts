@@ -22,11 +22,13 @@ const NODE_NAME = /^n[1-9]\d*$/;
 
 export const byNumber = (a: string, b: string): number => Number(a.slice(1)) - Number(b.slice(1));
 
+const presentNames = (directory: string): readonly string[] =>
+  (unlessUnreadable(() => readdirSync(directory)) ?? []).filter((name) => NODE_NAME.test(name));
+
 /** The nodes that are listed or have run here, in order. */
 export function readNodes(directory: string): readonly NodeDirectory[] {
   const listed = readList(directory);
-  const present = unlessUnreadable(() => readdirSync(directory)) ?? [];
-  return [...new Set([...listed, ...present.filter((name) => NODE_NAME.test(name))])]
+  return [...new Set([...listed, ...presentNames(directory)])]
     .sort(byNumber)
     .map((name) => readNode(directory, name))
     .filter(({ name, id }) => id !== null || listed.includes(name));
@@ -44,8 +46,9 @@ export function readNode(directory: string, name: string): NodeDirectory {
   };
 }
 
-/** Throws if permissions would keep every one of these nodes from starting. */
-export function requireReadable(directory: string, names: readonly string[]): void {
+/** Throws if permissions would keep every node from starting. */
+export function requireReadable(directory: string): void {
+  const names = presentNames(directory);
   const denials = names.flatMap((name) => denialOf(join(directory, name, 'identity.json')) ?? []);
   if (denials.length > 0 && denials.length === names.length) throw new ConfigError(`--data-dir: ${denials[0]}`);
 }

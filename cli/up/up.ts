@@ -73,8 +73,8 @@ export async function up(given: Given): Promise<number> {
 }
 
 async function run(given: Given, values: UpValues, directory: string): Promise<number> {
+  requireReadable(directory);
   const earlier = readNodes(directory).map(({ name }) => name);
-  requireReadable(directory, earlier);
   await awaitLeftNodes(directory, earlier, () => report('waiting for the nodes of a killed `quorate up` to exit'));
   const plan = planNodes(readNodes(directory), values.nodes);
   const { names } = plan;

@@ -2,16 +2,19 @@
 import { createServer } from 'node:http';
 import type { Server } from 'node:http';
 import { createServer as createSecureServer } from 'node:https';
+import type { Socket } from 'node:net';
 import type { Logger } from '../../actors/shared/ports.js';
 import { answeringHalfClosed } from '../../transport/etcd-api/json/half-close.js';
 import { admitHost, type HttpAccess, namesOwnHost } from '../../transport/etcd-api/json/http-access.js';
 import type { HttpListener } from '../../transport/etcd-api/json/http-types.js';
+import { descriptorsMax } from '../../transport/http2/acceptor.js';
 import { checkClients } from '../../transport/http2/tls-server.js';
 import { keepTlsCurrent, type ListenerTls, tlsOptions } from '../tls/tls-files.js';
 import { closeServer, hasTls, inListeningOrder, listenAtUrl } from '../process/listen.js';
 
 /** Ample for a request without a body. */
 const REQUEST_MAX_MS = 10_000;
+const DESCRIPTOR_SHARE = 1 / 8;
 
 export interface Listener {
   /** Sets the request handler. Until then, responses say that the node is starting. */
@@ -27,6 +30,19 @@ export function startingPages(): { readonly listener: HttpListener; answer(by: H
     answer(by) {
       handler = by;
     },
+  };
+}
+
+/** Closes the oldest connection, not the newest, so that a client that leaks them does not keep health probes out. */
+function connectionLimit(connections_max: number): (socket: Socket) => void {
+  const open = new Set<Socket>();
+  return (socket) => {
+    open.add(socket);
+    socket.once('close', () => open.delete(socket));
+    const [oldest = socket] = open;
+    if (open.size <= connections_max) return;
+    open.delete(oldest);
+    oldest.destroy();
   };
 }
 
@@ -56,8 +72,9 @@ export async function listen(
     keepTlsCurrent(tls, checkClients(server, secure), logger);
     return server;
   };
+  const admit = connectionLimit(descriptorsMax() * DESCRIPTOR_SHARE);
   for (const url of inListeningOrder(urls, String)) {
-    const server = answeringHalfClosed(serverFor(url));
+    const server = answeringHalfClosed(serverFor(url)).on('connection', admit);
     try {
       const bound = await listenAtUrl(server, url, 'listen-metrics-urls');
       if (bound !== url) logger.info('serving metrics', { url: bound });

@@ -4,6 +4,7 @@ import { newCounts } from '../../actors/shared/services/metric-counters.js';
 import type { Counts, RuntimeStats } from '../../actors/shared/ports.js';
 import { count, type Buckets } from '../../common/base/histogram.js';
 import { every } from '../process/clock.js';
+import { residentBytes } from '../process/memory-size.js';
 import { noteLag } from './event-loop-lag.js';
 
 const WINDOW_MS = 30_000;
@@ -63,7 +64,7 @@ export function openRuntimeStats(): RuntimeStats {
         store_write_p99_ms: store.p99_ms,
         store_write_max_ms: store.max_ms,
         store_write_under_way_ms: store.under_way_ms,
-        resident_memory_bytes: process.memoryUsage.rss(),
+        resident_memory_bytes: residentBytes(),
       };
     },
   };

@@ -2,6 +2,7 @@
 import { createServer, type Server, type Socket } from 'node:net';
 import { createSecureContext, type SecureContext, TLSSocket } from 'node:tls';
 import type { Logger } from '../../actors/shared/ports.js';
+import { descriptorsMax } from '../../transport/http2/acceptor.js';
 import type { RenewTls } from '../../transport/http2/tls-server.js';
 import { keepTlsCurrent, readTlsFiles, tlsOptions } from '../tls/tls-files.js';
 import { type ListenAddress, listenAt } from '../process/listen.js';
@@ -13,6 +14,9 @@ import type { ServerConfig } from './server-config.js';
 import { linkToServer } from './server-link.js';
 
 const TLS_HANDSHAKE = 0x16;
+/** The rest is for the node's files, and its other listeners. */
+const DESCRIPTOR_SHARE = 3 / 4;
+const DESCRIPTORS_PER_CLIENT = 2;
 
 /** Throws ConfigError. A connection lasts as long as the server keeps it, which drops silent and slow clients. */
 export async function openClientPort(
@@ -46,6 +50,13 @@ export async function openClientPort(
       ],
       secureContext,
     ),
+  );
+  listener.maxConnections = Math.floor((descriptorsMax() * DESCRIPTOR_SHARE) / DESCRIPTORS_PER_CLIENT);
+  listener.once('drop', () =>
+    logger.warn('too many NATS client connections; closing new ones', {
+      limit: listener.maxConnections,
+      do: 'raise the limit of file descriptors (LimitNOFILE in systemd)',
+    }),
   );
   const url = `${clients.tls === null ? 'nats' : 'tls'}://${hostAndPort(clients)}`;
   await listenAt(listener, clients, `--listen-nats-urls: ${url}`);

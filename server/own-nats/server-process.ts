@@ -68,7 +68,9 @@ export function runServer(program: string, files: OwnNatsFiles, logger: Logger, 
     pause_ms: () => (failedStarts === 0 ? 0 : FIRST_PAUSE_MS * 2 ** (failedStarts - 1)),
     ended: ({ code, signal, error }) => {
       if (run.isReplaced) return true;
-      failedStarts = run.isUp ? 0 : failedStarts + 1;
+      // A shortage of file descriptors passes, so it is waited out.
+      if (lacksDescriptor(error)) failedStarts = 1;
+      else failedStarts = run.isUp ? 0 : failedStarts + 1;
       run.isUp = false;
       const how = error?.message ?? (signal === null ? `exit code ${code}` : `killed by ${signal}`);
       const startsAgain = failedStarts < FAILED_STARTS_MAX;
@@ -109,6 +111,9 @@ export function runServer(program: string, files: OwnNatsFiles, logger: Logger, 
     stop: () => supervised.stop(STOP_MS),
   };
 }
+
+const lacksDescriptor = (error: NodeJS.ErrnoException | undefined): boolean =>
+  error?.code === 'EMFILE' || error?.code === 'ENFILE';
 
 /** A shell waits for the end of a pipe from the node, and then kills the server. That covers `kill -9` of the node. */
 function endWithNode(server: ChildProcess): void {

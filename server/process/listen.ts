@@ -26,9 +26,15 @@ export async function listenAt(server: Server, { host, port }: ListenAddress, wh
   try {
     // As in etcd, 0.0.0.0 stands for IPv6 too, where the machine has that and the port is free there.
     await (host === EVERY_ADDRESS ? bind('::').catch(() => bind(host)) : bind(host));
+    surviveFailedAccepts(server);
   } catch (error) {
     throw unavailable(what, error);
   }
+}
+
+/** An accept fails while no file descriptor is free. That costs one connection, and the server goes on listening. */
+function surviveFailedAccepts(server: Server): void {
+  server.on('error', () => undefined);
 }
 
 function unavailable(what: string, error: unknown): ConfigError {
@@ -62,6 +68,7 @@ async function listenAtSocket(server: Server, given: string, what: string): Prom
       throw new Error(`the path is longer than ${SOCKET_PATH_BYTES_MAX} bytes`);
     if (await isStaleSocket(path)) unlinkSync(path);
     await once(server.listen({ path, exclusive: true }), 'listening');
+    surviveFailedAccepts(server);
   } catch (error) {
     throw unavailable(what, error);
   }

@@ -3,6 +3,7 @@ import { getHeapStatistics, setFlagsFromString } from 'node:v8';
 import { every } from './clock.js';
 import { heapBytes } from './heap.js';
 import { loadLibc } from './libc.js';
+import { residentBytes } from './memory-size.js';
 
 const CHECK_EVERY_MS = 1_000;
 /** What the manual asks for, however small the heap is. */
@@ -15,14 +16,8 @@ const BEFORE_FIRST_SHRINKING_S = 5;
 
 const heap_bytes = heapBytes();
 
-export function isMemoryScarce(): boolean {
-  try {
-    return process.memoryUsage.rss() > SCARCE_SHARE * Math.max(2 * heap_bytes, MEMORY_BYTES_MIN);
-  } catch {
-    // Node.js reads a file for it, which fails while connections use all descriptors.
-    return false;
-  }
-}
+export const isMemoryScarce = (): boolean =>
+  residentBytes() > SCARCE_SHARE * Math.max(2 * heap_bytes, MEMORY_BYTES_MIN);
 
 export function limitGarbage(): void {
   paceCollections();

@@ -1,4 +1,4 @@
-/** How much memory this process may use: that of its machine, its container or its systemd unit. */
+/** How much memory this process uses, and may use: that of its machine, its container or its systemd unit. */
 import { readFileSync } from 'node:fs';
 import { totalmem } from 'node:os';
 import { join } from 'node:path';
@@ -19,6 +19,18 @@ export function memorySizeBytes(root = '/', constrained_bytes = process.constrai
     ...limitsIn(v2, 'memory.max'),
     ...limitsIn(v2, 'memory.high'),
   );
+}
+
+let resident_bytes = 0;
+
+/** Node.js reads a file for it. While no file descriptor is free, this is the last known figure. */
+export function residentBytes(): number {
+  try {
+    resident_bytes = process.memoryUsage.rss();
+  } catch {
+    // The next call tries again.
+  }
+  return resident_bytes;
 }
 
 /** Includes the mount itself, which is where a container finds its own group. */

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { InvariantError, LostDataError } from '../../common/base/invariant.js';
-import { DamagedError, DiskError } from '../../store/errors.js';
+import { DamagedError, DirectoryError, DiskError } from '../../store/errors.js';
 import { adviceAfter, exitCodeOf, exitCodes, failureText } from '../../server/process/exit-codes.js';
 import { ConfigError } from '../../server/config/config.js';
 
@@ -14,6 +14,16 @@ test('a full disk has its own exit code and no stack, whichever step meets it', 
       assert.match(failureText(error), /^the disk is full: .*no space\)$/);
     }
   }
+});
+
+test('a failing disk has the same code and no stack, but a flag that names a read-only path is a wrong flag', () => {
+  const failed = (code: string): Error => Object.assign(new Error(code), { code });
+  const wrapped = ['EIO', 'EROFS'].map((code) => new DirectoryError('lock', { cause: failed(code) }));
+  for (const error of [failed('EIO'), failed('EROFS'), ...wrapped, new ConfigError('', { cause: failed('EIO') })]) {
+    assert.equal(exitCodeOf(error), exitCodes.disk);
+    assert.match(failureText(error), /^the disk has failed: .*(EIO|EROFS)\)$/);
+  }
+  assert.equal(exitCodeOf(new ConfigError('--data-dir', { cause: failed('EROFS') })), exitCodes.badConfiguration);
 });
 
 test('a fatal error gets the next step of its kind, and lost data never leads to a restart', () => {

@@ -26,6 +26,10 @@ test('a new directory is private, and an existing one becomes so', () => {
   assert.deepEqual([join(root, 'new/data'), existing(0o755)].map(prepared), [0o700, 0o700]);
 });
 
+test('what a file system puts on a volume is no other use', () => {
+  assert.equal(prepared(existing(0o755, 'lost+found', '.snapshot', '.Trash-1000')), 0o700);
+});
+
 test('a group that somebody chose keeps its rights', () => {
   assert.deepEqual([existing(0o2775), existing(0o750)].map(prepared), [0o2770, 0o750]);
 });

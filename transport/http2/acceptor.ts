@@ -39,7 +39,8 @@ export interface Acceptor {
 export const createAcceptor = ({ clock, limits, onRefusal }: AcceptorOptions): Acceptor =>
   new BoundedAcceptor(clock, { ...http2Limits, ...limits }, onRefusal);
 
-function descriptorsMax(): number {
+/** How many file descriptors this process may have open. */
+export function descriptorsMax(): number {
   try {
     return Number(/^Max open files +(\d+)/m.exec(readFileSync('/proc/self/limits', 'latin1'))?.[1] ?? Infinity);
   } catch {

@@ -23,7 +23,7 @@ export function postIfOpen<A extends Address>(system: System, to: A, message: Me
 
 /** Turns an asynchronous failure into a message, so that the actor ends with that error. */
 export const failIn =
-  (system: System, actor: 'requests' | 'snapshot' | 'watchHub' | 'inspector') =>
+  (system: System, actor: 'requests' | 'snapshot' | 'watchHub') =>
   (error: unknown): void =>
     postIfOpen(system, actor, { type: 'failed', error });
 

@@ -23,5 +23,4 @@ export type InspectorMessage =
       readonly principal: Principal;
     }
   /** The stream's client has gone. */
-  | { readonly type: 'gone'; readonly stream: InspectionStream }
-  | { readonly type: 'failed'; readonly error: unknown };
+  | { readonly type: 'gone'; readonly stream: InspectionStream };

@@ -80,6 +80,7 @@ export class OwnNode {
   ready = (): Promise<void> => this.logged(/^ready: /m);
   exitCode = async (): Promise<unknown> => (await this.#ended)[0];
   signal = (signal: NodeJS.Signals): void => void this.#child?.kill(signal);
+  pid = (): number | undefined => this.#child?.pid;
   serverPid = (): number => Number(readFileSync(this.files.pid, 'utf8'));
   config = (): string => readFileSync(this.files.config, 'utf8');
   access = (): ClientAccess => JSON.parse(readFileSync(this.files.client, 'utf8')) as ClientAccess;
