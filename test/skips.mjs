@@ -13,6 +13,10 @@ const listed = [
   ['process/faults/disk-full.test', 'mounting a small file system is not permitted'],
   ['process/edge/disk-full.test', 'mounting a small file system is not permitted'],
   ['cli/doctor/space.test', 'mounting a small file system is not permitted'],
+  // The nightly workflow runs these sweeps where nothing is lacking.
+  ['process/disk/', 'needs Linux and cc'],
+  ['process/disk/', 'no loop devices'],
+  ['process/disk/', 'no program for the file system'],
   // Many containers have none.
   ['process/programs/as-installed.test', 'no IPv6'],
   // It takes Linux, iproute2 and the permission to make them.

@@ -38,6 +38,33 @@ jobs:
           cache-dependency-path: deploy/nats-package/go.sum
       - run: TEST_SIZE=full .ci/run ${{ matrix.part }}
 
+  disk-faults:
+    name: disk faults, ${{ matrix.sweep }}, with ${{ matrix.package }}
+    strategy:
+      fail-fast: false
+      matrix:
+        sweep: [calls, damage, power]
+        package: [rocksdb, rocksdb-js]
+    # Not in a container, which would have no loop devices.
+    runs-on: ubuntu-latest
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 24
+      # The set-up builds the NATS server with it.
+      - uses: actions/setup-go@v5
+        with:
+          go-version-file: deploy/nats-package/go.mod
+          cache-dependency-path: deploy/nats-package/go.sum
+      - run: node scripts/setup.mjs
+      - run: sudo apt-get update && sudo apt-get install -y xfsprogs btrfs-progs
+      # Each run takes a new seed. A row that fails is printed with the command that repeats it.
+      - run: sudo env "PATH=$PATH" QUORATE_ROCKSDB_PACKAGE=${{ matrix.package }} node dist/test/process/disk/main.js ${{ matrix.sweep }}
+
   model-check:
     name: model check
     runs-on: ubuntu-latest
