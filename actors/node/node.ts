@@ -73,7 +73,7 @@ export function startNode(parts: NodeParts, raft: typeof raftActor = raftActor, 
     },
     actors: {
       recover: fromPromise(async ({ input, signal }) => {
-        await reopening.pauseAfter(input.damage);
+        if (input.damage !== null) await reopening.pauseAfter(input.damage);
         signal.throwIfAborted();
         return recover(ports, settings, input.damage);
       }),

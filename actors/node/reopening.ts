@@ -30,7 +30,7 @@ export class Reopening {
     return mayPass(error) && (this.#isCalm() || this.clock.now_ms() - this.#first_ms < TROUBLE_MS_MAX);
   }
 
-  /** Resolves when the stores may be opened. `error` has closed them, or is null at the first start. */
+  /** Resolves when the stores may be opened. `error` has closed them. */
   async pauseAfter(error: unknown): Promise<void> {
     if (!mayPass(error)) return;
     const now_ms = this.clock.now_ms();
