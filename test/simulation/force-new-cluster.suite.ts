@@ -4,6 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { NodePorts } from '../../actors/shared/ports.js';
 import { hex16 } from '../../common/base/bytes.js';
+import { withEngine } from '../store/engine/with-engine.js';
 import { replace } from '../model/replace.js';
 import type { ClusterMember, ClusterTwist } from './engine/cluster.js';
 import {
@@ -137,7 +138,7 @@ function countChanges(counter: { changes: number; copying: boolean }): ClusterTw
   };
   return () => ({
     ports: (ports): NodePorts => ({ ...ports, snapshots: counted(ports.snapshots, ['receive']) }),
-    engines: (engines) => replace(engines, { open: async (path) => counted(await engines.open(path), ['write']) }),
+    engines: (engines) => withEngine(engines, (engine) => counted(engine, ['write'])),
     disk: (disk) =>
       replace(counted(disk, ['rename', 'syncDirectory']), {
         open: async (path) => counted(await disk.open(path), ['writeSynced', 'sync']),

@@ -6,6 +6,7 @@ import { MemoryEngineFactory } from '../../store/engine/memory-engine.js';
 import { MvccStore } from '../../store/mvcc.js';
 import { FEW_KEYS, makeReadBudget, type Share } from '../../store/state/read-budget.js';
 import type { Engine } from '../../store/engine/ports.js';
+import { withEngine } from './engine/with-engine.js';
 import { replace } from '../model/replace.js';
 import { ALL, Driver, eagerClock, put, rangeRequest } from './kv-steps.js';
 
@@ -50,10 +51,7 @@ test('of many short ranges at once, only a few fetch at a time, and all are answ
         return engine.getMany(keys);
       },
     });
-  const store = new MvccStore(
-    replace(engines, { open: async (name) => counting(await engines.open(name)) }),
-    eagerClock,
-  );
+  const store = new MvccStore(withEngine(engines, counting), eagerClock);
   await store.open('store/0');
   const keys = Array.from({ length: 16 * 300 }, (_, n) => `k${10_000 + n}`);
   await new Driver(store).run(...keys.map((key) => put(key)));

@@ -14,6 +14,7 @@ import type { EngineWrite } from '../../../store/engine/ports.js';
 import type { KvStore } from '../../../store/ports.js';
 import { authPrefix } from '../../../store/rows/keys.js';
 import type { PendingRequest } from '../../../transport/ports/client-api.js';
+import { withEngine } from '../../store/engine/with-engine.js';
 import { replace } from '../../model/replace.js';
 import type { ClusterTwist } from '../engine/cluster.js';
 import { seeing, withPort } from '../variants/broken-members.js';
@@ -74,13 +75,10 @@ const isOfAuth = ({ key }: EngineWrite): boolean => key[0] === authPrefix.charCo
 const snapshotWithoutAuth: ClusterTwist = () => ({
   engines: (engines, of) => {
     if (of === 'state') return engines;
-    return replace(engines, {
-      open: async (directory) => {
-        const engine = await engines.open(directory);
-        const kept = (writes: unknown) => (writes as EngineWrite[]).filter((write) => !isOfAuth(write));
-        return replace(engine, { write: (writes, sync) => engine.write(kept(writes), sync) });
-      },
-    });
+    const kept = (writes: unknown) => (writes as EngineWrite[]).filter((write) => !isOfAuth(write));
+    return withEngine(engines, (engine) =>
+      replace(engine, { write: (writes, sync) => engine.write(kept(writes), sync) }),
+    );
   },
 });
 

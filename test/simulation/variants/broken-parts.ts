@@ -9,8 +9,9 @@ import { journalPrefix, requestsPrefix } from '../../../store/rows/keys.js';
 import { FRAME_HEAD, frameAt, payloadOf } from '../../../store/log/log-frames.js';
 import { decodeSegmentHead, LOG_DIRECTORY } from '../../../store/log/log-segments.js';
 import type { AppliedEntry, KvStore, LogStore } from '../../../store/ports.js';
-import type { Disk, Engine, EngineFactory, EngineWrite } from '../../../store/engine/ports.js';
+import type { Disk, EngineFactory, EngineWrite } from '../../../store/engine/ports.js';
 import type { Answer, PendingRequest, ClientApi, ClientApiHandlers } from '../../../transport/ports/client-api.js';
+import { withEngine } from '../../store/engine/with-engine.js';
 import { replace } from '../../model/replace.js';
 
 /** The log's files are written and never synced. */
@@ -22,9 +23,6 @@ export const unsyncedLog = (disk: Disk): Disk =>
       return replace(file, { sync: () => Promise.resolve(), writeSynced: (bytes, at) => file.write(bytes, at) });
     },
   });
-
-const withEngine = (engines: EngineFactory, change: (engine: Engine) => Engine): EngineFactory =>
-  replace(engines, { open: async (directory) => change(await engines.open(directory)) });
 
 /** Nothing is ever synced. */
 export const unsynced = (engines: EngineFactory): EngineFactory =>

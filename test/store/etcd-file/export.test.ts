@@ -181,7 +181,10 @@ test('damaged and missing rows fail the export, and not the store', async () => 
   for (const [write, message, hasChecksums] of cases) {
     const disk = new MemoryEngineFactory();
     const engine = await disk.open(DIRECTORY);
-    disk.open = async () => engine;
+    disk.open = async (_, accept) => {
+      await accept?.(engine, []);
+      return engine;
+    };
     const { store, run } = await openKvFixture(hasChecksums ? new CheckedEngineFactory(disk) : disk);
     await run(grant(7n), put('a', '1', { lease: 7n }), put('b'));
     await engine.write([write], true);
