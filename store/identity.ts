@@ -17,7 +17,7 @@ import { formatAddresses, parseAddresses } from './member-addresses.js';
 import type { ClientAddresses } from '../common/api/members.js';
 import type { Identity, IdentityStore } from './ports.js';
 import { DamagedError, DirectoryError, DiskError, RemovedError } from './errors.js';
-import { replaceFile } from './engine/replace-file.js';
+import { replaceFile, temporaryName } from './engine/replace-file.js';
 import type { Disk } from './engine/ports.js';
 import { dataEntries } from './directory-entries.js';
 import { LOG_DIRECTORY, segmentNumber } from './log/log-segments.js';
@@ -135,7 +135,7 @@ export class FileIdentity implements IdentityStore {
 
   async #requireCurrent(): Promise<void> {
     if ((await this.disk.read(REMOVED)) !== undefined) throw new RemovedError();
-    if ((await this.disk.read(RESTORING)) !== undefined) {
+    if ((await this.disk.read(RESTORING)) ?? (await this.disk.read(temporaryName(RESTORING)))) {
       throw new DirectoryError('`quorate restore` did not finish in this data directory: run it again');
     }
     if ((await this.disk.read(REPLICA_PATH)) !== undefined) {
