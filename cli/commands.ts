@@ -86,7 +86,7 @@ export const commands: Readonly<Record<string, Subcommand>> = {
     },
   },
   restore: {
-    description: "Create a node's data directory from a Quorate or etcd backup",
+    description: "Create a node's data directory from a Quorate or etcd backup, or salvage one",
     argument: '<path...>',
     examples: [
       ['Restore a snapshot file; repeat this for n2 and n3', 'backup.db --name n1 --initial-members n1,n2,n3'],
@@ -94,6 +94,7 @@ export const commands: Readonly<Record<string, Subcommand>> = {
         'Restore to a point in time, from one or more backup directories',
         '/backups --to-time 2026-12-25T14:05:00Z --name n1',
       ],
+      ['Salvage a damaged data directory', 'n1.damaged --name n1 --data-dir n1.quorate'],
       ['Migrate from a stopped etcd', 'default.etcd/member/snap/db --skip-hash-check --bump-revision 0 --name n1'],
     ],
     essential: ['name', 'initial-members', 'data-dir', 'cluster-name', 'peer-key-file', 'auto-peer-key'],

@@ -58,6 +58,7 @@ export async function readArchiveInto(
     return {
       ...imported,
       auth,
+      source: 'archive',
       file_revision: revision,
       size_bytes: await engine.size_bytes(),
       warnings: [...warnings, ...ofBackup, ...(unknown_ttls > 0 ? [guessed] : []), ...notes],

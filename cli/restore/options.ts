@@ -41,6 +41,11 @@ export const restoreOptions = {
     kind: yesOrNo,
     preset: false,
   },
+  'accept-data-loss': {
+    help: 'Salvage a damaged data directory even if some of its data is lost',
+    kind: yesOrNo,
+    preset: false,
+  },
   'wal-dir': { help: "etcd's write-ahead log (default: member/wal next to member/snap)", kind: path },
   'discard-auth': {
     help: 'Drop all users and roles, so that any client can read and write',

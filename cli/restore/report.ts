@@ -10,10 +10,11 @@ import { listNames } from './source-checks.js';
 
 export interface RestoreReport extends Imported {
   readonly auth: FileAccounts | null;
+  readonly source: 'file' | 'archive' | 'directory';
   readonly file_revision: number;
   readonly size_bytes: number;
   readonly warnings: readonly string[];
-  /** The lines that say what was taken from an archive. */
+  /** The lines that say what was taken from an archive or a data directory. */
   readonly origin?: readonly string[];
   /** Set if the revision alone would give other users and roles. */
   readonly to_time_ms?: number | undefined;
@@ -39,6 +40,7 @@ export function printReport(
     digest,
     auth,
     warnings,
+    source,
     origin,
     to_time_ms,
   }: RestoreReport,
@@ -64,10 +66,10 @@ export function printReport(
     // With the default quota a large state would soon refuse puts.
     ...(2 * size_bytes > limits.quota_bytes && { 'quota-backend-bytes': `${Math.ceil(size_bytes / 2 ** 29)}GiB` }),
   };
-  const before = `${file_revision} in the ${origin ? 'archive' : 'file'}`;
+  const before = `${file_revision} in the ${source}`;
   const target =
     to_time_ms === undefined ? `--to-revision ${file_revision}` : `--to-time ${new Date(to_time_ms).toISOString()}`;
-  const same = origin ? `with ${target}` : 'the same file';
+  const same = source === 'archive' ? `with ${target}` : `the same ${source}`;
   const lines = [
     `restored ${name} in ${directory}`,
     ...(origin ?? []),

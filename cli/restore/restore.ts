@@ -1,7 +1,8 @@
-/** `quorate restore`: makes the data directory of one member of a new cluster from a backup, or from the archive. */
+/** `quorate restore`: makes the data directory of one member of a new cluster from a backup, or from an old one. */
 import { existsSync } from 'node:fs';
 import { readdir, rmdir, stat } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
+import { UnknownVersionError } from '../../common/decoding/decode-checks.js';
 import { parseArchiveName, parseBackupName } from '../../store/archive/names.js';
 import { ArchiveError } from '../../store/archive/types.js';
 import { BadFileError } from '../../store/bolt/format.js';
@@ -22,12 +23,15 @@ import { serveOptions } from '../../server/options/node-options.js';
 import { onStop } from '../../server/process/process-control.js';
 import { loadRocksdb } from '../../server/serve/rocksdb-package.js';
 import { readArchiveInto } from './from-archive.js';
+import { salvageInto } from './from-data-directory.js';
 import { restoreOptions, type RestoreValues, targetOptions } from './options.js';
 import { printReport, type RestoreReport } from './report.js';
 import { checkSource } from './source-checks.js';
 import { makePrivate } from '../../server/options/private-directory.js';
 
-const SPACE_ADVICE = "a restore needs twice the file's size, or three times the uncompressed size if it is compressed";
+const SPACE_ADVICE =
+  "a restore needs twice the file's size, or three times the uncompressed size if it is compressed, " +
+  "or three times a data directory's size";
 
 class InterruptedError extends Error {}
 
@@ -45,16 +49,15 @@ export async function restore(given: Given, paths: readonly string[]): Promise<n
   const stop = new AbortController();
   onStop((why) => stop.abort(new InterruptedError(`interrupted by ${why}`)));
   try {
-    const file = await singleFile(paths, values);
-    const fill = (engine: Engine) =>
-      file === undefined
-        ? readArchiveInto(
-            engine,
-            paths.map((path) => resolve(path)),
-            values,
-            stop.signal,
-          )
-        : readInto(engine, file, values, { directory, signal: stop.signal });
+    const { signal } = stop;
+    const old = await dataDirectory(paths);
+    const file = old === undefined ? await singleFile(paths, values) : undefined;
+    const fill = (engine: Engine) => {
+      if (old !== undefined) return salvageInto(engine, old, values, { engines: storage.engines, signal });
+      if (file !== undefined) return readInto(engine, file, values, { directory, signal });
+      const directories = paths.map((path) => resolve(path));
+      return readArchiveInto(engine, directories, values, signal);
+    };
     printReport(await whileLocked(directory, target, () => restoreDirectory(target, fill)), directory, target, values);
     return exitCodes.stopped;
   } catch (error) {
@@ -64,11 +67,20 @@ export async function restore(given: Given, paths: readonly string[]): Promise<n
   }
 }
 
+const isBackupFile = (name: string): boolean => Boolean(parseBackupName(name) ?? parseArchiveName(name));
+
+/** The only path, if it is a member's data directory. One that also holds backups counts as a backup directory. */
+async function dataDirectory([path, ...others]: readonly string[]): Promise<string | undefined> {
+  if (path === undefined || others.length > 0 || !(await statOf(path)).isDirectory()) return undefined;
+  const names = await readdir(path);
+  return (names.includes('store') || names.includes('log')) && !names.some(isBackupFile) ? path : undefined;
+}
+
 /** Undefined if all paths are directories of backups. */
 async function singleFile(paths: readonly string[], values: RestoreValues): Promise<string | undefined> {
   for (const path of paths) {
     const names = (await statOf(path)).isDirectory() ? await readdir(path) : undefined;
-    if (names && (paths.length > 1 || names.some((name) => parseBackupName(name) ?? parseArchiveName(name)))) continue;
+    if (names && (paths.length > 1 || names.some(isBackupFile))) continue;
     await versionOf(path);
     if (paths.length > 1) throw new ConfigError(`${path} is a file: pass either one file or only directories`);
     const flag = Object.keys(targetOptions).find((each) => values[each as keyof typeof targetOptions] !== undefined);
@@ -112,7 +124,8 @@ async function readInto(
     if ((await versionOf(path)) !== before) {
       throw new ConfigError(`${path} changed while it was being read: stop the program that writes it`);
     }
-    return { ...imported, auth, file_revision: file.revision, size_bytes: await engine.size_bytes(), warnings };
+    const size_bytes = await engine.size_bytes();
+    return { ...imported, auth, source: 'file', file_revision: file.revision, size_bytes, warnings };
   } finally {
     await file.close();
   }
@@ -127,7 +140,8 @@ async function versionOf(path: string): Promise<string> {
   const found = await statOf(path);
   if (found.isFile()) return `${found.size} ${found.mtimeMs}`;
   throw new ConfigError(
-    `${path} is not a regular file: expected a snapshot, a stopped etcd's member/snap/db, or a backup directory`,
+    `${path} is not a regular file: expected a snapshot, a stopped etcd's member/snap/db, or a backup directory ` +
+      "or a member's data directory",
   );
 }
 
@@ -140,6 +154,7 @@ function describeFailure(error: unknown, directory: string): readonly [code: num
     const advice = error.reachable ? `\nTo restore as much as possible, use --to-revision ${error.reachable}.` : '';
     return [error.reason === 'cluster' ? exitCodes.badConfiguration : exitCodes.damaged, text + advice];
   }
+  if (error instanceof UnknownVersionError) return [exitCodes.damaged, text];
   if (error instanceof BadFileError || error instanceof DamagedError) return [exitCodes.damaged, text];
   if (error instanceof DirectoryError) return [exitCodes.badConfiguration, `--data-dir ${directory}: ${text}`];
   if (code === 'ENOTDIR') return [exitCodes.badConfiguration, `--data-dir ${directory}: not a directory`];

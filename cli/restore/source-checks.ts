@@ -1,4 +1,4 @@
-/** Decides whether an intact etcd file may be restored. */
+/** Decides whether the content of a source may be restored. */
 import { realpath } from 'node:fs/promises';
 import { join } from 'node:path';
 import { ROOT, type User } from '../../common/auth/accounts.js';
@@ -23,16 +23,28 @@ export async function checkSource(
   auth: FileAccounts | null,
   values: RestoreValues,
 ): Promise<string[]> {
-  const jump = values['bump-revision'];
-  if (file.revision + jump > REVISION_MAX) {
-    throw new ConfigError(`--bump-revision: ${jump} plus the file's revision ${file.revision} exceeds ${REVISION_MAX}`);
-  }
   return [
-    ...(auth === null ? warnDiscarded(file) : checkAuth(path, auth, values)),
+    ...checkState(path, file, auth, values),
     ...(file.kind === 'database' ? await checkLog(path, file, values['wal-dir']) : []),
     ...checkHash(path, file),
     ...(file.hasCorruptAlarm() ? [CORRUPT] : []),
   ];
+}
+
+type SourceState = Pick<EtcdFile, 'revision' | 'users' | 'auth_enabled'>;
+
+/** The checks that do not depend on the kind of source. */
+export function checkState(
+  path: string,
+  file: SourceState,
+  auth: FileAccounts | null,
+  values: RestoreValues,
+): string[] {
+  const jump = values['bump-revision'];
+  if (file.revision + jump > REVISION_MAX) {
+    throw new ConfigError(`--bump-revision: ${jump} plus the file's revision ${file.revision} exceeds ${REVISION_MAX}`);
+  }
+  return auth === null ? warnDiscarded(file) : checkAuth(path, auth, values);
 }
 
 function checkHash(path: string, { kind, hash_matches }: EtcdFile): string[] {
@@ -47,7 +59,7 @@ export const listNames = (names: readonly string[]): string =>
     .concat(names.length > NAMES_SHOWN ? [`and ${names.length - NAMES_SHOWN} more`] : [])
     .join(', ') || 'none';
 
-function warnDiscarded(file: EtcdFile): string[] {
+function warnDiscarded(file: SourceState): string[] {
   const users = file.users();
   if (!file.auth_enabled && users.length === 0) return [];
   const names = `users: ${listNames(users)}`;

@@ -1,0 +1,160 @@
+/**
+ * Gets the state out of a member's data directory that may be damaged. It only reads the directory.
+ *
+ * The rows of the store are found by their checksums, and the Raft log is applied on top. Where the log reaches back
+ * far enough, it replaces the damaged part of the store. The result is complete if it starts from a state that the
+ * store's own counts confirm, and the log has every later entry. Anything else is reported as a loss.
+ */
+import { createHash } from 'node:crypto';
+import { counted, grouped } from '../../common/text/amounts.js';
+import { FileDisk } from '../engine/file-disk.js';
+import type { Engine, EngineFactory } from '../engine/ports.js';
+import { DamagedError } from '../errors.js';
+import type { FileAccounts } from '../etcd-file/accounts.js';
+import type { ImportSource } from '../restore/import-state.js';
+import { UNKNOWN_TTL_MS } from '../restore/past-state.js';
+import { numberOfKey, prefixRange, revisionPrefix } from '../rows/keys.js';
+import { PAGE_BYTES } from '../tables/replicated-table.js';
+import { accountsAfterLoss, accountsOf } from './accounts.js';
+import { findLog, type FoundLog, hasEntries } from './found-log.js';
+import { findState, type FoundState } from './found-state.js';
+import { changesIn, replay, type Replayed, type Start, type Work } from './replay.js';
+import { RowVersions } from './row-versions.js';
+import { scanStore, type StoreFiles } from './store-files.js';
+
+export interface Salvaged extends ImportSource {
+  readonly auth: FileAccounts | null;
+  /** The damaged and missing files. */
+  readonly findings: readonly string[];
+  /** Empty if the state is complete. */
+  readonly losses: readonly string[];
+  /** The log ends before the store, so it cannot tell whether there were later writes. */
+  readonly isLogBehind: boolean;
+}
+
+const STORE = 'store';
+const FORMAT_1 = 'A store of format 1 has no checksums, and cannot be salvaged';
+
+/** `use` may read the result until it resolves. The scratch engines are in `store/` of `engines`, and are removed. */
+export async function salvage<T>(
+  root: string,
+  engines: EngineFactory,
+  work: Work,
+  use: (salvaged: Salvaged) => Promise<T>,
+): Promise<T> {
+  const log = await findLog(root);
+  return withScratch(engines, 'replayed', async (engine) => {
+    const { files, start, replayed, losses } = await withScratch(engines, 'rows', async (scratch) => {
+      const rows = new RowVersions(scratch, work.step);
+      return recover(root, rows, log, engine, work).finally(() => rows.idle());
+    });
+    const { state } = replayed;
+    const { revision, compact_revision } = state.overlay;
+    const auth = losses.length > 0 ? accountsAfterLoss(state.auth, log.entries) : accountsOf(state.auth);
+    const leases = [...state.leases.all()].sort((a, b) => (a.id < b.id ? -1 : 1));
+    const records = () => engine.iterate(...prefixRange(revisionPrefix), PAGE_BYTES);
+    const hash = createHash('sha256').update(`${revision} ${compact_revision} ${JSON.stringify(auth)}`);
+    for (const { id, ttl_ms, remaining_ms } of leases) hash.update(` ${id}:${ttl_ms}:${remaining_ms}`);
+    for await (const page of records()) for (const [key, record] of page) hash.update(key).update(record);
+    return use({
+      sha256: hash.digest('hex'),
+      revision,
+      compact_revision,
+      leases: () => leases,
+      history: () => changesIn(records()),
+      auth,
+      findings: [...files.findings, ...log.findings],
+      losses,
+      isLogBehind: log.last < start.index,
+    });
+  });
+}
+
+async function withScratch<T>(engines: EngineFactory, name: string, use: (engine: Engine) => Promise<T>): Promise<T> {
+  const engine = await engines.open(`${STORE}/${name}`);
+  try {
+    return await use(engine);
+  } finally {
+    // Its content no longer matters.
+    await engine.close().catch(() => undefined);
+    await engines.destroy(`${STORE}/${name}`);
+  }
+}
+
+async function recover(root: string, rows: RowVersions, log: FoundLog, engine: Engine, work: Work) {
+  const files = await scanCurrentStore(root, rows, log.stateDirectory);
+  const all = await findState(rows, Infinity);
+  const start = await chooseStart(rows, all, files, log);
+  const replayed = await replay(rows, log, start, engine, work);
+  const losses = lossesOf(start, all, log, replayed);
+  if (losses.length > 0 && rows.isEmpty && log.entries.length === 0) {
+    throw new DamagedError(`${root} has no readable data in log/ or ${STORE}/. ${FORMAT_1}`);
+  }
+  return { files, start, replayed, losses };
+}
+
+/** The store that the log names. If nothing is left of it, the oldest other one: a newer one may be unfinished. */
+async function scanCurrentStore(root: string, rows: RowVersions, current: string | undefined): Promise<StoreFiles> {
+  const paths = (await new FileDisk(root).list(STORE)).map((name) => `${STORE}/${name}`);
+  const numbers = paths.flatMap((path) => /\/(\d+)(\.kept)?$/.exec(path)?.[1] ?? []).map(Number);
+  const stores = numbers.sort((a, b) => a - b).map((number) => `${STORE}/${number}`);
+  const scan = (store: string) => scanStore(root, paths.includes(`${store}.kept`) ? `${store}.kept` : store, rows);
+  const first = current ?? stores[0] ?? `${STORE}/0`;
+  const files = await scan(first);
+  for (const store of stores.filter((each) => each !== first)) {
+    if (!rows.isEmpty) break;
+    const other = await scan(store);
+    const findings = [`${first} has no data, so ${store} was read`, ...other.findings];
+    if (!rows.isEmpty) return { ...other, findings, intact_sequence: -1 };
+  }
+  return files;
+}
+
+/** Prefers an earlier state from which the log supplies all that the later rows have, and the entry after them. */
+async function chooseStart(rows: RowVersions, all: FoundState, files: StoreFiles, log: FoundLog): Promise<Start> {
+  const stored = all.mark.index + all.later_revisions;
+  // [safety] Damage may hide later flushes, and a log that is behind would not show them.
+  const isLogUsable = files.findings.length === 0 || log.last >= stored;
+  const isContinued = ({ mark }: FoundState): boolean =>
+    isLogUsable && hasEntries(log, mark.index, log.last > stored ? stored + 1 : stored);
+  for (const sequence of [files.intact_sequence, -1]) {
+    const found = sequence === Infinity ? all : await findState(rows, sequence);
+    if (found.isWhole && isContinued(found)) return { ...found.mark, found, isExact: true };
+  }
+  await addOrphans(rows, all, files);
+  const logged = await findState(rows, files.logged_sequence);
+  if (isContinued(logged)) return { ...logged.mark, found: logged, isExact: false };
+  const found = await findState(rows, Infinity);
+  // Each revision takes an entry. Without any link, the store's position is unknown, and the whole log is applied.
+  const index = found.mark.index === 0 ? 0 : found.mark.index + found.later_revisions;
+  return { found, index, revision: found.last_revision, isExact: false };
+}
+
+/** A blob from before the compaction may be that of a deleted key. Those are taken only if data files lack as many. */
+async function addOrphans(rows: RowVersions, { mark, missing_records }: FoundState, files: StoreFiles) {
+  const areDataFilesIntact = files.logged_sequence < Infinity && files.intact_sequence === files.logged_sequence;
+  const isOld = (key: Buffer): boolean => numberOfKey(key) <= mark.compact_revision;
+  let old = 0;
+  for await (const { key } of files.blobs.orphans()) old += Number(isOld(key));
+  const takesOld = !areDataFilesIntact && old < 2 * missing_records;
+  for await (const row of files.blobs.orphans()) if (takesOld || !isOld(row.key)) await rows.add(row);
+}
+
+function lossesOf(start: Start, all: FoundState, log: FoundLog, { state, gaps, lost_leases }: Replayed): string[] {
+  const { missing_records, mark } = start.found;
+  const losses = gaps.map(({ first, last }) => {
+    const revisions = counted(last - first + 1, 'revision');
+    return `log entries ${grouped(first)} to ${grouped(last)} are missing: up to ${revisions} lost`;
+  });
+  if (missing_records > 0) {
+    losses.push(`the store lacks ${grouped(missing_records)} of its ${counted(mark.records, 'revision')} of keys`);
+  }
+  if (log.damaged_to > Math.max(log.last, start.index) || state.overlay.revision < all.last_revision) {
+    losses.push(`the end of the Raft log is lost, with any revisions after ${grouped(state.overlay.revision)}`);
+  }
+  if (lost_leases > 0) {
+    losses.push(`${counted(lost_leases, 'lease')} lost: the keys now expire after ${UNKNOWN_TTL_MS / 1000} s`);
+  }
+  if (losses.length === 0 && !start.isExact) losses.push('the store is damaged, and the log cannot replace that part');
+  return losses;
+}

@@ -1,0 +1,85 @@
+/**
+ * Scans a write-ahead log of RocksDB (*.log). Each record (engine/opening/record-file.ts) is a batch:
+ *
+ *     batch    sequence number of its first write:8 | number of writes:4 | writes
+ *     write    type:1 | length of the key | key | [length of the value | value]
+ *
+ * The fragments of a damaged batch are joined anyway, and each byte is tried until a write matches its row checksum.
+ */
+import { BLOCK_BYTES } from '../engine/opening/record-file.js';
+import { checkedDeletion, checkedPut, rocksCrc, type Scan, Varints, writeTypes } from './found-row.js';
+
+const FRAGMENT_HEAD_BYTES = 7;
+const BATCH_HEAD_BYTES = 12;
+const fragmentTypes = { whole: 1, first: 2, middle: 3, last: 4 } as const;
+
+/** `sequence_before` is that of the last write before the file. */
+export function* scanWriteAheadLog(file: Buffer, sequence_before: number): Scan {
+  let sequence = sequence_before + 1;
+  for (const { bytes, isIntact } of batchesOf(file)) {
+    // A damaged batch is numbered on from the one before it, which keeps the order of the writes.
+    if (isIntact) sequence = bytes.readUIntLE(0, 6);
+    else yield null;
+    let isInStep = true;
+    for (let at = isIntact ? BATCH_HEAD_BYTES : 0; at < bytes.length;) {
+      const reader = new Varints(bytes, at + 1);
+      const row = writeAt(bytes[at], reader, sequence);
+      if (row !== undefined) sequence++;
+      if (row !== undefined || isInStep) yield row ?? null;
+      isInStep = row !== undefined;
+      at = isInStep ? reader.at : at + 1;
+    }
+  }
+}
+
+function writeAt(type: number | undefined, reader: Varints, sequence: number) {
+  if (type !== writeTypes.put && type !== writeTypes.deletion) return undefined;
+  const key = reader.take(reader.next());
+  if (key === undefined || key.length === 0) return undefined;
+  if (type === writeTypes.deletion) return checkedDeletion(sequence, key);
+  const value = reader.take(reader.next());
+  return value && checkedPut(sequence, key, value);
+}
+
+/** Damaged bytes join the batch that is open, which lasts until an intact fragment ends it or begins another. */
+function* batchesOf(file: Buffer): Iterable<{ readonly bytes: Buffer; readonly isIntact: boolean }> {
+  const parts: Buffer[] = [];
+  let isIntact = false;
+  for (let at = 0; at < file.length;) {
+    const block_end = (Math.floor(at / BLOCK_BYTES) + 1) * BLOCK_BYTES;
+    if (block_end - at < FRAGMENT_HEAD_BYTES) {
+      at = block_end;
+      continue;
+    }
+    const intact_end = endOfFragment(file, at, block_end);
+    const type = intact_end === undefined ? undefined : file[at + FRAGMENT_HEAD_BYTES - 1];
+    const end = intact_end ?? nextFragment(file, at + 1, block_end);
+    if (type === fragmentTypes.whole || type === fragmentTypes.first) {
+      if (parts.length > 0) yield { bytes: Buffer.concat(parts.splice(0)), isIntact: false };
+      isIntact = true;
+    }
+    if (type === undefined) isIntact = false;
+    parts.push(file.subarray(at + FRAGMENT_HEAD_BYTES, end));
+    if (type === fragmentTypes.whole || type === fragmentTypes.last) {
+      yield { bytes: Buffer.concat(parts.splice(0)), isIntact };
+      isIntact = false;
+    }
+    at = end;
+  }
+  if (parts.length > 0) yield { bytes: Buffer.concat(parts), isIntact: false };
+}
+
+/** Undefined unless an intact fragment begins at `at`. */
+function endOfFragment(file: Buffer, at: number, block_end: number): number | undefined {
+  const type = file[at + FRAGMENT_HEAD_BYTES - 1] ?? 0;
+  if (type < fragmentTypes.whole || type > fragmentTypes.last) return undefined;
+  const end = at + FRAGMENT_HEAD_BYTES + file.readUInt16LE(at + 4);
+  if (end > block_end || end > file.length) return undefined;
+  return rocksCrc(file.subarray(at + FRAGMENT_HEAD_BYTES - 1, end)) === file.readUInt32LE(at) ? end : undefined;
+}
+
+function nextFragment(file: Buffer, from: number, block_end: number): number {
+  let at = from;
+  while (at < block_end && endOfFragment(file, at, block_end) === undefined) at++;
+  return at;
+}
