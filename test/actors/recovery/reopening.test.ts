@@ -1,10 +1,10 @@
 /** After which errors a node opens its stores again, and for how long it tries. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Reopening } from '../../actors/node/reopening.js';
-import { BackgroundError, DiskError } from '../../store/errors.js';
-import { manualClock } from '../client/manual-clock.js';
-import { silentLogger } from './test-ports.js';
+import { Reopening } from '../../../actors/node/reopening.js';
+import { BackgroundError, DiskError } from '../../../store/errors.js';
+import { manualClock } from '../../client/manual-clock.js';
+import { silentLogger } from '../test-ports.js';
 
 const noDescriptor = new DiskError('rocksdb: write: IO error: While open a file: 000009.log: Too many open files');
 

@@ -1,16 +1,16 @@
 /** What becomes of a damaged state: nothing that holds data is removed before a whole state has taken its place. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { recover } from '../../actors/node/recovery.js';
-import type { NodePorts } from '../../actors/shared/ports.js';
-import { type ClusterId, index } from '../../common/raft-types.js';
-import { MemoryEngineFactory } from '../../store/engine/memory-engine.js';
-import { numberKey } from '../../store/rows/keys.js';
-import { DamagedStateError, UnreadableStateError } from '../../store/errors.js';
-import { eagerClock, entryOf, memberOf, put } from '../store/kv-steps.js';
-import { hardState, mark } from '../store/log/log-support.js';
-import { memoryDisk } from '../store/engine/memory-disk.js';
-import { testPorts, testSettings } from './test-ports.js';
+import { recover } from '../../../actors/node/recovery.js';
+import type { NodePorts } from '../../../actors/shared/ports.js';
+import { type ClusterId, index } from '../../../common/raft-types.js';
+import { MemoryEngineFactory } from '../../../store/engine/memory-engine.js';
+import { numberKey } from '../../../store/rows/keys.js';
+import { DamagedStateError, UnreadableStateError } from '../../../store/errors.js';
+import { eagerClock, entryOf, memberOf, put } from '../../store/kv-steps.js';
+import { hardState, mark } from '../../store/log/log-support.js';
+import { memoryDisk } from '../../store/engine/memory-disk.js';
+import { testPorts, testSettings } from '../test-ports.js';
 
 const settings = testSettings();
 const members = [1n, 2n, 3n].map((id) => memberOf(id, `n${id}`));
