@@ -7,7 +7,8 @@
  *
  * After damage, it tries each byte until an entry matches its row checksum.
  */
-import { checkedDeletion, checkedPut, type FoundRow, rocksCrc, type Scan, Varints, writeTypes } from './found-row.js';
+import { rocksCrc } from '../engine/opening/record-file.js';
+import { checkedDeletion, checkedPut, type FoundRow, type Scan, Varints, writeTypes } from './found-row.js';
 
 const TAG_BYTES = 8;
 const ENTRIES_PER_OFFSET = 16;

@@ -1,5 +1,4 @@
 /** A row as it is found in RocksDB's files, and the checks that tell it from damaged bytes. */
-import { crc32c } from '@node-rs/crc32';
 import { shortCrc } from '../engine/short-crc.js';
 import { keyLayout } from '../rows/keys.js';
 import { baseKey } from '../state/store-state.js';
@@ -41,12 +40,6 @@ export function checkedDeletion(sequence: number, key: Buffer): FoundRow | undef
     (key.length > keyLayout.bytes && kind === 'a') ||
     /^(ng|ur|uu|.unused$)/.test(key.toString('latin1', 0, 8));
   return isPlausible && sequence > 0 ? { sequence, key, value: null } : undefined;
-}
-
-/** RocksDB's own checksum: a rotated CRC-32C, plus a constant. */
-export function rocksCrc(bytes: Buffer): number {
-  const crc = crc32c(bytes);
-  return (((crc >>> 15) | (crc << 17)) + 0xa282ead8) >>> 0;
 }
 
 /** Reads varints from bytes that may be garbage. It is much faster than a reader that throws. */

@@ -2,7 +2,7 @@
 import { DamagedError } from '../errors.js';
 import { journalPrefix, keyLayout, numberOfKey, revisionPrefix } from '../rows/keys.js';
 import { BytesReader } from '../rows/varint.js';
-import type { Mark } from '../state/index-journal.js';
+import { type Mark, readLink } from '../state/index-journal.js';
 import { decodeRecord } from '../state/revision-record.js';
 import {
   type Base,
@@ -71,17 +71,9 @@ async function followLinks(rows: RowVersions, sequence: number, base: Base) {
   for await (const page of rows.asOf(sequence, journalPrefix)) {
     for (const [key, row] of page) {
       if (key.length !== keyLayout.bytes || numberOfKey(key) <= base.mark.index) continue;
-      const reader = new BytesReader(row);
-      const from = reader.number();
-      isUnbroken &&= from === last.index;
-      last = {
-        index: reader.number(),
-        term: reader.number(),
-        revision: reader.number(),
-        compact_revision: reader.number() - 1,
-        records: reader.number(),
-        record_bytes: reader.number(),
-      };
+      const link = readLink(new BytesReader(row));
+      isUnbroken &&= link.from === last.index;
+      last = link.mark;
     }
   }
   return { last, isUnbroken: isUnbroken && last.index >= base.pages_to };

@@ -6,12 +6,9 @@
  *
  * The fragments of a damaged batch are joined anyway, and each byte is tried until a write matches its row checksum.
  */
-import { BLOCK_BYTES } from '../engine/opening/record-file.js';
-import { checkedDeletion, checkedPut, rocksCrc, type Scan, Varints, writeTypes } from './found-row.js';
-
-const FRAGMENT_HEAD_BYTES = 7;
-const BATCH_HEAD_BYTES = 12;
-const fragmentTypes = { whole: 1, first: 2, middle: 3, last: 4 } as const;
+import { BLOCK_BYTES, FRAGMENT_HEAD_BYTES, fragmentAt, fragmentTypes } from '../engine/opening/record-file.js';
+import { BATCH_HEAD_BYTES } from '../engine/opening/write-ahead-logs.js';
+import { checkedDeletion, checkedPut, type Scan, Varints, writeTypes } from './found-row.js';
 
 /** `sequence_before` is that of the last write before the file. */
 export function* scanWriteAheadLog(file: Buffer, sequence_before: number): Scan {
@@ -51,7 +48,7 @@ function* batchesOf(file: Buffer): Iterable<{ readonly bytes: Buffer; readonly i
       at = block_end;
       continue;
     }
-    const intact_end = endOfFragment(file, at, block_end);
+    const intact_end = endOfFragment(file, at);
     const type = intact_end === undefined ? undefined : file[at + FRAGMENT_HEAD_BYTES - 1];
     const end = intact_end ?? nextFragment(file, at + 1, block_end);
     if (type === fragmentTypes.whole || type === fragmentTypes.first) {
@@ -70,16 +67,15 @@ function* batchesOf(file: Buffer): Iterable<{ readonly bytes: Buffer; readonly i
 }
 
 /** Undefined unless an intact fragment begins at `at`. */
-function endOfFragment(file: Buffer, at: number, block_end: number): number | undefined {
+function endOfFragment(file: Buffer, at: number): number | undefined {
   const type = file[at + FRAGMENT_HEAD_BYTES - 1] ?? 0;
   if (type < fragmentTypes.whole || type > fragmentTypes.last) return undefined;
-  const end = at + FRAGMENT_HEAD_BYTES + file.readUInt16LE(at + 4);
-  if (end > block_end || end > file.length) return undefined;
-  return rocksCrc(file.subarray(at + FRAGMENT_HEAD_BYTES - 1, end)) === file.readUInt32LE(at) ? end : undefined;
+  const data = fragmentAt(file, at);
+  return data && at + FRAGMENT_HEAD_BYTES + data.length;
 }
 
 function nextFragment(file: Buffer, from: number, block_end: number): number {
   let at = from;
-  while (at < block_end && endOfFragment(file, at, block_end) === undefined) at++;
+  while (at < block_end && endOfFragment(file, at) === undefined) at++;
   return at;
 }

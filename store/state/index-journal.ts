@@ -63,7 +63,7 @@ interface Link {
   readonly mark: Mark;
 }
 
-function readLink(reader: BytesReader): Link {
+export function readLink(reader: BytesReader): Link {
   const from = reader.number();
   const mark: Mark = {
     index: reader.number(),

@@ -7,9 +7,9 @@
 import { crc32c } from '@node-rs/crc32';
 
 export const BLOCK_BYTES = 32 * 1024;
-const HEAD_BYTES = 7;
+export const FRAGMENT_HEAD_BYTES = 7;
 const TYPE_AT = 6;
-const types = { whole: 1, first: 2, middle: 3, last: 4 } as const;
+export const fragmentTypes = { whole: 1, first: 2, middle: 3, last: 4 } as const;
 
 export interface FileRecord {
   readonly fragments: readonly Buffer[];
@@ -23,30 +23,34 @@ export function* intactRecords(file: Buffer): Generator<FileRecord> {
   let at = 0;
   for (;;) {
     const left_bytes = BLOCK_BYTES - (at % BLOCK_BYTES);
-    if (left_bytes < HEAD_BYTES) at += left_bytes;
+    if (left_bytes < FRAGMENT_HEAD_BYTES) at += left_bytes;
     const data = fragmentAt(file, at);
     if (data === undefined) return;
     const type = file.readUInt8(at + TYPE_AT);
-    at += HEAD_BYTES + data.length;
+    at += FRAGMENT_HEAD_BYTES + data.length;
     // Newer versions may add notes of their own.
-    if (type > types.last) continue;
-    const isBeginning = type === types.whole || type === types.first;
+    if (type > fragmentTypes.last) continue;
+    const isBeginning = type === fragmentTypes.whole || type === fragmentTypes.first;
     if (isBeginning !== (fragments.length === 0)) return;
     fragments.push(data);
-    if (type === types.first || type === types.middle) continue;
+    if (type === fragmentTypes.first || type === fragmentTypes.middle) continue;
     yield { fragments, end: at };
     fragments = [];
   }
 }
 
-function fragmentAt(file: Buffer, at: number): Buffer | undefined {
-  if (at + HEAD_BYTES > file.length) return undefined;
-  const end = at + HEAD_BYTES + file.readUInt16LE(at + 4);
-  if (end > file.length) return undefined;
-  const isIntact = masked(crc32c(file.subarray(at + TYPE_AT, end))) === file.readUInt32LE(at);
-  return isIntact ? file.subarray(at + HEAD_BYTES, end) : undefined;
+/** The data of the fragment at `at`, or undefined unless it is intact. */
+export function fragmentAt(file: Buffer, at: number): Buffer | undefined {
+  const type = file[at + TYPE_AT] ?? 0;
+  if (type === 0) return undefined;
+  const end = at + FRAGMENT_HEAD_BYTES + file.readUInt16LE(at + 4);
+  if (end > file.length || end > at - (at % BLOCK_BYTES) + BLOCK_BYTES) return undefined;
+  const isIntact = rocksCrc(file.subarray(at + TYPE_AT, end)) === file.readUInt32LE(at);
+  return isIntact ? file.subarray(at + FRAGMENT_HEAD_BYTES, end) : undefined;
 }
 
-const MASK_DELTA = 0xa282ead8;
-
-const masked = (crc: number): number => (((crc >>> 15) | (crc << 17)) + MASK_DELTA) >>> 0;
+/** RocksDB's own checksum: a rotated CRC-32C, plus a constant. */
+export function rocksCrc(bytes: Buffer): number {
+  const crc = crc32c(bytes);
+  return (((crc >>> 15) | (crc << 17)) + 0xa282ead8) >>> 0;
+}

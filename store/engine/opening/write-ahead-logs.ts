@@ -6,7 +6,7 @@
 import { BLOCK_BYTES, intactRecords } from './record-file.js';
 
 /** A batch begins with the sequence number of its first write (8), and the number of its writes (4). */
-const BATCH_HEAD_BYTES = 12;
+export const BATCH_HEAD_BYTES = 12;
 
 export interface Replay {
   /** The usable beginnings of the logs, in order. */
