@@ -2,10 +2,11 @@
  * The NATS servers that `quorate up` starts for itself: one, or three that are a cluster, on the loopback interface.
  */
 import type { ChildProcess } from 'node:child_process';
-import { appendFile, mkdir, readFile, rm } from 'node:fs/promises';
+import { appendFile, readFile, rm } from 'node:fs/promises';
 import { connect } from 'node:net';
 import { limits } from '../../common/limits.js';
 import { writeTransient } from '../../server/own-nats/files.js';
+import { makeDirectories } from '../../store/engine/file-disk.js';
 import { pause } from '../../server/process/clock.js';
 import { findNatsServer } from '../../server/nats-server/program.js';
 import { ConfigError } from '../../server/config/config.js';
@@ -41,7 +42,7 @@ export async function startNatsServers(
   request_bytes_max: number | null = limits.request_bytes_max,
   program = findNatsServer().path,
 ): Promise<readonly NatsServer[]> {
-  await mkdir(directory, { recursive: true, mode: 0o700 });
+  await makeDirectories(directory);
   for (let index = 0; index < count; index++) {
     const files = filesOf(directory, index);
     await endLeftover(files.pid, files.config);

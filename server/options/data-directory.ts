@@ -1,6 +1,6 @@
 /** Creates the directory of `--data-dir` if it is missing, checks that it is writable, and makes it private. */
-import { accessSync, constants, existsSync, mkdirSync, readFileSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { accessSync, constants, existsSync, mkdirSync, readFileSync, statSync } from 'node:fs';
+import { dirname, join, resolve } from 'node:path';
 import type { NodeSettings } from '../../actors/shared/ports.js';
 import { unlessUnreadable } from '../../store/engine/disk-fault.js';
 import { parseIdentity, PATH, type StoredIdentity } from '../../store/identity-format.js';
@@ -14,7 +14,7 @@ import { makePrivate } from './private-directory.js';
 export function prepareDirectory(given: string, warn: (text: string) => void): string {
   const directory = resolve(given);
   try {
-    mkdirSync(directory, { recursive: true });
+    createMissing(directory);
     accessSync(directory, constants.R_OK | constants.W_OK | constants.X_OK);
   } catch (error) {
     const text = `--data-dir: ${JSON.stringify(given)} is not a writable directory: ${errorText(error)}`;
@@ -22,6 +22,18 @@ export function prepareDirectory(given: string, warn: (text: string) => void): s
   }
   makePrivate(directory, warn);
   return directory;
+}
+
+/** Level by level, because Node.js's recursive mkdir may report a failing disk as ENOENT. */
+function createMissing(directory: string): void {
+  if (statSync(directory, { throwIfNoEntry: false })?.isDirectory()) return;
+  createMissing(dirname(directory));
+  try {
+    mkdirSync(directory);
+  } catch (error) {
+    // Another node may have made it meanwhile.
+    if (!statSync(directory, { throwIfNoEntry: false })?.isDirectory()) throw error;
+  }
 }
 
 interface PeerKeyFlags {

@@ -6,12 +6,13 @@
  */
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
-import { chmod, mkdir, mkdtemp, open, readdir, realpath, rm, symlink } from 'node:fs/promises';
+import { chmod, mkdtemp, open, readdir, realpath, rm, symlink } from 'node:fs/promises';
 import { connect, createServer, type Server } from 'node:net';
 import { platform } from 'node:os';
 import { join } from 'node:path';
 import { DirectoryError, DiskError } from '../errors.js';
 import { isDiskFault } from './disk-fault.js';
+import { makeDirectories } from './file-disk.js';
 
 export interface DirectoryLock {
   /** Throws when another process, or another part of this one, holds the directory. */
@@ -34,7 +35,7 @@ export class SocketLock implements DirectoryLock {
   constructor(private readonly directory: string) {}
 
   async acquire(): Promise<void> {
-    await mkdir(this.directory, { recursive: true, mode: 0o700 });
+    await makeDirectories(this.directory);
     const own = newName();
     try {
       const server = await withShortPath(this.directory, (short) => listen(join(short, own)));

@@ -62,7 +62,7 @@ export class FileDisk implements Disk {
    */
   async makeDirectory(path: string): Promise<void> {
     const fullPath = this.#fullPath(path);
-    await mkdir(fullPath, { recursive: true, mode: 0o700 });
+    await makeDirectories(fullPath);
     await syncParents(await realpath(fullPath));
   }
 
@@ -170,6 +170,17 @@ export async function syncPath(fullPath: string): Promise<void> {
     await handle.sync();
   } finally {
     await handle.close();
+  }
+}
+
+/** Not durable. Node.js's recursive mkdir reports EIO, EROFS and EDQUOT as ENOENT, so a plain one finds the cause. */
+export async function makeDirectories(fullPath: string): Promise<void> {
+  try {
+    await mkdir(fullPath, { recursive: true, mode: 0o700 });
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
+    await makeDirectories(dirname(fullPath));
+    await mkdir(fullPath, { mode: 0o700 });
   }
 }
 

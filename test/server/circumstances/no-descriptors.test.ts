@@ -29,12 +29,14 @@ test('a node serves without a descriptor, and waits for one to restart its NATS 
   await client.kv.put('key', 'before');
   allow(0);
   await client.kv.put('key', 'during');
+  await assert.rejects(client.auth.userAdd('during', 'password'), /EMFILE/);
   nodes.file('limits.yaml', 'prefixes: { /a/: { keys: 1 } }');
   await node.logged(/keeping the previous rules.*EMFILE/);
   process.kill(node.serverPid(), 'SIGKILL');
   await node.logged(/(restarting it[^\n]*EMFILE.*){6}/s);
   allow(DESCRIPTORS);
   await client.kv.put('key', 'after');
+  await client.auth.userAdd('after', 'password');
   await node.logged(/limits file loaded.*limits file loaded/s);
   assert.equal(await node.stop(), 0);
 });
