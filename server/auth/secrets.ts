@@ -61,7 +61,7 @@ function bcryptQueue(): (job: BcryptJob) => Promise<unknown> {
   return (job) =>
     new Promise((resolve, reject) => {
       if (waiting.length >= limits.bcrypt_waiting_max) return reject(errorOf('RequestTooManyRequests'));
-      // [safety] First, because it throws without a free file descriptor. Results are matched to jobs by their order.
+      // [safety] First, because it may throw. Results are matched to jobs by their order.
       worker ??= start();
       waiting.push({ resolve, reject });
       worker.ref();

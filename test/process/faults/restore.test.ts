@@ -53,7 +53,7 @@ test('a damaged file and a name outside the list are refused, and leave no direc
 });
 
 test('a directory that is not empty is left as it is', () => {
-  mkdirSync(join(cluster.dataDirectory('used'), 'store'), { recursive: true });
+  mkdirSync(join(cluster.dataDirectory('used'), 'store/0'), { recursive: true });
   assert.match(restore(workedExample(), 'used').stderr, /is not empty \(store\)/);
   assert.deepEqual(readdirSync(cluster.dataDirectory('used')), ['store']);
 });

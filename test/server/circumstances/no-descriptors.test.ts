@@ -17,6 +17,7 @@ async function limitedNode(t: TestContext) {
     'listen-metrics-urls': metrics,
     'limits-file': nodes.file('limits.yaml', 'prefixes: {}'),
     'backup-dir': join(nodes.directory, 'backups'),
+    'bcrypt-cost': '4',
   });
   node.prefix = ['prlimit', `--nofile=${DESCRIPTORS}`];
   await node.launch().ready();
