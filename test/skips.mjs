@@ -13,6 +13,7 @@ const listed = [
   ['process/faults/disk-full.test', 'mounting a small file system is not permitted'],
   ['process/edge/disk-full.test', 'mounting a small file system is not permitted'],
   ['cli/doctor/space.test', 'mounting a small file system is not permitted'],
+  ['server/circumstances/other-user.test', 'needs root'],
   // The nightly workflow runs these sweeps where nothing is lacking.
   ['process/disk/', 'needs Linux and cc'],
   ['process/disk/', 'no loop devices'],

@@ -27,6 +27,7 @@ import { salvageInto } from './from-data-directory.js';
 import { restoreOptions, type RestoreValues, targetOptions } from './options.js';
 import { printReport, type RestoreReport } from './report.js';
 import { checkSource } from './source-checks.js';
+import { explainOwner } from '../../server/options/file-owners.js';
 import { makePrivate } from '../../server/options/private-directory.js';
 
 const SPACE_ADVICE =
@@ -61,7 +62,7 @@ export async function restore(given: Given, paths: readonly string[]): Promise<n
     printReport(await whileLocked(directory, target, () => restoreDirectory(target, fill)), directory, target, values);
     return exitCodes.stopped;
   } catch (error) {
-    const [code, text] = describeFailure(error, directory);
+    const [code, text] = describeFailure(explainOwner(error, directory), directory);
     process.stderr.write(`quorate restore: ${text}\nNothing was restored.\n`);
     return code;
   }

@@ -14,8 +14,8 @@ import type { ServerConfig } from './server-config.js';
 import { linkToServer } from './server-link.js';
 
 const TLS_HANDSHAKE = 0x16;
-/** The rest is for the node's files, and its other listeners. */
-const DESCRIPTOR_SHARE = 3 / 4;
+/** Left for the node's files and its other connections, but a quarter of all descriptors at most. */
+const RESERVED_DESCRIPTORS = 256;
 const DESCRIPTORS_PER_CLIENT = 2;
 
 /** Throws ConfigError. A connection lasts as long as the server keeps it, which drops silent and slow clients. */
@@ -51,7 +51,8 @@ export async function openClientPort(
       secureContext,
     ),
   );
-  listener.maxConnections = Math.floor((descriptorsMax() * DESCRIPTOR_SHARE) / DESCRIPTORS_PER_CLIENT);
+  const descriptors = Math.max(descriptorsMax() - RESERVED_DESCRIPTORS, (descriptorsMax() * 3) / 4);
+  listener.maxConnections = Math.floor(descriptors / DESCRIPTORS_PER_CLIENT);
   listener.once('drop', () =>
     logger.warn('too many NATS client connections; closing new ones', {
       limit: listener.maxConnections,
