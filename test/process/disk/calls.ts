@@ -9,9 +9,9 @@ import { within } from '../../../server/process/clock.js';
 import { exitCodes } from '../../../server/process/exit-codes.js';
 import { changedFiles, contentsOf, kindOf, patternOf } from './files.js';
 import { call, ignoreCallError, readKeys } from './ledger.js';
-import { backupFile, defragment, killedMember, laggingMember, onlyBackup, stoppedReplica } from './preparations.js';
+import { backupFile, defragment, killedMember, laggingMember, onlyBackup, startWithoutLeader, stoppedReplica } from './preparations.js';
 import { patiently, type Place, type Rig } from './rig.js';
-import { Missed, type Preparation, type Row, type Sweep } from './sweep.js';
+import { Missed, type Preparation, type Row, type Sweep, withoutFault } from './sweep.js';
 import type { Trap } from './trap.js';
 
 /** The node has about 15 s. The rest is for a busy machine. */
@@ -151,8 +151,7 @@ const scenarios: Readonly<Record<string, Scenario>> = {
     preparation: laggingMember,
     covers: 'files',
     async suffer(rig, trap) {
-      // n3 has opened its files by the time it misses a leader.
-      assert(await rig.start('n3').prints(/role changed/), 'n3 does not start');
+      await startWithoutLeader(rig, 'n3');
       rig.trap('n3', trap);
       rig.start('n1');
       return servesOrEnds(rig, 'n3');
@@ -194,12 +193,8 @@ const scenarios: Readonly<Record<string, Scenario>> = {
 /** For each call and kind of file, how often the scenario makes it. */
 function record(sweep: Sweep, scenario: Scenario): Promise<ReadonlyMap<string, number>> {
   return sweep.withRig(async (rig) => {
-    try {
-      if (scenario.preparation !== undefined) await sweep.load(rig, scenario.preparation);
-      await scenario.suffer(rig, { calls: '*', files: '*', effect: 'report', isLasting: true });
-    } catch (error) {
-      throw new Error(['A scenario fails without a fault.', ...rig.lastLines].join('\n'), { cause: error });
-    }
+    if (scenario.preparation !== undefined) await sweep.load(rig, scenario.preparation);
+    await withoutFault(rig, scenario.suffer(rig, { calls: '*', files: '*', effect: 'report', isLasting: true }));
     const counts = new Map<string, number>();
     for (const { call, path } of rig.program(scenario.victim).trapped) {
       const target = `${call} ${kindOf(relative(rig.data(scenario.victim), path))}`;

@@ -1,8 +1,11 @@
 /**
- * Writes keys, and remembers what was acknowledged. It uses the JSON API: a call goes to one node, is not repeated, and
- * fails as soon as that node ends.
+ * Writes keys, and remembers what was acknowledged. It uses the JSON API: a call goes to one node, and fails as
+ * soon as that node ends.
  */
 import assert from 'node:assert/strict';
+import { pause } from '../../../server/process/clock.js';
+
+const UNAVAILABLE = 503;
 
 interface Version {
   readonly revision: number;
@@ -20,15 +23,19 @@ interface Response {
 /** A node has refused a call, or has not responded. That is no wrong result. */
 class CallError extends Error {}
 
-export async function call(url: string, path: string, request: object = {}): Promise<Response> {
+/** A busy machine causes elections, so a node that is unavailable gets a few more attempts. */
+export async function call(url: string, path: string, request: object = {}, attempts = 4): Promise<Response> {
   try {
     const options = { method: 'POST', body: JSON.stringify(request), signal: AbortSignal.timeout(30_000) };
     const response = await fetch(`${url}/v3/${path}`, options);
-    if (!response.ok) throw new Error(await response.text());
-    return (await response.json()) as Response;
+    const text = await response.text();
+    if (response.ok) return JSON.parse(text) as Response;
+    if (response.status !== UNAVAILABLE || attempts === 1) throw new Error(text);
   } catch (error) {
     throw new CallError(`${path} failed: ${(error as Error).message}`);
   }
+  await pause(200);
+  return call(url, path, request, attempts - 1);
 }
 
 export function ignoreCallError(error: unknown): undefined {

@@ -1,6 +1,6 @@
 /** The sweep of power cuts. All disks lose power at once. Then each node must start by itself, with every key. */
 import assert from 'node:assert/strict';
-import { existsSync, readdirSync, rmSync } from 'node:fs';
+import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { pause } from '../../../server/process/clock.js';
 import { freePorts } from '../support/ports.js';
@@ -8,7 +8,7 @@ import { changedFiles, contentsOf } from './files.js';
 import { call, readKeys } from './ledger.js';
 import { cutKinds, type FileSystem, run } from './loop-disk.js';
 import { Outage } from './outage.js';
-import { backupFile, defragment, fillStores, saveBackup, threeMembers, untilFlushed } from './preparations.js';
+import { backupFile, defragment, fillStores, laggingMember, saveBackup, startWithoutLeader, threeMembers, untilFlushed } from './preparations.js';
 import { patiently, type Rig } from './rig.js';
 import type { Below, Row } from './sweep.js';
 
@@ -138,15 +138,10 @@ const moments: Readonly<Record<string, Moment>> = {
 
 const momentsOfThree: Readonly<Record<string, Moment>> = {
   async 'snapshot-install'(rig, outage, skip) {
-    await fillStores(rig);
-    await rig.program('n3').kill();
-    await rig.verify(['n1', 'n2']);
-    await rig.ledger.fill(rig.url('n1'), 'missed/', 300, 1);
-    outage.load();
-    await untilFlushed();
-    // Any call below store/, except those that open the old database.
-    const old = readdirSync(join(rig.data('n3'), 'store')).join('|');
-    outage.trap('n3', { files: `/store!(/@(${old})?(/*|.kept*))`, skip: skip(20) });
+    await laggingMember(rig);
+    await outage.kill();
+    await startWithoutLeader(rig, 'n3');
+    outage.trap('n3', { skip: skip(50) });
     return outage.cutAtTrap('n3', rig.up().then(untilFlushed));
   },
 };

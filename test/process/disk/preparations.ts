@@ -41,6 +41,11 @@ export async function laggingMember(rig: Rig): Promise<void> {
   await untilFlushed();
 }
 
+/** Resolves once the member has opened its files, which it has by the time it calls an election. */
+export async function startWithoutLeader(rig: Rig, member: Place): Promise<void> {
+  assert(await rig.start(member).prints(/role changed/), `${member} does not start`);
+}
+
 export async function stoppedReplica(rig: Rig): Promise<void> {
   await fillStores(rig);
   await rig.up(['r1']);

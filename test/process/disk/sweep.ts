@@ -122,7 +122,7 @@ export class Sweep {
   }
 
   async #prepare(rig: Rig, preparation: Preparation): Promise<Prepared> {
-    await preparation(rig);
+    await withoutFault(rig, preparation(rig));
     await rig.kill();
     const directory = this.#newDirectory();
     for (const place of places) copyDirectory(rig.data(place), join(directory, place));
@@ -153,6 +153,13 @@ export class Sweep {
     this.#directories += 1;
     return join(this.options.directory, String(this.#directories));
   }
+}
+
+/** If `work` fails, no row can run. Its error then has the last lines of the nodes. */
+export async function withoutFault(rig: Rig, work: Promise<unknown>): Promise<void> {
+  await work.catch((cause: unknown) => {
+    throw new Error(['the nodes fail without a fault', ...rig.lastLines].join('\n'), { cause });
+  });
 }
 
 /** Leaves out the socket that locks a data directory. */
