@@ -9,7 +9,15 @@ import { within } from '../../../server/process/clock.js';
 import { exitCodes } from '../../../server/process/exit-codes.js';
 import { changedFiles, contentsOf, kindOf, patternOf } from './files.js';
 import { call, ignoreCallError, readKeys } from './ledger.js';
-import { backupFile, defragment, killedMember, laggingMember, onlyBackup, startWithoutLeader, stoppedReplica } from './preparations.js';
+import {
+  backupFile,
+  defragment,
+  killedMember,
+  laggingMember,
+  onlyBackup,
+  startWithoutLeader,
+  stoppedReplica,
+} from './preparations.js';
 import { patiently, type Place, type Rig } from './rig.js';
 import { Missed, type Preparation, type Row, type Sweep, withoutFault } from './sweep.js';
 import type { Trap } from './trap.js';

@@ -4,7 +4,7 @@
  * n2 and n3 start before n1. If n2 votes as if nothing had happened, the cluster loses those writes.
  */
 import assert from 'node:assert/strict';
-import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { within } from '../../../server/process/clock.js';
 import { exitCodes } from '../../../server/process/exit-codes.js';
@@ -84,7 +84,26 @@ async function judgeCluster(rig: Rig, file: string): Promise<string> {
   return isHealed ? 'served every key' : 'ended with 4, and the cluster lost nothing';
 }
 
-async function judgeOnlyMember(rig: Rig, _file: string, putBack: () => void): Promise<string> {
+/** Restores n1 from its damaged directory, and reads the result. Then it moves the damaged directory back. */
+async function salvage(rig: Rig, file: string): Promise<string> {
+  const damaged = rig.data('spare');
+  renameSync(rig.data('n1'), damaged);
+  const first = await rig.restore('n1', damaged).ended;
+  const last = first === exitCodes.damaged ? await rig.restore('n1', damaged, '--accept-data-loss').ended : first;
+  assert(last === 0, `the salvage ended with ${last}`);
+  await rig.up();
+  const found = await patiently(() => readKeys(rig.url('n1')));
+  const hasHeldKeys = /^log\/|\.(sst|log)$/.test(file);
+  if (first === 0 || !hasHeldKeys) rig.ledger.verify(found, `the salvage that ended with ${first}`);
+  else rig.ledger.verifyValues(found, 'the salvage');
+  assert(found.size > 0, 'the salvage has found no key');
+  await rig.kill();
+  rmSync(rig.data('n1'), { recursive: true });
+  renameSync(damaged, rig.data('n1'));
+  return `${found.size} keys were salvaged ${first === 0 ? 'as complete' : 'with --accept-data-loss'}`;
+}
+
+async function judgeOnlyMember(rig: Rig, file: string, putBack: () => void): Promise<string> {
   const contents = () => contentsOf(rig.data('n1')).filter((line) => /^(store|log)\//.test(line));
   const before = contents();
   rig.start('n1');
@@ -92,11 +111,16 @@ async function judgeOnlyMember(rig: Rig, _file: string, putBack: () => void): Pr
     await rig.verify(['n1']);
     return 'served every key';
   }
-  const changed = changedFiles(before, contents());
-  assert(changed.length === 0, `n1 ended with 4, but has changed ${changed.join(', ')}`);
+  const assertUnchanged = (by: string): void => {
+    const changed = changedFiles(before, contents());
+    assert(changed.length === 0, `${by} has changed ${changed.join(', ')}`);
+  };
+  assertUnchanged('the failed start');
+  const salvaged = await salvage(rig, file);
+  assertUnchanged('the salvage');
   putBack();
   await rig.check();
-  return 'ended with 4, and started once the file was back';
+  return `ended with 4, ${salvaged}, and it started once the file was back`;
 }
 
 const settings: Readonly<Record<string, Setting>> = {

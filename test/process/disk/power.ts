@@ -8,7 +8,16 @@ import { changedFiles, contentsOf } from './files.js';
 import { call, readKeys } from './ledger.js';
 import { cutKinds, type FileSystem, run } from './loop-disk.js';
 import { Outage } from './outage.js';
-import { backupFile, defragment, fillStores, laggingMember, saveBackup, startWithoutLeader, threeMembers, untilFlushed } from './preparations.js';
+import {
+  backupFile,
+  defragment,
+  fillStores,
+  laggingMember,
+  saveBackup,
+  startWithoutLeader,
+  threeMembers,
+  untilFlushed,
+} from './preparations.js';
 import { patiently, type Rig } from './rig.js';
 import type { Below, Row } from './sweep.js';
 

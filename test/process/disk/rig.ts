@@ -91,9 +91,9 @@ export class Rig {
     return this.launch(place, 'quorate', 'serve', ...common, ...flags);
   }
 
-  restore(place: Place, source: string): Program {
+  restore(place: Place, source: string, ...flags: string[]): Program {
     const members = `--initial-members=${this.founders.join()}`;
-    return this.launch(place, 'quorate', 'restore', source, ...this.#naming(place), members);
+    return this.launch(place, 'quorate', 'restore', source, ...this.#naming(place), members, ...flags);
   }
 
   /** Starts those that do not run, and waits until all are ready. */
