@@ -17,12 +17,21 @@ export interface FoundLog {
   /** If the log's end is damaged: the last entry that may have been there, or Infinity. Otherwise 0. */
   damaged_to: number;
   stateDirectory: string | undefined;
+  /** Entry 1 was applied to a restored backup, so the log does not have the whole state. */
+  followsBackup: boolean;
   /** One for each damaged file. */
   readonly findings: string[];
 }
 
 export async function findLog(root: string): Promise<FoundLog> {
-  const log: FoundLog = { entries: [], last: 0, damaged_to: Infinity, stateDirectory: undefined, findings: [] };
+  const log: FoundLog = {
+    entries: [],
+    last: 0,
+    damaged_to: Infinity,
+    stateDirectory: undefined,
+    followsBackup: false,
+    findings: [],
+  };
   const numbers = (await new FileDisk(root).list(LOG_DIRECTORY))
     .map(segmentNumber)
     .filter((each) => each !== undefined);
@@ -86,6 +95,7 @@ function takeRecord(log: FoundLog, record: LogRecord): void {
     log.damaged_to = 0;
   } else if (record.type === 'install') {
     log.stateDirectory = record.stateDirectory;
+    if (record.mark.index === 1) log.followsBackup = true;
     if (record.kept) return;
     entries.length = 0;
     log.last = record.mark.index;

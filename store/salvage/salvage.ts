@@ -14,6 +14,7 @@ import type { FileAccounts } from '../etcd-file/accounts.js';
 import type { ImportSource } from '../restore/import-state.js';
 import { UNKNOWN_TTL_MS } from '../restore/past-state.js';
 import { numberOfKey, prefixRange, revisionPrefix } from '../rows/keys.js';
+import { EMPTY_MARK } from '../state/index-journal.js';
 import { PAGE_BYTES } from '../tables/replicated-table.js';
 import { accountsAfterLoss, accountsOf } from './accounts.js';
 import { findLog, type FoundLog, hasEntries } from './found-log.js';
@@ -115,8 +116,14 @@ async function chooseStart(rows: RowVersions, all: FoundState, files: StoreFiles
   const stored = all.mark.index + all.later_revisions;
   // [safety] Damage may hide later flushes, and a log that is behind would not show them.
   const isLogUsable = files.findings.length === 0 || log.last >= stored;
-  const isContinued = ({ mark }: FoundState): boolean =>
-    isLogUsable && hasEntries(log, mark.index, log.last > stored ? stored + 1 : stored);
+  // [safety] Each entry makes one revision at most. A state that the log cannot bring that far lacks a restored backup.
+  const reachesStore = ({ mark }: FoundState): boolean =>
+    mark.revision + Math.max(log.last, stored) - mark.index >= all.last_revision;
+  const isContinued = (found: FoundState): boolean =>
+    isLogUsable &&
+    reachesStore(found) &&
+    !lacksBackup(found, log) &&
+    hasEntries(log, found.mark.index, log.last > stored ? stored + 1 : stored);
   for (const sequence of [files.intact_sequence, -1]) {
     const found = sequence === Infinity ? all : await findState(rows, sequence);
     if (found.isWhole && isContinued(found)) return { ...found.mark, found, isExact: true };
@@ -129,6 +136,9 @@ async function chooseStart(rows: RowVersions, all: FoundState, files: StoreFiles
   const index = found.mark.index === 0 ? 0 : found.mark.index + found.later_revisions;
   return { found, index, revision: found.last_revision, isExact: false };
 }
+
+const lacksBackup = ({ mark }: FoundState, log: FoundLog): boolean =>
+  log.followsBackup && mark.revision === EMPTY_MARK.revision && mark.index === 0;
 
 /** A blob from before the compaction may be that of a deleted key. Those are taken only if data files lack as many. */
 async function addOrphans(rows: RowVersions, { mark, missing_records }: FoundState, files: StoreFiles) {
@@ -146,6 +156,7 @@ function lossesOf(start: Start, all: FoundState, log: FoundLog, { state, gaps, l
     const revisions = counted(last - first + 1, 'revision');
     return `log entries ${grouped(first)} to ${grouped(last)} are missing: up to ${revisions} lost`;
   });
+  if (lacksBackup(start.found, log)) losses.push('the keys and users that this cluster was restored with are lost');
   if (missing_records > 0) {
     losses.push(`the store lacks ${grouped(missing_records)} of its ${counted(mark.records, 'revision')} of keys`);
   }

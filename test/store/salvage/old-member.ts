@@ -1,6 +1,7 @@
 /** A member's data directory, written by the real log and the real RocksDB, and what a salvage gets out of it. */
 import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { Readable } from 'node:stream';
 import { after } from 'node:test';
 import type { KeyValue } from '../../../common/api/store-types.js';
 import { MEMBER } from '../../../common/api/principal.js';
@@ -15,7 +16,7 @@ import { importState } from '../../../store/restore/import-state.js';
 import { salvage } from '../../../store/salvage/salvage.js';
 import { makeRealDirectory } from '../../process/support/real-directory.js';
 import { rocksIn } from '../engine/rocks.js';
-import { ALL, Driver, eagerClock, rangeRequest, type Step } from '../kv-steps.js';
+import { ALL, bytesOf, clusterOf, Driver, eagerClock, put, rangeRequest, type Step } from '../kv-steps.js';
 
 const root = makeRealDirectory('quorate-salvage-');
 after(() => rmSync(root, { recursive: true, force: true }));
@@ -42,6 +43,25 @@ export class OldMember {
     const member = new OldMember();
     await member.#log.open();
     await member.kv.open('store/0');
+    return member;
+  }
+
+  /** A member of a cluster that was founded on a backup with these keys, as `quorate restore` leaves it. */
+  static async restored(keys: readonly string[], revision_jump: number): Promise<OldMember> {
+    const member = new OldMember();
+    const kvs = keys.map((key, n): KeyValue => {
+      const revisions = { create_revision: n + 2, mod_revision: n + 2, version: 1 };
+      return { key: bytesOf(key), value: bytesOf(`<${key}>`), lease: 0n, ...revisions };
+    });
+    const backup = { sha256: '', revision: keys.length + 1, compact_revision: -1, leases: () => [] };
+    const engine = await new CheckedEngineFactory(rocksIn(member.directory)).open('store/0');
+    await importState({ ...backup, history: () => Readable.from([kvs]) }, engine, revision_jump, () => undefined);
+    await engine.close();
+    await member.#log.open();
+    await member.kv.open('store/0');
+    await member.run(put('first'));
+    const mark = { index: index(1), term: term(1), configuration: { voters: [], learners: [] } };
+    await member.#log.install(mark, 'store/0', clusterOf(1n));
     return member;
   }
 

@@ -298,3 +298,16 @@ test('the directories of released formats are salvaged', async () => {
   rmSync(join(unchecked, 'log'), { recursive: true });
   await assert.rejects(salvaged(unchecked), /no readable data.*format 1/);
 });
+
+for (const jump of [0, 1_000_000_000]) {
+  test(`[safety] the log does not replace restored keys, with a revision jump of ${jump}`, async () => {
+    const member = await OldMember.restored(['a', 'b', 'c'], jump);
+    for (let n = 0; n < 10; n++) await member.run(put('later'));
+    const { directory, keys } = await member.kill();
+    const flipped = copyOf(directory);
+    flipIn(flipped, DATA, '<b>');
+    assert.deepEqual(lacking((await salvaged(flipped)).keys, keys), ['b']);
+    rmSync(join(directory, 'store'), { recursive: true });
+    assert.match((await salvaged(directory)).losses.join(), /that this cluster was restored with are lost/);
+  });
+}
