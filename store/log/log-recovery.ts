@@ -5,7 +5,7 @@ import { applyRecord, emptyContent, type LogContent, requireWhole } from './log-
 import { findFrame, type Frame, FRAME_HEAD, frameAt, isZero, payloadOf, type FramePosition } from './log-frames.js';
 import { decodeRecords, type LogRecord } from './log-records.js';
 import { decodeSegmentHead, LOG_DIRECTORY, type SegmentHead, segmentNumber, segmentPath } from './log-segments.js';
-import { isCutShort, mayBeTorn } from './log-tail.js';
+import { isCutShort, mayBeTorn, writerGrowsFirst } from './log-tail.js';
 import { DamagedError, DirectoryError } from '../errors.js';
 import type { Disk } from '../engine/ports.js';
 
@@ -32,8 +32,6 @@ interface LastSegment {
   readonly unmade: boolean;
   /** A partial frame follows `position`. */
   readonly torn: boolean;
-  /** As in its head. */
-  readonly growsFirst: boolean;
   /** The offset and the bytes of the last write. */
   readonly lastWrite: { readonly at: number; readonly bytes: Uint8Array };
 }
@@ -42,7 +40,6 @@ const UNMADE: LastSegment = {
   position: 0,
   unmade: true,
   torn: false,
-  growsFirst: true,
   lastWrite: { at: 0, bytes: new Uint8Array(0) },
 };
 
@@ -131,6 +128,7 @@ function unmadeSegment(
 function readFrames(cursor: Cursor, bytes: Buffer, head: SegmentHead, isLast: boolean): LastSegment {
   const path = segmentPath(cursor.nextFrame.segment);
   let position = head.end;
+  let growsFirst = false;
   let lastWrite = { at: 0, bytes: bytes.subarray(0, head.end) };
   for (;;) {
     const frame = frameAt(bytes, position);
@@ -138,14 +136,13 @@ function readFrames(cursor: Cursor, bytes: Buffer, head: SegmentHead, isLast: bo
     if (frame === undefined || payload === undefined) {
       const torn = !isZero(bytes, position);
       if (torn || isLast) requireTorn(cursor, bytes, position, frame, isLast);
-      // The first frame is written only once the file is long enough for its head.
-      const mustFit = isLast && head.growsFirst && (torn || position > head.end);
-      if (mustFit && isCutShort(bytes, position, frame)) {
+      if (isLast && growsFirst && isCutShort(bytes, position, frame)) {
         throw new DamagedError(`${path}: the file is cut off at byte ${bytes.length}, so batches may be missing`);
       }
-      return { position, unmade: false, torn, growsFirst: head.growsFirst, lastWrite };
+      return { position, unmade: false, torn, lastWrite };
     }
-    replay(cursor, payload, `${path}: batch ${frame.sequence}`);
+    const records = replay(cursor, payload, `${path}: batch ${frame.sequence}`);
+    growsFirst = writerGrowsFirst(records) ?? growsFirst;
     const end = position + FRAME_HEAD + frame.length;
     lastWrite = { at: position, bytes: bytes.subarray(position, end) };
     cursor.nextFrame = { ...cursor.nextFrame, sequence: frame.sequence + 1, chain: frame.chain };
@@ -186,12 +183,14 @@ function requireTorn(cursor: Cursor, bytes: Buffer, position: number, frame: Fra
   if (!isTorn) throw damage('all of its sectors were written');
 }
 
-function replay(cursor: Cursor, payload: Buffer, what: string): void {
+function replay(cursor: Cursor, payload: Buffer, what: string): readonly LogRecord[] {
   try {
-    for (const record of decodeRecords(payload)) {
+    const records = decodeRecords(payload);
+    for (const record of records) {
       applyRecord(cursor.content, record);
       noteRecord(cursor.segments, record);
     }
+    return records;
   } catch (error) {
     if (error instanceof UnknownVersionError || !(error instanceof DecodeError)) throw error;
     throw new DamagedError(`${what}: ${error.message}`, { cause: error });

@@ -27,16 +27,11 @@ export interface SegmentHead {
   readonly content: LogContent;
   /** The offset of its first frame. */
   readonly end: number;
-  /** The file was long enough for each frame before that was written. Version 0.6.0 and earlier did not see to that. */
-  readonly growsFirst: boolean;
 }
-
-/** It follows the position in the head, where earlier versions ignore it. */
-const GROWS_FIRST = 1;
 
 export function encodeSegmentHead(nextFrame: FramePosition, content: LogContent): Uint8Array {
   const body = pack([
-    [nextFrame.segment, nextFrame.sequence, nextFrame.chain, GROWS_FIRST],
+    [nextFrame.segment, nextFrame.sequence, nextFrame.chain],
     hardStateToRow(content.hardState),
     markToRow(content.start),
     content.cluster,
@@ -65,7 +60,7 @@ export function decodeSegmentHead(bytes: Buffer, path: string): SegmentHead | un
     7,
     `${path}: head`,
   );
-  const [segment, sequence, chain, growth] = list(at, 'head.place').map((value) => count(value, 'head.place'));
+  const [segment, sequence, chain] = list(at, 'head.place').map((value) => count(value, 'head.place'));
   return {
     nextFrame: { segment: segment ?? 0, sequence: sequence ?? 0, chain: chain ?? 0 },
     content: {
@@ -78,7 +73,6 @@ export function decodeSegmentHead(bytes: Buffer, path: string): SegmentHead | un
       first: count(last, 'head.last') + 1,
     },
     end: HEAD + length,
-    growsFirst: growth === GROWS_FIRST,
   };
 }
 

@@ -6,6 +6,7 @@
  * Damage that produces zeros looks like a torn write, and counts as one.
  */
 import { type Frame, FRAME_HEAD, isZero } from './log-frames.js';
+import type { LogRecord } from './log-records.js';
 
 const SECTOR_BYTES = 512;
 /** A write that a kill cuts short may end within a sector. No intact batch ends with so many zeros. */
@@ -29,3 +30,10 @@ export function mayBeTorn(bytes: Buffer, position: number, frame: Frame | undefi
 /** Whether the file ends within the batch at `position`, or before the head of one would. */
 export const isCutShort = (bytes: Buffer, position: number, frame: Frame | undefined): boolean =>
   position + FRAME_HEAD + (frame?.length ?? 0) > bytes.length;
+
+/**
+ * Whether the writer of this batch makes the file long enough before each write, so that no crash leaves it cut short.
+ * Such versions put the hard state after the entries, and 0.6.0 and earlier put it first. Undefined without entries.
+ */
+export const writerGrowsFirst = (records: readonly LogRecord[]): boolean | undefined =>
+  records.length > 1 ? records.at(-1)?.type === 'hardState' : undefined;

@@ -62,7 +62,6 @@ export class RaftLog implements LogStore {
       this.#reading = null;
       await this.disk.makeDirectory(LOG_DIRECTORY);
       await (reading.unmade ? this.#makeSegment() : this.#continueSegment(reading));
-      if (!reading.growsFirst) await this.#nextSegment();
       for (const number of reading.leftOver) await this.disk.remove(segmentPath(number));
       await this.#removeOldSegments();
       return logStateOf(this.#content);
@@ -123,7 +122,7 @@ export class RaftLog implements LogStore {
         previous = entry.index;
         records.push({ type: 'entry', entry });
       }
-      // Last, because a command may end with zeros, which would make a damaged batch look torn (log-tail.ts).
+      // [safety] Last, because a command may end with zeros, as a torn batch does. log-tail.ts relies on this order.
       records.push({ type: 'hardState', hardState: batch.hardState });
       return this.#append(records);
     });

@@ -76,17 +76,21 @@ describe('a torn last batch is cut', () => {
     }
   });
 
-  test('if the file ends within it, in a segment of version 0.6.0', async () => {
-    const head = Buffer.from('UVVPUkFURUwAAAABAAAAGkW1TZGXkwEBAJMAwACTAACSkJDAp3N0b3JlLzAAwA==', 'base64');
-    const first = encodeRecords([{ type: 'entry', entry: entry(1, 1) }]);
-    const chain = sealFrame(first, { segment: 1, sequence: 1, chain: 0 });
-    const second = encodeRecords([{ type: 'entry', entry: entry(2, 1) }]);
-    sealFrame(second, { segment: 1, sequence: 2, chain });
-    const disk = memoryDisk(new Map([[PATH, Buffer.concat([head, first, second.subarray(0, -5)])]]));
-    const { log } = await openLog(disk, large);
-    await log.write({ hardState: hardState(2), entries: [entry(2, 2)] });
-    assert.equal(held((await openLog(disk, large)).log), '1@1 2@2');
-    assert.equal(framesOf(disk, segmentPath(2)).length, 1, 'new batches go to a segment that shows a cut');
+  test('if the file ends within it, and version 0.6.0 has written the batch before', async () => {
+    const disk = await threeBatches();
+    const last = framesOf(disk).at(-1);
+    const frame = frameAt(bytesOf(disk), last?.at ?? 0);
+    assert.ok(last && frame);
+    const oldBatch = (at: number): Buffer =>
+      encodeRecords([
+        { type: 'hardState', hardState: hardState(3) },
+        { type: 'entry', entry: entry(at, 3) },
+      ]);
+    const [whole, torn] = [oldBatch(8), oldBatch(9)];
+    const chain = sealFrame(whole, { segment: 1, sequence: 4, chain: frame.chain });
+    sealFrame(torn, { segment: 1, sequence: 5, chain });
+    disk.files.set(PATH, Buffer.concat([bytesOf(disk).subarray(0, last.end), whole, torn.subarray(0, -5)]));
+    assert.equal((await openLog(disk, large)).log.last, 8);
   });
 
   test('only when the log is opened, and not when it is read', async () => {
@@ -119,7 +123,7 @@ describe('a torn last batch is cut', () => {
 describe('damage is refused', () => {
   test('[safety] a file that is cut off before the end of its last batch', async () => {
     const { whole, last } = await withLongLastBatch();
-    for (let cut = (framesOf(whole)[0]?.at ?? 0) + 1; cut < last.end; cut++) {
+    for (let cut = framesOf(whole)[0]?.end ?? 0; cut < last.end; cut++) {
       const disk = whole.copy();
       disk.files.set(PATH, bytesOf(disk).subarray(0, cut));
       await assert.rejects(new RaftLog(disk, large).open(), /the file is cut off/, `at byte ${cut}`);
