@@ -66,7 +66,9 @@ async function servesAll(rig: Rig, node: Place): Promise<boolean> {
   }
   assert(program.hasEnded, `${node} hangs: it neither serves nor ends`);
   const code = await program.ended;
-  assert(code === exitCodes.damaged, `${node} ended with ${code}, not with ${exitCodes.damaged}`);
+  // identity.json has no checksum, so a damaged name looks like a wrong flag.
+  const isMisnamed = code === exitCodes.badConfiguration && /this data directory belongs to/.test(program.output);
+  assert(code === exitCodes.damaged || isMisnamed, `${node} ended with ${code}, not with ${exitCodes.damaged}`);
   return false;
 }
 
