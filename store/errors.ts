@@ -26,12 +26,12 @@ export class UnreadableStateError extends DiskError {}
 export class BackgroundError extends DiskError {}
 
 /** Stores that take longer to close are on a disk that does not respond. */
-export const CLOSE_MS_MAX = 15_000;
+export const CLOSE_MS_MAX = 20_000;
 
 /** A call to the disk has not returned, and was given up. */
 export class StuckDiskError extends DiskError {
   constructor() {
-    super(`the disk has not responded for ${CLOSE_MS_MAX / 1000} s`);
+    super(`the disk is stuck or very slow: the store did not close within ${CLOSE_MS_MAX / 1000} s`);
   }
 }
 

@@ -494,6 +494,8 @@ export interface SnapshotStore {
   damage(): Promise<Damage | null>;
   /** Durably records the damage. Unless it was found at a start, no later start trusts that state directory. */
   markDamaged(damage: Damage): Promise<void>;
+  /** The recorded damage has gone away by itself, or by an operator's hand. */
+  forgetDamage(): Promise<void>;
   /** The name of a state directory that does not exist, and is not `named`, which may be missing. */
   unused(named?: string): Promise<string>;
   /** Deletes a state directory that is not open. */

@@ -18,7 +18,7 @@ import { SupersededError } from '../shared/errors.js';
 import type { NodePorts, NodeSettings, Owner } from '../shared/ports.js';
 import { raftActor } from '../raft/raft.js';
 import { recover, type Recovered } from './recovery.js';
-import { Reopening } from './reopening.js';
+import { endUnlessSnapshotComes, Reopening } from './reopening.js';
 import { nodeActorsMachine, type NodeActorsInput } from './node-actors.js';
 import type { ClusterTime } from '../shared/services/cluster-time.js';
 import { changeMachine } from '../../machines/members/change.machine.js';
@@ -80,6 +80,7 @@ export function startNode(parts: NodeParts, raft: typeof raftActor = raftActor, 
       join: fromPromise(({ input, signal }) => {
         const { recovered } = input;
         invariant(recovered !== null, 'recovery finishes before a node joins');
+        if (recovered.unreadable) endUnlessSnapshotComes(system, ports.clock, recovered.unreadable);
         return enterCluster({ ...parts, owner, system }, recovered, signal);
       }),
       close: fromPromise(({ input }) => close(ports, lastWork.splice(0), input.error, input.retired)),

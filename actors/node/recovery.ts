@@ -25,6 +25,8 @@ export interface Recovered {
   readonly applied: Index;
   /** The state that `quorate restore` has left, until a cluster is founded on it. */
   readonly restored?: RestoredState | undefined;
+  /** Why the state could not be read, if the member now waits for a snapshot in its place. */
+  readonly unreadable?: Error | undefined;
 }
 
 /** Damage that recurs within this time points to faulty hardware. */
@@ -42,6 +44,7 @@ interface Opened {
   readonly applied: Index;
   /** A state directory that takes the place of the one in the log. */
   readonly replacement?: string;
+  readonly unreadable?: Error;
 }
 
 /** `damage` is the error that has just stopped the member's actors, if any. */
@@ -59,7 +62,7 @@ export async function recover(ports: NodePorts, settings: NodeSettings, damage: 
     if (damage instanceof DamagedStateError) return replaceState(recovery, damage, false);
     return openState(recovery);
   };
-  const { applied, replacement } = await open();
+  const { applied, replacement, unreadable } = await open();
   const opened = await log.open();
   if (replacement !== undefined && state.cluster !== null) await log.install(log.start, replacement, state.cluster);
   const member = { id: identity.member_id, name: identity.name };
@@ -68,6 +71,7 @@ export async function recover(ports: NodePorts, settings: NodeSettings, damage: 
     state: { ...opened, stateDirectory: replacement ?? opened.stateDirectory },
     applied,
     restored,
+    unreadable,
   };
 }
 
@@ -103,6 +107,7 @@ async function openState(recovery: Recovery): Promise<Opened> {
       for (const reason of findings) logger.warn('recovered from a broken file of the database', { directory, reason });
     });
     await snapshots.sweep(directory);
+    if (known?.directory === directory) await snapshots.forgetDamage();
     return { applied };
   } catch (error) {
     if (error instanceof UnreadableStateError) return replaceUnreadable(recovery, error, known);
@@ -117,7 +122,7 @@ async function replaceUnreadable(recovery: Recovery, error: Error, known: Damage
   if (!canRebuild(recovery)) throw error;
   const { stateDirectory: directory } = state;
   const isRepeated = known?.directory === directory && known.reason === error.message && isRecent(ports, known);
-  if (isRepeated) return replaceState(recovery, error, true);
+  if (isRepeated) return { ...(await replaceState(recovery, error, true)), unreadable: error };
   const found = new Date(ports.clock.wall_ms()).toISOString();
   await ports.snapshots.markDamaged({ directory, found, reason: error.message, at_start: true });
   throw error;

@@ -1,7 +1,9 @@
-/** Decides whether a node opens its stores again after an error, and does not exit. */
+/** Decides when a node tries its stores again, after an error whose cause may pass. */
 import type { Clock } from '../../common/base/clock.js';
 import { BackgroundError, DamagedStateError } from '../../store/errors.js';
+import { failIn, type System } from '../shared/messages/dispatch.js';
 import type { Logger } from '../shared/ports.js';
+import { raftNow } from '../shared/views/raft.js';
 
 /** A trouble that lasts longer ends the node. */
 const TROUBLE_MS_MAX = 30_000;
@@ -43,4 +45,20 @@ export class Reopening {
   #isCalm(): boolean {
     return this.clock.now_ms() - this.#last_ms > CALM_MS;
   }
+}
+
+const SNAPSHOT_WAIT_MS = 15_000;
+
+/**
+ * Members that share a storage system may all be unable to read their states, and would wait for each other for ever.
+ * So one that gets no snapshot exits with the `error` of its disk, and its next start tries the disk again.
+ */
+export function endUnlessSnapshotComes(system: System, clock: Clock, error: Error): void {
+  const check = (): void => {
+    const raft = raftNow(system)?.context;
+    if (raft?.needsSnapshot === false || system.get('node') === undefined) return;
+    if (raft?.incomingSnapshot === null) failIn(system, 'snapshot')(error);
+    else clock.setTimeout(check, SNAPSHOT_WAIT_MS);
+  };
+  clock.setTimeout(check, SNAPSHOT_WAIT_MS);
 }

@@ -3,13 +3,16 @@ import { access, type FileHandle, mkdir, open, readdir, readFile, realpath, rena
 import { randomBytes } from 'node:crypto';
 import { constants, write } from 'node:fs';
 import { platform } from 'node:os';
-import { basename, dirname, resolve } from 'node:path';
+import { basename, dirname, resolve, sep } from 'node:path';
 import { type Disk, type DiskFile } from './ports.js';
 import { replaceFile, temporaryName } from './replace-file.js';
 
 const ZEROS = new Uint8Array(1024 * 1024);
 
 export class FileDisk implements Disk {
+  /** The real path of the root, once the names that lead to it are synced. */
+  #durableRoot: string | undefined;
+
   constructor(private readonly root: string) {}
 
   async read(path: string): Promise<Uint8Array | undefined> {
@@ -62,8 +65,12 @@ export class FileDisk implements Disk {
    */
   async makeDirectory(path: string): Promise<void> {
     const fullPath = this.#fullPath(path);
+    const hadRoot = (await realpath(this.root).catch(() => null)) === this.#durableRoot;
     await makeDirectories(fullPath);
-    await syncParents(await realpath(fullPath));
+    const root = await realpath(this.root);
+    const real = await realpath(fullPath);
+    await syncParents(real, hadRoot ? root : undefined);
+    if (real === root || real.startsWith(root + sep)) this.#durableRoot = root;
   }
 
   async rename(from: string, to: string): Promise<void> {
@@ -187,13 +194,13 @@ export async function makeDirectories(fullPath: string): Promise<void> {
 /** Some network file systems cannot sync a directory, and say EINVAL. */
 const syncNames = (directory: string): Promise<void> => syncPath(directory).catch(ignoring('EINVAL'));
 
-/** Up to the root of the file system. Skips those that this user can have made no name in, or cannot open. */
-async function syncParents(directory: string): Promise<void> {
+/** Up to `top`, or to the root of the file system. Skips those that this user cannot write to, or cannot open. */
+async function syncParents(directory: string, top: string | undefined): Promise<void> {
   const parent = dirname(directory);
-  if (parent === directory || (await stat(parent)).dev !== (await stat(directory)).dev) return;
+  if (directory === top || parent === directory || (await stat(parent)).dev !== (await stat(directory)).dev) return;
   const isWritable = await access(parent, constants.W_OK).then(() => true, ignoring('EACCES', 'EPERM', 'EROFS'));
   if (isWritable) await syncNames(parent).catch(ignoring('EACCES', 'EPERM'));
-  await syncParents(parent);
+  await syncParents(parent, top);
 }
 
 const ignoring =

@@ -61,6 +61,8 @@ const CLOSE_WAIT_MS = 5_000;
 
 export class RocksEngine implements Engine {
   #closing: Promise<void> | null = null;
+  /** Set by `close`. It resolves when RocksDB has let go of the files, which may be long after `close` has. */
+  released: Promise<unknown> | null = null;
   /** [safety] Every later write fails with this error: RocksDB would append it to a log with a hole. */
   #failure: Error | null = null;
   /** The writes and rewrites under way, each with the function that fails its caller. */
@@ -138,18 +140,22 @@ export class RocksEngine implements Engine {
   async #close(): Promise<void> {
     this.#watch?.stop();
     const closed = Promise.allSettled(this.#changes.keys()).then(() => this.#closeDatabase());
+    this.released = closed.catch(() => undefined);
     const { watcher } = this;
     if (watcher === undefined || this.#changes.size === 0) return closed;
     await orTimeout(watcher.clock, CLOSE_WAIT_MS, closed);
     if (this.#changes.size === 0) return closed;
+    watcher.warn('closing the store without waiting for RocksDB, which is still writing', { directory: this.path });
     watcher.abandoned();
     if (this.#failure !== null) throw this.#failure;
   }
 
   async #closeDatabase(): Promise<void> {
+    const began_ms = this.watcher?.clock.now_ms() ?? 0;
     // If the flush fails, the data is still in RocksDB's write-ahead log.
     if (this.#failure === null) await this.db.flush().catch(() => undefined);
-    await this.checksums.update();
+    // On a slow disk, the checksums are left to the next start.
+    if ((this.watcher?.clock.now_ms() ?? 0) - began_ms < CLOSE_WAIT_MS) await this.checksums.update();
     await classified('close', () => this.db.close());
   }
 

@@ -25,6 +25,9 @@ import { classified } from './rocks-errors.js';
 import type { Watcher } from './rocks-watch.js';
 
 export class RocksEngineFactory implements EngineFactory {
+  /** The engine that was last opened at each path. */
+  readonly #engines = new Map<string, RocksEngine>();
+
   constructor(
     private readonly root: string,
     private readonly rocksdb: RocksPackage,
@@ -33,6 +36,10 @@ export class RocksEngineFactory implements EngineFactory {
 
   async open(directory: string, accept?: Acceptance): Promise<Engine> {
     const path = join(this.root, directory);
+    // [safety] No file is moved while RocksDB uses it.
+    const earlier = this.#engines.get(path);
+    if (earlier?.released === null) throw new Error(`${path} is open already`);
+    await earlier?.released;
     try {
       await putBackFiles(path);
       const names = await readdir(path).catch(ignoreMissing);
@@ -76,6 +83,7 @@ export class RocksEngineFactory implements EngineFactory {
     await checksums.forgetUnused();
     const db = await classified('open', () => this.rocksdb.open(path));
     const engine = new RocksEngine(db, checksums, path, this.watcher);
+    this.#engines.set(path, engine);
     try {
       if (this.rocksdb.ignoresReadErrors && (await flushedSequence(path)) < found.lastSequence) {
         throw new DiskError(`rocksdb: open: a read of the write-ahead log in ${path} failed`);
@@ -90,7 +98,9 @@ export class RocksEngineFactory implements EngineFactory {
   }
 
   destroy(directory: string): Promise<void> {
-    return removeDatabase(join(this.root, directory));
+    const path = join(this.root, directory);
+    this.#engines.delete(path);
+    return removeDatabase(path);
   }
 
   async list(parent: string): Promise<readonly string[]> {

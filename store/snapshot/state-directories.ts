@@ -1,7 +1,7 @@
 /** State directories, store/<number>: each received snapshot goes into a new one, and outdated ones are deleted. */
 import type { Clock } from '../../common/base/clock.js';
 import { rebaseState } from '../state/rebase.js';
-import { readDamage, writeDamage } from '../state/damage.js';
+import { DAMAGE_PATH, readDamage, writeDamage } from '../state/damage.js';
 import type { Damage, Rebase, SnapshotSink, SnapshotStore } from '../ports.js';
 import { DamagedError } from '../errors.js';
 import type { Disk, Engine, EngineFactory, EnginePair, EngineWrite } from '../engine/ports.js';
@@ -58,6 +58,10 @@ export class StateDirectories implements SnapshotStore {
   async markDamaged(damage: Damage): Promise<void> {
     await this.disk.makeDirectory(PARENT);
     await writeDamage(this.disk, damage);
+  }
+
+  forgetDamage(): Promise<void> {
+    return this.disk.remove(DAMAGE_PATH);
   }
 
   async sweep(currentStateDirectory: string): Promise<void> {

@@ -4,7 +4,7 @@ import type { Damage } from '../ports.js';
 import { replaceFile } from '../engine/replace-file.js';
 import type { Disk } from '../engine/ports.js';
 
-const DAMAGE_PATH = 'store/damage.json';
+export const DAMAGE_PATH = 'store/damage.json';
 
 /** A record that is damaged itself counts as missing: checksums and the hash check find the damage again. */
 export async function readDamage(disk: Disk): Promise<Damage | null> {

@@ -25,6 +25,7 @@ function startActors(kv: MvccStore, received: (message: Received) => void): Syst
     markDamaged: none,
     unused: none,
     discard: none,
+    forgetDamage: none,
     repair: none,
     rebase: none,
     sweep: () => Promise.resolve(),

@@ -14,6 +14,8 @@ import { recoverState } from '../../store/state/recovery.js';
 import { compactionKey, encodeJson } from '../../store/state/store-state.js';
 import { emptyPending, writeBatch } from '../../store/state/write-batch.js';
 import { DIRECTORY, type KvFixture, openKvFixture } from '../compliance/kv-fixture.js';
+import { replace } from '../model/replace.js';
+import { withEngine } from './engine/with-engine.js';
 import { rocksIn } from './engine/rocks.js';
 import { ALL, clusterOf, compact, Driver, eagerClock, put, remove } from './kv-steps.js';
 
@@ -147,11 +149,7 @@ test('space that a snapshot held during a rewrite is released later', async (t) 
 });
 
 test('a rewrite for which the disk is too full is refused, and the store goes on', async (t) => {
-  const factory = await engines(t);
-  const engine = await factory.open(DIRECTORY);
-  const reclaim = engine.reclaim.bind(engine);
-  t.mock.method(engine, 'reclaim', () => reclaim(2 ** 60));
-  t.mock.method(factory, 'open', () => Promise.resolve(engine));
+  const factory = withEngine(await engines(t), (engine) => replace(engine, { reclaim: () => engine.reclaim(2 ** 60) }));
   const { store, run, rows } = await openKvFixture(factory);
   await assert.rejects(store.reclaim(), /rewriting the store needs \d+ bytes of free disk space, but has only \d+$/);
   await run(put('a', '1'));

@@ -87,7 +87,7 @@ async function examineManifest(path: string, name: string, plan: Plan): Promise<
   const isIntact = manifest.intact_bytes === file.length;
   const broken = `${name} is torn or damaged after byte ${manifest.intact_bytes}`;
   if (manifest.intact_bytes === 0) throw new DamagedStateError(`store: ${broken}`);
-  for (const [dataFile, size] of manifest.dataFiles) {
+  for (const [dataFile, size] of [...manifest.dataFiles, ...manifest.blobFiles]) {
     const found = await stat(join(path, dataFile)).catch(ignoreMissing);
     if (found?.size === size) continue;
     if (!isIntact) throw new DamagedStateError(`store: ${broken}`);

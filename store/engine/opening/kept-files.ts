@@ -46,7 +46,10 @@ export async function putBackFiles(path: string): Promise<void> {
 export async function removeDatabase(path: string): Promise<void> {
   for (const each of [path + KEPT, path]) {
     await removeAll(path + GONE);
-    await rename(each, path + GONE).catch(ignoreMissing);
+    // An overlay file system cannot rename a directory of a lower layer.
+    await rename(each, path + GONE).catch((error: NodeJS.ErrnoException) =>
+      error.code === 'EXDEV' ? removeAll(each) : ignoreMissing(error),
+    );
   }
   await removeAll(path + GONE);
 }

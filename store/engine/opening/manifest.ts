@@ -4,59 +4,114 @@ import { intactRecords } from './record-file.js';
 
 export interface Manifest {
   /** The size of each data file, by its name. */
-  readonly dataFiles: Map<string, number>;
+  readonly dataFiles: ReadonlyMap<string, number>;
+  /** The same for the files in which one package keeps large values. */
+  readonly blobFiles: ReadonlyMap<string, number>;
   /** Write-ahead logs with a lower number are obsolete. */
-  firstLog: number;
+  readonly firstLog: number;
   /** RocksDB numbers all writes. The data files have none after this one. */
-  lastSequence: number;
+  readonly lastSequence: number;
   /** The length of the intact edits. */
-  intact_bytes: number;
+  readonly intact_bytes: number;
 }
 
-const tags = { firstLog: 2, lastSequence: 4, removedFile: 6, addedFile: 103 } as const;
+/** The sum of the edits so far. The maps' keys are the numbers of files. */
+interface Edited {
+  /** `oldestBlob` is the oldest blob file that the data file refers to. */
+  readonly data: Map<number, { readonly size: number; readonly oldestBlob: number }>;
+  /** `values` counts those that are still in use. */
+  readonly blobs: Map<number, { readonly size: number; values: number }>;
+  firstLog: number;
+  lastSequence: number;
+}
+
+const tags = {
+  firstLog: 2,
+  lastSequence: 4,
+  removedFile: 6,
+  addedFile: 103,
+  addedBlobs: 400,
+  freedBlobs: 401,
+} as const;
 /** The tags of the other fields that can precede the data files of an edit. */
 const numberTags = [3, 9, 10, 203];
 const COMPARATOR_TAG = 1;
 const CURSOR_TAG = 5;
 /** A field with this bit in its tag begins with its length. */
 const SKIPPABLE = 1 << 13;
-const END_OF_PROPERTIES = 1;
+const dataProperties = { end: 1, oldestBlob: 4 } as const;
+const END_OF_BLOB_PROPERTIES = 0;
+/** The header and the footer of a blob file. */
+const BLOB_FRAME_BYTES = 62;
+
+const nameOf = (number: number, ending: string): string => `${String(number).padStart(6, '0')}.${ending}`;
 
 export function parseManifest(file: Buffer): Manifest {
-  const manifest: Manifest = { dataFiles: new Map(), firstLog: 0, lastSequence: 0, intact_bytes: 0 };
+  const edited: Edited = { data: new Map(), blobs: new Map(), firstLog: 0, lastSequence: 0 };
+  let intact_bytes = 0;
   for (const { fragments, end } of intactRecords(file)) {
-    applyEdit(manifest, new BytesReader(Buffer.concat(fragments)));
-    manifest.intact_bytes = end;
+    applyEdit(edited, new BytesReader(Buffer.concat(fragments)));
+    intact_bytes = end;
   }
-  return manifest;
+  const { data, blobs, firstLog, lastSequence } = edited;
+  const oldestBlob = Math.min(...Array.from(data.values(), (each) => each.oldestBlob));
+  const usedBlobs = [...blobs].filter(([number, { values }]) => number >= oldestBlob && values > 0);
+  return {
+    dataFiles: new Map(Array.from(data, ([number, { size }]) => [nameOf(number, 'sst'), size])),
+    blobFiles: new Map(usedBlobs.map(([number, { size }]) => [nameOf(number, 'blob'), size])),
+    firstLog,
+    lastSequence,
+    intact_bytes,
+  };
 }
 
-function applyEdit(manifest: Manifest, edit: BytesReader): void {
+function applyEdit(edited: Edited, edit: BytesReader): void {
   while (!edit.done) {
     const tag = edit.number();
-    if (tag === tags.firstLog) manifest.firstLog = Math.max(manifest.firstLog, edit.number());
-    else if (tag === tags.lastSequence) manifest.lastSequence = Math.max(manifest.lastSequence, edit.number());
-    else if (tag === tags.removedFile) manifest.dataFiles.delete(readName(edit));
-    else if (tag === tags.addedFile) manifest.dataFiles.set(readName(edit), readSize(edit));
+    if (tag === tags.firstLog) edited.firstLog = Math.max(edited.firstLog, edit.number());
+    else if (tag === tags.lastSequence) edited.lastSequence = Math.max(edited.lastSequence, edit.number());
+    else if (tag === tags.removedFile) edited.data.delete(readFileNumber(edit));
+    else if (tag === tags.addedFile) addDataFile(edited, edit);
+    else if (tag === tags.addedBlobs || tag === tags.freedBlobs) changeBlobs(edited, edit, tag === tags.addedBlobs);
     else if (!skipField(edit, tag)) return;
   }
 }
 
-/** A file is given by its level and its number. */
-function readName(edit: BytesReader): string {
+/** The number follows the file's level. */
+function readFileNumber(edit: BytesReader): number {
   edit.number();
-  return `${String(edit.number()).padStart(6, '0')}.sst`;
+  return edit.number();
 }
 
-/** The size is followed by the file's range of keys, its range of sequence numbers, and its properties. */
-function readSize(edit: BytesReader): number {
-  const size = edit.number();
+function addDataFile({ data }: Edited, edit: BytesReader): void {
+  const number = readFileNumber(edit);
+  const file = { size: edit.number(), oldestBlob: Infinity };
+  // The range of its keys, and that of its sequence numbers.
   edit.bytes();
   edit.bytes();
   edit.number();
   edit.number();
-  while (edit.number() !== END_OF_PROPERTIES) edit.bytes();
-  return size;
+  for (let tag = edit.number(); tag !== dataProperties.end; tag = edit.number()) {
+    const value = edit.bytes();
+    if (tag === dataProperties.oldestBlob) file.oldestBlob = new BytesReader(value).number();
+  }
+  data.set(number, file);
+}
+
+function changeBlobs({ blobs }: Edited, edit: BytesReader, isAdded: boolean): void {
+  const number = edit.number();
+  const values = edit.number();
+  const bytes = edit.number();
+  if (isAdded) {
+    blobs.set(number, { size: bytes + BLOB_FRAME_BYTES, values });
+    // The kind of its checksum, and the checksum.
+    edit.bytes();
+    edit.bytes();
+  } else {
+    const file = blobs.get(number);
+    if (file !== undefined) file.values -= values;
+  }
+  while (edit.number() !== END_OF_BLOB_PROPERTIES) edit.bytes();
 }
 
 /** False for an unknown tag. Those come last in an edit. */

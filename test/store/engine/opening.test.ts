@@ -107,6 +107,20 @@ describe('[safety] an opening that fails leaves every file as it was', () => {
     assert.equal(fs.existsSync(join(root, 'missing')), false);
   });
 
+  test('if a file with large values is missing, which one package keeps apart', async () => {
+    const { name, path } = await killed(20_000);
+    const bySize = (file: string): number => fs.statSync(join(path, file)).size;
+    const files = fs.readdirSync(path).filter((file) => /\.(sst|blob)$/.test(file));
+    fs.rmSync(join(path, files.sort((a, b) => bySize(b) - bySize(a))[0] ?? ''));
+    await assert.rejects(factory.open(name), /the data file \d+\.(sst|blob) is missing/);
+  });
+
+  test('if the database is open already', async () => {
+    const engine = await factory.open('twice');
+    await assert.rejects(factory.open('twice'), /is open already/);
+    await engine.close();
+  });
+
   for (const [fault, pattern, spoil] of [
     ['a data file is missing', /\.sst$/, fs.rmSync],
     ['a data file is cut short', /\.sst$/, (file: string) => fs.truncateSync(file, 100)],
