@@ -23,7 +23,7 @@ after(() => rmSync(directory, { recursive: true, force: true }));
 const newestNode = bySize('26.15.1', 'latest');
 const secondRocksDb = `@harperfast/rocksdb-js@${bySize('2.15.0', '2')}`;
 
-const compliance = ['store/engine/rocks-engine.test.js', 'store/mvcc.test.js'];
+const compliance = ['store/engine/opening.test.js', 'store/engine/rocks-engine.test.js', 'store/mvcc.test.js'];
 
 function reasonToSkip(): string | false {
   if (process.env.TEST_INSTALL === undefined) return 'run by npm run test:install';
