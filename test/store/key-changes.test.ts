@@ -9,10 +9,11 @@ import { ALL, bytesOf, compact, Driver, eagerClock, put, remove, txn } from './k
 
 async function open(t: TestContext) {
   const engines = new MemoryEngineFactory();
-  const engine = await engines.open('store/0');
-  t.mock.method(engines, 'open', () => Promise.resolve(engine));
+  const opened = t.mock.method(engines, 'open');
   const store = new MvccStore(engines, eagerClock);
   await store.open('store/0');
+  const engine = await opened.mock.calls[0]?.result;
+  assert.ok(engine);
   t.after(() => store.close());
   const page = async (revision = 0, limit = 0) => {
     const { events, next_revision } = await store.keyChanges({ key: bytesOf('k'), revision, limit });

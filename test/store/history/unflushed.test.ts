@@ -9,10 +9,11 @@ import { bytesOf, compact, Driver, eagerClock, plain, put } from '../kv-steps.js
 async function open(t: TestContext) {
   const clock = { ...eagerClock };
   const engines = new MemoryEngineFactory();
-  const engine = await engines.open('store/0');
-  t.mock.method(engines, 'open', () => Promise.resolve(engine));
+  const opened = t.mock.method(engines, 'open');
   const store = new MvccStore(engines, clock);
   await store.open('store/0');
+  const engine = await opened.mock.calls[0]?.result;
+  assert.ok(engine);
   t.after(() => store.close());
   const history = async (key: string, range_end: string, from: number) => {
     const ranges = [{ key: bytesOf(key), range_end: bytesOf(range_end) }];
