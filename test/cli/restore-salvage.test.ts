@@ -7,7 +7,7 @@ import { quorate } from '../interop/backup/tools.js';
 import { withCluster } from '../process/support/with-cluster.js';
 import { copyOf, flipIn, removeFiles } from '../store/salvage/old-member.js';
 
-const cluster = await withCluster({ nodes: 1 });
+const cluster = await withCluster({ nodes: 1, flags: { 'bcrypt-cost': '4' } });
 /** Hashing a password takes long on a busy machine. */
 const timeoutMs = 60_000;
 const data = cluster.dataDirectory('n1');
