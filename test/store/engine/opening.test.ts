@@ -4,6 +4,7 @@ import fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, describe, test } from 'node:test';
+import { ignoreMissing } from '../../../store/engine/ignore-missing.js';
 import { intactRecords } from '../../../store/engine/opening/record-file.js';
 import type { Engine, EngineWrite } from '../../../store/engine/ports.js';
 import { DamagedStateError } from '../../../store/errors.js';
@@ -21,6 +22,18 @@ const put = (number: number, bytes: number): EngineWrite => ({
 });
 const upTo = (count: number): number[] => Array.from({ length: count }, (_, number) => number);
 
+/** Copies an open database, in which RocksDB may still be deleting obsolete files. */
+function copyRunning(from: string, to: string): void {
+  fs.mkdirSync(to);
+  for (const name of fs.readdirSync(from).filter((each) => !each.startsWith('CHECKSUMS'))) {
+    try {
+      fs.copyFileSync(join(from, name), join(to, name));
+    } catch (error) {
+      ignoreMissing(error as NodeJS.ErrnoException);
+    }
+  }
+}
+
 let copies = 0;
 
 /** A database as a kill leaves it: the keys 0 to 9 are in a data file, and 10 to 19 in the write-ahead log. */
@@ -33,9 +46,7 @@ async function killed(value_bytes = 100) {
     if (number === 9) await engine.reclaim();
   }
   const path = join(root, name);
-  // Checksums of new files may be being written.
-  const filter = (file: string): boolean => !file.includes('CHECKSUMS');
-  fs.cpSync(join(root, `${name}-running`), path, { recursive: true, filter });
+  copyRunning(join(root, `${name}-running`), path);
   await engine.close();
   const fileOf = (pattern: RegExp): string =>
     join(path, fs.readdirSync(path).findLast((each) => pattern.test(each)) ?? assert.fail(`no file is ${pattern}`));
@@ -167,7 +178,7 @@ describe('[safety] the write-ahead log is replayed up to its first hole, and no 
     await engine.deleteRange(keyOf(0), keyOf(20));
     await engine.reclaim();
     await engine.write([put(0, 1)], true);
-    fs.cpSync(path, `${path}-copy`, { recursive: true, filter: (file) => !file.includes('CHECKSUMS') });
+    copyRunning(path, `${path}-copy`);
     await engine.close();
     assert.deepEqual(await opened(`${name}-copy`), { numbers: [0], findings: '' });
   });

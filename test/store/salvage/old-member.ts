@@ -103,7 +103,8 @@ export class OldMember {
 
 export function copyOf(directory: string): string {
   const copy = fresh();
-  cpSync(directory, copy, { recursive: true });
+  // An open store may be renaming such a file.
+  cpSync(directory, copy, { recursive: true, filter: (path) => !path.endsWith('.next') });
   return copy;
 }
 
